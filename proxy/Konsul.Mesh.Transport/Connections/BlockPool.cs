@@ -1,11 +1,12 @@
 using System.Buffers;
-using System.Collections.Concurrent;
+using System.Runtime.InteropServices;
+using Konsul.Mesh.Transport.Loops;
 
 namespace Konsul.Mesh.Transport.Connections;
 
 /// <summary>
-/// Buffers for all connections, in two sizes. Blocks and their owners are reused together, so renting allocates nothing once warm;
-/// what is larger than the large size is an array of its own. Keeps at most <see cref="MaxKept"/> blocks of a size.
+/// Buffers for all connections, in three sizes; anything larger is an array of its own. Renting allocates nothing once warm, and gives the block
+/// that came back last: it is still in the CPU's cache. Event loops have shelves of their own, so that they do not wait for each other.
 /// </summary>
 public sealed class BlockPool : MemoryPool<byte>
 {
@@ -15,79 +16,113 @@ public sealed class BlockPool : MemoryPool<byte>
     /// <summary>One TLS record.</summary>
     public const int LargeBlock = 16 * 1024;
 
-    private const int MaxKept = 512;
-    private readonly Shelf _small = new(SmallBlock);
-    private readonly Shelf _large = new(LargeBlock);
+    /// <summary>For bodies that come faster than they are passed on.</summary>
+    public const int BulkBlock = 64 * 1024;
+
+    private const int Stripes = 8;
+    private readonly Shelf[] _small = Shelves(SmallBlock);
+    private readonly Shelf[] _large = Shelves(LargeBlock);
+    private readonly Shelf[] _bulk = Shelves(BulkBlock);
 
     public static BlockPool Instance { get; } = new();
 
     /// <summary>Blocks that somebody has now.</summary>
-    public int Lent => _small.Lent + _large.Lent;
+    public int Lent => All.Sum(s => s.Lent);
+
+    /// <summary>Blocks that wait to be rented.</summary>
+    public int Kept => All.Sum(s => s.Kept);
 
     public override int MaxBufferSize => Array.MaxLength;
 
+    private static int Stripe => (EventLoop.Current?.Index ?? 0) % Stripes;
+
+    private IEnumerable<Shelf> All => _small.Concat(_large).Concat(_bulk);
+
     public override IMemoryOwner<byte> Rent(int minBufferSize = -1) => minBufferSize switch
     {
-        <= SmallBlock => _small.Rent(),
-        <= LargeBlock => _large.Rent(),
+        <= SmallBlock => _small[Stripe].Rent(),
+        <= LargeBlock => _large[Stripe].Rent(),
+        <= BulkBlock => _bulk[Stripe].Rent(),
         _ => new Block(null, minBufferSize),
     };
+
+    /// <summary>Leaves to the collector the blocks that nobody has needed since the last call.</summary>
+    /// <returns>Their bytes.</returns>
+    public long Trim() => All.Sum(s => s.Trim());
 
     protected override void Dispose(bool disposing)
     {
         // One instance for the life of the process.
     }
 
+    private static Shelf[] Shelves(int size) => [.. Enumerable.Range(0, Stripes).Select(_ => new Shelf(size))];
+
     private sealed class Shelf(int size)
     {
-        private readonly ConcurrentQueue<Block> _free = new();
-        private int _kept;
-        private int _lent;
+        private readonly Lock _lock = new();
+        private Block? _top;
 
-        public int Lent => Volatile.Read(ref _lent);
+        /// <summary>The fewest that were kept at any time since the last trim.</summary>
+        private int _unneeded;
+
+        public int Lent { get; private set; }
+
+        public int Kept { get; private set; }
 
         public Block Rent()
         {
-            Interlocked.Increment(ref _lent);
-            if (!_free.TryDequeue(out var block))
+            lock (_lock)
             {
-                return new Block(this, size);
+                Lent++;
+                if (_top is { } block)
+                {
+                    (_top, block.Below, block.IsKept) = (block.Below, null, false);
+                    _unneeded = Math.Min(_unneeded, --Kept);
+                    return block;
+                }
             }
 
-            Interlocked.Decrement(ref _kept);
-            block.Reuse();
-            return block;
+            return new Block(this, size);
         }
 
         public void Return(Block block)
         {
-            Interlocked.Decrement(ref _lent);
-            if (Interlocked.Increment(ref _kept) > MaxKept)
+            lock (_lock)
             {
-                Interlocked.Decrement(ref _kept);
-                return;
+                if (!block.IsKept)
+                {
+                    (block.Below, block.IsKept, _top) = (_top, true, block);
+                    (Lent, Kept) = (Lent - 1, Kept + 1);
+                }
             }
+        }
 
-            _free.Enqueue(block);
+        public long Trim()
+        {
+            lock (_lock)
+            {
+                var dropped = _unneeded;
+                for (var i = 0; i < dropped; i++)
+                {
+                    var block = _top!;
+                    (_top, block.Below) = (block.Below, null);
+                }
+
+                _unneeded = Kept -= dropped;
+                return (long)dropped * size;
+            }
         }
     }
 
     private sealed class Block(Shelf? shelf, int size) : IMemoryOwner<byte>
     {
-        // Pinned, because sockets would pin it for each operation.
-        private readonly byte[] _bytes = GC.AllocateUninitializedArray<byte>(size, pinned: true);
-        private int _returned;
+        /// <summary>Pinned, and known to be: else each system call would pin it.</summary>
+        public Memory<byte> Memory { get; } = MemoryMarshal.CreateFromPinnedArray(GC.AllocateUninitializedArray<byte>(size, pinned: true), 0, size);
 
-        public Memory<byte> Memory => _bytes;
+        public Block? Below { get; set; }
 
-        public void Reuse() => Volatile.Write(ref _returned, 0);
+        public bool IsKept { get; set; }
 
-        public void Dispose()
-        {
-            if (Interlocked.Exchange(ref _returned, 1) == 0)
-            {
-                shelf?.Return(this);
-            }
-        }
+        public void Dispose() => shelf?.Return(this);
     }
 }

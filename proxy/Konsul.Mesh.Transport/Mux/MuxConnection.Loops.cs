@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Net.Sockets;
+using Konsul.Mesh.Transport.Connections;
 using Konsul.Mesh.Transport.Loops;
 
 namespace Konsul.Mesh.Transport.Mux;
@@ -7,13 +8,8 @@ namespace Konsul.Mesh.Transport.Mux;
 /// <summary>What goes on by itself: receiving, telling those who wait, flushing, and a look at the silence now and then.</summary>
 public sealed partial class MuxConnection
 {
-    private const int ReadSize = 32 * 1024;
-
     /// <summary>Reads in a row that found something, after which is flushed all the same.</summary>
     private const int MostReads = 8;
-
-    /// <summary>A link that was silent for so long gives its buffers back while it waits.</summary>
-    private static readonly TimeSpan Silence = TimeSpan.FromSeconds(1);
 
     private static bool IsConnectionFailure(Exception e) => e is IOException or SocketException or ObjectDisposedException or InvalidOperationException;
 
@@ -30,53 +26,30 @@ public sealed partial class MuxConnection
         }
     }
 
-    /// <summary>Until the link cannot go on.</summary>
+    /// <summary>Until the link cannot go on. It has a buffer only while there is something to read.</summary>
     private async Task ReadAsync()
     {
-        byte[]? buffer = null;
-        try
+        for (var reads = 1; ; reads++)
         {
-            for (var reads = 1; ; reads++)
+            var waiting = _stream.ReadAsync(Memory<byte>.Empty);
+            if (!waiting.IsCompleted || reads % MostReads == 0)
             {
-                if (buffer is null)
-                {
-                    Flush();
-                    await _stream.ReadAsync(Memory<byte>.Empty).ConfigureAwait(false);
-                    buffer = ArrayPool<byte>.Shared.Rent(ReadSize);
-                }
-
-                var reading = _stream.ReadAsync(buffer);
-                if (!reading.IsCompleted || reads % MostReads == 0)
-                {
-                    Flush();
-                }
-
-                var count = await reading.ConfigureAwait(false);
-                Loop = EventLoop.Current;
-                var now = _time.GetTimestamp();
-                var wasSilent = _time.GetElapsedTime(Interlocked.Exchange(ref _heard, now), now) > Silence;
-                if (count == 0)
-                {
-                    throw new MuxException(MuxCode.Lost);
-                }
-
-                if (!Receive(buffer.AsSpan(0, count)))
-                {
-                    return;
-                }
-
-                if (wasSilent)
-                {
-                    ArrayPool<byte>.Shared.Return(buffer);
-                    buffer = null;
-                }
+                Flush();
             }
-        }
-        finally
-        {
-            if (buffer is not null)
+
+            await waiting.ConfigureAwait(false);
+            using var block = BlockPool.Instance.Rent(BlockPool.BulkBlock);
+            var count = await _stream.ReadAsync(block.Memory).ConfigureAwait(false);
+            Loop = EventLoop.Current ?? Loop;
+            Volatile.Write(ref _heard, _time.GetTimestamp());
+            if (count == 0)
             {
-                ArrayPool<byte>.Shared.Return(buffer);
+                throw new MuxException(MuxCode.Lost);
+            }
+
+            if (!Receive(block.Memory.Span[..count]))
+            {
+                return;
             }
         }
     }
@@ -86,6 +59,7 @@ public sealed partial class MuxConnection
     {
         lock (_lock)
         {
+            _state.Now = _time.GetElapsedTime(0, _heard);
             _state.Receive(bytes, _received);
         }
 

@@ -112,6 +112,9 @@ internal sealed partial class MuxState
             case MuxFrameType.Ping when _frame.Detail != MuxFrame.Answer:
                 Append(_frame with { Detail = MuxFrame.Answer });
                 break;
+            case MuxFrameType.Ping:
+                _bulk.PingAnswered(Now);
+                break;
             case MuxFrameType.GoAway when _frame.Detail != (byte)MuxCode.None:
                 Failure = (MuxCode)_frame.Detail;
                 break;
@@ -138,6 +141,12 @@ internal sealed partial class MuxState
             case MuxFrameType.Data:
                 stream.PeerCredit -= _frame.Length;
                 stream.IsPeerStarved |= _frame.Detail == MuxFrame.Starved;
+                _bulk.Received(stream, _frame.Length);
+                if (_frame.Detail == MuxFrame.Starved && _bulk.WantsPing(Now))
+                {
+                    Ping(Now);
+                }
+
                 break;
             case MuxFrameType.End:
                 stream.HasPeerEnded = true;

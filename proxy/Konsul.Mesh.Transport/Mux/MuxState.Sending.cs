@@ -124,7 +124,7 @@ internal sealed partial class MuxState
         var count = Math.Min(Math.Min(data.Length, MuxFrame.MaxPayload), stream.Credit);
         var detail = stream.IsStarved ? MuxFrame.Starved : (byte)0;
         data.Span[..count].CopyTo(Append(new MuxFrame(MuxFrameType.Data, detail, (ushort)count, stream.Slot, stream.Generation)));
-        stream.IsStarved = false;
+        (stream.IsStarved, stream.Run) = (false, 0);
         stream.Credit -= count;
         if (stream.Consumed >= stream.Window / 8)
         {
@@ -145,7 +145,7 @@ internal sealed partial class MuxState
         }
     }
 
-    /// <summary>A sender that missed some gets twice as much, as long as there is some to share.</summary>
+    /// <summary>A sender that missed some gets twice as much, as long as there is some to share. A window shrinks by what is not given back.</summary>
     private void GiveBack(MuxStreamState stream)
     {
         if (stream.HasPeerEnded || stream.IsOver)
@@ -153,17 +153,17 @@ internal sealed partial class MuxState
             return;
         }
 
-        var credit = stream.Consumed;
-        if (stream.IsPeerStarved)
-        {
-            var growth = Math.Max(0, Math.Min(Math.Min(stream.Window, _limits.MaxCredit - stream.Window), _limits.SharedCredit - _shared));
-            (stream.IsPeerStarved, credit) = (false, credit + growth);
-            stream.Window += growth;
-            _shared += growth;
-        }
-
-        stream.Consumed = 0;
+        var most = Math.Max(MuxLimits.FirstCredit, Math.Min(_limits.MaxCredit, _bulk.Of(stream)));
+        var wanted = stream.IsPeerStarved ? Math.Min(stream.Window, _limits.SharedCredit - _shared) : 0;
+        var growth = Math.Max(-stream.Consumed, Math.Min(wanted, most - stream.Window));
+        var credit = stream.Consumed + growth;
+        (stream.IsPeerStarved, stream.Consumed) = (false, 0);
+        stream.Window += growth;
         stream.PeerCredit += credit;
-        BinaryPrimitives.WriteInt32BigEndian(Append(new MuxFrame(MuxFrameType.Credit, 0, sizeof(int), stream.Slot, stream.Generation)), credit);
+        _shared += growth;
+        if (credit > 0)
+        {
+            BinaryPrimitives.WriteInt32BigEndian(Append(new MuxFrame(MuxFrameType.Credit, 0, sizeof(int), stream.Slot, stream.Generation)), credit);
+        }
     }
 }

@@ -14,6 +14,7 @@ internal sealed partial class MuxState
     private readonly MuxLimits _limits;
     private readonly MuxSlots _slots = new();
     private readonly FlushBuffer _output = new();
+    private readonly BulkWindow _bulk = new();
     private int _mostStreams = MuxLimits.LeastStreams;
     private int _shared;
 
@@ -34,6 +35,9 @@ internal sealed partial class MuxState
 
     /// <summary>Whether one of both ends wants no new streams.</summary>
     public bool IsLeaving { get; private set; }
+
+    /// <summary>When the bytes came that are received next, since any fixed moment.</summary>
+    public TimeSpan Now { get; set; }
 
     public int OpenStreams => _slots.Count;
 
@@ -97,7 +101,12 @@ internal sealed partial class MuxState
     }
 
     /// <summary>Asks for a sign of life.</summary>
-    public void Ping() => Append(new MuxFrame(MuxFrameType.Ping, 0, 0, 0, 0));
+    /// <param name="now">Set when it is to be timed.</param>
+    public void Ping(TimeSpan? now = null)
+    {
+        _bulk.Pinged(now);
+        Append(new MuxFrame(MuxFrameType.Ping, 0, 0, 0, 0));
+    }
 
     /// <summary>The connection is no more: everything fails.</summary>
     public void Fail(MuxCode code, List<MuxEvent> events)

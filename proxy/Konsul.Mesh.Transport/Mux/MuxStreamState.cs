@@ -51,6 +51,9 @@ internal sealed class MuxStreamState(ushort slot, ushort generation)
     /// <summary>Bytes that were read and not given back as credit yet.</summary>
     public int Consumed { get; set; }
 
+    /// <summary>Bytes that came since this end last sent any.</summary>
+    public long Run { get; set; }
+
     /// <summary>What came and was not read yet.</summary>
     public ByteRing Received { get; } = new();
 

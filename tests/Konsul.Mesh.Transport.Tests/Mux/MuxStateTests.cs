@@ -82,6 +82,37 @@ public sealed class MuxStateTests
         Assert.Equal(0, _called.SharedCredit);
     }
 
+    [Theory]
+    [InlineData(0.1, BulkWindow.Least)]
+    [InlineData(2, 250_000)]
+    [InlineData(50, 1024 * 1024)]
+    public void SmallMessage_BesideABulkStream_HasOneRoundTripOfItAheadAtMost(double roundTripMilliseconds, int most)
+    {
+        var (bulk, small) = (Open(), Open());
+        _caller.Write(bulk, new byte[2 * Endless]);
+        var buffer = new byte[new MuxLimits().MaxCredit];
+
+        Assert.Equal(buffer.Length, RoundTrips(10, isShared: false));
+        Assert.Equal(most, RoundTrips(10, isShared: true));
+        Assert.Equal(buffer.Length, RoundTrips((BulkWindow.AloneAfter / most) + 10, isShared: false));
+
+        // Returns the bytes of bulk that were under way in the last one.
+        int RoundTrips(int count, bool isShared)
+        {
+            var underWay = 0;
+            for (var i = 0; i < count; i++)
+            {
+                _caller.Write(small, new byte[isShared ? 1 : 0]);
+                _called.Now += TimeSpan.FromMilliseconds(roundTripMilliseconds);
+                Move(_caller, _called);
+                underWay = _called.Read(_called.Streams.Single(s => s.Slot == bulk.Slot), buffer)!.Value;
+                Move(_called, _caller);
+            }
+
+            return underWay;
+        }
+    }
+
     /// <summary>What the called end sent on the last stream of a slot must not come out of the next one.</summary>
     [Fact]
     public void Slot_UsedAgainWhileItsLastStreamStillSpeaks_HearsOnlyItsOwn()

@@ -1,0 +1,52 @@
+namespace Konsul.Mesh.Transport.Connections;
+
+/// <summary>
+/// Says when the process has more memory than it should, so that new connections are refused and open ones go on, instead of all ending with
+/// the process. Gives back to the system what a peak has left behind.
+/// </summary>
+/// <param name="most">Bytes; <see cref="long.MaxValue"/> for no bound.</param>
+/// <param name="memory">Of the process.</param>
+/// <param name="pool">Trimmed now and then.</param>
+public sealed class MemoryBound(long most, IProcessMemory memory, BlockPool pool)
+{
+    /// <summary>Connections after which it is looked again, should that be sooner than the next sweep.</summary>
+    public const int LookEvery = 64;
+
+    /// <summary>Sweeps from one trim to the next, and the same above the bound. Giving back stops all requests for a full collection.</summary>
+    public const int TrimEvery = 30;
+    public const int TrimEveryAbove = 5;
+
+    /// <summary>Bytes of buffers that nobody needs any more, which show that a peak is over.</summary>
+    private const int Peak = 8 * 1024 * 1024;
+    private volatile bool _isReached;
+    private uint _asked;
+    private int _sweeps;
+
+    /// <summary>Asked for each new connection.</summary>
+    public bool Admits()
+    {
+        if (Interlocked.Increment(ref _asked) % LookEvery == 0)
+        {
+            Look();
+        }
+
+        return !_isReached;
+    }
+
+    /// <summary>Once a second, never on an event loop.</summary>
+    public void Sweep()
+    {
+        if (++_sweeps >= (_isReached ? TrimEveryAbove : TrimEvery))
+        {
+            _sweeps = 0;
+            if (pool.Trim() >= Peak || _isReached)
+            {
+                memory.GiveBack();
+            }
+        }
+
+        Look();
+    }
+
+    private void Look() => _isReached = most != long.MaxValue && memory.PrivateBytes() > most;
+}

@@ -1,0 +1,56 @@
+namespace Konsul.Mesh.Transport.Mux;
+
+/// <summary>
+/// Keeps a bulk transfer from queueing up in front of the small messages of its link (docs/kmux.md, "Fairness"). Taking turns at the sender is not
+/// enough: all that a stream has credit for may lie in the kernel's buffers, and the next frame behind it. So while others use the link, the window
+/// of a bulk stream is what one round trip needs. Pure.
+/// </summary>
+internal sealed class BulkWindow
+{
+    /// <summary>Bytes that must come on a stream, with none sent on it, before it is bulk.</summary>
+    public const int BulkAfter = 1024 * 1024;
+
+    /// <summary>Bytes of bulk with nothing else between them, after which it has the link to itself again.</summary>
+    public const int AloneAfter = 16 * 1024 * 1024;
+
+    public const int Least = 64 * 1024;
+
+    /// <summary>The rate that a window is cut for: 1 Gbit/s.</summary>
+    private const double BytesPerSecond = 125e6;
+    private static readonly TimeSpan MeasureEvery = TimeSpan.FromMilliseconds(10);
+    private bool _wasBulk;
+    private int _sharedFor;
+    private int _pings;
+    private TimeSpan? _pingedAt;
+    private TimeSpan _nextPing;
+    private TimeSpan? _roundTrip;
+
+    /// <summary>The most that the window of a stream should be now, bytes.</summary>
+    public int Of(MuxStreamState stream) =>
+        stream.Run < BulkAfter || _sharedFor <= 0 ? int.MaxValue : (int)Math.Clamp((_roundTrip?.TotalSeconds ?? 0) * BytesPerSecond, Least, int.MaxValue);
+
+    /// <summary>A DATA frame has come.</summary>
+    public void Received(MuxStreamState stream, int bytes)
+    {
+        var isBulk = (stream.Run += bytes) >= BulkAfter;
+        _sharedFor = isBulk ? Math.Max(0, _sharedFor - bytes) : _wasBulk ? AloneAfter : _sharedFor;
+        _wasBulk = isBulk;
+    }
+
+    /// <summary>Whether a PING should be sent now to time it. The kernel's own figure would end at the first mesh gateway.</summary>
+    public bool WantsPing(TimeSpan now) => _pings == 0 && now >= _nextPing;
+
+    /// <param name="now">Null for one that is not timed.</param>
+    public void Pinged(TimeSpan? now) => (_pings, _pingedAt) = (_pings + 1, now);
+
+    /// <summary>The shortest time counts: longer ones have waited in the very queue that is to be avoided.</summary>
+    public void PingAnswered(TimeSpan now)
+    {
+        if (now - _pingedAt is { } took && (_roundTrip is null || took < _roundTrip))
+        {
+            _roundTrip = took;
+        }
+
+        (_pings, _pingedAt, _nextPing) = (Math.Max(0, _pings - 1), null, now + MeasureEvery);
+    }
+}

@@ -1,0 +1,65 @@
+using Konsul.Mesh.Transport.Connections;
+
+namespace Konsul.Mesh.Transport.Tests.Connections;
+
+public sealed class MemoryBoundTests : IProcessMemory
+{
+    private readonly BlockPool _pool = new();
+    private long _inUse;
+    private long _garbage;
+
+    [Fact]
+    public void Admits_InABurstBetweenTwoSweeps_RefusesSoonAfterTheBound()
+    {
+        var bound = new MemoryBound(1000, this, _pool);
+
+        while (bound.Admits() && _inUse < 10_000)
+        {
+            _inUse++;
+        }
+
+        Assert.InRange(_inUse, 1000, 1000 + MemoryBound.LookEvery);
+    }
+
+    [Fact]
+    public void Sweep_WhenGarbageAloneIsAboveTheBound_DoesNotRefuseForEver()
+    {
+        var bound = new MemoryBound(1000, this, _pool);
+        _garbage = 2000;
+        Sweep(bound, 1);
+        Assert.False(bound.Admits());
+
+        Sweep(bound, MemoryBound.TrimEveryAbove);
+
+        Assert.True(bound.Admits());
+    }
+
+    [Fact]
+    public void Sweep_AfterAPeak_GivesBackAllButWhatIsStillNeeded()
+    {
+        var bound = new MemoryBound(long.MaxValue, this, _pool);
+        _garbage = 1;
+        UseBlocks(200);
+        Sweep(bound, MemoryBound.TrimEvery);
+        Assert.Equal((200, 1), (_pool.Kept, _garbage));
+
+        UseBlocks(3);
+        Sweep(bound, MemoryBound.TrimEvery);
+
+        Assert.Equal((3, 0, 0), (_pool.Kept, _pool.Lent, _garbage));
+    }
+
+    long IProcessMemory.PrivateBytes() => _inUse + _garbage;
+
+    void IProcessMemory.GiveBack() => _garbage = 0;
+
+    private static void Sweep(MemoryBound bound, int times)
+    {
+        for (var i = 0; i < times; i++)
+        {
+            bound.Sweep();
+        }
+    }
+
+    private void UseBlocks(int atOnce) => Enumerable.Range(0, atOnce).Select(_ => _pool.Rent(BlockPool.BulkBlock)).ToList().ForEach(b => b.Dispose());
+}
