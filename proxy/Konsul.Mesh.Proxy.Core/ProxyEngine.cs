@@ -5,6 +5,7 @@ using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Proxy.Core.Authorization;
 using Konsul.Mesh.Proxy.Core.Authorization.Tokens;
 using Konsul.Mesh.Proxy.Core.Capture;
+using Konsul.Mesh.Proxy.Core.FastLane;
 using Konsul.Mesh.Proxy.Core.Gateway;
 using Konsul.Mesh.Proxy.Core.Http;
 using Konsul.Mesh.Proxy.Core.Identity;
@@ -82,17 +83,19 @@ public sealed partial class ProxyEngine : IAsyncDisposable
         _redis = options.Redis is { } redis ? new RedisLink(redis, clock, chance, metrics.Redis, log) : null;
         _budgets = _redis is null ? null : new RedisBudgets(_redis, chance);
         var limits = new RateLimiter(_budgets, clock, metrics, log, options.TrustedHops);
+        var loops = new EventLoopOptions { Count = options.EventLoops, ArePinned = options.PinEventLoops, Time = clock };
         _engine = new EngineContext(options, clock, chance, log, _identity, gatekeeper, tokens, limits, metrics)
         {
-            Sockets = _sockets = SocketTransport.Create(options.EventLoops > 0 ? new EventLoopOptions { Count = options.EventLoops } : null, log),
+            Sockets = _sockets = SocketTransport.Create(options.EventLoops > 0 ? loops : null, log),
             Sessions = _redis is not null && options.SessionLifetime > TimeSpan.Zero ? new GatewaySessions(_redis, options.SessionLifetime, metrics.Sessions) : null,
         };
         _services = ForwarderServices();
         _app = new AppPool(options, _sockets, clock);
         _exposed = new AppPool(options, _sockets, clock);
-        _http = new HttpEngine(options, loggers, clock, _engine.Arrivals);
-        _forwarding = Forwarding(_services.GetRequiredService<IHttpForwarder>());
-        _outbound = new OutboundHandler(_engine, _http);
+        _http = new HttpEngine(_engine, loggers);
+        var router = new RequestRouter(host => _model.Route(host));
+        _forwarding = Forwarding(_services.GetRequiredService<IHttpForwarder>(), router);
+        _outbound = new OutboundHandler(_engine, _http, new PeerLane(_engine, router));
         _inbound = new InboundHandler(_engine, _http, _app, _outbound, outside);
         _ingress = new IngressHandler(_engine, _outbound);
         _passing = new PassingHandler(_engine, _outbound);
@@ -203,10 +206,9 @@ public sealed partial class ProxyEngine : IAsyncDisposable
         _writer.Dispose();
     }
 
-    private HttpForwarding Forwarding(IHttpForwarder forwarder)
+    private HttpForwarding Forwarding(IHttpForwarder forwarder, RequestRouter router)
     {
         var config = new ForwarderConfigs(_engine.Options.RequestIdleTimeout);
-        var router = new RequestRouter(host => _model.Route(host));
         var peers = new PeerForwarding(_engine, router, new PeerAttempts(_engine, forwarder, config));
         return new HttpForwarding(_engine, new AppForwarding(_engine, forwarder, _app, config, peers), peers, new ExposedForwarding(forwarder, _exposed, config));
     }
@@ -297,6 +299,7 @@ public sealed partial class ProxyEngine : IAsyncDisposable
     {
         _engine.Gatekeeper.Sweep();
         _engine.Limits.Sweep();
+        _engine.Memory.Sweep();
         _files.Refresh();
         RetireStaleLinks();
         foreach (var cluster in _model.Clusters.Values)

@@ -17,11 +17,17 @@ public sealed record ProxyEngineOptions
     /// <summary>Event loops that carry connections, where the system has epoll; 0: the runtime's own engine and thread pool do. Default: one per core.</summary>
     public int EventLoops { get; init; } = Environment.ProcessorCount;
 
+    /// <summary>Whether each event loop stays on one core. Default no.</summary>
+    public bool PinEventLoops { get; init; }
+
     /// <summary>Open connections per listener; more are closed at once. Default 16384.</summary>
     public int MaxConnectionsPerListener { get; init; } = 16384;
 
-    /// <summary>Connections that wait in the kernel for accept. Default 512.</summary>
-    public int ListenBacklog { get; init; } = 512;
+    /// <summary>Private memory of the process, bytes, above which new connections are closed at once. Default unlimited.</summary>
+    public long MaxMemoryBytes { get; init; } = long.MaxValue;
+
+    /// <summary>Connections that wait in the kernel for accept. Default 4096.</summary>
+    public int ListenBacklog { get; init; } = 4096;
 
     /// <summary>How long a client may be silent before its protocol is taken for TCP where it is not declared. Default 200 ms.</summary>
     public TimeSpan DetectionTimeout { get; init; } = TimeSpan.FromMilliseconds(200);
@@ -47,8 +53,8 @@ public sealed record ProxyEngineOptions
     /// <summary>HTTP/1.1 connections to the local app in use at the same time; requests beyond wait their turn. Default unlimited.</summary>
     public int MaxLocalConnections { get; init; } = int.MaxValue;
 
-    /// <summary>Unused HTTP/1.1 connections to the local app that are kept. Default 512.</summary>
-    public int MaxIdleLocalConnections { get; init; } = 512;
+    /// <summary>Unused HTTP/1.1 connections to the local app that are kept. Default 4096.</summary>
+    public int MaxIdleLocalConnections { get; init; } = 4096;
 
     /// <summary>How long a body waits for the app's 100 (Continue) where the client asked for it. Default 1 s.</summary>
     public TimeSpan LocalContinueTimeout { get; init; } = TimeSpan.FromSeconds(1);
@@ -62,8 +68,8 @@ public sealed record ProxyEngineOptions
     /// <summary>Whether kmux/1 is spoken with sidecars that know it (docs/kmux.md); with all others HTTP/2 is. Default yes.</summary>
     public bool UseKmux { get; init; } = true;
 
-    /// <summary>Whether plain requests go from hop to hop past the HTTP engine, which changes nothing but what they cost. Default yes.</summary>
-    public bool UseFastLane { get; init; } = true;
+    /// <summary>No request takes a faster lane than this, which changes nothing but what it costs. Default <see cref="Lane.Fast"/>.</summary>
+    public Lane FastestLane { get; init; } = Lane.Fast;
 
     /// <summary>Connections to each peer over which requests are spread: one lock and one read loop each. Over kmux/1 unless it is one, each event loop that has requests opens its own. Default 2.</summary>
     public int ConnectionsPerPeer { get; init; } = 2;

@@ -1,9 +1,6 @@
-using System.Buffers;
 using System.Net.Sockets;
-using System.Text;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Intentions;
-using Konsul.Mesh.Telemetry.Prometheus;
 using Konsul.Mesh.TestKit;
 using Konsul.Mesh.TestKit.Apps;
 
@@ -56,9 +53,7 @@ public sealed class MetricsTests
 
     private static Task ShowsAsync(Sidecar sidecar, string name, params string[] parts) => Eventually.HoldsAsync($"{name} {string.Join(' ', parts)}", () =>
     {
-        var buffer = new ArrayBufferWriter<byte>();
-        PrometheusText.Write(sidecar.Registry, buffer, ExpositionFormat.Text);
-        var lines = Encoding.UTF8.GetString(buffer.WrittenSpan).Split('\n').Where(l => l.StartsWith(name, StringComparison.Ordinal)).ToList();
+        var lines = sidecar.MetricLines(name);
         return Task.FromResult(
             lines.Any(l => parts.All(p => p[0] == ' ' ? l.EndsWith(p, StringComparison.Ordinal) : l.Contains(p, StringComparison.Ordinal)))
                 ? null

@@ -1,6 +1,8 @@
+using System.Buffers;
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Net;
+using System.Text;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Model.Intentions;
@@ -8,13 +10,15 @@ using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Proxy.Core.Gateway;
 using Konsul.Mesh.Telemetry.Families;
 using Konsul.Mesh.Telemetry.Metrics;
+using Konsul.Mesh.Telemetry.Prometheus;
 using Konsul.Mesh.TestKit;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Konsul.Mesh.Proxy.Core.Tests;
 
 /// <summary>An engine with an identity and a snapshot that grows by small steps, as a control plane would make it. With KONSUL_KMUX=false in the environment
-/// tests that do not choose have HTTP/2 between their sidecars, with KONSUL_EVENT_LOOPS=0 the thread pool carries the connections.</summary>
+/// tests that do not choose have HTTP/2 between their sidecars, with KONSUL_EVENT_LOOPS=0 the thread pool carries the connections, with
+/// KONSUL_FASTEST_LANE=direct or pipeline no request takes a faster one.</summary>
 internal sealed class Sidecar : IAsyncDisposable
 {
     private static readonly bool UsesKmux = Environment.GetEnvironmentVariable("KONSUL_KMUX") != "false";
@@ -52,6 +56,7 @@ internal sealed class Sidecar : IAsyncDisposable
         LocalConnectTimeout = Long,
         LocalIdleTimeout = Long,
         UseKmux = UsesKmux,
+        FastestLane = Enum.Parse<Lane>(Environment.GetEnvironmentVariable("KONSUL_FASTEST_LANE") ?? nameof(Lane.Fast), ignoreCase: true),
     };
 
     public string Service { get; }
@@ -148,6 +153,17 @@ internal sealed class Sidecar : IAsyncDisposable
 
     public Task SetEndpointsAsync(string destination, params (string Id, int Port)[] endpoints) =>
         MustApplyAsync(s => s with { Endpoints = s.Endpoints.SetItem($"{destination}.default.dc1", Endpoints(endpoints)) });
+
+    /// <summary>The lines of its metrics that begin so.</summary>
+    public List<string> MetricLines(string name)
+    {
+        var buffer = new ArrayBufferWriter<byte>();
+        PrometheusText.Write(_registry, buffer, ExpositionFormat.Text);
+        return [.. Encoding.UTF8.GetString(buffer.WrittenSpan).Split('\n').Where(l => l.StartsWith(name, StringComparison.Ordinal)).Order(StringComparer.Ordinal)];
+    }
+
+    /// <summary>Requests that have ended in it.</summary>
+    public long RequestsIn(Lane lane) => Metrics.Lanes.Requests(lane.ToString().ToLowerInvariant()).Value;
 
     public int Port(string listener) => Engine.Describe().Listeners.Single(l => l.Name == listener).Port;
 

@@ -17,6 +17,7 @@ public sealed class MeshMetrics(MetricRegistry registry)
     private readonly Lazy<RedisMetrics> _redis = new(() => new RedisMetrics(registry));
     private readonly Lazy<SessionMetrics> _sessions = new(() => new SessionMetrics(registry));
     private readonly Lazy<BoundMetrics> _bounds = new(() => new BoundMetrics(registry));
+    private readonly Lazy<LaneMetrics> _lanes = new(() => new LaneMetrics(registry));
     private readonly Lazy<SnapshotMetrics> _snapshot = new(() => new SnapshotMetrics(registry));
     private readonly Lazy<DiscoveryMetrics> _discovery = new(() => new DiscoveryMetrics(registry));
     private readonly Lazy<CaMetrics> _ca = new(() => new CaMetrics(registry));
@@ -46,6 +47,8 @@ public sealed class MeshMetrics(MetricRegistry registry)
     public SessionMetrics Sessions => _sessions.Value;
 
     public BoundMetrics Bounds => _bounds.Value;
+
+    public LaneMetrics Lanes => _lanes.Value;
 
     public SnapshotMetrics Snapshot => _snapshot.Value;
 

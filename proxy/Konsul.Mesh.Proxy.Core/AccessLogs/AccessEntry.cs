@@ -1,14 +1,11 @@
 using Konsul.Mesh.Proxy.Core.Http;
-using Microsoft.AspNetCore.Http;
 
 namespace Konsul.Mesh.Proxy.Core.AccessLogs;
 
-/// <summary>A request that has just ended. Good until its context is used again.</summary>
+/// <summary>What one line is made of.</summary>
+/// <param name="Ended">The request.</param>
 /// <param name="Start">When it came.</param>
-/// <param name="Duration">Until now.</param>
-internal readonly record struct AccessEntry(RequestContext Context, DateTimeOffset Start, TimeSpan Duration)
+internal sealed record AccessEntry(EndedRequest Ended, DateTimeOffset Start)
 {
-    public HttpRequest Request => Context.Http.Request;
-
-    public HttpResponse Response => Context.Http.Response;
+    public IRequestView Request => Ended.Request;
 }

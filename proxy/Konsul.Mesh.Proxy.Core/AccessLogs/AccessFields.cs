@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Net;
 using Konsul.Mesh.Telemetry.Families;
-using Microsoft.AspNetCore.Http;
 
 namespace Konsul.Mesh.Proxy.Core.AccessLogs;
 
@@ -15,46 +14,39 @@ internal static class AccessFields
     public static Func<AccessEntry, string?> Find(string name, string argument) => name switch
     {
         "START_TIME" => e => e.Start.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture),
-        "DURATION" => e => Text((long)e.Duration.TotalMilliseconds),
+        "DURATION" => e => Text((long)e.Ended.Duration.TotalMilliseconds),
         "PROTOCOL" => e => e.Request.Protocol,
-        "RESPONSE_CODE" => e => Text(e.Response.StatusCode),
-        "RESPONSE_FLAGS" => e => e.Context.Flag == ResponseFlag.None ? null : e.Context.Flag.ToString(),
-        "BYTES_RECEIVED" => e => Text(e.Request.ContentLength ?? 0),
-        "BYTES_SENT" => e => Text(e.Response.ContentLength ?? 0),
-        "UPSTREAM_CLUSTER" => e => e.Context.Cluster?.Model.Config.Name,
+        "RESPONSE_CODE" => e => Text(e.Ended.Status),
+        "RESPONSE_FLAGS" => e => e.Ended.Flag == ResponseFlag.None ? null : e.Ended.Flag.ToString(),
+        "BYTES_RECEIVED" => e => Text(e.Ended.BytesReceived),
+        "BYTES_SENT" => e => Text(e.Ended.BytesSent),
+        "UPSTREAM_CLUSTER" => e => e.Ended.Cluster?.Model.Config.Name,
         "UPSTREAM_HOST" => UpstreamHost,
-        "DOWNSTREAM_REMOTE_ADDRESS" => e => e.Context.Connection.Remote?.ToString(),
-        "DOWNSTREAM_REMOTE_ADDRESS_WITHOUT_PORT" => e => (e.Context.Connection.Remote as IPEndPoint)?.Address.ToString(),
-        "DOWNSTREAM_LOCAL_ADDRESS" => e => e.Context.Connection.Listener.Address.ToString(),
-        "DOWNSTREAM_PEER_URI_SAN" => e => e.Context.Connection.Peer?.ToString(),
-        "REQUESTED_SERVER_NAME" => e => e.Context.Connection.ServerName,
+        "DOWNSTREAM_REMOTE_ADDRESS" => e => e.Request.Connection.Remote?.ToString(),
+        "DOWNSTREAM_REMOTE_ADDRESS_WITHOUT_PORT" => e => (e.Request.Connection.Remote as IPEndPoint)?.Address.ToString(),
+        "DOWNSTREAM_LOCAL_ADDRESS" => e => e.Request.Connection.Listener.Address.ToString(),
+        "DOWNSTREAM_PEER_URI_SAN" => e => e.Request.Connection.Peer?.ToString(),
+        "REQUESTED_SERVER_NAME" => e => e.Request.Connection.ServerName,
         "REQ" => Header(argument, OfRequest),
-        "RESP" => Header(argument, static (e, header) => Text(e.Response.Headers, header)),
+        "RESP" => Header(argument, header => e => e.Request.AnswerHeader(header)),
         _ => static _ => null,
     };
 
-    private static Func<AccessEntry, string?> Header(string argument, Func<AccessEntry, string, string?> find)
-    {
-        var names = argument.Split('?', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
-        return e => names.Select(n => find(e, n)).FirstOrDefault(v => v is not null);
-    }
+    private static Func<AccessEntry, string?> Header(string argument, Func<string, Func<AccessEntry, string?>> find) =>
+        argument.Split('?', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
+            .Select(find).DefaultIfEmpty(static _ => null).Aggregate((first, second) => e => first(e) ?? second(e));
 
-    private static string? OfRequest(AccessEntry entry, string header) => header.ToUpperInvariant() switch
+    private static Func<AccessEntry, string?> OfRequest(string header) => header.ToUpperInvariant() switch
     {
-        ":METHOD" => entry.Request.Method,
-        ":PATH" => entry.Context.Target.Text,
-        ":AUTHORITY" => entry.Request.Host.Value,
-        ":SCHEME" => entry.Request.Scheme,
-        _ => Text(entry.Request.Headers, header),
+        ":METHOD" => e => e.Request.Method,
+        ":PATH" => e => e.Request.Target.Text,
+        ":AUTHORITY" => e => e.Request.Header("Host"),
+        ":SCHEME" => e => e.Request.Scheme,
+        _ => e => e.Request.Header(header),
     };
 
-    /// <summary>The last one that was asked; the context remembers that of an earlier request too.</summary>
     private static string? UpstreamHost(AccessEntry entry) =>
-        entry.Context.Cluster is not null && entry.Context.Attempts.Started >= entry.Context.Started && entry.Context.Attempts.Endpoint is { } asked
-            ? string.Create(CultureInfo.InvariantCulture, $"{asked.Endpoint.Address}:{asked.Endpoint.Port}")
-            : null;
-
-    private static string? Text(IHeaderDictionary headers, string name) => headers.TryGetValue(name, out var values) && values.Count > 0 ? values.ToString() : null;
+        entry.Ended.Endpoint?.Endpoint is { } asked ? string.Create(CultureInfo.InvariantCulture, $"{asked.Address}:{asked.Port}") : null;
 
     private static string Text(long number) => number.ToString(CultureInfo.InvariantCulture);
 }

@@ -30,12 +30,11 @@ internal sealed class AccessLog(TimeProvider time, MetricRegistry metrics) : IDi
         old?.Lines.Dispose();
     }
 
-    public void Write(RequestContext request)
+    public void Write(in EndedRequest request)
     {
         if (_target is { } target)
         {
-            var duration = time.GetElapsedTime(request.Started);
-            target.Lines.Write(target.Format(new AccessEntry(request, time.GetUtcNow() - duration, duration)));
+            target.Lines.Write(target.Format(new AccessEntry(request, time.GetUtcNow() - request.Duration)));
         }
     }
 

@@ -19,6 +19,9 @@ internal static class AccessLogFormat
 
     private static readonly JsonWriterOptions Relaxed = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
+    [ThreadStatic]
+    private static ArrayBufferWriter<byte>? _line;
+
     public static Func<AccessEntry, string> Of(AccessLogsConfig config)
     {
         if (config.TextFormat.Length > 0)
@@ -30,7 +33,8 @@ internal static class AccessLogFormat
         var write = Compile(config.JsonFormat);
         return entry =>
         {
-            var buffer = new ArrayBufferWriter<byte>(512);
+            var buffer = _line ??= new ArrayBufferWriter<byte>();
+            buffer.ResetWrittenCount();
             using (var json = new Utf8JsonWriter(buffer, Relaxed))
             {
                 write(json, entry);
@@ -59,7 +63,7 @@ internal static class AccessLogFormat
         switch (element.ValueKind)
         {
             case JsonValueKind.Object:
-                var members = element.EnumerateObject().Select(m => (m.Name, Write: Compile(m.Value))).ToArray();
+                var members = element.EnumerateObject().Select(m => (Name: JsonEncodedText.Encode(m.Name, Relaxed.Encoder), Write: Compile(m.Value))).ToArray();
                 return (json, entry) =>
                 {
                     json.WriteStartObject();

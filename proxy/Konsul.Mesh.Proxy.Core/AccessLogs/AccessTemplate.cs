@@ -21,6 +21,7 @@ internal sealed partial class AccessTemplate
         }
 
         _parts.Add((format[at..], null, 0));
+        _parts.RemoveAll(p => p is { Text: "", Field: null });
     }
 
     /// <summary>Whether it is one number and nothing else.</summary>
@@ -28,14 +29,25 @@ internal sealed partial class AccessTemplate
 
     public string Of(AccessEntry entry)
     {
-        var text = new StringBuilder();
-        foreach (var (literal, field, length) in _parts)
+        if (_parts.Count == 1)
         {
-            var value = field is null ? literal : field(entry) is { Length: > 0 } found ? found : "-";
-            text.Append(field is null || value.Length <= length ? value : value[..length]);
+            return PartOf(entry, 0);
+        }
+
+        var text = new StringBuilder();
+        for (var i = 0; i < _parts.Count; i++)
+        {
+            text.Append(PartOf(entry, i));
         }
 
         return text.ToString();
+    }
+
+    private string PartOf(AccessEntry entry, int index)
+    {
+        var (literal, field, length) = _parts[index];
+        var value = field is null ? literal : field(entry) is { Length: > 0 } found ? found : "-";
+        return field is null || value.Length <= length ? value : value[..length];
     }
 
     [GeneratedRegex(@"%(?<name>[A-Z0-9_]+)(\((?<argument>[^)%]*)\))?(:(?<length>[0-9]{1,6}))?%", RegexOptions.ExplicitCapture)]

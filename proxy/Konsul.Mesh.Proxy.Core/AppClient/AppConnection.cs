@@ -124,21 +124,7 @@ internal sealed class AppConnection(Stream stream, int maxHeadBytes)
     /// <summary>Receives into the caller's memory; only while nothing is unread. Empty memory waits until there is something.</summary>
     public ValueTask<int> ReceiveAsync(Memory<byte> destination) => stream.ReadAsync(destination);
 
-    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
-    public async ValueTask SendAsync(ReadOnlyMemory<byte> bytes)
-    {
-        if (_isFirstSend)
-        {
-            (_isFirstSend, _isUnseen) = (false, true);
-            bytes = bytes[await SendSomeAsync(bytes).ConfigureAwait(false)..];
-            _isUnseen = IsClosedByNow(stream);
-        }
-
-        if (!bytes.IsEmpty)
-        {
-            await stream.WriteAsync(bytes).ConfigureAwait(false);
-        }
-    }
+    public ValueTask SendAsync(ReadOnlyMemory<byte> bytes) => _isFirstSend ? SendFirstAsync(bytes) : stream.WriteAsync(bytes);
 
     /// <summary>Begins to watch an idle connection.</summary>
     /// <returns>False when it is of no more use.</returns>
@@ -191,6 +177,22 @@ internal sealed class AppConnection(Stream stream, int maxHeadBytes)
         if (!_receiving)
         {
             _block.Dispose();
+        }
+        else if (_armed)
+        {
+            _pending.ConfigureAwait(false).GetAwaiter().UnsafeOnCompleted(_block.Dispose);
+        }
+    }
+
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
+    private async ValueTask SendFirstAsync(ReadOnlyMemory<byte> bytes)
+    {
+        (_isFirstSend, _isUnseen) = (false, true);
+        bytes = bytes[await SendSomeAsync(bytes).ConfigureAwait(false)..];
+        _isUnseen = IsClosedByNow(stream);
+        if (!bytes.IsEmpty)
+        {
+            await stream.WriteAsync(bytes).ConfigureAwait(false);
         }
     }
 

@@ -15,6 +15,7 @@ internal sealed class AppExchange(AppHandler pool, AppConnection connection, Can
     private const int MaxInterim = 32;
     private readonly Lock _lock = connection.Gate;
     private CancellationTokenRegistration _registration;
+    private CancellationTokenRegistration _limit;
     private Action? _stopBody;
     private TaskCompletionSource? _continue;
     private Task? _reading;
@@ -54,7 +55,7 @@ internal sealed class AppExchange(AppHandler pool, AppConnection connection, Can
     /// <summary>Sends the head, and begins with the body beside it.</summary>
     public ValueTask BeginAsync(HttpRequestMessage request, TimeProvider time)
     {
-        _registration = cancellation.UnsafeRegister(static c => ((AppConnection)c!).Abort(), connection);
+        _registration = AbortAt(cancellation);
         connection.BeginRequest(onlyOnce: request.Content is not null || !AppHandler.IsIdempotent(request.Method));
         _interim = WholeMessage.InterimOf(request);
 
@@ -76,15 +77,15 @@ internal sealed class AppExchange(AppHandler pool, AppConnection connection, Can
         return ValueTask.CompletedTask;
     }
 
-    /// <summary>Sends a request that is there as a whole.</summary>
-    /// <param name="request">From the shared array pool; owned from here on.</param>
-    /// <param name="count">Bytes in it.</param>
+    /// <summary>Sends a request that is there as a whole; <see cref="RequestEnded"/> must follow.</summary>
+    /// <param name="request">Head and body.</param>
     /// <param name="onlyOnce">Whether it is not simply sent again.</param>
-    public ValueTask BeginAsync(byte[] request, int count, bool onlyOnce)
+    /// <param name="limit">Ends the connection when the request's time is up.</param>
+    public ValueTask BeginAsync(ReadOnlyMemory<byte> request, bool onlyOnce, CancellationToken limit)
     {
-        _registration = cancellation.UnsafeRegister(static c => ((AppConnection)c!).Abort(), connection);
+        (_registration, _limit) = (AbortAt(cancellation), AbortAt(limit));
         connection.BeginRequest(onlyOnce);
-        return SendHeadAsync(request, count, isWhole: true);
+        return connection.SendAsync(request);
     }
 
     /// <summary>Reads until the head of the final answer; begun already if the body had to wait for it.</summary>
@@ -160,6 +161,13 @@ internal sealed class AppExchange(AppHandler pool, AppConnection connection, Can
         connection.Consume(length);
         _keepAlive = keepsAlive;
         AnswerEnded(whole: true);
+    }
+
+    /// <summary>The body behind a head that was consumed, without its trailers.</summary>
+    public ResponseBody Body(BodyFraming framing, long length, bool keepsAlive)
+    {
+        _keepAlive = keepsAlive;
+        return new ResponseBody(this, framing, length, response: null);
     }
 
     /// <summary>Makes the message of the head that was read.</summary>
@@ -271,7 +279,7 @@ internal sealed class AppExchange(AppHandler pool, AppConnection connection, Can
     /// <summary>What the caller is told: a cancellation if it was one.</summary>
     public Exception Translate(Exception e)
     {
-        if (cancellation.IsCancellationRequested || connection.IsOverdue)
+        if (cancellation.IsCancellationRequested || _limit.Token.IsCancellationRequested || connection.IsOverdue)
         {
             return new OperationCanceledException("The request was given up.", e, cancellation);
         }
@@ -283,10 +291,12 @@ internal sealed class AppExchange(AppHandler pool, AppConnection connection, Can
         };
     }
 
+    private CancellationTokenRegistration AbortAt(CancellationToken token) => token.UnsafeRegister(static c => ((AppConnection)c!).Abort(), connection);
+
     private void Release(bool reuse)
     {
         // A callback that runs, or ran, has closed the socket.
-        var intact = !cancellation.CanBeCanceled || _registration.Unregister();
+        var intact = (!cancellation.CanBeCanceled || _registration.Unregister()) & (_limit == default || _limit.Unregister());
         if (reuse && intact && connection.Unread.IsEmpty)
         {
             pool.Return(connection);

@@ -46,6 +46,9 @@ internal sealed class AppHandler : HttpMessageHandler
     /// <summary>Where a connection would be that is opened now. Default: the event loop that asks.</summary>
     public Func<EventLoop?> Nearest { get; init; } = static () => EventLoop.Current;
 
+    /// <summary>Set where a new connection may be had at once, as a stream of a link; gives null when not.</summary>
+    public Func<Stream?>? TryOpen { get; init; }
+
     public TimeSpan ContinueTimeout => _options.LocalContinueTimeout;
 
     public int IdleCount => _idle.Count;
@@ -66,20 +69,21 @@ internal sealed class AppHandler : HttpMessageHandler
     /// <summary>A request that was begun on a connection goes on as a message: its answer, or its failure, becomes that of the message.</summary>
     public static void GoOn(HttpRequestMessage request, AppExchange begun) => request.Options.Set(BegunKey, begun);
 
-    /// <summary>An exchange for a request that is there as a whole, on a connection that is open already.</summary>
+    /// <summary>An exchange for a request that is there as a whole, on a connection that needs no waiting.</summary>
     /// <param name="onlyOnce">Whether the request is not simply sent again.</param>
     /// <param name="cancellation">Ends the connection.</param>
     /// <returns>Null when there is none, or there are places to wait for.</returns>
-    public AppExchange? TryBegin(bool onlyOnce, CancellationToken cancellation)
-    {
-        if (_places is not null || !_idle.TryTake(onlyOnce ? SurelyOpen : _options.LocalIdleTimeout, Home, out var connection))
-        {
-            return null;
-        }
+    public AppExchange? TryBegin(bool onlyOnce, CancellationToken cancellation) =>
+        _places is not null ? null
+        : _idle.TryTake(onlyOnce ? SurelyOpen : _options.LocalIdleTimeout, Home, out var connection) ? Begin(connection, cancellation)
+        : TryOpen?.Invoke() is { } stream ? Begin(new AppConnection(stream, _options.MaxResponseHeadBytes), cancellation)
+        : null;
 
-        _watch.Begin(connection);
-        return new AppExchange(this, connection, cancellation);
-    }
+    /// <summary>The same on a new connection.</summary>
+    /// <returns>Null when there are places to wait for.</returns>
+    /// <exception cref="DialException">It cannot be opened.</exception>
+    public async ValueTask<AppExchange?> DialAsync(CancellationToken cancellation) =>
+        _places is null ? Begin(new AppConnection(await _dial(cancellation).ConfigureAwait(false), _options.MaxResponseHeadBytes), cancellation) : null;
 
     public void Return(AppConnection connection)
     {
@@ -162,6 +166,12 @@ internal sealed class AppHandler : HttpMessageHandler
     private static bool MayRepeat(HttpRequestMessage request, AppExchange exchange) =>
         !exchange.HasAnswerBegun && !exchange.IsContentTouched && !exchange.Connection.IsOverdue
         && (exchange.Connection.IsUnseen || (IsIdempotent(request.Method) && !exchange.Connection.TellsUnseen));
+
+    private AppExchange Begin(AppConnection connection, CancellationToken cancellation)
+    {
+        _watch.Begin(connection);
+        return new AppExchange(this, connection, cancellation);
+    }
 
     private async ValueTask<AppConnection> TakeAsync(HttpRequestMessage request, bool fresh, CancellationToken cancellation)
     {

@@ -40,9 +40,9 @@ internal sealed class IdleConnections : IDisposable
     /// <param name="connection">The one used last.</param>
     public bool TryTake(TimeSpan longest, EventLoop? home, [NotNullWhen(true)] out AppConnection? connection)
     {
-        while (TryPop(longest, home, out connection))
+        while (TryPop(longest < _timeout ? longest : _timeout, home, out connection))
         {
-            if (!IsOver(connection))
+            if (!connection.IsStale)
             {
                 connection.IsReused = true;
                 return true;
@@ -112,7 +112,7 @@ internal sealed class IdleConnections : IDisposable
                 last--;
             }
 
-            if (last < 0 || _time.GetElapsedTime(_stack[last].IdleSince) > longest)
+            if (last < 0 || _time.GetElapsedTime(_stack[last].IdleSince) >= longest)
             {
                 connection = null;
                 return false;
@@ -135,7 +135,7 @@ internal sealed class IdleConnections : IDisposable
             if (_stack.Exists(IsOver))
             {
                 over = _stack.FindAll(IsOver);
-                _stack.RemoveAll(over.Contains);
+                _stack.RemoveAll(over.ToHashSet().Contains);
             }
         }
 

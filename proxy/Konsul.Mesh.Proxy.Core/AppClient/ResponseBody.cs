@@ -12,7 +12,7 @@ internal sealed class ResponseBody : ReadOnlyStream
     private readonly AppExchange _exchange;
     private readonly AppConnection _connection;
     private readonly BodyFraming _framing;
-    private readonly HttpResponseMessage _response;
+    private readonly HttpResponseMessage? _response;
     private readonly ChunkedDecoder? _chunks;
     private long _left;
     private bool _ended;
@@ -21,8 +21,8 @@ internal sealed class ResponseBody : ReadOnlyStream
     /// <param name="exchange">Is told when the body has ended.</param>
     /// <param name="framing">How its end is known.</param>
     /// <param name="length">Where the framing is by length.</param>
-    /// <param name="response">Gets the trailers.</param>
-    public ResponseBody(AppExchange exchange, BodyFraming framing, long length, HttpResponseMessage response)
+    /// <param name="response">Gets the trailers; null: nobody does.</param>
+    public ResponseBody(AppExchange exchange, BodyFraming framing, long length, HttpResponseMessage? response)
     {
         _exchange = exchange;
         _connection = exchange.Connection;
@@ -32,6 +32,9 @@ internal sealed class ResponseBody : ReadOnlyStream
         _chunks = framing == BodyFraming.Chunked ? new ChunkedDecoder(_connection.Head) : null;
         _ended = framing == BodyFraming.None;
     }
+
+    /// <summary>Whether all of it was read.</summary>
+    public bool HasEnded => _ended;
 
     private long DataLeft => _chunks?.DataLeft ?? _left;
 
@@ -173,7 +176,7 @@ internal sealed class ResponseBody : ReadOnlyStream
     {
         foreach (var (name, value) in _connection.Head.Fields)
         {
-            _response.TrailingHeaders.TryAddWithoutValidation(name, value);
+            _response?.TrailingHeaders.TryAddWithoutValidation(name, value);
         }
     }
 

@@ -9,17 +9,18 @@ using Microsoft.Net.Http.Headers;
 namespace Konsul.Mesh.Proxy.Core.AppClient;
 
 /// <summary>
-/// Most requests have no body, can be sent again and get a short answer. Those go from the HTTP engine's headers to the bytes of an open connection
+/// <see cref="Lane.Direct"/>. Most requests have no body, can be sent again and get a short answer. Those go from the HTTP engine's headers to the bytes of an open connection
 /// and back, without message objects and without the forwarder. Whatever turns out to be more than that goes on with the forwarder from where it is.
 /// </summary>
 internal static class Shortcut
 {
     /// <summary>Whether nothing about the request needs the forwarder.</summary>
-    public static bool Suits(RequestContext context)
+    public static bool Suits(RequestContext context, ProxyEngineOptions options)
     {
         var request = context.Http.Request;
         var headers = request.Headers;
-        return IsRepeatable(request.Method) && headers.Host.Count == 1 && headers.ContentLength is null && headers.ContentType.Count == 0
+        return options.FastestLane >= Lane.Direct && context.Begun is null
+            && IsRepeatable(request.Method) && headers.Host.Count == 1 && headers.ContentLength is null && headers.ContentType.Count == 0
             && headers.TE.Count == 0 && headers.Trailer.Count == 0 && headers.Expect.Count == 0
             && context.Http.Features.Get<IHttpRequestBodyDetectionFeature>() is { CanHaveBody: false }
             && !context.VerifiesTokens && !WholeMessage.IsNeeded(context.Http);
@@ -27,7 +28,7 @@ internal static class Shortcut
 
     /// <returns>True when the request is answered; false when the forwarder is to go on with it.</returns>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
-    public static async ValueTask<bool> TryAnswerAsync(RequestContext context, AppHandler connections)
+    public static async ValueTask<bool> TryAnswerAsync(RequestContext context, AppHandler connections, CancellationToken limit)
     {
         if (!RequestHead.TryWrite(context.Http, context.ClientCertificateHeader, out var head, out var count))
         {
@@ -42,11 +43,14 @@ internal static class Shortcut
 
         try
         {
-            await exchange.BeginAsync(head, count, onlyOnce: false).ConfigureAwait(false);
+            await exchange.BeginAsync(head.AsMemory(0, count), onlyOnce: false, limit).ConfigureAwait(false);
+            exchange.RequestEnded(whole: true);
+            ArrayPool<byte>.Shared.Return(head);
             await exchange.HeadAsync().ConfigureAwait(false);
             exchange.Connection.WaitsSince = 0;
             if (TryPass(context, exchange))
             {
+                context.Lane = Lane.Direct;
                 return true;
             }
         }

@@ -7,6 +7,7 @@ using Konsul.Mesh.Proxy.Core.Http;
 using Konsul.Mesh.Proxy.Core.Listeners;
 using Konsul.Mesh.Proxy.Core.Outbound;
 using Konsul.Mesh.Proxy.Core.Resilience;
+using Konsul.Mesh.Telemetry.Metrics;
 
 namespace Konsul.Mesh.Proxy.Core.Authorization;
 
@@ -14,6 +15,7 @@ namespace Konsul.Mesh.Proxy.Core.Authorization;
 internal sealed class ConnectionState
 {
     private readonly Action _abort;
+    private readonly CounterSeries _floods;
     private volatile IntentionDecision? _decision;
 
     /// <param name="listener">Where it was accepted.</param>
@@ -28,6 +30,7 @@ internal sealed class ConnectionState
         Remote = remote;
         IsHttp = isHttp;
         _abort = abort;
+        _floods = engine.Metrics.Bounds.Floods;
     }
 
     public ListenerState Listener { get; }
@@ -87,6 +90,20 @@ internal sealed class ConnectionState
     public Allowance GivenUp { get; }
 
     public void Abort() => _abort();
+
+    /// <summary>Keeps <see cref="GivenUp"/>, and cuts the connection when it is used up.</summary>
+    public void RequestEnded(bool isGivenUp)
+    {
+        if (!isGivenUp)
+        {
+            GivenUp.GiveBack();
+        }
+        else if (!GivenUp.TryTake())
+        {
+            _floods.Increment();
+            _abort();
+        }
+    }
 
     /// <summary>Stores a verdict; a denial ends what is running. The caller makes sure that the newest verdict comes last.</summary>
     public void SetDecision(IntentionDecision decision)

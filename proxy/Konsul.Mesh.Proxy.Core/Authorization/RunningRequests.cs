@@ -6,13 +6,14 @@ namespace Konsul.Mesh.Proxy.Core.Authorization;
 /// </summary>
 internal sealed class RunningRequests
 {
+    private readonly Lock _lock = new();
     private readonly List<IRunningRequest> _running = [];
 
     public int Count
     {
         get
         {
-            lock (_running)
+            lock (_lock)
             {
                 return _running.Count;
             }
@@ -21,7 +22,7 @@ internal sealed class RunningRequests
 
     public void Enter(IRunningRequest request)
     {
-        lock (_running)
+        lock (_lock)
         {
             request.Place = _running.Count;
             _running.Add(request);
@@ -30,7 +31,7 @@ internal sealed class RunningRequests
 
     public void Leave(IRunningRequest request)
     {
-        lock (_running)
+        lock (_lock)
         {
             var last = _running[^1];
             _running[request.Place] = last;
@@ -41,9 +42,10 @@ internal sealed class RunningRequests
 
     public void AbortWhere(Func<IRunningRequest, bool> isOver)
     {
-        lock (_running)
+        lock (_lock)
         {
-            foreach (var request in _running.Where(isOver))
+            // A copy: a request whose write waits leaves within its abort.
+            foreach (var request in _running.Where(isOver).ToList())
             {
                 request.Abort();
             }

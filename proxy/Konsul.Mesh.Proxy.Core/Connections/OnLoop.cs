@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using System.Runtime.CompilerServices;
 using Konsul.Mesh.Transport.Sockets;
 
 namespace Konsul.Mesh.Proxy.Core.Connections;
@@ -15,5 +16,12 @@ internal static class OnLoop
         }
 
         return connection;
+    }
+
+    /// <summary>For one that cannot move when the load grows: it leaves the loop that accepted it for the next in turn, and who waits for the thread pool.</summary>
+    public static ConfiguredTaskAwaitable Spread(NetworkStream connection)
+    {
+        (connection as LoopStream)?.Spread();
+        return Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
     }
 }

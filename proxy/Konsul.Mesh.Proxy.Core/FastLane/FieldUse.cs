@@ -6,7 +6,7 @@ internal enum FieldUse
     /// <summary>Left out: it is about the hop behind and says nothing new.</summary>
     Dropped,
 
-    /// <summary>Connection: dropped when it says keep-alive and nothing else.</summary>
+    /// <summary>Connection: dropped when it is the only one and says keep-alive or close.</summary>
     Connection,
 
     /// <summary>Passed on when it is the only one of its name.</summary>
@@ -17,6 +17,18 @@ internal enum FieldUse
 
     /// <summary>Content-Type: passed on when it is the only one and not gRPC's.</summary>
     Type,
+
+    /// <summary>Host: passed on when it is the only one, and a name or an IPv4 address, with or without a port.</summary>
+    Host,
+
+    /// <summary>Date: passed on when it is the only one.</summary>
+    Date,
+
+    /// <summary>Transfer-Encoding: passed on when it is the only one and says chunked.</summary>
+    Coding,
+
+    /// <summary>Sec-Fetch-Mode: passed on unless a browser opens a page, and so wants early hints.</summary>
+    FetchMode,
 
     /// <summary>A message with one is not plain.</summary>
     Special,

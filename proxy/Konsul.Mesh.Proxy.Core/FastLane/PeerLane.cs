@@ -1,68 +1,73 @@
-using Konsul.Mesh.Proxy.Core.AppClient;
-using Konsul.Mesh.Proxy.Core.Authorization;
-using Konsul.Mesh.Proxy.Core.Http;
+using Konsul.Mesh.Proxy.Core.Identity;
 using Konsul.Mesh.Proxy.Core.Outbound;
-using Konsul.Mesh.Transport.Connections;
+using Konsul.Mesh.Proxy.Core.Resilience;
+using Konsul.Mesh.Proxy.Core.Routing;
 
 namespace Konsul.Mesh.Proxy.Core.FastLane;
 
-/// <summary>Plain requests of the local app, to an instance of the one service behind a port: where nothing is routed, limited or hedged.</summary>
-internal sealed class PeerLane(EngineContext engine, HttpEngine http, StreamConnection client, ConnectionState app) : RequestLane(engine, http, client, app)
+/// <summary>Plain requests of the local app: routed, balanced, and sent to an instance to which a link is open. All later attempts are the engine's.</summary>
+internal sealed class PeerLane(EngineContext engine, RequestRouter router) : LaneUpstream
 {
-    private ClusterState? _cluster;
-    private EndpointState _endpoint = null!;
-    private PeerLink _link = null!;
-    private int _dials;
-
-    protected override TrafficRecorders? Traffic => _cluster?.Traffic;
-
-    protected override AppExchange? TryBegin(bool hasBody, CancellationToken cancellation)
+    public override ValueTask BeginAsync(PlainView request, BegunRequest begun, CancellationToken cancellation)
     {
-        if (Connection.Destination is not null || Connection.Listener.Model.Cluster is not { Routes: null, Model.Hash: null, Circuit.IsUnlimited: true } cluster
-            || Engine.Options.TrustedHops > 0 || Engine.Policy.RequestTimeout > TimeSpan.Zero || Engine.Policy.Retry.PerTryTimeout > TimeSpan.Zero || Engine.Policy.Retry.HedgeDelay > TimeSpan.Zero
-            || Engine.Identity.Current is not { } credentials || cluster.Pick(null, []) is not { Target.Outside: null } endpoint || endpoint.Load.IsInDoubt(Started))
+        begun.Plan = router.Plan(request);
+        if (begun.Plan is { Lane: Lane.Fast, Cluster.Model.Hash: null } plan && engine.PolicyOf(plan).Lane == Lane.Fast
+            && engine.Identity.Current is { } credentials)
         {
-            return null;
+            if (!plan.Cluster.Circuit.TryRequest())
+            {
+                begun.Rejection = PeerAttempts.RefuseRequestAsync;
+            }
+            else if (!TryBegin(plan, credentials, begun, request.Plain.HasBody, cancellation))
+            {
+                plan.Cluster.Circuit.EndRequest();
+            }
         }
 
-        var link = endpoint.Hold(credentials);
-        if (link.Direct?.TryBegin(hasBody, cancellation) is not { } exchange)
-        {
-            link.Release();
-            return null;
-        }
-
-        (_cluster, _endpoint, _link, _dials) = (cluster, endpoint, link, link.Dials);
-        cluster.Circuit.TryRequest();
-        cluster.Retries.Enter();
-        endpoint.Cluster.Upstream.Active.Add(1);
-        endpoint.Load.Begin(Started);
-        return exchange;
+        return ValueTask.CompletedTask;
     }
 
-    protected override bool Takes(int status, long now)
+    public override bool Takes(BegunRequest begun, int status)
     {
-        if (Engine.Policy.Rules.IsUnwanted(status))
+        if (engine.PolicyOf(begun.Plan!.Value).Rules.IsUnwanted(status))
         {
             return false;
         }
 
-        _endpoint.AnsweredWell(_link.Dials == _dials ? now - Started : null, now);
+        var now = engine.Time.GetTimestamp();
+        begun.Endpoint!.AnsweredWell(now - begun.Started, now);
         return true;
     }
 
-    protected override BegunRequest? End(BegunRequest? goesOn)
+    public override void End(BegunRequest begun)
     {
-        _endpoint.Load.End();
-        _endpoint.Cluster.Upstream.Active.Add(-1);
-        _cluster!.Retries.Leave();
-        _cluster.Circuit.EndRequest();
-        if (goesOn is not null)
+        begun.Endpoint!.Load.End();
+        begun.Endpoint.Cluster.Upstream.Active.Add(-1);
+        begun.Plan!.Value.Cluster.Retries.Leave();
+    }
+
+    private bool TryBegin(in RequestPlan plan, PeerCredentials credentials, BegunRequest begun, bool hasBody, CancellationToken cancellation)
+    {
+        begun.Endpoint = plan.Cluster.Pick(null, []);
+        if (begun.Endpoint is not { } endpoint || endpoint.Load.IsInDoubt(begun.Started))
         {
-            return goesOn with { Endpoint = _endpoint, Link = _link };
+            return false;
         }
 
-        _link.Release();
-        return null;
+        var link = endpoint.Hold(credentials);
+        begun.Exchange = link.Direct?.TryBegin(hasBody, cancellation);
+        if (begun.Exchange is null)
+        {
+            link.Release();
+            return false;
+        }
+
+        begun.Link = link;
+        begun.Limits = AttemptLimits.Of(engine.PolicyOf(plan), engine.Timers);
+        begun.Limits?.Begin();
+        plan.Cluster.Retries.Enter();
+        endpoint.Cluster.Upstream.Active.Add(1);
+        endpoint.Load.Begin(begun.Started);
+        return true;
     }
 }

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Buffers.Text;
 using System.Text;
 using Konsul.Mesh.Proxy.Core.Http;
 
@@ -12,137 +13,110 @@ internal sealed class PlainFields
 {
     /// <summary>Fields; with more it is not plain.</summary>
     public const int Most = 64;
+    private const int MostDigits = 18;
 
     /// <summary>A name with '_' is taken for another one by some (RFC 9110 section 5.6.2 allows it).</summary>
     private static readonly SearchValues<byte> NameBytes = SearchValues.Create(Encoding.ASCII.GetBytes(HeaderRules.NameChars.Replace("_", "", StringComparison.Ordinal)));
 
-    private static readonly byte[] Grpc = "application/grpc"u8.ToArray();
+    /// <summary>What most hosts are made of. Others are left to the HTTP engine to judge.</summary>
+    private static readonly SearchValues<byte> HostBytes = SearchValues.Create(".-0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"u8);
 
-    private readonly (byte[] Name, FieldUse Use, int Bit)[][] _byLength;
-    private readonly int _needed;
+    private readonly (byte[] Name, FieldUse Use, long Bit)[][] _byLength;
 
-    /// <param name="needed">Names, each <see cref="FieldUse.Single"/> or <see cref="FieldUse.Length"/>, without which it is not plain.</param>
-    /// <param name="uses">Names and what becomes of them; all others are passed on.</param>
-    public PlainFields(string[] needed, params (FieldUse Use, string[] Names)[] uses)
+    /// <param name="uses">At most 64 names and what becomes of them, the first word counts; all others are passed on.</param>
+    public PlainFields(params (FieldUse Use, string[] Names)[] uses)
     {
-        var all = uses.SelectMany(u => u.Names.Select(name => (name, u.Use))).Select((u, i) => (Name: Encoding.ASCII.GetBytes(u.name), u.Use, Bit: IsCounted(u.Use) ? 1 << i : 0)).ToArray();
+        var all = uses.SelectMany(u => u.Names.Select(name => (name, u.Use))).Select((u, i) => (Name: Encoding.ASCII.GetBytes(u.name), u.Use, Bit: 1L << i)).ToArray();
         _byLength = [.. Enumerable.Range(0, all.Max(u => u.Name.Length) + 1).Select(length => all.Where(u => u.Name.Length == length).ToArray())];
-        _needed = all.Where(u => needed.Contains(Encoding.ASCII.GetString(u.Name), StringComparer.OrdinalIgnoreCase)).Sum(u => u.Bit);
     }
 
-    /// <param name="bytes">From the first field on.</param>
-    /// <param name="to">At least as long.</param>
-    /// <param name="read">Bytes up to the end of the head, the empty line included.</param>
-    /// <param name="written">Bytes of the fields that go on, without the empty line.</param>
-    /// <param name="length">What Content-Length says; -1 without one.</param>
+    private static ReadOnlySpan<byte> Grpc => "application/grpc"u8;
+
+    /// <param name="bytes">The message.</param>
+    /// <param name="start">Bytes of its first line, which is passed on as it is.</param>
+    /// <param name="to">At least as long; gets the head without its empty line.</param>
+    /// <param name="head">What was found.</param>
     /// <returns>Null when the end is not there yet; false when it is not plain.</returns>
-    public bool? TryCopy(ReadOnlySpan<byte> bytes, Span<byte> to, out int read, out int written, out long length)
+    public bool? TryCopy(ReadOnlySpan<byte> bytes, int start, Span<byte> to, out PlainHead head)
     {
-        (read, written, length) = (0, 0, -1);
-        var seen = 0;
+        head = new PlainHead { Read = start, Length = -1 };
+        var (seen, copied) = (0L, 0);
         for (var fields = 0; fields <= Most; fields++)
         {
-            var rest = bytes[read..];
-            var end = rest.IndexOf((byte)'\r');
-            if (end < 0 || end + 1 == rest.Length)
+            var rest = bytes[head.Read..];
+            var end = rest.IndexOfAnyExceptInRange((byte)' ', (byte)'~');
+            if (end < 0 || rest[end..] is [(byte)'\r'])
             {
                 return null;
             }
 
-            if (rest[end + 1] != '\n')
+            var isPassed = false;
+            if (!rest[end..].StartsWith("\r\n"u8) || (end > 0 && !TryUse(rest[..end], ref seen, ref head, out isPassed)))
             {
                 return false;
             }
 
-            read += end + 2;
+            if (!isPassed)
+            {
+                // All since the last line that was left out, at once.
+                bytes[copied..head.Read].CopyTo(to[head.Written..]);
+                head.Written += head.Read - copied;
+                copied = head.Read + end + 2;
+            }
+
+            head.Read += end + 2;
             if (end == 0)
             {
-                return (seen & _needed) == _needed;
-            }
-
-            if (!TryRead(rest[..end], out var name, out var value) || !TryUse(name, value, ref seen, ref length, out var isPassed))
-            {
-                return false;
-            }
-
-            if (isPassed)
-            {
-                rest[..(end + 2)].CopyTo(to[written..]);
-                written += end + 2;
+                return true;
             }
         }
 
         return false;
     }
 
-    private static bool IsCounted(FieldUse use) => use is FieldUse.Single or FieldUse.Length or FieldUse.Type;
-
-    /// <summary>Name, colon, one space, and a value of visible characters that neither begins nor ends with a space.</summary>
-    private static bool TryRead(ReadOnlySpan<byte> line, out ReadOnlySpan<byte> name, out ReadOnlySpan<byte> value)
-    {
-        var colon = line.IndexOf((byte)':');
-        if (colon <= 0 || line.Length < colon + 3 || line[colon + 1] != ' ')
-        {
-            name = value = default;
-            return false;
-        }
-
-        name = line[..colon];
-        value = line[(colon + 2)..];
-        return !name.ContainsAnyExcept(NameBytes) && !value.ContainsAnyExceptInRange((byte)' ', (byte)'~') && value[0] != ' ' && value[^1] != ' ';
-    }
-
-    private bool TryUse(ReadOnlySpan<byte> name, ReadOnlySpan<byte> value, ref int seen, ref long length, out bool isPassed)
+    /// <summary>A line of visible characters must be name, colon, one space, and a value that neither begins nor ends with a space.</summary>
+    private bool TryUse(ReadOnlySpan<byte> line, ref long seen, ref PlainHead head, out bool isPassed)
     {
         isPassed = true;
-        if (name.Length >= _byLength.Length)
-        {
-            return true;
-        }
-
-        foreach (var (known, use, bit) in _byLength[name.Length])
-        {
-            if (!Ascii.EqualsIgnoreCase(name, known))
-            {
-                continue;
-            }
-
-            var isFirst = (seen & bit) == 0;
-            seen |= bit;
-            isPassed = IsCounted(use);
-            return use switch
-            {
-                FieldUse.Dropped => true,
-                FieldUse.Connection => Ascii.EqualsIgnoreCase(value, "keep-alive"u8),
-                FieldUse.Single => isFirst,
-                FieldUse.Length => isFirst && TryReadLength(value, out length),
-                FieldUse.Type => isFirst && !(value.Length >= Grpc.Length && Ascii.EqualsIgnoreCase(value[..Grpc.Length], Grpc)),
-                _ => false,
-            };
-        }
-
-        return true;
-    }
-
-    private static bool TryReadLength(ReadOnlySpan<byte> value, out long length)
-    {
-        const int MostDigits = 9;
-        length = 0;
-        if (value.Length > MostDigits || (value.Length > 1 && value[0] == '0'))
+        var colon = line.IndexOfAnyExcept(NameBytes);
+        if (colon <= 0 || line[colon..] is not [(byte)':', (byte)' ', not (byte)' ', ..] || line[^1] == ' ')
         {
             return false;
         }
 
-        foreach (var digit in value)
+        foreach (var (known, use, bit) in colon < _byLength.Length ? _byLength[colon] : [])
         {
-            if (digit is < (byte)'0' or > (byte)'9')
+            if (Ascii.EqualsIgnoreCase(line[..colon], known))
             {
-                return false;
+                var isFirst = (seen & bit) == 0;
+                seen |= bit;
+                isPassed = use is not (FieldUse.Dropped or FieldUse.Connection);
+                return isFirst && TryNote(use, line[(colon + 2)..], ref head);
             }
-
-            length = (length * 10) + digit - '0';
         }
 
         return true;
     }
+
+    private static bool TryNote(FieldUse use, ReadOnlySpan<byte> value, ref PlainHead head) => use switch
+    {
+        FieldUse.Dropped or FieldUse.Single => true,
+        FieldUse.Connection => Ascii.EqualsIgnoreCase(value, "keep-alive"u8) || (head.Closes = Ascii.EqualsIgnoreCase(value, "close"u8)),
+        FieldUse.Length => (head.Length = LengthOf(value)) >= 0,
+        FieldUse.Type => !(value.Length >= Grpc.Length && Ascii.EqualsIgnoreCase(value[..Grpc.Length], Grpc)),
+        FieldUse.Host => head.HasHost = IsPlainHost(value),
+        FieldUse.Date => head.HasDate = true,
+        FieldUse.Coding => head.IsChunked = value.SequenceEqual("chunked"u8),
+        FieldUse.FetchMode => !value.SequenceEqual("navigate"u8),
+        _ => false,
+    };
+
+    private static bool IsPlainHost(ReadOnlySpan<byte> host) =>
+        host.IndexOfAnyExcept(HostBytes) is var end
+        && (end < 0 || (end > 0 && host[end..] is [(byte)':', .. { Length: > 0 and < 6 } port] && !port.ContainsAnyExceptInRange((byte)'0', (byte)'9')));
+
+    /// <returns>-1 for anything but digits without a leading zero.</returns>
+    private static long LengthOf(ReadOnlySpan<byte> value) =>
+        value is ([(byte)'0'] or [> (byte)'0' and <= (byte)'9', ..]) and { Length: <= MostDigits }
+        && Utf8Parser.TryParse(value, out long length, out var read) && read == value.Length ? length : -1;
 }

@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.Text;
 using Konsul.Mesh.Proxy.Core.Http;
 
 namespace Konsul.Mesh.Proxy.Core.FastLane;
@@ -8,75 +7,86 @@ namespace Konsul.Mesh.Proxy.Core.FastLane;
 /// A request that is there as a whole, whose target is in normal form already and whose fields are all passed on or of no use to the next hop. What the HTTP
 /// engine and the forwarder would make of it is the same request, up to the order of its fields and the case of their names.
 /// </summary>
-/// <param name="Read">Bytes that its head has.</param>
-/// <param name="Written">What they became for the next hop, without the empty line.</param>
-/// <param name="Body">Bytes behind its head; 0 when it has no body.</param>
-/// <param name="IsHead">Whether its answer has no body.</param>
-internal readonly record struct PlainRequest(int Read, int Written, int Body, bool IsHead)
+/// <param name="Method">Upper case.</param>
+/// <param name="TargetLength">Bytes.</param>
+/// <param name="Head">What it says.</param>
+internal readonly record struct PlainRequest(string Method, int TargetLength, PlainHead Head)
 {
+    /// <summary>Bytes of a head; with more it is not plain.</summary>
+    public const int MostOfHead = 8 * 1024;
+
+    /// <summary>Bytes of head and body: about what a stream of a link takes without waiting.</summary>
+    public const int Most = 32 * 1024;
+
     private static readonly SearchValues<byte> PathBytes = SearchValues.Create("/-._~!$&'()*+,;=:@0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"u8);
     private static readonly SearchValues<byte> QueryBytes = SearchValues.Create("%?/-._~!$&'()*+,;=:@0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"u8);
 
-    /// <summary>What most hosts are made of. Others are left to the HTTP engine to judge.</summary>
-    private static readonly SearchValues<byte> HostBytes = SearchValues.Create(".-0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"u8);
-
     private static readonly (FieldUse Use, string[] Names)[] CommonUses =
     [
-        (FieldUse.Single, ["host", "cookie"]),
+        (FieldUse.Host, ["host"]),
+        (FieldUse.Single, ["cookie"]),
         (FieldUse.Connection, ["connection"]),
         (FieldUse.Dropped, ["upgrade-insecure-requests"]),
-        (FieldUse.Special, [.. HeaderRules.HopNames, "expect", "trailer", HeaderRules.ForwardedClientCertificate, "x-content-length", "sec-fetch-mode"]),
+        (FieldUse.FetchMode, ["sec-fetch-mode"]),
+        (FieldUse.Special, [.. HeaderRules.HopNames, "expect", "trailer", HeaderRules.ForwardedClientCertificate, "x-content-length"]),
     ];
 
-    private static readonly PlainFields BareFields = new(["host"], [.. CommonUses, (FieldUse.Special, ["content-length", "content-type", "content-encoding"])]);
+    private static readonly PlainFields BareFields = new([.. CommonUses, (FieldUse.Special, ["content-length", "content-type", "content-encoding"])]);
+    private static readonly PlainFields BodyFields = new([.. CommonUses, (FieldUse.Length, ["content-length"]), (FieldUse.Type, ["content-type"])]);
 
-    private static readonly PlainFields BodyFields = new(
-        ["host", "content-length"], [.. CommonUses, (FieldUse.Length, ["content-length"]), (FieldUse.Type, ["content-type"])]);
+    /// <summary>Also for an empty one.</summary>
+    public bool HasBody => Head.Length >= 0;
 
-    private static readonly (byte[] Start, PlainFields Fields)[] Methods =
-    [
-        ("GET "u8.ToArray(), BareFields), ("POST "u8.ToArray(), BodyFields), ("HEAD "u8.ToArray(), BareFields), ("PUT "u8.ToArray(), BodyFields),
-        ("DELETE "u8.ToArray(), BareFields), ("PATCH "u8.ToArray(), BodyFields),
-    ];
+    /// <summary>Bytes.</summary>
+    public long Body => Math.Max(0, Head.Length);
+
+    private static ReadOnlySpan<byte> Version => " HTTP/1.1\r\n"u8;
 
     /// <param name="bytes">All that a client has sent since its last request.</param>
     /// <param name="to">At least as long; gets the head without its empty line.</param>
     /// <param name="request">What it is.</param>
-    /// <returns>False when it is not plain, not whole, or not all.</returns>
-    public static bool TryCopy(ReadOnlySpan<byte> bytes, Span<byte> to, out PlainRequest request)
+    /// <returns>Null when it is plain so far and not whole; false when it is not plain, or something follows it.</returns>
+    public static bool? TryCopy(ReadOnlySpan<byte> bytes, Span<byte> to, out PlainRequest request)
     {
         request = default;
-        foreach (var (start, fields) in Methods)
-        {
-            if (bytes.StartsWith(start))
-            {
-                return TryCopy(bytes, start.Length, fields, to, out request);
-            }
-        }
-
-        return false;
-    }
-
-    private static bool TryCopy(ReadOnlySpan<byte> bytes, int start, PlainFields known, Span<byte> to, out PlainRequest request)
-    {
-        request = default;
-        var target = bytes[start..];
-        var length = target.IndexOf((byte)' ');
-        if (length <= 0 || !IsNormal(target[..length]) || !target[length..].StartsWith(" HTTP/1.1\r\n"u8))
+        var line = bytes[..(bytes.IndexOf((byte)'\n') + 1)];
+        if (MethodOf(bytes) is not var (method, fields))
         {
             return false;
         }
 
-        var line = start + length + " HTTP/1.1\r\n".Length;
-        if (known.TryCopy(bytes[line..], to[line..], out var read, out var written, out var body) != true || line + read + Math.Max(body, 0) != bytes.Length || body == 0)
+        if (line.IsEmpty)
+        {
+            return null;
+        }
+
+        var length = line.Length - method.Length - 1 - Version.Length;
+        if (length <= 0 || !line.EndsWith(Version) || !IsNormal(line.Slice(method.Length + 1, length)))
         {
             return false;
         }
 
-        bytes[..line].CopyTo(to);
-        request = new PlainRequest(line + read, line + written, bytes.Length - line - read, bytes[0] == 'H');
-        return HasPlainHost(to[line..request.Written]);
+        var isPlain = fields.TryCopy(bytes, line.Length, to, out var head);
+        if (isPlain is not true)
+        {
+            return isPlain;
+        }
+
+        request = new PlainRequest(method, length, head);
+        var whole = head.Read + request.Body;
+        return !head.HasHost || request.HasBody != (fields == BodyFields) || head.Read > MostOfHead || whole > Most ? false
+            : whole > bytes.Length ? null
+            : whole == bytes.Length;
     }
+
+    private static (string Method, PlainFields Fields)? MethodOf(ReadOnlySpan<byte> bytes) =>
+        bytes.StartsWith("GET "u8) ? ("GET", BareFields)
+        : bytes.StartsWith("POST "u8) ? ("POST", BodyFields)
+        : bytes.StartsWith("PUT "u8) ? ("PUT", BodyFields)
+        : bytes.StartsWith("DELETE "u8) ? ("DELETE", BareFields)
+        : bytes.StartsWith("PATCH "u8) ? ("PATCH", BodyFields)
+        : bytes.StartsWith("HEAD "u8) ? ("HEAD", BareFields)
+        : null;
 
     /// <summary>Whether <see cref="NormalForm"/> leaves it as it is, whatever its settings.</summary>
     private static bool IsNormal(ReadOnlySpan<byte> target)
@@ -85,20 +95,5 @@ internal readonly record struct PlainRequest(int Read, int Written, int Body, bo
         var path = end < 0 ? target : target[..end];
         return path.Length > 0 && path[0] == '/' && !path.ContainsAnyExcept(PathBytes) && path.IndexOf("//"u8) < 0 && path.IndexOf("/."u8) < 0
             && (end < 0 || !target[end..].ContainsAnyExcept(QueryBytes));
-    }
-
-    /// <param name="fields">With one Host.</param>
-    private static bool HasPlainHost(ReadOnlySpan<byte> fields)
-    {
-        while (!Ascii.EqualsIgnoreCase(fields[..5], "host:"u8))
-        {
-            fields = fields[(fields.IndexOf((byte)'\n') + 1)..];
-        }
-
-        var host = fields[6..fields.IndexOf((byte)'\r')];
-        var colon = host.IndexOf((byte)':');
-        var port = colon < 0 ? [] : host[(colon + 1)..];
-        return colon != 0 && !host[..(colon < 0 ? host.Length : colon)].ContainsAnyExcept(HostBytes)
-            && (colon < 0 || (port.Length is > 0 and < 6 && !port.ContainsAnyExceptInRange((byte)'0', (byte)'9')));
     }
 }

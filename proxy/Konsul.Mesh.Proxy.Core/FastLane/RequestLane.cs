@@ -1,274 +1,277 @@
 using System.Buffers;
-using System.Runtime.CompilerServices;
-using System.Text;
 using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.Proxy.Core.AppClient;
 using Konsul.Mesh.Proxy.Core.Authorization;
+using Konsul.Mesh.Proxy.Core.Connections;
 using Konsul.Mesh.Proxy.Core.Http;
 using Konsul.Mesh.Telemetry.Families;
 using Konsul.Mesh.Transport.Connections;
+using Microsoft.AspNetCore.Http;
 
 namespace Konsul.Mesh.Proxy.Core.FastLane;
 
 /// <summary>
-/// Answers the plain requests of one connection from the bytes that came to the bytes that go, in the HTTP engine's place. Whatever is not plain is the
-/// engine's, at any time: before anything was done, or after the request was sent, with the exchange that was begun.
+/// <see cref="Lane.Fast"/>: answers the plain requests of one connection from the bytes that came to the bytes that go, in the HTTP engine's
+/// place. Whatever is not plain is the engine's, at any time before the client has seen a byte of the answer.
 /// </summary>
-internal abstract class RequestLane : IRequestTaker, IRunningRequest
+/// <param name="engine">Shared parts.</param>
+/// <param name="http">Says when clients are to go elsewhere.</param>
+/// <param name="client">The connection.</param>
+/// <param name="connection">Whose it is.</param>
+/// <param name="upstream">Where its requests go.</param>
+/// <param name="alone">Over when the engine has begun a request of it.</param>
+internal sealed class RequestLane(
+    EngineContext engine, HttpEngine http, StreamConnection client, ConnectionState connection, LaneUpstream upstream, Arrivals.Arrival alone)
+    : IRequestTaker, IRunningRequest, IDisposable
 {
-    /// <summary>Bytes; longer requests take the other way.</summary>
-    private const int Most = BlockPool.SmallBlock;
-    private readonly HttpEngine _http;
-    private readonly StreamConnection _client;
-    private readonly long _refresh;
-    private long _lastOfEngine;
-    private ReadOnlySequence<byte> _request;
-    private PlainRequest _plain;
-    private BegunRequest? _begun;
+    /// <summary>Bytes of an answer in which its head must end.</summary>
+    private const int MostOfAnswer = BlockPool.SmallBlock;
+    private readonly PlainView _request = new(connection);
+    private readonly LaneTimers _timers = new(engine, client);
+    private BegunRequest _begun = new();
+    private BegunRequest? _forEngine;
 
-    protected RequestLane(EngineContext engine, HttpEngine http, StreamConnection client, ConnectionState connection)
-    {
-        (Engine, _http, _client, Connection) = (engine, http, client, connection);
-        _lastOfEngine = engine.Time.GetTimestamp();
-        _refresh = (long)(engine.Options.ClientKeepAlive.TotalSeconds / 20 * engine.Time.TimestampFrequency);
-    }
+    /// <summary>A copy of a request that came in several blocks.</summary>
+    private IMemoryOwner<byte>? _joined;
+
+    /// <summary>Once the engine has the connection it must get a request now and then, else it takes the client for idle. Timestamp.</summary>
+    private long _engineIsDue = long.MaxValue;
 
     int IRunningRequest.Place { get; set; }
 
-    protected EngineContext Engine { get; }
-
-    protected ConnectionState Connection { get; }
-
-    /// <summary>When the request came, timestamp.</summary>
-    protected long Started { get; private set; }
-
-    /// <summary>Who counts the request.</summary>
-    protected abstract TrafficRecorders? Traffic { get; }
-
     /// <summary>Whether every request that is plain is within the bounds that the HTTP engine would hold it to.</summary>
     public static bool Suits(ProxyEngineOptions options) =>
-        options.UseFastLane && options.MaxRequestHeadBytes >= Most && options.MaxRequestLineBytes >= Most && options.MaxResponseHeadBytes >= Most
-        && options.MaxRequestHeaderCount >= PlainFields.Most;
+        options is { FastestLane: Lane.Fast, MaxRequestHeadBytes: >= PlainRequest.MostOfHead, MaxRequestLineBytes: >= PlainRequest.MostOfHead }
+            and { MaxResponseHeadBytes: >= MostOfAnswer, MaxRequestHeaderCount: >= PlainFields.Most };
 
-    public bool TryTake(ReadOnlySequence<byte> bytes)
+    public Taking Offer(ReadOnlySequence<byte> bytes)
     {
-        Started = Engine.Time.GetTimestamp();
-        if (!bytes.IsSingleSegment || bytes.Length > Most || _http.IsEnding || Engine.AccessLog.IsOn || Started - _lastOfEngine > _refresh)
+        var now = engine.Time.GetTimestamp();
+        if (bytes.Length > PlainRequest.Most || now > _engineIsDue)
         {
-            // Now and then the engine must see that the client is still there.
-            _lastOfEngine = Started;
-            return false;
+            return Taking.Declined;
         }
 
-        var head = ArrayPool<byte>.Shared.Rent(Most + Extra.Length + 2);
-        if (!PlainRequest.TryCopy(bytes.FirstSpan, head, out _plain) || TryBegin(_plain.Body > 0, _client.ConnectionClosed) is not { } exchange)
+        var whole = bytes.IsSingleSegment ? bytes.First : Join(bytes);
+        var extra = upstream.ExtraFields;
+        var message = BlockPool.Instance.Rent(whole.Length + extra.Length);
+        var to = message.Memory.Span;
+        var isPlain = PlainRequest.TryCopy(whole.Span, to, out var plain);
+        if (isPlain is not true)
         {
-            ArrayPool<byte>.Shared.Return(head);
-            _lastOfEngine = Started;
-            return false;
+            message.Dispose();
+            ReleaseJoined();
+            return isPlain is null ? Gather() : Taking.Declined;
         }
 
-        var rest = head.AsSpan(_plain.Written);
-        Extra.CopyTo(rest);
-        "\r\n"u8.CopyTo(rest[Extra.Length..]);
-        bytes.FirstSpan[_plain.Read..].CopyTo(rest[(Extra.Length + 2)..]);
-        _request = bytes;
-        _client.IsServing = true;
-        Connection.Requests.Enter(this);
-        Connection.Arrival.Dispose();
-        _ = AnswerAsync(exchange, head, _plain.Written + Extra.Length + 2 + _plain.Body);
-        return true;
+        // From the empty line on.
+        var rest = whole.Span[(plain.Head.Read - 2)..];
+        extra.CopyTo(to[plain.Head.Written..]);
+        rest.CopyTo(to[(plain.Head.Written + extra.Length)..]);
+        _request.Show(plain, whole);
+        Enter(now);
+        _ = ServeAsync(message, plain.Head.Written + extra.Length + rest.Length);
+        return Taking.Taken;
     }
 
-    /// <summary>What the engine is to go on with; null for a request that was not begun.</summary>
-    public BegunRequest? TakeBegun() => Interlocked.Exchange(ref _begun, null);
-
-    public bool IsAllowedBy(RequestPermissions permissions)
+    /// <summary>The engine begins a request of the connection.</summary>
+    /// <returns>What it is to go on with; null when nothing was done about this one.</returns>
+    public BegunRequest? TakeBegun()
     {
-        var lines = Encoding.ASCII.GetString(_request.Slice(0, _plain.Read)).Split("\r\n", StringSplitOptions.RemoveEmptyEntries);
-        var line = lines[0].Split(' ');
-        var path = Model.Text.RequestPath.WithoutQuery(line[1]);
-        var judged = new JudgedRequest(line[0], path, NormalForm.Widest(path));
-        foreach (var field in lines.Skip(1))
-        {
-            var colon = field.IndexOf(':', StringComparison.Ordinal);
-            judged.AddHeader(field[..colon], field[(colon + 2)..]);
-        }
-
-        return permissions.Allow(judged);
+        _timers.Pause();
+        alone.Dispose();
+        _engineIsDue = engine.Time.GetTimestamp() + (long)(engine.Options.ClientKeepAlive.TotalSeconds / 20 * engine.Time.TimestampFrequency);
+        return Interlocked.Exchange(ref _forEngine, null);
     }
 
-    public void Abort() => _client.Abort();
+    public bool IsAllowedBy(RequestPermissions permissions) => RequestJudge.Allows(permissions, _request, tokens: null);
 
-    /// <summary>Fields that the next hop gets besides, each with its line end.</summary>
-    protected virtual ReadOnlySpan<byte> Extra => default;
-
-    /// <param name="hasBody">Whether the request has one.</param>
-    /// <param name="cancellation">The client has gone.</param>
-    /// <returns>Null when the request is the engine's: it has rules of its own, or there is no open connection.</returns>
-    protected abstract AppExchange? TryBegin(bool hasBody, CancellationToken cancellation);
-
-    /// <summary>The head of an answer has come.</summary>
-    /// <returns>False when it is not simply passed on.</returns>
-    protected virtual bool Takes(int status, long now) => true;
-
-    /// <summary>The exchange is over, or the engine's.</summary>
-    /// <param name="goesOn">What the engine is to take over; null when it is over.</param>
-    protected virtual BegunRequest? End(BegunRequest? goesOn) => goesOn;
-
-    private async Task AnswerAsync(AppExchange exchange, byte[] head, int count)
+    public void Abort()
     {
-        var buffer = ArrayPool<byte>.Shared.Rent(Most);
+        _begun.Flag = ResponseFlag.INT;
+        client.Abort();
+    }
+
+    /// <summary>The connection is over.</summary>
+    public void Dispose()
+    {
+        TakeBegun()?.Release();
+        _timers.Dispose();
+    }
+
+    /// <summary>1. Decide, and send. 2. Read until it is known whether the answer is plain. 3. Pass it on, or the request to the engine.</summary>
+    private async Task ServeAsync(IMemoryOwner<byte> message, int length)
+    {
         try
         {
-            PlainAnswer answer;
-            try
+            // 1.
+            using (message)
             {
-                await exchange.BeginAsync(head, count, _plain.Body > 0).ConfigureAwait(false);
-                bool? isPlain;
-                while ((isPlain = TryRead(exchange, buffer, out answer)) is null)
+                await upstream.BeginAsync(_request, _begun, client.ConnectionClosed).ConfigureAwait(false);
+                if (_begun.Exchange is { } begun)
                 {
-                    exchange.Received(await exchange.Connection.ReceiveAsync().ConfigureAwait(false));
-                }
-
-                if (isPlain is false)
-                {
-                    await exchange.HeadAsync().ConfigureAwait(false);
+                    await begun.BeginAsync(message.Memory[..length], _request.Plain.HasBody, _begun.Limits?.Attempt ?? default).ConfigureAwait(false);
+                    begun.RequestEnded(whole: true);
                 }
             }
-            catch (Exception e)
-            {
-                exchange.Failure = e;
-                answer = default;
-            }
 
-            exchange.Connection.WaitsSince = 0;
-            if (answer.Status == 0)
+            // 2.
+            while (_begun.Exchange is { HasHead: false } exchange)
             {
-                _begun = End(new BegunRequest(exchange, Started, null, null));
-                Leave();
-                _client.GiveBack();
-                return;
+                exchange.Received(await exchange.Connection.ReceiveAsync().ConfigureAwait(false));
+                switch (TryPass(exchange))
+                {
+                    case true:
+                        return;
+                    case false:
+                        await exchange.HeadAsync().ConfigureAwait(false);
+                        break;
+                }
             }
-
-            var isWhole = answer.Left == 0;
-            if (isWhole)
-            {
-                exchange.EndWhole(answer.Read, keepsAlive: true);
-            }
-            else
-            {
-                exchange.Connection.Consume(answer.Read);
-            }
-
-            var flag = await PassAsync(buffer.AsMemory(0, answer.Written), isWhole ? null : exchange.Connection, answer.Left).ConfigureAwait(false);
-            if (!isWhole)
-            {
-                exchange.EndWhole(0, keepsAlive: flag == ResponseFlag.None);
-            }
-
-            End(null);
-            Traffic?.Http(isGrpc: false).Record(answer.Status, flag, Engine.Time.GetElapsedTime(Started), _plain.Body, answer.Body);
-            Leave();
-            Connection.GivenUp.GiveBack();
-            _client.Answered(_request.Length);
         }
-        finally
+        catch (Exception e)
         {
-            ArrayPool<byte>.Shared.Return(buffer);
+            // The engine knows what follows from each. Without an exchange nothing was sent, and it comes upon the same failure.
+            _begun.Exchange?.Failure = e;
         }
+
+        // 3.
+        _begun.Exchange?.Connection.WaitsSince = 0;
+        if (client.ConnectionClosed.IsCancellationRequested)
+        {
+            (_begun.Exchange is null ? null : _begun.Endpoint)?.Load.GivenUp(engine.Time.GetTimestamp());
+            End(StatusCodes.Status499ClientClosedRequest, 0, ResponseFlag.DC, isLast: true);
+            return;
+        }
+
+        Leave();
+        (_forEngine, _begun) = (_begun, new BegunRequest());
+        client.GiveBack();
     }
 
-    private bool? TryRead(AppExchange exchange, byte[] buffer, out PlainAnswer answer)
+    /// <returns>True when the answer is on its way to the client; null when more of it must come first; false when it is not plain.</returns>
+    private bool? TryPass(AppExchange exchange)
     {
         var bytes = exchange.Connection.Unread;
-        answer = default;
-        if (bytes.IsEmpty)
+
+        // There must be room for what the head gains; and what nearly fills the first block most likely goes on.
+        var block = BlockPool.Instance.Rent(bytes.Length < MostOfAnswer - PlainAnswer.MostAdded ? BlockPool.SmallBlock : BlockPool.BulkBlock);
+        var isPlain = PlainAnswer.TryCopy(bytes, _request.Method == "HEAD", block.Memory.Span, out var answer);
+        if (answer.Status != 0)
         {
-            return null;
+            _begun.Limits?.AnswerBegan();
         }
 
-        var isPlain = bytes.Length > Most ? false : PlainAnswer.TryCopy(bytes, _plain.IsHead, buffer, out answer);
-        if (isPlain is null && bytes.Length == Most)
+        if (isPlain is true && upstream.Takes(_begun, answer.Status))
         {
-            return false;
+            exchange.Connection.WaitsSince = 0;
+            exchange.Connection.Consume(answer.Head.Read);
+            _ = PassAsync(exchange, answer, block);
+            return true;
         }
 
-        if (isPlain is true && !Takes(answer.Status, Engine.Time.GetTimestamp()))
-        {
-            answer = default;
-            return false;
-        }
-
-        return isPlain;
+        block.Dispose();
+        return isPlain is null && bytes.Length < MostOfAnswer ? null : false;
     }
 
-    /// <summary>Passes on what was read, and whatever follows it: what is there together goes at once.</summary>
-    /// <param name="first">What was read.</param>
-    /// <param name="from">Has the rest, nothing of which is unread there; null when that was all.</param>
-    /// <param name="left">Bytes of the rest.</param>
-    /// <returns>Who broke it off; none when all of it was sent.</returns>
-    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
-    private async ValueTask<ResponseFlag> PassAsync(ReadOnlyMemory<byte> first, AppConnection? from, long left)
+    /// <param name="exchange">Has the body, or will.</param>
+    /// <param name="answer">What its head says.</param>
+    /// <param name="block">Begins with that head; owned.</param>
+    private async Task PassAsync(AppExchange exchange, PlainAnswer answer, IMemoryOwner<byte> block)
     {
+        var isLast = _request.Plain.Head.Closes || http.IsEnding;
+        var head = answer.EndHead(block.Memory.Span, isLast, engine.Time);
+        _request.Answer = engine.AccessLog.IsOn ? block.Memory[..head].ToArray() : null;
+        var length = answer.Framing == BodyFraming.None ? 0 : answer.Head.Length;
         var flag = ResponseFlag.DC;
         try
         {
-            if (from is null)
+            if (answer.Framing == BodyFraming.Chunked || length > exchange.Connection.Unread.Length)
             {
-                await _client.Stream.WriteAsync(first).ConfigureAwait(false);
-                return ResponseFlag.None;
+                var body = exchange.Body(answer.Framing, length, keepsAlive: !answer.Head.Closes);
+                flag = await new BodyRelay(body, answer.Head.IsChunked, client.Stream, _timers).RunAsync(block, head).ConfigureAwait(false);
+                return;
             }
 
-            using var silence = new CancellationTokenSource(Engine.Options.RequestIdleTimeout, Engine.Time);
-            await using var giveUp = silence.Token.UnsafeRegister(
-                static lane => ((RequestLane)lane!)._client.Abort(), this).ConfigureAwait(false);
-            var buffer = ArrayPool<byte>.Shared.Rent(BlockPool.LargeBlock);
-            first.CopyTo(buffer);
-            var (start, end) = (0, first.Length);
-            while (left > 0)
+            using (block)
             {
-                flag = ResponseFlag.UC;
-                var receive = from.ReceiveAsync(buffer.AsMemory(end, (int)Math.Min(left, buffer.Length - end)));
-                if (!receive.IsCompleted && end > start)
-                {
-                    flag = ResponseFlag.DC;
-                    await _client.Stream.WriteAsync(buffer.AsMemory(start, end - start)).ConfigureAwait(false);
-                    (start, flag) = (end, ResponseFlag.UC);
-                }
-
-                var count = await receive.ConfigureAwait(false);
-                (end, left, flag) = (end + count, left - count, ResponseFlag.DC);
-                if (count == 0)
-                {
-                    flag = ResponseFlag.UC;
-                    throw MalformedAnswer.Truncated();
-                }
-
-                if (end == buffer.Length || left == 0)
-                {
-                    await _client.Stream.WriteAsync(buffer.AsMemory(start, end - start)).ConfigureAwait(false);
-                    (start, end) = (0, 0);
-                }
-
-                silence.CancelAfter(Engine.Options.RequestIdleTimeout);
+                exchange.Connection.Unread[..(int)length].CopyTo(block.Memory.Span[head..]);
+                exchange.EndWhole((int)length, keepsAlive: !answer.Head.Closes);
+                _timers.Streams();
+                await client.Stream.WriteAsync(block.Memory[..(head + (int)length)]).ConfigureAwait(false);
+                flag = ResponseFlag.None;
             }
-
-            // Only here: after a failure a receive may still write to it.
-            ArrayPool<byte>.Shared.Return(buffer);
-            return ResponseFlag.None;
         }
         catch (Exception e) when (AppExchange.IsConnectionFailure(e))
         {
-            from?.Abort();
-            _client.Abort();
-            return flag;
+            // The client has gone.
         }
+        finally
+        {
+            End(answer.Status, Math.Max(0, answer.Head.Length), flag, isLast);
+        }
+    }
+
+    private void End(int status, long length, ResponseFlag flag, bool isLast)
+    {
+        if (flag != ResponseFlag.None)
+        {
+            flag = _begun.Flag != ResponseFlag.None ? _begun.Flag : _begun.Limits is { IsRequestOver: true } ? ResponseFlag.UT : flag;
+            client.Abort();
+        }
+
+        var (now, plain) = (engine.Time.GetTimestamp(), _request.Plain);
+        engine.Record(new EndedRequest(_request, Lane.Fast, engine.Time.GetElapsedTime(_begun.Started, now), status, flag)
+        {
+            BytesReceived = plain.Body,
+            BytesSent = length,
+            Cluster = _begun.Plan?.Cluster,
+            Endpoint = _begun.Endpoint,
+        });
+        Leave();
+        _begun.Release();
+        connection.RequestEnded(isGivenUp: flag == ResponseFlag.DC);
+        _timers.Idles(now);
+        client.IsServing = false;
+        client.Answered(plain.Head.Read + plain.Body, isLast || flag != ResponseFlag.None);
+    }
+
+    /// <summary>Before the verdict on the peer is read, so that a denial that comes later finds the request.</summary>
+    private void Enter(long now)
+    {
+        _timers.Pause();
+        _begun.Restart(now);
+        client.IsServing = true;
+        connection.Requests.Enter(this);
+        connection.Arrival.Dispose();
     }
 
     private void Leave()
     {
-        Connection.Requests.Leave(this);
-        _client.IsServing = false;
+        connection.Requests.Leave(this);
+        ReleaseJoined();
+        if (_begun.Exchange is not null)
+        {
+            upstream.End(_begun);
+        }
+    }
+
+    private Taking Gather()
+    {
+        _timers.Gathers();
+        return Taking.Incomplete;
+    }
+
+    private ReadOnlyMemory<byte> Join(ReadOnlySequence<byte> bytes)
+    {
+        _joined = BlockPool.Instance.Rent((int)bytes.Length);
+        bytes.CopyTo(_joined.Memory.Span);
+        return _joined.Memory[..(int)bytes.Length];
+    }
+
+    private void ReleaseJoined()
+    {
+        _joined?.Dispose();
+        _joined = null;
     }
 }

@@ -1,5 +1,6 @@
 using System.Net;
 using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Primitives;
 
 namespace Konsul.Mesh.Proxy.Core.Gateway;
 
@@ -16,12 +17,12 @@ internal static class ForwardedHeaders
 
     /// <summary>Makes the caller whom trusted proxies name the one that the request comes from, for whoever asks; not if it did not come by all of them.</summary>
     public static void Believe(HttpContext http, int trustedHops) =>
-        http.Connection.RemoteIpAddress = CallerOf(http.Request.Headers, trustedHops) ?? http.Connection.RemoteIpAddress;
+        http.Connection.RemoteIpAddress = CallerOf(http.Request.Headers[For], trustedHops) ?? http.Connection.RemoteIpAddress;
 
     /// <summary>What the first of so many proxies saw; null if the request did not come by all of them.</summary>
-    public static IPAddress? CallerOf(IHeaderDictionary headers, int trustedHops)
+    public static IPAddress? CallerOf(StringValues forwardedFor, int trustedHops)
     {
-        var entries = Entries(headers);
+        var entries = Entries(forwardedFor);
         return entries.Length >= trustedHops && IPEndPoint.TryParse(entries[^trustedHops], out var caller) ? caller.Address : null;
     }
 
@@ -36,7 +37,7 @@ internal static class ForwardedHeaders
             headers.Remove(lookalike);
         }
 
-        var came = Entries(headers);
+        var came = Entries(headers[For]);
         var address = client.IsIPv4MappedToIPv6 ? client.MapToIPv4() : client;
         headers[For] = string.Join(", ", came[(came.Length < trustedHops ? came.Length : ^trustedHops)..].Append(address.ToString()));
         if (trustedHops == 0)
@@ -51,8 +52,8 @@ internal static class ForwardedHeaders
         headers.TryAdd(Proto, isTls ? "https" : "http");
     }
 
-    private static string[] Entries(IHeaderDictionary headers) =>
-        headers[For].ToString().Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+    private static string[] Entries(StringValues forwardedFor) =>
+        forwardedFor.ToString().Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
 
     /// <summary>Some apps take '_' for '-'.</summary>
     private static bool IsLookalike(string name) =>

@@ -38,8 +38,9 @@ internal sealed class IngressForwarding(EngineContext engine, PeerForwarding pee
 
         var client = (context.Connection.Remote as IPEndPoint)?.Address ?? IPAddress.None;
         ForwardedHeaders.Apply(request.Headers, client, ingress.Tls is not null, engine.Options.TrustedHops);
-        if (!await engine.Limits.AdmitAsync(context).ConfigureAwait(false))
+        if (await engine.Limits.TakeAsync(context).ConfigureAwait(false) is { } reject)
         {
+            await reject(context).ConfigureAwait(false);
             return;
         }
 

@@ -15,7 +15,13 @@ internal static class FailureAnswer
     /// <param name="error">How its last attempt ended.</param>
     /// <param name="upstream">Who should have answered, for people.</param>
     /// <param name="timedOut">Whether a limit of its rule ended it.</param>
-    public static Task WriteAsync(RequestContext context, ForwarderError error, string upstream, bool timedOut = false)
+    public static Task WriteAsync(RequestContext context, ForwarderError error, string upstream, bool timedOut = false) =>
+        WriteAsync(context, error, ExceptionOf(context), upstream, timedOut);
+
+    /// <summary>For a request that found no connection before it came to the forwarder.</summary>
+    public static Rejection Unreachable(DialException cause, string upstream) => context => WriteAsync(context, ForwarderError.Request, cause, upstream, timedOut: false);
+
+    private static Task WriteAsync(RequestContext context, ForwarderError error, Exception? cause, string upstream, bool timedOut)
     {
         if (context.Http.RequestAborted.IsCancellationRequested)
         {
@@ -31,12 +37,12 @@ internal static class FailureAnswer
 
         var (status, flag, reason) = error switch
         {
-            _ when Find<BadHttpRequestException>(ExceptionOf(context)) is { } bad => (bad.StatusCode, ResponseFlag.DPE, "the request is malformed"),
+            _ when Find<BadHttpRequestException>(cause) is { } bad => (bad.StatusCode, ResponseFlag.DPE, "the request is malformed"),
             ForwarderError.RequestBodyClient => (StatusCodes.Status400BadRequest, ResponseFlag.DPE, "the request's body is malformed"),
-            _ when Find<DialException>(ExceptionOf(context)) is { } dial => dial.IsOverflow
+            _ when Find<DialException>(cause) is { } dial => dial.IsOverflow
                 ? (StatusCodes.Status503ServiceUnavailable, ResponseFlag.UO, $"{upstream} has as many waiting requests as its limit allows")
                 : (StatusCodes.Status503ServiceUnavailable, ResponseFlag.UF, $"{upstream} cannot be reached{(dial.Reason.Length > 0 ? ": " : "")}{dial.Reason}"),
-            _ when AttemptFailure.IsAnswerInvalid(ExceptionOf(context)) =>
+            _ when AttemptFailure.IsAnswerInvalid(cause) =>
                 (StatusCodes.Status502BadGateway, ResponseFlag.UC, $"{upstream} gave an answer that is not valid"),
             _ when timedOut || error == ForwarderError.RequestTimedOut => (StatusCodes.Status504GatewayTimeout, ResponseFlag.UT, $"{upstream} did not answer in time"),
             ForwarderError.RequestCanceled or ForwarderError.RequestBodyCanceled or ForwarderError.ResponseBodyCanceled

@@ -1,7 +1,12 @@
+using Konsul.Mesh.Proxy.Core.Authorization;
 using Konsul.Mesh.Proxy.Core.Connections;
 using Konsul.Mesh.Proxy.Core.FastLane;
 using Konsul.Mesh.Transport.Connections;
+using Konsul.Mesh.Transport.Loops;
 using Konsul.Mesh.Transport.Mux;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Connections.Features;
+using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
@@ -25,16 +30,25 @@ internal sealed class HttpEngine : IAsyncDisposable
     private readonly VirtualListenerFactory _transport = new();
     private readonly ServiceProvider _services = new ServiceCollection().BuildServiceProvider();
     private readonly KestrelServer _server;
-    private readonly TimeProvider _time;
-    private readonly Arrivals _arrivals;
+    private readonly EngineContext _engine;
+    private readonly Arrivals _http1 = new();
+
+    /// <summary>Connections of which only the fast lane knows. Kestrel must be there as long as one of them may need it.</summary>
+    private readonly Arrivals _alone = new();
+
+    /// <summary>Connections end after their present requests.</summary>
+    private readonly CancellationTokenSource _closing = new();
+
+    /// <summary>They end now.</summary>
+    private readonly CancellationTokenSource _cutting = new();
     private readonly HashSet<MuxConnection> _links = [];
     private HttpForwarding? _application;
-    private int _http1;
     private int _stopped;
 
-    public HttpEngine(ProxyEngineOptions options, ILoggerFactory loggers, TimeProvider time, Arrivals arrivals)
+    public HttpEngine(EngineContext engine, ILoggerFactory loggers)
     {
-        (_time, _arrivals) = (time, arrivals);
+        _engine = engine;
+        var options = engine.Options;
 
         // Else a line may end with LF alone, which others take for a part of it.
         AppContext.SetSwitch("Microsoft.AspNetCore.Server.Kestrel.DisableHttp1LineFeedTerminators", true);
@@ -70,6 +84,7 @@ internal sealed class HttpEngine : IAsyncDisposable
         // A longer field is no refused request but the end of the connection, with all others on it.
         limits.Http2.MaxRequestHeaderFieldSize = limits.MaxRequestHeadersTotalSize;
         limits.Http2.MaxStreamsPerConnection = options.MaxStreamsPerConnection;
+        kestrel.ConfigureEndpointDefaults(listen => listen.Use(next => connection => AroundAsync(connection, next)));
         kestrel.Listen(VirtualEndPoint.Http1, listen => listen.Protocols = HttpProtocols.Http1);
         kestrel.Listen(VirtualEndPoint.Http2, listen => listen.Protocols = HttpProtocols.Http2);
         _server = new KestrelServer(Options.Create(kestrel), _transport, loggers);
@@ -82,19 +97,30 @@ internal sealed class HttpEngine : IAsyncDisposable
         _server.StartAsync(_application = application, cancellation);
 
     /// <summary>Completes when the connection is over.</summary>
-    public async Task ServeAsync(StreamConnection connection, bool isHttp2)
+    /// <param name="connection">Owned.</param>
+    /// <param name="state">Whose it is.</param>
+    /// <param name="isHttp2">Which parser it needs.</param>
+    /// <param name="upstream">
+    /// Set where plain requests may take the fast lane. Kestrel gets such a connection with the first request that needs it, and most never: it
+    /// would cost 8 KB and two changes of threads.
+    /// </param>
+    public async Task ServeAsync(StreamConnection connection, ConnectionState state, bool isHttp2, LaneUpstream? upstream = null)
     {
-        if (!(isHttp2 ? _transport.Http2 : _transport.Http1).TryHand(connection))
+        using var counted = isHttp2 ? null : _http1.Expect();
+        using var lane = isHttp2 || upstream is null || !RequestLane.Suits(_engine.Options) ? null
+            : new RequestLane(_engine, this, connection, state, upstream, _alone.Expect());
+        connection.Taker = lane;
+        if (!_closing.IsCancellationRequested && (lane is null || await NeedsKestrelAsync(connection).ConfigureAwait(false)))
         {
-            await connection.DisposeAsync().ConfigureAwait(false);
-            return;
+            connection.Features.Set(state);
+            if ((isHttp2 ? _transport.Http2 : _transport.Http1).TryHand(connection))
+            {
+                await connection.Done.ConfigureAwait(false);
+                return;
+            }
         }
 
-        var http1 = isHttp2 ? 0 : 1;
-        Interlocked.Add(ref _http1, http1);
-        await connection.Done.ConfigureAwait(false);
-        (connection.Taker as RequestLane)?.TakeBegun()?.Drop();
-        Interlocked.Add(ref _http1, -http1);
+        await connection.DisposeAsync().ConfigureAwait(false);
     }
 
     /// <summary>Carries a peer's link, whose streams come one by one, until it is over. Its peer is told when the engine stops.</summary>
@@ -131,14 +157,57 @@ internal sealed class HttpEngine : IAsyncDisposable
 
         _application?.End();
         LeaveLinks();
-        var began = _time.GetTimestamp();
-        while (!limit.IsCancellationRequested && _time.GetElapsedTime(began) is var waited
-            && ((Volatile.Read(ref _http1) > 0 && waited < IdleAfter) || (_arrivals.Count > 0 && waited < ArriveWithin)))
-        {
-            await Task.Delay(LookEvery, _time, limit).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
-
+        var began = _engine.Time.GetTimestamp();
+        await WhileAsync(() => _engine.Time.GetElapsedTime(began) is var waited
+            && ((_http1.Count > 0 && waited < IdleAfter) || (_engine.Arrivals.Count > 0 && waited < ArriveWithin))).ConfigureAwait(false);
+        await _closing.CancelAsync().ConfigureAwait(false);
+        await WhileAsync(() => _alone.Count > 0).ConfigureAwait(false);
+        await _cutting.CancelAsync().ConfigureAwait(false);
         await _server.StopAsync(limit).ConfigureAwait(false);
+
+        async Task WhileAsync(Func<bool> waits)
+        {
+            while (!limit.IsCancellationRequested && waits())
+            {
+                await Task.Delay(LookEvery, _engine.Time, limit).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+        }
+    }
+
+    /// <summary>Waits in the parser's place while the fast lane answers.</summary>
+    /// <returns>False when the connection is over, was idle for too long, or is to be closed.</returns>
+    private async ValueTask<bool> NeedsKestrelAsync(StreamConnection connection)
+    {
+        using var closing = _closing.Token.UnsafeRegister(static c => ((StreamConnection)c!).Input.CancelPendingRead(), connection);
+        using var cutting = _cutting.Token.UnsafeRegister(static c => ((StreamConnection)c!).Abort(), connection);
+        try
+        {
+            var unread = (await connection.Input.ReadAsync().ConfigureAwait(false)).Buffer;
+            if (!unread.IsEmpty)
+            {
+                connection.Input.AdvanceTo(unread.Start);
+            }
+
+            return !unread.IsEmpty;
+        }
+        catch (IOException)
+        {
+            return false;
+        }
+    }
+
+    /// <summary>Around each connection of Kestrel, which begins them on the thread pool.</summary>
+    private async Task AroundAsync(ConnectionContext connection, ConnectionDelegate serve)
+    {
+        // Else its first request would open links and connections for another loop than all later ones need.
+        await new LoopSwitch(((StreamConnection)connection).Loop);
+
+        // Kestrel would close it only when it stops, which waits for the fast lane's last request. It is told once it has begun to read: a request
+        // that the fast lane has sent already would else be lost.
+        var lifetime = connection.Features.GetRequiredFeature<IConnectionLifetimeNotificationFeature>();
+        var serving = serve(connection);
+        using var closing = _closing.Token.UnsafeRegister(static l => ((IConnectionLifetimeNotificationFeature)l!).RequestClose(), lifetime);
+        await serving.ConfigureAwait(false);
     }
 
     private void LeaveLinks()

@@ -70,6 +70,12 @@ internal sealed class HttpForwarding : IHttpApplication<RequestContext>
             return Task.CompletedTask;
         }
 
+        if (context.Before is { Rejection: { } reject } before)
+        {
+            context.Cluster = before.Plan?.Cluster;
+            return reject(context);
+        }
+
         if (_engine.Options.TrustedHops > 0 && context.Connection.Peer is null)
         {
             ForwardedHeaders.Believe(context.Http, _engine.Options.TrustedHops);
@@ -90,21 +96,15 @@ internal sealed class HttpForwarding : IHttpApplication<RequestContext>
 
     private void Record(RequestContext context, Exception? exception)
     {
-        _engine.AccessLog.Write(context);
-        if ((context.Cluster?.Traffic ?? context.Connection.Traffic) is not { } traffic)
-        {
-            return;
-        }
-
         var http = context.Http;
-        var isGrpc = ErrorAnswer.IsGrpc(http.Request);
         var flag = exception is not null && context.Flag == ResponseFlag.None ? ResponseFlag.DC : context.Flag;
-        traffic.Http(isGrpc).Record(
-            http.Response.StatusCode,
-            flag,
-            _engine.Time.GetElapsedTime(context.Started),
-            http.Request.ContentLength ?? 0,
-            http.Response.ContentLength ?? 0,
-            isGrpc ? ErrorAnswer.GrpcStatus(http) : null);
+        _engine.Record(new EndedRequest(context, context.Lane, _engine.Time.GetElapsedTime(context.Started), http.Response.StatusCode, flag)
+        {
+            BytesReceived = http.Request.ContentLength ?? 0,
+            BytesSent = http.Response.ContentLength ?? 0,
+            GrpcStatus = ErrorAnswer.IsGrpc(http.Request) ? ErrorAnswer.GrpcStatus(http) : null,
+            Cluster = context.Cluster,
+            Endpoint = context.Cluster is null || context.Lane == Lane.Reject ? null : context.Attempts.Endpoint,
+        });
     }
 }

@@ -1,16 +1,17 @@
 using System.Globalization;
 using System.Net;
 using Konsul.Mesh.Model.Intentions;
+using Konsul.Mesh.Model.Text;
 using Konsul.Mesh.Proxy.Core.AppClient;
 using Konsul.Mesh.Proxy.Core.Authorization;
 using Konsul.Mesh.Proxy.Core.Authorization.Tokens;
 using Konsul.Mesh.Proxy.Core.FastLane;
 using Konsul.Mesh.Proxy.Core.Outbound;
 using Konsul.Mesh.Telemetry.Families;
-using Konsul.Mesh.Telemetry.Metrics;
 using Konsul.Mesh.Transport.Connections;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
+using Microsoft.Extensions.Primitives;
 using Yarp.ReverseProxy.Forwarder;
 
 namespace Konsul.Mesh.Proxy.Core.Http;
@@ -19,13 +20,12 @@ namespace Konsul.Mesh.Proxy.Core.Http;
 /// One request while it runs; reused for the following ones of its connection (HTTP/1.1) or stream slot (HTTP/2). It is the forwarder's
 /// transformer itself, so that nothing has to be looked up or allocated to get from the forwarder back to here.
 /// </summary>
-internal sealed class RequestContext : HttpTransformer, IRunningRequest
+internal sealed class RequestContext : HttpTransformer, IRunningRequest, IRequestView
 {
     private readonly HttpForwarding _forwarding;
     private readonly TokenProviders _providers;
     private readonly IHttpRequestLifetimeFeature _lifetime;
     private readonly int _certificateHops;
-    private readonly CounterSeries _floods;
     private readonly StreamConnection? _carrier;
     private AppExchange? _exchange;
 
@@ -35,7 +35,6 @@ internal sealed class RequestContext : HttpTransformer, IRunningRequest
         _providers = engine.Tokens;
         _certificateHops = engine.Options.CertificateHops;
         Body = new HeldBody(engine.Options.MaxHeldBodyBytes);
-        _floods = engine.Metrics.Bounds.Floods;
         Connection = features.Get<ConnectionState>() ?? throw new InvalidOperationException("A connection came in without its state.");
         _lifetime = features.GetRequiredFeature<IHttpRequestLifetimeFeature>();
         _carrier = features.Get<StreamConnection>();
@@ -89,18 +88,43 @@ internal sealed class RequestContext : HttpTransformer, IRunningRequest
     /// <summary>Set on the outbound side once the request was routed.</summary>
     public ClusterState? Cluster { get; set; }
 
+    /// <summary>What the fast lane has done about the request before it came here; null for nothing.</summary>
+    public BegunRequest? Before { get; private set; }
+
+    /// <summary>The one that it has taken so far.</summary>
+    public Lane Lane { get; set; }
+
+    public string Method => Http.Request.Method;
+
+    public string Path => Target.Path;
+
+    public string Protocol => Http.Request.Protocol;
+
+    public string Scheme => Http.Request.Scheme;
+
+    public IPAddress? Client => Http.Connection.RemoteIpAddress;
+
+    public IEnumerable<KeyValuePair<string, StringValues>> Headers => Http.Request.Headers;
+
+    public StringValues Header(string name) => Http.Request.Headers[name];
+
+    public StringValues AnswerHeader(string name) => Http.Response.Headers[name];
+
+    public string? QueryValue(string name) => QueryText.First(Http.Request.QueryString.Value, name);
+
     public void Enter(IFeatureCollection features)
     {
         _carrier?.IsServing = true;
         Http.Initialize(features);
-        Flag = ResponseFlag.None;
+        Lane = Lane.Reject;
         Answered = 0;
         IsAnswered = false;
         Cluster = null;
         Tokens = null;
-        Attempts.Begun = (_carrier?.Taker as RequestLane)?.TakeBegun();
-        Begun = Attempts.Begun?.Exchange;
-        Started = Attempts.Begun?.Started ?? _forwarding.Timestamp();
+        Attempts.Begun = Before = (_carrier?.Taker as RequestLane)?.TakeBegun();
+        Flag = Before?.Flag ?? ResponseFlag.None;
+        Begun = Before?.Exchange;
+        Started = Before?.Started ?? _forwarding.Timestamp();
         HeaderRules.Clean(Http.Request.Headers, _certificateHops);
         var normal = Connection.Listener.Model.Normal;
         var request = features.GetRequiredFeature<IHttpRequestFeature>();
@@ -120,18 +144,9 @@ internal sealed class RequestContext : HttpTransformer, IRunningRequest
         // Should the forwarder not have come to it, the connection would never be free; else this does nothing.
         _exchange?.AnswerEnded(whole: false);
         _exchange = null;
-        if (IsAnswered || !Http.RequestAborted.IsCancellationRequested)
-        {
-            Connection.GivenUp.GiveBack();
-        }
-        else if (!Connection.GivenUp.TryTake())
-        {
-            _floods.Increment();
-            Connection.Abort();
-        }
-
-        Attempts.Begun?.Drop();
-        Attempts.Begun = null;
+        Connection.RequestEnded(isGivenUp: !IsAnswered && Http.RequestAborted.IsCancellationRequested);
+        Attempts.Begun?.Release();
+        Attempts.Begun = Before = null;
         if (Body.IsReceived)
         {
             _carrier?.ExpectRequest();
@@ -143,29 +158,12 @@ internal sealed class RequestContext : HttpTransformer, IRunningRequest
     }
 
     /// <summary>Asked once by who forwards it.</summary>
-    public bool IsLetInBy(RequestPermissions permissions) => IsAllowedBy(permissions, Tokens = NewTokens());
+    public bool IsLetInBy(RequestPermissions permissions) => RequestJudge.Allows(permissions, this, Tokens = NewTokens());
 
     /// <summary>May be asked by anybody while it runs: nothing that it looks at changes any more.</summary>
-    bool IRunningRequest.IsAllowedBy(RequestPermissions permissions) => IsAllowedBy(permissions, NewTokens());
+    bool IRunningRequest.IsAllowedBy(RequestPermissions permissions) => RequestJudge.Allows(permissions, this, NewTokens());
 
     private RequestTokens NewTokens() => new(_providers, Http.Request, Target.Text);
-
-    private bool IsAllowedBy(RequestPermissions permissions, RequestTokens tokens)
-    {
-        var (path, request) = (Target.Path, Http.Request);
-
-        // An app sees the WebSocket of HTTP/2 as what it was before.
-        var judged = new JudgedRequest(HttpMethods.IsConnect(request.Method) ? HttpMethods.Get : request.Method, path, NormalForm.Widest(path)) { Tokens = tokens.Of };
-        foreach (var (name, values) in request.Headers)
-        {
-            foreach (var value in values)
-            {
-                judged.AddHeader(name, value ?? "");
-            }
-        }
-
-        return permissions.Allow(judged);
-    }
 
     void IRunningRequest.Abort()
     {

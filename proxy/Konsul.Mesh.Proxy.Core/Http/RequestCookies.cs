@@ -1,4 +1,5 @@
 using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Primitives;
 
 namespace Konsul.Mesh.Proxy.Core.Http;
 
@@ -6,10 +7,10 @@ namespace Konsul.Mesh.Proxy.Core.Http;
 internal static class RequestCookies
 {
     /// <summary>All of this name. Browsers put that of the longest path first.</summary>
-    public static List<string> Of(IHeaderDictionary headers, string name)
+    public static List<string> Of(StringValues lines, string name)
     {
         List<string> values = [];
-        foreach (var line in headers.Cookie)
+        foreach (var line in lines)
         {
             foreach (var range in line.AsSpan().Split(';'))
             {
@@ -27,7 +28,7 @@ internal static class RequestCookies
     /// <summary>The first of this name, or null; those who get the request see none of them.</summary>
     public static string? Take(IHeaderDictionary headers, string name)
     {
-        var values = Of(headers, name);
+        var values = Of(headers.Cookie, name);
         if (values.Count == 0)
         {
             return null;

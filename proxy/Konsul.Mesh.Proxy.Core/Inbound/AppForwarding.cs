@@ -1,4 +1,5 @@
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.Proxy.Core.AppClient;
 using Konsul.Mesh.Proxy.Core.Authorization;
 using Konsul.Mesh.Proxy.Core.Http;
@@ -20,14 +21,16 @@ internal sealed class AppForwarding(EngineContext engine, IHttpForwarder forward
     public async Task ForwardAsync(RequestContext context)
     {
         var connection = context.Connection;
-        if (connection.Decision is not { Allowed: true } && !IsAllowed(context, connection))
+        var decision = connection.Decision!;
+        if (!decision.Allowed && !IsAllowed(context, decision))
         {
             await Refusal.WriteAsync(context, $"{connection.Peer!.Service} may not call {connection.Service}").ConfigureAwait(false);
             return;
         }
 
-        if (!await engine.Limits.AdmitAsync(context).ConfigureAwait(false))
+        if (context.Before is not { IsAdmitted: true } && await engine.Limits.TakeAsync(context).ConfigureAwait(false) is { } reject)
         {
+            await reject(context).ConfigureAwait(false);
             return;
         }
 
@@ -46,12 +49,13 @@ internal sealed class AppForwarding(EngineContext engine, IHttpForwarder forward
 
         var isGrpc = ErrorAnswer.IsGrpc(context.Http.Request);
         var upgrade = Upgrade.IsAskedFor(context.Http);
-        var h2 = !upgrade && (isGrpc || inbound.Protocol is ServiceProtocol.Http2 or ServiceProtocol.Grpc);
+        var h2 = !upgrade && context.Begun is null && (isGrpc || inbound.Protocol is ServiceProtocol.Http2 or ServiceProtocol.Grpc);
         context.ClientCertificateHeader = engine.Options.CertificateHops == 0 ? connection.ClientCertificateHeader
             : CertificateChain.Append(context.Http.Request.Headers[HeaderRules.ForwardedClientCertificate].ToString(), connection.ClientCertificateHeader!);
-        using var limits = upgrade ? null : AttemptLimits.Of(inbound.RequestTimeout, engine.Time);
-        var limit = limits?.Begin() ?? CancellationToken.None;
-        if (!h2 && !upgrade && limits is null && context.Begun is null && Shortcut.Suits(context) && await Shortcut.TryAnswerAsync(context, app.Direct(inbound)).ConfigureAwait(false))
+        using var limits = context.Before?.Limits ?? (upgrade ? null : AttemptLimits.Of(inbound.RequestTimeout, engine.Timers));
+        var limit = (context.Before?.Limits is null ? limits?.Begin() : limits!.Attempt) ?? CancellationToken.None;
+        context.Lane = Lane.Pipeline;
+        if (!h2 && !upgrade && Shortcut.Suits(context, engine.Options) && await Shortcut.TryAnswerAsync(context, app.Direct(inbound), limit).ConfigureAwait(false))
         {
             return;
         }
@@ -81,17 +85,15 @@ internal sealed class AppForwarding(EngineContext engine, IHttpForwarder forward
     }
 
     /// <summary>For whom no connection as a whole is allowed; a single request may be.</summary>
-    private bool IsAllowed(RequestContext context, ConnectionState connection)
+    private bool IsAllowed(RequestContext context, IntentionDecision decision)
     {
-        var decision = connection.Decision!;
-        var (source, destination) = (connection.Peer!.Service ?? "", connection.Service);
-        if (decision.Permissions is not { } permissions || !context.IsLetInBy(permissions))
+        // One that the fast lane has let in is judged again, since the intention may have changed on its way here, but is not counted again.
+        var isAllowed = decision.Permissions is { } permissions && context.IsLetInBy(permissions);
+        if (context.Before is not { IsAdmitted: true })
         {
-            engine.Metrics.Authorization.Denied(decision.IntentionId, source, destination).Increment();
-            return false;
+            RequestJudge.Count(engine.Metrics.Authorization, context.Connection, decision, isAllowed);
         }
 
-        engine.Metrics.Authorization.Allowed(decision.IntentionId, source, destination).Increment();
-        return true;
+        return isAllowed;
     }
 }

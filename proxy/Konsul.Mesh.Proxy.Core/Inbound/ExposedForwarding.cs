@@ -23,6 +23,7 @@ internal sealed class ExposedForwarding(IHttpForwarder forwarder, AppPool app, F
             return;
         }
 
+        context.Lane = Lane.Pipeline;
         var isHttp2 = open.Protocol == ServiceProtocol.Http2;
         var error = await forwarder.SendAsync(
             context.Http, AppPrefix, isHttp2 ? app.Http2(open) : app.Http11(open), isHttp2 ? config.Http2 : config.Http11, context).ConfigureAwait(false);

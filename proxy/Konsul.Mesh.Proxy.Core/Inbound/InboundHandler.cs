@@ -101,15 +101,14 @@ internal sealed class InboundHandler : IConnectionHandler, IDisposable
                 return;
             }
 
-            Count(state, state.Service);
+            Count(state);
             if (link is not null)
             {
                 await link.ServeAsync(state).ConfigureAwait(false);
             }
             else
             {
-                connection!.Features.Set(state);
-                await _http.ServeAsync(connection, isHttp2).ConfigureAwait(false);
+                await _http.ServeAsync(connection!, state, isHttp2).ConfigureAwait(false);
             }
         }
         finally
@@ -172,7 +171,7 @@ internal sealed class InboundHandler : IConnectionHandler, IDisposable
 
     private Task ServeTcpAsync(ConnectionState state, Stream connection)
     {
-        Count(state, state.Service);
+        Count(state);
         return state.Outside is not { } outside ? RelayAsync(state, connection)
 
             // A denial closes the connection, also one that comes later.
@@ -212,7 +211,7 @@ internal sealed class InboundHandler : IConnectionHandler, IDisposable
         }
     }
 
-    private void Count(ConnectionState state, string destination)
+    private void Count(ConnectionState state)
     {
         var decision = state.Decision!;
         if (decision.Permissions is not null && state.IsHttp)
@@ -221,10 +220,7 @@ internal sealed class InboundHandler : IConnectionHandler, IDisposable
             return;
         }
 
-        var source = state.Peer!.Service ?? "";
-        (decision.Allowed
-            ? _engine.Metrics.Authorization.Allowed(decision.IntentionId, source, destination)
-            : _engine.Metrics.Authorization.Denied(decision.IntentionId, source, destination)).Increment();
+        RequestJudge.Count(_engine.Metrics.Authorization, state, decision, decision.Allowed);
     }
 
     /// <summary>Bounded by the services of the mesh: only proven ids come here.</summary>

@@ -18,6 +18,7 @@ internal sealed class PeerLinkServer : IDisposable
     private readonly string _id;
     private readonly MuxConnection _link;
     private ConnectionState? _peer;
+    private AppLane? _lane;
     private int _streams;
 
     /// <param name="engine">Shared parts.</param>
@@ -38,7 +39,7 @@ internal sealed class PeerLinkServer : IDisposable
 
     public Task ServeAsync(ConnectionState peer)
     {
-        _peer = peer;
+        (_peer, _lane) = (peer, new AppLane(_engine, _app, peer));
         return _http.ServeAsync(_link);
     }
 
@@ -52,8 +53,6 @@ internal sealed class PeerLinkServer : IDisposable
         }
 
         var connection = new StreamConnection(stream, _socket, string.Create(CultureInfo.InvariantCulture, $"{_id}-{++_streams}"), _engine.Time);
-        connection.Features.Set(_peer);
-        connection.Taker = RequestLane.Suits(_engine.Options) ? new AppLane(_engine, _http, _app, connection, _peer) : null;
-        _ = _http.ServeAsync(connection, isHttp2: false);
+        _ = _http.ServeAsync(connection, _peer, isHttp2: false, _lane);
     }
 }

@@ -2,7 +2,9 @@ using System.Net;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using Konsul.Mesh.Proxy.Core.Connections;
-using Konsul.Mesh.Telemetry.Metrics;
+using Konsul.Mesh.Telemetry.Families;
+using Konsul.Mesh.Transport.Connections;
+using Konsul.Mesh.Transport.Loops;
 using Konsul.Mesh.Transport.Sockets;
 using Microsoft.Extensions.Logging;
 
@@ -23,10 +25,12 @@ internal sealed class ListenerState
     private volatile bool _stopped;
     private volatile bool _isShared;
     private volatile Action? _endAccepting;
+    private volatile ISocketAcceptor? _acceptor;
     private int _started;
     private readonly Arrivals _arrivals;
     private readonly SocketTransport _sockets;
-    private readonly CounterSeries _refusals;
+    private readonly BoundMetrics _bounds;
+    private readonly MemoryBound _memory;
 
     private ListenerState(Socket socket, EngineContext engine, ListenerModel model)
     {
@@ -35,7 +39,8 @@ internal sealed class ListenerState
         _time = engine.Time;
         _arrivals = engine.Arrivals;
         _sockets = engine.Sockets;
-        _refusals = engine.Metrics.Bounds.Connections;
+        _bounds = engine.Metrics.Bounds;
+        _memory = engine.Memory;
         _log = engine.Log;
         _model = model;
         Address = (IPEndPoint)socket.LocalEndPoint!;
@@ -107,7 +112,7 @@ internal sealed class ListenerState
     }
 
     /// <summary>One that came upon such a connection.</summary>
-    /// <returns>False when there are too many.</returns>
+    /// <returns>False when there are too many, or there is no memory for it.</returns>
     public async Task<bool> TryServeAsync(Func<Task> serve)
     {
         if (!TryEnter())
@@ -146,19 +151,21 @@ internal sealed class ListenerState
             return;
         }
 
+        _acceptor?.Dispose();
         _socket.Dispose();
     }
 
     private async Task AcceptAsync(IConnectionHandler handler)
     {
         using var accepting = new CancellationTokenSource();
+        using var acceptor = _acceptor = _sockets.AcceptFrom(_socket);
         _endAccepting = accepting.Cancel;
         while (!_stopped)
         {
             Socket connection;
             try
             {
-                connection = await _socket.AcceptAsync(accepting.Token).ConfigureAwait(false);
+                connection = await acceptor.AcceptAsync(accepting.Token).ConfigureAwait(false);
             }
             catch (Exception e) when (e is SocketException or ObjectDisposedException or OperationCanceledException)
             {
@@ -180,23 +187,27 @@ internal sealed class ListenerState
                 continue;
             }
 
+            if (handler.BeginsOnLoop && EventLoop.Current is not null)
+            {
+                _ = ServeAsync(handler, connection, _arrivals.Expect());
+                continue;
+            }
+
             ThreadPool.UnsafeQueueUserWorkItem(
                 static work => _ = work.Listener.ServeAsync(work.Handler, work.Socket, work.Arrival),
                 (Listener: this, Handler: handler, Socket: connection, Arrival: _arrivals.Expect()),
                 preferLocal: false);
         }
-
-        _socket.Dispose();
     }
 
     private async Task ServeAsync(IConnectionHandler handler, Socket socket, Arrivals.Arrival arrival)
     {
         NetworkStream? client = null;
-        await ServeAsync(async () =>
+        await ServeAsync(() =>
         {
             SocketTuning.Apply(socket);
             client = _sockets.Take(socket, ownsSocket: false);
-            await handler.HandleAsync(this, client, arrival).ConfigureAwait(false);
+            return handler.HandleAsync(this, client, arrival);
         }).ConfigureAwait(false);
         arrival.Dispose();
         client?.Dispose();
@@ -222,17 +233,18 @@ internal sealed class ListenerState
         }
     }
 
-    /// <returns>False when there are too many.</returns>
+    /// <returns>False when there are too many, or there is no memory for it.</returns>
     private bool TryEnter()
     {
-        if (Interlocked.Increment(ref _open) <= (_model.Inbound is { MaxConnections: > 0 and var most } ? most : _maxConnections))
+        var hasPlace = Interlocked.Increment(ref _open) <= (_model.Inbound is { MaxConnections: > 0 and var most } ? most : _maxConnections);
+        if (hasPlace && _memory.Admits())
         {
             return true;
         }
 
         Leave();
         Interlocked.Increment(ref _refused);
-        _refusals.Increment();
+        (hasPlace ? _bounds.Memory : _bounds.Connections).Increment();
         return false;
     }
 

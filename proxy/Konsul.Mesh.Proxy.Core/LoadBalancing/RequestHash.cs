@@ -76,7 +76,7 @@ internal sealed class RequestHash(ImmutableArray<HashRule> rules)
     }
 
     private static ulong? OfCookie(HttpContext http, HashRule rule, IRandom random) =>
-        RequestCookies.Of(http.Request.Headers, rule.Name) is [var value, ..] ? StableHash.Of(value)
+        RequestCookies.Of(http.Request.Headers.Cookie, rule.Name) is [var value, ..] ? StableHash.Of(value)
         : rule.CookieTtl is { } ttl ? StableHash.Of(SetCookie(http, rule, ttl, random))
         : null;
 

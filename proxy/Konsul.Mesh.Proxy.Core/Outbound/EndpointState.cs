@@ -152,7 +152,7 @@ internal sealed class EndpointState(
                 return false;
             }
 
-            link = new PeerLink(this, engine.Options, credentials, cluster.Circuit, engine.Time);
+            link = new PeerLink(this, engine, credentials, cluster.Circuit);
             if (_retired)
             {
                 // A request that picked this endpoint just before it went: the link lives for that request only.

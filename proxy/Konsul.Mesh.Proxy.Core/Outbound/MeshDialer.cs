@@ -6,6 +6,7 @@ using Konsul.Mesh.Proxy.Core.Connections;
 using Konsul.Mesh.Proxy.Core.Gateway;
 using Konsul.Mesh.Proxy.Core.Identity;
 using Konsul.Mesh.Transport.Connections;
+using Konsul.Mesh.Transport.Loops;
 using Konsul.Mesh.Transport.Sockets;
 
 namespace Konsul.Mesh.Proxy.Core.Outbound;
@@ -37,6 +38,12 @@ internal sealed class MeshDialer(SocketTransport sockets, TimeSpan ackTimeout, T
             plain = await sockets.ConnectAsync(target.Address, either.Token).ConfigureAwait(false);
             SocketTuning.Apply(plain.Socket);
             SocketTuning.DetectVanishedPeer(plain.Socket, ackTimeout);
+            if (EventLoop.Current is not null)
+            {
+                // A handshake computes for a millisecond and more.
+                await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+            }
+
             if (target.Outside is not null)
             {
                 return await outside!.SecureAsync(plain, target, protocol, either.Token).ConfigureAwait(false);

@@ -7,28 +7,28 @@ using Konsul.Mesh.Transport.Mux;
 namespace Konsul.Mesh.Proxy.Core.Outbound;
 
 /// <summary>
-/// The links of kmux to one endpoint, opened when they are needed, one for each lane. A peer that does not know them answers with another protocol: the connection that
+/// The links of kmux to one endpoint, opened when they are needed, one for each event loop and more when those are full. A peer that does not know them answers with another protocol: the connection that
 /// found that out is kept for it, and each later one asks again.
 /// </summary>
 internal sealed class MuxLinks : IDisposable
 {
     private readonly Lock _lock = new();
     private readonly Func<CancellationToken, ValueTask<Stream>> _dial;
-    private readonly TimeProvider _time;
-    private readonly Lane[] _lanes;
+    private readonly EngineContext _engine;
+    private readonly Slot[] _slots;
     private readonly SslApplicationProtocol _protocol;
     private Stream? _foreign;
     private volatile bool _isForeign;
     private bool _isDisposed;
 
-    /// <param name="lanes">How many links.</param>
+    /// <param name="slots">How many links.</param>
     /// <param name="protocol">Kmux, or the one for TCP.</param>
     /// <param name="dial">Opens a connection that speaks it, or what else the peer knows, within its own time limit.</param>
-    /// <param name="time">The clock.</param>
-    public MuxLinks(int lanes, SslApplicationProtocol protocol, Func<CancellationToken, ValueTask<Stream>> dial, TimeProvider time)
+    /// <param name="engine">Has the clock and the loops.</param>
+    public MuxLinks(int slots, SslApplicationProtocol protocol, Func<CancellationToken, ValueTask<Stream>> dial, EngineContext engine)
     {
-        (_protocol, _dial, _time) = (protocol, dial, time);
-        _lanes = [.. Enumerable.Range(0, Math.Max(1, lanes)).Select(_ => new Lane())];
+        (_protocol, _dial, _engine) = (protocol, dial, engine);
+        _slots = [.. Enumerable.Range(0, Math.Max(1, slots)).Select(i => new Slot(i))];
     }
 
     /// <summary>Told when a peer wants nothing new on a link.</summary>
@@ -38,31 +38,34 @@ internal sealed class MuxLinks : IDisposable
     public bool IsForeign => _isForeign;
 
     /// <summary>Whether there is a link that takes requests.</summary>
-    public bool IsOpen => Own.Link is { IsLeaving: false };
+    public bool IsOpen => Own.IsOpen;
 
-    /// <summary>The event loop of the next stream. A link that was opened for a request on no loop may be on another one than those that use it.</summary>
+    /// <summary>The event loop of the next stream. Where there are fewer links than loops it may be another one than who asks.</summary>
     public EventLoop? Nearest => Own.Link is { } link ? link.Loop : EventLoop.Current;
 
     /// <summary>One event loop's requests share one link, where there are no loops one core's.</summary>
-    private Lane Own => _lanes[(EventLoop.Current?.Index ?? Thread.GetCurrentProcessorId()) % _lanes.Length];
+    private Slot Own => _slots[(EventLoop.Current?.Index ?? Thread.GetCurrentProcessorId()) % _slots.Length];
 
-    /// <returns>A stream of any link that is there; null when there is none.</returns>
-    public Stream? TryOpen() => _lanes.Select(l => l.Link?.TryOpen()).FirstOrDefault(s => s is not null);
+    /// <returns>A stream of the nearest link, else of any that is there; null when there is none.</returns>
+    public Stream? TryOpen() => TryOpenNearest() ?? _slots.Select(l => l.TryOpen()).FirstOrDefault(s => s is not null);
+
+    /// <returns>Null when the nearest link is not there, or full.</returns>
+    public Stream? TryOpenNearest() => Own.TryOpen();
 
     /// <exception cref="DialException">The peer cannot be reached.</exception>
     /// <exception cref="UnprocessedException">The peer does not know links by now.</exception>
     public async ValueTask<Stream> OpenAsync(CancellationToken cancellation)
     {
-        var lane = Own;
+        var slot = Own;
         while (true)
         {
-            var link = lane.Link;
-            if (link?.TryOpen() is { } stream)
+            var link = slot.Link;
+            if (slot.TryOpen() is { } stream)
             {
                 return stream;
             }
 
-            if (!await ConnectAsync(lane, link, cancellation).ConfigureAwait(false))
+            if (!await ConnectAsync(slot, link, cancellation).ConfigureAwait(false))
             {
                 throw new UnprocessedException("The peer does not know links by now.");
             }
@@ -73,8 +76,8 @@ internal sealed class MuxLinks : IDisposable
     /// <exception cref="DialException">It cannot be reached.</exception>
     public Task<bool> ConnectAsync(CancellationToken cancellation)
     {
-        var lane = Own;
-        return lane.Link is { IsLeaving: false } ? Task.FromResult(true) : ConnectAsync(lane, lane.Link, cancellation);
+        var slot = Own;
+        return slot.IsOpen ? Task.FromResult(true) : ConnectAsync(slot, slot.Link, cancellation);
     }
 
     /// <returns>The connection that found out that the peer does not know links, for whoever comes first.</returns>
@@ -107,35 +110,40 @@ internal sealed class MuxLinks : IDisposable
         }
 
         TakeForeign()?.Dispose();
-        foreach (var lane in _lanes)
+        foreach (var link in _slots.SelectMany(s => s.Links))
         {
-            lane.Link?.Leave();
+            link.Leave();
         }
     }
 
     /// <summary>Those who need a link at the same time wait for the same one.</summary>
-    /// <param name="lane">Where.</param>
+    /// <param name="slot">Where.</param>
     /// <param name="seen">The one that will not do.</param>
     /// <param name="cancellation">Ends the waiting, not the connecting.</param>
-    private Task<bool> ConnectAsync(Lane lane, MuxConnection? seen, CancellationToken cancellation)
+    private Task<bool> ConnectAsync(Slot slot, MuxConnection? seen, CancellationToken cancellation)
     {
         Task<bool> connecting;
         lock (_lock)
         {
-            if (!ReferenceEquals(lane.Link, seen))
+            if (!ReferenceEquals(slot.Link, seen))
             {
                 return Task.FromResult(true);
             }
 
-            // Begun here, so that the link comes to the event loop that needs it.
-            connecting = lane.Connecting is { IsCompleted: false } begun ? begun : lane.Connecting = ConnectAsync(lane);
+            connecting = slot.Connecting is { IsCompleted: false } begun ? begun : slot.Connecting = ConnectAsync(slot);
         }
 
         return connecting.WaitAsync(cancellation);
     }
 
-    private async Task<bool> ConnectAsync(Lane lane)
+    private async Task<bool> ConnectAsync(Slot slot)
     {
+        if (_slots.Length >= _engine.Options.EventLoops)
+        {
+            // On another loop than its requests, each of them would change threads twice for as long as the link lives.
+            await _engine.Sockets.SwitchToLoop(slot.Index);
+        }
+
         var stream = await _dial(CancellationToken.None).ConfigureAwait(false);
         _isForeign = stream is not SslStream tls || tls.NegotiatedApplicationProtocol != _protocol;
         if (_isForeign)
@@ -144,33 +152,40 @@ internal sealed class MuxLinks : IDisposable
             return false;
         }
 
-        Use(lane, new MuxConnection(stream, MuxOptions.Default, _time) { Leaving = Leaving, Kind = _protocol == TlsRules.Kmux ? MuxStream.Http : MuxStream.Tcp });
+        Use(slot, new MuxConnection(stream, MuxOptions.Default, _engine.Time) { Leaving = Leaving, Kind = _protocol == TlsRules.Kmux ? MuxStream.Http : MuxStream.Tcp });
         return true;
     }
 
-    private void Use(Lane lane, MuxConnection link)
+    private void Use(Slot slot, MuxConnection link)
     {
         _ = link.RunAsync();
-        MuxConnection? before;
         bool isLate;
         lock (_lock)
         {
-            (before, lane.Link) = (lane.Link, link);
+            slot.Links = [.. slot.Links.Where(l => !l.IsLeaving), link];
             isLate = _isDisposed;
         }
 
-        // One that is full goes on with what it has.
-        before?.Leave();
         if (isLate)
         {
             link.Leave();
         }
     }
 
-    private sealed class Lane
+    private sealed class Slot(int index)
     {
-        public volatile MuxConnection? Link;
+        /// <summary>The oldest first. It is filled first, so that the others become idle and end when the load falls.</summary>
+        public volatile MuxConnection[] Links = [];
+
+        public int Index => index;
+
+        /// <summary>The newest.</summary>
+        public MuxConnection? Link => Links is [.., var last] ? last : null;
+
+        public bool IsOpen => Array.Exists(Links, static l => !l.IsLeaving);
 
         public Task<bool>? Connecting { get; set; }
+
+        public MuxStream? TryOpen() => Links.Select(static l => l.TryOpen()).FirstOrDefault(static s => s is not null);
     }
 }

@@ -21,13 +21,15 @@ using Microsoft.Extensions.Logging;
 namespace Konsul.Mesh.Proxy.Core.Outbound;
 
 /// <summary>Connections of the local app: to the HTTP engine, or byte by byte to an endpoint.</summary>
-internal sealed class OutboundHandler(EngineContext engine, HttpEngine http) : IConnectionHandler
+internal sealed class OutboundHandler(EngineContext engine, HttpEngine http, PeerLane lane) : IConnectionHandler
 {
     private readonly OpenRelays _relays = new();
     private readonly Passthrough _passthrough = new(engine);
     private long _lastId;
 
     public int OpenTcp => _relays.Count;
+
+    public bool BeginsOnLoop => true;
 
     public async Task HandleAsync(ListenerState listener, NetworkStream client, Arrivals.Arrival arrival)
     {
@@ -37,12 +39,18 @@ internal sealed class OutboundHandler(EngineContext engine, HttpEngine http) : I
         if (destination is not null && cluster is null)
         {
             arrival.Dispose();
+            await OnLoop.Spread(client);
             await LetThroughAsync(model.Capture!, client, destination).ConfigureAwait(false);
             return;
         }
 
         var declared = destination is null ? model.Protocol : ServiceProtocol.Auto;
-        var protocol = await ProtocolOfAsync(declared, cluster, client).ConfigureAwait(false);
+        var protocol = await ProtocolOfAsync(declared, cluster, OnLoop.Stay(client)).ConfigureAwait(false);
+        if (protocol != DetectedProtocol.Http1)
+        {
+            await OnLoop.Spread(client);
+        }
+
         await ServeAsync(listener, client, client, protocol, cluster, destination, arrival).ConfigureAwait(false);
     }
 
@@ -107,15 +115,15 @@ internal sealed class OutboundHandler(EngineContext engine, HttpEngine http) : I
             case ServiceProtocol.Tcp:
                 return DetectedProtocol.Unknown;
             case ServiceProtocol.Auto:
-                return await ProtocolDetector.DetectAsync(client, engine.Options.DetectionTimeout, engine.Time).ConfigureAwait(false);
+                return await ProtocolDetector.DetectAsync(client, engine.Options.DetectionTimeout, engine.Timers).ConfigureAwait(false);
             default:
                 // Whatever is not HTTP/2 goes to the HTTP/1.1 parser: it answers garbage with 400.
-                var found = await ProtocolDetector.DetectAsync(client, engine.Options.ClientKeepAlive, engine.Time).ConfigureAwait(false);
+                var found = await ProtocolDetector.DetectAsync(client, engine.Options.ClientKeepAlive, engine.Timers).ConfigureAwait(false);
                 return found == DetectedProtocol.Http2 ? found : DetectedProtocol.Http1;
         }
     }
 
-    private async Task ServeHttpAsync(ListenerState listener, NetworkStream client, Stream stream, bool isHttp2, IPEndPoint? destination, Arrivals.Arrival arrival)
+    private Task ServeHttpAsync(ListenerState listener, NetworkStream client, Stream stream, bool isHttp2, IPEndPoint? destination, Arrivals.Arrival arrival)
     {
         var id = string.Create(CultureInfo.InvariantCulture, $"out-{Interlocked.Increment(ref _lastId)}");
         var isFromOutside = listener.Model.Ingress is not null;
@@ -127,13 +135,7 @@ internal sealed class OutboundHandler(EngineContext engine, HttpEngine http) : I
             Destination = destination,
             ServerName = (stream as SslStream)?.TargetHostName,
         };
-        connection.Features.Set(state);
-        if (RequestLane.Suits(engine.Options) && !isHttp2 && !isFromOutside)
-        {
-            connection.Taker = new PeerLane(engine, http, connection, state);
-        }
-
-        await http.ServeAsync(connection, isHttp2).ConfigureAwait(false);
+        return http.ServeAsync(connection, state, isHttp2, isFromOutside || !listener.Model.Exposed.IsEmpty ? null : lane);
     }
 
     /// <summary>Byte by byte, until both directions ended.</summary>

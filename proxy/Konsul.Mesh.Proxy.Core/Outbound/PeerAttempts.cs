@@ -20,9 +20,9 @@ internal sealed class PeerAttempts(EngineContext engine, IHttpForwarder forwarde
     public Task RunAsync(RequestContext context, RequestPlan plan, PeerCredentials credentials)
     {
         var circuit = plan.Cluster.Circuit;
-        if (!circuit.TryRequest())
+        if (context.Begun is null && !circuit.TryRequest())
         {
-            return RefuseAsync(context, plan.Cluster, "requests");
+            return RefuseRequestAsync(context);
         }
 
         var upgrade = Upgrade.IsAskedFor(context.Http);
@@ -32,9 +32,11 @@ internal sealed class PeerAttempts(EngineContext engine, IHttpForwarder forwarde
             return RefuseAsync(context, plan.Cluster, "connections");
         }
 
-        var policy = ReferenceEquals(plan.Policy, RoutePolicy.Default) ? engine.Policy : plan.Policy;
-        return TryAllAsync(context, plan.Cluster, policy, credentials, upgrade);
+        return TryAllAsync(context, plan.Cluster, engine.PolicyOf(plan), credentials, upgrade);
     }
+
+    /// <summary>For one that is too many for the cluster to which it was routed.</summary>
+    public static Task RefuseRequestAsync(RequestContext context) => RefuseAsync(context, context.Cluster!, "requests");
 
     private static Task RefuseAsync(RequestContext context, ClusterState cluster, string what) => ErrorAnswer.WriteAsync(
         context, StatusCodes.Status503ServiceUnavailable, ResponseFlag.UO, $"{NameOf(context, cluster)} has as many {what} as its limit allows");
@@ -99,15 +101,16 @@ internal sealed class PeerAttempts(EngineContext engine, IHttpForwarder forwarde
         var endpoint = attempts.Endpoint;
         var active = endpoint.Cluster.Upstream.Active;
         var link = attempts.Start(credentials);
-        var limit = attempts.Limits?.Begin() ?? CancellationToken.None;
+        var limit = (context.Begun is null ? attempts.Limits?.Begin() : attempts.Limits?.Attempt) ?? CancellationToken.None;
         var isHttp1 = upgrade || (endpoint.Target.Outside is not null && !SpeaksHttp2(context, endpoint));
         var whole = WholeMessage.IsNeeded(context.Http);
-        using var hedge = isHttp1 || whole ? null : Hedge.Of(engine, context, policy, link, credentials);
+        using var hedge = isHttp1 || whole || context.Begun is not null ? null : Hedge.Of(engine, context, policy, link, credentials);
         active.Add(1);
         try
         {
-            if (!isHttp1 && !whole && hedge is null && attempts.Limits is null && context.Begun is null && link.Direct is { } direct && Shortcut.Suits(context)
-                && await Shortcut.TryAnswerAsync(context, direct).ConfigureAwait(false))
+            context.Lane = Lane.Pipeline;
+            if (!isHttp1 && hedge is null && policy.Lane >= Lane.Direct && link.Direct is { } direct && Shortcut.Suits(context, engine.Options)
+                && await Shortcut.TryAnswerAsync(context, direct, limit).ConfigureAwait(false))
             {
                 return ForwarderError.None;
             }

@@ -13,7 +13,7 @@ internal sealed class PeerForwarding(EngineContext engine, RequestRouter router,
 
     public Task ForwardAsync(RequestContext context)
     {
-        return router.Plan(context) is { } plan
+        return (context.Before?.Plan ?? router.Plan(context)) is { } plan
             ? ForwardAsync(context, plan)
             : ErrorAnswer.WriteAsync(context, StatusCodes.Status404NotFound, ResponseFlag.NR, "no service answers for this host");
     }

@@ -27,18 +27,23 @@ internal sealed class PeerLink
     private int _dials;
     private volatile bool _isOpen;
 
-    public PeerLink(EndpointState endpoint, ProxyEngineOptions options, PeerCredentials credentials, CircuitState circuit, TimeProvider time)
+    public PeerLink(EndpointState endpoint, EngineContext engine, PeerCredentials credentials, CircuitState circuit)
     {
+        var (options, time) = (engine.Options, engine.Time);
         (_endpoint, _circuit, Credentials) = (endpoint, circuit, credentials);
         if (options.UseKmux && endpoint.Target.Outside is null)
         {
-            var links = new MuxLinks(options.ConnectionsPerPeer == 1 ? 1 : Math.Max(options.EventLoops, options.ConnectionsPerPeer), TlsRules.Kmux, c => DialAsync(SslApplicationProtocol.Http2, c, TlsRules.Kmux), time);
-            var streams = new AppHandler(options with { MaxLocalConnections = int.MaxValue, MaxIdleLocalConnections = int.MaxValue }, links.OpenAsync, time) { Nearest = () => links.Nearest };
+            var links = new MuxLinks(options.ConnectionsPerPeer == 1 ? 1 : Math.Max(options.EventLoops, options.ConnectionsPerPeer), TlsRules.Kmux, c => DialAsync(SslApplicationProtocol.Http2, c, TlsRules.Kmux), engine);
+            var streams = new AppHandler(options with { MaxLocalConnections = int.MaxValue, MaxIdleLocalConnections = int.MaxValue }, links.OpenAsync, time)
+            {
+                Nearest = () => links.Nearest,
+                TryOpen = links.TryOpenNearest,
+            };
             links.Leaving = streams.CloseStale;
             Begun = new HttpMessageInvoker(streams);
             _streams = streams;
             _muxed = Counted(new MuxHandler(links, Begun, () => Http2));
-            var tcp = new MuxLinks(options.ConnectionsPerPeer, TlsRules.KmuxTcp, c => DialAsync(TlsRules.KonsulTcp, c, TlsRules.KmuxTcp), time);
+            var tcp = new MuxLinks(options.ConnectionsPerPeer, TlsRules.KmuxTcp, c => DialAsync(TlsRules.KonsulTcp, c, TlsRules.KmuxTcp), engine);
             (_links, _tcp) = (links, tcp);
         }
 

@@ -52,7 +52,7 @@ internal sealed class RequestAttempts(EngineContext engine, RequestContext conte
         _cluster = cluster;
         _rules = policy.Rules;
         _request = RetryRules.Of(context.Http.Request);
-        Limits = AttemptLimits.Of(policy, engine.Time);
+        Limits = Begun?.Limits ?? AttemptLimits.Of(policy, engine.Timers);
         Pause = TimeSpan.Zero;
         _hash = _cluster.HashOf(context.Http);
         _cluster.Retries.Enter();
@@ -139,7 +139,7 @@ internal sealed class RequestAttempts(EngineContext engine, RequestContext conte
         return true;
     }
 
-    /// <summary>The same for the answer to a request without limits, if nothing about it needs a closer look.</summary>
+    /// <summary>The same for a whole answer, if nothing about it needs a closer look.</summary>
     /// <returns>False when it does: nothing has happened yet.</returns>
     public bool TakesGood(ResponseHead head, long now)
     {

@@ -11,9 +11,9 @@ namespace Konsul.Mesh.Proxy.Core.RateLimiting;
 /// <param name="trustedHops">As for balancing.</param>
 internal sealed class ClientAddress(int trustedHops)
 {
-    public string Of(RequestContext context) => Text(
-        (context.Connection.Peer is null ? null : ForwardedHeaders.CallerOf(context.Http.Request.Headers, Math.Max(1, trustedHops)))
-        ?? context.Http.Connection.RemoteIpAddress);
+    public string Of(IRequestView request) => Text(
+        (request.Connection.Peer is null ? null : ForwardedHeaders.CallerOf(request.Header(ForwardedHeaders.For), Math.Max(1, trustedHops)))
+        ?? request.Client);
 
     public static string Of(EndPoint? remote) => Text((remote as IPEndPoint)?.Address);
 

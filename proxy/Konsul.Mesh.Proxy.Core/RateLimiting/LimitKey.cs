@@ -4,7 +4,6 @@ using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
 using Konsul.Mesh.Proxy.Core.Http;
 using Konsul.Mesh.Proxy.Core.Redis;
-using Konsul.Mesh.Proxy.Core.Routing;
 
 namespace Konsul.Mesh.Proxy.Core.RateLimiting;
 
@@ -17,44 +16,41 @@ internal sealed class LimitKey(ImmutableArray<string> parts, ImmutableArray<Serv
     /// <summary>Characters; a longer key is replaced by its hash.</summary>
     private const int MaxLength = 256;
 
-    private readonly Func<RequestContext, string>[] _parts = [.. parts.Select(p => Reader(p, routes, client))];
+    private readonly Func<IRequestView, string>[] _parts = [.. parts.Select(p => Reader(p, routes, client))];
 
-    public string Of(RequestContext context) => _parts.Length switch
+    public string Of(IRequestView request) => _parts.Length switch
     {
         0 => "",
-        1 => Short(_parts[0](context)),
+        1 => Short(_parts[0](request)),
 
         // No part holds a line end.
-        _ => Short(string.Join('\n', _parts.Select(p => p(context)))),
+        _ => Short(string.Join('\n', _parts.Select(p => p(request)))),
     };
 
     /// <summary>For a connection, of which only the caller is known.</summary>
     public string Of(string address, string service) => string.Join('\n', parts.Select(p => p == "client-ip" ? address : service));
 
-    private static Func<RequestContext, string> Reader(string part, ImmutableArray<ServiceRouteHttpMatch> routes, ClientAddress client)
+    private static Func<IRequestView, string> Reader(string part, ImmutableArray<ServiceRouteHttpMatch> routes, ClientAddress client)
     {
         var name = part[(part.IndexOf(':') + 1)..];
         return part[..(part.Length - name.Length)] switch
         {
-            "header:" => context => HashedName.Of(context.Http.Request.Headers[name].ToString()),
-            "cookie:" => context => HashedName.Of(RequestCookies.Of(context.Http.Request.Headers, name).FirstOrDefault() ?? ""),
-            "jwt:" => context => HashedName.Of(context.Tokens?.Claim(name) ?? ""),
+            "header:" => request => HashedName.Of(request.Header(name).ToString()),
+            "cookie:" => request => HashedName.Of(RequestCookies.Of(request.Header("Cookie"), name).FirstOrDefault() ?? ""),
+            "jwt:" => request => HashedName.Of(request.Tokens?.Claim(name) ?? ""),
             _ => part switch
             {
                 "client-ip" => client.Of,
-                "source-service" => static context => context.Connection.Peer?.Service ?? "",
-                "path" => static context => context.Target.Path,
-                "method" => static context => context.Http.Request.Method,
+                "source-service" => static request => request.Connection.Peer?.Service ?? "",
+                "path" => static request => request.Path,
+                "method" => static request => request.Method,
                 _ => ByRoute([.. routes.Select(r => new RouteMatcher(r))]),
             },
         };
     }
 
-    private static Func<RequestContext, string> ByRoute(RouteMatcher[] routes) => context =>
-    {
-        var request = new RoutedRequest(context.Http);
-        return Array.FindIndex(routes, r => r.Matches(request)).ToString(CultureInfo.InvariantCulture);
-    };
+    private static Func<IRequestView, string> ByRoute(RouteMatcher[] routes) =>
+        request => Array.FindIndex(routes, r => r.Matches(request)).ToString(CultureInfo.InvariantCulture);
 
     private static string Short(string key) => key.Length <= MaxLength ? key : HashedName.Of(key);
 }

@@ -99,11 +99,11 @@ internal sealed class LimitState
         }
     }
 
-    public double UnitsOf(RequestContext context)
+    public double UnitsOf(IRequestView request)
     {
         var rule = _model.Config;
         var own = Math.Max(1, rule.Weight);
-        return rule.WeightHeader.Length > 0 && int.TryParse(context.Http.Request.Headers[rule.WeightHeader], out var said) && said > own ? said : own;
+        return rule.WeightHeader.Length > 0 && int.TryParse(request.Header(rule.WeightHeader), out var said) && said > own ? said : own;
     }
 
     /// <summary>Forgets budgets that are as good as new.</summary>

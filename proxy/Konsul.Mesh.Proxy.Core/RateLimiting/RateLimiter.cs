@@ -5,7 +5,6 @@ using Konsul.Mesh.Model.ConfigEntries.Parts;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Proxy.Core.Authorization;
 using Konsul.Mesh.Proxy.Core.Http;
-using Konsul.Mesh.Proxy.Core.Routing;
 using Konsul.Mesh.Telemetry.Families;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
@@ -44,12 +43,10 @@ internal sealed class RateLimiter(IBudgetStore? store, TimeProvider time, MeshMe
         }
     }
 
-    /// <summary>Whether requests to a service are counted at all.</summary>
-    public bool Concerns(string service) => _services.Count > 0 && _services.ContainsKey(service);
-
-    /// <summary>True when the request may go on; else it has its answer.</summary>
-    public ValueTask<bool> AdmitAsync(RequestContext context) =>
-        _services.Count > 0 && _services.TryGetValue(context.Connection.Service, out var limits) ? AdmitAsync(context, limits) : new ValueTask<bool>(true);
+    /// <summary>Takes a request's units out of all budgets that are about it. Once for each request.</summary>
+    /// <returns>Null when it may go on.</returns>
+    public ValueTask<Rejection?> TakeAsync(IRequestView request) =>
+        _services.Count > 0 && _services.TryGetValue(request.Connection.Service, out var limits) ? TakeAsync(request, limits) : default;
 
     /// <summary>Whether a TCP connection may be used.</summary>
     public async ValueTask<bool> AdmitAsync(ConnectionState connection)
@@ -93,14 +90,13 @@ internal sealed class RateLimiter(IBudgetStore? store, TimeProvider time, MeshMe
     private static string KeyOf(LimitState limit, ConnectionState connection) =>
         limit.Model.Key.Of(ClientAddress.Of(connection.Remote), connection.Peer?.Service ?? "");
 
-    private static async ValueTask<bool> AdmitAsync(RequestContext context, ServiceLimits limits)
+    private static async ValueTask<Rejection?> TakeAsync(IRequestView request, ServiceLimits limits)
     {
-        var request = new RoutedRequest(context.Http);
         foreach (var limit in limits.Requests)
         {
-            if (limit.Model.Matcher?.Matches(request) != false && !await AdmitAsync(context, limit).ConfigureAwait(false))
+            if (limit.Model.Matcher?.Matches(request) != false && await TakeAsync(request, limit).ConfigureAwait(false) is { } rejection)
             {
-                return false;
+                return rejection;
             }
         }
 
@@ -108,26 +104,22 @@ internal sealed class RateLimiter(IBudgetStore? store, TimeProvider time, MeshMe
         {
             if (limit.Model.Matcher?.Matches(request) != false)
             {
-                return await AdmitAsync(context, limit).ConfigureAwait(false);
+                return await TakeAsync(request, limit).ConfigureAwait(false);
             }
         }
 
-        return true;
+        return null;
     }
 
-    private static async ValueTask<bool> AdmitAsync(RequestContext context, LimitState limit)
+    private static async ValueTask<Rejection?> TakeAsync(IRequestView request, LimitState limit)
     {
         var began = limit.Now;
-        var verdict = await limit.TakeAsync(limit.Model.Key.Of(context), limit.UnitsOf(context)).ConfigureAwait(false);
+        var verdict = await limit.TakeAsync(limit.Model.Key.Of(request), limit.UnitsOf(request)).ConfigureAwait(false);
         limit.Series.Duration.Record(limit.Now - began);
-        if (verdict.IsPassed)
-        {
-            return true;
-        }
-
-        await RefuseAsync(context, limit.Model, verdict).ConfigureAwait(false);
-        return false;
+        return verdict.IsPassed ? null : RejectionOf(limit.Model, verdict);
     }
+
+    private static Rejection RejectionOf(LimitModel limit, Verdict verdict) => context => RefuseAsync(context, limit, verdict);
 
     /// <summary>429 (RFC 6585 section 4) with the fields of draft-ietf-httpapi-ratelimit-headers-07; 503 where nobody knows.</summary>
     private static Task RefuseAsync(RequestContext context, LimitModel limit, Verdict verdict)

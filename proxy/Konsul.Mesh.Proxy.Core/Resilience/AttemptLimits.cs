@@ -22,6 +22,9 @@ internal sealed class AttemptLimits : IDisposable
     /// <summary>Also true when the whole request's time is up.</summary>
     public bool IsAttemptOver => _attempt.IsCancellationRequested;
 
+    /// <summary>What <see cref="Begin"/> returned last.</summary>
+    public CancellationToken Attempt => _attempt.Token;
+
     /// <summary>For a request that is sent once.</summary>
     public static AttemptLimits? Of(TimeSpan request, TimeProvider time) => request > TimeSpan.Zero ? new AttemptLimits(request, TimeSpan.Zero, time) : null;
 

@@ -23,9 +23,6 @@ internal sealed class CircuitState(UpstreamSeries metrics, long frequency, IRand
         }
     }
 
-    /// <summary>Whether no request is ever refused.</summary>
-    public bool IsUnlimited => _adaptive is null && _limits.MaxConcurrentRequests is null;
-
     public int Requests => Volatile.Read(ref _requests);
 
     public int Waiting => Volatile.Read(ref _waiting);

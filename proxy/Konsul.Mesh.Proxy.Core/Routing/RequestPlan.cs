@@ -6,4 +6,8 @@ namespace Konsul.Mesh.Proxy.Core.Routing;
 /// <param name="Cluster">Whose instances answer.</param>
 /// <param name="Policy">How it is treated on its way.</param>
 /// <param name="Steps">What else is done; null for a request that is only forwarded.</param>
-internal readonly record struct RequestPlan(ClusterState Cluster, RoutePolicy Policy, RouteSteps? Steps = null);
+internal readonly record struct RequestPlan(ClusterState Cluster, RoutePolicy Policy, RouteSteps? Steps = null)
+{
+    /// <summary>The fastest one that can do its steps. Its policy may need a slower one.</summary>
+    public Lane Lane { get; } = Steps is null ? Lane.Fast : Steps.Answer is null ? Lane.Direct : Lane.Reject;
+}

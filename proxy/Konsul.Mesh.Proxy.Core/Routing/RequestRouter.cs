@@ -8,17 +8,18 @@ namespace Konsul.Mesh.Proxy.Core.Routing;
 /// <param name="byHost">The cluster of a normalised host.</param>
 internal sealed class RequestRouter(Func<string, ClusterState?> byHost)
 {
+    /// <summary>Once for each request, since splits count.</summary>
     /// <returns>Null when nobody answers for the request.</returns>
-    public RequestPlan? Plan(RequestContext context)
+    public RequestPlan? Plan(IRequestView request)
     {
-        var listener = context.Connection.Listener.Model;
-        var cluster = context.Connection.Destination is { } destination
+        var listener = request.Connection.Listener.Model;
+        var cluster = request.Connection.Destination is { } destination
             ? listener.Capture?.Find(destination)
-            : listener.Cluster ?? byHost(HostName.Of(context.Http.Request.Host.Value));
-        return cluster is null ? null : Plan(context, cluster);
+            : listener.Cluster ?? byHost(HostName.Of(request.Header("Host")));
+        return cluster is null ? null : Plan(request, cluster);
     }
 
     /// <summary>For a request whose destination is known.</summary>
-    public static RequestPlan Plan(RequestContext context, ClusterState cluster) =>
-        cluster.Routes is { } routes ? routes.Plan(new RoutedRequest(context.Http)) : new RequestPlan(cluster, RoutePolicy.Default);
+    public static RequestPlan Plan(IRequestView request, ClusterState cluster) =>
+        cluster.Routes is { } routes ? routes.Plan(request) : new RequestPlan(cluster, RoutePolicy.Default);
 }

@@ -21,6 +21,9 @@ internal sealed record RoutePolicy
         init => (field, Rules) = (value, RetryRules.Of(value));
     } = RetryPolicy.Default;
 
+    /// <summary>The fastest one that can keep it: only the forwarder hedges, and times the silence of single requests.</summary>
+    public Lane Lane => IdleTimeout > TimeSpan.Zero || Retry.HedgeDelay > TimeSpan.Zero ? Lane.Pipeline : Lane.Fast;
+
     /// <summary>Compiled from <see cref="Retry"/>.</summary>
     public RetryRules Rules { get; private init; } = RetryRules.Of(RetryPolicy.Default);
 }

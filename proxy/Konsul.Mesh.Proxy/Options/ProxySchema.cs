@@ -32,7 +32,8 @@ internal static class ProxySchema
             OptionSpec.Text("redis-prefix", "Begins the names of the keys in Redis", "konsul:") with { Placeholder = "TEXT" },
             OptionSpec.Integer("redis-db", "Database in Redis; a Redis Cluster has none but 0", 0, 0, ushort.MaxValue),
             OptionSpec.Duration("redis-timeout", "Longest wait for an answer of Redis", "50ms"),
-            OptionSpec.Choice("fast-lane", "Whether plain requests go past the HTTP engine; changes nothing but what they cost", "true", "true", "false"),
+            OptionSpec.Choice("fastest-lane", "No request takes a faster lane; changes nothing but what it costs", "fast", "fast", "direct", "pipeline"),
+            OptionSpec.Flag("pin-event-loops", "Keep each event loop on one core; for a proxy that has its cores to itself"),
             OptionSpec.Choice("kmux", "Whether kmux/1 is spoken instead of HTTP/2 with sidecars that know it", "true", "true", "false"),
             OptionSpec.Duration("drain-timeout", "Longest wait for traffic in flight at the end", "30s"))
         .Add(BoundOptions.Options)

@@ -33,7 +33,8 @@ internal sealed record SidecarOptions
         SessionLifetime = Service?.Gateway?.SessionLifetime ?? TimeSpan.Zero,
         CertificateHops = ForwardClientCertificate ? TrustedHops : 0,
         UseKmux = UseKmux,
-        UseFastLane = UseFastLane,
+        FastestLane = FastestLane,
+        PinEventLoops = PinEventLoops,
     };
 
     public required ProxyEngineOptions Bounds { get; init; }
@@ -73,7 +74,9 @@ internal sealed record SidecarOptions
 
     public bool UseKmux { get; private init; }
 
-    public bool UseFastLane { get; private init; }
+    public Lane FastestLane { get; private init; }
+
+    public bool PinEventLoops { get; private init; }
 
     /// <summary>Proxies in front that are believed.</summary>
     public int TrustedHops { get; private init; }
@@ -130,7 +133,8 @@ internal sealed record SidecarOptions
         DrainTimeout = values.Duration("drain-timeout"),
         Bounds = BoundOptions.Read(values),
         UseKmux = values.Text("kmux") == "true",
-        UseFastLane = values.Text("fast-lane") == "true",
+        FastestLane = Enum.Parse<Lane>(values.Text("fastest-lane"), ignoreCase: true),
+        PinEventLoops = values.Flag("pin-event-loops"),
         TrustedHops = values.Integer("trusted-hops"),
         ForwardClientCertificate = values.Flag("forward-client-cert") && values.Integer("trusted-hops") == 0
             ? throw Usage("option --forward-client-cert goes with --trusted-hops")

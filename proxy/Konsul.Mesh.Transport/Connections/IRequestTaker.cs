@@ -10,8 +10,5 @@ public interface IRequestTaker
 {
     /// <summary>Called on the thread that received, never while the taker has something.</summary>
     /// <param name="bytes">All that is unread, valid until it is answered or given back.</param>
-    /// <returns>
-    /// False: it is the engine's. True: <see cref="StreamConnection.Answered"/> or <see cref="StreamConnection.GiveBack"/> follows, once, perhaps before this returns.
-    /// </returns>
-    bool TryTake(ReadOnlySequence<byte> bytes);
+    Taking Offer(ReadOnlySequence<byte> bytes);
 }

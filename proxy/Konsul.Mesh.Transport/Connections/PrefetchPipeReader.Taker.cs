@@ -16,13 +16,16 @@ internal sealed partial class PrefetchPipeReader
     public void ExpectRequest() => _isBetweenRequests = true;
 
     /// <summary>The taker has answered the first bytes that it was shown.</summary>
-    public void Answered(long count)
+    /// <param name="count">How many.</param>
+    /// <param name="isLast">Whether the parser is to find the end behind them, whatever else has come.</param>
+    public void Answered(long count, bool isLast)
     {
         bool isForParser;
         bool start;
         lock (_lock)
         {
-            _unread.ReleaseUntil(_unread.Bytes.GetPosition(count), IsFilling);
+            _unread.ReleaseUntil(isLast ? _unread.Bytes.End : _unread.Bytes.GetPosition(count), IsFilling);
+            _finished |= isLast;
             _allExamined = _unread.Bytes.IsEmpty;
             isForParser = _canceled || _finished || !_allExamined;
             _isTaken = isForParser;
@@ -55,22 +58,51 @@ internal sealed partial class PrefetchPipeReader
         Wake(result, error);
     }
 
-    private void Offer(ReadOnlySequence<byte> bytes)
+    /// <summary>If the taker still waits for the rest of a request, the parser gets what there is.</summary>
+    /// <returns>False when the taker looks at bytes just now: it is to be asked again.</returns>
+    public bool TryStopGathering()
     {
-        if (!Taker!.TryTake(bytes))
+        lock (_lock)
         {
-            GiveBack();
-            return;
+            if (!_waiting || _isTaken || _allExamined)
+            {
+                return !_isTaken;
+            }
+
+            _isTaken = true;
         }
 
+        GiveBack();
+        return true;
+    }
+
+    /// <summary>Under the lock. Once the parser has seen the beginning of a request, the taker must not take its rest for another one.</summary>
+    private ReadResult Canceled()
+    {
+        _canceled = false;
+        _isBetweenRequests &= _unread.Bytes.IsEmpty;
+        return new ReadResult(_unread.Bytes, isCanceled: true, isCompleted: false);
+    }
+
+    private void Offer(ReadOnlySequence<byte> bytes)
+    {
+        var taking = Taker!.Offer(bytes);
+        bool isForParser;
         bool start;
         lock (_lock)
         {
+            isForParser = taking == Taking.Declined || (taking == Taking.Incomplete && _canceled);
+
             // A client that goes away is noticed while it is answered.
-            start = _isTaken && !_finished && BeginReceive();
+            start = !isForParser && _isTaken && !_finished && BeginReceive();
+            _isTaken &= isForParser || taking == Taking.Taken;
         }
 
-        if (start)
+        if (isForParser)
+        {
+            GiveBack();
+        }
+        else if (start)
         {
             Receive();
         }

@@ -117,6 +117,7 @@ internal sealed partial class PrefetchPipeReader : PipeReader, IValueTaskSource<
 
     public override void CancelPendingRead()
     {
+        ReadResult result;
         lock (_lock)
         {
             if (!_waiting || _isTaken)
@@ -126,9 +127,10 @@ internal sealed partial class PrefetchPipeReader : PipeReader, IValueTaskSource<
             }
 
             _waiting = false;
+            result = Canceled();
         }
 
-        _source.SetResult(new ReadResult(_unread.Bytes, isCanceled: true, isCompleted: false));
+        _source.SetResult(result);
     }
 
     public override void Complete(Exception? exception = null)
@@ -213,8 +215,7 @@ internal sealed partial class PrefetchPipeReader : PipeReader, IValueTaskSource<
 
         if (_canceled)
         {
-            _canceled = false;
-            result = new ReadResult(_unread.Bytes, isCanceled: true, isCompleted: false);
+            result = Canceled();
             return true;
         }
 
@@ -281,6 +282,13 @@ internal sealed partial class PrefetchPipeReader : PipeReader, IValueTaskSource<
 
     private void OnReceived()
     {
+        if (_finished)
+        {
+            // After the last answer nobody asks how the connection ended, and an exception costs as much as a request.
+            Received(0, null);
+            return;
+        }
+
         int count;
         try
         {
@@ -329,7 +337,7 @@ internal sealed partial class PrefetchPipeReader : PipeReader, IValueTaskSource<
         lock (_lock)
         {
             _receiving = false;
-            if (count > 0)
+            if (count > 0 && !_finished)
             {
                 _unread.Add(count);
                 _allExamined = false;

@@ -3,22 +3,20 @@ using System.Buffers;
 namespace Konsul.Mesh.Transport.Connections;
 
 /// <summary>A block of received bytes in the chain of a <see cref="PrefetchPipeReader"/>.</summary>
-internal sealed class ReadSegment : ReadOnlySequenceSegment<byte>
+internal sealed class ReadSegment(IMemoryOwner<byte> owner) : ReadOnlySequenceSegment<byte>
 {
-    private readonly IMemoryOwner<byte> _owner;
-
-    public ReadSegment(IMemoryOwner<byte> owner) => _owner = owner;
+    private readonly Memory<byte> _block = owner.Memory;
 
     public int Filled { get; private set; }
 
-    public Memory<byte> Free => _owner.Memory[Filled..];
+    public Memory<byte> Free => _block[Filled..];
 
     public ReadSegment? Following => (ReadSegment?)Next;
 
     public void Grow(int bytes)
     {
         Filled += bytes;
-        Memory = _owner.Memory[..Filled];
+        Memory = _block[..Filled];
     }
 
     public void Append(ReadSegment next)
@@ -27,5 +25,5 @@ internal sealed class ReadSegment : ReadOnlySequenceSegment<byte>
         Next = next;
     }
 
-    public void Release() => _owner.Dispose();
+    public void Release() => owner.Dispose();
 }

@@ -2,6 +2,7 @@ using System.IO.Pipelines;
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
+using Konsul.Mesh.Transport.Loops;
 using Konsul.Mesh.Transport.Mux;
 using Konsul.Mesh.Transport.Sockets;
 using Microsoft.AspNetCore.Connections;
@@ -19,6 +20,8 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
     /// <summary>For a peer to read the last frames and close its side.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
 
+    private static readonly StreamPipeWriterOptions Writing = new(BlockPool.Instance, BlockPool.LargeBlock, leaveOpen: true);
+
     /// <summary>Null where it is a stream of a link to a peer.</summary>
     private readonly NetworkStream? _socket;
     private readonly Stream _stream;
@@ -27,6 +30,7 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
     private readonly GatheringPipeWriter? _gathering;
     private readonly CancellationTokenSource _closed = new();
     private readonly TaskCompletionSource _done = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private PipeWriter? _output;
     private int _ended;
     private int _aborted;
 
@@ -70,19 +74,17 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
         {
             Movable = shared || input is not null ? null : stream as LoopStream,
         };
-        _gathering = shared ? new GatheringPipeWriter(stream, onLoop?.Loop) : null;
-        Output = _gathering
-            ?? PipeWriter.Create(stream, new StreamPipeWriterOptions(BlockPool.Instance, BlockPool.LargeBlock, leaveOpen: true));
+        _output = _gathering = shared ? new GatheringPipeWriter(stream, onLoop?.Loop) : null;
         Transport = this;
-        Features.Set<IMemoryPoolFeature>(this);
-        Features.Set(this);
     }
 
     public override string ConnectionId { get; set; }
 
-    public override IFeatureCollection Features { get; } = new FeatureCollection(8);
+    /// <summary>Made when first asked for, as is all that only the HTTP engine needs: many connections never come to it.</summary>
+    public override IFeatureCollection Features =>
+        field ??= new FeatureCollection(8) { [typeof(IMemoryPoolFeature)] = this, [typeof(StreamConnection)] = this };
 
-    public override IDictionary<object, object?> Items { get; set; } = new Dictionary<object, object?>(0);
+    public override IDictionary<object, object?> Items { get => field ??= new Dictionary<object, object?>(0); set; }
 
     public override IDuplexPipe Transport { get; set; }
 
@@ -94,9 +96,12 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
 
     public PipeReader Input => _input;
 
-    public PipeWriter Output { get; }
+    public PipeWriter Output => _output ??= PipeWriter.Create(new AbortingOutput(this), Writing);
 
     public System.Buffers.MemoryPool<byte> MemoryPool => BlockPool.Instance;
+
+    /// <summary>The event loop that brings its bytes at present; null where there is none.</summary>
+    public EventLoop? Loop => (_socket as LoopStream)?.Loop ?? (_stream as MuxStream)?.Loop;
 
     public Stream Stream => _stream;
 
@@ -129,7 +134,11 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
     {
         try
         {
-            await Output.CompleteAsync().ConfigureAwait(false);
+            if (_output is not null)
+            {
+                await _output.CompleteAsync().ConfigureAwait(false);
+            }
+
             await (_gathering?.Written ?? Task.CompletedTask).ConfigureAwait(false);
             if (Volatile.Read(ref _aborted) == 0)
             {
@@ -167,7 +176,13 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
     public void ExpectRequest() => _input.ExpectRequest();
 
     /// <summary>The taker has answered the first bytes that it was shown.</summary>
-    public void Answered(long count) => _input.Answered(count);
+    /// <param name="count">How many.</param>
+    /// <param name="isLast">Whether the connection ends with this answer.</param>
+    public void Answered(long count, bool isLast) => _input.Answered(count, isLast);
+
+    /// <summary>The taker waits no longer for the rest of a request. From any thread, at any time.</summary>
+    /// <returns>False when it is being shown more just now: to be asked again.</returns>
+    public bool TryStopGathering() => _input.TryStopGathering();
 
     /// <summary>The taker leaves what it was shown to the engine.</summary>
     public void GiveBack() => _input.GiveBack();
@@ -228,9 +243,18 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
 
     private void OnEnded(Exception? error)
     {
-        if (Interlocked.Exchange(ref _ended, 1) == 0)
+        if (Interlocked.Exchange(ref _ended, 1) != 0)
         {
-            // Callbacks of the token are the HTTP engine's; they must not run on top of a receive.
+            return;
+        }
+
+        // Callbacks of the token are the HTTP engine's; they must not run on top of a receive.
+        if (EventLoop.Current is { } loop)
+        {
+            loop.Post(this);
+        }
+        else
+        {
             ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
         }
     }

@@ -36,7 +36,7 @@ public sealed class EventLoop : PipeScheduler, IAsyncDisposable
         (All, Index, Name, _log) = (all, index, $"loop {index}", log);
         Watch = new LoopWatch(Name, options.SlowCallback, options.Time, log);
         Time = new LoopTime(this, options.Time);
-        new Thread(Run) { IsBackground = true, Name = Name }.UnsafeStart();
+        new Thread(() => Run(options.ArePinned)) { IsBackground = true, Name = Name }.UnsafeStart();
     }
 
     /// <summary>Whose thread this is; null on all others.</summary>
@@ -138,10 +138,15 @@ public sealed class EventLoop : PipeScheduler, IAsyncDisposable
         }
     }
 
-    private void Run()
+    private void Run(bool isPinned)
     {
         _current = this;
         Libc.AskForShortSlices();
+        if (isPinned && !CoreAffinity.TryPin(Index))
+        {
+            _log.LogWarning("{Loop} cannot be pinned to a core; it runs on any", Name);
+        }
+
         while (!_isStopping)
         {
             RunTurn();
@@ -218,7 +223,7 @@ public sealed class EventLoop : PipeScheduler, IAsyncDisposable
         }
     }
 
-    private void Execute(IReadOnlyList<IThreadPoolWorkItem> all)
+    private void Execute(List<IThreadPoolWorkItem> all)
     {
         for (var i = 0; i < all.Count; i++)
         {

@@ -13,6 +13,7 @@ public sealed class EventLoops : IAsyncDisposable
     private readonly EventLoop[] _loops;
     private readonly ITimer _look;
     private readonly TimeProvider _time;
+    private readonly bool _arePinned;
     private TimeSpan _used;
     private long _lookedAt;
     private volatile int _inUse = 1;
@@ -23,7 +24,7 @@ public sealed class EventLoops : IAsyncDisposable
         ArgumentNullException.ThrowIfNull(options);
         ArgumentOutOfRangeException.ThrowIfLessThan(options.Count, 1);
         _loops = [.. Enumerable.Range(0, options.Count).Select(i => new EventLoop(this, i, options, log))];
-        (_time, _lookedAt) = (options.Time, options.Time.GetTimestamp());
+        (_time, _lookedAt, _arePinned) = (options.Time, options.Time.GetTimestamp(), options.ArePinned);
         _look = options.Time.CreateTimer(static l => ((EventLoops)l!).Look(), this, LookEvery, LookEvery);
     }
 
@@ -45,8 +46,10 @@ public sealed class EventLoops : IAsyncDisposable
     public EventLoop For(int connection) => _loops[(uint)connection % (uint)_inUse];
 
     /// <summary>For a new connection: the loop that asks, so that what belongs together stays together; for others one after the other.</summary>
-    public EventLoop Next() =>
-        EventLoop.Current is { } current && Array.IndexOf(_loops, current) >= 0 ? current : _loops[Interlocked.Increment(ref _next) % (uint)_loops.Length];
+    public EventLoop Next() => EventLoop.Current is { } current && current.All == this ? current : InTurn();
+
+    /// <summary>One after the other.</summary>
+    public EventLoop InTurn() => _loops[Interlocked.Increment(ref _next) % (uint)_loops.Length];
 
     /// <summary>Ends them; connections that are still open are closed.</summary>
     public async ValueTask DisposeAsync()
@@ -57,6 +60,11 @@ public sealed class EventLoops : IAsyncDisposable
 
     private void Look()
     {
+        if (_arePinned)
+        {
+            CoreAffinity.FreeOtherThreads();
+        }
+
         var used = TimeSpan.Zero;
         foreach (var loop in _loops)
         {

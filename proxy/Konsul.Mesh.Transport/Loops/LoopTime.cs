@@ -1,6 +1,6 @@
 namespace Konsul.Mesh.Transport.Loops;
 
-/// <summary>The clock of a loop: time is another clock's, timers fire on the loop. However many there are, the other clock has one.</summary>
+/// <summary>The clock of a loop: time is another clock's, timers fire on the loop. However many there are, there is one alarm.</summary>
 internal sealed class LoopTime : TimeProvider, IThreadPoolWorkItem
 {
     /// <summary>What a timer may be late.</summary>
@@ -15,7 +15,9 @@ internal sealed class LoopTime : TimeProvider, IThreadPoolWorkItem
     public LoopTime(EventLoop loop, TimeProvider inner)
     {
         (_loop, _inner) = (loop, inner);
-        _alarm = inner.CreateTimer(static t => ((LoopTime)t!).Ring(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        _alarm = ReferenceEquals(inner, System)
+            ? new LoopAlarm(loop, this)
+            : inner.CreateTimer(static t => ((LoopTime)t!).Ring(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
     public override long TimestampFrequency => _inner.TimestampFrequency;
@@ -58,6 +60,11 @@ internal sealed class LoopTime : TimeProvider, IThreadPoolWorkItem
     {
         lock (_lock)
         {
+            if (timer.IsDisposed)
+            {
+                dueTime = Timeout.InfiniteTimeSpan;
+            }
+
             timer.Period = period > TimeSpan.Zero ? Ticks(period) : 0;
             _queue.Set(timer, dueTime < TimeSpan.Zero ? TimerQueue.Never : _inner.GetTimestamp() + Ticks(dueTime));
             SetAlarm();

@@ -12,19 +12,29 @@ internal sealed class LoopTimer(LoopTime? time, TimerCallback callback, object? 
     /// <summary>Timestamps from one time to the next; 0 for once.</summary>
     public long Period { get; set; }
 
+    /// <summary>It fires no more, whoever sets it.</summary>
+    public bool IsDisposed { get; private set; }
+
     public void Execute()
     {
-        LoopWatch.GoOnWith(callback);
-        callback(state);
+        if (!IsDisposed)
+        {
+            LoopWatch.GoOnWith(callback);
+            callback(state);
+        }
     }
 
     public bool Change(TimeSpan dueTime, TimeSpan period)
     {
         time?.Set(this, dueTime, period);
-        return true;
+        return !IsDisposed;
     }
 
-    public void Dispose() => Change(Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+    public void Dispose()
+    {
+        IsDisposed = true;
+        Change(Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+    }
 
     public ValueTask DisposeAsync()
     {

@@ -44,7 +44,7 @@ internal sealed class WorkQueue
     }
 
     /// <summary>What is left.</summary>
-    public IReadOnlyList<IThreadPoolWorkItem> Close()
+    public List<IThreadPoolWorkItem> Close()
     {
         lock (_lock)
         {

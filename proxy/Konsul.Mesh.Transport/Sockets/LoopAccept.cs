@@ -5,11 +5,14 @@ using Konsul.Mesh.Transport.Loops;
 namespace Konsul.Mesh.Transport.Sockets;
 
 /// <summary>Takes connections from a listening socket; others may take from it as well.</summary>
-internal sealed class LoopAccept : LoopOperation, IReadinessHandler, IDisposable
+internal sealed class LoopAccept : LoopOperation, IReadinessHandler, ISocketAcceptor
 {
+    /// <summary>Connections that are taken at once, before the open ones of the loop have their turn.</summary>
+    private const int Burst = 16;
     private readonly Socket _listening;
     private readonly ulong _key;
     private volatile int _isDisposed;
+    private uint _taken;
 
     /// <param name="loop">Where to wait.</param>
     /// <param name="listening">Owned.</param>
@@ -28,15 +31,16 @@ internal sealed class LoopAccept : LoopOperation, IReadinessHandler, IDisposable
 
     public bool IsClosed => _isDisposed != 0;
 
-    /// <exception cref="SocketException">One connection could not be taken: it is gone already, or there is no free descriptor.</exception>
-    /// <exception cref="ObjectDisposedException">It is closed.</exception>
-    public async ValueTask<Socket> AcceptAsync()
+    protected override bool IsCall => _taken % Burst == 0;
+
+    public async ValueTask<Socket> AcceptAsync(CancellationToken cancellation)
     {
-        if (!TryFinish(default, out var descriptor))
+        if (!TryFinish(cancellation, out var descriptor))
         {
             descriptor = await new ValueTask<int>(this, Token).ConfigureAwait(false);
         }
 
+        _taken++;
         return descriptor >= 0 ? new Socket(new SafeSocketHandle(descriptor, ownsHandle: true)) : throw FailureOf(descriptor);
     }
 

@@ -10,14 +10,12 @@ internal sealed class LoopListener : SocketListener
     /// <summary>For descriptors to become free.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
     private readonly LoopAccept[] _sockets;
-    private readonly Func<LoopAccept, Socket, NetworkStream> _take;
     private readonly Channel<NetworkStream> _accepted = Channel.CreateBounded<NetworkStream>(1);
 
     /// <param name="sockets">Owned.</param>
-    /// <param name="take">Makes a connection of what a socket has accepted.</param>
-    public LoopListener(LoopAccept[] sockets, Func<LoopAccept, Socket, NetworkStream> take)
+    public LoopListener(LoopAccept[] sockets)
     {
-        (_sockets, _take) = (sockets, take);
+        _sockets = sockets;
         EndPoint = sockets[0].EndPoint;
         foreach (var socket in sockets)
         {
@@ -53,8 +51,8 @@ internal sealed class LoopListener : SocketListener
             Socket? accepted = null;
             try
             {
-                accepted = await socket.AcceptAsync().ConfigureAwait(false);
-                await _accepted.Writer.WriteAsync(_take(socket, accepted)).ConfigureAwait(false);
+                accepted = await socket.AcceptAsync(CancellationToken.None).ConfigureAwait(false);
+                await _accepted.Writer.WriteAsync(new LoopStream(socket.Owner, accepted, ownsSocket: true)).ConfigureAwait(false);
             }
             catch (SocketException) when (!socket.IsClosed)
             {

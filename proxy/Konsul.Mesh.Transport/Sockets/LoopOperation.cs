@@ -282,12 +282,20 @@ internal abstract class LoopOperation : IValueTaskSource<int>, IValueTaskSource,
         Fail(new OperationCanceledException(token));
     }
 
-    /// <summary>Never goes on upon the caller's thread, which may hold locks.</summary>
+    /// <summary>Never goes on within the call, whose maker may hold locks.</summary>
     private void Fail(Exception e)
     {
         Forget();
-        _source.RunContinuationsAsynchronously = true;
-        _source.SetException(e);
+        var loop = StaysOnLoop ? EventLoop.Current : null;
+        _source.RunContinuationsAsynchronously = loop is null;
+        if (loop is null)
+        {
+            _source.SetException(e);
+        }
+        else
+        {
+            loop.Schedule(failure => _source.SetException((Exception)failure!), e);
+        }
     }
 
     private void Forget()

@@ -57,6 +57,15 @@ public sealed class LoopStream : NetworkStream, IReadinessHandler
     /// <returns>How many bytes that were.</returns>
     public ValueTask<int> SendSomeAsync(ReadOnlyMemory<byte> bytes, CancellationToken cancellation = default) => _send.SendSomeAsync(bytes, cancellation);
 
+    /// <summary>While nobody reads or writes, for a connection that will never move again: such ones are spread over all loops.</summary>
+    public void Spread()
+    {
+        if (Loop.All.InTurn() is var next && next != Loop)
+        {
+            MoveTo(next);
+        }
+    }
+
     /// <summary>On its loop, while nobody reads or writes: leaves it for the one that is to serve it now, if that is another.</summary>
     /// <param name="then">What goes on there.</param>
     /// <returns>False when it stays.</returns>
@@ -68,23 +77,7 @@ public sealed class LoopStream : NetworkStream, IReadinessHandler
             return false;
         }
 
-        _place?.Leave(_handle);
-        _receive.MoveTo(better);
-        try
-        {
-            _place = Register(better);
-        }
-        catch (Exception e) when (e is SocketException or ObjectDisposedException)
-        {
-            Dispose();
-        }
-
-        if (Volatile.Read(ref _isClosed) != 0)
-        {
-            // By somebody else, who may have looked for it where it was before.
-            _place?.Leave(_handle);
-        }
-
+        MoveTo(better);
         better.Post(then);
         return true;
     }
@@ -114,6 +107,26 @@ public sealed class LoopStream : NetworkStream, IReadinessHandler
         }
 
         base.Dispose(disposing);
+    }
+
+    private void MoveTo(EventLoop other)
+    {
+        _place?.Leave(_handle);
+        _receive.MoveTo(other);
+        try
+        {
+            _place = Register(other);
+        }
+        catch (Exception e) when (e is SocketException or ObjectDisposedException)
+        {
+            Dispose();
+        }
+
+        if (Volatile.Read(ref _isClosed) != 0)
+        {
+            // By somebody else, who may have looked for it where it was before.
+            _place?.Leave(_handle);
+        }
     }
 
     private Place Register(EventLoop loop) => new(loop, loop.Register(_handle, this, Readiness.Input | Readiness.Output | Readiness.InputEnded));

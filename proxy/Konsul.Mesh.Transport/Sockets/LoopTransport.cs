@@ -36,6 +36,8 @@ internal sealed class LoopTransport(EventLoopOptions options, ILogger log) : Soc
         }
     }
 
+    public override LoopSwitch SwitchToLoop(int index) => new(_loops.All[index % _loops.All.Count]);
+
     public override SocketListener Listen(EndPoint endPoint, int backlog)
     {
         var sockets = new List<Socket>();
@@ -47,9 +49,7 @@ internal sealed class LoopTransport(EventLoopOptions options, ILogger log) : Soc
                 sockets.Add(Bind(sockets.Count == 0 ? endPoint : sockets[0].LocalEndPoint!, backlog, Share));
             }
 
-            return new LoopListener(
-                [.. sockets.Zip(_loops.All, (socket, loop) => new LoopAccept(loop, socket))],
-                static (at, socket) => new LoopStream(at.Owner, socket, ownsSocket: true));
+            return new LoopListener([.. sockets.Zip(_loops.All, (socket, loop) => new LoopAccept(loop, socket))]);
         }
         catch
         {
@@ -66,7 +66,8 @@ internal sealed class LoopTransport(EventLoopOptions options, ILogger log) : Soc
         }
     }
 
-    public override SocketListener Listen(Socket listening) => new LoopListener([new LoopAccept(_loops.Next(), listening)], (_, socket) => Take(socket));
+    /// <remarks>On the first loop, the one that is in use under any load.</remarks>
+    public override ISocketAcceptor AcceptFrom(Socket listening) => new LoopAccept(_loops.All[0], listening) { StaysOnLoop = true };
 
     public override ValueTask DisposeAsync() => _loops.DisposeAsync();
 }

@@ -27,7 +27,14 @@ internal sealed class RuntimeTransport : SocketTransport
 
     public override SocketListener Listen(EndPoint endPoint, int backlog) => new RuntimeListener(Bind(endPoint, backlog));
 
-    public override SocketListener Listen(Socket listening) => new RuntimeListener(listening);
+    public override ISocketAcceptor AcceptFrom(Socket listening) => new Acceptor(listening);
 
     public override ValueTask DisposeAsync() => ValueTask.CompletedTask;
+
+    private sealed class Acceptor(Socket listening) : ISocketAcceptor
+    {
+        public ValueTask<Socket> AcceptAsync(CancellationToken cancellation) => listening.AcceptAsync(cancellation);
+
+        public void Dispose() => listening.Dispose();
+    }
 }

@@ -23,12 +23,16 @@ public abstract class SocketTransport : IAsyncDisposable
     /// <exception cref="OperationCanceledException">It was given up.</exception>
     public abstract ValueTask<NetworkStream> ConnectAsync(EndPoint to, CancellationToken cancellation);
 
+    /// <summary>Who waits for this goes on upon an event loop, so that what it opens next is that loop's; at once where there are none.</summary>
+    /// <param name="index">Of the loop; beyond the last one it begins with the first again.</param>
+    public virtual LoopSwitch SwitchToLoop(int index) => default;
+
     /// <summary>Binds and listens. Each event loop accepts for itself (SO_REUSEPORT).</summary>
     /// <exception cref="SocketException">The address is taken, or not of this machine.</exception>
     public abstract SocketListener Listen(EndPoint endPoint, int backlog);
 
     /// <summary>Takes over a socket that listens already, with those who wait there.</summary>
-    public abstract SocketListener Listen(Socket listening);
+    public abstract ISocketAcceptor AcceptFrom(Socket listening);
 
     /// <summary>Closes what is still open.</summary>
     public abstract ValueTask DisposeAsync();

@@ -8,6 +8,7 @@ namespace Konsul.Mesh.Proxy.Core.Tests.AppClient;
 /// <summary>The first request on a connection to the app goes through the forwarder, the second need not: nobody may see a difference.</summary>
 public sealed partial class ShortcutTests
 {
+    private static readonly ProxyEngineOptions Direct = Sidecar.Patient with { FastestLane = Lane.Direct };
     private readonly CertFactory _certs = new();
 
     [Theory]
@@ -18,8 +19,8 @@ public sealed partial class ShortcutTests
     public async Task Request_ForTheSecondTime_LooksTheSameToTheApp(string request)
     {
         using var app = new RecordingApp();
-        await using var api = await Sidecar.ForAppAsync(_certs, "api", app.Port, ServiceProtocol.Http);
-        await using var web = await Sidecar.StartAsync(_certs, "web");
+        await using var api = await Sidecar.ForAppAsync(_certs, "api", app.Port, ServiceProtocol.Http, Direct);
+        await using var web = await Sidecar.StartAsync(_certs, "web", Direct);
         var port = await web.AddUpstreamAsync("api", ServiceProtocol.Http, ("a", api.InboundPort));
 
         await RawClient.AskAsync(port, request + "\r\n");
@@ -48,8 +49,8 @@ public sealed partial class ShortcutTests
                 await c.WriteAsync(first && c.Number == 1 ? "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok" : answer);
             }
         });
-        await using var api = await Sidecar.ForAppAsync(_certs, "api", app.Port, ServiceProtocol.Http);
-        await using var web = await Sidecar.StartAsync(_certs, "web");
+        await using var api = await Sidecar.ForAppAsync(_certs, "api", app.Port, ServiceProtocol.Http, Direct);
+        await using var web = await Sidecar.StartAsync(_certs, "web", Direct);
         var port = await web.AddUpstreamAsync("api", ServiceProtocol.Http, ("a", api.InboundPort));
         await RawClient.AskAsync(port, "GET / HTTP/1.1\r\nHost: x\r\n\r\n");
 
@@ -73,7 +74,7 @@ public sealed partial class ShortcutTests
         });
         var time = new ManualTimeProvider(TimeProvider.System.GetUtcNow());
         await using var api = await Sidecar.ForAppAsync(_certs, "api", app.Port, ServiceProtocol.Http, Sidecar.Patient with { UseKmux = false }, time);
-        await using var web = await Sidecar.StartAsync(_certs, "web");
+        await using var web = await Sidecar.StartAsync(_certs, "web", Direct);
         var port = await web.AddUpstreamAsync("api", ServiceProtocol.Http, ("a", api.InboundPort));
         await RawClient.AskAsync(port, "GET / HTTP/1.1\r\nHost: x\r\n\r\n");
 

@@ -1,202 +1,78 @@
-using System.Net.Sockets;
-using System.Text;
+using System.Collections.Immutable;
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.ConfigEntries.Parts;
+using Konsul.Mesh.Model.Intentions;
+using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Proxy.Core.Tests.AppClient;
 using Konsul.Mesh.TestKit;
 
 namespace Konsul.Mesh.Proxy.Core.Tests.FastLane;
 
-/// <summary>A client on one connection, two sidecars and an app: what the app saw, and what the client got, in a form that does not depend on the order of fields.</summary>
-internal sealed class LanePair : IAsyncDisposable
+/// <summary>Two sidecars with one link between them, and an app that says the bytes that it is told to.</summary>
+internal sealed record LanePair(RawApp App, Sidecar Api, Sidecar Web, int Port) : IAsyncDisposable
 {
-    private static readonly TimeSpan Limit = Eventually.DefaultTimeout;
-    private readonly RawApp _app;
-    private readonly List<string> _seen = [];
-    private readonly byte[] _buffer = new byte[16 * 1024];
-    private Sidecar _api = null!;
-    private Sidecar _web = null!;
-    private int _port;
-    private TcpClient? _client;
-    private string _unread = "";
+    public const string Cluster = "api.default.dc1";
+    public const string Get = "GET / HTTP/1.1\r\nHost: x\r\n\r\n";
+    public const string Ok = "HTTP/1.1 200 OK\r\nDate: x\r\nContent-Length: 2\r\n\r\nok";
 
-    private LanePair(IReadOnlyList<string> answers) => _app = RawApp.Start(async c =>
+    public static TheoryData<Lane> Lanes => [Lane.Pipeline, Lane.Direct, Lane.Fast];
+
+    public static RouteShare All { get; } = new(Cluster, RouteShare.Whole);
+
+    public static ProxyEngineOptions Options(Lane lane) => Sidecar.Patient with { FastestLane = lane, UseKmux = true, ConnectionsPerPeer = 1 };
+
+    /// <summary>One request has gone through it, so that its connections are open.</summary>
+    /// <param name="certs">Of the mesh.</param>
+    /// <param name="options">Of both.</param>
+    /// <param name="answer">For all later requests.</param>
+    /// <param name="time">The clock of the calling sidecar.</param>
+    public static async Task<LanePair> StartAsync(CertFactory certs, ProxyEngineOptions options, Func<Message, MessageStream, Task> answer, TimeProvider? time = null)
     {
-        while (await c.ReadHeadAsync() is { } head)
+        var app = RawApp.Start(async c =>
         {
-            var body = head.Contains("Content-Length: 3", StringComparison.OrdinalIgnoreCase) ? await c.ReadAsync(3) : "";
-            while (head.Contains("Transfer-Encoding: chunked", StringComparison.OrdinalIgnoreCase) && !body.EndsWith("0\r\n\r\n", StringComparison.Ordinal))
+            var sidecar = new MessageStream(c.Stream);
+            while (await sidecar.ReadAsync() is { } request)
             {
-                body += await c.ReadAsync(1);
+                await (request["host"] == "first" ? sidecar.WriteAsync(Ok) : answer(request, sidecar));
             }
-
-            lock (_seen)
-            {
-                LastHead = head;
-                _seen.Add(Form(head + Joined(body)));
-            }
-
-            var asked = head.IndexOf("x-answer: ", StringComparison.OrdinalIgnoreCase);
-            var answer = answers[asked < 0 ? 0 : int.Parse(head[(asked + 10)..].Split('\r')[0]) % answers.Count];
-            if (answer.Length == 0)
-            {
-                return;
-            }
-
-            await c.WriteAsync(answer);
-        }
-    });
-
-    /// <summary>As the app got it.</summary>
-    public string LastHead { get; private set; } = "";
-
-    public static async Task<LanePair> StartAsync(CertFactory certs, ProxyEngineOptions options, IReadOnlyList<string> answers)
-    {
-        var pair = new LanePair(answers);
-        pair._api = await Sidecar.ForAppAsync(certs, "api", pair._app.Port, ServiceProtocol.Http, options);
-        pair._web = await Sidecar.StartAsync(certs, "web", options);
-        pair._port = await pair._web.AddUpstreamAsync("api", ServiceProtocol.Http, ("a", pair._api.InboundPort));
+        });
+        var api = await Sidecar.ForAppAsync(certs, "api", app.Port, ServiceProtocol.Http, options);
+        var web = await Sidecar.ForAppAsync(certs, "web", app.Port, ServiceProtocol.Http, options, time);
+        var pair = new LanePair(app, api, web, await web.AddUpstreamAsync("api", ServiceProtocol.Http, ("a", api.InboundPort)));
+        using var client = await pair.ConnectAsync();
+        await client.AskAsync("GET / HTTP/1.1\r\nHost: first\r\n\r\n");
+        await pair.EndedAsync(1);
         return pair;
     }
 
-    /// <param name="pieces">Sent one after the other.</param>
-    /// <param name="methods">Of the requests in them.</param>
-    /// <returns>Each answer, "closed" if there was none, and what the app saw.</returns>
-    public async Task<string> AskAsync(string[] pieces, params string[] methods)
+    public Task<MessageStream> ConnectAsync() => MessageStream.ConnectAsync(Port);
+
+    /// <summary>Waits until both have counted so many, the first one included.</summary>
+    public Task EndedAsync(int requests) => Eventually.HoldsAsync(
+        "the requests are counted", () => Task.FromResult(new[] { Api, Web }.All(s => Enum.GetValues<Lane>().Sum(s.RequestsIn) == requests)));
+
+    public Task RouteAsync(params ImmutableArray<RouteRule> rules) =>
+        Web.MustApplyAsync(s => s with { RouteTables = s.RouteTables.SetItem(Cluster, new RouteTable(Cluster, rules)) });
+
+    public Task ChangeClusterAsync(Func<Cluster, Cluster> change) =>
+        Web.MustApplyAsync(s => s with { Clusters = s.Clusters.SetItem(Cluster, change(s.Clusters[Cluster])) });
+
+    public Task LimitAsync(params ImmutableArray<RateLimitRule> limits) =>
+        Api.MustApplyAsync(s => s with { RateLimits = s.RateLimits.SetItem("api", new RateLimitPolicy { Limits = limits }) });
+
+    /// <summary>All else is allowed.</summary>
+    public Task DenyAsync(params IntentionHttpMatch[] requests) => Api.MustApplyAsync(s => s with
     {
-        _client ??= new TcpClient("127.0.0.1", _port) { NoDelay = true };
-        var result = new StringBuilder();
-        try
+        Intentions = Sidecar.Policy("api", IntentionAction.Allow, Sidecar.Deny("web", "api") with
         {
-            foreach (var piece in pieces)
-            {
-                await _client.GetStream().WriteAsync(Encoding.Latin1.GetBytes(piece));
-            }
-        }
-        catch (IOException)
-        {
-            // Refused before all of it was sent.
-        }
-
-        foreach (var method in methods)
-        {
-            var answer = await AnswerAsync(method == "HEAD");
-            result.AppendLine(answer is null ? "closed" : Form(answer));
-            if (answer is null || answer.Contains("Connection: close", StringComparison.OrdinalIgnoreCase))
-            {
-                _client.Dispose();
-                (_client, _unread) = (null, "");
-                break;
-            }
-        }
-
-        lock (_seen)
-        {
-            result.AppendJoin('\n', _seen);
-            _seen.Clear();
-        }
-
-        return result.ToString();
-    }
+            Permissions = [.. requests.Select(r => new IntentionPermission { Action = "deny", Http = r })],
+        }),
+    });
 
     public async ValueTask DisposeAsync()
     {
-        _client?.Dispose();
-        await _web.DisposeAsync();
-        await _api.DisposeAsync();
-        _app.Dispose();
-    }
-
-    /// <summary>A body without its chunks: where one ends is a matter of time.</summary>
-    private static string Joined(string body)
-    {
-        var joined = new StringBuilder();
-        while (body.EndsWith("0\r\n\r\n", StringComparison.Ordinal))
-        {
-            var line = body.IndexOf("\r\n", StringComparison.Ordinal);
-            var size = int.Parse(body[..line], System.Globalization.NumberStyles.HexNumber);
-            if (size == 0)
-            {
-                return joined.Append(" in chunks").ToString();
-            }
-
-            joined.Append(body.AsSpan(line + 2, size));
-            body = body[(line + 2 + size + 2)..];
-        }
-
-        return body;
-    }
-
-    /// <summary>First line, fields by name, body. Without what differs from time to time and from pair to pair.</summary>
-    private static string Form(string message)
-    {
-        var end = message.IndexOf("\r\n\r\n", StringComparison.Ordinal);
-        var lines = message[..end].Split("\r\n");
-        var fields = lines.Skip(1).Select(l => l.Split(": ", 2)).Select(f => $"{f[0].ToLowerInvariant()}: {f[^1]}")
-            .Where(f => !f.StartsWith("date: ", StringComparison.Ordinal)).Order(StringComparer.Ordinal);
-        return string.Join(" | ", [lines[0], .. fields, message[(end + 4)..]]);
-    }
-
-    /// <returns>Null when the connection ended instead.</returns>
-    private async Task<string?> AnswerAsync(bool isHead)
-    {
-        while (true)
-        {
-            if (LengthOf(_unread, isHead) is { } length)
-            {
-                (var answer, _unread) = (_unread[..length], _unread[length..]);
-                if (!answer.StartsWith("HTTP/1.1 100 ", StringComparison.Ordinal))
-                {
-                    return answer;
-                }
-
-                continue;
-            }
-
-            int count;
-            try
-            {
-                count = await _client!.GetStream().ReadAsync(_buffer).AsTask().WaitAsync(Limit);
-            }
-            catch (IOException)
-            {
-                return null;
-            }
-            catch (TimeoutException e)
-            {
-                throw new TimeoutException($"No answer. The app saw last: {LastHead}", e);
-            }
-
-            if (count == 0)
-            {
-                return null;
-            }
-
-            _unread += Encoding.Latin1.GetString(_buffer, 0, count);
-        }
-    }
-
-    private static int? LengthOf(string text, bool isHead)
-    {
-        var end = text.IndexOf("\r\n\r\n", StringComparison.Ordinal) + 4;
-        if (end < 4)
-        {
-            return null;
-        }
-
-        var head = text[..end];
-        if (isHead || head[9..12] is "100" or "204" or "304")
-        {
-            return end;
-        }
-
-        if (head.Contains("Transfer-Encoding: chunked", StringComparison.OrdinalIgnoreCase))
-        {
-            var last = text.IndexOf("0\r\n\r\n", end, StringComparison.Ordinal);
-            return last < 0 ? null : last + 5;
-        }
-
-        var field = head.IndexOf("Content-Length: ", StringComparison.OrdinalIgnoreCase);
-        var length = end + (field < 0 ? 0 : int.Parse(head[(field + 16)..].Split('\r')[0]));
-        return text.Length < length ? null : length;
+        await Web.DisposeAsync();
+        await Api.DisposeAsync();
+        App.Dispose();
     }
 }

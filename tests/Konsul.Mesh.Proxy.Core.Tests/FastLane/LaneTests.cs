@@ -1,57 +1,141 @@
+using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.ConfigEntries.Parts;
+using Konsul.Mesh.Model.Intentions;
+using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.TestKit;
+using static Konsul.Mesh.Proxy.Core.Tests.FastLane.LanePair;
 
 namespace Konsul.Mesh.Proxy.Core.Tests.FastLane;
 
-/// <summary>Which requests of a kept connection are answered without the HTTP engine.</summary>
+/// <summary>Which lane a request takes, and that rules hold in each, once, also when it changes lanes on its way.</summary>
 public sealed class LaneTests
 {
+    private const string Failing = "HTTP/1.1 500 Oh\r\nContent-Length: 0\r\n\r\n";
     private readonly CertFactory _certs = new();
 
     [Theory]
-    [InlineData("GET", "")]
-    [InlineData("DELETE", "")]
-    [InlineData("POST", "abc")]
-    [InlineData("PUT", "abc")]
-    [InlineData("PATCH", "abc")]
-    public async Task Plain_requests_of_a_kept_connection_pass_as_they_are(string method, string body)
+    [InlineData(Get, Ok, Lane.Fast)]
+    [InlineData("DELETE /a?b HTTP/1.1\r\nHost: x:1\r\nsec-fetch-mode: cors\r\n\r\n", "HTTP/1.1 204 No Content\r\n\r\n", Lane.Fast)]
+    [InlineData("POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 3\r\n\r\nabc", Ok, Lane.Fast)]
+    [InlineData("PUT / HTTP/1.1\r\nHost: x\r\nContent-Length: 0\r\nConnection: close\r\n\r\n", Ok, Lane.Fast)]
+    [InlineData(Get, "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\nConnection: close\r\n\r\n1\r\na\r\n0\r\n\r\n", Lane.Fast)]
+    [InlineData("GET /a/../b HTTP/1.1\r\nHost: x\r\n\r\n", Ok, Lane.Direct)]
+    [InlineData("POST / HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n", Ok, Lane.Pipeline)]
+    [InlineData(Get, Failing, Lane.Pipeline)]
+    public async Task FirstRequestOfAConnection_TakesTheFastestLaneThatCanCarryIt(string request, string answer, Lane lane)
     {
-        await using var pair = await StartAsync(Sidecar.Patient);
+        await using var pair = await SayingAsync(Options(Lane.Fast), answer);
+        using var client = await pair.ConnectAsync();
+        var before = pair.Web.RequestsIn(lane);
 
-        // Not the first ones, which open the connections; but soon.
-        var passed = false;
-        for (var i = 0; i < 100 && !passed; i++)
-        {
-            passed = await PassesAsItIsAsync(pair, method, body);
-        }
+        await client.AskAsync(request);
 
-        Assert.True(passed);
+        await pair.EndedAsync(2);
+        Assert.Equal(before + 1, pair.Web.RequestsIn(lane));
     }
 
     [Theory]
-    [InlineData("414", 600, 0)]
-    [InlineData("431", 1, 40)]
-    public async Task A_later_request_on_a_kept_connection_is_not_let_through_beyond_a_small_bound(string status, int path, int fields)
+    [InlineData(414, 600, 0)]
+    [InlineData(431, 1, 40)]
+    public async Task PlainRequest_BeyondASmallBound_IsNotLetThrough(int status, int path, int fields)
     {
-        await using var pair = await StartAsync(Sidecar.Patient with { MaxRequestLineBytes = 512, MaxRequestHeaderCount = 5 });
-        for (var i = 0; i < 200; i++)
+        await using var pair = await SayingAsync(Options(Lane.Fast) with { MaxRequestLineBytes = 512, MaxRequestHeaderCount = 5 }, Ok);
+        using var client = await pair.ConnectAsync();
+        await client.AskAsync(Get);
+
+        var answer = await client.AskAsync($"GET /{new string('a', path)} HTTP/1.1\r\nHost: x\r\n{string.Concat(Enumerable.Range(0, fields).Select(i => $"a{i}: b\r\n"))}\r\n");
+
+        Assert.Equal(status, answer!.Status);
+    }
+
+    [Fact]
+    public async Task RequestOfSeveralBlocks_ThatComesInPieces_TakesTheFastLane()
+    {
+        var body = string.Join(',', Enumerable.Range(0, 4000));
+        await using var pair = await StartAsync(
+            _certs, Options(Lane.Fast), (request, sidecar) => sidecar.WriteAsync(request.Body == body ? Ok : Failing), new ManualTimeProvider(TimeProvider.System.GetUtcNow()));
+        using var client = await pair.ConnectAsync();
+
+        await client.WriteAsync($"POST / HTTP/1.1\r\nHost: x\r\nContent-Length: {body.Length}\r\n\r\n");
+        var answer = await client.AskAsync(body);
+
+        await pair.EndedAsync(2);
+        Assert.Equal((200, 1), (answer!.Status, pair.Web.RequestsIn(Lane.Fast)));
+    }
+
+    [Theory]
+    [MemberData(nameof(Lanes), MemberType = typeof(LanePair))]
+    public async Task RequestWithRouteIntentionAndLimit_StaysInItsLaneAndIsLoggedAlike(Lane lane)
+    {
+        using var folder = new TemporaryFolder();
+        await using var pair = await SayingAsync(Options(lane), Ok);
+        await pair.RouteAsync(new RouteRule { Shares = [All with { RequestTimeout = TimeSpan.FromHours(1) }] });
+        await pair.DenyAsync(new IntentionHttpMatch { PathPrefix = "/admin" });
+        await pair.LimitAsync(Limit(5));
+        var logs = new AccessLogsConfig
         {
-            Assert.False(await PassesAsItIsAsync(pair, "GET", ""));
+            Enabled = true,
+            Type = "file",
+            Path = folder.File("log"),
+            TextFormat = "%REQ(:METHOD)% %REQ(:SCHEME)% %REQ(:AUTHORITY)% %REQ(:PATH)% %PROTOCOL% %REQ(a)% %RESPONSE_CODE% %RESP(date)% %BYTES_SENT% %UPSTREAM_CLUSTER% %UPSTREAM_HOST%",
+        };
+        await pair.Web.MustApplyAsync(s => s with { Inbound = s.Inbound! with { AccessLogs = logs } });
+        using var client = await pair.ConnectAsync();
+        var before = pair.Web.RequestsIn(lane);
+
+        await client.AskAsync("GET /a?b HTTP/1.1\r\nHost: x\r\nA: 1\r\na: 2\r\n\r\n");
+
+        await pair.EndedAsync(2);
+        Assert.Equal(before + 1, pair.Web.RequestsIn(lane));
+        Assert.Equal(lane == Lane.Fast ? 2 : 0, pair.Api.RequestsIn(Lane.Fast));
+        await Eventually.HoldsAsync("the line is written", async () => (await File.ReadAllTextAsync(logs.Path)).EndsWith('\n'));
+        Assert.Equal($"GET http x /a?b HTTP/1.1 1,2 200 x 2 {LanePair.Cluster} 127.0.0.1:{pair.Api.InboundPort}\n", await File.ReadAllTextAsync(logs.Path));
+    }
+
+    [Fact]
+    public async Task RequestThatLeavesTheFastLane_IsNotTakenOutOfItsLimitTwice()
+    {
+        await using var pair = await SayingAsync(Options(Lane.Fast), Failing);
+        await pair.LimitAsync(Limit(2));
+
+        Assert.Equal([500, 500, 429], (await AskAsync(pair, 3)).Select(a => a.Status));
+    }
+
+    [Fact]
+    public async Task Split_BetweenAPlainShareAndOneWithSteps_KeepsItsWeights()
+    {
+        await using var pair = await SayingAsync(Options(Lane.Fast), Ok);
+        var half = All with { Parts = RouteShare.Whole / 2 };
+        await pair.RouteAsync(new RouteRule { Shares = [half, half with { ResponseHeaders = new HeaderModifiers { Remove = ["date"] } }] });
+
+        Assert.InRange((await AskAsync(pair, 100)).Count(a => a["date"] == "x"), 48, 52);
+    }
+
+    [Fact]
+    public async Task RoundRobin_InstanceWithoutALinkYet_DoesNotLoseItsTurns()
+    {
+        await using var pair = await SayingAsync(Options(Lane.Fast), Ok);
+        using var app = AppClient.RawApp.Answering("HTTP/1.1 202 Accepted\r\nContent-Length: 0\r\n\r\n");
+        await using var other = await Sidecar.ForAppAsync(_certs, "api", app.Port, ServiceProtocol.Http, Options(Lane.Fast));
+        await pair.ChangeClusterAsync(c => c with { Balancing = new Balancing { Algorithm = BalancingAlgorithm.RoundRobin } });
+        await pair.Web.SetEndpointsAsync("api", ("a", pair.Api.InboundPort), ("b", other.InboundPort));
+
+        Assert.InRange((await AskAsync(pair, 20)).Count(a => a.Status == 202), 9, 11);
+    }
+
+    private static RateLimitRule Limit(int requests) => new() { Name = "all", Limit = requests, Window = TimeSpan.FromDays(1), Mode = "local" };
+
+    private static async Task<List<Message>> AskAsync(LanePair pair, int times)
+    {
+        using var client = await pair.ConnectAsync();
+        List<Message> answers = [];
+        while (answers.Count < times)
+        {
+            answers.Add((await client.AskAsync(Get))!);
         }
 
-        var answer = await pair.AskAsync(
-            [$"GET /{new string('a', path)} HTTP/1.1\r\nHost: x\r\n{string.Concat(Enumerable.Range(0, fields).Select(i => $"a{i}: b\r\n"))}\r\n"], "GET");
-
-        Assert.StartsWith($"HTTP/1.1 {status} ", answer, StringComparison.Ordinal);
+        return answers;
     }
 
-    private Task<LanePair> StartAsync(ProxyEngineOptions options) =>
-        LanePair.StartAsync(_certs, options, ["HTTP/1.1 200 OK\r\nDate: Mon, 01 Jan 2024 00:00:00 GMT\r\nContent-Length: 2\r\n\r\nok"]);
-
-    /// <summary>The HTTP engine writes the names of known fields its own way.</summary>
-    private static async Task<bool> PassesAsItIsAsync(LanePair pair, string method, string body)
-    {
-        var length = body.Length > 0 ? $"Content-Length: {body.Length}\r\n" : "";
-        await pair.AskAsync([$"{method} / HTTP/1.1\r\nHost: x\r\naccept: b\r\n{length}\r\n{body}"], method);
-        return pair.LastHead.Contains("\naccept: b\r", StringComparison.Ordinal);
-    }
+    private Task<LanePair> SayingAsync(ProxyEngineOptions options, string answer) => StartAsync(_certs, options, (_, sidecar) => sidecar.WriteAsync(answer));
 }

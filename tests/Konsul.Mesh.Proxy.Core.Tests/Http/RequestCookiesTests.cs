@@ -12,7 +12,7 @@ public sealed class RequestCookiesTests
     [InlineData("myid=1; ID=2; id", "")]
     [InlineData("id=; id=a=b", ",a=b")]
     public void Of_AName_FindsItsValuesInTheirOrder(string line, string values) =>
-        Assert.Equal(values, string.Join(',', RequestCookies.Of(new HeaderDictionary { ["Cookie"] = line }, "id")));
+        Assert.Equal(values, string.Join(',', RequestCookies.Of(line, "id")));
 
     /// <summary>The session was lost where a client sent its cookies in several fields.</summary>
     [Fact]

@@ -121,6 +121,20 @@ public sealed class StreamConnectionTests
         await Eventually.HoldsAsync("no block is lent", () => Task.FromResult(pool.Lent == 0));
     }
 
+    [Fact]
+    public async Task Write_ToAClientThatHasGone_EndsTheConnectionInsteadOfMakingKestrelLogAnError()
+    {
+        await using var pair = await Pair.OpenAsync("loops");
+        await using var connection = new StreamConnection(pair.Own, pair.Own, "1", shared: false, TimeProvider.System);
+        pair.Peer.Dispose();
+
+        await Eventually.HoldsAsync("the connection has ended", async () =>
+        {
+            await connection.Output.WriteAsync(new byte[1]);
+            return connection.ConnectionClosed.IsCancellationRequested;
+        });
+    }
+
     private static async Task<string> ReadToEndAsync(Socket socket)
     {
         var text = new StringBuilder();

@@ -81,6 +81,42 @@ public sealed class EventLoopTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Timer_ByTheSystemsClock_FiresOnItsLoopAgainAndAgain()
+    {
+        await using var loops = new EventLoops(new EventLoopOptions { Count = 1 }, _log);
+        var (loop, onLoop) = (loops.All[0], 0);
+        using var later = loop.Time.CreateTimer(_ => { }, null, TimeSpan.FromHours(1), Timeout.InfiniteTimeSpan);
+
+        using var timer = loop.Time.CreateTimer(_ => onLoop += loop.IsCurrent ? 1 : 0, null, TimeSpan.Zero, TimeSpan.FromMilliseconds(1));
+
+        await Eventually.HoldsAsync("it has fired three times", () => Task.FromResult(Volatile.Read(ref onLoop) >= 3));
+    }
+
+    [Fact]
+    public async Task PinnedLoops_HaveACoreEach_AndThreadsThatTheyStartHaveAll()
+    {
+        var cores = CoreAffinity.CoresOf(Environment.ProcessId);
+        await using var loops = new EventLoops(new EventLoopOptions { Count = 2, ArePinned = true, Time = _time }, _log);
+        var started = await loops.All[0].RunAsync(() => Task.Factory.StartNew(
+            () =>
+            {
+                // As it is where the runtime lets a thread inherit.
+                CoreAffinity.TryAllow(0, [cores[0]]);
+                _time.Advance(TimeSpan.FromSeconds(1));
+                return CoreAffinity.CoresOf(0);
+            },
+            CancellationToken.None,
+            TaskCreationOptions.LongRunning,
+            TaskScheduler.Default));
+
+        Assert.Equal(cores, await started);
+        foreach (var loop in loops.All)
+        {
+            Assert.Equal(cores[loop.Index % cores.Length], Assert.Single(await loop.RunAsync(() => CoreAffinity.CoresOf(0))));
+        }
+    }
+
+    [Fact]
     public async Task Work_ThatFails_IsReportedAndDoesNotEndTheLoop()
     {
         _loop.Post(new Work(() => throw new InvalidOperationException("mine")));

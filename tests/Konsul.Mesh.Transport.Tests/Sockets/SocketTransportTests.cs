@@ -246,7 +246,7 @@ public sealed class SocketTransportTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task Listen_OnASocketWithClientsInItsQueue_TakesThem(string kind)
+    public async Task AcceptFrom_ASocketWithClientsInItsQueue_TakesThem(string kind)
     {
         var listening = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         listening.Bind(new IPEndPoint(IPAddress.Loopback, 0));
@@ -255,12 +255,12 @@ public sealed class SocketTransportTests
         await early.ConnectAsync(listening.LocalEndPoint!);
 
         await using var transport = Pair.Transport(kind);
-        using var listener = transport.Listen(listening);
-        await using var accepted = await listener.AcceptAsync().AsTask().WaitAsync(Limit);
+        using var acceptor = transport.AcceptFrom(listening);
+        using var accepted = await acceptor.AcceptAsync(default).AsTask().WaitAsync(Limit);
 
-        Assert.Equal(early.LocalEndPoint, accepted!.Socket.RemoteEndPoint);
-        listener.Dispose();
-        Assert.Null(await listener.AcceptAsync().AsTask().WaitAsync(Limit));
+        Assert.Equal(early.LocalEndPoint, accepted.RemoteEndPoint);
+        acceptor.Dispose();
+        await Assert.ThrowsAsync<ObjectDisposedException>(() => acceptor.AcceptAsync(default).AsTask().WaitAsync(Limit));
     }
 
     [Fact]

@@ -110,7 +110,7 @@ internal sealed class RequestTokens(TokenProviders providers, HttpRequest reques
         }
 
         return place.Cookie is { } cookie
-            ? RequestCookies.Of(request.Headers, cookie.Name)
+            ? RequestCookies.Of(request.Headers.Cookie, cookie.Name)
             : (target.Contains('?') ? target[(target.IndexOf('?') + 1)..].Split('&') : [])
                 .Select(p => p.Split('=', 2)).Where(p => p.Length == 2 && p[0] == place.QueryParam?.Name).Select(p => Uri.UnescapeDataString(p[1]));
     }

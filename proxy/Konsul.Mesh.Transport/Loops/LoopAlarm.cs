@@ -1,0 +1,63 @@
+using System.ComponentModel;
+using System.Runtime.InteropServices;
+using Microsoft.Win32.SafeHandles;
+
+namespace Konsul.Mesh.Transport.Loops;
+
+/// <summary>A timer of the kernel (timerfd_create(2)) that wakes its loop directly: it is on time however busy the thread pool is.</summary>
+internal sealed unsafe partial class LoopAlarm : ITimer, IReadinessHandler
+{
+    private const int MonotonicClock = 1;
+
+    /// <summary>TFD_NONBLOCK | TFD_CLOEXEC.</summary>
+    private const int Flags = 0x800 | 0x80000;
+    private readonly SafeFileHandle _timer;
+    private readonly IThreadPoolWorkItem _work;
+
+    /// <param name="loop">Closes it when it ends.</param>
+    /// <param name="work">Run on the loop each time it rings.</param>
+    public LoopAlarm(EventLoop loop, IThreadPoolWorkItem work)
+    {
+        var descriptor = Create(MonotonicClock, Flags);
+        _timer = descriptor >= 0 ? new SafeFileHandle(descriptor, ownsHandle: true) : throw new Win32Exception(Marshal.GetLastPInvokeError());
+        _work = work;
+        loop.Register(_timer, this, Readiness.Input);
+    }
+
+    /// <param name="dueTime">From now; not negative.</param>
+    /// <param name="period">Not used: it rings once.</param>
+    /// <returns>False when the loop has ended.</returns>
+    public bool Change(TimeSpan dueTime, TimeSpan period)
+    {
+        // struct itimerspec; a time of 0 would switch it off.
+        var (seconds, ticks) = Math.DivRem(Math.Max(1, dueTime.Ticks), TimeSpan.TicksPerSecond);
+        var times = stackalloc long[] { 0, 0, seconds, ticks * TimeSpan.NanosecondsPerTick };
+        try
+        {
+            return Set(_timer, 0, times, null) == 0;
+        }
+        catch (ObjectDisposedException)
+        {
+            return false;
+        }
+    }
+
+    /// <summary>The count of rings is never read: setting it again clears it.</summary>
+    public void OnReady(Readiness readiness) => _work.Execute();
+
+    public void Abort() => Dispose();
+
+    public void Dispose() => _timer.Dispose();
+
+    public ValueTask DisposeAsync()
+    {
+        Dispose();
+        return ValueTask.CompletedTask;
+    }
+
+    [LibraryImport("libc", EntryPoint = "timerfd_create", SetLastError = true)]
+    private static partial int Create(int clock, int flags);
+
+    [LibraryImport("libc", EntryPoint = "timerfd_settime")]
+    private static partial int Set(SafeHandle timer, int flags, long* times, long* before);
+}
