@@ -6,6 +6,7 @@ using Konsul.Mesh.Proxy.Core.Connections;
 using Konsul.Mesh.Proxy.Core.Http;
 using Konsul.Mesh.Telemetry.Families;
 using Konsul.Mesh.Transport.Connections;
+using Konsul.Mesh.Transport.Loops;
 using Microsoft.AspNetCore.Http;
 
 namespace Konsul.Mesh.Proxy.Core.FastLane;
@@ -47,7 +48,7 @@ internal sealed class RequestLane(
     public Taking Offer(ReadOnlySequence<byte> bytes)
     {
         var now = engine.Time.GetTimestamp();
-        if (bytes.Length > PlainRequest.Most || now > _engineIsDue)
+        if (bytes.Length > PlainRequest.Most || now > _engineIsDue || client.IsWriting)
         {
             return Taking.Declined;
         }
@@ -100,7 +101,7 @@ internal sealed class RequestLane(
     }
 
     /// <summary>1. Decide, and send. 2. Read until it is known whether the answer is plain. 3. Pass it on, or the request to the engine.</summary>
-    private async Task ServeAsync(IMemoryOwner<byte> message, int length)
+    private async Detached ServeAsync(IMemoryOwner<byte> message, int length)
     {
         try
         {
@@ -177,7 +178,7 @@ internal sealed class RequestLane(
     /// <param name="exchange">Has the body, or will.</param>
     /// <param name="answer">What its head says.</param>
     /// <param name="block">Begins with that head; owned.</param>
-    private async Task PassAsync(AppExchange exchange, PlainAnswer answer, IMemoryOwner<byte> block)
+    private async Detached PassAsync(AppExchange exchange, PlainAnswer answer, IMemoryOwner<byte> block)
     {
         var isLast = _request.Plain.Head.Closes || http.IsEnding;
         var head = answer.EndHead(block.Memory.Span, isLast, engine.Time);

@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.Runtime.InteropServices;
 using Konsul.Mesh.Transport.Loops;
 
 namespace Konsul.Mesh.Transport.Connections;
@@ -116,8 +115,8 @@ public sealed class BlockPool : MemoryPool<byte>
 
     private sealed class Block(Shelf? shelf, int size) : IMemoryOwner<byte>
     {
-        /// <summary>Pinned, and known to be: else each system call would pin it.</summary>
-        public Memory<byte> Memory { get; } = MemoryMarshal.CreateFromPinnedArray(GC.AllocateUninitializedArray<byte>(size, pinned: true), 0, size);
+        /// <summary>Not on the heap of pinned objects: that is never compacted, so a few blocks in use would keep all the memory of a peak.</summary>
+        public Memory<byte> Memory { get; } = GC.AllocateUninitializedArray<byte>(size);
 
         public Block? Below { get; set; }
 

@@ -6,6 +6,9 @@ namespace Konsul.Mesh.Transport.Connections;
 public sealed class FlushBuffer
 {
     private const int FirstSize = 16 * 1024;
+
+    /// <summary>Enough for a full flush, so that none is copied more than once.</summary>
+    private const int SecondSize = 128 * 1024;
     private byte[] _bytes = [];
 
     public int Count { get; private set; }
@@ -33,7 +36,7 @@ public sealed class FlushBuffer
 
     private void Grow(int size)
     {
-        var larger = ArrayPool<byte>.Shared.Rent(Math.Max(FirstSize, size));
+        var larger = ArrayPool<byte>.Shared.Rent(size <= FirstSize ? FirstSize : Math.Max(SecondSize, size));
         _bytes.AsSpan(0, Count).CopyTo(larger);
         if (_bytes.Length > 0)
         {

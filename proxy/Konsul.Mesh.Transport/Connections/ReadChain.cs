@@ -8,6 +8,7 @@ internal sealed class ReadChain(BlockPool pool)
     private const int MinFree = 1024;
     private ReadSegment? _head;
     private ReadSegment? _tail;
+    private ReadSegment? _spare;
     private int _offset;
     private bool _bulk;
 
@@ -26,7 +27,9 @@ internal sealed class ReadChain(BlockPool pool)
             return;
         }
 
-        var next = new ReadSegment(pool.Rent(_bulk ? BlockPool.LargeBlock : BlockPool.SmallBlock));
+        var next = _spare ?? new ReadSegment();
+        _spare = null;
+        next.Use(pool.Rent(_bulk ? BlockPool.LargeBlock : BlockPool.SmallBlock));
         if (_tail is null)
         {
             (_head, _offset) = (next, 0);
@@ -69,6 +72,7 @@ internal sealed class ReadChain(BlockPool pool)
         if (_head is not null && !keepsTail && ReferenceEquals(_head, _tail) && _offset == _tail.Filled)
         {
             _head.Release();
+            _spare = _head;
             _head = _tail = null;
         }
     }

@@ -3,15 +3,19 @@ using System.Buffers;
 namespace Konsul.Mesh.Transport.Connections;
 
 /// <summary>A block of received bytes in the chain of a <see cref="PrefetchPipeReader"/>.</summary>
-internal sealed class ReadSegment(IMemoryOwner<byte> owner) : ReadOnlySequenceSegment<byte>
+internal sealed class ReadSegment : ReadOnlySequenceSegment<byte>
 {
-    private readonly Memory<byte> _block = owner.Memory;
+    private IMemoryOwner<byte>? _owner;
+    private Memory<byte> _block;
 
     public int Filled { get; private set; }
 
     public Memory<byte> Free => _block[Filled..];
 
     public ReadSegment? Following => (ReadSegment?)Next;
+
+    /// <summary>When it is new, or was released as the last of its chain.</summary>
+    public void Use(IMemoryOwner<byte> owner) => (_owner, _block, Filled, RunningIndex) = (owner, owner.Memory, 0, 0);
 
     public void Grow(int bytes)
     {
@@ -25,5 +29,9 @@ internal sealed class ReadSegment(IMemoryOwner<byte> owner) : ReadOnlySequenceSe
         Next = next;
     }
 
-    public void Release() => owner.Dispose();
+    public void Release()
+    {
+        _owner?.Dispose();
+        (_owner, _block, Memory) = (null, default, default);
+    }
 }

@@ -10,7 +10,7 @@ namespace Konsul.Mesh.Transport.Connections;
 /// <param name="inner">Owned.</param>
 internal sealed class RecordStream(Stream inner) : DuplexStream
 {
-    private const int Size = 64 * 1024;
+    private const int Size = 128 * 1024;
     private byte[]? _read;
     private int _start;
     private int _end;

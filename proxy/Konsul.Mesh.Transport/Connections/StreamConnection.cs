@@ -20,7 +20,8 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
     /// <summary>For a peer to read the last frames and close its side.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
 
-    private static readonly StreamPipeWriterOptions Writing = new(BlockPool.Instance, BlockPool.LargeBlock, leaveOpen: true);
+    /// <summary>For a client to take the end of its last answer.</summary>
+    private static readonly TimeSpan LastAnswer = TimeSpan.FromMinutes(5);
 
     /// <summary>Null where it is a stream of a link to a peer.</summary>
     private readonly NetworkStream? _socket;
@@ -30,7 +31,7 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
     private readonly GatheringPipeWriter? _gathering;
     private readonly CancellationTokenSource _closed = new();
     private readonly TaskCompletionSource _done = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private PipeWriter? _output;
+    private WriteBehindPipeWriter? _output;
     private int _ended;
     private int _aborted;
 
@@ -74,7 +75,7 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
         {
             Movable = shared || input is not null ? null : stream as LoopStream,
         };
-        _output = _gathering = shared ? new GatheringPipeWriter(stream, onLoop?.Loop) : null;
+        _gathering = shared ? new GatheringPipeWriter(stream, onLoop?.Loop) : null;
         Transport = this;
     }
 
@@ -96,7 +97,10 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
 
     public PipeReader Input => _input;
 
-    public PipeWriter Output => _output ??= PipeWriter.Create(new AbortingOutput(this), Writing);
+    public PipeWriter Output => (PipeWriter?)_gathering ?? (_output ??= new WriteBehindPipeWriter(_stream, BlockPool.Instance, Abort));
+
+    /// <summary>Whether the HTTP engine's last answer is still on its way into <see cref="Stream"/>, so that nobody else may write there.</summary>
+    public bool IsWriting => _output is { IsSending: true };
 
     public System.Buffers.MemoryPool<byte> MemoryPool => BlockPool.Instance;
 
@@ -136,16 +140,22 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
         {
             if (_output is not null)
             {
-                await _output.CompleteAsync().ConfigureAwait(false);
+                await _output.Sent.WaitAsync(LastAnswer, _time).ConfigureAwait(false);
+                await _output.FlushAsync().ConfigureAwait(false);
+                await _output.Sent.WaitAsync(LastAnswer, _time).ConfigureAwait(false);
+            }
+            else if (_gathering is not null)
+            {
+                await _gathering.CompleteAsync().ConfigureAwait(false);
+                await _gathering.Written.ConfigureAwait(false);
             }
 
-            await (_gathering?.Written ?? Task.CompletedTask).ConfigureAwait(false);
             if (Volatile.Read(ref _aborted) == 0)
             {
                 await CloseGracefullyAsync().ConfigureAwait(false);
             }
         }
-        catch (Exception e) when (e is IOException or ObjectDisposedException or SocketException or InvalidOperationException)
+        catch (Exception e) when (e is IOException or ObjectDisposedException or SocketException or InvalidOperationException or TimeoutException)
         {
             // The peer is gone: nothing is left to say to it.
         }

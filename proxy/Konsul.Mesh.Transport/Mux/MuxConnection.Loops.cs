@@ -8,9 +8,6 @@ namespace Konsul.Mesh.Transport.Mux;
 /// <summary>What goes on by itself: receiving, telling those who wait, flushing, and a look at the silence now and then.</summary>
 public sealed partial class MuxConnection
 {
-    /// <summary>Reads in a row that found something, after which is flushed all the same.</summary>
-    private const int MostReads = 8;
-
     private static bool IsConnectionFailure(Exception e) => e is IOException or SocketException or ObjectDisposedException or InvalidOperationException;
 
     private async Task ReceiveAsync()
@@ -29,43 +26,58 @@ public sealed partial class MuxConnection
     /// <summary>Until the link cannot go on. It has a buffer only while there is something to read.</summary>
     private async Task ReadAsync()
     {
-        for (var reads = 1; ; reads++)
+        IMemoryOwner<byte>? block = null;
+        var count = 0;
+        try
         {
-            var waiting = _stream.ReadAsync(Memory<byte>.Empty);
-            if (!waiting.IsCompleted || reads % MostReads == 0)
+            for (var isEnd = false; !isEnd;)
             {
-                Flush();
-            }
+                // TLS gives one record at a time. Told together, they leave for a stream's client by one system call.
+                var waiting = _stream.ReadAsync(Memory<byte>.Empty);
+                if ((!waiting.IsCompletedSuccessfully || count == BlockPool.BulkBlock) && !TryReceive(ref block, ref count))
+                {
+                    return;
+                }
 
-            await waiting.ConfigureAwait(false);
-            using var block = BlockPool.Instance.Rent(BlockPool.BulkBlock);
-            var count = await _stream.ReadAsync(block.Memory).ConfigureAwait(false);
-            Loop = EventLoop.Current ?? Loop;
-            Volatile.Write(ref _heard, _time.GetTimestamp());
-            if (count == 0)
-            {
-                throw new MuxException(MuxCode.Lost);
+                await waiting.ConfigureAwait(false);
+                block ??= BlockPool.Instance.Rent(BlockPool.BulkBlock);
+                var read = await _stream.ReadAsync(block.Memory[count..]).ConfigureAwait(false);
+                (count, isEnd) = (count + read, read == 0);
             }
+        }
+        catch (Exception e) when (IsConnectionFailure(e) && block is not null)
+        {
+            // What came before it still counts.
+        }
 
-            if (!Receive(block.Memory.Span[..count]))
-            {
-                return;
-            }
+        if (TryReceive(ref block, ref count))
+        {
+            throw new MuxException(MuxCode.Lost);
         }
     }
 
+    /// <summary>Takes what was read, if anything, gives its block back, and flushes what follows from it.</summary>
     /// <returns>False when the link cannot go on.</returns>
-    private bool Receive(ReadOnlySpan<byte> bytes)
+    private bool TryReceive(ref IMemoryOwner<byte>? block, ref int count)
     {
-        lock (_lock)
+        if (block is not null)
         {
-            _state.Now = _time.GetElapsedTime(0, _heard);
-            _state.Receive(bytes, _received);
+            Loop = EventLoop.Current ?? Loop;
+            Volatile.Write(ref _heard, _time.GetTimestamp());
+            lock (_lock)
+            {
+                _state.Now = _time.GetElapsedTime(0, _heard);
+                _state.Receive(block.Memory.Span[..count], _received);
+            }
+
+            block.Dispose();
+            (block, count) = (null, 0);
         }
 
         Volatile.Write(ref _tellingThread, Environment.CurrentManagedThreadId);
         Tell(_received);
         Volatile.Write(ref _tellingThread, 0);
+        Flush();
         return _state.Failure is null;
     }
 
@@ -143,7 +155,7 @@ public sealed partial class MuxConnection
 
     void IThreadPoolWorkItem.Execute() => _ = FlushAsync();
 
-    private async Task FlushAsync()
+    private async Detached FlushAsync()
     {
         try
         {

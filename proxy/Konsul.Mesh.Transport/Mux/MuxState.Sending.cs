@@ -4,12 +4,15 @@ namespace Konsul.Mesh.Transport.Mux;
 
 /// <summary>
 /// Gathers what goes out. A small write goes into the next flush as it comes; a large one gets as much of it as is free, and waits for its turn with the
-/// rest, a frame at a time. So what is small waits for two flushes at most, however much the others send.
+/// rest. So what is small waits for two flushes at most, however much the others send.
 /// </summary>
 internal sealed partial class MuxState
 {
-    /// <summary>What large writes may fill of a flush, bytes.</summary>
-    private const int FullAt = 64 * 1024;
+    /// <summary>What a large write may send when it is its turn, bytes.</summary>
+    public const int Turn = 64 * 1024;
+
+    /// <summary>No turn begins in a flush that has so many bytes. With one more it still fits the buffers of 128 KiB.</summary>
+    private const int FullAt = 60 * 1024;
 
     /// <summary>A write that needs no turn, bytes.</summary>
     private const int Small = 4 * 1024;
@@ -57,7 +60,14 @@ internal sealed partial class MuxState
                 continue;
             }
 
-            stream.Unsent = PutData(stream, stream.Unsent);
+            // Not a frame each: the other end would pass each on by a system call of its own.
+            var until = _output.Count + Turn;
+            do
+            {
+                stream.Unsent = PutData(stream, stream.Unsent);
+            }
+            while (!stream.Unsent.IsEmpty && stream.Credit > 0 && _output.Count < until);
+
             if (stream.Unsent.IsEmpty)
             {
                 events.Add(new MuxEvent(MuxEventType.Written, stream));

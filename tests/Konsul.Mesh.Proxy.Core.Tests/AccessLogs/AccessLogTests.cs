@@ -54,6 +54,7 @@ public sealed class AccessLogTests : IAsyncLifetime
     {
         await UseAsync(_web, "text", new AccessLogsConfig { TextFormat = "%RESPONSE_CODE% %REQ(X-ID?:PATH):6% %REQ(X-NONE)% %NOBODY_KNOWS% 100%\n" });
         await RawClient.AskAsync(_port, "GET /long-path HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n");
+        await LinesAsync("text");
         await RawClient.AskAsync(_port, "GET / HTTP/1.1\r\nHost: x\r\nX-Id: a\tb\r\nConnection: close\r\n\r\n");
         Assert.Equal(["200 /long- - - 100%", "200 a\\x09b - - 100%"], await LinesAsync("text", 2));
 

@@ -8,9 +8,9 @@ public sealed class RecordStreamTests
 
     /// <summary>With what does not fit into the buffer, too.</summary>
     [Theory]
-    [InlineData(10, 4)]
-    [InlineData(16_406, 4)]
-    [InlineData(100_000, 2)]
+    [InlineData(10, 2)]
+    [InlineData(16_406, 2)]
+    [InlineData(150_000, 2)]
     public async Task Write_WhileItGathers_GoesTogetherAndInOrder(int size, int expected)
     {
         var inner = new Counted(new MemoryStream());

@@ -45,7 +45,7 @@ public sealed class MuxStateTests
             streams.ForEach(s => sent[s.Slot] += flushed.GetValueOrDefault(s.Slot));
         }
 
-        Assert.InRange(sent.Max() - sent.Min(), 0, MuxFrame.MaxPayload);
+        Assert.InRange(sent.Max() - sent.Min(), 0, MuxState.Turn);
     }
 
     /// <summary>Its readers are silent, and all that may be shared is used up: the others must not notice.</summary>

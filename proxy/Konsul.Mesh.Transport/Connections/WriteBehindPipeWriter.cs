@@ -1,0 +1,123 @@
+using System.Buffers;
+using System.IO.Pipelines;
+using Konsul.Mesh.Transport.Loops;
+
+namespace Konsul.Mesh.Transport.Connections;
+
+/// <summary>
+/// What Kestrel writes HTTP/1.1 to. A flush waits for the one before it, not for itself: on an event loop a send is made with those of others, a
+/// moment later, and after a flush that had to wait Kestrel goes on upon the thread pool. One writer at a time; no buffer between answers.
+/// </summary>
+/// <param name="stream">Not owned.</param>
+/// <param name="pool">Where blocks come from.</param>
+/// <param name="abort">Called when a write fails. Kestrel expects to hear of that by the end of the connection, and would log an exception as its own error.</param>
+internal sealed class WriteBehindPipeWriter(Stream stream, BlockPool pool, Action abort) : PipeWriter
+{
+    private readonly Lock _lock = new();
+    private List<(IMemoryOwner<byte> Block, int Count)> _filling = new(1);
+    private List<(IMemoryOwner<byte> Block, int Count)> _sending = new(1);
+    private Memory<byte> _room;
+    private TaskCompletionSource? _sent;
+    private volatile bool _isSending;
+
+    public bool IsSending => _isSending;
+
+    /// <summary>Completes when all that was flushed is sent, or cannot be.</summary>
+    public Task Sent
+    {
+        get
+        {
+            lock (_lock)
+            {
+                return _isSending ? (_sent ??= new TaskCompletionSource()).Task : Task.CompletedTask;
+            }
+        }
+    }
+
+    public override Memory<byte> GetMemory(int sizeHint = 0)
+    {
+        if (_room.Length < Math.Max(1, sizeHint))
+        {
+            var block = pool.Rent(Math.Max(sizeHint, _filling.Count == 0 ? BlockPool.LargeBlock : BlockPool.BulkBlock));
+            _filling.Add((block, 0));
+            _room = block.Memory;
+        }
+
+        return _room;
+    }
+
+    public override Span<byte> GetSpan(int sizeHint = 0) => GetMemory(sizeHint).Span;
+
+    public override void Advance(int bytes)
+    {
+        if (bytes != 0)
+        {
+            _room = _room[bytes..];
+            _filling[^1] = (_filling[^1].Block, _filling[^1].Count + bytes);
+        }
+    }
+
+    public override ValueTask<FlushResult> FlushAsync(CancellationToken cancellationToken = default)
+    {
+        if (_filling.Count == 0)
+        {
+            return default;
+        }
+
+        if (_isSending)
+        {
+            return FlushLaterAsync(cancellationToken);
+        }
+
+        (_filling, _sending, _room, _isSending) = (_sending, _filling, default, true);
+        _ = SendAsync();
+        return default;
+    }
+
+    /// <summary>Who gives up a part of an answer cannot go on with the connection.</summary>
+    public override void CancelPendingFlush()
+    {
+        if (_isSending)
+        {
+            abort();
+        }
+    }
+
+    public override void Complete(Exception? exception = null)
+    {
+        // The connection flushes what is left, and waits for it, when it is disposed.
+    }
+
+    private async ValueTask<FlushResult> FlushLaterAsync(CancellationToken cancellation)
+    {
+        await Sent.WaitAsync(cancellation).ConfigureAwait(false);
+        return await FlushAsync(cancellation).ConfigureAwait(false);
+    }
+
+    private async Detached SendAsync()
+    {
+        try
+        {
+            foreach (var (block, count) in _sending)
+            {
+                await stream.WriteAsync(block.Memory[..count]).ConfigureAwait(false);
+            }
+        }
+        catch (Exception e) when (e is IOException or InvalidOperationException)
+        {
+            abort();
+        }
+        finally
+        {
+            _sending.ForEach(static s => s.Block.Dispose());
+            _sending.Clear();
+            TaskCompletionSource? sent;
+            lock (_lock)
+            {
+                (sent, _sent, _isSending) = (_sent, null, false);
+            }
+
+            sent?.SetResult();
+        }
+    }
+}
