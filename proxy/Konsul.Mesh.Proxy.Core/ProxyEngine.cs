@@ -299,7 +299,7 @@ public sealed partial class ProxyEngine : IAsyncDisposable
     {
         _engine.Gatekeeper.Sweep();
         _engine.Limits.Sweep();
-        _engine.Memory.Sweep();
+        _engine.Memory.Sweep(_model.Listeners.Values.Sum(l => l.OpenConnections));
         _files.Refresh();
         RetireStaleLinks();
         foreach (var cluster in _model.Clusters.Values)

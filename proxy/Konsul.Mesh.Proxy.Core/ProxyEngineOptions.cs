@@ -14,6 +14,9 @@ public sealed record ProxyEngineOptions
     /// <summary>Handshakes under way at the same time; the others wait within their own timeout. Default 512.</summary>
     public int MaxConcurrentHandshakes { get; init; } = 512;
 
+    /// <summary>Handshakes that begin in a second, and at once after a pause; the others wait within their own timeout. Default 500 for each core.</summary>
+    public int MaxHandshakesPerSecond { get; init; } = 500 * Environment.ProcessorCount;
+
     /// <summary>Event loops that carry connections, where the system has epoll; 0: the runtime's own engine and thread pool do. Default: one per core.</summary>
     public int EventLoops { get; init; } = Environment.ProcessorCount;
 

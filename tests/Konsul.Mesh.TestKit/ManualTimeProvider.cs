@@ -27,7 +27,7 @@ public sealed class ManualTimeProvider : TimeProvider
     {
         lock (_lock)
         {
-            return (long)(_now.UtcTicks * (TimestampFrequency / (double)TimeSpan.TicksPerSecond));
+            return (long)((Int128)_now.UtcTicks * TimestampFrequency / TimeSpan.TicksPerSecond);
         }
     }
 

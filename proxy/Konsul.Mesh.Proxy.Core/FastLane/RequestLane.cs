@@ -233,7 +233,7 @@ internal sealed class RequestLane(
         _begun.Release();
         connection.RequestEnded(isGivenUp: flag == ResponseFlag.DC);
         _timers.Idles(now);
-        client.IsServing = false;
+        client.EndRequest();
         client.Answered(plain.Head.Read + plain.Body, isLast || flag != ResponseFlag.None);
     }
 
@@ -242,7 +242,7 @@ internal sealed class RequestLane(
     {
         _timers.Pause();
         _begun.Restart(now);
-        client.IsServing = true;
+        client.BeginRequest(_request.Plain.Head.Closes ? HttpEngine.HalfCloseGrace : TimeSpan.Zero);
         connection.Requests.Enter(this);
         connection.Arrival.Dispose();
     }

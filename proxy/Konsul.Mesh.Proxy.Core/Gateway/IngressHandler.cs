@@ -11,7 +11,7 @@ namespace Konsul.Mesh.Proxy.Core.Gateway;
 /// <summary>Connections from outside: TLS where the port has it, then as the connections of an app.</summary>
 internal sealed class IngressHandler(EngineContext engine, OutboundHandler outbound) : IConnectionHandler, IDisposable
 {
-    private readonly HandshakePlaces _places = new(engine.Options.MaxConcurrentHandshakes);
+    private readonly HandshakePlaces _places = new(engine.Options, engine.Time);
 
     public async Task HandleAsync(ListenerState listener, NetworkStream client, Arrivals.Arrival arrival)
     {

@@ -63,6 +63,10 @@ internal static class HeaderRules
             : null;
     }
 
+    /// <summary>Whether its client has said that no other follows on the connection (RFC 9112 section 9.3).</summary>
+    public static bool IsLast(IHttpRequestFeature request) =>
+        request.Headers.Connection is { Count: > 0 } options ? Is(options.ToString(), "close") : request.Protocol == "HTTP/1.0";
+
     public static bool WantsTrailers(IHeaderDictionary headers)
     {
         foreach (var value in headers.TE)

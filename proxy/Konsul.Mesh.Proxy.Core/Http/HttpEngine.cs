@@ -17,6 +17,9 @@ namespace Konsul.Mesh.Proxy.Core.Http;
 /// <summary>One Kestrel for all listeners, without sockets of its own: connections are handed to it, one of two parsers each.</summary>
 internal sealed class HttpEngine : IAsyncDisposable
 {
+    /// <summary>A client that has called a request its last may end its side for so long after it, and is still answered.</summary>
+    public static readonly TimeSpan HalfCloseGrace = TimeSpan.FromMilliseconds(100);
+
     /// <summary>A client that has paused for so long hardly begins again in the very moment in which its connection is closed.</summary>
     private static readonly TimeSpan IdleAfter = TimeSpan.FromSeconds(1);
 

@@ -114,7 +114,6 @@ internal sealed class RequestContext : HttpTransformer, IRunningRequest, IReques
 
     public void Enter(IFeatureCollection features)
     {
-        _carrier?.IsServing = true;
         Http.Initialize(features);
         Lane = Lane.Reject;
         Answered = 0;
@@ -128,6 +127,7 @@ internal sealed class RequestContext : HttpTransformer, IRunningRequest, IReques
         HeaderRules.Clean(Http.Request.Headers, _certificateHops);
         var normal = Connection.Listener.Model.Normal;
         var request = features.GetRequiredFeature<IHttpRequestFeature>();
+        _carrier?.BeginRequest(HeaderRules.IsLast(request) ? HttpEngine.HalfCloseGrace : TimeSpan.Zero);
         Target = HeaderRules.Ambiguity(request) is { } ambiguity ? NormalTarget.Refused(ambiguity)
             : normal.TryClean(request.Headers) ? normal.Apply(request.RawTarget)
             : NormalTarget.Refused("a header name must not hold '_'");
@@ -154,7 +154,7 @@ internal sealed class RequestContext : HttpTransformer, IRunningRequest, IReques
 
         Body.End();
         Http.Uninitialize();
-        _carrier?.IsServing = false;
+        _carrier?.EndRequest();
     }
 
     /// <summary>Asked once by who forwards it.</summary>

@@ -1,5 +1,6 @@
 using System.Net;
 using Konsul.Mesh.Proxy.Core.Tcp;
+using Konsul.Mesh.Transport.Connections;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Yarp.ReverseProxy.Forwarder;
@@ -8,7 +9,7 @@ namespace Konsul.Mesh.Proxy.Core.Http;
 
 /// <summary>
 /// Protocol upgrades over HTTP/1.1. The forwarder carries WebSocket and SPDY itself; for every other token it drops the Upgrade header, so those
-/// are carried here: the head goes through as it is, and after a 101 both directions are copied until they end.
+/// are carried here: the head goes through as it is, and after a 101 both directions are copied until each has ended.
 /// </summary>
 internal static class Upgrade
 {
@@ -35,7 +36,7 @@ internal static class Upgrade
     }
 
     public static async ValueTask<ForwarderError> ForwardAsync(
-        RequestContext context, string prefix, HttpMessageInvoker invoker, CancellationToken limit = default)
+        RequestContext context, string prefix, ProxyEngineOptions options, Func<CancellationToken, ValueTask<Stream>> dial, CancellationToken limit = default)
     {
         var http = context.Http;
         using var either = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted, limit);
@@ -50,7 +51,11 @@ internal static class Upgrade
             await context.TransformRequestAsync(http, request, prefix, http.RequestAborted).ConfigureAwait(false);
             request.Headers.TryAddWithoutValidation("Connection", "Upgrade");
             request.Headers.TryAddWithoutValidation("Upgrade", token);
-            using var response = await invoker.SendAsync(request, either.Token).ConfigureAwait(false);
+
+            // The connection stays ours: .NET's client would close it at the end of what it reads.
+            await using var below = await dial(either.Token).ConfigureAwait(false);
+            using var invoker = Pools.Invoker(options, options.LocalIdleTimeout, h => h.ConnectCallback = (_, _) => new(Far(below, below)));
+            using var response = await invoker.SendAsync(request, either.Token).WaitAsync(either.Token).ConfigureAwait(false);
             http.Response.StatusCode = (int)response.StatusCode;
             if (!await context.TransformResponseAsync(http, response, http.RequestAborted).ConfigureAwait(false))
             {
@@ -60,13 +65,16 @@ internal static class Upgrade
             await using var upstream = await response.Content.ReadAsStreamAsync(http.RequestAborted).ConfigureAwait(false);
             if (response.StatusCode != HttpStatusCode.SwitchingProtocols)
             {
-                await upstream.CopyToAsync(http.Response.Body, http.RequestAborted).ConfigureAwait(false);
+                await Far(upstream, below).CopyToAsync(http.Response.Body, http.RequestAborted).ConfigureAwait(false);
                 return ForwarderError.None;
             }
 
             http.Response.Headers.Upgrade = token;
+            var carrier = http.Features.GetRequiredFeature<StreamConnection>();
+            carrier.BeginRequest(grace: TimeSpan.MaxValue);
             await using var client = await http.Features.Get<IHttpUpgradeFeature>()!.UpgradeAsync().ConfigureAwait(false);
-            await TcpRelay.BetweenAsync(client, upstream, null, http.RequestAborted).ConfigureAwait(false);
+            var near = new UpgradedStream(client, client, carrier.Stream, () => carrier.Written);
+            await TcpRelay.BetweenAsync(near, Far(upstream, below), null, http.RequestAborted).ConfigureAwait(false);
             return ForwarderError.None;
         }
         catch (Exception e) when (e is HttpRequestException or IOException or OperationCanceledException)
@@ -75,6 +83,8 @@ internal static class Upgrade
             return e is OperationCanceledException ? ForwarderError.RequestCanceled : ForwarderError.Request;
         }
     }
+
+    private static UpgradedStream Far(Stream input, Stream below) => new(input, below, below, static () => Task.CompletedTask);
 
     private sealed record Failure(Exception Exception) : IForwarderErrorFeature
     {

@@ -64,7 +64,7 @@ internal sealed class AppForwarding(EngineContext engine, IHttpForwarder forward
         for (var attempt = 1; ; attempt++)
         {
             var error = upgrade && !Upgrade.IsKnownToForwarder(context.Http)
-                ? await Upgrade.ForwardAsync(context, AppPrefix, invoker).ConfigureAwait(false)
+                ? await Upgrade.ForwardAsync(context, AppPrefix, engine.Options, app.Dialer(inbound)).ConfigureAwait(false)
                 : await forwarder.SendAsync(context.Http, AppPrefix, invoker, h2 ? config.Http2 : config.Http11, context, limit).ConfigureAwait(false);
             if (error == ForwarderError.None)
             {

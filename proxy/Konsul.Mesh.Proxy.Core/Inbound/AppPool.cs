@@ -26,6 +26,10 @@ internal sealed class AppPool(ProxyEngineOptions options, SocketTransport socket
     /// <summary>HTTP/1.1 for requests that ask for another protocol on their connection.</summary>
     public HttpMessageInvoker Upgrades(InboundListener inbound) => For(inbound).Upgrades;
 
+    /// <summary>Opens connections that belong to no pool.</summary>
+    public Func<CancellationToken, ValueTask<Stream>> Dialer(InboundListener inbound) =>
+        async cancellation => await ConnectAsync(inbound.LocalAddress, inbound.LocalPort, cancellation).ConfigureAwait(false);
+
     public HttpMessageInvoker Http2(InboundListener inbound) => For(inbound).Http2;
 
     /// <exception cref="DialException">Nothing listens there, or it does not answer in time.</exception>

@@ -47,7 +47,7 @@ internal sealed class InboundHandler : IConnectionHandler, IDisposable
         _http = http;
         _app = app;
         _plain = new PlainPeers(engine, app, outbound);
-        _handshakes = new HandshakePlaces(engine.Options.MaxConcurrentHandshakes);
+        _handshakes = new HandshakePlaces(engine.Options, engine.Time);
         if (engine.Options.UseKmux)
         {
             // The first one of these that a peer knows is taken.

@@ -116,7 +116,7 @@ internal sealed class PeerAttempts(EngineContext engine, IHttpForwarder forwarde
             }
 
             var error = upgrade && !Upgrade.IsKnownToForwarder(context.Http)
-                ? await Upgrade.ForwardAsync(context, PeerPrefix, link.Upgrades, limit).ConfigureAwait(false)
+                ? await Upgrade.ForwardAsync(context, PeerPrefix, engine.Options, link.ConnectHttp1Async, limit).ConfigureAwait(false)
                 : await forwarder.SendAsync(
                     context.Http,
                     PeerPrefix,

@@ -59,7 +59,7 @@ internal sealed class PeerLink
         });
         _upgrades = new Lazy<HttpMessageInvoker>(() => Pools.Invoker(options, options.PeerIdleTimeout, h =>
         {
-            h.ConnectCallback = (_, c) => _links?.TryOpen() is { } stream ? new(stream) : DialAsync(SslApplicationProtocol.Http11, c);
+            h.ConnectCallback = (_, c) => ConnectHttp1Async(c);
             h.PooledConnectionLifetime = lifetime;
         }));
         _whole = new Lazy<HttpMessageInvoker>(() => new HttpMessageInvoker(new AppHandler(options, c => DialAsync(SslApplicationProtocol.Http11, c), time)));
@@ -89,6 +89,11 @@ internal sealed class PeerLink
     public HttpMessageInvoker Upgrades => _upgrades.Value;
 
     private HttpMessageInvoker Http2 => _http2.Value;
+
+    /// <summary>For an upgrade: a stream of a link that is open, else a connection of its own.</summary>
+    /// <exception cref="DialException">The peer cannot be reached.</exception>
+    public ValueTask<Stream> ConnectHttp1Async(CancellationToken cancellation) =>
+        _links?.TryOpen() is { } stream ? new(stream) : DialAsync(SslApplicationProtocol.Http11, cancellation);
 
     /// <summary>For a TCP connection: a stream of a link, or where the peer knows none, or there will be much to carry, a connection of its own.</summary>
     /// <exception cref="DialException">The peer cannot be reached.</exception>

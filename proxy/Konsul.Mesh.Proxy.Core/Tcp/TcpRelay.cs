@@ -116,6 +116,9 @@ internal static class TcpRelay
     {
         switch (stream)
         {
+            case UpgradedStream upgraded:
+                await upgraded.FlushAsync().ConfigureAwait(false);
+                return await TryEndSendingAsync(upgraded.Below).ConfigureAwait(false);
             case SslStream tls:
                 await tls.ShutdownAsync().ConfigureAwait(false);
                 return true;

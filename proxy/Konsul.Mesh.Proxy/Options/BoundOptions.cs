@@ -15,6 +15,7 @@ internal static class BoundOptions
         Count("max-connections", "Open connections of each listener; more are closed", Standard.MaxConnectionsPerListener, (o, n) => o with { MaxConnectionsPerListener = n }),
         Count("max-memory-mib", "Private memory of the process above which new connections are closed. Default: no bound", null, (o, n) => o with { MaxMemoryBytes = (long)n << 20 }),
         Count("max-handshakes", "TLS handshakes at a time; others wait their turn", Standard.MaxConcurrentHandshakes, (o, n) => o with { MaxConcurrentHandshakes = n }),
+        Count("max-handshake-rate", "TLS handshakes that begin in a second; others wait their turn. Default: 500 for each core", null, (o, n) => o with { MaxHandshakesPerSecond = n }),
         Count("max-streams", "Requests at a time on one HTTP/2 connection", Standard.MaxStreamsPerConnection, (o, n) => o with { MaxStreamsPerConnection = n }),
         Count("max-head-bytes", "All headers of a request, or of an answer", Standard.MaxRequestHeadBytes, (o, n) => o with { MaxRequestHeadBytes = n, MaxResponseHeadBytes = n }),
         Count("max-headers", "Headers of a request", Standard.MaxRequestHeaderCount, (o, n) => o with { MaxRequestHeaderCount = n }),

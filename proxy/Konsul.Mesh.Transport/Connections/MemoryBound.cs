@@ -18,6 +18,10 @@ public sealed class MemoryBound(long most, IProcessMemory memory, BlockPool pool
 
     /// <summary>Bytes of buffers that nobody needs any more, which show that a peak is over.</summary>
     private const int Peak = 8 * 1024 * 1024;
+
+    /// <summary>The same in connections that have gone, beyond half of all.</summary>
+    private const int PeakOfConnections = 500;
+    private int _mostConnections;
     private volatile bool _isReached;
     private uint _asked;
     private int _sweeps;
@@ -34,13 +38,16 @@ public sealed class MemoryBound(long most, IProcessMemory memory, BlockPool pool
     }
 
     /// <summary>Once a second, never on an event loop.</summary>
-    public void Sweep()
+    /// <param name="connections">Open now.</param>
+    public void Sweep(int connections)
     {
+        _mostConnections = Math.Max(_mostConnections, connections);
         if (++_sweeps >= (_isReached ? TrimEveryAbove : TrimEvery))
         {
             _sweeps = 0;
-            if (pool.Trim() >= Peak || _isReached)
+            if (pool.Trim() >= Peak || _mostConnections >= (2 * connections) + PeakOfConnections || _isReached)
             {
+                _mostConnections = connections;
                 memory.GiveBack();
             }
         }

@@ -50,7 +50,7 @@ internal sealed partial class PrefetchPipeReader
         lock (_lock)
         {
             _isTaken = _waiting = _isBetweenRequests = false;
-            result = new ReadResult(_unread.Bytes, _canceled, _finished);
+            result = new ReadResult(_unread.Bytes, _canceled, IsCompleted);
             error = _canceled || !result.Buffer.IsEmpty ? null : _error;
             _canceled = false;
         }

@@ -42,7 +42,7 @@ internal sealed partial class PrefetchPipeReader : PipeReader, IValueTaskSource<
     /// <param name="stream">What to read; not owned.</param>
     /// <param name="waitsWithoutBlock">Whether a read into no memory ends when there is something.</param>
     /// <param name="pool">Where blocks come from.</param>
-    /// <param name="ended">Called once when the peer ended its side (null) or the stream broke.</param>
+    /// <param name="ended">Called once when the peer has gone (null) or the stream broke.</param>
     public PrefetchPipeReader(Stream stream, bool waitsWithoutBlock, BlockPool pool, Action<Exception?> ended)
     {
         _stream = stream;
@@ -55,6 +55,12 @@ internal sealed partial class PrefetchPipeReader : PipeReader, IValueTaskSource<
 
     /// <summary>Set where a request may be read on another event loop than the one before it. Null: none may.</summary>
     public LoopStream? Movable { get; init; }
+
+    /// <summary>Told of all that comes; null where the end of the input is the end of the connection.</summary>
+    public HalfClose? HalfClose { get; init; }
+
+    /// <summary>Said only when nothing new comes with it: Kestrel takes a body that it gets together with the end for a truncated one.</summary>
+    private bool IsCompleted => _finished && _allExamined;
 
     /// <summary>Whether a receive may write behind what the last block holds.</summary>
     private bool IsFilling => _receiving && !_looking;
@@ -226,7 +232,7 @@ internal sealed partial class PrefetchPipeReader : PipeReader, IValueTaskSource<
                 throw new IOException(_error.Message, _error);
             }
 
-            result = new ReadResult(_unread.Bytes, isCanceled: false, isCompleted: _finished);
+            result = new ReadResult(_unread.Bytes, isCanceled: false, IsCompleted);
             _isBetweenRequests = false;
             return true;
         }
@@ -339,6 +345,7 @@ internal sealed partial class PrefetchPipeReader : PipeReader, IValueTaskSource<
             _receiving = false;
             if (count > 0 && !_finished)
             {
+                HalfClose?.Received();
                 _unread.Add(count);
                 _allExamined = false;
             }
@@ -366,11 +373,11 @@ internal sealed partial class PrefetchPipeReader : PipeReader, IValueTaskSource<
             }
             else if (wake && error is null)
             {
-                result = new ReadResult(_unread.Bytes, isCanceled: false, isCompleted: _finished);
+                result = new ReadResult(_unread.Bytes, isCanceled: false, IsCompleted);
             }
         }
 
-        if (count == 0)
+        if (count == 0 && (error is not null || HalfClose?.Ended() is not false))
         {
             _ended(error);
         }

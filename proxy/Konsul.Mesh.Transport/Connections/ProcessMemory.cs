@@ -34,6 +34,9 @@ public sealed unsafe class ProcessMemory : IProcessMemory
 
     public void GiveBack()
     {
+        // Twice: what a finalizer lets go of, as with certificates and TLS, is free only after it.
+        GC.Collect();
+        GC.WaitForPendingFinalizers();
         GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
 
         // glibc keeps what OpenSSL has freed.

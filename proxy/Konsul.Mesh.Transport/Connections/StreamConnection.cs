@@ -74,6 +74,7 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
         _input = new PrefetchPipeReader(input ?? stream, waitsWithoutBlock: onLoop is not null, BlockPool.Instance, OnEnded)
         {
             Movable = shared || input is not null ? null : stream as LoopStream,
+            HalfClose = shared ? null : new HalfClose(time),
         };
         _gathering = shared ? new GatheringPipeWriter(stream, onLoop?.Loop) : null;
         Transport = this;
@@ -102,6 +103,9 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
     /// <summary>Whether the HTTP engine's last answer is still on its way into <see cref="Stream"/>, so that nobody else may write there.</summary>
     public bool IsWriting => _output is { IsSending: true };
 
+    /// <summary>Completes when it no longer is.</summary>
+    public Task Written => _output?.Sent ?? Task.CompletedTask;
+
     public System.Buffers.MemoryPool<byte> MemoryPool => BlockPool.Instance;
 
     /// <summary>The event loop that brings its bytes at present; null where there is none.</summary>
@@ -119,8 +123,17 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
         set => _input.Taker = value;
     }
 
-    /// <summary>Whether a request is being served. Of use where there is one at a time.</summary>
-    public bool IsServing { get; set; }
+    /// <summary>A request is being served. Of use where there is one at a time; may be said again with another grace.</summary>
+    /// <param name="grace">For how long after its last byte the client may end its side and still be answered. Later, it has gone.</param>
+    public void BeginRequest(TimeSpan grace)
+    {
+        if (_input.HalfClose?.BeginRequest(grace) is true)
+        {
+            OnEnded(null);
+        }
+    }
+
+    public void EndRequest() => _input.HalfClose?.EndRequest();
 
     public override void Abort(ConnectionAbortedException abortReason) => Abort();
 
@@ -203,7 +216,7 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
     {
         if (_stream is MuxStream stream)
         {
-            stream.End(isUnseen: !IsServing);
+            stream.End(isUnseen: !_input.HalfClose!.IsServing);
             return;
         }
 

@@ -73,7 +73,7 @@ public sealed partial class ShortcutTests
             await c.ReadHeadAsync();
         });
         var time = new ManualTimeProvider(TimeProvider.System.GetUtcNow());
-        await using var api = await Sidecar.ForAppAsync(_certs, "api", app.Port, ServiceProtocol.Http, Sidecar.Patient with { UseKmux = false }, time);
+        await using var api = await Sidecar.ForAppAsync(_certs, "api", app.Port, ServiceProtocol.Http, Direct with { UseKmux = false }, time);
         await using var web = await Sidecar.StartAsync(_certs, "web", Direct);
         var port = await web.AddUpstreamAsync("api", ServiceProtocol.Http, ("a", api.InboundPort));
         await RawClient.AskAsync(port, "GET / HTTP/1.1\r\nHost: x\r\n\r\n");

@@ -67,6 +67,8 @@ internal sealed class MessageStream(NetworkStream stream) : IDisposable
         return (await TakeAsync(at + end.Length))[..at];
     }
 
+    public void EndSending() => stream.Socket.Shutdown(SocketShutdown.Send);
+
     public void Dispose() => stream.Dispose();
 
     /// <summary>Data and trailers. Where a chunk ends is a matter of time.</summary>

@@ -49,6 +49,19 @@ public sealed class MemoryBoundTests : IProcessMemory
         Assert.Equal((3, 0, 0), (_pool.Kept, _pool.Lent, _garbage));
     }
 
+    [Fact]
+    public void Sweep_AfterManyIdleConnectionsHaveGone_GivesBackOnce()
+    {
+        var bound = new MemoryBound(long.MaxValue, this, _pool);
+        bound.Sweep(connections: 5000);
+        foreach (var left in new[] { 0, 1 })
+        {
+            _garbage = 1;
+            Sweep(bound, MemoryBound.TrimEvery);
+            Assert.Equal(left, _garbage);
+        }
+    }
+
     long IProcessMemory.PrivateBytes() => _inUse + _garbage;
 
     void IProcessMemory.GiveBack() => _garbage = 0;
@@ -57,7 +70,7 @@ public sealed class MemoryBoundTests : IProcessMemory
     {
         for (var i = 0; i < times; i++)
         {
-            bound.Sweep();
+            bound.Sweep(connections: 0);
         }
     }
 
