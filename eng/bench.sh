@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # Builds what is measured, installs missing peers (Debian, as root), runs the benchmark.   bench.sh [all|pairs|figures|cluster|control|restore|sidecar]
-#   ROUNDS=3 WARMUP=5 DURATION=5 (seconds) CHANGES=10 PAIRS="konsul haproxy-h2 haproxy-tuned haproxy-h1 nginx-h1 caddy-h2 yarp-h2"
+#   ROUNDS=3 WARMUP=5 DURATION=5 (seconds) CHANGES=10 PAIRS="konsul haproxy-tuned ..." LOADS="64x34B ..." (bench/README.md)
 #   cluster: KILLS=50 SIGNALS="KILL TERM" KEYS=1000000 VALUE_BYTES=1000 PARTS="comparison failover followers transfer state"
 #   control: INSTANCES=10000 WATCHERS=10000 CHANGES=10 PARTS="catalog watchers dns"
-#   sidecar: INSTANCES=10000 CONNECTIONS=10000 CHANGES=10 PARTS="latency stream tcp storm faults restarts attacks idle limits leases redis endpoints upstreams"
+#   sidecar: INSTANCES=10000 CONNECTIONS=10000 CHANGES=10 PARTS="latency stream fairness footprint tcp storm faults restarts attacks idle limits leases redis endpoints upstreams"
 #   restore: KEYS=1000000 VALUE_BYTES=1000 BEFORE=folder (another build, measured in turns with this one)
 #   KONSUL_BIN=folder   measures programs built elsewhere instead of building dist/bin
 set -euo pipefail

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Konsul.Mesh.Bench.Load;
 using Konsul.Mesh.Bench.Pairs;
 
 namespace Konsul.Mesh.Bench;
@@ -6,7 +7,7 @@ namespace Konsul.Mesh.Bench;
 /// <summary>What a run measures and for how long. Everything comes from the environment, so that <c>make bench ROUNDS=1</c> works.</summary>
 public sealed record BenchOptions
 {
-    public static readonly IReadOnlyList<string> AllPairs = ["konsul", "haproxy-h2", "haproxy-tuned", "haproxy-h1", "nginx-h1", "caddy-h2", "yarp-h2"];
+    public static readonly IReadOnlyList<string> AllPairs = ["konsul", "haproxy-tuned", "haproxy-h2", "konsul-rules", "konsul-direct", "konsul-pipeline", "haproxy-h1", "nginx-h1", "caddy-h2", "yarp-h2"];
 
     /// <summary>How often each pair is measured under each load; the pairs alternate within a round.</summary>
     public int Rounds { get; init; } = 3;
@@ -38,6 +39,8 @@ public sealed record BenchOptions
     public IReadOnlyList<string> Parts { get; init; } = ["comparison", "failover", "followers", "transfer", "state"];
 
     public IReadOnlyList<string> Pairs { get; init; } = AllPairs;
+
+    internal IReadOnlyList<LoadShape> Loads { get; init; } = LoadShape.All;
 
     /// <summary>Instances in the catalog, and requests that are held, of one server.</summary>
     public int Instances { get; init; } = 10_000;
@@ -123,6 +126,7 @@ public sealed record BenchOptions
             RunSidecar = what == "sidecar",
             NamedParts = environment("PARTS")?.Split([',', ' '], StringSplitOptions.RemoveEmptyEntries) ?? [],
             Pairs = pairs,
+            Loads = environment("LOADS") is { Length: > 0 } loads ? [.. loads.Split([',', ' '], StringSplitOptions.RemoveEmptyEntries).Distinct().Select(LoadShape.Of)] : defaults.Loads,
             RunPairs = what != "figures",
             RunFigures = what != "pairs" && (what == "figures" || pairs.Contains("konsul")),
             KonsulBin = environment("KONSUL_BIN") is { Length: > 0 } bin ? bin : defaults.KonsulBin,

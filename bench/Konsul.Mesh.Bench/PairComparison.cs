@@ -6,8 +6,8 @@ using Konsul.Mesh.Bench.Verification;
 namespace Konsul.Mesh.Bench;
 
 /// <summary>
-/// All pairs run at once and idle while another is measured. Within a round each pair is warmed up and then measured under every load; rounds
-/// begin with a different pair each, so that a slow spell of the machine does not fall on the same one.
+/// All pairs run at once and idle while another is measured. Within a round each load goes through one pair right after the other, in reverse order
+/// every second time: the speed of a shared machine changes within a minute, and figures that are compared should have had the same.
 /// </summary>
 internal sealed class PairComparison(BenchOptions options, PairSetup setup, TextWriter output) : IAsyncDisposable
 {
@@ -19,22 +19,24 @@ internal sealed class PairComparison(BenchOptions options, PairSetup setup, Text
         List<string> skipped, List<string> failed, CancellationToken cancel)
     {
         var described = await StartAllAsync(skipped, failed, cancel);
-        foreach (var pair in _pairs.Where(p => p is KonsulPair or YarpPair).ToArray())
+        foreach (var pair in _pairs.ToArray())
         {
-            await OrFailAsync(pair, () => CompileAsync(pair, cancel), failed, cancel);
+            await OrFailAsync(pair, () => WarmUpAsync(pair, cancel), failed, cancel);
         }
 
         for (var round = 0; round < options.Rounds; round++)
         {
-            var order = _pairs.Skip(round % Math.Max(1, _pairs.Count)).Concat(_pairs.Take(round % Math.Max(1, _pairs.Count))).ToArray();
-            foreach (var pair in order)
+            foreach (var load in options.Loads)
             {
-                await OrFailAsync(pair, () => MeasureAsync(pair, round, cancel), failed, cancel);
+                foreach (var pair in (round % 2 == 0 ? _pairs : Enumerable.Reverse(_pairs)).ToArray())
+                {
+                    await OrFailAsync(pair, () => MeasureAsync(pair, load, round, cancel), failed, cancel);
+                }
             }
         }
 
         var left = _pairs.Select(p => p.Name).ToArray();
-        return ([.. described.Where(d => left.Contains(d.Name))], RowBuilder.Build(left, _samples));
+        return ([.. described.Where(d => left.Contains(d.Name))], RowBuilder.Build(options.Loads, left, _samples));
     }
 
     public async ValueTask DisposeAsync()
@@ -53,7 +55,7 @@ internal sealed class PairComparison(BenchOptions options, PairSetup setup, Text
             if (PairStarter.WhyNot(name, options) is { } reason)
             {
                 skipped.Add($"{name}: {reason}");
-                await output.WriteLineAsync($"{name,-11} skipped: {reason}");
+                await output.WriteLineAsync($"{name,-15} skipped: {reason}");
                 continue;
             }
 
@@ -77,7 +79,7 @@ internal sealed class PairComparison(BenchOptions options, PairSetup setup, Text
     {
         var findings = await new PairVerifier(setup.Time).VerifyAsync(pair, setup.Certificates.LoadServer, cancel);
         described.Add(new ReportPair(pair.Name, pair.HopProtocol, pair.Settings, findings));
-        await output.WriteLineAsync($"{pair.Name,-11} {string.Join("; ", findings)}");
+        await output.WriteLineAsync($"{pair.Name,-15} {string.Join("; ", findings)}");
     }
 
     private async Task OrFailAsync(ProxyPair pair, Func<Task> work, List<string> failed, CancellationToken cancel)
@@ -97,32 +99,26 @@ internal sealed class PairComparison(BenchOptions options, PairSetup setup, Text
     private async Task FailAsync(string name, Exception e, List<string> failed)
     {
         failed.Add($"{name}: {e.Message.Trim()}");
-        await output.WriteLineAsync($"{name,-11} FAILED: {e.Message.Trim()}");
+        await output.WriteLineAsync($"{name,-15} FAILED: {e.Message.Trim()}");
     }
 
     /// <summary>.NET compiles what runs often, and again what runs very often: under each load once, so that this is not taken for what a request costs.</summary>
-    private async Task CompileAsync(ProxyPair pair, CancellationToken cancel)
+    private async Task WarmUpAsync(ProxyPair pair, CancellationToken cancel)
     {
-        foreach (var load in LoadShape.All)
+        foreach (var load in pair is KonsulPair or YarpPair ? options.Loads : options.Loads.Take(1))
         {
             await PairMeter.MeasureAsync(pair, load, options.Warmup, setup.Time, cancel);
         }
     }
 
-    private async Task MeasureAsync(ProxyPair pair, int round, CancellationToken cancel)
+    private async Task MeasureAsync(ProxyPair pair, LoadShape load, int round, CancellationToken cancel)
     {
-        await Wrk.RunAsync(pair.Address(Body.Small), 64, pair is KonsulPair ? options.KonsulWarmup : options.Warmup, cancel);
-        foreach (var load in LoadShape.All)
-        {
-            var sample = await PairMeter.MeasureAsync(pair, load, options.Duration, setup.Time, cancel);
-            if (!_samples.TryGetValue((pair.Name, load.Name), out var list))
-            {
-                _samples.Add((pair.Name, load.Name), list = []);
-            }
-
-            list.Add(sample);
-            await output.WriteLineAsync(
-                $"round {round + 1}  {pair.Name,-11} {load.Name,-15} {sample.RequestsPerSecond,8:0} req/s  {sample.CpuPerRequest,7:0.0} us CPU/req  p50 {sample.P50,6:0}  p99 {sample.P99,6:0} us");
-        }
+        // Pools have closed their idle connections meanwhile, and handshakes are not what is measured.
+        await Wrk.RunAsync(pair.Address(load.Body), load.Connections, TimeSpan.FromSeconds(1), cancel, load.Arguments);
+        var sample = await PairMeter.MeasureAsync(pair, load, options.Duration, setup.Time, cancel);
+        _samples.TryAdd((pair.Name, load.Name), []);
+        _samples[(pair.Name, load.Name)].Add(sample);
+        await output.WriteLineAsync(
+            $"round {round + 1}  {pair.Name,-15} {load.Name,-10} {sample.RequestsPerSecond,8:0} req/s  {sample.CpuPerRequest,7:0.0} us CPU/req  p50 {sample.P50,6:0}  p99 {sample.P99,6:0} us");
     }
 }

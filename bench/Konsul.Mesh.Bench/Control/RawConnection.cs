@@ -8,7 +8,7 @@ namespace Konsul.Mesh.Bench.Control;
 /// block or by the others: a socket that was waited for once with others is watched by the runtime from then on.</summary>
 internal sealed class RawConnection : IDisposable
 {
-    private readonly Socket _socket = new(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+    private readonly Socket _socket = new(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true, ReceiveTimeout = 120_000 };
     private byte[] _buffer = new byte[2048];
     private bool _ends;
 
@@ -18,6 +18,9 @@ internal sealed class RawConnection : IDisposable
 
     /// <summary>Whether the other side takes another request: it did not say that it ends with its last answer, and has not ended since.</summary>
     public bool IsOpen => !_ends && !_socket.Poll(0, SelectMode.SelectRead);
+
+    /// <summary>For who waits for many at once.</summary>
+    public int Descriptor => (int)_socket.SafeHandle.DangerousGetHandle();
 
     /// <summary>X-Consul-Index of the last answer; 0 without one.</summary>
     public ulong Index { get; private set; }

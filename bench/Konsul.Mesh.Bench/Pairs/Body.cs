@@ -5,6 +5,8 @@ internal sealed record Body(string Name, string Path, byte[] Bytes)
 {
     public static readonly Body Small = new("34 B", "/small", "Hello from the app of the bench !\n"u8.ToArray());
 
+    public static readonly Body Chunked = Small with { Name = "34 B, chunked", Path = "/chunked" };
+
     public static readonly Body Large = new("16 KB", "/large", Pattern(16 * 1024));
 
     public static readonly Body Huge = new("100 KB", "/huge", Pattern(100 * 1024));

@@ -1,4 +1,5 @@
 using System.Security.Cryptography.X509Certificates;
+using System.Text.Json.Nodes;
 using Konsul.Mesh.Bench.Processes;
 
 namespace Konsul.Mesh.Bench.Pairs;
@@ -8,27 +9,41 @@ internal sealed class KonsulPair : ProxyPair
 {
     /// <summary>The pair of another build, measured in turns with this one.</summary>
     public const string NameBefore = "konsul-before";
+
+    /// <summary>What a team may well have for a service; none of it refuses a request of the benchmark.</summary>
+    private static readonly string[] Rules =
+    [
+        """{"Kind":"service-defaults","Name":"api","Protocol":"http"}""",
+        """{"Kind":"service-router","Name":"api","Routes":[{"Match":{"HTTP":{"PathPrefix":"/"}},"Destination":{"RequestTimeout":"10s"}}]}""",
+        """{"Kind":"service-intentions","Name":"api","Sources":[{"Name":"web","Permissions":[{"Action":"allow","HTTP":{"PathPrefix":"/"}}]}]}""",
+        """{"Kind":"rate-limit","Name":"api","Limits":[{"Name":"all","Limit":10000000,"Window":"1s","Mode":"local"}]}""",
+    ];
+
     private readonly KonsulServer _server;
     private readonly bool _ownsServer;
 
-    private KonsulPair(string name, KonsulServer server, bool ownsServer)
+    private KonsulPair(string name, string settings, KonsulServer server, bool ownsServer)
     {
         Name = name;
+        Settings = $"{settings}: 1 process per side, no thread or memory setting, intentions, metrics and balancing on";
         _server = server;
         _ownsServer = ownsServer;
     }
 
     public override string Name { get; }
 
-    public override string Settings => "as shipped: 1 process per side, no thread or memory setting, intentions, metrics and balancing on";
+    public override string Settings { get; }
 
     public override string HopProtocol => "h2";
 
     /// <param name="server">A server that runs already and outlives the pair, or null to start one.</param>
     /// <param name="name">In reports.</param>
     /// <param name="protocol">Of the service behind it.</param>
+    /// <param name="arguments">Further ones of both sidecars.</param>
+    /// <param name="hasRules">Whether the service has <see cref="Rules"/>.</param>
     public static async Task<KonsulPair> StartAsync(
-        string bin, PairSetup setup, KonsulServer? server, CancellationToken cancel, string name = "konsul", string protocol = "http")
+        string bin, PairSetup setup, KonsulServer? server, CancellationToken cancel, string name = "konsul", string protocol = "http",
+        string[]? arguments = null, bool hasRules = false)
     {
         var own = server is null;
         server ??= await KonsulServer.StartAsync(bin, setup.Folder, setup.Time, cancel);
@@ -36,13 +51,19 @@ internal sealed class KonsulPair : ProxyPair
         KonsulSidecar? web = null;
         try
         {
+            foreach (var entry in hasRules ? Rules : [])
+            {
+                await server.PutAsync("config", JsonNode.Parse(entry), cancel);
+            }
+
             var outbound = FreePort.Next();
             api = await KonsulSidecar.StartAsync(bin, setup.Folder, "api", server,
-                ["--service", "api", "--service-port", $"{setup.AppPort}", "--inbound-addr", "127.0.0.1:0", "--protocol", protocol], setup.Time, cancel);
+                ["--service", "api", "--service-port", $"{setup.AppPort}", "--inbound-addr", "127.0.0.1:0", "--protocol", protocol, .. arguments ?? []], setup.Time, cancel);
             web = await KonsulSidecar.StartAsync(bin, setup.Folder, "web", server,
                 ["--service", "web", "--service-port", $"{FreePort.Next()}", "--inbound-addr", "127.0.0.1:0", "--protocol", protocol,
-                    "--upstream", $"api:{outbound}"], setup.Time, cancel);
-            return new KonsulPair(name, server, own)
+                    "--upstream", $"api:{outbound}", .. arguments ?? []], setup.Time, cancel);
+            var settings = hasRules ? "a route with a timeout, an intention by path, a rate limit" : string.Join(' ', arguments ?? ["as shipped"]);
+            return new KonsulPair(name, settings, server, own)
             {
                 OutboundPort = outbound,
                 InboundPort = api.InboundPort,

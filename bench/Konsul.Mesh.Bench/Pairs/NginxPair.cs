@@ -39,7 +39,7 @@ internal sealed class NginxPair : PeerPair
             worker_processes 1;
             pid {{folder}}/{{side}}.pid;
             error_log stderr crit;
-            events { worker_connections 4096; }
+            events { worker_connections 16384; }
             http {
                 access_log off;
                 keepalive_timeout 1h;

@@ -19,6 +19,9 @@ internal static class PairStarter
     public static async Task<ProxyPair> StartAsync(string pair, BenchOptions options, PairSetup setup, CancellationToken cancel) => pair switch
     {
         "konsul" => await KonsulPair.StartAsync(options.KonsulBin, setup.For(pair), null, cancel),
+        "konsul-direct" or "konsul-pipeline" =>
+            await KonsulPair.StartAsync(options.KonsulBin, setup.For(pair), null, cancel, pair, arguments: ["--fastest-lane", pair.Split('-')[1]]),
+        "konsul-rules" => await KonsulPair.StartAsync(options.KonsulBin, setup.For(pair), null, cancel, pair, hasRules: true),
         KonsulPair.NameBefore => await KonsulPair.StartAsync(options.Before, setup.For(pair), null, cancel, pair),
         "haproxy-h2" => HaProxyPair.Start(setup.For(pair), "h2"),
         "haproxy-tuned" => HaProxyPair.Start(setup.For(pair), "tuned"),

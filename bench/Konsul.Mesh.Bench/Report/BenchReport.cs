@@ -1,9 +1,9 @@
 namespace Konsul.Mesh.Bench.Report;
 
-/// <summary>One pair under one load; ratios are to haproxy-h2 of the same run and absent when it was not measured.</summary>
+/// <summary>One pair under one load; ratios are to <see cref="RowBuilder.Reference"/> in the same round and absent when it was not measured.</summary>
 internal sealed record ReportRow(
     string Load, string Pair, Spread RequestsPerSecond, Spread CpuPerRequest, Spread P50, Spread P99, Spread OutboundBytes, Spread InboundBytes,
-    double? CpuRatio, double? RateRatio);
+    Spread? CpuRatio, Spread? RateRatio, Spread? P99Ratio);
 
 internal sealed record ReportPair(string Name, string Hop, string Settings, IReadOnlyList<string> Verified);
 

@@ -28,8 +28,8 @@ internal static class MarkdownWriter
 
         if (report.Rows.Count > 0)
         {
-            text.Append(Plain, $"\nMedian of {report.Rounds} rounds of {report.DurationSeconds:0} s (min-max). CPU is of both proxies together; ratios are to haproxy-h2.\n\n");
-            MarkdownTable.Write(text, ["load", "pair", "requests/s", "CPU us/req", "p50 us", "p99 us", "RssAnon MB out+in", "CPU ratio", "rate ratio"], report.Rows.Select(Cells));
+            text.Append(Plain, $"\nMedian of {report.Rounds} rounds of {report.DurationSeconds:0} s (min-max). CPU is of both proxies together; ratios are to {RowBuilder.Reference} in the same round.\n\n");
+            MarkdownTable.Write(text, ["load", "pair", "requests/s", "CPU us/req", "p50 us", "p99 us", "RssAnon MB out+in", "CPU ratio", "rate ratio", "p99 ratio"], report.Rows.Select(Cells));
         }
 
         if (report.Figures.Count > 0)
@@ -44,10 +44,10 @@ internal static class MarkdownWriter
     private static string[] Cells(ReportRow row) =>
     [
         row.Load, row.Pair, MarkdownTable.Show(row.RequestsPerSecond, "0"), MarkdownTable.Show(row.CpuPerRequest, "0.0"), MarkdownTable.Show(row.P50, "0"), MarkdownTable.Show(row.P99, "0"),
-        $"{Megabytes(row.OutboundBytes)}+{Megabytes(row.InboundBytes)}", Ratio(row.CpuRatio), Ratio(row.RateRatio),
+        $"{Megabytes(row.OutboundBytes)}+{Megabytes(row.InboundBytes)}", Ratio(row.CpuRatio), Ratio(row.RateRatio), Ratio(row.P99Ratio),
     ];
 
     private static string Megabytes(Spread bytes) => (bytes.Median / 1e6).ToString("0.0", Plain);
 
-    private static string Ratio(double? ratio) => ratio?.ToString("0.00", Plain) ?? "-";
+    private static string Ratio(Spread? ratio) => ratio is { } known ? MarkdownTable.Show(known, "0.00") : "-";
 }

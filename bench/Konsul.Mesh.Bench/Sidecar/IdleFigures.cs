@@ -44,9 +44,10 @@ internal static class IdleFigures
                     TargetHost = serverName,
                     ClientCertificateContext = context,
                     EnabledSslProtocols = SslProtocols.Tls13,
-                    ApplicationProtocols = [SslApplicationProtocol.Http2],
+                    ApplicationProtocols = [new SslApplicationProtocol("kmux/1")],
                     RemoteCertificateValidationCallback = (_, _, _, _) => true, // the other way round is what is measured
                 }, cancel);
+                await stream.WriteAsync(new byte[8], cancel); // HELLO
             });
             return [Row("an app's idle connection to its sidecar", plain), Row("a peer's idle mTLS connection to a sidecar", mutual)];
         }

@@ -11,7 +11,14 @@ internal static class LatencyFigures
     public static async Task<IReadOnlyList<FigureRow>> RunAsync(PairFigures pairs, CancellationToken cancel)
     {
         List<FigureRow> rows = [];
-        foreach (var rate in new[] { 1000, 5000 })
+        var saturation = double.MaxValue;
+        foreach (var pair in pairs.Ways.Select(w => w.Pair).OfType<ProxyPair>())
+        {
+            await Wrk.RunAsync(pair.Address(Body.Small), 64, pairs.Run.Options.Warmup, cancel);
+            saturation = Math.Min(saturation, (await Wrk.RunAsync(pair.Address(Body.Small), 64, pairs.Run.Options.Duration, cancel)).RequestsPerSecond);
+        }
+
+        foreach (var (rate, note) in new[] { (1000, ""), ((int)(saturation / 2), " (half of the slower pair's saturation)") })
         {
             var samples = pairs.Ways.ToDictionary(w => w.Name, _ => new List<(double P50, double P99)>());
             foreach (var (_, port, pair) in pairs.Ways)
@@ -30,7 +37,7 @@ internal static class LatencyFigures
             }
 
             FigureRow Row(string name, string percentile, IEnumerable<double> milliseconds) => new(
-                string.Create(CultureInfo.InvariantCulture, $"{rate:N0} requests/s, {name}, {percentile}"), "us", Spread.Of(milliseconds.Select(m => 1000 * m)), null);
+                string.Create(CultureInfo.InvariantCulture, $"{rate:N0} requests/s{note}, {name}, {percentile}"), "us", Spread.Of(milliseconds.Select(m => 1000 * m)), null);
         }
 
         return rows;
@@ -38,10 +45,9 @@ internal static class LatencyFigures
 
     public static async Task<(double P50, double P99)> AskAsync(PairFigures pairs, int port, int rate, TimeSpan duration, CancellationToken cancel)
     {
-        using var load = new OpenLoop(new Uri($"http://127.0.0.1:{port}{Body.Small.Path}"), rate, pairs.Run.Time);
-        await load.RunAsync(duration, cancel);
-        return load.Failed == 0
-            ? (load.Answered.Percentile(50), load.Answered.Percentile(99))
-            : throw new BenchException($"{load.Failed} requests to port {port} failed at {rate} requests/s: {load.Problem}");
+        var time = pairs.Run.Time;
+        var answered = await PacedLoad.RunAsync(new Uri($"http://127.0.0.1:{port}{Body.Small.Path}"), rate, Task.Delay(duration, time, cancel), time);
+        cancel.ThrowIfCancellationRequested();
+        return (answered.Percentile(50), answered.Percentile(99));
     }
 }

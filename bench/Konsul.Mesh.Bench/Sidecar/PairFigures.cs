@@ -17,14 +17,14 @@ internal sealed record PairFigures(PartRun Run, NginxApp App, string AppFolder, 
     ];
 
     public static async Task<IReadOnlyList<FigureRow>> RunAsync(
-        PartRun run, Func<PairFigures, CancellationToken, Task<IReadOnlyList<FigureRow>>> measure, CancellationToken cancel, bool isTcp = false)
+        PartRun run, Func<PairFigures, CancellationToken, Task<IReadOnlyList<FigureRow>>> measure, CancellationToken cancel, bool isTcp = false, string[]? arguments = null)
     {
         var certificates = await MeshCertificates.CreateAsync(Path.Combine(run.Folder, "certificates"), cancel);
         var folder = Path.Combine(run.Folder, "app");
         await using var app = await NginxApp.StartAsync(folder, run.Time, cancel);
         var setup = new PairSetup(run.Folder, certificates, app.Port, run.Time);
-        await using var konsul = await KonsulPair.StartAsync(run.Options.KonsulBin, setup.For("konsul"), run.Server, cancel, protocol: isTcp ? "tcp" : "http");
-        await using var peer = run.Options.HasProgram("haproxy") ? HaProxyPair.Start(setup.For("haproxy"), isTcp ? "tcp" : "h2") : null;
+        await using var konsul = await KonsulPair.StartAsync(run.Options.KonsulBin, setup.For("konsul"), run.Server, cancel, protocol: isTcp ? "tcp" : "http", arguments: arguments);
+        await using var peer = run.Options.HasProgram("haproxy") ? HaProxyPair.Start(setup.For("haproxy"), isTcp ? "tcp" : "tuned") : null;
         var figures = new PairFigures(run, app, folder, konsul, peer);
         foreach (var (_, port, pair) in figures.Ways)
         {

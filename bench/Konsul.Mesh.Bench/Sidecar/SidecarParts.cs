@@ -5,10 +5,14 @@ namespace Konsul.Mesh.Bench.Sidecar;
 /// <summary>What sidecars add, bear and hold.</summary>
 internal static class SidecarParts
 {
+    private static readonly string[] OneLink = ["--event-loops", "1"];
+
     public static readonly IReadOnlyList<Part> All =
     [
-        new("latency", ["nginx", "openssl"], (run, cancel) => PairFigures.RunAsync(run, LatencyFigures.RunAsync, cancel)),
+        new("latency", ["nginx", "openssl", "wrk"], (run, cancel) => PairFigures.RunAsync(run, LatencyFigures.RunAsync, cancel)),
         new("stream", ["nginx", "openssl", "curl"], (run, cancel) => PairFigures.RunAsync(run, StreamFigures.RunAsync, cancel)),
+        new("fairness", ["nginx", "openssl", "curl", "wrk"], (run, cancel) => PairFigures.RunAsync(run, FairnessFigures.RunAsync, cancel, arguments: OneLink)),
+        new("footprint", ["nginx", "openssl", "wrk"], (run, cancel) => PairFigures.RunAsync(run, FootprintFigures.RunAsync, cancel)),
         new("tcp", ["nginx", "openssl", "curl", "wrk"], (run, cancel) => PairFigures.RunAsync(run, TcpFigures.RunAsync, cancel, isTcp: true)),
         new("storm", ["nginx", "openssl"], (run, cancel) => PairFigures.RunAsync(run, StormFigures.RunAsync, cancel)),
         new("faults", [], FaultFigures.RunAsync),

@@ -1,0 +1,87 @@
+using System.Runtime.InteropServices;
+using Konsul.Mesh.Bench.Control;
+
+namespace Konsul.Mesh.Bench.Load;
+
+/// <summary>
+/// An open loop for latencies, as wrk2 has it: one thread, connections that are open beforehand, each request timed from when it was due, also if
+/// it had to wait for a free connection. Unlike <see cref="OpenLoop"/> it bears no failure, and costs little enough for half of a pair's saturation.
+/// </summary>
+internal static partial class PacedLoad
+{
+    private const int Connections = 64;
+    private const short Readable = 1;
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+
+    /// <param name="address">What to ask for.</param>
+    /// <param name="perSecond">Requests.</param>
+    /// <param name="until">Ends the load.</param>
+    /// <param name="time">The clock.</param>
+    /// <exception cref="BenchException">An answer is no 200, or does not come.</exception>
+    public static Task<Latencies> RunAsync(Uri address, int perSecond, Task until, TimeProvider time) =>
+        Task.Factory.StartNew(() => Run(address, perSecond, until, time), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+
+    private static Latencies Run(Uri address, int perSecond, Task until, TimeProvider time)
+    {
+        var all = Enumerable.Range(0, Connections).Select(_ => RawConnection.Open(address)).ToList();
+        try
+        {
+            all.ForEach(c => c.Send(address.AbsolutePath));
+            all.ForEach(c => c.Read());
+            return Pace(new Stack<RawConnection>(all), address.AbsolutePath, perSecond, until, time);
+        }
+        finally
+        {
+            all.ForEach(c => c.Dispose());
+        }
+    }
+
+    private static Latencies Pace(Stack<RawConnection> free, string path, int perSecond, Task until, TimeProvider time)
+    {
+        List<(RawConnection Connection, TimeSpan Due)> busy = [];
+        var (answered, watched, started, sent) = (new Latencies(), new Watched[Connections], time.GetTimestamp(), 0L);
+        while (!until.IsCompleted || busy.Count > 0)
+        {
+            var due = TimeSpan.FromSeconds((double)sent / perSecond);
+            var wait = until.IsCompleted || free.Count == 0 ? Patience : due - time.GetElapsedTime(started);
+            if (wait <= TimeSpan.Zero)
+            {
+                busy.Add((free.Pop(), due));
+                busy[^1].Connection.Send(path);
+                sent++;
+                continue;
+            }
+
+            for (var i = 0; i < busy.Count; i++)
+            {
+                watched[i] = new Watched(busy[i].Connection.Descriptor, Readable, 0);
+            }
+
+            var (seconds, ticks) = Math.DivRem(wait.Ticks, TimeSpan.TicksPerSecond);
+            if (Poll(watched, busy.Count, [seconds, ticks * TimeSpan.NanosecondsPerTick], 0) == 0 && wait == Patience && busy.Count > 0)
+            {
+                throw new BenchException($"no answer at {perSecond} requests/s");
+            }
+
+            for (var i = busy.Count - 1; i >= 0; i--)
+            {
+                if (watched[i].Found != 0)
+                {
+                    busy[i].Connection.Read();
+                    answered.Add(time.GetElapsedTime(started) - busy[i].Due);
+                    free.Push(busy[i].Connection);
+                    busy.RemoveAt(i);
+                }
+            }
+        }
+
+        return answered;
+    }
+
+    // Socket.Select waits whole milliseconds.
+    [LibraryImport("libc", EntryPoint = "ppoll")]
+    private static partial int Poll(Span<Watched> watched, nint count, ReadOnlySpan<long> timeout, nint signals);
+
+    /// <summary>struct pollfd.</summary>
+    private readonly record struct Watched(int Descriptor, short Wanted, short Found);
+}

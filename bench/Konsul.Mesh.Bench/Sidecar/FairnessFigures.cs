@@ -1,0 +1,46 @@
+using Konsul.Mesh.Bench.Load;
+using Konsul.Mesh.Bench.Pairs;
+using Konsul.Mesh.Bench.Report;
+
+namespace Konsul.Mesh.Bench.Sidecar;
+
+/// <summary>What a stream of 10 GB does to small requests on the same link: to 1,000 a second for as long as it runs, and to 1,000 at a time.</summary>
+internal static class FairnessFigures
+{
+    private const long Size = 10_000_000_000;
+    private const int Requests = 1000;
+
+    public static async Task<IReadOnlyList<FigureRow>> RunAsync(PairFigures pairs, CancellationToken cancel)
+    {
+        var (options, small) = (pairs.Run.Options, pairs.Konsul.Address(Body.Small));
+        List<(string Name, string Unit, double Value)> samples = [];
+
+        // Into the page cache, else the app is what makes small requests wait.
+        await StreamFigures.FetchAsync(pairs, pairs.App.Port, Size, cancel);
+        await CrowdAsync();
+        for (var round = 0; round < options.Rounds; round++)
+        {
+            var crowdAlone = await CrowdAsync();
+            var alone = await LatencyFigures.AskAsync(pairs, small.Port, Requests, options.Duration, cancel);
+            var stream = StreamFigures.FetchAsync(pairs, small.Port, Size, cancel);
+            var crowd = await CrowdAsync();
+            var beside = await PacedLoad.RunAsync(small, Requests, stream, pairs.Run.Time);
+            samples.Add(("the stream", "MB/s", await stream));
+            Add("1,000 at a time, p99", crowdAlone, crowd);
+            Add("1,000 a second, p50", alone.P50, beside.Percentile(50));
+            Add("1,000 a second, p99", alone.P99, beside.Percentile(99));
+        }
+
+        return [.. samples.GroupBy(s => (s.Name, s.Unit), s => s.Value).Select(g => new FigureRow(g.Key.Name, g.Key.Unit, Spread.Of(g), null))];
+
+        async Task<double> CrowdAsync()
+        {
+            // With the stream they fill one link. The first second opens the connections to the app.
+            await Wrk.RunAsync(small, Requests - 1, TimeSpan.FromSeconds(1), cancel);
+            return (await Wrk.RunAsync(small, Requests - 1, options.Duration, cancel)).P99 / 1000;
+        }
+
+        void Add(string name, double alone, double beside) =>
+            samples.AddRange(($"{name} alone", "ms", alone), ($"{name} beside the stream", "ms", beside), ($"{name} beside it to alone", "times", beside / alone));
+    }
+}
