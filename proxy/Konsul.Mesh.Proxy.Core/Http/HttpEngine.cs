@@ -105,7 +105,7 @@ internal sealed class HttpEngine : IAsyncDisposable
     /// <param name="isHttp2">Which parser it needs.</param>
     /// <param name="upstream">
     /// Set where plain requests may take the fast lane. Kestrel gets such a connection with the first request that needs it, and most never: it
-    /// would cost 8 KB and two changes of threads.
+    /// would cost 5 KB and two changes of threads.
     /// </param>
     public async Task ServeAsync(StreamConnection connection, ConnectionState state, bool isHttp2, LaneUpstream? upstream = null)
     {
