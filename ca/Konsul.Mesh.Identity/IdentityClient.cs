@@ -55,6 +55,9 @@ public sealed class IdentityClient : IIdentitySource
     /// <summary>Failed attempts since the last leaf came.</summary>
     public int ConsecutiveFailures => _consecutiveFailures;
 
+    /// <summary>Why the last attempt was denied permission; null if it succeeded or failed otherwise.</summary>
+    public string? Denial { get; private set; }
+
     /// <summary>Failed attempts since the start.</summary>
     public long Failures => Interlocked.Read(ref _failures);
 
@@ -96,6 +99,15 @@ public sealed class IdentityClient : IIdentitySource
     public void RenewNow()
     {
         if (_consecutiveFailures == 0)
+        {
+            _wake.TrySetResult();
+        }
+    }
+
+    /// <summary>Ends the backoff after a failed attempt, because its cause is gone.</summary>
+    public void RetryNow()
+    {
+        if (_consecutiveFailures > 0)
         {
             _wake.TrySetResult();
         }
@@ -228,6 +240,7 @@ public sealed class IdentityClient : IIdentitySource
         {
             Interlocked.Increment(ref _failures);
             _consecutiveFailures++;
+            Denial = e is RpcException { StatusCode: StatusCode.PermissionDenied } denied ? denied.Status.Detail : null;
             var reason = e switch
             {
                 OperationCanceledException => $"no answer within {_options.AttemptTimeout.TotalSeconds} s",
@@ -245,6 +258,7 @@ public sealed class IdentityClient : IIdentitySource
         lock (_publishing)
         {
             _consecutiveFailures = 0;
+            Denial = null;
             var bundle = BundleFor(identity);
             _dueForNewRoot = IsOfActiveRoot(identity.Leaf, bundle) ? null : _dueForNewRoot;
             Publish(identity with { Bundle = bundle });

@@ -8,16 +8,20 @@ internal static class RetryBackoff
 {
     public static readonly TimeSpan Shortest = TimeSpan.FromSeconds(1);
     public static readonly TimeSpan Longest = TimeSpan.FromSeconds(60);
+    /// <summary>The limit once the leaf has expired, when every second of backoff is a second of outage.</summary>
+    private static readonly TimeSpan LongestWhenExpired = TimeSpan.FromSeconds(2);
+
     private static readonly TimeSpan Floor = TimeSpan.FromMilliseconds(100);
     private const int DoublingsToLongest = 6;
 
     /// <param name="failures">Failures in a row, at least 1.</param>
-    /// <param name="remaining">What the present leaf has left; null or past: nothing to save.</param>
+    /// <param name="remaining">What the present leaf has left; null before the first.</param>
     /// <param name="random">Draws the jitter.</param>
     public static TimeSpan After(int failures, TimeSpan? remaining, IRandom random)
     {
         var ceiling = Shortest * (1 << Math.Min(failures - 1, DoublingsToLongest));
-        var delay = (ceiling < Longest ? ceiling : Longest) * (0.5 + (0.5 * random.NextDouble()));
+        var longest = remaining <= TimeSpan.Zero ? LongestWhenExpired : Longest;
+        var delay = (ceiling < longest ? ceiling : longest) * (0.5 + (0.5 * random.NextDouble()));
         if (remaining > TimeSpan.Zero && remaining / 4 < delay)
         {
             delay = remaining.Value / 4;

@@ -11,6 +11,13 @@ public static class Names
     public const int MaxNameLength = 128;
     public const int MaxIdLength = 255;
 
+    /// <summary>The default node name of a machine or pod.</summary>
+    public static string OfHost(string hostName)
+    {
+        var name = new string([.. hostName.Select(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '.' ? c : '-')]).Trim('-', '.');
+        return name.Length > 0 ? name : "konsul";
+    }
+
     /// <summary>Service, node, namespace and datacenter names: letters, digits, '.', '-', '_', starting and ending with a letter or digit.
     /// The same set is legal in a SPIFFE path segment, so a name never needs escaping on its way into an identity.</summary>
     public static string? CheckName(string? name)

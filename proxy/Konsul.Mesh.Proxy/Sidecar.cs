@@ -30,6 +30,9 @@ internal sealed class Sidecar : IAsyncDisposable
     /// <summary>Between deregistration and the end of accepting: peers hear of it within milliseconds, this is for the slow ones.</summary>
     private static readonly TimeSpan LameDuck = TimeSpan.FromMilliseconds(500);
 
+    /// <summary>Keeps the backoff under 2 s while the proxy waits for its first server.</summary>
+    private const int MaxStartupDoublings = 5;
+
     private readonly ProgramContext _context;
     private readonly SidecarOptions _options;
     private readonly ILogger _log;
@@ -49,11 +52,14 @@ internal sealed class Sidecar : IAsyncDisposable
         (_context, _options) = (context, options);
         _log = context.Logging.Factory.CreateLogger<Sidecar>();
         _trust = new ServerTrust(options.ServerRoots, options.CacheDirectory, context.Time, _log);
-        _servers = new ServerPool(options.Servers, _trust, options.Token, _log);
+        _servers = new ServerPool(options.Servers, _trust, options.Token, context.Time, _log) { Node = options.RegistrationNode };
         _api = new ServerApi(_servers, context.Time);
-        _state = new SidecarState(context);
+        _state = new SidecarState(context, _trust);
         _succession = new Succession(options.HotRestart, context.Time, _log);
         _admin = new AdminEndpoint(AdminOptions.From(context, options.AdminAddress, options.DrainTimeout));
+        _admin.MapGet("/healthz", http => _state.LivenessFailure is { } reason
+            ? PlainResponse.WriteAsync(http, 503, $"not live: {reason}\n")
+            : PlainResponse.WriteAsync(http, "alive\n"));
         _agent = new AgentEndpoint(options.AgentAddress, new AgentRelay(_servers, () => _state.Discovery.Connected, _log), context.Logging);
     }
 
@@ -73,7 +79,7 @@ internal sealed class Sidecar : IAsyncDisposable
         _context.Ports.Add("admin", _succession.AdminPort.Port);
         _context.Ports.Add("agent", _succession.AgentPort.Port);
         var draining = _context.WhenDrainingAsync();
-        var node = new ProxyNode { Node = _options.Node, Version = typeof(Sidecar).Assembly.GetName().Version?.ToString(3) ?? "" };
+        var node = new ProxyNode { Node = _options.RegistrationNode ?? _options.Node, Version = typeof(Sidecar).Assembly.GetName().Version?.ToString(3) ?? "" };
         var identity = CreateIdentity(node);
         _outside = new OutsideIdentities(service => CreateIdentity(node, service), _stop.Token);
         await using var engine = new ProxyEngine(
@@ -85,6 +91,7 @@ internal sealed class Sidecar : IAsyncDisposable
         var inbound = ReserveInbound(engine) ?? engine.InheritedInbound;
         _context.Ports.Write();
         AdminPages.Map(_admin, engine, () => _state.Discovery, identity, _outside, _context.Time);
+        _admin.MapPost("/drain", new InboundDrain(_context, _state, () => engine.Current, _options.DrainTimeout).HandleAsync);
         _state.Watch(identity);
 
         var joining = JoinAsync(node, identity, engine, byHost, inbound);
@@ -122,7 +129,8 @@ internal sealed class Sidecar : IAsyncDisposable
         }
 
         await MeetServerAsync();
-        List<Task> loops = [renewing, FollowAsync(identity, discovery)];
+        var monitor = new ServerMonitor(_servers, () => discovery.State, _state.RetryNow, _context.Time);
+        List<Task> loops = [renewing, FollowAsync(identity, discovery), monitor.RunAsync(_stop.Token)];
         if (registration is null)
         {
             _registered.TrySetResult();
@@ -194,9 +202,12 @@ internal sealed class Sidecar : IAsyncDisposable
             service, id, address, inbound?.Port ?? service.Gateway?.Listen.Port ?? 0, _api, _context.Time, _log)
         {
             // The process before this one takes the traffic until then.
-            Serving = _succession.IsHeir ? Task.CompletedTask : _state.Serving,
-            NodeFound = name => node.Node = name,
-            ServerBack = () => _state.Client?.RetryNow(),
+            Unavailability = () => _succession.IsHeir && !_state.Serving.IsCompleted ? null : _state.Unavailability,
+            OnRegistered = name =>
+            {
+                node.Node = name ?? node.Node;
+                _state.RetryNow();
+            },
         };
     }
 
@@ -215,7 +226,7 @@ internal sealed class Sidecar : IAsyncDisposable
             }
 
             _log.LogWarning("No server's address is known or has a route to it.");
-            await Task.Delay(BackoffPolicy.Delay(failures, SystemRandom.Instance), _context.Time, _stop.Token);
+            await Task.Delay(BackoffPolicy.Delay(Math.Min(failures, MaxStartupDoublings), SystemRandom.Instance), _context.Time, _stop.Token);
         }
     }
 
@@ -224,7 +235,7 @@ internal sealed class Sidecar : IAsyncDisposable
         for (var failures = 1; await _servers.EnsureTrustAsync(_stop.Token) is { } reason; failures++)
         {
             _log.Log(BackoffPolicy.LevelOf(failures), "No server yet: {Reason}", reason);
-            await Task.Delay(BackoffPolicy.Delay(failures, SystemRandom.Instance), _context.Time, _stop.Token);
+            await Task.Delay(BackoffPolicy.Delay(Math.Min(failures, MaxStartupDoublings), SystemRandom.Instance), _context.Time, _stop.Token);
         }
     }
 
@@ -333,7 +344,7 @@ internal sealed class Sidecar : IAsyncDisposable
         await _stop.CancelAsync();
         if (_state.Registration is { } registration && !_succession.IsFollowed)
         {
-            await registration.DeregisterAsync();
+            await registration.DeregisterAsync(_context.Drain.Forced).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             var pause = _options.DrainTimeout / 4 < LameDuck ? _options.DrainTimeout / 4 : LameDuck;
             await Task.Delay(pause, _context.Time, _context.Drain.Forced).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }

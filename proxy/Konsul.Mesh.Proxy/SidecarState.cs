@@ -2,6 +2,7 @@ using Konsul.Mesh.Hosting.Admin;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Identity;
 using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Proxy.Control;
 using Konsul.Mesh.Proxy.Core;
 using Konsul.Mesh.Proxy.Registration;
 using Konsul.Mesh.Wire.Mapping;
@@ -11,12 +12,14 @@ using Microsoft.Extensions.Logging;
 namespace Konsul.Mesh.Proxy;
 
 /// <summary>What others see of a running sidecar: readiness, ports, metrics.</summary>
-internal sealed class SidecarState(ProgramContext context) : IDisposable
+internal sealed class SidecarState(ProgramContext context, ServerTrust trust) : IDisposable
 {
     private static readonly TimeSpan Look = TimeSpan.FromSeconds(1);
 
     private readonly ReadinessCondition _identity = context.Readiness.Add("identity", "no certificate yet");
     private readonly ReadinessCondition _snapshot = context.Readiness.Add("snapshot", "no configuration yet");
+    private readonly ReadinessCondition _registration = Met(context.Readiness.Add("registration"));
+    private readonly ReadinessCondition _inbound = Met(context.Readiness.Add("inbound"));
     private readonly TaskCompletionSource _serving = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly List<IDisposable> _owned = [];
     private readonly CertifiedNames _names = new(context.Time);
@@ -30,9 +33,36 @@ internal sealed class SidecarState(ProgramContext context) : IDisposable
     /// <summary>Completes when there is an identity and a configuration in force: the sidecar can take traffic.</summary>
     public Task Serving => _serving.Task;
 
-    public DiscoveryClient? Client => _discovery;
+    /// <summary>Why peers must not send traffic here; null when they may.</summary>
+    public string? Unavailability => !_inbound.IsMet ? "The proxy is draining."
+        : !Serving.IsCompleted ? "The proxy cannot take traffic yet."
+        : !_identity.IsMet ? "The proxy's certificate has expired."
+        : null;
+
+    /// <summary>
+    /// Why retrying will not bring the proxy back; null while it may. Unreachable servers are no such reason. Nor is a deregistration,
+    /// which a restart would undo.
+    /// </summary>
+    public string? LivenessFailure => _identity.IsMet || Registration is { IsDeregistered: true } ? null
+        : trust.LastRefusal is { } refusal ? $"no valid certificate, and the server is not trusted: {refusal}"
+        : (_certificates?.Denial ?? Registration?.Rejection) is { } denial ? $"no valid certificate, and the servers deny one: {denial}"
+        : null;
 
     public DiscoveryState Discovery => _discovery?.State ?? DiscoveryState.Initial;
+
+    /// <summary>Takes the instance out of its callers' load balancing, for good. Listeners stay open.</summary>
+    public void Withdraw()
+    {
+        _inbound.NotMet("draining");
+        Registration?.Wake();
+    }
+
+    /// <summary>Ends the backoff of the loops that wait for a server or a registration.</summary>
+    public void RetryNow()
+    {
+        _discovery?.RetryNow();
+        _certificates?.RetryNow();
+    }
 
     public void Watch(IdentityClient identity)
     {
@@ -67,6 +97,11 @@ internal sealed class SidecarState(ProgramContext context) : IDisposable
             registration.MoveTo(first.Port);
         }
 
+        if (snapshot is { Gateway: null, Inbound: { } inbound })
+        {
+            Registration?.KeepPort(inbound.Port);
+        }
+
         _names.Want(snapshot.Gateway?.Names ?? []);
         _names.Judge(_certificates!);
         try
@@ -86,17 +121,32 @@ internal sealed class SidecarState(ProgramContext context) : IDisposable
 
     public void Dispose() => _owned.ForEach(o => o.Dispose());
 
+    private static ReadinessCondition Met(ReadinessCondition condition)
+    {
+        condition.Met();
+        return condition;
+    }
+
     private void JudgeServing()
     {
-        if (_identity.IsMet && _snapshot.IsMet)
+        if (_identity.IsMet && _snapshot.IsMet && _serving.TrySetResult())
         {
-            _serving.TrySetResult();
+            Registration?.Wake();
         }
     }
 
     private void Judge(IdentityClient identity)
     {
         _names.Judge(identity);
+        if ((Registration?.Rejection ?? Discovery.Denial) is { } reason)
+        {
+            _registration.NotMet(reason);
+        }
+        else
+        {
+            _registration.Met();
+        }
+
         if (identity.RemainingLife is not { } left)
         {
             return;

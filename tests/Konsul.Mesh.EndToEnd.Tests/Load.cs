@@ -12,7 +12,9 @@ internal sealed class Load : IAsyncDisposable
     private readonly ConcurrentQueue<string> _failures = new();
     private readonly Task[] _callers;
 
-    public Load(HttpClient client, string path = "/") => _callers = [.. Enumerable.Range(0, Callers).Select(_ => CallAsync(client, path))];
+    /// <param name="pause">Between a caller's requests; none by default.</param>
+    public Load(HttpClient client, string path = "/", TimeSpan pause = default) =>
+        _callers = [.. Enumerable.Range(0, Callers).Select(_ => CallAsync(client, path, pause))];
 
     public IReadOnlyDictionary<string, int> Answers => _answers;
 
@@ -26,10 +28,11 @@ internal sealed class Load : IAsyncDisposable
         await Task.WhenAll(_callers);
     }
 
-    private async Task CallAsync(HttpClient client, string path)
+    private async Task CallAsync(HttpClient client, string path, TimeSpan pause)
     {
         while (!_stop.IsCancellationRequested)
         {
+            await Task.Delay(pause);
             var began = TimeProvider.System.GetTimestamp();
             try
             {

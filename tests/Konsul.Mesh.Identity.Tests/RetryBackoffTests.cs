@@ -26,6 +26,6 @@ public sealed class RetryBackoffTests
     }
 
     [Fact]
-    public void After_NothingLeft_BacksOffAsUsual() =>
-        Assert.InRange(RetryBackoff.After(9, TimeSpan.FromSeconds(-5), SystemRandom.Instance), TimeSpan.FromSeconds(30), TimeSpan.FromSeconds(60));
+    public void After_NothingLeft_RetriesWithinTwoSeconds() =>
+        Assert.InRange(RetryBackoff.After(9, TimeSpan.FromSeconds(-5), SystemRandom.Instance), TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(2));
 }

@@ -16,7 +16,8 @@ internal sealed class RunningProxy : IAsyncDisposable
     {
         File.Delete(_portsFile);
         var environment = new ProcessEnvironment(
-            [.. arguments, "--ports-file", _portsFile], new Dictionary<string, string>(), Stream.Synchronized(_out), Stream.Synchronized(_error));
+            [.. arguments, "--ports-file", _portsFile], new Dictionary<string, string> { ["KONSUL_DRAIN_TIMEOUT"] = "6s" },
+            Stream.Synchronized(_out), Stream.Synchronized(_error));
         Exit = ProxyProgram.RunAsync(environment);
     }
 

@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using Konsul.Mesh.Cli.Output;
+using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Cli.Api;
 
@@ -25,7 +26,14 @@ internal sealed class ApiClient : IDisposable
         _settings = settings;
         _environment = environment;
         _datacenter = settings.Datacenter;
-        _http = new HttpClient(new SocketsHttpHandler { UseProxy = false, AllowAutoRedirect = false, SslOptions = settings.Tls.Options() })
+        var handler = new SocketsHttpHandler
+        {
+            UseProxy = false,
+            AllowAutoRedirect = false,
+            SslOptions = settings.Tls.Options(),
+            ConnectCallback = HappyEyeballs.ConnectAsync,
+        };
+        _http = new HttpClient(handler)
         {
             Timeout = System.Threading.Timeout.InfiniteTimeSpan,
             MaxResponseContentBufferSize = MaxAnswer,

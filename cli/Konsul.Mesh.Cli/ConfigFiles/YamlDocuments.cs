@@ -15,6 +15,20 @@ internal static class YamlDocuments
     public static IReadOnlyList<ConfigDocument> Read(string name, byte[] bytes)
     {
         var parser = new Parser(new StringReader(Encoding.UTF8.GetString(bytes)));
+        try
+        {
+            return Read(name, parser);
+        }
+        catch (Exception e) when (e is InvalidOperationException or ArgumentException)
+        {
+            // The scanner reports some syntax errors this way, without a position.
+            var position = parser.Current?.Start ?? Mark.Empty;
+            throw new YamlException(position, position, "syntax error; look for an unclosed bracket or quote", e);
+        }
+    }
+
+    private static List<ConfigDocument> Read(string name, Parser parser)
+    {
         var documents = new List<ConfigDocument>();
         while (parser.MoveNext())
         {

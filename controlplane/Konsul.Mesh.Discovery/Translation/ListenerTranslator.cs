@@ -1,3 +1,4 @@
+using System.Net;
 using System.Text.Json;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Snapshots;
@@ -48,6 +49,13 @@ internal static class ListenerTranslator
             return text;
         }
 
-        return sidecar.Address.Length > 0 ? sidecar.Address : AnyAddress;
+        return sidecar.Address switch
+        {
+            "" => AnyAddress,
+            "localhost" => "127.0.0.1",
+
+            // Callers may resolve a host name to any address of the machine, of either family.
+            var host => IPAddress.TryParse(host, out _) ? host : "::",
+        };
     }
 }

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Telemetry.Families;
 using Microsoft.Extensions.Logging;
 
@@ -16,6 +17,7 @@ internal sealed class StreamListener : IAsyncDisposable
     private readonly ILogger _logger;
     private readonly CancellationTokenSource _stop = new();
     private readonly TaskCompletionSource _quiet = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly DescriptorGuard _descriptors = new();
     private Task _accepting = Task.CompletedTask;
 
     // One for the listener itself.
@@ -72,7 +74,7 @@ internal sealed class StreamListener : IAsyncDisposable
             try
             {
                 var client = await _socket.AcceptAsync(_stop.Token).ConfigureAwait(false);
-                if (Interlocked.Increment(ref _open) > _options.MaxTcpConnections + 1)
+                if (Interlocked.Increment(ref _open) > _options.MaxTcpConnections + 1 || !_descriptors.Admits(client.SafeHandle))
                 {
                     client.Dispose();
                     Leave();

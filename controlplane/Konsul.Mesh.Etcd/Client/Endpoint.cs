@@ -2,6 +2,7 @@ using System.Security.Cryptography.X509Certificates;
 using Grpc.Core;
 using Grpc.Net.Client;
 using Konsul.Mesh.Etcd.Protocol;
+using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Etcd.Client;
 
@@ -44,6 +45,7 @@ internal sealed class Endpoint : IDisposable
     private static SocketsHttpHandler Handler(EtcdConnectionOptions options)
     {
         var handler = GrpcChannel.CreateDefaultHandler();
+        handler.ConnectCallback = HappyEyeballs.ConnectShuffledAsync;
         handler.ConnectTimeout = options.CallTimeout < TimeSpan.FromSeconds(2) ? options.CallTimeout : TimeSpan.FromSeconds(2);
 
         // etcd ends connections that ping without a call (grpc's enforcement policy), or more often than every 5 s.

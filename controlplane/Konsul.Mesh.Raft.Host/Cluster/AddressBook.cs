@@ -8,6 +8,7 @@ internal sealed class AddressBook
     private readonly Lock _lock = new();
     private readonly string _path;
     private readonly Dictionary<ulong, PeerAddress> _addresses = [];
+    private readonly HashSet<ulong> _firstHand = [];
 
     public AddressBook(string path)
     {
@@ -38,14 +39,17 @@ internal sealed class AddressBook
     {
         lock (_lock)
         {
-            if (_addresses.TryGetValue(node, out var known) && known == address)
-            {
-                return false;
-            }
+            _firstHand.Add(node);
+            return Set(node, address);
+        }
+    }
 
-            _addresses[node] = address;
-            Save();
-            return true;
+    /// <summary>An address from the replicated state. It lags when servers move, so what a server said itself wins.</summary>
+    public bool Suggest(ulong node, PeerAddress address)
+    {
+        lock (_lock)
+        {
+            return !_firstHand.Contains(node) && Set(node, address);
         }
     }
 
@@ -61,6 +65,18 @@ internal sealed class AddressBook
             Save();
             return true;
         }
+    }
+
+    private bool Set(ulong node, PeerAddress address)
+    {
+        if (_addresses.TryGetValue(node, out var known) && known == address)
+        {
+            return false;
+        }
+
+        _addresses[node] = address;
+        Save();
+        return true;
     }
 
     private void Save()

@@ -23,6 +23,7 @@ public sealed partial class ClusterNode : IAsyncDisposable
     private readonly ILogger _logger;
     private readonly CancellationTokenSource _stopping = new();
     private readonly AddressBook _book;
+    private readonly Lock _updatingPeers = new();
     private readonly string _foundingFile;
 
     /// <summary>At the start; empty for a server that looks for one.</summary>
@@ -81,7 +82,7 @@ public sealed partial class ClusterNode : IAsyncDisposable
         var storage = _options.Log.Storage;
         if (RaftStorage.ReadIdentity(storage.Directory) is not { } identity)
         {
-            _formation = new Formation(_options with { Addresses = Addresses }, _transport, NodeId, _book, _time, _logger);
+            _formation = new Formation(_options with { Addresses = Addresses }, _transport, NodeId, _time, _logger);
             _founding = await _formation.RunAsync(cancellationToken).ConfigureAwait(false);
             FoundingFile.Save(_foundingFile, _founding);
             identity = new RaftIdentity(_founding.ClusterId.ToString("D"), NodeId);
@@ -103,7 +104,7 @@ public sealed partial class ClusterNode : IAsyncDisposable
             _log = ConsensusLog.Start(_options.Log, _storage, machine, new TransportLink(_transport), ChanceSource.System(), _time, _logger);
             Recovery = new RecoveryTimes(_time.GetElapsedTime(started, read), entries, _time.GetElapsedTime(read), bytes, index);
         }, cancellationToken).ConfigureAwait(false);
-        _transport.SetPeers(_book.All);
+        UpdatePeers();
         _asking = Task.Run(AskAroundAsync, CancellationToken.None);
         if (_storage!.Members.Voters is not [var only] || only != NodeId)
         {
@@ -130,7 +131,7 @@ public sealed partial class ClusterNode : IAsyncDisposable
         var changed = false;
         foreach (var (node, text) in servers.Where(s => s.Node != NodeId))
         {
-            changed |= PeerAddress.TryParse(text, out var address) && _book.Note(node, address);
+            changed |= PeerAddress.TryParse(text, out var address) && _book.Suggest(node, address);
         }
 
         foreach (var node in removed)
@@ -140,7 +141,7 @@ public sealed partial class ClusterNode : IAsyncDisposable
 
         if (changed)
         {
-            _transport.SetPeers(_book.All);
+            UpdatePeers();
             _transport.Recheck();
         }
     }
@@ -229,10 +230,9 @@ public sealed partial class ClusterNode : IAsyncDisposable
                     continue;
                 }
 
-                foreach (var address in _options.Join.Where(a => isLeaderless || (!_book.All.Values.Contains(a) && a.ToString() != Addresses.Raft)))
-                {
-                    await LookAsync(address).ConfigureAwait(false);
-                }
+                var addresses = await JoinAddresses.ResolveAsync(_options.Join, _stopping.Token).ConfigureAwait(false);
+                var unknown = addresses.Where(a => isLeaderless || (!_book.All.Values.Contains(a) && a.ToString() != Addresses.Raft));
+                await Task.WhenAll(unknown.Select(LookAsync)).ConfigureAwait(false);
             }
         }
         catch (OperationCanceledException)
@@ -245,8 +245,8 @@ public sealed partial class ClusterNode : IAsyncDisposable
     {
         try
         {
-            var hello = await _transport.HelloAsync(address, _stopping.Token).ConfigureAwait(false);
-            Met(hello.NodeId, address);
+            // The handshake tells both sides the address that the other advertises.
+            await _transport.HelloAsync(address, _stopping.Token).ConfigureAwait(false);
         }
         catch (PeerRefusedException e) when (e is { Refusal: PeerRefusal.DuplicateNodeId, IsProven: true })
         {
@@ -258,11 +258,20 @@ public sealed partial class ClusterNode : IAsyncDisposable
         }
     }
 
+    /// <summary>Under a lock, so that concurrent handshakes cannot leave the transport with the older of two lists.</summary>
+    private void UpdatePeers()
+    {
+        lock (_updatingPeers)
+        {
+            _transport.SetPeers(_book.All);
+        }
+    }
+
     private void Met(ulong node, PeerAddress address)
     {
         if (node != NodeId && !_host.IsRemoved(node) && _book.Note(node, address))
         {
-            _transport.SetPeers(_book.All);
+            UpdatePeers();
         }
     }
 

@@ -7,6 +7,12 @@ namespace Konsul.Mesh.Raft.Host.Cluster;
 /// <summary>How a server becomes part of a cluster, and talks to the others.</summary>
 public sealed record ClusterOptions
 {
+    /// <summary>As <see cref="BootstrapExpect"/>: never create a cluster.</summary>
+    public const int JoinOnly = 0;
+
+    /// <summary>As <see cref="BootstrapExpect"/>: create one only together with every server in <see cref="Join"/>.</summary>
+    public const int EveryJoinAddress = -1;
+
     public required ConsensusLogOptions Log { get; init; }
 
     public required PeerTransportOptions Transport { get; init; }

@@ -1,3 +1,5 @@
+using System.Collections.Concurrent;
+using System.Net;
 using System.Text.Json;
 using Konsul.Mesh.Raft.Host.Consensus;
 using Konsul.Mesh.Raft.Host.Peers;
@@ -10,11 +12,15 @@ namespace Konsul.Mesh.Raft.Host.Cluster;
 /// How a server without a cluster gets into one: it asks those it was told of. If one belongs to a cluster, it joins that. If none does, and as
 /// many as expected see each other and name the same circle, they found one; all come to the same id and founders without a word more.
 /// </summary>
-internal sealed class Formation(ClusterOptions options, PeerTransport transport, ulong self, AddressBook book, TimeProvider time, ILogger logger)
+internal sealed class Formation(ClusterOptions options, PeerTransport transport, ulong self, TimeProvider time, ILogger logger)
 {
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(5);
+
+    /// <summary>How long a server that may bootstrap alone first looks for a cluster among peers that do not respond.</summary>
+    private static readonly TimeSpan SearchTime = TimeSpan.FromSeconds(3);
     private volatile FormationView _own = new() { Expect = options.BootstrapExpect };
-    private string _said = "";
+    private readonly ConcurrentDictionary<string, bool> _said = new();
+    private readonly long _started = time.GetTimestamp();
 
     /// <summary>What this server answers to others who ask.</summary>
     public FormationView Own => _own;
@@ -24,6 +30,12 @@ internal sealed class Formation(ClusterOptions options, PeerTransport transport,
         if (options is { BootstrapExpect: 1, Join.IsEmpty: true })
         {
             return Founded([self]);
+        }
+
+        if (options is { BootstrapExpect: ClusterOptions.JoinOnly, Join.IsEmpty: true })
+        {
+            throw new LogStoppedException(
+                "This server has no data and no cluster to join: set --retry-join, or --raft-bootstrap=true to create one.");
         }
 
         while (true)
@@ -39,15 +51,17 @@ internal sealed class Formation(ClusterOptions options, PeerTransport transport,
 
     private async Task<FormationView?> TryAsync(CancellationToken cancellationToken)
     {
+        var addresses = await JoinAddresses.ResolveAsync(options.Join, cancellationToken).ConfigureAwait(false);
+        var responses = await Task.WhenAll(addresses.Select(a => AskAsync(a, cancellationToken))).ConfigureAwait(false);
+        var servers = responses.OfType<Peer>().DistinctBy(p => p.Node).ToList();
         var seen = new Dictionary<ulong, FormationView>();
-        foreach (var address in options.Join)
+        foreach (var (node, _, view) in servers)
         {
-            if (await AskAsync(address, cancellationToken).ConfigureAwait(false) is not { } answer)
+            if (view is null)
             {
                 continue;
             }
 
-            var (node, view) = answer;
             if (view.ClusterId != Guid.Empty)
             {
                 if (view.AskerHasEntered)
@@ -56,36 +70,56 @@ internal sealed class Formation(ClusterOptions options, PeerTransport transport,
                         $"Server {ServerId.Format(self)} is in the cluster already, and its log is gone: it needs the data it had, or, as a new server, an empty data directory.");
                 }
 
-                return view.Founders.Contains(self) ? Founded(view.Founders) : await JoinAsync(node, view, cancellationToken).ConfigureAwait(false);
+                var cluster = view.Founders.Contains(self) ? Founded(view.Founders) : await JoinAsync(node, view, cancellationToken).ConfigureAwait(false);
+                if (cluster is not null)
+                {
+                    return cluster;
+                }
             }
 
             seen[node] = view;
         }
 
-        var alike = seen.Where(s => s.Value.Expect == options.BootstrapExpect).Select(s => s.Key).ToList();
-        var circle = FormationView.CircleOf([.. alike, self], options.BootstrapExpect);
+        if (servers.Exists(p => p.HasCluster || p.View is { Founders.IsEmpty: false }))
+        {
+            // A cluster exists, even if its members are still loading their logs or have no leader.
+            return null;
+        }
+
+        var isComplete = seen.Count == servers.Count - 1 && servers.Exists(p => p.Node == self) && NamesExactly(servers.Count);
+        var (before, circle) = (_own.Circle, BootstrapPolicy.Propose(self, options.BootstrapExpect, seen, isComplete));
         _own = _own with { Circle = circle };
-        Say($"Waiting for {options.BootstrapExpect} servers to found a cluster; {alike.Count + 1} are here");
-        return circle.Contains(self) && circle.All(id => id == self || seen[id].Circle.SequenceEqual(circle)) ? Founded(circle) : null;
+        Say(options.BootstrapExpect > 0
+            ? $"Waiting for {options.BootstrapExpect} servers to found a cluster; {seen.Values.Count(v => v.Expect == options.BootstrapExpect) + 1} are here"
+            : "Waiting for a cluster to join. To create one, set --bootstrap-expect on all servers or --raft-bootstrap on one");
+
+        // A lone founder announces itself for one round first, so that of two such servers at least one sees the other.
+        var mayFound = circle.Length > 1 || (before.SequenceEqual(circle) && (isComplete || time.GetElapsedTime(_started) >= SearchTime));
+        return mayFound && BootstrapPolicy.IsAgreed(self, circle, seen) ? Founded(circle) : null;
     }
+
+    /// <summary>A single host name says nothing about the number of servers: more records may still appear.</summary>
+    private bool NamesExactly(int servers) => options.Join.Distinct().Count() == servers
+        && (servers > 1 || options.Join[0].Host == "localhost" || IPAddress.TryParse(options.Join[0].Host, out _));
 
     private FormationView Founded(System.Collections.Immutable.ImmutableArray<ulong> founders) =>
         new() { ClusterId = FormationView.ClusterOf(founders), Founders = founders, Expect = options.BootstrapExpect };
 
-    private async Task<(ulong Node, FormationView View)?> AskAsync(PeerAddress address, CancellationToken cancellationToken)
+    private async Task<Peer?> AskAsync(PeerAddress address, CancellationToken cancellationToken)
     {
+        Peer? peer = null;
         try
         {
+            // The handshake records the peer's advertised address. Recording the dialed one too would reset the link at every call.
             var hello = await transport.HelloAsync(address, cancellationToken).ConfigureAwait(false);
-            book.Note(hello.NodeId, address);
-            transport.SetPeers(book.All);
+            peer = new Peer(hello.NodeId, hello.Facts.ClusterId != Guid.Empty, null);
             var answer = await transport.CallAsync(
                 hello.NodeId, (ushort)CallKind.Formation, ReadOnlyMemory<byte>.Empty, CallTimeout, cancellationToken).ConfigureAwait(false);
-            return (hello.NodeId, FormationView.Decode(answer.Span));
+            return peer with { View = FormationView.Decode(answer.Span) };
         }
         catch (PeerRefusedException e) when (e.Refusal == PeerRefusal.Self)
         {
-            return null;
+            return new Peer(self, HasCluster: false, null);
         }
         catch (PeerRefusedException e) when (e is { Refusal: PeerRefusal.NodeRemoved, IsProven: true })
         {
@@ -94,7 +128,7 @@ internal sealed class Formation(ClusterOptions options, PeerTransport transport,
         catch (Exception e) when (e is IOException or JsonException or TimeoutException)
         {
             Say($"{address} does not answer yet: {e.Message}");
-            return null;
+            return peer;
         }
     }
 
@@ -120,10 +154,11 @@ internal sealed class Formation(ClusterOptions options, PeerTransport transport,
     /// <summary>Once for the same news: it is asked twice a second.</summary>
     private void Say(string what)
     {
-        if (what != _said)
+        if (_said.TryAdd(what, true))
         {
-            _said = what;
             logger.LogInformation("{What}", what);
         }
     }
+
+    private sealed record Peer(ulong Node, bool HasCluster, FormationView? View);
 }

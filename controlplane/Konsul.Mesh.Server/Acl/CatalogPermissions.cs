@@ -18,6 +18,13 @@ internal static class CatalogPermissions
         var known = catalog.Node(node);
         if (known is null || (!command.SkipNodeUpdate && !SaysTheSame(known, command.Node)))
             access.Require(AclResource.Node, AclAccess.Write, node);
+        RequireEntries(access, catalog, command);
+    }
+
+    /// <summary>The command's services and checks, without its node.</summary>
+    public static void RequireEntries(RequestAccess access, CatalogView catalog, Register command)
+    {
+        var node = command.Node.Name;
         foreach (var service in command.Services)
         {
             RequireWrite(access, service);

@@ -97,7 +97,7 @@ internal sealed class AuthorityBootstrap(
         }
     }
 
-    /// <summary>Nobody can be asked: alone, or on an etcd, where servers have no way to each other.</summary>
+    /// <summary>Nobody can be asked: alone, or on an etcd, where servers need the CA to authenticate each other.</summary>
     private StartupException NoKey() => new(
         ExitCode.BadFile,
         $"the CA's key is sealed under a key-encryption key that is not in {kekFile}: copy there the file of the server that made the CA, or name it with --ca-kek-file");

@@ -1,4 +1,5 @@
 using Grpc.Core;
+using Konsul.Mesh.Discovery;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Catalog;
@@ -45,7 +46,7 @@ internal sealed class CallerIdentity(ReplicatedState state, ServerCertificate ce
     /// <exception cref="RpcException">PERMISSION_DENIED: the token is gone or allows less, or the proxy stands for another service by now.</exception>
     public AclFilter Renew(ProvenCaller caller, string proxyId, string node)
     {
-        if (state.View.Catalog.Instance(NodeOf(node), proxyId) is { } instance && ServiceOf(instance) != caller.Service)
+        if (state.View.Catalog.Instance(node, proxyId) is { } instance && ServiceOf(instance) != caller.Service)
             throw Refusal(StatusCode.PermissionDenied, $"\"{proxyId}\" no longer stands for \"{caller.Service}\"");
         return Asking(() =>
         {
@@ -56,16 +57,17 @@ internal sealed class CallerIdentity(ReplicatedState state, ServerCertificate ce
 
     /// <summary>The entry of an ingress gateway; null for every other proxy.</summary>
     public IngressGateway? IngressOf(string proxyId, string node) =>
-        state.View is var view && view.Catalog.Instance(NodeOf(node), proxyId) is { Kind: ServiceKind.IngressGateway } gateway
+        state.View is var view && view.Catalog.Instance(node, proxyId) is { Kind: ServiceKind.IngressGateway } gateway
             ? view.Config.Find(IngressGateway.KindWord, gateway.Name) as IngressGateway
             : null;
 
-    private string NodeOf(string node) => node.Length > 0 ? node : state.NodeName;
+    /// <summary>The node to pass to the other methods. Resolve it once per call: what is authorized must be what is served.</summary>
+    public string NodeOf(string proxyId, string named) => ProxyNodes.Resolve(state.View, named, proxyId, state.NodeName);
 
     private string ServiceOf(string proxyId, string node)
     {
-        var instance = state.View.Catalog.Instance(NodeOf(node), proxyId) ??
-            throw Refusal(StatusCode.NotFound, $"There is no registration \"{proxyId}\" on node \"{NodeOf(node)}\"");
+        var instance = state.View.Catalog.Instance(node, proxyId) ??
+            throw Refusal(StatusCode.NotFound, $"There is no registration \"{proxyId}\" on node \"{node}\"");
         return ServiceOf(instance) ?? throw Refusal(StatusCode.InvalidArgument, $"\"{proxyId}\" is neither a proxy nor a service that speaks mTLS itself");
     }
 
@@ -73,7 +75,7 @@ internal sealed class CallerIdentity(ReplicatedState state, ServerCertificate ce
     private string Outside(string proxyId, string node, string service)
     {
         var gateway = ServiceOf(proxyId, node);
-        return state.View.Catalog.Instance(NodeOf(node), proxyId) is { Kind: ServiceKind.TerminatingGateway }
+        return state.View.Catalog.Instance(node, proxyId) is { Kind: ServiceKind.TerminatingGateway }
             && GatewayLink.Of(state.View, gateway).Any(l => l.Outside is not null && l.Service == service)
                 ? service
                 : throw Refusal(StatusCode.PermissionDenied, $"\"{proxyId}\" is no terminating gateway whose config entry leads to that service");

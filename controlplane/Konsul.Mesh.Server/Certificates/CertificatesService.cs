@@ -12,10 +12,11 @@ internal sealed class CertificatesService(LeafIssuer issuer, CallerIdentity call
     public override Task<SignResponse> Sign(SignRequest request, ServerCallContext context)
     {
         var requester = $"{JsonValues.Shown(request.ProxyId)} at {context.Peer}";
+        var node = callers.NodeOf(request.ProxyId, request.Node);
         string service;
         try
         {
-            service = callers.Authorize(context, request.ProxyId, request.Node, request.Service).Service;
+            service = callers.Authorize(context, request.ProxyId, node, request.Service).Service;
         }
         catch (RpcException e)
         {
@@ -23,7 +24,7 @@ internal sealed class CertificatesService(LeafIssuer issuer, CallerIdentity call
             throw;
         }
 
-        var result = issuer.TrySign(request.Csr.Memory, issuer.IdOf(service), requester, callers.IngressOf(request.ProxyId, request.Node)) ??
+        var result = issuer.TrySign(request.Csr.Memory, issuer.IdOf(service), requester, callers.IngressOf(request.ProxyId, node)) ??
             throw new RpcException(new Status(StatusCode.ResourceExhausted, "Too many certificates are being signed; try again later."));
         if (result.Certificate is not { } issued)
             throw new RpcException(new Status(StatusOf(result.Refusal), result.Reason));

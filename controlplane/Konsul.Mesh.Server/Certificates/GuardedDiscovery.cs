@@ -19,7 +19,9 @@ internal sealed class GuardedDiscovery(DiscoveryService inner, CallerIdentity ca
         if (!await requestStream.MoveNext(context.CancellationToken).ConfigureAwait(false))
             return;
         var first = requestStream.Current;
-        var (proxy, node) = (first.Node?.ProxyId ?? "", first.Node?.Node ?? "");
+        first.Node ??= new ProxyNode();
+        var proxy = first.Node.ProxyId;
+        var node = first.Node.Node = callers.NodeOf(proxy, first.Node.Node);
         var caller = callers.Authorize(context, proxy, node);
         var sight = new ProxySight(AclTopics.All, () => Seen(callers.Renew(caller, proxy, node)));
         await inner.ServeAsync(new Replayed(first, requestStream), responseStream, context, sight).ConfigureAwait(false);

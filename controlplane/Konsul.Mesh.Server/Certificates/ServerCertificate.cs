@@ -26,7 +26,8 @@ internal sealed class ServerCertificate : IDisposable
     private readonly Lock _making = new();
     private SslStreamCertificateContext? _current;
 
-    public ServerCertificate(LeafIssuer issuer, IPAddress bound, IRandom random, TimeProvider time, ILogger<ServerCertificate> log)
+    public ServerCertificate(
+        LeafIssuer issuer, IPAddress bound, string advertised, IRandom random, TimeProvider time, ILogger<ServerCertificate> log)
     {
         (_issuer, _random, _time, _log) = (issuer, random, time, log);
         var addresses = new HashSet<IPAddress> { IPAddress.Loopback, IPAddress.IPv6Loopback };
@@ -34,7 +35,8 @@ internal sealed class ServerCertificate : IDisposable
             addresses.Add(bound);
         _policy = LeafPolicy.Default with
         {
-            DnsNames = [.. new[] { "localhost", Environment.MachineName }.Where(n => Uri.CheckHostName(n) == UriHostNameType.Dns).Distinct()],
+            DnsNames = [.. new[] { "localhost", Environment.MachineName, advertised.TrimEnd('.') }
+                .Where(n => Uri.CheckHostName(n) == UriHostNameType.Dns).Distinct()],
             Addresses = [.. addresses],
         };
         _renewal = time.CreateTimer(static state => ((ServerCertificate)state!).Renew(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
@@ -61,8 +63,15 @@ internal sealed class ServerCertificate : IDisposable
         ClientCertificateRequired = true,
         AllowTlsResume = false,
         CertificateChainPolicy = ChainPolicy(),
-        RemoteCertificateValidationCallback = (_, certificate, chain, _) => certificate is null || Verify(certificate as X509Certificate2, chain).Accepted,
+        RemoteCertificateValidationCallback = (_, certificate, chain, _) => certificate is null || MayConnect(certificate as X509Certificate2, chain),
     };
+
+    /// <summary>
+    /// An expired leaf passes the handshake, or its holder could never renew it. It proves nothing: authorization calls
+    /// <see cref="Verify"/> again for every request.
+    /// </summary>
+    private bool MayConnect(X509Certificate2? certificate, X509Chain? chain) =>
+        Verify(certificate, chain).Accepted || certificate?.NotAfter.ToUniversalTime() <= _time.GetUtcNow().UtcDateTime;
 
     /// <summary>Whom a client's certificate names, judged now: a connection may outlive the certificate it began with.</summary>
     public SvidResult Verify(X509Certificate2? certificate, X509Chain? chain = null) => SvidVerifier.For(_issuer.Bundle)

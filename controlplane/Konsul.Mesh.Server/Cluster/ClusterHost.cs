@@ -6,6 +6,7 @@ using Konsul.Mesh.Raft.Host.Peers;
 using Konsul.Mesh.Raft.Host.Peers.Calls;
 using Konsul.Mesh.Server.Certificates;
 using Konsul.Mesh.Server.Deadlines;
+using Konsul.Mesh.Server.HealthChecks;
 using Konsul.Mesh.Server.Http;
 using Konsul.Mesh.Server.Shapes;
 using Konsul.Mesh.State.Cluster;
@@ -15,7 +16,8 @@ namespace Konsul.Mesh.Server.Cluster;
 
 /// <summary>What the cluster's servers ask of each other beyond consensus.</summary>
 internal sealed class ClusterHost(
-    ReplicatedState state, string kekFile, DiscoveryService discovery, DeadlineService deadlines, Func<TrustReport> trust) : IClusterHost
+    ReplicatedState state, string kekFile, DiscoveryService discovery, DeadlineService deadlines, Func<TrustReport> trust,
+    Heartbeats heartbeats, TtlRouter ttl) : IClusterHost
 {
     /// <summary>A server that has the state but not the key that the CA's key in it is sealed under asks one that has.</summary>
     public const ushort KeyEncryptionKeyCall = ClusterNode.FirstHostKind;
@@ -31,6 +33,9 @@ internal sealed class ClusterHost(
 
     /// <summary>Only which ones, for a leader that asks every second; see <see cref="ConnectedSidecars"/>.</summary>
     public const ushort ConnectedCall = ClusterNode.FirstHostKind + 4;
+
+    /// <summary>A TTL check of another node was updated; see <see cref="TtlRouter"/>.</summary>
+    public const ushort TtlCall = ClusterNode.FirstHostKind + 5;
 
     public bool IsRemoved(ulong node) => state.View.Cluster.IsRemoved(ServerId.Format(node));
 
@@ -69,13 +74,20 @@ internal sealed class ClusterHost(
                 throw new PeerCallException(PeerCallError.Unavailable, "This server has no key-encryption key yet."),
             KeyEncryptionKeyCall => KeyEncryptionKey.Load(kekFile),
             RenewSessionCall => SessionRenewal.OnCall(deadlines, body),
-            ProxiesCall => ConnectedProxyShape.ToJson(discovery, Encoding.UTF8.GetString(body.Span)),
-            TrustCall => trust().ToJson(),
-            ConnectedCall => ConnectedSidecars.Encode(discovery),
-            _ => throw new PeerCallException(PeerCallError.UnknownKind, "This server does not know what is asked."),
+            _ => Report(kind, body) ?? throw new PeerCallException(PeerCallError.UnknownKind, "This server does not know what is asked."),
         };
         return ValueTask.FromResult(answer);
     }
+
+    /// <summary>The calls that servers make on either engine; null for any other kind.</summary>
+    public byte[]? Report(ushort kind, ReadOnlyMemory<byte> body) => kind switch
+    {
+        ProxiesCall => ConnectedProxyShape.ToJson(discovery, Encoding.UTF8.GetString(body.Span)).ToArray(),
+        TrustCall => trust().ToJson(),
+        ConnectedCall => ConnectedSidecars.Encode(discovery, heartbeats),
+        TtlCall => ttl.OnCall(body),
+        _ => null,
+    };
 
     public static ServerMember Describe(ulong node, ServerAddresses addresses, string version) => new()
     {

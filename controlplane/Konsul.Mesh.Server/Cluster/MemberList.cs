@@ -1,4 +1,4 @@
-using System.Net;
+using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Server.Shapes;
 using Konsul.Mesh.State.Cluster;
@@ -10,7 +10,7 @@ internal sealed class MemberList(ReplicatedState state, ServerIdentity identity)
 {
     /// <summary>This server first of all, also before it has entered the state.</summary>
     public ClusterMember Own => new(
-        identity.NodeName, identity.NodeId.ToString("D"), identity.Address.ToString(), identity.RaftPort, identity.Datacenter, identity.Version,
+        identity.NodeName, identity.NodeId.ToString("D"), identity.Address, identity.RaftPort, identity.Datacenter, identity.Version,
         MemberStatusCode.Alive, IsAlone: state.View.Cluster.Servers.Count() <= 1);
 
     public IReadOnlyList<ClusterMember> All()
@@ -23,7 +23,7 @@ internal sealed class MemberList(ReplicatedState state, ServerIdentity identity)
     private ClusterMember Describe(ServerMember server)
     {
         var (node, alive) = (state.View.Catalog.Node(server.Name), state.View.Catalog.Check(server.Name, OwnRegistration.SerfHealth));
-        var (address, port) = IPEndPoint.TryParse(server.RaftAddress, out var raft) ? (raft.Address.ToString(), raft.Port) : (node?.Address ?? "", 0);
+        var (address, port) = HostPort.TryParse(server.RaftAddress, out var raft) ? (raft.Host, raft.Port) : (node?.Address ?? "", 0);
         return new ClusterMember(
             server.Name, node?.Id ?? "", address, port, identity.Datacenter, server.Version,
             alive is { Status: CheckStatus.Critical } ? MemberStatusCode.Failed : MemberStatusCode.Alive, IsAlone: false);

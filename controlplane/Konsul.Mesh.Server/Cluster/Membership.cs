@@ -3,7 +3,6 @@ using Konsul.Mesh.Etcd;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Raft.Host;
 using Konsul.Mesh.Raft.Host.Cluster;
-using Konsul.Mesh.Raft.Host.Peers.Calls;
 using Konsul.Mesh.Server.Acl;
 using Konsul.Mesh.Server.Http;
 using Konsul.Mesh.Server.Json;
@@ -24,7 +23,6 @@ internal sealed class Membership : IAsyncDisposable
 {
     private static readonly TimeSpan RetryEvery = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(2);
     private readonly CancellationTokenSource _stopping = new();
     private readonly Lock _following = new();
     private readonly ReplicatedState _state;
@@ -55,13 +53,6 @@ internal sealed class Membership : IAsyncDisposable
 
     public bool IsAlone() => _node is null || !_node.Consensus.Members.Any(m => m.Id != _node.NodeId);
 
-    /// <summary>Names of the servers that were heard of lately; complete on the leader only. Not for a log in etcd.</summary>
-    /// <param name="within">How lately.</param>
-    public IReadOnlySet<string> Alive(TimeSpan within) => _node!.Consensus.Members
-        .Where(m => m.Id == _node.NodeId || m.SinceContact < within)
-        .Select(m => _state.View.Cluster.Server(ServerId.Format(m.Id))?.Name ?? "")
-        .ToHashSet(StringComparer.Ordinal);
-
     /// <summary>Registers this server, its node, the token that it was started with and what its configuration files declare; returns when that is agreed on,
     /// which needs a leader.</summary>
     /// <exception cref="StartupException">What is declared cannot be (64).</exception>
@@ -89,7 +80,7 @@ internal sealed class Membership : IAsyncDisposable
         }
     }
 
-    /// <summary>Servers on one etcd do not talk to each other: their id there is their node's name, and what others may reach is the HTTP API.</summary>
+    /// <summary>A server on etcd has no Raft port: its id is its node's name, and what others may reach is the HTTP API.</summary>
     private ServerMember Self(ServerIdentity identity) => _node is not null
         ? ClusterHost.Describe(_node.NodeId, _node.Addresses, identity.Version)
         : new ServerMember
@@ -109,43 +100,11 @@ internal sealed class Membership : IAsyncDisposable
             return null;
         foreach (var member in _node.Consensus.Members.Where(m => m.Id != _node.NodeId).OrderByDescending(m => m.IsLeader))
         {
-            if (await AskAsync(_node, member.Id, ClusterHost.KeyEncryptionKeyCall, default, cancellationToken).ConfigureAwait(false) is { IsEmpty: false } key)
+            if (await RaftPeers.CallAsync(_node, member.Id, ClusterHost.KeyEncryptionKeyCall, default, cancellationToken).ConfigureAwait(false) is { IsEmpty: false } key)
                 return key.ToArray();
         }
 
         return null;
-    }
-
-    /// <summary>Asks all other servers at once; those that do not answer are left out.</summary>
-    public async Task<IReadOnlyList<ReadOnlyMemory<byte>>> AskAllAsync(ushort kind, ReadOnlyMemory<byte> body, CancellationToken cancellationToken)
-    {
-        var answers = await AskEachAsync(kind, body, cancellationToken).ConfigureAwait(false);
-        return [.. answers.Select(a => a.Answer).Where(a => !a.IsEmpty)];
-    }
-
-    /// <summary>Asks all other servers at once; whose answer is empty has given none.</summary>
-    public async Task<IReadOnlyList<(ulong Server, ReadOnlyMemory<byte> Answer)>> AskEachAsync(
-        ushort kind, ReadOnlyMemory<byte> body, CancellationToken cancellationToken)
-    {
-        if (_node is null)
-            return [];
-        var others = _node.Consensus.Members.Select(m => m.Id).Where(id => id != _node.NodeId).ToList();
-        var answers = await Task.WhenAll(others.Select(id => AskAsync(_node, id, kind, body, cancellationToken))).ConfigureAwait(false);
-        return [.. others.Zip(answers)];
-    }
-
-    /// <returns>Empty when there is no answer.</returns>
-    private static async Task<ReadOnlyMemory<byte>> AskAsync(
-        ClusterNode node, ulong id, ushort kind, ReadOnlyMemory<byte> body, CancellationToken cancellationToken)
-    {
-        try
-        {
-            return await node.CallAsync(id, kind, body, CallTimeout, cancellationToken).ConfigureAwait(false);
-        }
-        catch (PeerCallException)
-        {
-            return default;
-        }
     }
 
     /// <summary>How the servers are, as the leader hears of them.</summary>

@@ -27,7 +27,7 @@ internal static class OwnRegistration
         {
             Id = identity.NodeId.ToString("D"),
             Name = identity.NodeName,
-            Address = identity.Address.ToString(),
+            Address = identity.Address,
             Datacenter = identity.Datacenter,
             Meta = identity.Meta,
             TaggedAddresses = AddressesOf(identity.Address),
@@ -49,11 +49,11 @@ internal static class OwnRegistration
     }
 
     /// <summary>Consul's four tags; there is one network here.</summary>
-    private static ImmutableSortedDictionary<string, string> AddressesOf(IPAddress address)
+    private static ImmutableSortedDictionary<string, string> AddressesOf(string host)
     {
-        var (text, family) = (address.ToString(), address.AddressFamily == AddressFamily.InterNetwork ? "ipv4" : "ipv6");
-        return ImmutableSortedDictionary.CreateRange(
-            StringComparer.Ordinal, ((string[])["lan", $"lan_{family}", "wan", $"wan_{family}"]).Select(tag => KeyValuePair.Create(tag, text)));
+        var family = !IPAddress.TryParse(host, out var ip) ? null : ip.AddressFamily == AddressFamily.InterNetwork ? "ipv4" : "ipv6";
+        string[] tags = family is null ? ["lan", "wan"] : ["lan", $"lan_{family}", "wan", $"wan_{family}"];
+        return tags.ToImmutableSortedDictionary(tag => tag, _ => host, StringComparer.Ordinal);
     }
 
     private static ImmutableSortedDictionary<string, string> Meta(ServerIdentity identity) => ImmutableSortedDictionary.CreateRange(

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
-using System.Net;
 using System.Security.Cryptography;
 using System.Text;
+using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Server.Startup;
 
@@ -15,7 +15,7 @@ namespace Konsul.Mesh.Server.Cluster;
 /// <param name="Address">Where others reach this node.</param>
 /// <param name="Version">The program's.</param>
 internal sealed record ServerIdentity(
-    string NodeName, Guid NodeId, string Datacenter, string PrimaryDatacenter, IPAddress Address, string Version)
+    string NodeName, Guid NodeId, string Datacenter, string PrimaryDatacenter, string Address, string Version)
 {
     /// <summary>The release of Consul whose API is answered. Clients ask for it before they use what a release came with.</summary>
     public const string ConsulVersion = "1.21.4";
@@ -46,9 +46,9 @@ internal sealed record ServerIdentity(
     /// <summary>Where others reach the gRPC port; known once it is listened on.</summary>
     public string GrpcText { get; set; } = "";
 
-    public string HttpText => new IPEndPoint(Address, HttpPort).ToString();
+    public string HttpText => new HostPort(Address, HttpPort).ToString();
 
-    public string RaftText => new IPEndPoint(Address, RaftPort).ToString();
+    public string RaftText => new HostPort(Address, RaftPort).ToString();
 
     /// <summary>Whether a node of the catalog is that of a server of this datacenter, running or not.</summary>
     public bool IsServers(Node node) => Guid.TryParse(node.Id, out var id) && id == NodeIdOf(Datacenter, node.Name);

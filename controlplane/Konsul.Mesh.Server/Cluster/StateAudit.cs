@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Konsul.Mesh.Raft.Host;
 using Konsul.Mesh.Raft.Host.Audit;
@@ -26,7 +25,6 @@ internal sealed class StateAudit : IAsyncDisposable
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
     private readonly IDisposable _observed;
-    private readonly ConcurrentDictionary<string, long> _seen = new(StringComparer.Ordinal);
     private Task _loop = Task.CompletedTask;
     private volatile DivergenceVerdict _verdict = DivergenceVerdict.Unknown;
 
@@ -46,9 +44,6 @@ internal sealed class StateAudit : IAsyncDisposable
 
     /// <summary>Servers that must not be believed, by id; on an own server as much as on others.</summary>
     public ImmutableSortedSet<string> Distrusted => _verdict.Diverged.Union(_verdict.Disputed);
-
-    /// <summary>Servers that have said something in the last three looks, by id.</summary>
-    public IReadOnlySet<string> Alive() => _seen.Where(s => _time.GetElapsedTime(s.Value) < 3 * _every).Select(s => s.Key).ToHashSet(StringComparer.Ordinal);
 
     public void Start() => _loop = Task.Run(RunAsync);
 
@@ -88,8 +83,6 @@ internal sealed class StateAudit : IAsyncDisposable
     {
         var own = await _log.ReportAsync(_stopping.Token).ConfigureAwait(false);
         var others = await _log.ExchangeAsync(own, _stopping.Token).ConfigureAwait(false);
-        foreach (var other in others)
-            _seen[other.Server] = _time.GetTimestamp();
         var verdict = DivergenceJudge.Judge([own, .. others], own.Form, _log.Voters);
         Tell(verdict);
         _verdict = Remembered(verdict);

@@ -10,8 +10,8 @@ using Konsul.Mesh.State.Commands;
 namespace Konsul.Mesh.Server.Deadlines;
 
 /// <summary>
-/// Renews a session with the server that leads, which alone measures its time: a call between servers and no write. Where servers do not reach each
-/// other, because the log is in etcd, the log carries it.
+/// Renews a session with the server that leads, which alone measures its time: a call between servers and no write. On etcd
+/// the log carries it.
 /// </summary>
 internal sealed class SessionRenewal(ReplicatedState state, DeadlineService deadlines, TimeProvider time)
 {

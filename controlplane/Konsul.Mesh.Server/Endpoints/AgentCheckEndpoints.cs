@@ -8,12 +8,14 @@ using Konsul.Mesh.Server.Json;
 using Konsul.Mesh.Server.Queries;
 using Konsul.Mesh.Server.Registration;
 using Konsul.Mesh.Server.Shapes;
+using Konsul.Mesh.Server.Workloads;
 using Konsul.Mesh.State.Commands;
 
 namespace Konsul.Mesh.Server.Endpoints;
 
-/// <summary><c>/v1/agent/check*</c>: the checks of this server's own node and its services.</summary>
-internal sealed class AgentCheckEndpoints(ReplicatedState state, TtlExpiry ttl, bool runScripts) : IEndpoints
+/// <summary><c>/v1/agent/check*</c>: the checks in <see cref="AgentScope"/>.</summary>
+internal sealed class AgentCheckEndpoints(ReplicatedState state, AgentScope scope, WorkloadRegistry workloads, TtlRouter ttl, bool runScripts)
+    : IEndpoints
 {
     public IEnumerable<ApiRoute> Routes =>
     [
@@ -28,7 +30,7 @@ internal sealed class AgentCheckEndpoints(ReplicatedState state, TtlExpiry ttl, 
 
     private Task ListAsync(ApiContext context) => FilteredReply.MapAsync(
         context,
-        state.View.Catalog.Checks(state.NodeName).Where(c => c.CheckId != OwnRegistration.SerfHealth && c.Type != CheckKind.Sidecar && Sees(context, c)),
+        scope.Checks(context).Where(c => c.CheckId != OwnRegistration.SerfHealth && c.Type != CheckKind.Sidecar && Sees(context, c)),
         c => c.CheckId, CheckShape.Write, FilterSchemas.Check);
 
     /// <summary>A service's check goes with the service, whoever may read the node.</summary>
@@ -42,9 +44,17 @@ internal sealed class AgentCheckEndpoints(ReplicatedState state, TtlExpiry ttl, 
         if (check.CheckId == OwnRegistration.SerfHealth)
             throw ApiException.BadRequest($"Invalid check: CheckID \"{check.CheckId}\" is the server's own");
         CheckTranslator.RefuseScripts([check], runScripts);
-        if (check.ServiceId.Length > 0 && state.View.Catalog.Instance(state.NodeName, check.ServiceId) is null)
-            throw ApiException.NotFound($"ServiceID \"{JsonValues.Shown(check.ServiceId)}\" does not exist");
-        var register = new Register { Node = state.OwnNode, SkipNodeUpdate = true, Checks = [check], KeepCheckStatus = body.Status is null };
+        var node = state.OwnNode;
+        if (check.ServiceId.Length > 0)
+        {
+            var service = scope.Service(context, check.ServiceId)
+                ?? throw ApiException.NotFound($"ServiceID \"{JsonValues.Shown(check.ServiceId)}\" does not exist");
+            (check, node) = (check with { Node = service.Node }, state.View.Catalog.Node(service.Node) ?? node);
+            if (check.Node != state.NodeName && !CheckReach.FromElsewhere(check, node))
+                throw ApiException.BadRequest("Invalid check: a server cannot run a script or reach a loopback address on another node");
+        }
+
+        var register = new Register { Node = node, SkipNodeUpdate = true, Checks = [check], KeepCheckStatus = body.Status is null };
         var view = await context.Access.LookAsync(state, context.Aborted).ConfigureAwait(false);
         CatalogPermissions.Require(context.Access, view.Catalog, register);
         await state.ProposeAsync(register, context.Aborted).ConfigureAwait(false);
@@ -53,8 +63,9 @@ internal sealed class AgentCheckEndpoints(ReplicatedState state, TtlExpiry ttl, 
 
     private async Task DeregisterAsync(ApiContext context)
     {
-        var check = FindToWrite(context);
-        await state.ProposeAsync(new Deregister { Node = state.NodeName, CheckIds = [check.CheckId] }, context.Aborted).ConfigureAwait(false);
+        var check = await FindToWriteAsync(context).ConfigureAwait(false);
+        var deregister = new Deregister { Node = check.Node, CheckIds = [check.CheckId] };
+        await state.ProposeAsync(Tombstones.Add(state.View.Catalog, deregister), context.Aborted).ConfigureAwait(false);
         await context.EmptyAsync().ConfigureAwait(false);
     }
 
@@ -64,16 +75,26 @@ internal sealed class AgentCheckEndpoints(ReplicatedState state, TtlExpiry ttl, 
     {
         var body = await context.DecodeAsync(CheckUpdateBody.Shape).ConfigureAwait(false);
         var status = CheckBody.ParseStatus(body.Status) ?? throw ApiException.BadRequest($"Invalid check status: '{JsonValues.Shown(body.Status)}'");
-        await ReportAsync(context, status, body.Output).ConfigureAwait(false);
+        if (WorkloadCaller.Of(context) is { } caller)
+            await workloads.HeartbeatAsync(context, caller, status, body.Output).ConfigureAwait(false);
+        else
+            await ReportAsync(context, status, body.Output).ConfigureAwait(false);
     }
 
     /// <summary>A report in time keeps the status alive; only a change is written to the log.</summary>
     private async Task ReportAsync(ApiContext context, CheckStatus status, string output)
     {
-        var check = FindToWrite(context);
+        var check = await FindToWriteAsync(context).ConfigureAwait(false);
         if (check.Type != CheckKind.Ttl)
             throw ApiException.Failed($"CheckID \"{JsonValues.Shown(check.CheckId)}\" does not have associated TTL");
-        ttl.Reported(check);
+        if (WorkloadChecks.IsMonitored(check) || (WorkloadChecks.IsAppCheck(check) && check.Node != state.NodeName))
+        {
+            await workloads.ReportAsync(check, status, output, context.Aborted).ConfigureAwait(false);
+            await context.EmptyAsync().ConfigureAwait(false);
+            return;
+        }
+
+        await ttl.RefreshAsync(check, context.Aborted).ConfigureAwait(false);
         var shown = CheckOutput.Cut(output, check.Definition.OutputMaxSize);
         if (check.Status != status || check.Output != shown)
         {
@@ -84,9 +105,9 @@ internal sealed class AgentCheckEndpoints(ReplicatedState state, TtlExpiry ttl, 
         await context.EmptyAsync().ConfigureAwait(false);
     }
 
-    private HealthCheck FindToWrite(ApiContext context)
+    private async Task<HealthCheck> FindToWriteAsync(ApiContext context)
     {
-        var check = state.View.Catalog.Check(state.NodeName, context.Parameter) ??
+        var check = await scope.FreshAsync(context, () => scope.Check(context, context.Parameter)).ConfigureAwait(false) ??
             throw ApiException.NotFound($"Unknown check ID \"{JsonValues.Shown(context.Parameter)}\". Ensure that the check ID is passed, not the check name.");
         CatalogPermissions.RequireWrite(context.Access, check);
         return check;

@@ -14,7 +14,6 @@ namespace Konsul.Mesh.Server.Endpoints;
 internal sealed class AgentEndpoints(
     ReplicatedState state, ServerIdentity identity, MemberList members, AgentPorts ports, Func<CancellationToken, Task> reload, TimeProvider time) : IEndpoints
 {
-
     private static readonly FilterSchema MemberSchema =
         FilterSchema.Of(new ClusterMember("x", "x", "x", 1, "x", "x", MemberStatusCode.Alive, IsAlone: true), MemberShape.Write);
 
@@ -68,7 +67,7 @@ internal sealed class AgentEndpoints(
     private void WriteDebugConfig(Utf8JsonWriter w)
     {
         w.WriteStartObject("DebugConfig");
-        w.WriteString("AdvertiseAddrLAN", identity.Address.ToString());
+        w.WriteString("AdvertiseAddrLAN", identity.Address);
 
         // Clients join by it; here servers meet on the port between them.
         w.WriteString("SerfAdvertiseAddrLAN", $"tcp://{identity.RaftText}");

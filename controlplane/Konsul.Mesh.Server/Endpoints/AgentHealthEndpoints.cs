@@ -6,12 +6,13 @@ using Konsul.Mesh.Server.HealthChecks;
 using Konsul.Mesh.Server.Http;
 using Konsul.Mesh.Server.Json;
 using Konsul.Mesh.Server.Shapes;
+using Konsul.Mesh.Server.Workloads;
 
 namespace Konsul.Mesh.Server.Endpoints;
 
-/// <summary><c>/v1/agent/health/service/*</c>: services of this server's own node, the status in the answer's code, for balancers that ask no more than
+/// <summary><c>/v1/agent/health/service/*</c>: services in <see cref="AgentScope"/>, the status in the answer's code, for balancers that ask no more than
 /// that: 200 passing, 429 warning, 503 critical or in maintenance, 404 unknown.</summary>
-internal sealed class AgentHealthEndpoints(ReplicatedState state, ServerIdentity identity) : IEndpoints
+internal sealed class AgentHealthEndpoints(ReplicatedState state, AgentScope scope, ServerIdentity identity) : IEndpoints
 {
     private const string Passing = "passing";
     private const string Critical = "critical";
@@ -28,7 +29,7 @@ internal sealed class AgentHealthEndpoints(ReplicatedState state, ServerIdentity
     private Task ByIdAsync(ApiContext context)
     {
         var id = context.Parameter;
-        if (state.View.Catalog.Instance(state.NodeName, id) is not { } service)
+        if (scope.Service(context, id) is not { } service)
             return AnswerAsync(context, 404, $"ServiceId {JsonValues.Shown(id)} not found", w => Write(w, new Verdict(Critical, null, [])));
         context.Access.Require(AclResource.Service, AclAccess.Read, service.Name);
         var verdict = Judge(service);
@@ -38,7 +39,7 @@ internal sealed class AgentHealthEndpoints(ReplicatedState state, ServerIdentity
     private Task ByNameAsync(ApiContext context)
     {
         var name = context.Parameter;
-        var verdicts = state.View.Catalog.InstancesOn(state.NodeName).Where(s => s.Name == name).Select(Judge).ToList();
+        var verdicts = scope.Services(context).Where(s => s.Name == name).Select(Judge).ToList();
         if (verdicts.Count == 0)
             return AnswerAsync(context, 404, $"ServiceName {JsonValues.Shown(name)} not found", static w => w.WriteList(Array.Empty<Verdict>(), (_, _) => { }));
         var word = verdicts.Select(v => v.Word).MaxBy(CodeAndMaintenance)!;

@@ -11,13 +11,16 @@ using Konsul.Mesh.Server.Json;
 using Konsul.Mesh.Server.Queries;
 using Konsul.Mesh.Server.Registration;
 using Konsul.Mesh.Server.Shapes;
+using Konsul.Mesh.Server.Workloads;
 using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.Events;
 
 namespace Konsul.Mesh.Server.Endpoints;
 
-/// <summary><c>/v1/agent/service*</c>: the services of this server's own node. A service, its sidecar and their checks come and go in one command.</summary>
-internal sealed class AgentServiceEndpoints(ReplicatedState state, BlockingQueries queries, ServerIdentity identity, bool runScripts) : IEndpoints
+/// <summary><c>/v1/agent/service*</c>: the services in <see cref="AgentScope"/>. A service, its sidecar and their checks come and go in one command.</summary>
+internal sealed class AgentServiceEndpoints(
+    ReplicatedState state, AgentScope scope, WorkloadRegistry workloads, BlockingQueries queries, ServerIdentity identity, bool runScripts)
+    : IEndpoints
 {
     private const int ContentHashBytes = 8;
 
@@ -30,18 +33,20 @@ internal sealed class AgentServiceEndpoints(ReplicatedState state, BlockingQueri
     ];
 
     private Task ListAsync(ApiContext context) => FilteredReply.MapAsync(
-        context, state.View.Catalog.InstancesOn(state.NodeName).Where(s => s.Id != OwnRegistration.ServiceName && context.Sees.Service(s.Name)), s => s.Id,
+        context, scope.Services(context).Where(s => s.Id != OwnRegistration.ServiceName && context.Sees.Service(s.Name)), s => s.Id,
         (w, s) => ServiceShape.WriteAgent(w, s, identity.Datacenter), FilterSchemas.Agent);
 
     /// <summary>Blocks on the content's hash, not on an index: <c>hash</c> is that of the last answer.</summary>
     private async Task GetAsync(ApiContext context)
     {
         var (id, hash) = (context.Parameter, context.Query.Value("hash"));
-        var service = Find(id) ?? throw Unknown(id);
+        var service = scope.Service(context, id) ?? throw Unknown(id);
+        var node = service.Node;
         context.Access.Require(AclResource.Service, AclAccess.Read, service.Name);
         if (hash.Length > 0 && ContentHash(service) == hash)
         {
-            service = await queries.WaitForAsync(context, [Topic.Proxy(state.NodeName, id)], () => Find(id), s => s is null || ContentHash(s) != hash)
+            service = await queries.WaitForAsync(
+                    context, [Topic.Proxy(node, id)], () => state.View.Catalog.Instance(node, id), s => s is null || ContentHash(s) != hash)
                 .ConfigureAwait(false) ?? throw Unknown(id);
 
             // Another service may have taken the id.
@@ -56,6 +61,12 @@ internal sealed class AgentServiceEndpoints(ReplicatedState state, BlockingQueri
     private async Task RegisterAsync(ApiContext context)
     {
         var body = await context.DecodeAsync(ServiceBody.Agent).ConfigureAwait(false);
+        if (WorkloadCaller.Of(context) is { } caller)
+        {
+            await workloads.RegisterAsync(context, caller, body).ConfigureAwait(false);
+            return;
+        }
+
         var (services, checks) = RegistrationTranslator.Translate(body, state.NodeName);
         CheckTranslator.RefuseScripts(checks, runScripts);
         var register = new Register
@@ -72,22 +83,28 @@ internal sealed class AgentServiceEndpoints(ReplicatedState state, BlockingQueri
         await state.ProposeAsync(register, context.Aborted).ConfigureAwait(false);
 
         // A sidecar asks other servers by it, and its token need not read agents.
-        context.Http.Response.Headers["X-Konsul-Node"] = state.NodeName;
+        context.Http.Response.Headers[RegistrationVersion.NodeHeader] = state.NodeName;
         await context.EmptyAsync().ConfigureAwait(false);
     }
 
     private async Task DeregisterAsync(ApiContext context)
     {
+        if (WorkloadCaller.Of(context) is { } caller)
+        {
+            await workloads.DeregisterAsync(context, caller).ConfigureAwait(false);
+            return;
+        }
+
         var id = context.Parameter;
-        if (Find(id) is not { } service || id == OwnRegistration.ServiceName)
+        var service = await scope.FreshAsync(context, () => scope.Service(context, id)).ConfigureAwait(false);
+        if (service is null || id == OwnRegistration.ServiceName)
             throw ApiException.NotFound($"Unknown service ID \"{JsonValues.Shown(id)}\". Ensure that the service ID is passed, not the service name.");
         context.Access.Require(AclResource.Service, AclAccess.Write, service.Name);
-        var ids = SidecarTranslator.WithSidecar(state.View.Catalog, state.NodeName, id);
-        await state.ProposeAsync(new Deregister { Node = state.NodeName, ServiceIds = [.. ids] }, context.Aborted).ConfigureAwait(false);
+        var catalog = state.View.Catalog;
+        var deregister = new Deregister { Node = service.Node, ServiceIds = [.. SidecarTranslator.WithSidecar(catalog, service.Node, id)] };
+        await state.ProposeAsync(Tombstones.Add(catalog, deregister), context.Aborted).ConfigureAwait(false);
         await context.EmptyAsync().ConfigureAwait(false);
     }
-
-    private ServiceInstance? Find(string id) => state.View.Catalog.Instance(state.NodeName, id);
 
     private string ContentHash(ServiceInstance service)
     {

@@ -8,6 +8,7 @@ using Konsul.Mesh.Server.Json;
 using Konsul.Mesh.Server.Queries;
 using Konsul.Mesh.Server.Registration;
 using Konsul.Mesh.Server.Shapes;
+using Konsul.Mesh.Server.Workloads;
 using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.Events;
@@ -204,7 +205,10 @@ internal sealed class CatalogEndpoints(ReplicatedState state, BlockingQueries qu
         };
         var view = await context.Access.LookAsync(state, context.Aborted).ConfigureAwait(false);
         CatalogPermissions.Require(context.Access, view.Catalog, deregister);
-        await state.ProposeAsync(deregister, context.Aborted).ConfigureAwait(false);
+
+        // A follower may not have seen the instance yet, and would miss its tombstone.
+        await state.BarrierAsync(context.Aborted).ConfigureAwait(false);
+        await state.ProposeAsync(Tombstones.Add(state.View.Catalog, deregister), context.Aborted).ConfigureAwait(false);
         await context.BoolAsync(true).ConfigureAwait(false);
     }
 }

@@ -3,29 +3,30 @@ using Konsul.Mesh.Server.Cluster;
 using Konsul.Mesh.Server.HealthChecks;
 using Konsul.Mesh.Server.Http;
 using Konsul.Mesh.Server.Json;
+using Konsul.Mesh.Server.Workloads;
 using Konsul.Mesh.State.Commands;
 
 namespace Konsul.Mesh.Server.Endpoints;
 
 /// <summary><c>/v1/agent/maintenance</c> and <c>service/maintenance</c>: takes the own node, or one of its services, out and in again.</summary>
-internal sealed class MaintenanceEndpoints(ReplicatedState state) : IEndpoints
+internal sealed class MaintenanceEndpoints(ReplicatedState state, AgentScope scope) : IEndpoints
 {
     public IEnumerable<ApiRoute> Routes =>
     [
-        new ApiRoute("/v1/agent/maintenance").Put(RouteRule.Write(AclResource.Node, state.NodeName), c => SetAsync(c, "")),
+        new ApiRoute("/v1/agent/maintenance").Put(RouteRule.Write(AclResource.Node, state.NodeName), c => SetAsync(c, state.NodeName, "")),
         new ApiRoute("/v1/agent/service/maintenance/", "Missing service ID").Put(RouteRule.Handler, ServiceAsync),
     ];
 
     private Task ServiceAsync(ApiContext context)
     {
         var id = context.Parameter;
-        var service = state.View.Catalog.Instance(state.NodeName, id) ??
+        var service = scope.Service(context, id) ??
             throw ApiException.NotFound($"Unknown service ID \"{JsonValues.Shown(id)}\". Ensure that the service ID is passed, not the service name.");
         context.Access.Require(AclResource.Service, AclAccess.Write, service.Name);
-        return SetAsync(context, id);
+        return SetAsync(context, service.Node, id);
     }
 
-    private async Task SetAsync(ApiContext context, string serviceId)
+    private async Task SetAsync(ApiContext context, string node, string serviceId)
     {
         if (!context.Query.Has("enable"))
             throw ApiException.BadRequest("Missing value for enable");
@@ -34,8 +35,8 @@ internal sealed class MaintenanceEndpoints(ReplicatedState state) : IEndpoints
             : throw ApiException.BadRequest($"Invalid value for enable: \"{JsonValues.Shown(context.Query.Value("enable"))}\"");
         var reason = CheckOutput.Cut(context.Query.Value("reason"), 0);
         Command command = enable
-            ? new Register { Node = state.OwnNode, SkipNodeUpdate = true, Checks = [MaintenanceCheck.Of(state.NodeName, serviceId, reason)] }
-            : new Deregister { Node = state.NodeName, CheckIds = [MaintenanceCheck.IdOf(serviceId)] };
+            ? new Register { Node = new() { Name = node, Address = "" }, SkipNodeUpdate = true, Checks = [MaintenanceCheck.Of(node, serviceId, reason)] }
+            : new Deregister { Node = node, CheckIds = [MaintenanceCheck.IdOf(serviceId)] };
         await state.ProposeAsync(command, context.Aborted).ConfigureAwait(false);
         await context.EmptyAsync().ConfigureAwait(false);
     }

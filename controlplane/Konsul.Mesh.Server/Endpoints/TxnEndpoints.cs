@@ -5,6 +5,7 @@ using Konsul.Mesh.Server.Http;
 using Konsul.Mesh.Server.Queries;
 using Konsul.Mesh.Server.Registration;
 using Konsul.Mesh.Server.Shapes;
+using Konsul.Mesh.Server.Workloads;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Commands;
 using Microsoft.AspNetCore.Http;
@@ -36,7 +37,7 @@ internal sealed class TxnEndpoints(ReplicatedState state, BlockingQueries querie
 
         var result = transaction.Operations.All(o => o.IsRead)
             ? await ReadAsync(context, transaction).ConfigureAwait(false)
-            : await state.TryProposeAsync(transaction, context.Aborted).ConfigureAwait(false);
+            : await state.TryProposeAsync(Tombstones.Add(view.Catalog, transaction), context.Aborted).ConfigureAwait(false);
         if (!result.Success && result.Errors.IsEmpty)
             throw ApiException.Failed(result.Reason);
         var seen = result.Results.Where(r => TransactionPermissions.Sees(context.Sees, r)).ToList();

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Net;
 using System.Net.Security;
 using System.Security.Authentication;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Server.Certificates;
 using Konsul.Mesh.Server.Http;
 
@@ -89,6 +90,7 @@ internal sealed class DatacenterClient(DatacenterDirectory directory, ServerCert
         AllowAutoRedirect = false,
         UseProxy = false,
         UseCookies = false,
+        ConnectCallback = HappyEyeballs.ConnectShuffledAsync,
         ConnectTimeout = ConnectTimeout,
         PooledConnectionLifetime = ConnectionLife,
         KeepAlivePingDelay = PingAfter,

@@ -22,7 +22,6 @@ internal sealed class DatacenterLinks : IAsyncDisposable
 
     private readonly IDisposable _observed;
     private readonly ServerCertificate _certificate;
-    private readonly DatacenterClient _client;
     private readonly List<Rounds> _rounds = [];
 
     public DatacenterLinks(ServerSettings settings, ServerParts parts, ReplicatedState state, ServerCertificate certificate, AgentTokens tokens, CancellationToken closing)
@@ -31,11 +30,11 @@ internal sealed class DatacenterLinks : IAsyncDisposable
         _certificate = certificate;
         Directory = new DatacenterDirectory(settings.Datacenter, parts.Time);
         Directory.NamesChanged += () => state.Store.Touch(Topic.Remote("", ""));
-        _client = new DatacenterClient(Directory, certificate);
-        Relay = new RequestRelay(Directory, _client, tokens, closing);
-        Services = new RemoteServices(Directory, _client, state.Store, parts.Time, log);
+        Client = new DatacenterClient(Directory, certificate);
+        Relay = new RequestRelay(Directory, Client, tokens, closing);
+        Services = new RemoteServices(Directory, Client, state.Store, parts.Time, log);
         Proof = new TrustProof(settings.JoinToken, settings.AclEnabled);
-        Greeter = new DatacenterGreeter(state, Directory, _client, settings.RetryJoinWan, parts.Time, log);
+        Greeter = new DatacenterGreeter(state, Directory, Client, settings.RetryJoinWan, parts.Time, log);
         _rounds.Add(new Rounds("Other datacenters cannot be greeted", Greeter.GreetAllAsync, GreetEvery, parts.Time, log));
         _observed = parts.Metrics.ObservableGauge(
             "konsul.datacenter.up", "", "1 while a server of another datacenter answers.", ["datacenter"],
@@ -45,11 +44,13 @@ internal sealed class DatacenterLinks : IAsyncDisposable
         Primary = new PrimaryAuthority(settings, Directory, Proof, parts.Time);
         var roots = new PrimaryRoots(state, Primary, parts.Time, log);
         _rounds.Add(new Rounds("The primary datacenter's roots cannot be followed", roots.FollowAsync, FollowEvery, parts.Time, log));
-        Records = new PrimaryRecords(state, Directory, _client, settings.PrimaryDatacenter, parts.Time);
+        Records = new PrimaryRecords(state, Directory, Client, settings.PrimaryDatacenter, parts.Time);
         _rounds.Add(new Rounds("The primary datacenter's config entries and tokens cannot be followed", Records.FollowAsync, FollowRecordsEvery, parts.Time, log));
     }
 
     public DatacenterDirectory Directory { get; }
+
+    public DatacenterClient Client { get; }
 
     public RequestRelay Relay { get; }
 
@@ -71,7 +72,7 @@ internal sealed class DatacenterLinks : IAsyncDisposable
     {
         try
         {
-            using var answer = await _client.SendAsync(
+            using var answer = await Client.SendAsync(
                 datacenter, server => new HttpRequestMessage(HttpMethod.Post, $"https://{server}{NamesPath}") { Content = new ReadOnlyMemoryContent(query) },
                 cancellationToken).ConfigureAwait(false);
             return await DatacenterClient.ReadAsync(answer, cancellationToken).ConfigureAwait(false);
@@ -95,6 +96,6 @@ internal sealed class DatacenterLinks : IAsyncDisposable
         await Services.DisposeAsync().ConfigureAwait(false);
         _observed.Dispose();
         Primary?.Dispose();
-        _client.Dispose();
+        Client.Dispose();
     }
 }

@@ -9,9 +9,11 @@ namespace Konsul.Mesh.Server.HealthChecks;
 internal static class AliasFollower
 {
     /// <summary>The aliases on a node whose status is no longer that of their target.</summary>
-    public static IEnumerable<CheckUpdate> Stale(CatalogView catalog, string node)
+    public static IEnumerable<CheckUpdate> Stale(CatalogView catalog, string node) => Stale(catalog, catalog.Checks(node));
+
+    public static IEnumerable<CheckUpdate> Stale(CatalogView catalog, IEnumerable<HealthCheck> checks)
     {
-        foreach (var check in catalog.Checks(node))
+        foreach (var check in checks)
         {
             if (check.Type != CheckKind.Alias)
                 continue;
@@ -31,6 +33,12 @@ internal static class AliasFollower
             return new ProbeResult(CheckStatus.Critical, $"Node {node} could not be found");
 
         var targets = catalog.ChecksOf(node, service).Where(c => c.CheckId != alias.CheckId || c.Node != alias.Node).ToList();
+        if (node == alias.Node && service.Length > 0)
+        {
+            // The node's liveness applies to both already. Copying it would take a working sidecar out when a server stops.
+            targets.RemoveAll(c => c.CheckId == LivenessChecks.NodeCheckId && c.Status != CheckStatus.Passing);
+        }
+
         return targets.MaxBy(c => c.Status) switch
         {
             null => new ProbeResult(CheckStatus.Passing, "No checks found."),

@@ -1,6 +1,7 @@
 using Grpc.Core;
 using Grpc.Net.Client;
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Server.HealthChecks;
 
@@ -13,6 +14,7 @@ internal sealed class GrpcProbe : IProbe
         if (!GrpcTarget.TryParse(definition.Grpc, out var target))
             return new ProbeResult(CheckStatus.Critical, $"gRPC check: \"{definition.Grpc}\" is not host:port[/service]");
         var handler = GrpcChannel.CreateDefaultHandler();
+        handler.ConnectCallback = HappyEyeballs.ConnectAsync;
         if (definition.GrpcUseTls)
             handler.SslOptions = ProbeTls.Options(definition, target.Address.Host);
         using var channel = GrpcChannel.ForAddress(

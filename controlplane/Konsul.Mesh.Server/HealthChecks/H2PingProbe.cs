@@ -3,6 +3,7 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Server.HealthChecks;
 
@@ -32,10 +33,9 @@ internal sealed class H2PingProbe : IProbe
     {
         var definition = check.Definition;
         var target = TargetAddress.Parse(definition.H2Ping!);
-        using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
         try
         {
-            await socket.ConnectAsync(target.Host, target.Port, cancellationToken).ConfigureAwait(false);
+            using var socket = await HappyEyeballs.ConnectAsync(target.Host, target.Port, cancellationToken).ConfigureAwait(false);
             using var plain = new NetworkStream(socket);
             if (definition.H2PingPlain)
                 return await PingAsync(plain, target, cancellationToken).ConfigureAwait(false);

@@ -107,7 +107,7 @@ internal sealed class HealthCheckService : IAsyncDisposable
                 await _changed.WaitAsync(_stopping.Token).ConfigureAwait(false);
                 var catalog = _state.View.Catalog;
                 var node = catalog.Node(_node);
-                Compare(catalog.Checks(_node).Where(c => _isReachable(c, node)), recovered);
+                Compare(catalog.Checks(_node).Where(c => !WorkloadChecks.IsMonitored(c) && _isReachable(c, node)), recovered);
                 recovered = false;
                 await _reporter.ReportAsync([.. AliasFollower.Stale(catalog, _node)], _stopping.Token).ConfigureAwait(false);
             }

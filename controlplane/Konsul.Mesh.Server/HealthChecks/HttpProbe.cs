@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Security;
 using System.Text;
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Server.HealthChecks;
 
@@ -116,6 +117,7 @@ internal sealed class HttpProbe : IProbe, IDisposable
     {
         AllowAutoRedirect = false,
         UseCookies = false,
+        ConnectCallback = HappyEyeballs.ConnectAsync,
         UseProxy = false,
         MaxResponseHeadersLength = 64,
         ActivityHeadersPropagator = null,

@@ -22,27 +22,33 @@ internal sealed class LivenessCare : IAsyncDisposable
     private readonly LeaderTenure _tenure;
     private readonly SidecarLiveness _sidecars;
     private readonly Func<IReadOnlySet<string>> _alive;
-    private readonly Func<CancellationToken, Task<IReadOnlySet<ProxyKey>>>? _connected;
+    private readonly WorkloadLiveness _workloads;
+    private readonly Func<CancellationToken, Task<IReadOnlySet<ProxyKey>?>> _connected;
     private readonly TimeSpan _grace;
     private readonly CheckReporter _reporter;
     private readonly TimeProvider _time;
     private readonly ILogger _log;
     private Task _loop = Task.CompletedTask;
+    private long _observingSince;
+    private long? _lastObserved;
 
     /// <param name="state">With its log attached.</param>
     /// <param name="servers">The nodes of servers.</param>
+    /// <param name="workloads">The self-registered instances.</param>
     /// <param name="alive">Names of the servers that were heard of lately; asked while this server leads.</param>
-    /// <param name="connected">All sidecars that hold a stream; null where the servers cannot ask each other.</param>
+    /// <param name="connected">The streams and heartbeats of all servers; null while they are not known.</param>
     /// <param name="grace">How long a new leader only listens.</param>
     /// <param name="reporter">Writes what was found.</param>
     /// <param name="time">The clock.</param>
     /// <param name="log">Says when it cannot go on.</param>
     public LivenessCare(
-        ReplicatedState state, ServerNodes servers, Func<IReadOnlySet<string>> alive, Func<CancellationToken, Task<IReadOnlySet<ProxyKey>>>? connected,
+        ReplicatedState state, ServerNodes servers, WorkloadChecks workloads,
+        Func<IReadOnlySet<string>> alive, Func<CancellationToken, Task<IReadOnlySet<ProxyKey>?>> connected,
         TimeSpan grace, CheckReporter reporter, TimeProvider time, ILogger<LivenessCare> log)
     {
         (_state, _servers, _alive, _connected, _grace, _reporter, _time, _log) = (state, servers, alive, connected, grace, reporter, time, log);
         (_tenure, _sidecars) = (new LeaderTenure(state, time), new SidecarLiveness(time));
+        _workloads = new WorkloadLiveness(workloads, time);
     }
 
     public void Start() => _loop = Task.Run(RunAsync);
@@ -62,10 +68,10 @@ internal sealed class LivenessCare : IAsyncDisposable
             while (true)
             {
                 await Task.Delay(LookEvery, _time, _stopping.Token).ConfigureAwait(false);
-                if (_tenure.Elapsed() is { } led)
-                    await LookAsync(led).ConfigureAwait(false);
+                if (_tenure.Elapsed() is not null)
+                    await LookAsync().ConfigureAwait(false);
                 else
-                    _sidecars.Forget();
+                    _lastObserved = null;
             }
         }
         catch (OperationCanceledException) when (_stopping.IsCancellationRequested)
@@ -81,30 +87,46 @@ internal sealed class LivenessCare : IAsyncDisposable
     /// <summary>Looks once and does nothing about it: the first look is long, for its code is new, and clients of a new leader would wait meanwhile.</summary>
     private async Task RehearseAsync()
     {
-        if (_connected is not null)
-            _sidecars.Look(_state.View.Catalog, await _connected(_stopping.Token).ConfigureAwait(false), TimeSpan.Zero);
+        if (await _connected(_stopping.Token).ConfigureAwait(false) is { } connected)
+            _sidecars.Look(_state.View.Catalog, connected, TimeSpan.Zero);
         _sidecars.Forget();
     }
 
-    private async Task LookAsync(TimeSpan led)
+    private async Task LookAsync()
     {
-        if (led >= _grace)
+        var before = _state.View.Catalog;
+        var connected = await _connected(_stopping.Token).ConfigureAwait(false);
+        if (_tenure.Elapsed() >= _grace)
         {
             var catalog = _state.View.Catalog;
             await _reporter.ReportAsync([.. NodeLiveness.Stale(catalog, _servers.In(catalog), _alive())], _stopping.Token).ConfigureAwait(false);
         }
 
-        if (_connected is null)
+        if (connected is null || _tenure.Elapsed() is not { } led)
             return;
-        var connected = await _connected(_stopping.Token).ConfigureAwait(false);
-        var (missing, stale) = _sidecars.Look(_state.View.Catalog, connected, led);
-        foreach (var node in missing.GroupBy(c => c.Node, StringComparer.Ordinal))
+
+        // Silence counts only while this server listened: not before its term, nor while it was paused or lacked reports.
+        if (_lastObserved is not { } last || _time.GetElapsedTime(last) is var gap && (gap > led || gap >= WorkloadLiveness.CriticalAfter))
         {
-            foreach (var some in node.Chunk(MostAtOnce))
-                await _reporter.ProposeAsync(Registration(node.Key, some), _stopping.Token).ConfigureAwait(false);
+            _observingSince = _time.GetTimestamp();
+            _sidecars.Forget();
+            _workloads.Reset();
         }
 
-        foreach (var some in stale.Chunk(MostAtOnce))
+        _lastObserved = _time.GetTimestamp();
+        var (critical, reaped) = _workloads.Evaluate(before, connected);
+        foreach (var dead in reaped)
+            _log.LogInformation("Reaping {ServiceId} on node {Node}: no heartbeat", dead.ServiceIds[0], dead.Node);
+        foreach (var some in reaped.Concat(_workloads.EmptyNodes(_state.View.Catalog)).Chunk(MostAtOnce))
+            await _reporter.ProposeAsync(new Batch { Commands = [.. some] }, _stopping.Token).ConfigureAwait(false);
+
+        var (missing, stale) = _sidecars.Look(_state.View.Catalog, connected, _time.GetElapsedTime(_observingSince));
+        var registrations = missing.GroupBy(c => c.Node, StringComparer.Ordinal)
+            .SelectMany(node => node.Chunk(MostAtOnce).Select(some => Registration(node.Key, some)));
+        foreach (var some in registrations.Chunk(MostAtOnce))
+            await Task.WhenAll(some.Select(r => _reporter.ProposeAsync(r, _stopping.Token))).ConfigureAwait(false);
+
+        foreach (var some in stale.Concat(critical).Chunk(MostAtOnce))
             await _reporter.ReportAsync(some, _stopping.Token).ConfigureAwait(false);
     }
 

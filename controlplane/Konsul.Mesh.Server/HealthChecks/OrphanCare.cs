@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Konsul.Mesh.Raft.Host;
 using Konsul.Mesh.Server.Cluster;
 using Microsoft.Extensions.Logging;
@@ -14,9 +15,10 @@ internal sealed class OrphanCare : IAsyncDisposable
     private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(1);
 
     private readonly CancellationTokenSource _stopping = new();
-    private readonly Dictionary<string, HealthCheckService> _caredFor = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, HealthCheckService> _caredFor = new(StringComparer.Ordinal);
     private readonly ReplicatedState _state;
     private readonly ServerNodes _servers;
+    private readonly WorkloadChecks _workloads;
     private readonly LeaderTenure _tenure;
     private readonly Func<IReadOnlySet<string>> _alive;
     private readonly Func<string, HealthCheckService> _begin;
@@ -28,15 +30,21 @@ internal sealed class OrphanCare : IAsyncDisposable
 
     /// <param name="state">With its log attached.</param>
     /// <param name="servers">The nodes of servers; others have nobody who runs their checks, as in Consul.</param>
+    /// <param name="workloads">Checks that were added to self-registered instances are run here too.</param>
     /// <param name="alive">Names of the servers that are not dead; asked while this server leads.</param>
     /// <param name="begin">Makes what runs the checks of a node.</param>
     /// <param name="grace">How long a new leader only listens, so that it knows who is dead.</param>
     /// <param name="time">The clock.</param>
     /// <param name="log">Says whose checks are run.</param>
     public OrphanCare(
-        ReplicatedState state, ServerNodes servers, Func<IReadOnlySet<string>> alive, Func<string, HealthCheckService> begin, TimeSpan grace,
+        ReplicatedState state, ServerNodes servers, WorkloadChecks workloads,
+        Func<IReadOnlySet<string>> alive, Func<string, HealthCheckService> begin, TimeSpan grace,
         TimeProvider time, ILogger<OrphanCare> log) =>
-        (_state, _servers, _alive, _begin, _grace, _time, _log, _tenure) = (state, servers, alive, begin, grace, time, log, new LeaderTenure(state, time));
+        (_state, _servers, _workloads, _alive, _begin, _grace, _time, _log, _tenure) =
+            (state, servers, workloads, alive, begin, grace, time, log, new LeaderTenure(state, time));
+
+    /// <summary>The TTL timers of a node whose checks are run here; null for any other.</summary>
+    public TtlExpiry? TtlOf(string node) => _caredFor.GetValueOrDefault(node)?.Ttl;
 
     public void Start()
     {
@@ -79,23 +87,24 @@ internal sealed class OrphanCare : IAsyncDisposable
     /// <summary>The nodes to look after; none while this server does not lead, or not for long enough.</summary>
     private HashSet<string> Orphans()
     {
-        if (_tenure.Elapsed() is not { } led || led < _grace)
+        if (_tenure.Elapsed() is not { } led)
             return [];
-        var alive = _alive();
-        return [.. _servers.In(_state.View.Catalog).Where(n => n != _state.NodeName && !alive.Contains(n))];
+        var (alive, catalog) = (_alive(), _state.View.Catalog);
+        var dead = _servers.In(catalog).Where(n => led >= _grace && n != _state.NodeName && !alive.Contains(n));
+        return [.. dead, .. _workloads.NodesToProbe(catalog)];
     }
 
     private async Task SetAsync(HashSet<string> orphans)
     {
         foreach (var (node, checks) in _caredFor.Where(c => !orphans.Contains(c.Key)).ToList())
         {
-            _caredFor.Remove(node);
+            _caredFor.TryRemove(node, out _);
             await checks.DisposeAsync().ConfigureAwait(false);
         }
 
         foreach (var node in orphans.Where(n => !_caredFor.ContainsKey(n)))
         {
-            _log.LogWarning("The server of node {Node} is gone: its checks are run from here", node);
+            _log.LogInformation("Running the checks of node {Node}, which has no live server", node);
             var checks = _caredFor[node] = _begin(node);
             checks.Start();
         }

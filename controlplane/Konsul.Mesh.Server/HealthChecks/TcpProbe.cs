@@ -2,6 +2,7 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Server.HealthChecks;
 
@@ -14,10 +15,9 @@ internal sealed class TcpProbe(Func<HealthCheck, int> portOf) : IProbe
         var target = TargetAddress.Parse(check.Definition.Tcp);
         if (target.Port == 0)
             target = target with { Port = portOf(check) };
-        using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
         try
         {
-            await socket.ConnectAsync(target.Host, target.Port, cancellationToken).ConfigureAwait(false);
+            using var socket = await HappyEyeballs.ConnectAsync(target.Host, target.Port, cancellationToken).ConfigureAwait(false);
             if (check.Definition.TcpUseTls)
             {
                 var tls = new SslStream(new NetworkStream(socket));

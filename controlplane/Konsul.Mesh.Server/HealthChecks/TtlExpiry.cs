@@ -33,7 +33,8 @@ internal sealed class TtlExpiry(CheckScheduler scheduler, CheckReporter reporter
         scheduler.Set(Key(check), check.Definition.Ttl, () => _ = ExpireAsync(check));
     }
 
-    private Task ExpireAsync(HealthCheck check) => current(check) is { } now && now.Type == CheckKind.Ttl && now.Status != CheckStatus.Critical
+    private Task ExpireAsync(HealthCheck check) => current(check) is { } now && now.Type == CheckKind.Ttl && !WorkloadChecks.IsMonitored(now)
+        && now.Status != CheckStatus.Critical
         ? reporter.ReportAsync(
             now, CheckStatus.Critical, $"TTL expired: no report for {DurationText.Format(now.Definition.Ttl)}. Last output: {now.Output}", stopping)
         : Task.CompletedTask;

@@ -7,8 +7,8 @@ namespace Konsul.Mesh.Server.Snapshots;
 /// <summary>Sends a state through the log, piece by piece, and has every server take it at the same index.</summary>
 internal sealed class SnapshotRestore(ReplicatedState state)
 {
-    /// <summary>Bytes of a piece; base64 makes a third more of them, which stays below what a command may hold.</summary>
-    private const int PieceBytes = 1024 * 1024;
+    /// <summary>Bytes of a piece; base64 makes a third more of them, which stays below the 1 MiB of a command on etcd.</summary>
+    private const int PieceBytes = 512 * 1024;
 
     public async Task RunAsync(Stream snapshot, CancellationToken cancellation)
     {

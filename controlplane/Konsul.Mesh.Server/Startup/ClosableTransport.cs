@@ -1,9 +1,9 @@
 using System.Net;
 using System.Net.Sockets;
 using Konsul.Mesh.Server.Http;
+using Konsul.Mesh.Server.Http.Protection;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
-using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 
 namespace Konsul.Mesh.Server.Startup;
@@ -16,21 +16,21 @@ internal sealed class ClosableTransport : IConnectionListenerFactory
     /// <summary>Of a port on which there is always somebody new.</summary>
     private const int MostLooks = 1000;
 
-    private readonly SocketTransportFactory _factory;
+    private readonly LimitedTransport _factory;
     private readonly ConnectionDrain _clients;
     private readonly TimeProvider _time;
     private readonly Lock _lock = new();
     private readonly List<IConnectionListener> _listeners = [];
     private readonly List<Socket> _sockets = [];
 
-    public ClosableTransport(IOptions<SocketTransportOptions> options, ILoggerFactory loggers, ConnectionDrain clients, TimeProvider time)
+    public ClosableTransport(IOptions<SocketTransportOptions> options, LimitedTransport sockets, ConnectionDrain clients, TimeProvider time)
     {
         (_clients, _time) = (clients, time);
         options.Value.CreateBoundListenSocket = Bind;
 
         // Nothing here blocks a thread, so an answer is sent by who has made it, and a request begins on the thread that has read it.
         options.Value.UnsafePreferInlineScheduling = true;
-        _factory = new SocketTransportFactory(options, loggers);
+        _factory = sockets;
     }
 
     public async ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default)

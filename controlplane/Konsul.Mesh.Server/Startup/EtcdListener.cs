@@ -3,7 +3,9 @@ using Konsul.Mesh.Etcd.Protocol;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Server.EtcdGateway;
+using Konsul.Mesh.Server.Http.Protection;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Hosting.Server.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
@@ -25,10 +27,12 @@ internal sealed class EtcdListener : IAsyncDisposable
     public int Port { get; private init; }
 
     public static async Task<EtcdListener> StartAsync(
-        HostPort address, ServerParts parts, EtcdFace face, EtcdCaller caller, CancellationToken cancellationToken)
+        HostPort address, ServerParts parts, EtcdFace face, EtcdCaller caller, ProtectionOptions limits, ProtectionMetrics protection,
+        CancellationToken cancellationToken)
     {
         var builder = BareHost.CreateBuilder(parts.Logging);
         builder.Services.AddSingleton(parts.Time);
+        builder.Services.AddSingleton(limits).AddSingleton(protection).AddSingleton<IConnectionListenerFactory, LimitedTransport>();
         builder.Services.AddGrpc(options => options.MaxReceiveMessageSize = MaxMessage);
         builder.WebHost.ConfigureKestrel(kestrel =>
         {

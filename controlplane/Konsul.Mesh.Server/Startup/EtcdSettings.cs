@@ -10,7 +10,10 @@ internal sealed record EtcdSettings(EtcdConnectionOptions Connection, string Pre
     private const int DefaultPort = 2379;
     private const int LongestPassword = 4096;
     private static readonly string[] Names =
-        ["etcd-endpoints", "etcd-user", "etcd-password-file", "etcd-ca-cert", "etcd-cert", "etcd-key", "etcd-prefix"];
+        ["etcd-endpoints", "etcd-user", "etcd-password-file", "etcd-ca-cert", "etcd-cert", "etcd-key", "etcd-prefix", "etcd-compact-after"];
+
+    /// <summary>Zero: never compact.</summary>
+    public TimeSpan CompactAfter { get; init; } = TimeSpan.FromMinutes(5);
 
     /// <summary>Null: the log is not in etcd.</summary>
     /// <exception cref="StartupException">Usage (64): options that contradict each other; 65: a file that is missing or wrong.</exception>
@@ -45,7 +48,10 @@ internal sealed record EtcdSettings(EtcdConnectionOptions Connection, string Pre
                 TrustedRoots = tls.TrustedRoots,
                 ClientCertificate = tls.ClientCertificate,
             };
-            return new EtcdSettings(connection, PrefixOf(values.TextOrNull("etcd-prefix") ?? $"/konsul/{datacenter}/"));
+            return new EtcdSettings(connection, PrefixOf(values.TextOrNull("etcd-prefix") ?? $"/konsul/{datacenter}/"))
+            {
+                CompactAfter = values.Duration("etcd-compact-after"),
+            };
         }
         catch (EtcdException e)
         {

@@ -2,6 +2,7 @@ using System.Net;
 using Konsul.Mesh.Discovery;
 using Konsul.Mesh.Dns;
 using Konsul.Mesh.Hosting.Lifecycle;
+using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.Raft.Host;
@@ -27,7 +28,7 @@ namespace Konsul.Mesh.Server.Startup;
 /// One server, put together and taken apart again. Order of start: listeners, which answer that nobody leads; the cluster and the log; own
 /// node, CA, health checks; ready when all of that is. The end is the reverse: nobody is cut off from what still answers.
 /// </summary>
-internal sealed class KonsulServer : IAsyncDisposable
+internal sealed partial class KonsulServer : IAsyncDisposable
 {
     private readonly Stack<IAsyncDisposable> _parts = new();
     private readonly StateStore _store = new();
@@ -36,6 +37,10 @@ internal sealed class KonsulServer : IAsyncDisposable
     private readonly AgentTokens _tokens = new();
     private readonly CancellationToken _forced;
     private readonly TaskCompletionSource _entered = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly WorkloadChecks _workloads = new();
+    private readonly Heartbeats _heartbeats;
+    private IServerPeers? _peers;
+    private OrphanCare? _orphans;
     private ServerListeners? _listeners;
     private IReplicatedLog? _log;
     private ServerLog? _serverLog;
@@ -51,6 +56,7 @@ internal sealed class KonsulServer : IAsyncDisposable
     private KonsulServer(ServerSettings settings, ServerParts parts)
     {
         (_settings, _forced) = (settings, parts.Drain.Forced);
+        _heartbeats = new Heartbeats(parts.Time);
         _clients = Own(new ConnectionDrain(parts.Time));
         foreach (var (name, token) in settings.OwnTokens)
             _tokens.TrySet(name, token);
@@ -163,7 +169,8 @@ internal sealed class KonsulServer : IAsyncDisposable
         var issuer = new LeafIssuer(
             authority, identity.Datacenter, Certificates, limiter, parts.Mesh.Ca, parts.Time, loggers.CreateLogger<LeafIssuer>());
         var certificate = Own(new ServerCertificate(
-            issuer, _settings.Grpc.ToEndPoint().Address, parts.Random, parts.Time, loggers.CreateLogger<ServerCertificate>()));
+            issuer, _settings.Grpc.ToEndPoint().Address, _settings.Advertise ?? _settings.Grpc.Host,
+            parts.Random, parts.Time, loggers.CreateLogger<ServerCertificate>()));
         var peers = Own(new ServerPeerIdentity(issuer, authority, parts.Random, parts.Time, loggers.CreateLogger<ServerPeerIdentity>()));
         var links = Own(new DatacenterLinks(_settings, parts, state, certificate, _tokens, _clients.Closing));
         Own(parts.Mesh.Ca.ObserveRootExpiry(() => authority.IsOpen ? issuer.RootNotAfter - parts.Time.GetUtcNow() : null));
@@ -177,12 +184,14 @@ internal sealed class KonsulServer : IAsyncDisposable
                 DefaultAllow = _settings.DefaultIntention == IntentionAction.Allow,
             },
             parts.Time, loggers, links.Services);
-        var spread = new TrustSpread(
-            state, authority, discovery, c => _membership?.AskAllAsync(ClusterHost.TrustCall, default, c) ?? Task.FromResult<IReadOnlyList<ReadOnlyMemory<byte>>>([]));
+        var spread = new TrustSpread(state, authority, discovery, c => CallPeersAsync(ClusterHost.TrustCall, default, c));
         var roots = new RootMaker(state, authority, _settings.KekFile, links.Primary, parts.Time, loggers.CreateLogger<RootMaker>());
         Own(new CertificateObservation(state, certificate, parts.Mesh.Ca, parts.Time));
         var deadlines = _deadlines = new DeadlineService(state, parts.Time, loggers.CreateLogger<DeadlineService>());
-        var log = _serverLog = Own(new ServerLog(_settings, parts, new ClusterHost(state, _settings.KekFile, discovery, deadlines, spread.Own)));
+        var ttl = new TtlRouter(
+            state, node => node == state.NodeName ? _checks?.Ttl : _orphans?.TtlOf(node), (body, c) => CallPeersAsync(ClusterHost.TtlCall, body, c));
+        var host = new ClusterHost(state, _settings.KekFile, discovery, deadlines, spread.Own, _heartbeats, ttl);
+        var log = _serverLog = Own(new ServerLog(_settings, parts, host));
         Declared = Own(new DeclaredRegistration(state, parts.Declared, _settings.DataDirectory, loggers.CreateLogger<DeclaredRegistration>()));
         var checks = _checks = Own(new HealthCheckService(state, state.NodeName, MayRun, parts.Time, parts.Random, loggers, runScripts: true));
         bool MayRun(HealthCheck check, Node? node) =>
@@ -193,17 +202,20 @@ internal sealed class KonsulServer : IAsyncDisposable
         var acl = new AclResolver(state, aclSettings, identity.Datacenter, parts.Time, loggers.CreateLogger<AclResolver>());
         var callers = new CallerIdentity(state, certificate, acl);
         var api = Api = BuildApi(
-            parts, identity, state, acl, issuer, checks, discovery, deadlines, links, authority,
+            parts, identity, state, acl, issuer, ttl, host, discovery, deadlines, links, authority,
             new CaEndpoints(state, roots, spread, _settings.Ca, parts.Time));
         Wire.V1.Discovery.DiscoveryBase streams = acl.Enabled ? new GuardedDiscovery(discovery, callers) : discovery;
         var protection = new ProtectionMetrics(parts.Metrics);
-        var connections = new ConnectionLimit(_settings.Protection.MaxConnectionsPerClient, protection, parts.Time);
         var gate = new RequestGate(_settings.Protection, () => state.Log.Status.Role == LogRole.Leader, protection, parts.Time, loggers.CreateLogger<RequestGate>());
         _listeners = Own(await ServerListeners.StartAsync(
-            _settings, parts, certificate, connections, gate, api, new CertificatesService(issuer, callers), streams, _clients, cancellationToken).ConfigureAwait(false));
+            _settings, parts, certificate, protection, gate, api, new CertificatesService(issuer, callers), streams, _clients, cancellationToken).ConfigureAwait(false));
 
         if (_settings.EtcdFace is { } etcdFace)
-            _etcdListener = Own(await EtcdListener.StartAsync(etcdFace, parts, _etcd!, new EtcdCaller(acl), cancellationToken).ConfigureAwait(false));
+        {
+            _etcdListener = Own(await EtcdListener.StartAsync(
+                etcdFace, parts, _etcd!, new EtcdCaller(acl), _settings.Protection, protection, cancellationToken).ConfigureAwait(false));
+        }
+
         _dns = StartDns(parts, identity, acl, links);
 
         // Taken apart first: streams would hold the listeners open.
@@ -229,16 +241,18 @@ internal sealed class KonsulServer : IAsyncDisposable
             state.Detach();
         }
 
-        Func<IReadOnlySet<string>> Alive(TimeSpan within) => log.Node is null ? audit.Alive : () => membership.Alive(within);
-        var care = Own(new OrphanCare(
-            state, new ServerNodes(identity.IsServers), Alive(AutopilotPlan.DeadAfter),
+        var others = _peers = log.Node is { } raft
+            ? new RaftPeers(state, raft)
+            : new EtcdPeers(state, log.Etcd!, (request, c) => links.Client.SendToAsync(identity.Datacenter, request, c), parts.Time);
+        var care = _orphans = Own(new OrphanCare(
+            state, new ServerNodes(identity.IsServers), _workloads, () => others.Alive(AutopilotPlan.DeadAfter),
             node => new HealthCheckService(state, node, CheckReach.FromElsewhere, parts.Time, parts.Random, loggers),
-            log.Node is null ? 3 * StateAudit.EveryInEtcd : AutopilotPlan.DeadAfter, parts.Time, loggers.CreateLogger<OrphanCare>()));
+            AutopilotPlan.DeadAfter, parts.Time, loggers.CreateLogger<OrphanCare>()));
         var rotation = Own(new RootRotation(state, authority, roots, spread, Certificates, parts.Time, loggers.CreateLogger<RootRotation>()));
-        var connected = new ConnectedSidecars(discovery, membership, parts.Time);
+        var connected = new ConnectedSidecars(discovery, _heartbeats, others, parts.Time, loggers.CreateLogger<ConnectedSidecars>());
         var liveness = Own(new LivenessCare(
-            state, new ServerNodes(identity.IsServers), Alive(LivenessCare.DeadAfter), log.Node is null ? null : connected.AskAsync,
-            log.Node is null ? 3 * StateAudit.EveryInEtcd : LivenessCare.DeadAfter, new CheckReporter(state, loggers.CreateLogger<CheckReporter>()), parts.Time,
+            state, new ServerNodes(identity.IsServers), _workloads, () => others.Alive(LivenessCare.DeadAfter), connected.AskAsync,
+            LivenessCare.DeadAfter, new CheckReporter(state, loggers.CreateLogger<CheckReporter>()), parts.Time,
             loggers.CreateLogger<LivenessCare>()));
         var bootstrap = new AuthorityBootstrap(
             state, _settings.KekFile, Certificates, links.Primary, membership.IsAlone, membership.AskForKeyAsync, parts.Time, loggers.CreateLogger<AuthorityBootstrap>());
@@ -283,77 +297,18 @@ internal sealed class KonsulServer : IAsyncDisposable
         }
     }
 
+    /// <summary>The responses of those other servers that respond.</summary>
+    private async Task<IReadOnlyList<ReadOnlyMemory<byte>>> CallPeersAsync(ushort kind, ReadOnlyMemory<byte> body, CancellationToken cancellation)
+    {
+        var responses = _peers is null ? [] : await _peers.CallEachAsync(kind, body, cancellation).ConfigureAwait(false);
+        return [.. responses.Select(r => r.Response).Where(r => !r.IsEmpty)];
+    }
+
     private ServerAddresses AddressesOf(ServerIdentity identity) => new(
         identity.NodeName,
-        new IPEndPoint(_settings.Advertise ?? AdvertisedAddress.Of(_settings.Raft), _settings.Raft.Port).ToString(),
-        new IPEndPoint(identity.Address, HttpPort).ToString(),
-        new IPEndPoint(_settings.Advertise ?? AdvertisedAddress.Of(_settings.Grpc), GrpcPort).ToString());
-
-    private ApiMiddleware BuildApi(
-        ServerParts parts, ServerIdentity identity, ReplicatedState state, IAclResolver acl, LeafIssuer issuer, HealthCheckService checks, DiscoveryService discovery,
-        DeadlineService ends, DatacenterLinks links, AuthorityHolder authority, CaEndpoints ca)
-    {
-        _leave = new GracefulLeave(state, parts.Drain, _settings.DrainTimeout, parts.Time, parts.Logging.Factory.CreateLogger<GracefulLeave>());
-        var settings = new ApiSettings(identity.Datacenter) { Tokens = _tokens, Links = links };
-        var (members, answers, scripts) = (new MemberList(state, identity), new AnswerCache(), _settings.EnableScriptChecks);
-        var metrics = new HttpApiMetrics(parts.Metrics);
-        var deadlines = new SharedDeadlines(parts.Time);
-        var queries = new BlockingQueries(state, metrics, deadlines, parts.Random, _clients.Closing);
-        var leaves = Own(new LeafStore(issuer, deadlines, () => state.View.Index, parts.Random, parts.Time, _clients.Closing));
-        state.Changed += leaves.Follow;
-        var renewal = new SessionRenewal(state, ends, parts.Time);
-        var aclApi = new AclApi(state, queries, acl);
-        _etcd = Own(new EtcdFace(state, renewal));
-        Task ReloadAsync(CancellationToken c) => parts.Reload() is { } refused ? throw ApiException.Failed(refused) : Declared.EnsureAsync(c);
-        IEndpoints[] endpoints =
-        [
-            new AgentEndpoints(state, identity, members, new AgentPorts(() => _listeners?.GrpcPort ?? 0, scripts), ReloadAsync, parts.Time),
-            new AgentLeaveEndpoints(_leave, state.NodeName),
-            new AgentServiceEndpoints(state, queries, identity, scripts),
-            new AgentCheckEndpoints(state, checks.Ttl, scripts),
-            new AgentHealthEndpoints(state, identity),
-            new AgentTokenEndpoints(settings, acl, state.NodeName),
-            new AclEndpoints(aclApi, state, settings, _settings.DataDirectory, parts.Time),
-            new AclTokenEndpoints(aclApi, acl, settings, state.NodeName, parts.Time),
-            new AclPolicyEndpoints(aclApi),
-            new AclRoleEndpoints(aclApi),
-            new AuthMethodEndpoints(aclApi),
-            new LoginEndpoints(aclApi, identity.Datacenter, parts.Time, parts.Logging.Factory.CreateLogger<LoginEndpoints>()),
-            new MaintenanceEndpoints(state),
-            new JoinEndpoints(state, members),
-            new TelemetryEndpoints(parts.Metrics, parts.Logging, state.NodeName, parts.Time, _clients.Closing),
-            new CatalogEndpoints(state, queries, answers, settings),
-            new HealthEndpoints(queries, answers, state.NodeName),
-            new GatewayEndpoints(queries),
-            new EventEndpoints(state, queries),
-            new CoordinateEndpoints(state, queries, members, settings),
-            new UiEndpoints(queries, settings),
-            new ManualAddressEndpoints(state, identity.Version),
-            new UsageEndpoints(queries, settings),
-            new KvEndpoints(state, queries, _settings.KeyListPolicy),
-            new SessionEndpoints(state, queries, renewal, settings),
-            new TxnEndpoints(state, queries, settings),
-            new EtcdJsonEndpoints(_etcd, parts.Drain.Draining),
-            new IntentionEndpoints(state, queries, _settings.DefaultIntention, parts.Time),
-            new ConfigEndpoints(state, queries, parts.Time),
-            new DiscoveryChainEndpoints(queries, settings),
-            new PreparedQueryEndpoints(state, queries, acl, settings, parts.Random),
-            new ConnectEndpoints(state, queries, leaves, _settings.DefaultIntention),
-            ca,
-            new FederationEndpoints(
-                state, queries, authority, links.Greeter, links.Proof, () => _dns, identity, parts.Time, parts.Logging.Factory.CreateLogger<FederationEndpoints>()),
-            new StatusEndpoints(state, identity, c => _membership?.HealthAsync(c) ?? Task.FromResult(ClusterHealth.Unknown)),
-            new MeshEndpoints(
-                discovery, (id, c) => _membership?.AskAllAsync(ClusterHost.ProxiesCall, id, c) ?? Task.FromResult<IReadOnlyList<ReadOnlyMemory<byte>>>([])),
-            new RaftEndpoints(state, (id, c) => _membership?.ForgetAsync(id, c) ?? throw ApiException.Failed("No cluster leader")),
-            new AutopilotEndpoints(state, cancellation => _membership?.HealthAsync(cancellation) ?? Task.FromResult(ClusterHealth.Unknown)),
-            new SnapshotEndpoints(state, identity.Version, _settings.DataDirectory),
-            new ProbeEndpoints(parts.Metrics, parts.Readiness, parts.Drain),
-        ];
-        return new ApiMiddleware(
-            new ApiRouter(endpoints.SelectMany(e => e.Routes)), settings, acl, metrics, _entered.Task, parts.Time,
-            parts.Logging.Factory.CreateLogger<ApiMiddleware>());
-    }
+        new HostPort(AdvertisedAddress.OfRaft(_settings), _settings.Raft.Port).ToString(),
+        new HostPort(identity.Address, HttpPort).ToString(),
+        new HostPort(_settings.Advertise ?? AdvertisedAddress.Of(_settings.Grpc), GrpcPort).ToString());
 
     private T Own<T>(T part)
     {

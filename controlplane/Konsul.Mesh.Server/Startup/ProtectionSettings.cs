@@ -12,6 +12,8 @@ internal static class ProtectionSettings
     /// <summary>Those that stand in the server's schema.</summary>
     public static OptionSpec[] Options { get; } =
     [
+        OptionSpec.Integer(
+            "max-connections", "Open connections per HTTP or gRPC listener; more are closed", ProtectionOptions.DefaultMaxConnections, 1),
         OptionSpec.Integer("http-max-conns-per-client", "Open connections of one address to the HTTP port, one more gets a 429; 0: no limit", 200),
         OptionSpec.Choice("request-limits", "What happens to requests beyond the rates: nothing, told in log and metrics, refused", "disabled", "disabled", "permissive", "enforcing"),
         OptionSpec.Integer("read-rate", "Reads per second that this server answers; 0: no limit", 0),
@@ -27,6 +29,7 @@ internal static class ProtectionSettings
     /// <exception cref="StartupException">Usage (64).</exception>
     public static ProtectionOptions From(OptionValues values) => new()
     {
+        MaxConnections = values.Integer("max-connections"),
         MaxConnectionsPerClient = values.Integer("http-max-conns-per-client"),
         Mode = Enum.Parse<RequestLimitMode>(values.Text("request-limits"), ignoreCase: true),
         ReadRate = values.Integer("read-rate"),

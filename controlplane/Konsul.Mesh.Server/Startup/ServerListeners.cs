@@ -38,10 +38,12 @@ internal sealed class ServerListeners : IAsyncDisposable
     public int GrpcPort { get; private init; }
 
     public static async Task<ServerListeners> StartAsync(
-        ServerSettings settings, ServerParts parts, ServerCertificate certificate, ConnectionLimit connections, RequestGate gate, ApiMiddleware api, Wire.V1.Certificates.CertificatesBase certificates,
+        ServerSettings settings, ServerParts parts, ServerCertificate certificate, ProtectionMetrics protection, RequestGate gate, ApiMiddleware api, Wire.V1.Certificates.CertificatesBase certificates,
         Wire.V1.Discovery.DiscoveryBase discovery, ConnectionDrain clients, CancellationToken cancellationToken)
     {
         var builder = BareHost.CreateBuilder(parts.Logging);
+        var connections = new ConnectionLimit(settings.Protection.MaxConnectionsPerClient, protection, parts.Time);
+        builder.Services.AddSingleton(settings.Protection).AddSingleton(protection).AddSingleton<LimitedTransport>();
         builder.Services.AddSingleton<IConnectionListenerFactory, ClosableTransport>();
         builder.Services.AddSingleton(parts.Time);
         builder.Services.AddSingleton(clients);

@@ -131,6 +131,7 @@ internal sealed class ServerLog : IAsyncDisposable
         {
             Connection = etcd.Connection,
             Prefix = etcd.Prefix,
+            CompactAfter = etcd.CompactAfter > TimeSpan.Zero ? etcd.CompactAfter : Timeout.InfiniteTimeSpan,
             NodeId = _settings.NodeName,
             ClusterId = _settings.Datacenter,
             Directory = Path.Combine(_settings.DataDirectory, EtcdFolder),

@@ -29,12 +29,14 @@ internal static class ServerProgram
     private static async Task<int> ServeAsync(ProgramContext context, ServerSettings settings, Func<DeclaredModel> declared)
     {
         var log = context.Logging.Factory.CreateLogger("Konsul.Mesh.Server");
+        foreach (var warning in BootstrapSettings.Warnings(context.Values))
+            log.LogWarning("{Warning}", warning);
         KonsulServer? bound = null;
         using var signals = context.WatchSignals(settings.DrainTimeout, _ => bound?.Declared.FollowAsync());
 
         // Until it is disposed of: time is up only for a drain that somebody holds open.
         using var work = context.Drain.Watch();
-        using var pid = PidFile.Write(context.Values.TextOrNull("pid-file"));
+        using var pid = PidFile.Write(settings.PidFile);
         var server = await KonsulServer.StartAsync(settings, ServerParts.Of(context, declared), context.Drain.Draining, Bound).ConfigureAwait(false);
         await using (server.ConfigureAwait(false))
         {

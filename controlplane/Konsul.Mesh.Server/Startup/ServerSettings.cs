@@ -49,7 +49,7 @@ internal sealed record ServerSettings
     public bool RaftPortIsFree { get; init; }
 
     /// <summary>Where others reach this server; null: derived from what it listens on.</summary>
-    public IPAddress? Advertise { get; init; }
+    public string? Advertise { get; init; }
 
     /// <summary>What is said of this server's node.</summary>
     public ImmutableSortedDictionary<string, string> NodeMeta { get; init; } = ImmutableSortedDictionary<string, string>.Empty;
@@ -100,6 +100,8 @@ internal sealed record ServerSettings
     /// <summary>A directory to remove at the end; null keeps everything.</summary>
     public string? Temporary { get; init; }
 
+    public string? PidFile { get; init; }
+
     /// <exception cref="StartupException">Usage (64): an option that contradicts others, or asks for what does not exist yet.</exception>
     public static ServerSettings From(OptionValues values)
     {
@@ -107,12 +109,12 @@ internal sealed record ServerSettings
         var host = dev ? "127.0.0.1" : "0.0.0.0";
         var datacenter = Named(values.Text("datacenter"), "datacenter");
         var primary = values.TextOrNull("primary-datacenter") is { } named ? Named(named, "primary-datacenter") : datacenter;
-        var node = Named(values.TextOrNull("node-id") ?? HostName(), "node-id");
+        var node = Named(values.TextOrNull("node-id") ?? Names.OfHost(Environment.MachineName), "node-id");
         var token = values.Flag("acl-enabled") ? values.TextOrNull("initial-management-token") : null;
         var ca = Certificates(values);
         var etcd = EtcdSettings.From(values, datacenter);
         var dns = DnsSettings.From(values, host, datacenter, node);
-        var (expect, join) = (values.Integer("bootstrap-expect"), JoinAddresses(values));
+        var (expect, join) = (BootstrapSettings.Expect(values), JoinAddresses(values));
         if (etcd is not null && (expect > 1 || !join.IsEmpty))
             throw Usage("--bootstrap-expect and --retry-join have no place with --log etcd: etcd joins the servers");
         if (expect > 1 && join.IsEmpty)
@@ -159,6 +161,7 @@ internal sealed record ServerSettings
             JoinToken = Join(values),
             DrainTimeout = values.Duration("drain-timeout"),
             Temporary = temporary,
+            PidFile = values.TextOrNull("pid-file"),
         };
     }
 
@@ -176,9 +179,10 @@ internal sealed record ServerSettings
         };
     }
 
-    private static IPAddress? AdvertiseAddress(OptionValues values) => values.TextOrNull("advertise-addr") is not { } text ? null
-        : IPAddress.TryParse(text, out var address) && !address.Equals(IPAddress.Any) && !address.Equals(IPAddress.IPv6Any) ? address
-        : throw Usage($"--advertise-addr: \"{text}\" is not an IP address that others can connect to");
+    private static string? AdvertiseAddress(OptionValues values) => values.TextOrNull("advertise-addr") is not { } text ? null
+        : IPAddress.TryParse(text, out var address) && !AdvertisedAddress.IsWildcard(address) ? address.ToString()
+        : address is null && Uri.CheckHostName(text) == UriHostNameType.Dns ? text
+        : throw Usage($"--advertise-addr: \"{text}\" is not an IP address or a host name that others can connect to");
 
     private static UnixFileMode SocketMode(string octal) => octal.Length is 3 or 4 && octal.All(c => c is >= '0' and <= '7') && Convert.ToInt32(octal, 8) is <= 0x1ff and var mode
         ? (UnixFileMode)mode
@@ -223,13 +227,6 @@ internal sealed record ServerSettings
 
     private static string Named(string name, string option) =>
         Names.CheckName(name) is { } wrong ? throw Usage($"--{option} {wrong}: \"{name}\"") : name;
-
-    /// <summary>The host's name as far as it is a name of ours.</summary>
-    private static string HostName()
-    {
-        var name = new string([.. Environment.MachineName.Select(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '.' ? c : '-')]).Trim('-', '.');
-        return name.Length > 0 ? name : "konsul";
-    }
 
     private static StartupException Usage(string sentence) => new(ExitCode.Usage, sentence);
 }

@@ -4,7 +4,7 @@ using Microsoft.AspNetCore.Http;
 namespace Konsul.Mesh.Hosting.Admin;
 
 /// <summary>Whole small bodies, with their length.</summary>
-internal static class PlainResponse
+public static class PlainResponse
 {
     public static Task WriteAsync(HttpContext context, string text) => WriteAsync(context, "text/plain; charset=utf-8", Encoding.UTF8.GetBytes(text));
 

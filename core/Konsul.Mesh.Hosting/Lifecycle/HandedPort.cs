@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Konsul.Mesh.Net;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -14,6 +15,7 @@ public sealed class HandedPort : IConnectionListenerFactory, IConnectionListener
 {
     private readonly CancellationTokenSource _leaving = new();
     private readonly SocketConnectionContextFactory _connections = new(new SocketConnectionFactoryOptions(), NullLogger.Instance);
+    private readonly DescriptorGuard _descriptors = new();
     private Socket? _socket;
 
     /// <summary>Bound, or inherited; null before that.</summary>
@@ -60,12 +62,22 @@ public sealed class HandedPort : IConnectionListenerFactory, IConnectionListener
             try
             {
                 var accepted = await _socket!.AcceptAsync(_leaving.Token).ConfigureAwait(false);
-                accepted.NoDelay = true;
+                if (!_descriptors.Admits(accepted.SafeHandle))
+                {
+                    accepted.Dispose();
+                    continue;
+                }
+
+                TcpOptions.NoDelay(accepted);
                 return _connections.Create(accepted);
             }
             catch (Exception e) when (e is OperationCanceledException or ObjectDisposedException)
             {
                 return null;
+            }
+            catch (SocketException e) when (e.SocketErrorCode == SocketError.TooManyOpenSockets)
+            {
+                await Task.Delay(TimeSpan.FromMilliseconds(50), TimeProvider.System, CancellationToken.None).ConfigureAwait(false);
             }
             catch (SocketException)
             {

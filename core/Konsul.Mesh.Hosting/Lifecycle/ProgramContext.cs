@@ -91,8 +91,9 @@ public sealed class ProgramContext : IDisposable
 
                 return null;
             }
-            catch (StartupException e)
+            catch (Exception e)
             {
+                // This runs on a timer or in a signal handler, where any exception would abort the process.
                 _log.LogError("The new configuration is refused, the old one is kept: {Reason}", e.Message);
                 return e.Message;
             }

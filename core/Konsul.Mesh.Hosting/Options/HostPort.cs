@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Net;
+using System.Net.Sockets;
 
 namespace Konsul.Mesh.Hosting.Options;
 
@@ -37,19 +38,51 @@ public readonly record struct HostPort(string Host, int Port)
     }
 
     /// <summary>Whether <see cref="ToEndPoint"/> works.</summary>
-    public bool IsListenable => Host is "" or "localhost" || IPAddress.TryParse(Host, out _);
+    public bool IsListenable => !IsName || ResolveLocal() is not null;
 
-    /// <summary>For listening: an IP literal, <c>localhost</c> or any.</summary>
-    /// <exception cref="FormatException">The host is a name; a listener needs an address.</exception>
+    /// <summary>Whether the host takes a DNS lookup.</summary>
+    public bool IsName => Host is not ("" or "localhost") && !IPAddress.TryParse(Host, out _);
+
+    public bool IsLoopback => Host == "localhost" || (IPAddress.TryParse(Host, out var address) && IPAddress.IsLoopback(address));
+
+    /// <summary>For listening: an IP literal, a name of this machine, or any.</summary>
+    /// <exception cref="FormatException">The name has no address on this machine.</exception>
     public IPEndPoint ToEndPoint() => Host switch
     {
         "" => new IPEndPoint(IPAddress.Any, Port),
         "localhost" => new IPEndPoint(IPAddress.Loopback, Port),
         _ when IPAddress.TryParse(Host, out var address) => new IPEndPoint(address, Port),
-        _ => throw new FormatException($"\"{this}\" is not an IP address and port to listen on."),
+        _ => new IPEndPoint(ResolveLocal() ?? throw new FormatException($"\"{Host}\" is not a name of this machine."), Port),
     };
 
     public override string ToString() => Host is not null && Host.Contains(':', StringComparison.Ordinal)
         ? string.Create(CultureInfo.InvariantCulture, $"[{Host}]:{Port}")
         : string.Create(CultureInfo.InvariantCulture, $"{Host}:{Port}");
+
+    /// <summary>The first of the name's addresses that can be bound, IPv4 preferred.</summary>
+    private IPAddress? ResolveLocal()
+    {
+        try
+        {
+            return Dns.GetHostAddresses(Host).OrderBy(a => a.AddressFamily).FirstOrDefault(CanBind);
+        }
+        catch (Exception e) when (e is SocketException or ArgumentException)
+        {
+            return null;
+        }
+    }
+
+    private static bool CanBind(IPAddress address)
+    {
+        try
+        {
+            using var socket = new Socket(address.AddressFamily, SocketType.Dgram, ProtocolType.Udp);
+            socket.Bind(new IPEndPoint(address, 0));
+            return true;
+        }
+        catch (SocketException)
+        {
+            return false;
+        }
+    }
 }

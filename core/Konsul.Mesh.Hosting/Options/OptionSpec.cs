@@ -54,12 +54,12 @@ public sealed record OptionSpec
 
     public static OptionSpec HostPort(string name, string help, string? defaultText = null) => new(name, OptionKind.HostPort, help, defaultText);
 
-    /// <summary>An address to listen on: the host must be an IP literal, <c>localhost</c> or empty.</summary>
+    /// <summary>An address to listen on: the host must be an IP literal, a name of this machine or empty.</summary>
     public static OptionSpec Listen(string name, string help, string? defaultText = null) => HostPort(name, help, defaultText) with
     {
         Check = text => Options.HostPort.TryParse(text, out var address) && address.IsListenable
             ? null
-            : $"must be an IP address and a port to listen on, not \"{text}\"",
+            : $"must be an IP address or a name of this machine, and a port, not \"{text}\"",
     };
 
     public static OptionSpec List(string name, string help, string? defaultText = null) => new(name, OptionKind.List, help, defaultText);

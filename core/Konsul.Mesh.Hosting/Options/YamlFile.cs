@@ -1,5 +1,6 @@
 using Konsul.Mesh.Hosting.Lifecycle;
 using YamlDotNet.Core;
+using YamlDotNet.Core.Events;
 using YamlDotNet.RepresentationModel;
 
 namespace Konsul.Mesh.Hosting.Options;
@@ -8,6 +9,7 @@ namespace Konsul.Mesh.Hosting.Options;
 internal static class YamlFile
 {
     private const int MaxBytes = 1 << 20;
+    private const int MaxDepth = 32;
 
     /// <param name="options">Those that count for this verb.</param>
     /// <param name="others">Those of other verbs: legal, so that programs can share a file, but not used.</param>
@@ -55,6 +57,36 @@ internal static class YamlFile
             ExitCode.Usage, $"{where}: {option.Key} must be {(option.Kind == OptionKind.List ? "a list of words" : "a single value")}"),
     };
 
+    /// <summary>The loader recurses without a limit, and the scanner reports some syntax errors without a position.</summary>
+    private static void CheckSyntax(string text)
+    {
+        var (parser, position, open) = (new Parser(new StringReader(text)), Mark.Empty, new Stack<AnchorName>());
+        try
+        {
+            while (parser.MoveNext())
+            {
+                position = parser.Current!.Start;
+                if (parser.Current is NodeEvent { NestingIncrease: > 0 } collection)
+                {
+                    open.Push(collection.Anchor);
+                }
+                else if (parser.Current is MappingEnd or SequenceEnd)
+                {
+                    open.Pop();
+                }
+
+                if (open.Count > MaxDepth || (parser.Current is AnchorAlias alias && open.Contains(alias.Value)))
+                {
+                    throw new YamlException(position, position, $"more than {MaxDepth} levels of nesting");
+                }
+            }
+        }
+        catch (Exception e) when (e is not YamlException)
+        {
+            throw new YamlException(position, position, "syntax error; look for an unclosed bracket or quote", e);
+        }
+    }
+
     private static bool IsNull(YamlScalarNode scalar) => scalar.Style == ScalarStyle.Plain && scalar.Value is "" or "~" or "null";
 
     private static IEnumerable<KeyValuePair<YamlNode, YamlNode>> Root(string path)
@@ -68,8 +100,10 @@ internal static class YamlFile
             }
 
             using var reader = new StreamReader(file);
+            var text = reader.ReadToEnd();
+            CheckSyntax(text);
             var yaml = new YamlStream();
-            yaml.Load(reader);
+            yaml.Load(new StringReader(text));
             return yaml.Documents.Count switch
             {
                 0 => [],

@@ -8,4 +8,7 @@ public static class LivenessChecks
 
     /// <summary>The type of a sidecar's: whether it holds a discovery stream at any server.</summary>
     public const string SidecarType = "sidecar";
+
+    /// <summary>Followed by the service id, the id of the check by which a self-registering proxy reports on its app.</summary>
+    public const string AppCheckPrefix = "konsul-app:";
 }

@@ -97,7 +97,9 @@ public sealed class DiscoveryClient
             Publish(s => s with { Connected = false, ConnectedSince = null, LastError = reason, Disconnects = s.Disconnects + 1 });
             server = (server + 1) % _options.Servers.Count;
             var rounds = 1 + ((failures - 1) / _options.Servers.Count);
-            var delay = BackoffPolicy.Delay(rounds, _options.Random);
+            
+            // Back off between rounds only: the next server of a round may be healthy.
+            var delay = BackoffPolicy.Delay(failures % _options.Servers.Count == 0 ? rounds : 1, _options.Random);
             _log.Log(
                 BackoffPolicy.LevelOf(failures),
                 "Discovery stream to {Server} ended: {Reason} Next try in {Delay} ms.", address, reason, (int)delay.TotalMilliseconds);
@@ -145,9 +147,14 @@ public sealed class DiscoveryClient
         }
         catch (RpcException e)
         {
+            if (e.StatusCode is StatusCode.NotFound or StatusCode.PermissionDenied)
+            {
+                Publish(s => s with { Denial = e.Status.Detail });
+            }
+
             return $"{e.StatusCode}: {e.Status.Detail}";
         }
-        catch (Exception e) when (e is TimeoutException or OperationCanceledException)
+        catch (Exception e) when (e is TimeoutException or OperationCanceledException or ObjectDisposedException)
         {
             return e.Message;
         }
@@ -190,6 +197,7 @@ public sealed class DiscoveryClient
             ConnectedSince = s.ConnectedSince ?? now,
             LastPush = now,
             LastError = "",
+            Denial = null,
             Version = _session.Snapshot.Version,
             Rejected = s.Rejected + (refusal is null ? 0 : 1),
             FromCache = s.FromCache && refusal is not null,

@@ -30,6 +30,9 @@ public sealed record DiscoveryState
     /// <summary>Why the last stream ended; empty while connected.</summary>
     public string LastError { get; init; } = "";
 
+    /// <summary>Why a server denied this proxy its configuration: it is not registered, or not authorized. Null once it gets one.</summary>
+    public string? Denial { get; init; }
+
     /// <summary>True until a server's answer replaced what came from the cache.</summary>
     public bool FromCache { get; init; }
 

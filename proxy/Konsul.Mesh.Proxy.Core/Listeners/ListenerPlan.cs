@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Net;
+using System.Net.Sockets;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Proxy.Core.Capture;
@@ -82,6 +83,7 @@ internal sealed record ListenerPlan(IReadOnlyList<(string Key, IPEndPoint Addres
 
         string? Add(string name, string address, int port, ListenerModel model)
         {
+            address = address == "localhost" ? "127.0.0.1" : address == "::" && !Socket.OSSupportsIPv6 ? "0.0.0.0" : address;
             if (!IPAddress.TryParse(address, out var ip) || port is < 0 or > IPEndPoint.MaxPort)
             {
                 return $"Listener {name}: {address}:{port} is not an address to listen on.";

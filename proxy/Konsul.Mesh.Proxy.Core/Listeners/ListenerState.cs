@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Security.Authentication;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Proxy.Core.Connections;
 using Konsul.Mesh.Telemetry.Families;
 using Konsul.Mesh.Transport.Connections;
@@ -160,6 +161,7 @@ internal sealed class ListenerState
         using var accepting = new CancellationTokenSource();
         using var acceptor = _acceptor = _sockets.AcceptFrom(_socket);
         _endAccepting = accepting.Cancel;
+        var descriptors = new DescriptorGuard();
         while (!_stopped)
         {
             Socket connection;
@@ -181,7 +183,7 @@ internal sealed class ListenerState
             }
 
             Interlocked.Increment(ref _accepted);
-            if (!TryEnter())
+            if (!TryEnter(descriptors.Admits(connection.SafeHandle)))
             {
                 connection.Dispose();
                 continue;
@@ -234,9 +236,10 @@ internal sealed class ListenerState
     }
 
     /// <returns>False when there are too many, or there is no memory for it.</returns>
-    private bool TryEnter()
+    private bool TryEnter(bool hasDescriptor = true)
     {
-        var hasPlace = Interlocked.Increment(ref _open) <= (_model.Inbound is { MaxConnections: > 0 and var most } ? most : _maxConnections);
+        var hasPlace = Interlocked.Increment(ref _open) <= (_model.Inbound is { MaxConnections: > 0 and var most } ? most : _maxConnections)
+            && hasDescriptor;
         if (hasPlace && _memory.Admits())
         {
             return true;

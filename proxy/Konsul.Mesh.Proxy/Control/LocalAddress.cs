@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Konsul.Mesh.Hosting.Options;
+using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Proxy.Control;
 
@@ -14,20 +15,33 @@ internal static class LocalAddress
         {
             try
             {
-                foreach (var address in await Dns.GetHostAddressesAsync(server.Host, cancellation))
+                var endpoints = await HappyEyeballs.ResolveAsync(server.Host, server.Port, cancellation);
+                if (endpoints.Select(SourceFor).FirstOrDefault(source => source is not null) is { } address)
                 {
-                    // Connecting a datagram socket sends nothing; it asks the routing table.
-                    using var socket = new Socket(address.AddressFamily, SocketType.Dgram, ProtocolType.Udp);
-                    socket.Connect(address, server.Port);
-                    return ((IPEndPoint)socket.LocalEndPoint!).Address;
+                    return address;
                 }
             }
             catch (SocketException)
             {
-                // The next server may be reachable.
+                // The next server's name may resolve.
             }
         }
 
         return null;
+    }
+
+    private static IPAddress? SourceFor(IPEndPoint server)
+    {
+        try
+        {
+            // Connecting a datagram socket sends nothing; it asks the routing table.
+            using var socket = new Socket(server.AddressFamily, SocketType.Dgram, ProtocolType.Udp);
+            socket.Connect(server);
+            return ((IPEndPoint)socket.LocalEndPoint!).Address;
+        }
+        catch (SocketException)
+        {
+            return null;
+        }
     }
 }

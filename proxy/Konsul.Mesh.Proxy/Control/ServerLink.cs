@@ -3,12 +3,15 @@ using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using Grpc.Core;
 using Grpc.Net.Client;
+using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Proxy.Control;
 
 /// <summary>The connections to one server, HTTP/2 over TLS; gRPC and HTTP API share them.</summary>
 internal sealed class ServerLink : IDisposable
 {
+    public static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(5);
+
     private readonly HttpMessageInvoker _http;
     private readonly GrpcChannel _channel;
 
@@ -19,7 +22,8 @@ internal sealed class ServerLink : IDisposable
     {
         Address = address;
         var handler = GrpcChannel.CreateDefaultHandler();
-        handler.ConnectTimeout = TimeSpan.FromSeconds(5);
+        handler.ConnectCallback = HappyEyeballs.ConnectShuffledAsync;
+        handler.ConnectTimeout = ConnectTimeout;
         handler.SslOptions = new SslClientAuthenticationOptions
         {
             EnabledSslProtocols = SslProtocols.Tls12 | SslProtocols.Tls13,
@@ -39,13 +43,21 @@ internal sealed class ServerLink : IDisposable
 
     /// <param name="request">Its address is replaced by this server's and <paramref name="rawTarget"/>.</param>
     /// <param name="rawTarget">Path and query exactly as they are to arrive: '%2F' stays what it is.</param>
-    public Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, string rawTarget, CancellationToken cancellation)
+    public async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, string rawTarget, CancellationToken cancellation)
     {
         request.RequestUri = new Uri(
             $"https://{Address}{rawTarget}", new UriCreationOptions { DangerousDisablePathAndQueryCanonicalization = true });
         request.Version = System.Net.HttpVersion.Version20;
         request.VersionPolicy = HttpVersionPolicy.RequestVersionExact;
-        return _http.SendAsync(request, cancellation);
+        try
+        {
+            return await _http.SendAsync(request, cancellation);
+        }
+        catch (Exception e) when (e is ObjectDisposedException or OperationCanceledException && !cancellation.IsCancellationRequested)
+        {
+            // The link was reset meanwhile, or connecting timed out.
+            throw new HttpRequestException(HttpRequestError.ConnectionError, "The connection could not be established.", e);
+        }
     }
 
     public void Dispose()

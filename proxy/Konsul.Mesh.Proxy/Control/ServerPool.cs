@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
-using System.Net;
 using System.Security.Cryptography.X509Certificates;
 using Grpc.Core;
 using Konsul.Mesh.Hosting.Options;
+using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Wire.V1;
 using Microsoft.Extensions.Logging;
@@ -11,20 +11,23 @@ using TrustBundle = Konsul.Mesh.Model.Identity.TrustBundle;
 namespace Konsul.Mesh.Proxy.Control;
 
 /// <summary>The servers of the control plane: one is preferred until it fails, then the next.</summary>
-internal sealed class ServerPool(IReadOnlyList<HostPort> servers, ServerTrust trust, string? token, ILogger log) : IDisposable
+internal sealed class ServerPool(IReadOnlyList<HostPort> servers, ServerTrust trust, string? token, TimeProvider time, ILogger log)
+    : IDisposable
 {
     public const string TokenHeader = "X-Consul-Token";
 
     /// <summary>Set on a request whose caller authenticates itself: this proxy's token stays out of it.</summary>
     public static readonly HttpRequestOptionsKey<bool> OwnToken = new("own-token");
 
-    private readonly ConcurrentBag<ServerLink> _all = [];
-    private volatile ConcurrentDictionary<string, ServerLink> _links = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, ServerLink> _links = new(StringComparer.Ordinal);
     private volatile IIdentitySource? _identity;
     private volatile int _preferred;
 
     /// <summary>Shown from the next request on; null for none.</summary>
     public string? Token { get; set; } = token;
+
+    /// <summary>The node that this proxy registers on, which scopes ids in the agent API; null if it does not register.</summary>
+    public string? Node { get; init; }
 
     public IReadOnlyList<string> Addresses { get; } = [.. servers.Select(s => s.ToString())];
 
@@ -38,7 +41,20 @@ internal sealed class ServerPool(IReadOnlyList<HostPort> servers, ServerTrust tr
     public void UseIdentity(IIdentitySource identity)
     {
         _identity = identity;
-        _links = new ConcurrentDictionary<string, ServerLink>(StringComparer.Ordinal);
+        CloseAll();
+    }
+
+    /// <summary>
+    /// Closes the connections of a link that failed, which also ends its discovery stream. Behind a load balancer or a name with
+    /// several records, only a new connection can reach another server.
+    /// </summary>
+    public void Reset(ServerLink link)
+    {
+        if (_links.TryRemove(KeyValuePair.Create(link.Address, link)))
+        {
+            Avoid(link.Address);
+            link.Dispose();
+        }
     }
 
     /// <summary>Prefers the next server, if this one is preferred still.</summary>
@@ -53,9 +69,16 @@ internal sealed class ServerPool(IReadOnlyList<HostPort> servers, ServerTrust tr
 
     /// <summary>Sends to the preferred server. A failure to reach it makes the next one preferred and is the caller's to repeat.</summary>
     /// <exception cref="HttpRequestException">The server cannot be reached, or broke off.</exception>
-    public async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, string rawTarget, CancellationToken cancellation)
+    public Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, string rawTarget, CancellationToken cancellation) =>
+        SendAsync(Link(Preferred), request, rawTarget, cancellation);
+
+    public async Task<HttpResponseMessage> SendAsync(ServerLink link, HttpRequestMessage request, string rawTarget, CancellationToken cancellation)
     {
-        var at = _preferred;
+        if (Node is not null && !request.Headers.Contains(RegistrationVersion.NodeHeader))
+        {
+            request.Headers.Add(RegistrationVersion.NodeHeader, Node);
+        }
+
         if (Token is { } own && !request.Headers.Contains(TokenHeader) && !request.Options.TryGetValue(OwnToken, out _))
         {
             request.Headers.TryAddWithoutValidation(TokenHeader, own);
@@ -63,11 +86,11 @@ internal sealed class ServerPool(IReadOnlyList<HostPort> servers, ServerTrust tr
 
         try
         {
-            return await Link(Addresses[at % Addresses.Count]).SendAsync(request, rawTarget, cancellation);
+            return await link.SendAsync(request, rawTarget, cancellation);
         }
         catch (HttpRequestException)
         {
-            Interlocked.CompareExchange(ref _preferred, (at + 1) % Addresses.Count, at);
+            Avoid(link.Address);
             throw;
         }
     }
@@ -107,11 +130,15 @@ internal sealed class ServerPool(IReadOnlyList<HostPort> servers, ServerTrust tr
         return reason;
     }
 
-    public void Dispose()
+    public ServerLink Link(string address) => _links.GetOrAdd(address, a => new ServerLink(a, trust.Validate, ValidLeaf));
+
+    public void Dispose() => CloseAll();
+
+    private void CloseAll()
     {
-        foreach (var link in _all)
+        foreach (var entry in _links.ToArray().Where(_links.TryRemove))
         {
-            link.Dispose();
+            entry.Value.Dispose();
         }
     }
 
@@ -127,7 +154,7 @@ internal sealed class ServerPool(IReadOnlyList<HostPort> servers, ServerTrust tr
             return leaf is not null;
         });
         using var call = new Certificates.CertificatesClient(link.Invoker).GetTrustBundleAsync(
-            new TrustBundleRequest(), Headers, cancellationToken: cancellation);
+            new TrustBundleRequest(), Headers, (time.GetUtcNow() + ServerLink.ConnectTimeout).UtcDateTime, cancellation);
         var answer = await call.ResponseAsync;
         if (leaf is null || !TrustDomain.TryParse(answer.TrustDomain, out var domain))
         {
@@ -148,14 +175,8 @@ internal sealed class ServerPool(IReadOnlyList<HostPort> servers, ServerTrust tr
         return refusal;
     }
 
-    private static bool IsLoopback(string address) =>
-        HostPort.TryParse(address, out var parsed)
-        && (parsed.Host == "localhost" || (IPAddress.TryParse(parsed.Host, out var ip) && IPAddress.IsLoopback(ip)));
+    private static bool IsLoopback(string address) => HostPort.TryParse(address, out var parsed) && parsed.IsLoopback;
 
-    private ServerLink Link(string address) => _links.GetOrAdd(address, a =>
-    {
-        var link = new ServerLink(a, trust.Validate, () => _identity?.Current?.Leaf);
-        _all.Add(link);
-        return link;
-    });
+    /// <summary>A server may reject the handshake over an expired leaf, and it could then never be renewed.</summary>
+    private X509Certificate2? ValidLeaf() => _identity?.Current is { } own && own.NotAfter > time.GetUtcNow() ? own.Leaf : null;
 }

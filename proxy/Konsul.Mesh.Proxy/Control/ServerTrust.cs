@@ -24,6 +24,9 @@ internal sealed class ServerTrust
         _pinned = given ?? ReadCache();
     }
 
+    /// <summary>Why the last server's certificate was rejected; null if it was accepted.</summary>
+    public string? LastRefusal { get; private set; }
+
     /// <summary>Null until the first server was met.</summary>
     public TrustBundle? Pinned => _pinned;
 
@@ -43,7 +46,7 @@ internal sealed class ServerTrust
             return false;
         }
 
-        var refusal = Refusal(certificate, chain, bundle);
+        var refusal = LastRefusal = Refusal(certificate, chain, bundle);
         if (refusal is not null)
         {
             _log.LogError("The server's certificate is refused: {Reason}", refusal);

@@ -39,6 +39,11 @@ internal sealed record GatewayOptions(string KindWord, HostPort Listen)
             listen = new HostPort(address.ToString(), port);
         }
 
+        if (listen.Host is null && Uri.CheckHostName(text) == UriHostNameType.Dns)
+        {
+            listen = new HostPort(text, port);
+        }
+
         return listen.Host is not null && listen.IsListenable;
     }
 

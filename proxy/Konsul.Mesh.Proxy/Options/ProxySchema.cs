@@ -15,6 +15,7 @@ internal static class ProxySchema
                 Check = CheckServer,
             },
             OptionSpec.Secret("token", "Token sent to the control plane"),
+            OptionSpec.Text("node", "Catalog node; default: the host name, or with --sidecar-for the server's node that has the service"),
             OptionSpec.Text("ca-cert", "Roots that vouch for the servers; without it the first server's roots are taken on trust") with { Placeholder = "FILE" },
             OptionSpec.Listen("admin-addr", "Metrics, readiness and what is in force", "127.0.0.1:9090"),
             OptionSpec.Listen("agent-addr", "Agent API for the workload; loopback only", "127.0.0.1:8502") with { Check = CheckLoopback },
@@ -49,7 +50,6 @@ internal static class ProxySchema
                 Placeholder = "NAME:LOCAL_PORT[:DATACENTER]",
                 Check = text => UpstreamOption.TryParse(text, out _, out var reason) ? null : reason,
             },
-            OptionSpec.Text("node", "Catalog node of the sidecar; default: the server's"),
             OptionSpec.Listen("inbound-addr", "Where peers connect; default: allotted by the server"),
             OptionSpec.Listen("outbound-addr", "Listener that routes by Host", DefaultOutbound),
             TrustedHops("Entries at the end of X-Forwarded-For that are believed in the app's requests"),
@@ -60,7 +60,7 @@ internal static class ProxySchema
             OptionSpec.Text("listen", "Where to listen; default 0.0.0.0. Terminating and mesh: port 8443. Ingress: the ports are the entry's, one given here is announced") with
             {
                 Placeholder = "ADDR[:PORT]",
-                Check = text => GatewayOptions.TryParse(text, 0, out _) ? null : $"must be an IP address, with or without a port, not \"{text}\"",
+                Check = text => GatewayOptions.TryParse(text, 0, out _) ? null : $"must be an IP address or a name of this machine, with or without a port, not \"{text}\"",
             },
             OptionSpec.Text("service-id", "Id of the gateway; default NAME, its address, PORT") with { Placeholder = "ID" },
             OptionSpec.Text("service-address", "Address announced in the catalog; default: the one listened on, else the one that reaches the server"),

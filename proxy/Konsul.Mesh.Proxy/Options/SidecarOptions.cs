@@ -59,8 +59,11 @@ internal sealed record SidecarOptions
     /// <summary>An address that was asked for must be had; the default one may be missing.</summary>
     public bool OutboundRequired { get; private init; }
 
-    /// <summary>Empty: the server's.</summary>
+    /// <summary>As given by --node; may be empty.</summary>
     public string Node { get; private init; } = "";
+
+    /// <summary>The node that this proxy registers its service on; null with --sidecar-for.</summary>
+    public string? RegistrationNode => Service is null ? null : Node.Length > 0 ? Node : Names.OfHost(Environment.MachineName);
 
     public string? CacheDirectory { get; private init; }
 
@@ -87,6 +90,11 @@ internal sealed record SidecarOptions
     /// <exception cref="StartupException">Usage (64) or a bad --ca-cert file (65).</exception>
     public static SidecarOptions From(OptionValues values)
     {
+        if (values.List("server").Count == 0)
+        {
+            throw Usage("option --server names no server");
+        }
+
         if (values.Verb == "gateway")
         {
             var gateway = GatewayOptions.Read(values);
@@ -116,7 +124,6 @@ internal sealed record SidecarOptions
             InboundAddress = values.HostPortOrNull("inbound-addr"),
             OutboundAddress = values.HostPort("outbound-addr"),
             OutboundRequired = values.IsSet("outbound-addr"),
-            Node = values.Text("node"),
         };
     }
 
@@ -124,6 +131,7 @@ internal sealed record SidecarOptions
     {
         Servers = [.. values.List("server").Select(text => HostPort.TryParse(text, out var address) ? address : default)],
         Token = values.TextOrNull("token"),
+        Node = values.Text("node"),
         ServerRoots = values.TextOrNull("ca-cert") is { } path ? ReadRoots(path) : null,
         AdminAddress = values.HostPort("admin-addr"),
         AgentAddress = values.HostPort("agent-addr"),
@@ -144,11 +152,6 @@ internal sealed record SidecarOptions
     private static ServiceOptions ReadService(OptionValues values)
     {
         var (name, id, address) = ReadNames(values);
-
-        if (values.IsSet("node"))
-        {
-            throw Usage("option --node goes with --sidecar-for; a service that registers itself is on its server's node");
-        }
 
         var upstreams = values.List("upstream")
             .Select(text => UpstreamOption.TryParse(text, out var upstream, out var bad) ? upstream : throw Usage($"option --upstream {bad}"))
@@ -174,6 +177,11 @@ internal sealed record SidecarOptions
         if (Names.CheckName(name) is { } reason)
         {
             throw Usage($"option --service {reason}, not \"{name}\"");
+        }
+
+        if (values.TextOrNull("node") is { } node && Names.CheckName(node) is { } badNode)
+        {
+            throw Usage($"option --node {badNode}, not \"{node}\"");
         }
 
         if (id is not null && Names.CheckId(id) is { } badId)

@@ -1,5 +1,7 @@
 using System.Globalization;
+using System.Net.Sockets;
 using System.Text.Json.Nodes;
+using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Proxy.Options;
 
 namespace Konsul.Mesh.Proxy.Registration;
@@ -7,10 +9,10 @@ namespace Konsul.Mesh.Proxy.Registration;
 /// <summary>The service and its sidecar as Consul's registration wants them.</summary>
 internal static class RegistrationBody
 {
-    /// <summary>How long the instance stays healthy without a word from its sidecar.</summary>
+    /// <summary>How long a 0.1.0 server keeps the instance healthy without a heartbeat; later ones have their own timeouts.</summary>
     public static TimeSpan Ttl { get; } = TimeSpan.FromSeconds(5);
 
-    public static string CheckId(string serviceId) => $"konsul-app:{serviceId}";
+    public static string CheckId(string serviceId) => LivenessChecks.AppCheckPrefix + serviceId;
 
     public static string SidecarId(string serviceId) => $"{serviceId}-sidecar-proxy";
 
@@ -56,7 +58,8 @@ internal static class RegistrationBody
         if (service.Address is not null)
         {
             // The announced address may be another machine's (NAT): do not bind to it.
-            config["bind_address"] = "0.0.0.0";
+            var mayBeIPv6 = Uri.CheckHostName(service.Address) != UriHostNameType.IPv4 && Socket.OSSupportsIPv6;
+            config["bind_address"] = mayBeIPv6 ? "::" : "0.0.0.0";
         }
 
         var upstreams = service.Upstreams.Select(u =>

@@ -1,5 +1,7 @@
 using System.Collections.Immutable;
+using System.Net;
 using Konsul.Mesh.Model;
+using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Proxy.Control;
 using Konsul.Mesh.Proxy.Options;
 using Konsul.Mesh.Wire.Streaming;
@@ -8,138 +10,166 @@ using Microsoft.Extensions.Logging;
 namespace Konsul.Mesh.Proxy.Registration;
 
 /// <summary>
-/// Keeps a service registered for as long as its sidecar lives, as healthy as the app is: changes are reported at once, the rest often enough
-/// for the check's TTL, so that the instance of a killed sidecar lapses by itself. Who deregisters the instance through the API has the last
-/// word: it stays away until the sidecar is started again. Until the sidecar itself can take traffic the instance is critical: peers must not
-/// learn of a port before somebody answers there.
+/// The proxy side of anti-entropy (docs/registration.md): keeps the service in the catalog for as long as the proxy runs. Heartbeats
+/// carry the app's health, and the service is registered again whenever the catalog has lost or changed it. A deregistration through
+/// the API holds until the proxy restarts.
 /// </summary>
-internal sealed class SelfRegistration(ServiceOptions service, string id, string address, int inboundPort, ServerApi api, TimeProvider time, ILogger log)
+internal sealed class SelfRegistration(
+    ServiceOptions service, string id, string address, int inboundPort, ServerApi api, TimeProvider time, ILogger log)
 {
-    private static readonly TimeSpan Period = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan PeriodWhileDown = TimeSpan.FromMilliseconds(250);
-    private static readonly TimeSpan Refresh = RegistrationBody.Ttl * 0.4;
+    private const int DeregisterAttempts = 3;
 
-    private readonly TaskCompletionSource _registered = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private static readonly TimeSpan ProbeInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan UnhealthyProbeInterval = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan HeartbeatInterval = TimeSpan.FromSeconds(2);
+
+    private readonly TaskCompletionSource _registered = NewSignal();
+    private volatile TaskCompletionSource _wake = NewSignal();
     private volatile ServiceOptions _service = service;
-    private int _failures;
     private volatile int _inboundPort = inboundPort;
-    private volatile bool _again;
+    private volatile bool _isStale = true;
+    private RegistrationVersion _version;
+    private int _failures;
+    private string? _reported;
+    private long _reportedAt;
 
-    /// <summary>Whether it was said which port others are told.</summary>
+    /// <summary>Whether the port to announce was given.</summary>
     public bool AnnouncesPort => _service.Gateway is not { Listen.Port: 0 };
 
-    /// <summary>Called after every registration with the name of the node that the server put it on.</summary>
-    public Action<string>? NodeFound { get; init; }
+    /// <summary>Called after every registration, with the node that holds it.</summary>
+    public required Action<string?> OnRegistered { get; init; }
 
-    /// <summary>Called when the server answers again after it did not.</summary>
-    public Action? ServerBack { get; init; }
+    /// <summary>Why the proxy cannot take traffic; null when it can. Peers must not learn of a port before it is served.</summary>
+    public required Func<string?> Unavailability { get; init; }
 
-    /// <summary>Completes when the sidecar can take traffic.</summary>
-    public required Task Serving { get; init; }
-
-    /// <summary>Completes when the server first took the registration.</summary>
+    /// <summary>Completes at the first successful registration.</summary>
     public Task Registered => _registered.Task;
 
-    /// <summary>Tells the server of another inbound port than it knows.</summary>
+    /// <summary>Why the servers keep the instance out of the catalog; null if they do not.</summary>
+    public string? Rejection { get; private set; }
+
+    public bool IsDeregistered { get; private set; }
+
+    /// <summary>A 0.1.0 server keeps the registration on its own node and gives it no version.</summary>
+    private bool IsOnServerNode => _version.ModifyIndex == 0;
+
+    /// <summary>Reports a change now instead of at the next probe.</summary>
+    public void Wake() => _wake.TrySetResult();
+
+    /// <summary>Registers another inbound port.</summary>
     public void MoveTo(int port)
     {
-        if (_inboundPort == port)
-        {
-            return;
-        }
-
-        _inboundPort = port;
-        _again = true;
+        if (_inboundPort != port)
+            (_inboundPort, _isStale) = (port, true);
     }
 
-    /// <summary>Tells the server of other upstreams or another protocol than it knows.</summary>
+    /// <summary>Keeps an allotted port, which is now bound, for later registrations.</summary>
+    public void KeepPort(int port) => Interlocked.CompareExchange(ref _inboundPort, port, 0);
+
+    /// <summary>Registers other upstreams or another protocol.</summary>
     public void Change(string protocol, ImmutableArray<UpstreamOption> upstreams)
     {
         var now = _service;
         if (now.Protocol != protocol || !now.Upstreams.SequenceEqual(upstreams))
-        {
-            _service = now with { Protocol = protocol, Upstreams = upstreams };
-            _again = true;
-        }
+            (_service, _isStale) = (now with { Protocol = protocol, Upstreams = upstreams }, true);
     }
 
-    /// <summary>Runs until cancelled, or until somebody else deregistered the instance.</summary>
+    /// <summary>Runs until cancelled.</summary>
     public async Task RunAsync(CancellationToken cancellation)
     {
-        var isRegistered = false;
-        string? reported = null;
-        var reportedAt = 0L;
-        while (!cancellation.IsCancellationRequested)
+        while (!IsDeregistered)
         {
-            var refusal = !Serving.IsCompleted ? "The proxy cannot take traffic yet."
-                : _service.Gateway is null ? await AppProbe.CheckAsync(_service.Port, time, cancellation) : null;
-            var status = refusal is null ? "passing" : "critical";
-            if (_again)
-            {
-                // Before anything of it is read: a further change has it told once more.
-                (_again, isRegistered) = (false, false);
-            }
+            var wake = _wake = NewSignal();
+            var problem = Unavailability() ?? (_service.Gateway is null ? await AppProbe.CheckAsync(_service.Port, time, cancellation) : null);
+            var status = problem is null ? "passing" : "critical";
 
-            var isDue = status != reported || time.GetElapsedTime(reportedAt) >= Refresh;
-            if (!isRegistered || isDue)
-            {
-                var result = isRegistered
-                    ? await api.UpdateCheckAsync(RegistrationBody.CheckId(id), status, refusal ?? (_service.Gateway is null ? "The app accepts connections." : "The gateway takes traffic."), cancellation)
-                    : await api.RegisterAsync(RegistrationBody.Create(_service, id, address, _inboundPort, status), cancellation);
-                if (result.Good)
-                {
-                    Report(isRegistered, status, reported);
-                    if (!isRegistered && result.Node is { } node)
-                    {
-                        NodeFound?.Invoke(node);
-                    }
+            // With some slack, or a timer that fires early would add a whole probe interval.
+            if (!_isStale && (status != _reported || _failures > 0 || time.GetElapsedTime(_reportedAt) >= HeartbeatInterval * 0.9))
+                await HeartbeatAsync(status, problem, cancellation);
+            if (_isStale && !IsDeregistered)
+                await RegisterAsync(status, cancellation);
 
-                    if (_failures > 0)
-                    {
-                        ServerBack?.Invoke();
-                    }
-
-                    (isRegistered, reported, reportedAt, _failures) = (true, status, time.GetTimestamp(), 0);
-                    _registered.TrySetResult();
-                }
-                else if (isRegistered && result.IsMissing)
-                {
-                    log.LogWarning("{Id} was deregistered by somebody else; it stays so until this sidecar is started again.", id);
-                    return;
-                }
-                else
-                {
-                    log.Log(BackoffPolicy.LevelOf(_failures + 1), "The server did not take the {What}: {Reason}", isRegistered ? "health of the app" : "registration", result.Reason);
-                    _failures++;
-                }
-            }
-
-            var pause = _failures > 0 ? BackoffPolicy.Delay(_failures, SystemRandom.Instance) : refusal is null ? Period : PeriodWhileDown;
-            var sleep = Task.Delay(pause < Refresh ? pause : Refresh, time, cancellation);
-            await (Serving.IsCompleted ? sleep : Task.WhenAny(sleep, Serving));
+            var pause = _failures > 0 ? BackoffPolicy.Delay(Math.Min(_failures, 5), SystemRandom.Instance)
+                : problem is null ? ProbeInterval : UnhealthyProbeInterval;
+            await wake.Task.WaitAsync(pause, time, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            cancellation.ThrowIfCancellationRequested();
         }
+
+        await Task.Delay(Timeout.InfiniteTimeSpan, time, cancellation);
     }
 
-    /// <summary>At the end, so that peers stop sending before the listener goes. Bounded; a server that is away lets the TTL lapse.</summary>
-    public async Task DeregisterAsync()
+    /// <summary>At exit, so that peers stop sending before the listener closes. If no server takes it, the leader reaps the entry.</summary>
+    public async Task DeregisterAsync(CancellationToken cancellation)
     {
-        var result = await api.DeregisterAsync(id, CancellationToken.None);
-        if (!result.Good && !result.IsMissing)
-        {
+        var result = default(ApiResult);
+        for (var attempt = 0; attempt < DeregisterAttempts && result.IsServerFault; attempt++)
+            result = await api.DeregisterAsync(id, _version, cancellation);
+        if (!result.IsSuccess && result.Status != HttpStatusCode.NotFound)
             log.LogWarning("{Id} could not be deregistered: {Reason}", id, result.Reason);
+    }
+
+    private static TaskCompletionSource NewSignal() => new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    private async Task RegisterAsync(string status, CancellationToken cancellation)
+    {
+        // Cleared before the definition is read, so that a concurrent change is sent next time.
+        _isStale = false;
+        var result = await api.RegisterAsync(RegistrationBody.Create(_service, id, address, _inboundPort, status), _version, cancellation);
+        if (!result.IsSuccess)
+        {
+            _isStale = true;
+            Failed("Registration", result);
+            return;
+        }
+
+        log.LogInformation("Registered {Id} ({Service}) at {Address} on node {Node}: {Status}.", id, _service.Name, address, result.Node, status);
+        _version = result.Version ?? _version with { ModifyIndex = 0 };
+        Succeeded(status);
+        OnRegistered(result.Node);
+        _registered.TrySetResult();
+    }
+
+    private async Task HeartbeatAsync(string status, string? problem, CancellationToken cancellation)
+    {
+        var output = problem ?? (_service.Gateway is null ? "The app accepts connections." : "The gateway takes traffic.");
+        var result = await api.HeartbeatAsync(RegistrationBody.CheckId(id), status, output, _version, cancellation);
+        if (result.IsSuccess && (result.Version is not null || IsOnServerNode))
+        {
+            if (status != _reported)
+                log.LogInformation("{Id} is now {Status}: {Output}", id, status, output);
+            Succeeded(status);
+        }
+        else if (result.Status == HttpStatusCode.NotFound && IsOnServerNode)
+        {
+            // A 0.1.0 server responds so after a deregistration, and also when the entry is on another server's node.
+            if (await api.IsInCatalogAsync(_service.Name, id, cancellation) is var isListed && isListed == true)
+                _isStale = true;
+            else
+                Failed("Heartbeat", isListed is null ? result : result with { Status = HttpStatusCode.Gone });
+        }
+        else if (result.IsSuccess || result.Status is HttpStatusCode.NotFound or HttpStatusCode.Conflict)
+        {
+            _isStale = true;
+        }
+        else
+        {
+            Failed("Heartbeat", result);
         }
     }
 
-    private void Report(bool wasRegistered, string status, string? before)
+    private void Succeeded(string status) => (_reported, _reportedAt, _failures, Rejection) = (status, time.GetTimestamp(), 0, null);
+
+    private void Failed(string call, ApiResult result)
     {
-        var what = _service.Gateway is null ? "app" : "gateway";
-        if (!wasRegistered)
+        if (result.Status == HttpStatusCode.Gone)
         {
-            log.LogInformation("Registered {Id} ({Service}) at {Address}, {What} {Status}.", id, _service.Name, address, what, status);
+            (IsDeregistered, Rejection) = (true, "deregistered through the API; restart the proxy to register again");
+            log.LogWarning("{Id} was deregistered by somebody else; it stays so until this sidecar is started again.", id);
+            return;
         }
-        else if (status != before)
-        {
-            log.LogInformation("The {What} of {Id} is now {Status}.", what, id, status);
-        }
+
+        if (result.Status is HttpStatusCode.BadRequest or HttpStatusCode.Forbidden)
+            Rejection = result.Reason;
+        log.Log(BackoffPolicy.LevelOf(++_failures), "{Call} failed: {Reason}", call, result.Reason);
     }
 }

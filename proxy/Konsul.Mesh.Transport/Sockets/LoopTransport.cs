@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Transport.Loops;
 using Microsoft.Extensions.Logging;
 
@@ -22,18 +23,10 @@ internal sealed class LoopTransport(EventLoopOptions options, ILogger log) : Soc
             return new LoopStream(loop, await LoopConnect.ConnectAsync(loop, to, cancellation).ConfigureAwait(false), ownsSocket: true);
         }
 
-        var addresses = await Dns.GetHostAddressesAsync(name.Host, name.AddressFamily, cancellation).ConfigureAwait(false);
-        for (var i = 0; ; i++)
-        {
-            try
-            {
-                return await ConnectAsync(new IPEndPoint(addresses[i], name.Port), cancellation).ConfigureAwait(false);
-            }
-            catch (SocketException) when (i < addresses.Length - 1)
-            {
-                // The next one may answer.
-            }
-        }
+        var endpoints = await HappyEyeballs.ResolveAsync(name.Host, name.Port, cancellation).ConfigureAwait(false);
+        var socket = await HappyEyeballs.RaceAsync(
+            endpoints, (one, c) => LoopConnect.ConnectAsync(loop, one, c).AsTask(), TimeProvider.System, cancellation).ConfigureAwait(false);
+        return new LoopStream(loop, socket, ownsSocket: true);
     }
 
     public override LoopSwitch SwitchToLoop(int index) => new(_loops.All[index % _loops.All.Count]);

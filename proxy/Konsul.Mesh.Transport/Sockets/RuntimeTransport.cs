@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Transport.Sockets;
 
@@ -10,6 +11,11 @@ internal sealed class RuntimeTransport : SocketTransport
 
     public override async ValueTask<NetworkStream> ConnectAsync(EndPoint to, CancellationToken cancellation)
     {
+        if (to is DnsEndPoint name)
+        {
+            return Take(await HappyEyeballs.ConnectAsync(name.Host, name.Port, cancellation).ConfigureAwait(false));
+        }
+
         var socket = to is UnixDomainSocketEndPoint
             ? new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified)
             : new Socket(SocketType.Stream, ProtocolType.Tcp);

@@ -88,7 +88,7 @@ public sealed class OptionSchemaTests : IDisposable
     [InlineData("option --drain-timeout must be a duration such as 30s, 1m30s or 100ms, not \"30\"", "--drain-timeout", "30")]
     [InlineData("option --http-addr must be HOST:PORT, not \"8500\"", "--http-addr", "8500")]
     [InlineData("option --http-addr must be HOST:PORT, not \"a:65536\"", "--http-addr", "a:65536")]
-    [InlineData("option --http-addr must be an IP address and a port to listen on, not \"example.org:80\"", "--http-addr", "example.org:80")]
+    [InlineData("option --http-addr must be an IP address or a name of this machine, and a port, not \"nowhere.invalid:80\"", "--http-addr", "nowhere.invalid:80")]
     [InlineData("option --server must be HOST:PORT, not \"http://x:1\"", "--server", "http://x:1")]
     [InlineData("option --policy must be one of allow, deny, not \"perhaps\"", "--policy", "perhaps")]
     [InlineData("option --log-level must be one of trace, debug, info, warn, error, off, not \"loud\"", "--log-level", "loud")]
@@ -172,6 +172,22 @@ public sealed class OptionSchemaTests : IDisposable
     [InlineData("# only a comment\n")]
     [InlineData("data_dir: ~\nexpect:\n")]
     public void Parse_EmptyFile_GivesDefaults(string yaml) => Assert.Equal("/data", Values(["--config", Write(yaml)]).Text("data-dir"));
+
+    [Fact]
+    public void Parse_DamagedYaml_IsAcceptedOrRefusedWithTheFileName()
+    {
+        const string Syntax = "[]{}:,\"'\\&*!|>%?-# \t\n\0U";
+        var random = new Random(1);
+        var damaged = Enumerable.Range(0, 3000).Select(_ => Enumerable.Range(0, 3).Aggregate(
+            "data_dir: \"/a\"\ntoken: db:9002\nexpect: 3\n",
+            (text, _) => text.Insert(random.Next(text.Length), $"{Syntax[random.Next(Syntax.Length)]}")));
+
+        foreach (var yaml in damaged.Concat(["token: " + new string('[', 100_000), "? &a [*a]\n: 1", "&a {*a : 1}"]))
+        {
+            var error = Record.Exception(() => Values(["--config", Write(yaml)]));
+            Assert.True(error is null || (error is StartupException && error.Message.Contains("konsul.yaml", StringComparison.Ordinal)), $"{yaml}: {error}");
+        }
+    }
 
     [Fact]
     public void Describe_Secret_IsMasked() => Assert.Equal("**** (flag)", Values(["--token", "s3cret"]).Describe()["token"]);

@@ -35,6 +35,9 @@ public sealed class OptionReloadTests : IDisposable
 
         await WriteAsync("upstream: [api:7001, db:7001]");
         await Eventually.TrueAsync(() => proxy.Log.Contains("is refused, the old one is kept: option --upstream has the local port 7001 twice", StringComparison.Ordinal), () => proxy.Log);
+        await WriteAsync("token: newer\nupstream: [db:9002\nprotocol: http\n");
+        await Eventually.TrueAsync(() => proxy.Log.Contains("proxy.yaml line 2: not valid YAML", StringComparison.Ordinal), () => proxy.Log);
+        Assert.DoesNotContain(server.Requests, r => r.Token == "newer");
         Assert.False(proxy.Exit.IsCompleted);
     }
 

@@ -25,7 +25,7 @@ public sealed class OptionsTests
         { "sidecar --service web --service-port 1 --upstream a_:1", "--upstream has a service name" },
         { "sidecar --service web --service-port 1 --upstream api:1:d/c", "--upstream has a datacenter" },
         { "sidecar --service web --service-port 1 --upstream a:1 --upstream b:1", "local port 1 twice" },
-        { "sidecar --service web --service-port 1 --node n", "--node goes with --sidecar-for" },
+        { "sidecar --service web --service-port 1 --node a/b", "--node may hold only" },
         { "sidecar --service web --service-port 1 --protocol smtp", "--protocol must be one of" },
         { "sidecar --service web --service-port 1 --server nowhere", "--server must be HOST:PORT" },
         { "sidecar --service web --service-port 1 --agent-addr 0.0.0.0:8502", "--agent-addr must be a loopback address" },

@@ -37,7 +37,7 @@ public sealed class RouteRuleTests(AclServer acl) : IClassFixture<AclServer>
             ],
             Methods.Where(m => m.Rule.Kind == RouteRuleKind.Open).Select(m => m.Name).Order(StringComparer.Ordinal));
         Assert.Equal(
-            ["GET /v1/internal/federation/endpoints/", "GET /v1/internal/federation/records", "POST /v1/internal/federation/dns", "POST /v1/internal/federation/greet"],
+            ["GET /v1/internal/federation/endpoints/", "GET /v1/internal/federation/records", "GET /v1/internal/peer/", "POST /v1/internal/federation/dns", "POST /v1/internal/federation/greet"],
             Methods.Where(m => m.Rule.Kind == RouteRuleKind.Server).Select(m => m.Name).Order(StringComparer.Ordinal));
         Assert.Equal(
             ["GET /v1/acl/token/self", "POST /v1/acl/logout", "POST /v1/internal/acl/authorize"],

@@ -47,7 +47,7 @@ public sealed class EtcdLogTests
         Assert.True((await client.GetAsync(new Uri($"http://{leader}/v1/status/leader"))).IsSuccessStatusCode);
     }
 
-    /// <summary>The servers cannot ask each other: what one is told reaches the other that leads through the log.</summary>
+    /// <summary>A renewal reaches the leader through the log.</summary>
     [Fact]
     public async Task Session_RenewedWithTheOneThatDoesNotLead_BeginsItsTimeAnew()
     {
@@ -146,6 +146,27 @@ public sealed class EtcdLogTests
         Assert.Contains("etcd has not answered", (await write).Text, StringComparison.Ordinal);
         Assert.Contains("etcd has not answered", (await read).Text, StringComparison.Ordinal);
         Assert.Equal(HttpStatusCode.InternalServerError, (await read).Status);
+    }
+
+    [Fact]
+    public async Task Restore_LargerThanAnEtcdRequest_ReachesEveryServer()
+    {
+        await using var etcd = await EtcdProcess.StartAsync();
+        await using var a = await TestServer.StartAsync(change: s => On(etcd, s, "a"));
+        await using var b = await TestServer.StartAsync(change: s => On(etcd, s, "b") with { KekFile = a.DataDirectory + ".kek" });
+        var random = new Random(1);
+        var values = Enumerable.Range(0, 12).Select(_ => random.GetHexString(500_000)).ToList();
+        foreach (var (i, value) in values.Index())
+            await a.MustPutAsync($"/v1/kv/{i}", value);
+        var snapshot = (await a.GetAsync("/v1/snapshot")).Body;
+        await a.SendAsync("DELETE", "/v1/kv/?recurse");
+        Assert.Equal(HttpStatusCode.NotFound, (await a.GetAsync("/v1/kv/0")).Status);
+
+        using var response = await b.Client.PutAsync("/v1/snapshot", new ByteArrayContent(snapshot));
+
+        Assert.Equal(HttpStatusCode.OK, response.StatusCode);
+        foreach (var (i, value) in values.Index())
+            Assert.Equal(value, (await a.GetAsync($"/v1/kv/{i}?raw&consistent")).Text);
     }
 
     private static ServerSettings On(EtcdProcess etcd, ServerSettings settings, string node) => settings with

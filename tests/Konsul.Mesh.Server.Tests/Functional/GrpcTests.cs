@@ -238,6 +238,29 @@ public sealed class GrpcTests
         Assert.NotEqual(first, await PresentedAsync(server));
     }
 
+    [Fact]
+    public async Task Sign_WithAnExpiredLeaf_WorksWithATokenOnly()
+    {
+        const string Token = Acl.AclServer.Root;
+        await using var server = await TestServer.StartAsync(
+            change: s => s with { ManagementToken = Token, Ca = s.Ca with { LeafTtl = TimeSpan.FromSeconds(2) } });
+        await server.MustPutAsync($"/v1/agent/service/register?token={Token}", """{"Name":"web","Port":1,"Connect":{"SidecarService":{"Checks":[]}}}""");
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        using var issued = X509CertificateLoader.LoadCertificate((await SignAsync(null, Token)).Chain[0].Span);
+        using var leaf = issued.CopyWithPrivateKey(key);
+        await TestKit.Eventually.HoldsAsync("the leaf expires", () => Task.FromResult(DateTime.Now > leaf.NotAfter.AddSeconds(1)));
+
+        Assert.NotEmpty((await SignAsync(leaf, Token)).Chain);
+        Assert.Equal(StatusCode.PermissionDenied, (await Assert.ThrowsAsync<RpcException>(() => SignAsync(leaf, ""))).StatusCode);
+
+        async Task<SignResponse> SignAsync(X509Certificate2? certificate, string token)
+        {
+            using var channel = Dial(server, certificate);
+            return await new Wire.V1.Certificates.CertificatesClient(channel)
+                .SignAsync(Request(key, "web-sidecar-proxy"), new Metadata { { "x-consul-token", token } });
+        }
+    }
+
     private static async Task<string> PresentedAsync(TestServer server)
     {
         using var client = new System.Net.Sockets.TcpClient();

@@ -11,6 +11,20 @@ namespace Konsul.Mesh.Server.Tests.Functional;
 public sealed class ProtectionTests
 {
     [Fact]
+    public async Task MaxConnections_Reached_ClosesTheNextUntilOneEnds()
+    {
+        await using var server = await TestServer.StartAsync(change: s => s with { Protection = new() { MaxConnections = 1 } });
+        using (var first = new HttpClient { BaseAddress = server.Client.BaseAddress })
+        {
+            await first.GetStringAsync("/health");
+            await Assert.ThrowsAnyAsync<Exception>(() => server.GetAsync("/health"));
+        }
+
+        await TestKit.Eventually.HoldsAsync(
+            "the next is served", async () => (await server.GetAsync("/metrics")).Text.Contains("listener_connections", StringComparison.Ordinal));
+    }
+
+    [Fact]
     public async Task Connect_MoreThanItsShare_IsTold429AndClosedUntilOthersGo()
     {
         // A refused client has a second to go, which begins before it is told.

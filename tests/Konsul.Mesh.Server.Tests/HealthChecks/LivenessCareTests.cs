@@ -19,17 +19,17 @@ public sealed class LivenessCareTests
         state.Attach(new ToldLog(), null);
         var asked = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         await using var care = new LivenessCare(
-            state, new ServerNodes(_ => false), () => new HashSet<string>(), Ask, LivenessCare.DeadAfter, new CheckReporter(state, NullLogger<CheckReporter>.Instance), time,
+            state, new ServerNodes(_ => false), new WorkloadChecks(), () => new HashSet<string>(), Ask, LivenessCare.DeadAfter, new CheckReporter(state, NullLogger<CheckReporter>.Instance), time,
             NullLogger<LivenessCare>.Instance);
 
         care.Start();
 
         await asked.Task.WaitAsync(Eventually.DefaultTimeout, TestContext.Current.CancellationToken);
 
-        Task<IReadOnlySet<ProxyKey>> Ask(CancellationToken cancellationToken)
+        Task<IReadOnlySet<ProxyKey>?> Ask(CancellationToken cancellationToken)
         {
             asked.TrySetResult();
-            return Task.FromResult<IReadOnlySet<ProxyKey>>(new HashSet<ProxyKey>());
+            return Task.FromResult<IReadOnlySet<ProxyKey>?>(new HashSet<ProxyKey>());
         }
     }
 }

@@ -1,10 +1,13 @@
 using System.Net;
 using System.Net.Sockets;
+using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Raft.Host.Peers.Network;
 
 internal sealed class SocketPeerListener(Socket socket) : IPeerListener
 {
+    private readonly DescriptorGuard _descriptors = new();
+
     public IPEndPoint LocalEndPoint { get; } = (IPEndPoint)socket.LocalEndPoint!;
 
     public async ValueTask<IPeerConnection> AcceptAsync(CancellationToken cancellationToken)
@@ -19,6 +22,12 @@ internal sealed class SocketPeerListener(Socket socket) : IPeerListener
             catch (SocketException e)
             {
                 throw new IOException($"No connection can be accepted: {e.Message}", e);
+            }
+
+            if (!_descriptors.Admits(accepted.SafeHandle))
+            {
+                accepted.Dispose();
+                continue;
             }
 
             try

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Raft.Host.Peers.Network;
 
@@ -10,34 +11,26 @@ public sealed class SocketPeerNetwork : IPeerNetwork
     private const int KeepAliveSeconds = 5;
     private const int KeepAliveProbes = 3;
 
-    /// <summary>Linux's numbers.</summary>
-    private const int TcpLevel = 6;
-    private const int SynRetries = 7;
-    private const int UserTimeout = 18;
-
     /// <summary>What was sent and is not acknowledged for so long ends the connection. Else a server that was cut off is heard of again only when the
     /// system next tries to send, and it waits about as long for that as the cut has lasted.</summary>
     private const int UnacknowledgedMilliseconds = 5000;
 
     public async ValueTask<IPeerConnection> ConnectAsync(PeerAddress address, CancellationToken cancellationToken)
     {
-        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
         try
         {
-            Prepare(socket);
-            SetRaw(socket, SynRetries, 1);
-            await socket.ConnectAsync(address.Host, address.Port, cancellationToken).ConfigureAwait(false);
-            return new SocketPeerConnection(socket);
+            return new SocketPeerConnection(
+                await HappyEyeballs.ConnectAsync(address.Host, address.Port, Configure, cancellationToken).ConfigureAwait(false));
         }
         catch (SocketException e)
         {
-            socket.Dispose();
             throw new IOException($"{address} cannot be reached: {e.Message}", e);
         }
-        catch
+
+        static void Configure(Socket socket)
         {
-            socket.Dispose();
-            throw;
+            Prepare(socket);
+            TcpOptions.SynRetries(socket, 1);
         }
     }
 
@@ -47,6 +40,11 @@ public sealed class SocketPeerNetwork : IPeerNetwork
         var socket = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
         try
         {
+            if (address.Address.Equals(IPAddress.IPv6Any))
+            {
+                socket.DualMode = true;
+            }
+
             socket.Bind(address);
             socket.Listen(Backlog);
             return new SocketPeerListener(socket);
@@ -60,19 +58,8 @@ public sealed class SocketPeerNetwork : IPeerNetwork
 
     internal static void Prepare(Socket socket)
     {
-        socket.NoDelay = true;
-        socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
-        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, KeepAliveSeconds);
-        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, KeepAliveSeconds);
-        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, KeepAliveProbes);
-        SetRaw(socket, UserTimeout, UnacknowledgedMilliseconds);
-    }
-
-    private static void SetRaw(Socket socket, int option, int value)
-    {
-        if (OperatingSystem.IsLinux())
-        {
-            socket.SetRawSocketOption(TcpLevel, option, BitConverter.GetBytes(value));
-        }
+        TcpOptions.NoDelay(socket);
+        TcpOptions.KeepAlive(socket, KeepAliveSeconds, KeepAliveSeconds, KeepAliveProbes);
+        TcpOptions.UserTimeout(socket, UnacknowledgedMilliseconds);
     }
 }

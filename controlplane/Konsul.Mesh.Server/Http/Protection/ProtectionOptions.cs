@@ -6,6 +6,11 @@ namespace Konsul.Mesh.Server.Http.Protection;
 /// <summary>What keeps clients of the HTTP API within bounds; as it is here, nothing does.</summary>
 internal sealed record ProtectionOptions
 {
+    public const int DefaultMaxConnections = 65_536;
+
+    /// <summary>Open connections per listener.</summary>
+    public int MaxConnections { get; init; } = DefaultMaxConnections;
+
     /// <summary>Open connections of one address to the HTTP port; 0: no limit.</summary>
     public int MaxConnectionsPerClient { get; init; }
 

@@ -15,7 +15,7 @@ namespace Konsul.Mesh.Server.Http.Protection;
 internal sealed class RequestGate(ProtectionOptions options, Func<bool> leads, ProtectionMetrics metrics, TimeProvider time, ILogger<RequestGate> log)
 {
     /// <summary>What an operator needs to see and to mend a server that has too much to do.</summary>
-    private static readonly string[] Exempt = ["/v1/status/", "/v1/operator/", "/v1/agent/metrics", "/v1/agent/self"];
+    private static readonly string[] Exempt = ["/v1/status/", "/v1/operator/", "/v1/agent/metrics", "/v1/agent/self", "/v1/internal/peer/"];
 
     private readonly RateBucket _reads = new(options.ReadRate, time);
     private readonly RateBucket _writes = new(options.WriteRate, time);

@@ -103,7 +103,7 @@ internal sealed class AgentTranslator
         else
             Set("dns-enabled", "false");
         Listen("raft-addr", bind, Port("ports.server", DefaultServer));
-        Set("advertise-addr", Address("advertise_addr", _config.Text("advertise_addr")) ?? (bind is "0.0.0.0" or "::" ? null : bind));
+        Set("advertise-addr", Advertised(_config.Text("advertise_addr")) ?? (bind is "0.0.0.0" or "::" ? null : bind));
     }
 
     /// <summary>Several addresses, and sockets. One port there is always: other servers name it to proxies.</summary>
@@ -134,6 +134,8 @@ internal sealed class AgentTranslator
             throw Usage("'bootstrap_expect > 0' and 'bootstrap = true' are mutually exclusive");
         if (expect is > 1)
             Set("bootstrap-expect", expect.Value.ToString(CultureInfo.InvariantCulture));
+        else if (join.Count > 0 && (bootstrap || expect == 1))
+            Set("raft-bootstrap", "true");
         foreach (var address in join)
             Set("retry-join", address);
         var (wan, grpc) = (_config.Number("ports.serf_wan") ?? DefaultSerfWan, _config.Number("ports.grpc_tls") ?? DefaultGrpcTls);
@@ -217,6 +219,9 @@ internal sealed class AgentTranslator
         >= 0 and <= 65535 and var port => port,
         var wrong => throw Usage($"{path}: {wrong} is not a port"),
     };
+
+    private static string? Advertised(string? text) =>
+        text != "localhost" && Uri.CheckHostName(text) == UriHostNameType.Dns ? text : Address("advertise_addr", text);
 
     /// <summary>One address; of several, as Consul lets one write for clients, the first. HTTP listens on all of them.</summary>
     private static string? Address(string key, string? text)

@@ -1,0 +1,89 @@
+using Konsul.Mesh.Discovery;
+using Konsul.Mesh.Server.Acl;
+using Konsul.Mesh.Server.Certificates;
+using Konsul.Mesh.Server.Cluster;
+using Konsul.Mesh.Server.Deadlines;
+using Konsul.Mesh.Server.Endpoints;
+using Konsul.Mesh.Server.EtcdGateway;
+using Konsul.Mesh.Server.Federation;
+using Konsul.Mesh.Server.HealthChecks;
+using Konsul.Mesh.Server.Http;
+using Konsul.Mesh.Server.Operators;
+using Konsul.Mesh.Server.Queries;
+using Konsul.Mesh.Server.Workloads;
+using Microsoft.Extensions.Logging;
+
+namespace Konsul.Mesh.Server.Startup;
+
+/// <summary>The route table of the HTTP API.</summary>
+internal sealed partial class KonsulServer
+{
+    private ApiMiddleware BuildApi(
+        ServerParts parts, ServerIdentity identity, ReplicatedState state, IAclResolver acl, LeafIssuer issuer, TtlRouter ttl, ClusterHost host,
+        DiscoveryService discovery,
+        DeadlineService ends, DatacenterLinks links, AuthorityHolder authority, CaEndpoints ca)
+    {
+        _leave = new GracefulLeave(state, parts.Drain, _settings.DrainTimeout, parts.Time, parts.Logging.Factory.CreateLogger<GracefulLeave>());
+        var settings = new ApiSettings(identity.Datacenter) { Tokens = _tokens, Links = links };
+        var (members, answers, scripts) = (new MemberList(state, identity), new AnswerCache(), _settings.EnableScriptChecks);
+        var metrics = new HttpApiMetrics(parts.Metrics);
+        var deadlines = new SharedDeadlines(parts.Time);
+        var queries = new BlockingQueries(state, metrics, deadlines, parts.Random, _clients.Closing);
+        var leaves = Own(new LeafStore(issuer, deadlines, () => state.View.Index, parts.Random, parts.Time, _clients.Closing));
+        state.Changed += leaves.Follow;
+        var renewal = new SessionRenewal(state, ends, parts.Time);
+        var aclApi = new AclApi(state, queries, acl);
+        _etcd = Own(new EtcdFace(state, renewal));
+        Task ReloadAsync(CancellationToken c) => parts.Reload() is { } refused ? throw ApiException.Failed(refused) : Declared.EnsureAsync(c);
+        var scope = new AgentScope(state, _workloads);
+        var workloads = new WorkloadRegistry(state, _heartbeats, identity.Datacenter);
+        IEndpoints[] endpoints =
+        [
+            new AgentEndpoints(state, identity, members, new AgentPorts(() => _listeners?.GrpcPort ?? 0, scripts), ReloadAsync, parts.Time),
+            new AgentLeaveEndpoints(_leave, state.NodeName),
+            new AgentServiceEndpoints(state, scope, workloads, queries, identity, scripts),
+            new AgentCheckEndpoints(state, scope, workloads, ttl, scripts),
+            new AgentHealthEndpoints(state, scope, identity),
+            new AgentTokenEndpoints(settings, acl, state.NodeName),
+            new AclEndpoints(aclApi, state, settings, _settings.DataDirectory, parts.Time),
+            new AclTokenEndpoints(aclApi, acl, settings, state.NodeName, parts.Time),
+            new AclPolicyEndpoints(aclApi),
+            new AclRoleEndpoints(aclApi),
+            new AuthMethodEndpoints(aclApi),
+            new LoginEndpoints(aclApi, identity.Datacenter, parts.Time, parts.Logging.Factory.CreateLogger<LoginEndpoints>()),
+            new MaintenanceEndpoints(state, scope),
+            new JoinEndpoints(state, members),
+            new TelemetryEndpoints(parts.Metrics, parts.Logging, state.NodeName, parts.Time, _clients.Closing),
+            new CatalogEndpoints(state, queries, answers, settings),
+            new HealthEndpoints(queries, answers, state.NodeName),
+            new GatewayEndpoints(queries),
+            new EventEndpoints(state, queries),
+            new CoordinateEndpoints(state, queries, members, settings),
+            new UiEndpoints(queries, settings),
+            new ManualAddressEndpoints(state, identity.Version),
+            new UsageEndpoints(queries, settings),
+            new KvEndpoints(state, queries, _settings.KeyListPolicy),
+            new SessionEndpoints(state, queries, renewal, settings),
+            new TxnEndpoints(state, queries, settings),
+            new EtcdJsonEndpoints(_etcd, parts.Drain.Draining),
+            new IntentionEndpoints(state, queries, _settings.DefaultIntention, parts.Time),
+            new ConfigEndpoints(state, queries, parts.Time),
+            new DiscoveryChainEndpoints(queries, settings),
+            new PreparedQueryEndpoints(state, queries, acl, settings, parts.Random),
+            new ConnectEndpoints(state, queries, leaves, _settings.DefaultIntention),
+            ca,
+            new FederationEndpoints(
+                state, queries, authority, links.Greeter, links.Proof, () => _dns, identity, parts.Time, parts.Logging.Factory.CreateLogger<FederationEndpoints>()),
+            new StatusEndpoints(state, identity, c => _membership?.HealthAsync(c) ?? Task.FromResult(ClusterHealth.Unknown)),
+            new MeshEndpoints(discovery, (id, c) => CallPeersAsync(ClusterHost.ProxiesCall, id, c)),
+            new PeerEndpoints(host, identity.Datacenter),
+            new RaftEndpoints(state, (id, c) => _membership?.ForgetAsync(id, c) ?? throw ApiException.Failed("No cluster leader")),
+            new AutopilotEndpoints(state, cancellation => _membership?.HealthAsync(cancellation) ?? Task.FromResult(ClusterHealth.Unknown)),
+            new SnapshotEndpoints(state, identity.Version, _settings.DataDirectory),
+            new ProbeEndpoints(parts.Metrics, parts.Readiness, parts.Drain),
+        ];
+        return new ApiMiddleware(
+            new ApiRouter(endpoints.SelectMany(e => e.Routes)), settings, acl, metrics, _entered.Task, parts.Time,
+            parts.Logging.Factory.CreateLogger<ApiMiddleware>());
+    }
+}

@@ -1,0 +1,113 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Security.Cryptography;
+
+namespace Konsul.Mesh.Net;
+
+/// <summary>
+/// Connects to a host name by racing its addresses (RFC 8305). The runtime tries them one by one, so a single record that drops
+/// packets would use up the whole connect timeout. Names are resolved again for every connection.
+/// </summary>
+public static class HappyEyeballs
+{
+    /// <summary>The Connection Attempt Delay of RFC 8305 section 5.</summary>
+    public static readonly TimeSpan AttemptDelay = TimeSpan.FromMilliseconds(250);
+
+    /// <summary>For <see cref="SocketsHttpHandler.ConnectCallback"/>.</summary>
+    public static async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellation) =>
+        new NetworkStream(
+            await ConnectAsync(context.DnsEndPoint.Host, context.DnsEndPoint.Port, cancellation).ConfigureAwait(false), ownsSocket: true);
+
+    /// <summary>The same in random order, so that reconnecting can get away from a server that accepts but does not work.</summary>
+    public static async ValueTask<Stream> ConnectShuffledAsync(SocketsHttpConnectionContext context, CancellationToken cancellation)
+    {
+        var endpoints = await ResolveAsync(context.DnsEndPoint.Host, context.DnsEndPoint.Port, cancellation).ConfigureAwait(false);
+        RandomNumberGenerator.Shuffle(endpoints.AsSpan());
+        var socket = await RaceAsync(endpoints, (to, c) => OpenAsync(to, null, c), TimeProvider.System, cancellation).ConfigureAwait(false);
+        return new NetworkStream(socket, ownsSocket: true);
+    }
+
+    /// <exception cref="SocketException">The name does not resolve, or no address accepts.</exception>
+    public static Task<Socket> ConnectAsync(string host, int port, CancellationToken cancellation) =>
+        ConnectAsync(host, port, null, cancellation);
+
+    /// <summary>Calls <paramref name="configure"/> on each socket before it connects.</summary>
+    public static async Task<Socket> ConnectAsync(string host, int port, Action<Socket>? configure, CancellationToken cancellation)
+    {
+        var endpoints = await ResolveAsync(host, port, cancellation).ConfigureAwait(false);
+        return await RaceAsync(endpoints, (to, c) => OpenAsync(to, configure, c), TimeProvider.System, cancellation).ConfigureAwait(false);
+    }
+
+    /// <summary>At least one endpoint, with alternating address families (RFC 8305 section 4).</summary>
+    /// <exception cref="SocketException">The name does not resolve.</exception>
+    public static async Task<IPEndPoint[]> ResolveAsync(string host, int port, CancellationToken cancellation)
+    {
+        // getaddrinfo ignores cancellation once it runs, hence WaitAsync.
+        var addresses = IPAddress.TryParse(host, out var literal)
+            ? [literal]
+            : await Dns.GetHostAddressesAsync(host, cancellation).WaitAsync(cancellation).ConfigureAwait(false);
+        var ordered = addresses.Distinct().GroupBy(a => a.AddressFamily).SelectMany(family => family.Index()).OrderBy(a => a.Index);
+        return addresses.Length > 0
+            ? [.. ordered.Select(a => new IPEndPoint(a.Item, port))]
+            : throw new SocketException((int)SocketError.NoData);
+    }
+
+    /// <summary>The first connection that succeeds; later ones are closed. When all fail, the last failure is thrown.</summary>
+    public static async Task<T> RaceAsync<T>(
+        IReadOnlyList<IPEndPoint> endpoints,
+        Func<IPEndPoint, CancellationToken, Task<T>> connect,
+        TimeProvider time,
+        CancellationToken cancellation)
+        where T : IDisposable
+    {
+        using var race = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        List<Task<T>> pending = [];
+        try
+        {
+            for (var next = 0; ;)
+            {
+                cancellation.ThrowIfCancellationRequested();
+                if (next < endpoints.Count)
+                    pending.Add(connect(endpoints[next++], race.Token));
+                var delay = Task.Delay(next < endpoints.Count ? AttemptDelay : Timeout.InfiniteTimeSpan, time, race.Token);
+                if (await Task.WhenAny([.. pending, delay]).ConfigureAwait(false) is not Task<T> attempt)
+                    continue;
+                pending.Remove(attempt);
+                if (attempt.IsCompletedSuccessfully || (pending.Count == 0 && next == endpoints.Count))
+                    return await attempt.ConfigureAwait(false);
+            }
+        }
+        finally
+        {
+            race.Cancel();
+            pending.ForEach(loser => _ = CloseAsync(loser));
+        }
+    }
+
+    private static async Task CloseAsync<T>(Task<T> attempt)
+        where T : IDisposable
+    {
+        await ((Task)attempt).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (attempt.IsCompletedSuccessfully)
+            (await attempt.ConfigureAwait(false)).Dispose();
+    }
+
+    private static async Task<Socket> OpenAsync(IPEndPoint endpoint, Action<Socket>? configure, CancellationToken cancellation)
+    {
+        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
+        try
+        {
+            TcpOptions.NoDelay(socket);
+            configure?.Invoke(socket);
+            await socket.ConnectAsync(endpoint, cancellation).ConfigureAwait(false);
+            return socket;
+        }
+        catch (Exception e)
+        {
+            socket.Dispose();
+            if (e is NotSupportedException)
+                throw new SocketException((int)SocketError.AddressFamilyNotSupported);
+            throw;
+        }
+    }
+}

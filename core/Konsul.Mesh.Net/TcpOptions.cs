@@ -1,0 +1,65 @@
+using System.Net.Sockets;
+using System.Runtime.InteropServices;
+
+namespace Konsul.Mesh.Net;
+
+/// <summary>
+/// Best-effort socket options. On Linux they bypass <see cref="Socket"/>, which marks itself disconnected after a failed setsockopt
+/// although the connection is fine. Unprivileged users and sandboxed kernels are denied some of these options.
+/// </summary>
+public static partial class TcpOptions
+{
+    private const int SolSocket = 1;
+    private const int SoKeepAlive = 9;
+    private const int SolTcp = 6;
+    private const int TcpNoDelay = 1;
+    private const int TcpKeepIdle = 4;
+    private const int TcpKeepInterval = 5;
+    private const int TcpKeepCount = 6;
+    private const int TcpSynCount = 7;
+    private const int TcpCongestion = 13;
+    private const int TcpUserTimeout = 18;
+
+    public static void NoDelay(Socket socket)
+    {
+        if (OperatingSystem.IsLinux())
+            Set(socket, SolTcp, TcpNoDelay, 1);
+        else
+            socket.NoDelay = true;
+    }
+
+    public static void KeepAlive(Socket socket, int idleSeconds, int intervalSeconds, int probes)
+    {
+        if (OperatingSystem.IsLinux())
+        {
+            Set(socket, SolSocket, SoKeepAlive, 1);
+            Set(socket, SolTcp, TcpKeepIdle, idleSeconds);
+            Set(socket, SolTcp, TcpKeepInterval, intervalSeconds);
+            Set(socket, SolTcp, TcpKeepCount, probes);
+            return;
+        }
+
+        socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
+        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, idleSeconds);
+        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, intervalSeconds);
+        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, probes);
+    }
+
+    /// <summary>How long sent data may stay unacknowledged (RFC 5482). Linux only.</summary>
+    public static void UserTimeout(Socket socket, int milliseconds) => Set(socket, SolTcp, TcpUserTimeout, milliseconds);
+
+    /// <summary>Linux only.</summary>
+    public static void SynRetries(Socket socket, int count) => Set(socket, SolTcp, TcpSynCount, count);
+
+    /// <returns>False when the algorithm is not loaded, or not allowed for this user.</returns>
+    public static bool TryCongestionControl(Socket socket, ReadOnlySpan<byte> name) => TrySet(socket, SolTcp, TcpCongestion, name);
+
+    private static void Set(Socket socket, int level, int option, int value) =>
+        TrySet(socket, level, option, MemoryMarshal.AsBytes(new ReadOnlySpan<int>(in value)));
+
+    private static bool TrySet(Socket socket, int level, int option, ReadOnlySpan<byte> value) =>
+        OperatingSystem.IsLinux() && SetSockOpt(socket.SafeHandle, level, option, value, value.Length) == 0;
+
+    [LibraryImport("libc", EntryPoint = "setsockopt")]
+    private static partial int SetSockOpt(SafeSocketHandle socket, int level, int option, ReadOnlySpan<byte> value, int length);
+}

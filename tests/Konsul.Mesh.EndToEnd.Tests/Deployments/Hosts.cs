@@ -1,0 +1,94 @@
+using Konsul.Mesh.TestKit;
+using Konsul.Mesh.TestKit.Network;
+using Konsul.Mesh.TestKit.Processes;
+
+namespace Konsul.Mesh.EndToEnd.Tests.Deployments;
+
+/// <summary>Machines as users have them: each with its own network, a host name that the others resolve, and no root privileges.</summary>
+internal sealed class Hosts : IAsyncDisposable
+{
+    private const string Enter = """
+        mount --bind "$HOME/hosts" /etc/hosts && mount --bind "$HOME/nsswitch.conf" /etc/nsswitch.conf && mount --bind "$1" "$HOME/bin" &&
+        hostname "$2" && shift 2 && exec setpriv --reuid 65534 --regid 65534 --clear-groups "$@"
+        """;
+
+    private readonly TemporaryFolder _folder = new();
+    private readonly List<ProgramProcess> _started = [];
+    private readonly Dictionary<string, string[]> _records = new() { ["localhost"] = ["::1", "127.0.0.1"] };
+
+    private Hosts(NetworkNamespaces network, string[] names) => (Network, Names) = (network, names);
+
+    public NetworkNamespaces Network { get; }
+
+    public string[] Names { get; }
+
+    /// <summary>Where programs started from now on come from.</summary>
+    public string Dist { get; set; } = Path.GetDirectoryName(Programs.Server)!;
+
+    /// <summary>Each is known as NAME.test.</summary>
+    public static async Task<Hosts> CreateAsync(params string[] names)
+    {
+        if (await NetworkNamespaces.WhyNotAsync() is { } reason)
+            Assert.Skip(reason);
+        var hosts = new Hosts(await NetworkNamespaces.CreateAsync(names.Length), names);
+        Directory.CreateDirectory(hosts.PathOf("bin"));
+        await File.WriteAllTextAsync(hosts.PathOf("nsswitch.conf"), "hosts: files\n");
+        await using var chown = ProgramProcess.Start("chown", "chown", ["65534", hosts._folder.Path]);
+        Assert.Equal(0, await chown.WaitForExitAsync());
+        foreach (var name in names)
+            hosts.SetRecords($"{name}.test", hosts[name].Address);
+        return hosts;
+    }
+
+    public Site this[string name] => Network.Sites[Array.IndexOf(Names, name)];
+
+    public string PathOf(string file) => _folder.File(file);
+
+    public void SetRecords(string name, params string[] addresses)
+    {
+        _records[name] = addresses;
+        File.WriteAllLines(PathOf("hosts"), _records.SelectMany(r => r.Value.Select(address => $"{address} {r.Key}")));
+    }
+
+    /// <param name="host">Where to run it.</param>
+    /// <param name="command">Words separated by spaces; ~ is a writable folder that all hosts share.</param>
+    public ProgramProcess Start(string host, string command)
+    {
+        var words = command.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(w => w.Replace("~", _folder.Path, StringComparison.Ordinal));
+        var process = this[host].Start(
+            $"{command.Split(' ')[0]} on {host}", "unshare", ["--mount", "--uts", "sh", "-c", Enter, "sh", Dist, host, .. words],
+            new Dictionary<string, string> { ["HOME"] = _folder.Path, ["PATH"] = $"{PathOf("bin")}:/usr/sbin:/usr/bin:/sbin:/bin" });
+        lock (_started)
+            _started.Add(process);
+        return process;
+    }
+
+    /// <summary>An nginx on port 8080 with the given directive for every path.</summary>
+    public void StartApp(string host, string directive)
+    {
+        Assert.SkipWhen(Programs.Find("nginx") is null, "nginx is not installed");
+        var temporary = string.Concat("client_body proxy fastcgi uwsgi scgi".Split(' ').Select(k => $"{k}_temp_path {_folder.Path}; "));
+        File.WriteAllText(PathOf($"{host}.conf"), $$"""
+            daemon off; master_process off; pid {{PathOf(host)}}.pid; events {}
+            http { access_log off; {{temporary}} server { listen 8080; location / { {{directive}}; } } }
+            """);
+        Start(host, $"nginx -e stderr -c ~/{host}.conf");
+    }
+
+    public HttpClient Client(string host, int port) =>
+        new(new SocketsHttpHandler { UseProxy = false }) { BaseAddress = new Uri($"http://{this[host].At(port)}"), Timeout = TimeSpan.FromSeconds(30) };
+
+    public async ValueTask DisposeAsync()
+    {
+        foreach (var process in _started.GroupBy(p => p.Name).Select(g => g.Last()))
+            TestContext.Current.TestOutputHelper?.WriteLine($"--- {process.Name}\n{string.Join('\n', process.Lines.TakeLast(40))}");
+        foreach (var process in _started)
+        {
+            process.Send(Signal.Kill);
+            await process.DisposeAsync();
+        }
+
+        await Network.DisposeAsync();
+        _folder.Dispose();
+    }
+}

@@ -1,0 +1,26 @@
+using Konsul.Mesh.Hosting.Options;
+using Konsul.Mesh.Server.Startup;
+using Konsul.Mesh.TestKit;
+
+namespace Konsul.Mesh.Server.Tests.Startup;
+
+public sealed class DeclaredOptionsTests
+{
+    private static OptionValues Parse(string line) => ServerOptions.Schema
+        .Parse(new ProcessEnvironment(line.Split(' '), new Dictionary<string, string>(), Stream.Null, Stream.Null)).Values!;
+
+    [Fact]
+    public void EveryOption_IsRead() => Assert.Empty(
+        OptionReads.Unread(Parse("--data-dir d --acl-enabled --log etcd --etcd-endpoints localhost"), v => ServerSettings.From(v)));
+
+    [Fact]
+    public void Unread_OptionsOfAnotherReader_AreReported() =>
+        Assert.Contains("leaf-ttl", OptionReads.Unread(Parse("--dev"), v => ProtectionSettings.From(v)));
+
+    [Theory]
+    [InlineData("--cluster-enabled=false --retry-join a:1", "--cluster-enabled")]
+    [InlineData("--raft-bootstrap --bootstrap-expect 3", "--raft-bootstrap")]
+    [InlineData("--initial-management-token t", "ACLs are off")]
+    public void OverriddenOption_IsWarnedOf(string line, string text) =>
+        Assert.Contains(text, Assert.Single(BootstrapSettings.Warnings(Parse(line))), StringComparison.Ordinal);
+}
