@@ -1,5 +1,5 @@
 .DEFAULT_GOAL := help
-.PHONY: help build test test-fast lint dist demo bench bench-cluster bench-control bench-restore bench-sidecar corpus sim fuzz fuzz-dns e2e-transparent clean
+.PHONY: help build test test-fast lint dist demo bench bench-cluster bench-control bench-restore bench-sidecar corpus sim fuzz fuzz-dns e2e-transparent e2e-k8s soak clean
 
 help: ## list all targets
 	@grep -E '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 18
@@ -18,6 +18,7 @@ test-fast: ## the unit ring only
 
 lint: ## formatting and analyzers, warnings are errors
 	@dotnet format Konsul.Mesh.sln --verify-no-changes --no-restore
+	@shellcheck -x .ci/run eng/soak.sh eng/k8s/*.sh
 
 demo: ## build and prove the main job on real programs (ONCE=1: run the steps and exit)
 	@eng/demo.sh
@@ -51,6 +52,12 @@ fuzz-dns: ## damaged packets against the DNS decoder: N=1000000 SEED=1
 
 e2e-transparent: ## prove transparent capture in network namespaces (root)
 	@eng/e2e-transparent.sh
+
+e2e-k8s: ## web calls api in real pods while everything restarts (root); CLUSTER=kubeconfig uses the current context
+	@eng/k8s/e2e.sh
+
+soak: ## random restarts, pauses and partitions on Raft and on etcd (root): MINUTES=20 SEED=1
+	@eng/soak.sh "$(or $(MINUTES),20)" "$(or $(SEED),1)"
 
 clean: ## remove build output
 	@rm -rf artifacts dist

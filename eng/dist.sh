@@ -38,7 +38,7 @@ done
 # The three share the runtime's files, which are the same, so the merged folder holds them once.
 staged=$PWD/artifacts/dist-new
 publish() {
-  dotnet publish "$1" -c Release -r "$rid" --self-contained -o "$staged/$2" -v q -nologo -clp:NoSummary -p:DebugType=embedded "${@:3}"
+  dotnet publish "$1" -c Release -r "$rid" --self-contained -o "$staged/$2" -v q -nologo -clp:NoSummary -p:DebugType=embedded -p:RunAnalyzers=false "${@:3}"
 }
 
 rm -rf "$staged"

@@ -8,7 +8,7 @@ declare -A package=(
   [ip]=iproute2 [nft]=nftables [strace]=strace
   [h2load]=nghttp2-client [wrk]=wrk [node]=nodejs [npm]=npm [etcd]=etcd-server [etcdctl]=etcd-client
   [dig]=bind9-dnsutils [delv]=bind9-dnsutils [haproxy]=haproxy [nginx]=nginx-light [unbound]=unbound
-  [patroni]=patroni [psql]=postgresql [slowhttptest]=slowhttptest
+  [patroni]=patroni [psql]=postgresql [slowhttptest]=slowhttptest [shellcheck]=shellcheck
 )
 missing=()
 for tool in "${!package[@]}"; do

@@ -81,7 +81,7 @@ spec:
             - --protocol=http
             - --server=konsul-server.konsul-system.svc:8503
             - --inbound-addr=$(POD_IP):21000
-            - --admin-addr=$(POD_IP):9090
+            - --admin-addr=0.0.0.0:9090
             - --agent-addr=127.0.0.1:8502
             - --cache-dir=/var/lib/konsul
             - --drain-timeout=30s
@@ -138,22 +138,17 @@ spec:
         - name: app
           image: nginxinc/nginx-unprivileged:1.27.3-alpine
           imagePullPolicy: IfNotPresent
-          env:
-            - name: POD_IP
-              valueFrom:
-                fieldRef:
-                  fieldPath: status.podIP
           ports:
             - name: http
               containerPort: 8080
           lifecycle:
             preStop:
               exec:
-                # The sidecar is told first, so that peers turn away while the app still answers; only then does the app get its signal.
+                # Callers turn away before the app gets its signal. Upstreams stay open until the app has exited.
                 command:
                   - /bin/sh
                   - -c
-                  - wget -q -O - --post-data= http://$POD_IP:9090/drain; sleep 5
+                  - wget -q -O - --post-data= 'http://127.0.0.1:9090/drain?inboundonly'; sleep 5
           readinessProbe:
             httpGet:
               path: /healthz

@@ -1,0 +1,39 @@
+#!/usr/bin/env bash
+# make e2e-k8s: provides a cluster and the images, then runs scenario.sh.
+#   CLUSTER=local (default)  a one-node cluster in namespaces of its own, removed afterwards
+#   CLUSTER=kubeconfig       the current context. For kind, Docker builds the images; any other cluster must be able to pull them
+set -euo pipefail
+cd "$(dirname "$0")/../.."
+
+case ${CLUSTER:-local} in
+  kubeconfig)
+    context=$(kubectl config current-context)
+    if [[ $context == kind-* ]]; then
+      for pair in controlplane=konsul-server proxy=konsul-proxy; do
+        image=$(grep -ohE "konsul-mesh/${pair#*=}:\S+" "Dockerfile.${pair%=*}")
+        docker build -f "Dockerfile.${pair%=*}" -t "$image" .
+        kind load docker-image --name "${context#kind-}" "$image"
+      done
+    fi
+    exec eng/k8s/scenario.sh --clean-up
+    ;;
+  local) ;;
+  *) echo "CLUSTER must be local or kubeconfig, not \"$CLUSTER\"" >&2; exit 64 ;;
+esac
+
+# shellcheck source=eng/k8s/tools.sh
+. eng/k8s/tools.sh
+reason=$(why_no_pods)
+if [ -n "$reason" ]; then
+  echo "SKIP e2e-k8s: $reason. CLUSTER=kubeconfig runs it on kind."
+  echo "0 passed, 0 failed, 1 skipped"
+  exit 0
+fi
+
+install_tools
+[ -n "${NO_BUILD:-}" ] || eng/dist.sh
+dir=$(mktemp -d)
+trap 'eng/k8s/cluster.sh down "$dir"' EXIT
+eng/k8s/cluster.sh up "$dir"
+eng/k8s/images.sh "$dir" >/dev/null
+eng/k8s/cluster.sh run "$dir" eng/k8s/scenario.sh

@@ -1,0 +1,55 @@
+#!/usr/bin/env bash
+# images.sh DIR: builds the images that the manifests name and loads them into the local cluster in DIR, with no registry.
+# Each Dockerfile's final stage is built as written. dist/bin replaces its build stage, and this machine's libraries its base image.
+set -euo pipefail
+cd "$(dirname "$0")/../.."
+dir=$1 work=$1/images
+cluster() { eng/k8s/cluster.sh "$1" "$dir" "${@:2}"; }
+image_of() { grep -rhoE "image: \S*$1\S*" deploy/k8s/base deploy/k8s/samples | sort -u | cut -d ' ' -f 2; }
+
+# ROOT FILE...: copies the files and the libraries that they link to.
+copy_linked() {
+  mkdir -p "$1"
+  { printf '%s\n' "${@:2}"; ldd "${@:2}" | grep -oE '\s/\S+' | tr -d ' \t'; } | sort -u | xargs cp -L --parents -t "$1"
+}
+
+# DOCKERFILE PROGRAM FILE...
+build() {
+  local context=$work/$2 image
+  image=$(image_of "$2")
+  mkdir -p "$context"/out/{app,state}
+  cp -R "${@:3}" "$context/out/app/"
+  { printf 'FROM scratch AS build\nCOPY out/ /out/\n'; awk '/^FROM /{stage = ""} {stage = stage $0 "\n"} END{printf "%s", stage}' "$1"; } \
+    >"$context/Dockerfile"
+  cluster run buildah bud -q --pull-never --format docker -t "docker-archive:$context.tar:$image" "$context"
+  cluster load "$context.tar"
+}
+
+mapfile -t libraries < <(ldconfig -p | awk '$1 ~ /^lib(ssl|crypto|stdc\+\+|gcc_s|m|dl|rt|pthread)\.so\.[0-9]+$/ && !seen[$1]++ {print $NF}')
+copy_linked "$work/base/root" "${libraries[@]}"
+printf 'FROM scratch\nCOPY root/ /\n' >"$work/base/Dockerfile"
+cluster run buildah bud -q --pull-never -t "$(awk '/^FROM /{base = $2} END{print base}' Dockerfile.proxy)" "$work/base"
+
+build Dockerfile.controlplane konsul-server dist/bin/.
+if [ -e dist/bin/konsul-proxy.dll ]; then proxy=dist/bin/.; else proxy=dist/bin/konsul-proxy; fi
+build Dockerfile.proxy konsul-proxy "$proxy"
+
+# This machine's nginx and busybox stand in for the samples' image.
+root=$work/nginx nginx=$(command -v nginx)
+copy_linked "$root" "$nginx"
+mkdir -p "$root"/{bin,tmp,etc/nginx/conf.d}
+cp "$(command -v busybox)" "$root/bin/busybox"
+for applet in sh wget sleep grep date timeout; do ln -s busybox "$root/bin/$applet"; done
+cat >"$root/etc/nginx/nginx.conf" <<END
+daemon off;
+pid /tmp/nginx.pid;
+events {}
+http {
+  access_log off;
+  $(printf '%s_temp_path /tmp; ' client_body proxy fastcgi uwsgi scgi)
+  include /etc/nginx/conf.d/*.conf;
+}
+END
+cluster image "$(image_of nginx)" "$root" \
+  "{\"Entrypoint\": [\"$nginx\", \"-e\", \"stderr\"], \"Env\": [\"PATH=/bin\"], \"User\": \"101\", \"StopSignal\": \"SIGQUIT\"}"
+rm -r "$work"

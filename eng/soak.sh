@@ -1,0 +1,31 @@
+#!/usr/bin/env bash
+# soak.sh MINUTES SEED: SoakTests on Raft and on etcd at the same time. Every round is logged in artifacts/soak.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+[[ ${1:-} =~ ^[1-9][0-9]{0,3}$ && ${2:-} =~ ^[0-9]{1,9}$ ]] || { echo "soak: MINUTES must be 1 to 9999 and SEED a whole number" >&2; exit 64; }
+export SOAK_MINUTES=$1 SOAK_SEED=$2
+project=Konsul.Mesh.EndToEnd.Tests results=artifacts/soak
+
+if [ -z "${NO_BUILD:-}" ]; then
+  eng/install-test-tools.sh
+  eng/dist.sh
+  dotnet build "tests/$project" -c Release -v q -nologo -clp:NoSummary
+fi
+rm -rf $results && mkdir -p $results
+echo "soak: $1 minutes from seed $2; follow it in $results"
+for engine in Raft Etcd; do
+  env --default-signal=INT dotnet "artifacts/bin/$project/release/$project.dll" -noLogo -noColor -showLiveOutput \
+    -method "*.Soak_$engine" -xml "$results/$engine.xml" >"$results/$engine.log" 2>&1 &
+done
+wait
+
+passed=0 failed=0 skipped=0
+for engine in Raft Etcd; do
+  case $(grep -soE 'result="\w+"' "$results/$engine.xml") in
+    *Pass*) passed=$((passed + 1)); grep -o -m 1 'soak on .*' "$results/$engine.log" ;;
+    *Skip*) skipped=$((skipped + 1)); grep -A 1 -F '[SKIP]' "$results/$engine.log" ;;
+    *) failed=$((failed + 1)); tail -n 400 "$results/$engine.log"; echo "failed: soak on $engine" ;;
+  esac
+done
+echo "$passed passed, $failed failed, $skipped skipped"
+[ $failed = 0 ]
