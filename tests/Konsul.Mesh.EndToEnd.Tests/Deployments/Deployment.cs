@@ -58,15 +58,17 @@ internal sealed class Deployment(Hosts hosts) : IAsyncDisposable
         await UntilAsync("web may call api", () => SetIntentionAsync("web", "api", "allow"));
     }
 
-    /// <summary>api1 reaches the servers through one name with three records, and is itself reached by name.</summary>
-    public async Task StartWorkloadsAsync()
+    /// <summary>With names, api1 reaches the servers through one name with three records, and is itself reached by name.</summary>
+    public async Task StartWorkloadsAsync(bool useNames = true)
     {
         foreach (var host in Workloads)
         {
             var (service, token) = (host[..^1], "");
             await UntilAsync("a token is issued", async () => token = (string)JsonNode.Parse(await CallAsync(
                 "s0", HttpMethod.Put, "/v1/acl/token", new { ServiceIdentities = new[] { new { ServiceName = service } } }))!["SecretID"]!);
-            var options = host == "api1" ? "--server servers.test:8503 --service-address api1.test" : $"--server {Each(s => $"{s}.test:8503")}";
+            var options = useNames && host == "api1"
+                ? "--server servers.test:8503 --service-address api1.test"
+                : $"--server {Each(s => $"{s}.test:8503")}";
             hosts.StartApp(host, service == "web" ? "proxy_pass http://127.0.0.1:9001" : $"return 200 {host}");
             Start(host, host, $"konsul-proxy sidecar --service {service} --service-port 8080 --protocol http --token {token} {options} "
                 + $"--admin-addr 0.0.0.0:9090 --drain-timeout 3s {(service == "web" ? "--upstream api:9001 --cache-dir ~/cache" : "")}");

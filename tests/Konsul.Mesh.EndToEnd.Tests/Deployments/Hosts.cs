@@ -80,7 +80,7 @@ internal sealed class Hosts : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        foreach (var process in _started.GroupBy(p => p.Name).Select(g => g.Last()))
+        foreach (var process in _started.GroupBy(p => p.Name).Select(g => g.Last()).Where(p => !p.Name.StartsWith("nginx", StringComparison.Ordinal)))
             TestContext.Current.TestOutputHelper?.WriteLine($"--- {process.Name}\n{string.Join('\n', process.Lines.TakeLast(40))}");
         foreach (var process in _started)
         {

@@ -37,6 +37,7 @@ public sealed class RestartTests
         Assert.Equal("api1", await mesh.Web.GetStringAsync("/"));
     }
 
+    /// <summary>In the orders of docs/registration.md: a 0.1.0 proxy does not survive failing over to a 0.1.0 server.</summary>
     [Theory]
     [Trait("Suite", "upgrade")]
     [InlineData("raft", "s2 s1 s0 api0 api1")]
@@ -49,7 +50,7 @@ public sealed class RestartTests
         await using var mesh = await Deployment.CreateAsync();
         (var current, mesh.Hosts.Dist) = (mesh.Hosts.Dist, previous!);
         await mesh.StartServersAsync(engine, useNames: false);
-        await mesh.StartWorkloadsAsync();
+        await mesh.StartWorkloadsAsync(useNames: false);
         await mesh.UntilServingAsync(onOwnNodes: false);
 
         mesh.Hosts.Dist = current;

@@ -87,6 +87,10 @@ public sealed class SoakTests(ITestOutputHelper output)
 
         await Task.WhenAll(mesh.StopAsync(unit, signal), Task.Delay(duration));
         mesh.StartAgain(unit);
+
+        // The fault ends when the process listens again, ready or not: how long the runtime takes to load is up to the machine.
+        if (Deployment.Servers.Contains(unit))
+            await Deployment.UntilAsync($"{unit} listens", () => mesh.CallAsync(unit, HttpMethod.Get, "/health/live"));
     }
 
     private static async Task PartitionAsync(NetworkNamespaces network, Link[] links, TimeSpan duration)

@@ -18,6 +18,13 @@ public sealed class DeclaredOptionsTests
         Assert.Contains("leaf-ttl", OptionReads.Unread(Parse("--dev"), v => ProtectionSettings.From(v)));
 
     [Theory]
+    [InlineData("0s", 0)]
+    [InlineData("1h", 60)]
+    public void EtcdCompactAfter_IsTaken(string value, int minutes) => Assert.Equal(
+        TimeSpan.FromMinutes(minutes),
+        EtcdSettings.From(Parse($"--log etcd --etcd-endpoints localhost --etcd-compact-after {value}"), "dc1")!.CompactAfter);
+
+    [Theory]
     [InlineData("--cluster-enabled=false --retry-join a:1", "--cluster-enabled")]
     [InlineData("--raft-bootstrap --bootstrap-expect 3", "--raft-bootstrap")]
     [InlineData("--initial-management-token t", "ACLs are off")]
