@@ -82,6 +82,8 @@ public sealed partial class ClusterNode : IAsyncDisposable
         var storage = _options.Log.Storage;
         if (RaftStorage.ReadIdentity(storage.Directory) is not { } identity)
         {
+            // Handshakes add only new addresses; those saved by an earlier start need their links too.
+            UpdatePeers();
             _formation = new Formation(_options with { Addresses = Addresses }, _transport, NodeId, _time, _logger);
             _founding = await _formation.RunAsync(cancellationToken).ConfigureAwait(false);
             FoundingFile.Save(_foundingFile, _founding);

@@ -97,7 +97,7 @@ public sealed class DiscoveryClient
             Publish(s => s with { Connected = false, ConnectedSince = null, LastError = reason, Disconnects = s.Disconnects + 1 });
             server = (server + 1) % _options.Servers.Count;
             var rounds = 1 + ((failures - 1) / _options.Servers.Count);
-            
+
             // Back off between rounds only: the next server of a round may be healthy.
             var delay = BackoffPolicy.Delay(failures % _options.Servers.Count == 0 ? rounds : 1, _options.Random);
             _log.Log(
