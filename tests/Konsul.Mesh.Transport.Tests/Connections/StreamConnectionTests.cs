@@ -57,7 +57,12 @@ public sealed class StreamConnectionTests
 
         connection.Abort();
 
-        await Assert.ThrowsAnyAsync<IOException>(() => reading.WaitAsync(TimeSpan.FromSeconds(30)));
+        // The runtime's NetworkStream shuts its socket down before closing it, so the read may see EOF first.
+        var error = await Record.ExceptionAsync(() => reading.WaitAsync(TimeSpan.FromSeconds(30)));
+        if (kind == "runtime" && error is null)
+            Assert.True(await reading is { IsCompleted: true, Buffer.IsEmpty: true });
+        else
+            Assert.IsAssignableFrom<IOException>(error);
         Assert.Equal("", await ReadToEndAsync(pair.Peer));
         await Eventually.HoldsAsync("whoever serves it is told", () => Task.FromResult(connection.ConnectionClosed.IsCancellationRequested));
         await connection.DisposeAsync();
