@@ -5,5 +5,5 @@ cd "$(dirname "$0")/.."
 
 eng/install-test-tools.sh
 eng/dist.sh
-dotnet build tests/Konsul.Mesh.EndToEnd.Tests -c Release -v q -nologo -clp:NoSummary
+dotnet build tests/e2e/Konsul.Mesh.EndToEnd.Tests -c Release -v q -nologo -clp:NoSummary
 dotnet artifacts/bin/Konsul.Mesh.EndToEnd.Tests/release/Konsul.Mesh.EndToEnd.Tests.dll -noLogo -noColor -class "*TransparentTests"

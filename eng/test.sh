@@ -56,7 +56,7 @@ if [ "$fast" -eq 0 ]; then
     [ $published -ne 0 ] || run $e2e -namespace- $e2e.Deployments -namespace- $e2e.Clients
   } &
 fi
-for dir in tests/*.Tests; do
+for dir in tests/*/*.Tests; do
   project=$(basename "$dir")
   [[ " $slow_ring " == *" $project "* ]] && continue
   run "$project"

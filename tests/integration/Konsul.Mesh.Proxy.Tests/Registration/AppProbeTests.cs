@@ -1,0 +1,58 @@
+using System.Net;
+using System.Net.Sockets;
+using Konsul.Mesh.Proxy.Registration;
+using Konsul.Mesh.TestKit;
+
+namespace Konsul.Mesh.Proxy.Tests.Registration;
+
+public sealed class AppProbeTests : IDisposable
+{
+    private readonly ManualTimeProvider _time = new();
+    private readonly Socket _app = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+    private readonly List<Socket> _waiting = [];
+
+    private int Port => ((IPEndPoint)_app.LocalEndPoint!).Port;
+
+    public void Dispose()
+    {
+        _waiting.ForEach(w => w.Dispose());
+        _app.Dispose();
+    }
+
+    /// <summary>A busy second made healthy instances critical.</summary>
+    [Fact]
+    public async Task Check_AppThatAcceptsAfterAMoment_Passes()
+    {
+        await FillAsync();
+
+        var check = AppProbe.CheckAsync(Port, _time, TestContext.Current.CancellationToken);
+        _time.Advance(TimeSpan.FromSeconds(1));
+        await Eventually.HoldsAsync("it is asked again", () => Task.FromResult(_time.CreatedTimers == 2));
+        foreach (var _ in _waiting)
+        {
+            (await _app.AcceptAsync()).Dispose();
+        }
+
+        Assert.Null(await check);
+    }
+
+    [Fact]
+    public async Task Check_AppThatNeverAccepts_SaysSo()
+    {
+        await FillAsync();
+
+        var check = AppProbe.CheckAsync(Port, _time, TestContext.Current.CancellationToken);
+        await _time.AdvanceUntilAsync("it is given up", TimeSpan.FromSeconds(1), () => check.IsCompleted);
+
+        Assert.Equal($"127.0.0.1:{Port}: no connection within 1 s, twice", await check);
+    }
+
+    /// <summary>Until the kernel accepts no more in the app's place.</summary>
+    private async Task FillAsync()
+    {
+        _app.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        _app.Listen(0);
+        _waiting.Add(new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp));
+        await _waiting[0].ConnectAsync(_app.LocalEndPoint!);
+    }
+}
