@@ -1,5 +1,5 @@
 .DEFAULT_GOAL := help
-.PHONY: help build test test-fast lint dist demo bench bench-cluster bench-control bench-restore bench-sidecar corpus sim fuzz fuzz-dns e2e-transparent e2e-k8s soak clean
+.PHONY: help build test test-fast test-package test-manifests lint dist package install demo bench bench-cluster bench-control bench-restore bench-sidecar corpus sim fuzz fuzz-dns e2e-transparent e2e-k8s soak clean
 
 help: ## list all targets
 	@grep -E '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 18
@@ -10,11 +10,23 @@ build: ## compile everything
 dist: ## publish dist/bin/konsul-server, konsul-proxy and konsulctl
 	@eng/dist.sh
 
+package: ## build a versioned release tarball with checksums
+	@eng/package.sh
+
+install: ## install the three programs: PREFIX=/usr/local, DESTDIR for staging
+	@PREFIX="$(or $(PREFIX),/usr/local)" DESTDIR="$(DESTDIR)" eng/install.sh
+
 test: ## install what the tests need, build, run every test
 	@eng/test.sh
 
 test-fast: ## the unit ring only
 	@eng/test.sh --fast
+
+test-package: ## run the main job from the release tarball, outside the checkout
+	@eng/test-package.sh
+
+test-manifests: ## check the Kubernetes manifests
+	@eng/test-manifests.sh
 
 lint: ## formatting and analyzers, warnings are errors
 	@dotnet format Konsul.Mesh.sln --verify-no-changes --no-restore

@@ -1,9 +1,13 @@
 namespace Konsul.Mesh.TestKit.Processes;
 
-/// <summary>Where the programs under test are: <c>dist/bin</c> of this checkout (made by <c>make dist</c>), or the folder named by KONSUL_DIST.</summary>
+/// <summary>Locates the programs under test and the tools installed on the machine.</summary>
 public static class Programs
 {
     public static string Root { get; } = FindRoot();
+
+    /// <summary>The folder named by KONSUL_BIN, or <c>dist/bin</c>. A relative path starts at the repository root.</summary>
+    public static string Folder { get; } =
+        Path.GetFullPath(Environment.GetEnvironmentVariable("KONSUL_BIN") is { Length: > 0 } folder ? folder : "dist/bin", Root);
 
     public static string Server => Dist("konsul-server");
 
@@ -21,9 +25,8 @@ public static class Programs
 
     private static string Dist(string program)
     {
-        var folder = Environment.GetEnvironmentVariable("KONSUL_DIST") ?? Path.Combine(Root, "dist", "bin");
-        var path = Path.Combine(folder, program);
-        return File.Exists(path) ? path : throw new FileNotFoundException($"{path} is not there; run \"make dist\" first.");
+        var path = Path.Combine(Folder, program);
+        return File.Exists(path) ? path : throw new FileNotFoundException($"{path} not found; run \"make dist\" or set KONSUL_BIN.");
     }
 
     private static string FindRoot()
