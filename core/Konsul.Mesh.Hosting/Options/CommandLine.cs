@@ -50,7 +50,7 @@ internal sealed class CommandLine
         var text = arguments[at][2..];
         var equals = text.IndexOf('=', StringComparison.Ordinal);
         var name = equals < 0 ? text : text[..equals];
-        var option = options.FirstOrDefault(o => o.Name == name) ?? throw new StartupException(
+        var option = options.FirstOrDefault(o => o.Names.Contains(name)) ?? throw new StartupException(
             ExitCode.Usage, $"unknown option --{Shown(name)}{Suggestion.For("--" + name, options.Select(o => "--" + o.Name))}");
         string value;
         if (equals >= 0)
@@ -71,16 +71,16 @@ internal sealed class CommandLine
             throw new StartupException(ExitCode.Usage, $"option --{name} {reason}");
         }
 
-        if (option.Kind == OptionKind.List && Values.TryGetValue(name, out var before))
+        if (option.Kind == OptionKind.List && Values.TryGetValue(option.Name, out var before))
         {
             value = $"{before},{value}";
         }
-        else if (Values.ContainsKey(name))
+        else if (Values.ContainsKey(option.Name))
         {
-            throw new StartupException(ExitCode.Usage, $"option --{name} is given twice");
+            throw new StartupException(ExitCode.Usage, $"option --{option.Name} is given twice");
         }
 
-        Values[name] = value;
+        Values[option.Name] = value;
         return at;
     }
 

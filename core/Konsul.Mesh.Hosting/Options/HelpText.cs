@@ -23,6 +23,7 @@ internal static class HelpText
         {
             var left = $"--{option.Name}{Placeholder(option)}";
             text.Append(left.Length <= 30 ? $"  {left,-30}  {option.Help}" : $"  {left}\n{"",34}{option.Help}");
+            text.Append(string.Concat(option.Aliases.Select(alias => $" (alias --{alias})")));
             text.Append(option.Default is { Length: > 0 } and not "false" ? $" (default {option.Default})\n" : "\n");
         }
 

@@ -45,10 +45,10 @@ internal sealed class OptionParser(OptionSchema schema, ProcessEnvironment envir
     {
         var values = new Dictionary<string, string>(StringComparer.Ordinal);
         var known = schema.Common.Concat(schema.Verbs.SelectMany(v => v.Options))
-            .SelectMany(o => o.EnvironmentAliases.Append(o.EnvironmentName)).ToHashSet(StringComparer.Ordinal);
+            .SelectMany(o => o.Variables).ToHashSet(StringComparer.Ordinal);
         foreach (var option in options)
         {
-            foreach (var name in option.EnvironmentAliases.Reverse().Append(option.EnvironmentName))
+            foreach (var name in option.Variables.Reverse())
             {
                 // An empty variable counts as unset: manifests leave them behind.
                 if (environment.Variables.TryGetValue(name, out var value) && value.Length > 0)

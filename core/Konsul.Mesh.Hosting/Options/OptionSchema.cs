@@ -32,9 +32,9 @@ public sealed class OptionSchema(string program, string summary, string version)
     /// <summary>A program with verbs wants one of them as its first argument.</summary>
     public OptionSchema Verb(string name, string help, params OptionSpec[] options)
     {
-        foreach (var option in options)
+        for (var i = 0; i < options.Length; i++)
         {
-            EnsureNew(option, _options);
+            EnsureNew(options[i], _options.Concat(options.Take(i)));
         }
 
         _verbs.Add(new OptionVerb(name, help, options));
@@ -55,7 +55,7 @@ public sealed class OptionSchema(string program, string summary, string version)
             throw new ArgumentException($"The default of {option.Name} {reason}.", nameof(option));
         }
 
-        if (known.Any(o => o.Name == option.Name) || option.Name is "help" or "version")
+        if (known.SelectMany(o => o.Names).Concat(["help", "version"]).Intersect(option.Names).Any())
         {
             throw new ArgumentException($"The option {option.Name} exists.", nameof(option));
         }

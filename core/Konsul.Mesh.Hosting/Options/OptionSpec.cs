@@ -28,7 +28,10 @@ public sealed record OptionSpec
 
     public int Maximum { get; init; } = int.MaxValue;
 
-    /// <summary>Names that existing deployments use; the option's own variable beats them.</summary>
+    /// <summary>Former names of the option, without dashes in front. Each works as a flag, a variable and a YAML key.</summary>
+    public IReadOnlyList<string> Aliases { get; init; } = [];
+
+    /// <summary>Additional environment variables; the option's own variable takes precedence.</summary>
     public IReadOnlyList<string> EnvironmentAliases { get; init; } = [];
 
     /// <summary>What an element of the list or the value looks like, for the help text.</summary>
@@ -37,9 +40,17 @@ public sealed record OptionSpec
     /// <summary>An extra rule: null for a good value, else the reason, to follow the option's name ("must …").</summary>
     public Func<string, string?>? Check { get; init; }
 
-    public string EnvironmentName => "KONSUL_" + Name.Replace('-', '_').ToUpperInvariant();
+    public string EnvironmentName => VariableOf(Name);
 
-    public string Key => Name.Replace('-', '_');
+    public string Key => KeyOf(Name);
+
+    /// <summary>The current name, then the aliases.</summary>
+    internal IEnumerable<string> Names => Aliases.Prepend(Name);
+
+    /// <summary>Every variable that sets the option, highest precedence first.</summary>
+    internal IEnumerable<string> Variables => Names.Select(VariableOf).Concat(EnvironmentAliases);
+
+    internal IEnumerable<string> Keys => Names.Select(KeyOf);
 
     public static OptionSpec Text(string name, string help, string? defaultText = null) => new(name, OptionKind.Text, help, defaultText);
 
@@ -81,4 +92,8 @@ public sealed record OptionSpec
     };
 
     internal static string[] ListOf(string value) => value.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+
+    private static string KeyOf(string name) => name.Replace('-', '_');
+
+    private static string VariableOf(string name) => "KONSUL_" + KeyOf(name).ToUpperInvariant();
 }

@@ -15,10 +15,13 @@ internal static class YamlFile
     /// <param name="others">Those of other verbs: legal, so that programs can share a file, but not used.</param>
     public static Dictionary<string, string> Read(string path, IReadOnlyList<OptionSpec> options, IEnumerable<OptionSpec> others)
     {
-        var byKey = options.ToDictionary(o => o.Key, StringComparer.Ordinal);
-        foreach (var other in others)
+        var byKey = new Dictionary<string, OptionSpec>(StringComparer.Ordinal);
+        foreach (var option in options.Concat(others))
         {
-            byKey.TryAdd(other.Key, other);
+            foreach (var key in option.Keys)
+            {
+                byKey.TryAdd(key, option);
+            }
         }
 
         // A file does not name another file.
@@ -30,7 +33,7 @@ internal static class YamlFile
             var name = (key as YamlScalarNode)?.Value ?? throw new StartupException(ExitCode.BadFile, $"{where}: a key must be a word");
             if (!byKey.TryGetValue(name, out var option))
             {
-                throw new StartupException(ExitCode.Usage, $"{where}: unknown key {name}{Suggestion.For(name, byKey.Keys)}");
+                throw new StartupException(ExitCode.Usage, $"{where}: unknown key {name}{Suggestion.For(name, byKey.Values.Select(o => o.Key))}");
             }
 
             var value = ValueOf(node, option, where);
@@ -39,9 +42,9 @@ internal static class YamlFile
                 throw new StartupException(ExitCode.Usage, $"{where}: {name} {reason}");
             }
 
-            if (value.Length > 0)
+            if (value.Length > 0 && !values.TryAdd(option.Name, value))
             {
-                values[option.Name] = value;
+                throw new StartupException(ExitCode.Usage, $"{where}: {option.Key} is given twice, under different names");
             }
         }
 

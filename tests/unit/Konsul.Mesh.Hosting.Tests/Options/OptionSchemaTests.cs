@@ -11,11 +11,11 @@ public sealed class OptionSchemaTests : IDisposable
     private static OptionSchema Schema => new OptionSchema("konsul-test", "a program for tests", "1.2.3").AddCommon().Add(
         OptionSpec.Text("data-dir", "Where data lives", "/data") with { EnvironmentAliases = ["KONSUL_PERSISTENCE_DATA_DIR", "KONSUL_OLD_DIR"] },
         OptionSpec.Flag("dev", "One node"),
-        OptionSpec.Integer("expect", "Servers", 1, 1, 9),
+        OptionSpec.Integer("expect", "Servers", 1, 1, 9) with { Aliases = ["server-count"] },
         OptionSpec.Duration("drain-timeout", "How long", "30s"),
         OptionSpec.Listen("http-addr", "Where to listen", "127.0.0.1:8500"),
         OptionSpec.HostPort("server", "Whom to dial"),
-        OptionSpec.List("join", "Others"),
+        OptionSpec.List("join", "Others") with { Aliases = ["peers"] },
         OptionSpec.Choice("policy", "Default", "deny", "allow", "deny"),
         OptionSpec.Secret("token", "Secret"));
 
@@ -67,6 +67,35 @@ public sealed class OptionSchemaTests : IDisposable
     }
 
     [Theory]
+    [InlineData("--server-count=3", null, null, 3)]
+    [InlineData(null, "KONSUL_SERVER_COUNT", null, 5)]
+    [InlineData(null, null, "server_count", 7)]
+    [InlineData("--server-count=3", "KONSUL_EXPECT", "expect", 3)]
+    [InlineData("--expect=3", "KONSUL_SERVER_COUNT", "server_count", 3)]
+    [InlineData(null, "KONSUL_SERVER_COUNT", "expect", 5)]
+    [InlineData(null, "KONSUL_EXPECT", "server_count", 5)]
+    public void Parse_FormerName_WorksInEverySourceWithTheSamePrecedence(string? flag, string? variable, string? key, int expected)
+    {
+        var variables = new Dictionary<string, string> { ["KONSUL_CONFIG"] = Write(key is null ? "" : $"{key}: 7\n") };
+        if (variable is not null)
+        {
+            variables[variable] = "5";
+        }
+
+        var values = Values(flag is null ? [] : [flag], variables);
+
+        Assert.Equal(expected, values.Integer("expect"));
+        Assert.Empty(values.Warnings);
+    }
+
+    [Fact]
+    public void Parse_BothNames_CurrentVariableWinsAndListsCollect()
+    {
+        Assert.Equal(3, Values([], new() { ["KONSUL_SERVER_COUNT"] = "5", ["KONSUL_EXPECT"] = "3" }).Integer("expect"));
+        Assert.Equal(["a", "b"], Values(["--peers", "a", "--join", "b"]).List("join"));
+    }
+
+    [Theory]
     [InlineData("--data-dir=/x=y", "data-dir", "/x=y")]
     [InlineData("--dev=false", "dev", "false")]
     [InlineData("--http-addr=:0", "http-addr", ":0")]
@@ -92,6 +121,7 @@ public sealed class OptionSchemaTests : IDisposable
     [InlineData("option --server must be HOST:PORT, not \"http://x:1\"", "--server", "http://x:1")]
     [InlineData("option --policy must be one of allow, deny, not \"perhaps\"", "--policy", "perhaps")]
     [InlineData("option --log-level must be one of trace, debug, info, warn, error, off, not \"loud\"", "--log-level", "loud")]
+    [InlineData("option --expect is given twice", "--expect", "1", "--server-count", "3")]
     [InlineData("unexpected argument \"extra\"", "extra")]
     [InlineData("unexpected argument \"-x\"", "-x")]
     public void Parse_BadFlag_NamesItAndExits64(string sentence, params string[] arguments)
@@ -130,6 +160,7 @@ public sealed class OptionSchemaTests : IDisposable
     [InlineData("\n\nexpect: lots\n", 64, "FILE line 3: expect must be a whole number from 1 to 9, not \"lots\"")]
     [InlineData("data_dir: {a: b}\n", 64, "FILE line 1: data_dir must be a single value")]
     [InlineData("join: [[a]]\n", 64, "FILE line 1: join must be a list of words")]
+    [InlineData("expect: 1\nserver_count: 3\n", 64, "FILE line 2: expect is given twice, under different names")]
     [InlineData("config: other.yaml\n", 64, "FILE line 1: unknown key config")]
     [InlineData("- a\n- b\n", 65, "the configuration file FILE must be one mapping of keys to values")]
     [InlineData("? [a]\n: b\n", 65, "FILE line 1: a key must be a word")]
@@ -229,6 +260,7 @@ public sealed class OptionSchemaTests : IDisposable
         Assert.StartsWith("konsul-test: a program for tests\n\nUsage: konsul-test [options]\n", text, StringComparison.Ordinal);
         Assert.Contains("  --drain-timeout DURATION        How long (default 30s)\n", text, StringComparison.Ordinal);
         Assert.Contains("  --policy allow|deny             Default (default deny)\n", text, StringComparison.Ordinal);
+        Assert.Contains("  --expect N                      Servers (alias --server-count) (default 1)\n", text, StringComparison.Ordinal);
         Assert.Contains("  --dev                           One node\n", text, StringComparison.Ordinal);
     }
 
@@ -238,6 +270,13 @@ public sealed class OptionSchemaTests : IDisposable
     [Fact]
     public void Add_SameNameTwice_Throws() =>
         Assert.Throws<ArgumentException>(() => Schema.Add(OptionSpec.Flag("dev", "again")));
+
+    [Fact]
+    public void Add_NameOfAnAlias_Throws()
+    {
+        Assert.Throws<ArgumentException>(() => Schema.Add(OptionSpec.Flag("peers", "again")));
+        Assert.Throws<ArgumentException>(() => Schema.Add(OptionSpec.Flag("new", "again") with { Aliases = ["dev"] }));
+    }
 
     private static ProcessEnvironment Environment(string[] arguments, Dictionary<string, string>? variables = null) =>
         new(arguments, variables ?? [], Stream.Null, Stream.Null);
