@@ -36,7 +36,7 @@ public static class Names
         {
             if (!char.IsAsciiLetterOrDigit(c) && c is not ('-' or '_' or '.'))
             {
-                return "may hold only letters, digits, '-', '_' and '.'";
+                return "may contain only letters, digits, '-', '_' and '.'";
             }
         }
 
@@ -62,7 +62,7 @@ public static class Names
         {
             if (char.IsControl(c))
             {
-                return "must not hold control characters";
+                return "must not contain control characters";
             }
         }
 

@@ -79,9 +79,9 @@ public static class AclRuleParser
     {
         var isPrefix = word.EndsWith(PrefixSuffix, StringComparison.Ordinal);
         if (!Named.TryGetValue(isPrefix ? word[..^PrefixSuffix.Length] : word, out var resource))
-            throw new FormatException($"\"{word}\" is not a resource that rules can be about");
+            throw new FormatException($"unknown ACL resource \"{word}\"");
         if (value is not JsonObject named)
-            throw new FormatException($"{word} needs a name and a block: {word} \"name\" {{ policy = \"read\" }}");
+            throw new FormatException($"{word} requires a name and a block, for example: {word} \"name\" {{ policy = \"read\" }}");
         foreach (var (name, blocks) in named)
         {
             foreach (var block in All(blocks))
@@ -92,7 +92,7 @@ public static class AclRuleParser
     private static void AddRule(ImmutableArray<AclRule>.Builder rules, AclResource resource, string rule, string name, bool isPrefix, JsonObject? block)
     {
         AclLevel? policy = null, intentions = null;
-        foreach (var (word, value) in block ?? throw new FormatException($"{rule} needs a block with a policy"))
+        foreach (var (word, value) in block ?? throw new FormatException($"{rule} requires a block with a policy"))
         {
             var single = value is JsonArray { Count: 1 } list ? list[0] : value;
             if (word == "policy")
@@ -100,7 +100,7 @@ public static class AclRuleParser
             else if (word == "intentions" && resource == AclResource.Service)
                 intentions = Level(AclResource.Intention, $"intentions of {rule}", single);
             else
-                throw new FormatException($"{rule} has \"{word}\", which means nothing there");
+                throw new FormatException($"{rule} has an unknown field \"{word}\"");
         }
 
         var level = policy ?? throw new FormatException($"{rule} has no policy");

@@ -53,5 +53,5 @@ public sealed record AclTemplate(string Name, string Description, bool TakesName
     /// <exception cref="ArgumentException">The name may not be put into rules.</exception>
     public string Render(string name) => !TakesName ? Text
         : IsName(name) ? Text.Replace(Gap, name, StringComparison.Ordinal)
-        : throw new ArgumentException($"\"{name}\" cannot be put into rules.", nameof(name));
+        : throw new ArgumentException($"\"{name}\" is not a valid name for a templated policy.", nameof(name));
 }

@@ -120,7 +120,7 @@ public sealed partial class ChainCompiler
 
         if (_splitting.Count == MaxDepth)
         {
-            throw new ChainException($"more than {MaxDepth} splitters lead from \"{_splitting[0]}\" to one another");
+            throw new ChainException($"service-splitter \"{_splitting[0]}\" nests more than {MaxDepth} splitters");
         }
 
         _splitting.Add(splitter.Name);
@@ -140,7 +140,7 @@ public sealed partial class ChainCompiler
 
             if (splits.Count > MaxSplits)
             {
-                throw new ChainException($"the splits of \"{splitter.Name}\" and of the splitters behind it are more than {MaxSplits}");
+                throw new ChainException($"service-splitter \"{splitter.Name}\" expands to more than {MaxSplits} splits");
             }
         }
 

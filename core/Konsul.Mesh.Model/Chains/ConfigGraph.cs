@@ -96,13 +96,13 @@ public static class ConfigGraph
         var jwts = intentions.Sources.SelectMany(s => s.Permissions).Select(p => p.Jwt).Append(intentions.Jwt).OfType<IntentionJwt>().ToList();
         if (Unknown(entries, jwts.SelectMany(j => j.Providers).Select(p => p.Name)) is { } unknown)
         {
-            return $"the intentions of \"{intentions.Name}\" name the JWT provider \"{unknown}\", which does not exist";
+            return $"service-intentions \"{intentions.Name}\" references JWT provider \"{unknown}\", which does not exist";
         }
 
         var onRequests = jwts.Count > 0 || intentions.Sources.Any(s => s.Permissions.Length > 0);
         var protocol = onRequests ? entries.ProtocolOf(intentions.Name) : "";
         return onRequests && !ConfigEntrySets.IsHttpLike(protocol)
-            ? $"the intentions of \"{intentions.Name}\" hold permissions on requests, but its protocol is \"{protocol}\", which has none"
+            ? $"service \"{intentions.Name}\" has protocol \"{protocol}\", which is incompatible with L7 intention permissions"
             : null;
     }
 
@@ -113,7 +113,7 @@ public static class ConfigGraph
     {
         if (Unknown(entries, gateway.TokenProviders()) is { } unknown)
         {
-            return $"ingress-gateway \"{gateway.Name}\" names the JWT provider \"{unknown}\", which does not exist";
+            return $"ingress-gateway \"{gateway.Name}\" references JWT provider \"{unknown}\", which does not exist";
         }
 
         foreach (var listener in gateway.Listeners.Where(l => ConfigEntrySets.IsHttpLike(l.Protocol)))

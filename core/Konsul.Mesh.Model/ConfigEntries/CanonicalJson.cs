@@ -57,7 +57,7 @@ internal sealed class CanonicalJson(Utf8JsonWriter writer)
             var full = Join(path, member.Name);
             if (!seen.Add(member.Name))
             {
-                throw ConfigEntryException.Form(full, $"field \"{full}\" is given twice");
+                throw ConfigEntryException.Form(full, $"field \"{full}\" is specified more than once");
             }
 
             if (reader.TokenType != JsonTokenType.Null)
@@ -82,7 +82,7 @@ internal sealed class CanonicalJson(Utf8JsonWriter writer)
             var full = Join(path, ShownText.Of(name));
             if (!seen.Add(name))
             {
-                throw ConfigEntryException.Form(full, $"field \"{full}\" is given twice");
+                throw ConfigEntryException.Form(full, $"field \"{full}\" is specified more than once");
             }
 
             reader.Read();
@@ -123,13 +123,13 @@ internal sealed class CanonicalJson(Utf8JsonWriter writer)
         {
             writer.WriteStringValue(DurationConverter.TryRead(ref reader, out var value)
                 ? DurationText.Format(value)
-                : throw Wrong(ref reader, path, "a duration such as \"10s\", or nanoseconds, from 0 to 100 years"));
+                : throw Wrong(ref reader, path, "a duration (\"10s\" or nanoseconds) between 0 and 100 years"));
         }
         else if (plain == typeof(DateTimeOffset))
         {
             var time = default(DateTimeOffset);
             var good = token == JsonTokenType.String && reader.TryGetDateTimeOffset(out time);
-            writer.WriteStringValue(good ? time : throw Wrong(ref reader, path, "a time such as \"2026-01-31T12:00:00Z\""));
+            writer.WriteStringValue(good ? time : throw Wrong(ref reader, path, "a timestamp such as \"2026-01-31T12:00:00Z\""));
         }
         else if (plain == typeof(JsonElement))
         {
@@ -156,7 +156,7 @@ internal sealed class CanonicalJson(Utf8JsonWriter writer)
             || (unsigned ? !reader.TryGetUInt64(out _) : !reader.TryGetInt64(out number))
             || (type == typeof(int) && number is < int.MinValue or > int.MaxValue))
         {
-            throw Wrong(ref reader, path, "a whole number");
+            throw Wrong(ref reader, path, "an integer");
         }
 
         if (number < 0)
@@ -176,7 +176,7 @@ internal sealed class CanonicalJson(Utf8JsonWriter writer)
             case "namespace" or "partition" or "peer" or "samenessgroup":
                 if (reader.TokenType != JsonTokenType.Null && !(reader.TokenType == JsonTokenType.String && reader.GetString() is "" or "default"))
                 {
-                    throw ConfigEntryException.Form(full, $"field \"{full}\": only the default one exists here");
+                    throw ConfigEntryException.Form(full, $"field \"{full}\" must be empty or \"default\"");
                 }
 
                 break;
@@ -210,11 +210,11 @@ internal sealed class CanonicalJson(Utf8JsonWriter writer)
         {
             JsonTokenType.String => $"the string \"{ShownText.Of(reader.GetString()!)}\"",
             JsonTokenType.Number => $"the number {ShownText.Of(Encoding.ASCII.GetString(reader.ValueSpan))}",
-            JsonTokenType.True or JsonTokenType.False => "a truth value",
+            JsonTokenType.True or JsonTokenType.False => "a boolean",
             JsonTokenType.StartArray => "a list",
             JsonTokenType.StartObject => "an object",
             _ => "null",
         };
-        return ConfigEntryException.Form(path, path.Length == 0 ? $"want {wanted}, got {got}" : $"field \"{path}\" wants {wanted}, got {got}");
+        return ConfigEntryException.Form(path, path.Length == 0 ? $"expected {wanted}, got {got}" : $"field \"{path}\" must be {wanted}, got {got}");
     }
 }

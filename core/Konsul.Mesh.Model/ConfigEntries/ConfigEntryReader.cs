@@ -68,7 +68,7 @@ public static class ConfigEntryReader
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
-            throw ConfigEntryException.Form("", $"not a stored entry: {e.Message}");
+            throw ConfigEntryException.Form("", $"invalid stored config entry: {e.Message}");
         }
     }
 
@@ -103,7 +103,7 @@ public static class ConfigEntryReader
 
         if (reader.Read())
         {
-            throw ConfigEntryException.Form("", "there is more after the end");
+            throw ConfigEntryException.Form("", "unexpected data after the JSON value");
         }
 
         return JsonSerializer.Deserialize(canonical.WrittenSpan, type)!;
@@ -115,7 +115,7 @@ public static class ConfigEntryReader
         JsonException json => $"invalid JSON at line {json.LineNumber + 1}, byte {json.BytePositionInLine}",
 
         // What the reader throws for a string that is not UTF-8.
-        _ => "a string is not valid UTF-8",
+        _ => "invalid UTF-8 in a string",
     });
 
     private static ConfigEntryKind KindOf(ReadOnlySpan<byte> json)
@@ -124,7 +124,7 @@ public static class ConfigEntryReader
         reader.Read();
         if (reader.TokenType != JsonTokenType.StartObject)
         {
-            throw ConfigEntryException.Form("", "want an object");
+            throw ConfigEntryException.Form("", "expected a JSON object");
         }
 
         while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)

@@ -8,7 +8,7 @@ namespace Konsul.Mesh.Model.ConfigEntries;
 internal class DurationConverter : JsonConverter<TimeSpan>
 {
     public override TimeSpan Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
-        TryRead(ref reader, out var value) ? value : throw new JsonException("not a duration");
+        TryRead(ref reader, out var value) ? value : throw new JsonException("invalid duration");
 
     public override void Write(Utf8JsonWriter writer, TimeSpan value, JsonSerializerOptions options) => writer.WriteStringValue(DurationText.Format(value));
 

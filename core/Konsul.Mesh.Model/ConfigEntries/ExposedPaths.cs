@@ -17,7 +17,7 @@ public static class ExposedPaths
     {
         var expose = ConfigEntryReader.ReadForm(Encoding.UTF8.GetBytes(json), ConfigEntryJson.Default.ExposeConfig, path);
         DefaultsRules.Expose(path, expose);
-        Rule.Require(expose.Paths.All(p => p.ListenerPort > 0), path, $"{path}.Paths: every path wants a ListenerPort");
+        Rule.Require(expose.Paths.All(p => p.ListenerPort > 0), path, $"{path}.Paths: ListenerPort is required for every path");
         Rule.Require(expose.Paths.DistinctBy(p => p.ListenerPort).Count() == expose.Paths.Length, path, $"{path}.Paths: duplicate listener ports exposed");
         return expose;
     }

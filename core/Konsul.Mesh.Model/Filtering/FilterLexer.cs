@@ -50,10 +50,10 @@ internal static class FilterLexer
             {
                 at++;
                 if (at >= text.Length || text[at] is not ('"' or '`'))
-                    throw new FormatException("a bracket wants a quoted name");
+                    throw new FormatException("expected a quoted name after \"[\"");
                 word.Append(StepSeparator).Append(Quoted(text, ref at));
                 if (at >= text.Length || text[at++] != ']')
-                    throw new FormatException("a bracket is not closed");
+                    throw new FormatException("missing closing \"]\"");
                 continue;
             }
 
@@ -75,7 +75,7 @@ internal static class FilterLexer
         }
 
         if (at++ >= text.Length)
-            throw new FormatException("a quoted value is not closed");
+            throw new FormatException("unterminated string");
         return value.ToString();
     }
 

@@ -35,7 +35,7 @@ internal static class FilterOperators
         }
         catch (Exception e) when (e is ArgumentException or NotSupportedException)
         {
-            throw new FormatException($"\"{pattern}\" is not a pattern that can be matched", e);
+            throw new FormatException($"invalid or unsupported regular expression \"{pattern}\"", e);
         }
     }
 

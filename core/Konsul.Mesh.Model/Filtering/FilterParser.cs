@@ -27,7 +27,7 @@ public sealed class FilterParser
     {
         var parser = new FilterParser(text, schema);
         var filter = parser.Or();
-        return parser.Now.Kind == 'e' ? filter : throw new FormatException("there is more after the end of the expression");
+        return parser.Now.Kind == 'e' ? filter : throw new FormatException("unexpected text after the end of the expression");
     }
 
     private Func<JsonElement, bool> Or()
@@ -79,7 +79,7 @@ public sealed class FilterParser
         _at++;
         var inner = Or();
         if (Now.Kind != ')')
-            throw new FormatException("a parenthesis is not closed");
+            throw new FormatException("missing closing \")\"");
         _at++;
         return inner;
     }
@@ -98,7 +98,7 @@ public sealed class FilterParser
         {
             var negated = Take("not");
             if (!Take("empty"))
-                throw new FormatException("\"is\" wants \"empty\" or \"not empty\"");
+                throw new FormatException("expected \"empty\" or \"not empty\" after \"is\"");
             return Negate(FilterOperators.Empty(Selector(left, negated ? "Is Not Empty" : "Is Empty")), negated);
         }
 
@@ -109,10 +109,10 @@ public sealed class FilterParser
             return Negate(FilterOperators.Contains(Selector(left, not ? "Not In" : "In"), Operand().Text), not);
         if (Take("matches"))
             return Negate(FilterOperators.Matches(Selector(left, not ? "Not Matches" : "Matches"), Operand().Text), not);
-        throw new FormatException("an operator is missing: ==, !=, is empty, in, contains or matches");
+        throw new FormatException("expected an operator: ==, !=, is empty, in, contains or matches");
     }
 
-    private FilterToken Operand() => Now.Kind is 'w' or 'q' ? _tokens[_at++] : throw new FormatException("a selector or a value is missing");
+    private FilterToken Operand() => Now.Kind is 'w' or 'q' ? _tokens[_at++] : throw new FormatException("expected a selector or a value");
 
     private bool Take(string word)
     {
@@ -127,7 +127,7 @@ public sealed class FilterParser
     private string[] Selector(FilterToken token, string operation)
     {
         if (token.Kind != 'w')
-            throw new FormatException($"\"{token.Text}\" stands where a selector is wanted");
+            throw new FormatException($"expected a selector, got \"{token.Text}\"");
 
         // Dots separate steps only outside of brackets, whose names come behind the separator.
         var steps = new List<string>();

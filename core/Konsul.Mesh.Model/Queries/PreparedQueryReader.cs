@@ -14,7 +14,7 @@ public static class PreparedQueryReader
         var service = query.Service ?? new QueryService();
         var template = query.Template ?? new QueryTemplate();
         Require(service.Service.Length > 0, "Service.Service", "Must provide a Service name to query");
-        Require(query.Name.Length <= Names.MaxIdLength && !query.Name.Any(char.IsControl), "Name", "Name is too long or holds control characters");
+        Require(query.Name.Length <= Names.MaxIdLength && !query.Name.Any(char.IsControl), "Name", "Name is too long or contains control characters");
         Require(query.Session.Length == 0 || Guid.TryParse(query.Session, out _), "Session", $"Invalid session \"{ShownText.Of(query.Session)}\"");
         Require(template.Type is "" or QueryTemplate.NamePrefixMatch, "Template.Type", $"Bad Template.Type '{ShownText.Of(template.Type)}'");
         if (template.Type.Length == 0)
@@ -22,7 +22,7 @@ public static class PreparedQueryReader
             Require(
                 Names.CheckName(service.Service) is null, "Service.Service",
                 $"Service.Service \"{ShownText.Of(service.Service)}\" {Names.CheckName(service.Service)}");
-            Require(template.Regexp.Length == 0, "Template.Regexp", "Template.Regexp goes with Template.Type \"name_prefix_match\"");
+            Require(template.Regexp.Length == 0, "Template.Regexp", "Template.Regexp requires Template.Type \"name_prefix_match\"");
         }
         else
         {
@@ -37,7 +37,7 @@ public static class PreparedQueryReader
 
         foreach (var (path, text) in Texts(service))
         {
-            Require(text.Length <= 512 && !text.Any(char.IsControl), path, $"{path} is too long or holds control characters");
+            Require(text.Length <= 512 && !text.Any(char.IsControl), path, $"{path} is too long or contains control characters");
         }
 
         if (service.Failover is { } failover)
@@ -45,7 +45,7 @@ public static class PreparedQueryReader
             Require(
                 failover.Targets.IsEmpty || (failover.NearestN == 0 && failover.Datacenters.IsEmpty), "Service.Failover.Targets",
                 "Targets cannot be populated with NearestN or Datacenters");
-            Require(failover.Targets.All(t => (t.Peer.Length > 0) != (t.Datacenter.Length > 0)), "Service.Failover.Targets", "a target wants either Peer or Datacenter");
+            Require(failover.Targets.All(t => (t.Peer.Length > 0) != (t.Datacenter.Length > 0)), "Service.Failover.Targets", "each failover target must set exactly one of Peer or Datacenter");
         }
 
         return query with { Service = service, Template = template, Dns = query.Dns ?? new QueryDns() };

@@ -85,14 +85,14 @@ public sealed class QueryTemplateText
             var close = text.IndexOf('}', open);
             if (close < 0)
             {
-                throw new FormatException("a placeholder is not closed");
+                throw new FormatException("unterminated placeholder");
             }
 
             filled.Append(Value(text[(open + Open.Length)..close].Trim()));
             at = close + 1;
             if (filled.Length > MaxLength)
             {
-                throw new FormatException($"a filled text is longer than {MaxLength} characters");
+                throw new FormatException($"the rendered template is longer than {MaxLength} characters");
             }
         }
 

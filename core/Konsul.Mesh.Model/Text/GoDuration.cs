@@ -65,5 +65,5 @@ public static class GoDuration
     }
 
     public static TimeSpan Parse(string text) =>
-        TryParse(text, out var value) ? value : throw new FormatException($"\"{text}\" is not a duration.");
+        TryParse(text, out var value) ? value : throw new FormatException($"\"{text}\" is not a valid duration.");
 }

@@ -50,7 +50,7 @@ public sealed class HclParser
             }
 
             if (_at >= _text.Length)
-                return isBlock ? throw Wrong("a block is not closed") : body;
+                return isBlock ? throw Wrong("unterminated block") : body;
             Entry(body);
         }
     }
@@ -76,7 +76,7 @@ public sealed class HclParser
         }
 
         if (Now != '{')
-            throw Wrong($"\"=\" or \"{{\" is wanted after \"{name}\"");
+            throw Wrong($"expected \"=\" or \"{{\" after \"{name}\"");
         _at++;
         JsonNode block = Body(isBlock: true);
         for (var i = labels.Count - 1; i >= 0; i--)
@@ -105,7 +105,7 @@ public sealed class HclParser
                     "false" => JsonValue.Create(false),
                     _ when long.TryParse(word, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var whole) => JsonValue.Create(whole),
                     _ when double.TryParse(word, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) && double.IsFinite(number) => JsonValue.Create(number),
-                    _ => throw Wrong($"\"{word}\" is not a value"),
+                    _ => throw Wrong($"expected a value, got \"{word}\""),
                 };
         }
     }
@@ -127,13 +127,13 @@ public sealed class HclParser
             }
 
             if (_at >= _text.Length)
-                throw Wrong("a list is not closed");
+                throw Wrong("unterminated list");
             list.Add(Value());
             Skip();
             if (Now == ',')
                 _at++;
             else if (Now != ']')
-                throw Wrong("\",\" or \"]\" is wanted in a list");
+                throw Wrong("expected \",\" or \"]\" in a list");
         }
     }
 
@@ -153,7 +153,7 @@ public sealed class HclParser
         for (_at++; Now != '"'; _at++)
         {
             if (_at >= _text.Length || Now == '\n')
-                throw Wrong("a string is not closed");
+                throw Wrong("unterminated string");
             if (Now != '\\')
             {
                 value.Append(Now);
@@ -168,7 +168,7 @@ public sealed class HclParser
                 'r' => '\r',
                 '"' => '"',
                 '\\' => '\\',
-                _ => throw Wrong("an escape in a string is not known"),
+                _ => throw Wrong("invalid escape sequence in a string"),
             });
         }
 
@@ -198,7 +198,7 @@ public sealed class HclParser
             lines.Add(line.TrimEnd('\r'));
         }
 
-        throw Wrong($"the end mark {mark} is missing");
+        throw Wrong($"unterminated heredoc: missing {mark}");
     }
 
     private void Skip()
@@ -217,7 +217,7 @@ public sealed class HclParser
             else if (_text.AsSpan(Math.Min(_at, _text.Length)).StartsWith("/*"))
             {
                 var end = _text.IndexOf("*/", _at, StringComparison.Ordinal);
-                _at = end < 0 ? throw Wrong("a comment is not closed") : end + 2;
+                _at = end < 0 ? throw Wrong("unterminated comment") : end + 2;
             }
             else
             {

@@ -31,7 +31,7 @@ public static class UserPattern
 
         if (Atoms(pattern) > MaxAtoms)
         {
-            return "repeats too often";
+            return "is too large after expanding its repetitions";
         }
 
         try
@@ -41,15 +41,15 @@ public static class UserPattern
         }
         catch (RegexParseException e)
         {
-            return $"is no regular expression: {e.Error} at position {e.Offset + 1}";
+            return $"is not a valid regular expression: {e.Error} at position {e.Offset + 1}";
         }
         catch (NotSupportedException)
         {
-            return "uses what needs backtracking (look-around, back references), which is not supported";
+            return "uses lookaround, backreferences or another backtracking construct, which is not supported";
         }
         catch (ArgumentException)
         {
-            return "is no regular expression";
+            return "is not a valid regular expression";
         }
     }
 

@@ -23,7 +23,7 @@ internal static class DefaultsRules
             var at = $"RateLimits.InstanceLevel.Routes[{i}]";
             Rule.PathMatch(at, route.PathExact, route.PathPrefix, route.PathRegex);
             Rule.Require(
-                route.PathExact.Length + route.PathPrefix.Length + route.PathRegex.Length > 0, at, $"{at} wants one of PathExact, PathPrefix, or PathRegex");
+                route.PathExact.Length + route.PathPrefix.Length + route.PathRegex.Length > 0, at, $"{at} requires one of PathExact, PathPrefix, or PathRegex");
         }
 
         return entry with { Protocol = Rule.Protocol("Protocol", entry.Protocol), UpstreamConfig = Upstreams(entry.UpstreamConfig) };
@@ -37,7 +37,7 @@ internal static class DefaultsRules
         Rule.OneOf("PrioritizeByLocality.Mode", entry.PrioritizeByLocality?.Mode ?? "", "none", "failover");
         if (entry.Config.TryGetValue("protocol", out var protocol))
         {
-            Rule.Require(protocol.ValueKind == JsonValueKind.String, "Config.protocol", "Config.protocol wants a string");
+            Rule.Require(protocol.ValueKind == JsonValueKind.String, "Config.protocol", "Config.protocol must be a string");
             Rule.Protocol("Config.protocol", protocol.GetString()!);
         }
 
@@ -98,7 +98,7 @@ internal static class DefaultsRules
 
         Rule.Require(
             destination.Addresses.Distinct(StringComparer.OrdinalIgnoreCase).Count() == destination.Addresses.Length, "Destination.Addresses",
-            "Destination.Addresses holds an address twice");
+            "Destination.Addresses contains a duplicate address");
     }
 
     private static UpstreamDefaults? Upstreams(UpstreamDefaults? upstreams)
@@ -116,7 +116,7 @@ internal static class DefaultsRules
         {
             var at = $"UpstreamConfig.Overrides[{i}]";
             Rule.Service($"{at}.Name", upstreams.Overrides[i].Name);
-            Rule.Require(names.Add(upstreams.Overrides[i].Name), $"{at}.Name", $"{at}.Name is given twice");
+            Rule.Require(names.Add(upstreams.Overrides[i].Name), $"{at}.Name", $"{at}.Name is specified more than once");
         }
 
         return upstreams with
@@ -152,12 +152,12 @@ internal static class DefaultsRules
 
         Rule.OneOf($"{at}.Type", check.Type, "http", "grpc", "tcp");
         Rule.Require(check.Type.Length > 0, $"{at}.Type", $"{at}.Type is required");
-        Rule.Require(check.Type == "http" == check.Path.StartsWith('/'), $"{at}.Path", $"{at}.Path must start with '/' for http, and be empty else");
+        Rule.Require(check.Type == "http" == check.Path.StartsWith('/'), $"{at}.Path", $"{at}.Path must start with '/' for type http and be empty otherwise");
         Rule.Require(
             check.Interval == TimeSpan.Zero || (check.Interval >= TimeSpan.FromMilliseconds(100) && check.Interval <= TimeSpan.FromDays(1)), $"{at}.Interval",
-            $"{at}.Interval must be from 100ms to 24h");
-        Rule.Require(check.Timeout >= TimeSpan.Zero && check.Timeout <= TimeSpan.FromDays(1), $"{at}.Timeout", $"{at}.Timeout must be from 0s to 24h");
+            $"{at}.Interval must be between 100ms and 24h");
+        Rule.Require(check.Timeout >= TimeSpan.Zero && check.Timeout <= TimeSpan.FromDays(1), $"{at}.Timeout", $"{at}.Timeout must be between 0s and 24h");
         Rule.Require(
-            check.HealthyThreshold is >= 0 and <= 1000 && check.UnhealthyThreshold is >= 0 and <= 1000, at, $"{at}: thresholds must be from 0 to 1000");
+            check.HealthyThreshold is >= 0 and <= 1000 && check.UnhealthyThreshold is >= 0 and <= 1000, at, $"{at}: thresholds must be between 0 and 1000");
     }
 }

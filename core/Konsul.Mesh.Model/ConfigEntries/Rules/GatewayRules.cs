@@ -70,7 +70,7 @@ internal static class GatewayRules
         var http = listener.Protocol != "tcp";
         Rule.Require(
             http || (listener.Jwt is null && listener.Services.All(s => s.Jwt is null)), $"{at}.JWT",
-            $"{at}: requests bring tokens, and a tcp listener has none (port {listener.Port})");
+            $"{at}: JWT validation is not supported on a tcp listener (port {listener.Port})");
         IntentionRules.Jwt($"{at}.JWT", listener.Jwt);
         Rule.Require(
             http || listener.Services.Length == 1, $"{at}.Services",
@@ -94,7 +94,7 @@ internal static class GatewayRules
             }
 
             Rule.Require(
-                (service.Tls?.CertFile.Length > 0) == (service.Tls?.KeyFile.Length > 0), $"{path}.TLS", $"{path}.TLS: CertFile and KeyFile go together");
+                (service.Tls?.CertFile.Length > 0) == (service.Tls?.KeyFile.Length > 0), $"{path}.TLS", $"{path}.TLS: CertFile and KeyFile must be set together");
             IntentionRules.Jwt($"{path}.JWT", service.Jwt);
             Rule.Modifiers($"{path}.RequestHeaders", service.RequestHeaders);
             Rule.Modifiers($"{path}.ResponseHeaders", service.ResponseHeaders);
@@ -110,7 +110,7 @@ internal static class GatewayRules
             : (plain, 1);
         Rule.Require(
             host == Wildcard || (name.Length > 0 && !name.Contains('*') && Uri.CheckHostName(name) != UriHostNameType.Unknown && port is > 0 and < 65536), at,
-            $"Host \"{ShownText.Of(host)}\" must be a host name; only a leading \"*.\", or \"*\" alone, is a wildcard");
+            $"Host \"{ShownText.Of(host)}\" must be a valid host name; a wildcard must be \"*\" or a leading \"*.\"");
     }
 
     private static void ServiceOrAny(string at, string name)
@@ -130,6 +130,6 @@ internal static class GatewayRules
 
         MeshRules.TlsBounds(at, tls.TlsMinVersion, tls.TlsMaxVersion, tls.CipherSuites);
         Rule.Require(
-            tls.CertFile.Length > 0 == tls.KeyFile.Length > 0, at, $"{at}: CertFile and KeyFile go together");
+            tls.CertFile.Length > 0 == tls.KeyFile.Length > 0, at, $"{at}: CertFile and KeyFile must be set together");
     }
 }

@@ -41,7 +41,7 @@ internal static class IntentionRules
             Rule.Service($"{at}.Name", source.Name);
         }
 
-        Rule.Require(source.Peer.Length == 0, $"{at}.Peer", $"{at}.Peer: there are no peers here");
+        Rule.Require(source.Peer.Length == 0, $"{at}.Peer", $"{at}.Peer: cluster peering is not supported");
         Rule.OneOf($"{at}.Type", source.Type, "consul");
         Rule.Require(source.Description.Length <= 512, $"{at}.Description", $"{at}.Description exceeds maximum length 512");
         Rule.Meta($"{at}.LegacyMeta", source.LegacyMeta);
@@ -73,15 +73,15 @@ internal static class IntentionRules
 
     public static void Jwt(string at, IntentionJwt? jwt)
     {
-        Rule.Require(jwt is null || !jwt.Providers.IsEmpty, at, $"{at}.Providers is empty");
+        Rule.Require(jwt is null || !jwt.Providers.IsEmpty, at, $"{at}.Providers must not be empty");
         foreach (var (provider, i) in (jwt?.Providers ?? []).Select((p, i) => (p, i)))
         {
             Rule.Service($"{at}.Providers[{i}].Name", provider.Name);
             foreach (var (claim, j) in provider.VerifyClaims.Select((c, j) => (c, j)))
             {
                 var path = $"{at}.Providers[{i}].VerifyClaims[{j}]";
-                Rule.Require(!claim.Path.IsEmpty && claim.Path.All(p => p.Length > 0), path, $"{path}.Path is empty");
-                Rule.Require(claim.Value.Length > 0, path, $"{path}.Value is empty");
+                Rule.Require(!claim.Path.IsEmpty && claim.Path.All(p => p.Length > 0), path, $"{path}.Path must not be empty");
+                Rule.Require(claim.Value.Length > 0, path, $"{path}.Value must not be empty");
             }
         }
     }

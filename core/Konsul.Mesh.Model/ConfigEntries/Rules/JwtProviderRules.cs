@@ -52,11 +52,11 @@ internal static class JwtProviderRules
             using var set = JsonDocument.Parse(Convert.FromBase64String(local.Jwks));
             Rule.Require(
                 set.RootElement.ValueKind == JsonValueKind.Object && set.RootElement.TryGetProperty("keys", out var list) && list.ValueKind == JsonValueKind.Array,
-                $"{At}.JWKS", "JWKS has no list \"keys\"");
+                $"{At}.JWKS", "JWKS must contain a \"keys\" array");
         }
         catch (Exception e) when (e is FormatException or JsonException or DecoderFallbackException)
         {
-            throw new ConfigEntryException($"{At}.JWKS", "JWKS must be a JSON Web Key Set in base64");
+            throw new ConfigEntryException($"{At}.JWKS", "JWKS must be a base64-encoded JSON Web Key Set");
         }
     }
 

@@ -33,8 +33,8 @@ internal static class MeshRules
         {
             Rule.Require(
                 suite.StartsWith("TLS_", StringComparison.Ordinal) && suite.Length <= 64, $"{at}.CipherSuites",
-                $"{at}.CipherSuites: \"{ShownText.Of(suite)}\" is not the name of a cipher suite");
-            Rule.Require(low < 3, $"{at}.CipherSuites", $"{at}: CipherSuites cannot be set with a minimum of TLSv1_3, which has its own");
+                $"{at}.CipherSuites: unknown cipher suite \"{ShownText.Of(suite)}\"");
+            Rule.Require(low < 3, $"{at}.CipherSuites", $"{at}: CipherSuites cannot be set when TLSMinVersion is TLSv1_3");
         }
     }
 

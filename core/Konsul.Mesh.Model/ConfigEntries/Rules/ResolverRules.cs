@@ -75,7 +75,7 @@ internal static class ResolverRules
             redirect.ServiceSubset.Length == 0 || redirect.Service.Length > 0, "Redirect.ServiceSubset", "Redirect.ServiceSubset defined without Redirect.Service");
         Rule.Require(
             resolver.Subsets.IsEmpty && resolver.DefaultSubset.Length == 0 && resolver.Failover.IsEmpty, "Redirect",
-            "Redirect is incompatible with Subsets, DefaultSubset and Failover: nothing ever reaches them");
+            "Redirect cannot be combined with Subsets, DefaultSubset or Failover");
         Rule.Require(
             redirect.Service != resolver.Name || redirect.ServiceSubset.Length == 0, "Redirect.ServiceSubset",
             $"Redirect.ServiceSubset \"{ShownText.Of(redirect.ServiceSubset)}\" is not a valid subset of \"{resolver.Name}\"");
@@ -142,19 +142,19 @@ internal static class ResolverRules
         {
             Rule.Require(
                 Math.Max(ring.MinimumRingSize, ring.MaximumRingSize) <= MaxRing, $"{At}.RingHashConfig",
-                $"{At}.RingHashConfig: a ring has at most {MaxRing} entries");
+                $"{At}.RingHashConfig: the ring size must be at most {MaxRing}");
             Rule.Require(
                 ring.MaximumRingSize == 0 || ring.MinimumRingSize <= ring.MaximumRingSize, $"{At}.RingHashConfig",
-                $"{At}.RingHashConfig: MinimumRingSize is larger than MaximumRingSize");
+                $"{At}.RingHashConfig: MinimumRingSize must not exceed MaximumRingSize");
         }
 
         Rule.Percent($"{At}.PanicPercent", balancer.PanicPercent ?? 0);
         Rule.Require(
             balancer.HashBalancePercent == 0 || (hashes && balancer.HashBalancePercent is >= 100 and <= 100_000), $"{At}.HashBalancePercent",
-            $"{At}.HashBalancePercent must be from 100 to 100000, with a hash-based policy");
+            $"{At}.HashBalancePercent must be between 100 and 100000 and requires a hash-based policy");
         Rule.Require(balancer.SubsetSize >= 0, $"{At}.SubsetSize", $"{At}.SubsetSize must not be negative");
         Rule.Require(
-            balancer.SlowStart >= TimeSpan.Zero && balancer.SlowStart <= TimeSpan.FromDays(1), $"{At}.SlowStart", $"{At}.SlowStart must be from 0s to 24h");
+            balancer.SlowStart >= TimeSpan.Zero && balancer.SlowStart <= TimeSpan.FromDays(1), $"{At}.SlowStart", $"{At}.SlowStart must be between 0s and 24h");
         for (var i = 0; i < balancer.HashPolicies.Length; i++)
         {
             Hash($"{At}.HashPolicies[{i}]", balancer.HashPolicies[i]);
@@ -167,10 +167,10 @@ internal static class ResolverRules
         Rule.Require(
             policy.SourceIp == (policy.Field.Length == 0), at, $"{at} should contain exactly one of SourceIP or Field");
         Rule.Require(
-            policy.Field.Length > 0 == policy.FieldValue.Length > 0, at, $"{at}: Field and FieldValue go together");
+            policy.Field.Length > 0 == policy.FieldValue.Length > 0, at, $"{at}: Field and FieldValue must be set together");
         Rule.Require(
             policy.Field != "cookie" || !(policy.FieldValue + policy.CookieConfig?.Path).Any(c => c is <= ' ' or > '~' or ';'), at,
-            $"{at}: the name and the path of a cookie hold visible ASCII without ';'");
+            $"{at}: the cookie name and path must be printable ASCII without spaces or ';'");
         if (policy.CookieConfig is { } cookie)
         {
             Rule.Require(policy.Field == "cookie", at, $"{at}: cookie_config provided for \"{policy.Field}\"");

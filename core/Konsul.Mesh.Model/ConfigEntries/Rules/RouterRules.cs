@@ -62,7 +62,7 @@ internal static class RouterRules
                 mirror.MaxRequests is >= 0 and <= MaxMirrored, $"{at}.Mirror.MaxRequests", $"{at}.Mirror.MaxRequests must be between 0 and {MaxMirrored}");
             Rule.Require(
                 mirror.MaxBodyBytes is >= 0 and <= MaxMirroredBody, $"{at}.Mirror.MaxBodyBytes", $"{at}.Mirror.MaxBodyBytes must be between 0 and {MaxMirroredBody}");
-            Rule.Require(answers == 0, $"{at}.Mirror", $"{at}.Mirror goes with forwarded requests only");
+            Rule.Require(answers == 0, $"{at}.Mirror", $"{at}.Mirror cannot be combined with Redirect or Response");
         }
 
         if (route.Fault is { } fault)
@@ -117,20 +117,20 @@ internal static class RouterRules
         Rule.Port($"{at}.Port", redirect.Port);
         Rule.Require(
             redirect.Host.Length == 0 || Uri.CheckHostName(redirect.Host) != UriHostNameType.Unknown, $"{at}.Host",
-            $"{at}.Host \"{ShownText.Of(redirect.Host)}\" is not a host name");
+            $"{at}.Host \"{ShownText.Of(redirect.Host)}\" is not a valid host name");
         Rule.Require(redirect.Path.Length == 0 || redirect.PathPrefix.Length == 0, at, $"{at} should only contain one of Path or PathPrefix");
         foreach (var path in new[] { redirect.Path, redirect.PathPrefix })
         {
-            Rule.Require(path.Length == 0 || (path[0] == '/' && !path.Any(char.IsControl)), at, $"{at}: a path starts with '/' and holds no control characters");
+            Rule.Require(path.Length == 0 || (path[0] == '/' && !path.Any(char.IsControl)), at, $"{at}: the path must start with '/' and contain no control characters");
         }
 
         Rule.Require(
             redirect.PathPrefix.Length == 0 || match is { PathExact.Length: > 0 } or { PathPrefix.Length: > 0 }, $"{at}.PathPrefix",
             $"{at} cannot make use of PathPrefix without configuring either PathExact or PathPrefix");
-        Rule.Require(redirect.StatusCode is 0 or 301 or 302 or 303 or 307 or 308, $"{at}.StatusCode", $"{at}.StatusCode wants 301, 302, 303, 307 or 308");
+        Rule.Require(redirect.StatusCode is 0 or 301 or 302 or 303 or 307 or 308, $"{at}.StatusCode", $"{at}.StatusCode must be 301, 302, 303, 307 or 308");
         Rule.Require(
             redirect.Scheme.Length > 0 || redirect.Host.Length > 0 || redirect.Port > 0 || redirect.Path.Length > 0 || redirect.PathPrefix.Length > 0, at,
-            $"{at} leads back to where it came from");
+            $"{at} would loop; set at least one of Scheme, Host, Port, Path or PathPrefix");
     }
 
     private static void Fault(string at, ServiceRouteFault fault)
@@ -138,10 +138,10 @@ internal static class RouterRules
         Rule.Percent($"{at}.DelayPercent", fault.DelayPercent);
         Rule.Percent($"{at}.AbortPercent", fault.AbortPercent);
         Rule.Require(
-            fault.DelayPercent > 0 == fault.Delay > TimeSpan.Zero, at, $"{at} wants both of Delay and DelayPercent, or none");
-        Rule.Require(fault.Delay <= TimeSpan.FromMinutes(1), $"{at}.Delay", $"{at}.Delay must not be longer than 1m");
+            fault.DelayPercent > 0 == fault.Delay > TimeSpan.Zero, at, $"{at}: Delay and DelayPercent must be set together");
+        Rule.Require(fault.Delay <= TimeSpan.FromMinutes(1), $"{at}.Delay", $"{at}.Delay must be at most 1m");
         Rule.Require(
             fault.AbortPercent > 0 ? fault.AbortStatus is >= 400 and <= 599 : fault.AbortStatus == 0, $"{at}.AbortStatus",
-            $"{at} wants AbortPercent with an AbortStatus between 400 and 599, or none of the two");
+            $"{at}: AbortPercent and AbortStatus (400 to 599) must be set together");
     }
 }

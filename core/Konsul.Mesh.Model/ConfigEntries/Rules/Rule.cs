@@ -65,7 +65,7 @@ internal static class Rule
     {
         if (value.Length > 0 && !words.Contains(value))
         {
-            throw new ConfigEntryException(path, $"{path} wants {string.Join(", ", words.ToArray())}, got \"{ShownText.Of(value)}\"");
+            throw new ConfigEntryException(path, $"{path} must be one of {string.Join(", ", words.ToArray())}, got \"{ShownText.Of(value)}\"");
         }
     }
 
@@ -74,7 +74,7 @@ internal static class Rule
         Require(value is >= 0 and <= 100, path, $"{path} must be between 0 and 100");
 
     public static void Port(string path, int port, bool required = false) => Require(
-        port is >= 0 and <= 65535 && !(required && port == 0), path, $"{path} is not a port ({(required ? 1 : 0)} to 65535)");
+        port is >= 0 and <= 65535 && !(required && port == 0), path, $"{path} must be between {(required ? 1 : 0)} and 65535");
 
     public static void Pattern(string path, string pattern)
     {
@@ -112,7 +112,7 @@ internal static class Rule
             HeaderName($"{at}.Name", h.Name);
             var forms = (h.Present ? 1 : 0) + new[] { h.Exact, h.Prefix, h.Suffix, h.Contains, h.Regex }.Count(f => f.Length > 0);
             Require(forms == 1, at, $"{at} should contain exactly one of Present, Exact, Prefix, Suffix, Contains, or Regex");
-            Require(!h.IgnoreCase || (!h.Present && h.Regex.Length == 0), at, $"{at}.IgnoreCase is for Exact, Prefix, Suffix and Contains");
+            Require(!h.IgnoreCase || (!h.Present && h.Regex.Length == 0), at, $"{at}.IgnoreCase applies only to Exact, Prefix, Suffix and Contains");
             Pattern($"{at}.Regex", h.Regex);
         }
     }
@@ -122,7 +122,7 @@ internal static class Rule
         Require(name.Length > 0, path, $"{path}: missing required Name field");
         Require(
             name.Length <= Names.MaxIdLength && name.TrimStart(':').All(c => char.IsAsciiLetterOrDigit(c) || "!#$%&'*+-.^_`|~".Contains(c)), path,
-            $"{path} \"{ShownText.Of(name)}\" is not the name of a header");
+            $"{path} \"{ShownText.Of(name)}\" is not a valid header name");
     }
 
     public static void Modifiers(string path, HeaderModifiers? edits)
@@ -132,7 +132,7 @@ internal static class Rule
             foreach (var (name, value) in map ?? ImmutableSortedDictionary<string, string>.Empty)
             {
                 HeaderName($"{path}.{member}", name);
-                Require(!value.Any(char.IsControl), $"{path}.{member}", $"{path}.{member}.{name} holds a control character");
+                Require(!value.Any(char.IsControl), $"{path}.{member}", $"{path}.{member}.{name} contains a control character");
             }
         }
 

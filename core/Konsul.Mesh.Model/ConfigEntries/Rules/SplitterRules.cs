@@ -15,7 +15,7 @@ internal static class SplitterRules
             Rule.Percent($"{at}.Weight", split.Weight);
             var hundredths = Hundredths(split.Weight);
             Rule.Require(
-                Math.Abs((split.Weight * 100) - hundredths) < 1e-6, $"{at}.Weight", $"{at}.Weight is finer than 0.01");
+                Math.Abs((split.Weight * 100) - hundredths) < 1e-6, $"{at}.Weight", $"{at}.Weight must be a multiple of 0.01");
             sum += hundredths;
             var service = split.Service.Length > 0 ? split.Service : splitter.Name;
             Rule.OptionalService($"{at}.Service", split.Service);

@@ -71,24 +71,24 @@ public sealed class AclRuleParserTests
         [AclLevel.Write, AclLevel.Deny], AclRuleParser.Parse("key \"a\" { policy = \"write\" }\nkey \"a\" { policy = \"deny\" }").Select(r => r.Level));
 
     [Theory]
-    [InlineData("namespace \"a\" { policy = \"read\" }", "\"namespace\" is not a resource")]
-    [InlineData("keys \"a\" { policy = \"read\" }", "\"keys\" is not a resource")]
-    [InlineData("acl_prefix = \"read\"", "\"acl_prefix\" is not a resource")]
+    [InlineData("namespace \"a\" { policy = \"read\" }", "unknown ACL resource \"namespace\"")]
+    [InlineData("keys \"a\" { policy = \"read\" }", "unknown ACL resource \"keys\"")]
+    [InlineData("acl_prefix = \"read\"", "unknown ACL resource \"acl_prefix\"")]
     [InlineData("key \"a\" { }", "key \"a\" has no policy")]
-    [InlineData("key = \"read\"", "key needs a name and a block")]
+    [InlineData("key = \"read\"", "key requires a name and a block")]
     [InlineData("key \"a\" { policy = \"admin\" }", "key \"a\" must be \"read\", \"list\", \"write\" or \"deny\"")]
     [InlineData("node \"a\" { policy = \"list\" }", "node \"a\" must be \"read\", \"write\" or \"deny\"")]
     [InlineData("key \"a\" { policy = 7 }", "key \"a\" must be")]
     [InlineData("key \"a\" { policy = \"read\" policy = \"write\" }", "key \"a\" must be")]
-    [InlineData("key \"a\" { policy = \"read\" intentions = \"read\" }", "\"intentions\", which means nothing there")]
+    [InlineData("key \"a\" { policy = \"read\" intentions = \"read\" }", "unknown field \"intentions\"")]
     [InlineData("service \"a\" { policy = \"read\" intentions = \"yes\" }", "intentions of service \"a\" must be")]
     [InlineData("operator { policy = \"read\" }", "operator must be")]
-    [InlineData("key \"a\" \"b\" { policy = \"read\" }", "which means nothing there")]
-    [InlineData("key \"a\" { policy = \"read\"", "line 1: a block is not closed")]
+    [InlineData("key \"a\" \"b\" { policy = \"read\" }", "has an unknown field")]
+    [InlineData("key \"a\" { policy = \"read\"", "line 1: unterminated block")]
     [InlineData("{\"key\":{\"a\":{\"policy\":\"read\"}}", "")]
     [InlineData("{\"acl\":\"read\",\"acl\":\"write\"}", "")]
     [InlineData("{\"key\":{\"\\ud800\":{\"policy\":\"read\"}}}", "")]
-    [InlineData("{\"key\":{\"a\":7}}", "needs a block")]
+    [InlineData("{\"key\":{\"a\":7}}", "requires a block")]
     public void Parse_BadRules_SaysWhatIsWrong(string text, string part) =>
         Assert.Contains(part, Assert.Throws<FormatException>(() => AclRuleParser.Parse(text)).Message, StringComparison.Ordinal);
 

@@ -82,7 +82,7 @@ public sealed class ChainCompilerTests
 
         var e = Assert.Throws<ChainException>(() => EntrySet.Of([Http, .. layers]).Compile("a0"));
 
-        Assert.Contains("are more than 1000", e.Message, StringComparison.Ordinal);
+        Assert.Contains("expands to more than 1000 splits", e.Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -52,7 +52,7 @@ public sealed class QueryTemplateTextTests
     [InlineData("""{"Service":{"Service":"a"},"Template":{"Type":"x"}}""", "Bad Template.Type 'x'")]
     [InlineData("""{"Service":{"Service":"${x}"},"Template":{"Type":"name_prefix_match"}}""", "unknown placeholder \"x\"")]
     [InlineData("""{"Service":{"Service":"a","Failover":{"NearestN":1,"Targets":[{"Peer":"p"}]}}}""", "Targets cannot be populated")]
-    [InlineData("""{"Service":{"Service":"a"},"DNS":{"TTL":"x"}}""", "field \"DNS.TTL\" wants a duration")]
+    [InlineData("""{"Service":{"Service":"a"},"DNS":{"TTL":"x"}}""", "field \"DNS.TTL\" must be a duration")]
     public void Read_Wrong_SaysWhat(string json, string sentence)
     {
         var e = Assert.Throws<ConfigEntryException>(() => PreparedQueryReader.Read(System.Text.Encoding.UTF8.GetBytes(json)));

@@ -14,12 +14,12 @@ public sealed class UserPatternTests
     public void Check_Usual_IsTaken(string pattern) => Assert.Null(UserPattern.Check(pattern));
 
     [Theory]
-    [InlineData("a{1001}", "repeats too often")]
-    [InlineData("(a{200}){200}", "repeats too often")]
-    [InlineData("((((a{10}){10}){10}){10}){10}", "repeats too often")]
-    [InlineData("a{999999999}", "repeats too often")]
-    [InlineData("(", "is no regular expression")]
-    [InlineData("(?=a)", "needs backtracking")]
+    [InlineData("a{1001}", "too large after expanding its repetitions")]
+    [InlineData("(a{200}){200}", "too large after expanding its repetitions")]
+    [InlineData("((((a{10}){10}){10}){10}){10}", "too large after expanding its repetitions")]
+    [InlineData("a{999999999}", "too large after expanding its repetitions")]
+    [InlineData("(", "is not a valid regular expression")]
+    [InlineData("(?=a)", "backtracking construct")]
     public void Check_Dangerous_IsRefused(string pattern, string reason) => Assert.Contains(reason, UserPattern.Check(pattern), StringComparison.Ordinal);
 
     [Fact]
