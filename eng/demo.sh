@@ -1,10 +1,9 @@
 #!/usr/bin/env bash
-# make demo: publishes the programs and runs the main job on them. ONCE=1: same steps, then exit.
+# make demo: builds the programs and the sample apps, starts a small mesh and checks it step by step. ONCE=1 exits after the last step.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-echo "building ..."
-eng/dist.sh
-for project in samples/Konsul.Samples.Api samples/Konsul.Samples.Web samples/Konsul.Mesh.Demo; do
-  dotnet build "$project" -c Release -v q -nologo -clp:NoSummary
-done
+eng/build.sh samples/demo.slnf
+echo "Built in $SECONDS s. The programs are in artifacts/programs."
+echo
+export KONSUL_BIN=${KONSUL_BIN:-$PWD/artifacts/programs}
 exec dotnet artifacts/bin/Konsul.Mesh.Demo/release/Konsul.Mesh.Demo.dll ${ONCE:+--once} "$@"

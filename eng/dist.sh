@@ -1,63 +1,76 @@
 #!/usr/bin/env bash
-# Publishes the three programs, self-contained, into dist/bin. They run in place from any working directory.
+# make dist: publishes konsul-server, konsul-proxy and konsulctl to dist/bin, each as one self-contained file.
+# Does nothing if the sources, the commit and the SDK are unchanged. Directory.Build.props describes the Dist* properties.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-case "$(uname -m)" in
-  x86_64) rid=linux-x64 ;;
-  aarch64 | arm64) rid=linux-arm64 ;;
-  *) echo "dist: no runtime for $(uname -m)" >&2; exit 1 ;;
+case "$(uname -s)-$(uname -m)" in
+  Linux-x86_64) rid=linux-x64 ;;
+  Linux-aarch64) rid=linux-arm64 ;;
+  Darwin-x86_64) rid=osx-x64 ;;
+  Darwin-arm64) rid=osx-arm64 ;;
+  *) echo "dist: unsupported platform $(uname -sm)" >&2; exit 1 ;;
 esac
-case "$(uname -s)" in
-  Linux) ;;
-  Darwin) rid=${rid/linux/osx} ;;
-  *) echo "dist: no runtime for $(uname -s)" >&2; exit 1 ;;
-esac
-
-# The server's code is compiled ahead: one that leads for the first time would else compile what only leaders do while its clients wait.
-# The compiler for that is a package of its own, without which everything works all the same.
-ahead=true
-if ! dotnet restore controlplane/Konsul.Mesh.Server -r "$rid" -p:PublishReadyToRun=true -v q >/dev/null 2>&1; then
-  ahead=false
-  echo "dist: the package Microsoft.NETCore.App.Crossgen2 cannot be had, so the programs are compiled while they run: they start slower" >&2
-fi
-
-# The proxy is machine code as a whole (Native AOT), so that nothing in it compiles while requests wait. That takes a C linker and the runtime as a
-# library: of the version that all else has, or, where its package cannot be had, of the SDK's own.
+command -v dotnet >/dev/null || { echo "dist: dotnet is not on PATH; install the .NET 10 SDK" >&2; exit 69; }
 linker=$(command -v clang || command -v gcc || true)
-native=()
-for version in "" -p:RuntimeFrameworkVersion=; do
-  [ -n "$linker" ] && dotnet restore proxy/Konsul.Mesh.Proxy -r "$rid" -p:PublishAot=true -p:SelfContained=true $version -v q >/dev/null 2>&1 || continue
-  native=(-p:PublishAot=true -p:CppCompilerAndLinker="$(basename "$linker")" -p:CopyOutputSymbolsToPublishDirectory=false $version)
-  break
-done
-[ ${#native[@]} -gt 0 ] ||
-  echo "dist: no C linker or no package Microsoft.NETCore.App.Runtime.NativeAOT, so the proxy is compiled while it runs: it takes more memory and time" >&2
+work=artifacts/dist
 
-# Each program is published into a folder of its own: a publish removes from its folder what it no longer needs, also what another one put there.
-# The three share the runtime's files, which are the same, so the merged folder holds them once.
-staged=$PWD/artifacts/dist-new
-publish() {
-  dotnet publish "$1" -c Release -r "$rid" --self-contained -o "$staged/$2" -v q -nologo -clp:NoSummary -p:DebugType=embedded -p:RunAnalyzers=false "${@:3}"
+fingerprint() {
+  {
+    echo "$rid $linker $(dotnet --version) ${SourceRevisionId:-}"
+    [ ! -e .git ] || git rev-parse HEAD 2>/dev/null || true
+    find core ca proxy controlplane cli Directory.* global.json eng/dist.sh -type f ! -name '*.md' -exec cksum {} + | sort
+    cksum dist/bin/{konsul-server,konsul-proxy,konsulctl} 2>/dev/null || true
+  } | cksum
 }
 
-rm -rf "$staged"
-publish controlplane/Konsul.Mesh.Server server -p:PublishReadyToRun=$ahead
-if [ ${#native[@]} -gt 0 ]; then
-  publish proxy/Konsul.Mesh.Proxy proxy "${native[@]}"
-else
-  publish proxy/Konsul.Mesh.Proxy proxy -p:PublishReadyToRun=$ahead
+if [ "$(cat $work/fingerprint 2>/dev/null)" = "$(fingerprint)" ]; then
+  cat $work/warnings >&2
+  echo "dist/bin is up to date"
+  exit 0
 fi
-publish cli/Konsul.Mesh.Cli ctl -p:PublishReadyToRun=$ahead
-out=$staged/bin
-mkdir -p "$out"
-for part in proxy ctl server; do # the server last: of the files that they share its are the compiled ones
-  cp -R "$staged/$part/." "$out/"
-  rm -rf "${staged:?}/$part"
+rm -rf $work artifacts/publish
+mkdir -p $work
+touch $work/warnings $work/started
+warn() { echo "dist: warning: $*" | tee -a $work/warnings >&2; }
+
+# Takes the best form whose compiler and runtime packages restore.
+restore() {
+  for ready_to_run in true false; do
+    for aot in ${linker:+pinned sdk} off; do
+      properties=("-p:DistRuntime=$rid" "-p:DistAot=$aot" "-p:DistReadyToRun=$ready_to_run")
+      ! dotnet restore eng/programs.slnf "${properties[@]}" -v q >$work/restore.log 2>&1 || return 0
+    done
+  done
+  cat $work/restore.log >&2
+  return 1
+}
+
+echo "Restoring packages for $rid"
+restore
+[ "$ready_to_run" = true ] || warn "the ReadyToRun compiler (Microsoft.NETCore.App.Crossgen2) is unavailable; the programs will start more slowly"
+case $aot in
+  sdk)
+    property() { dotnet msbuild proxy/Konsul.Mesh.Proxy "-getProperty:$1"; }
+    pinned=$(property PinnedRuntimeVersion) bundled=$(property BundledNETCoreAppPackageVersion)
+    [ "$(printf '%s\n' "$pinned" "$bundled" | sort -V | tail -n 1)" = "$bundled" ] ||
+      warn "konsul-proxy uses .NET runtime $bundled, older than the pinned $pinned, whose Native AOT package is unavailable." \
+        "Update the SDK to get its security fixes."
+    ;;
+  off) warn "Native AOT needs clang or gcc and the package Microsoft.NETCore.App.Runtime.NativeAOT; konsul-proxy will use more CPU and memory" ;;
+esac
+
+echo "Publishing; the native compilers take a few minutes"
+dotnet publish eng/programs.slnf -c Release --no-restore "${properties[@]}" ${linker:+"-p:CppCompilerAndLinker=${linker##*/}"} \
+  -nologo -v m -tl:off -clp:NoSummary -p:RunAnalyzers=false |
+  sed -uE 's|^ *([^ ]+) -> .*/artifacts/publish/.*|  published \1|; / -> /d'
+
+# Renamed into place, so that running programs are not disturbed.
+mkdir -p $work/bin dist
+for pair in Server=konsul-server Proxy=konsul-proxy Cli=konsulctl; do
+  mv "artifacts/publish/Konsul.Mesh.${pair%=*}/release_$rid/${pair#*=}" $work/bin/
 done
-mkdir -p dist
 rm -rf dist/bin
-mv "$out" dist/bin
-for program in konsul-server konsul-proxy konsulctl; do
-  [ -x "dist/bin/$program" ] || { echo "dist: dist/bin/$program was not made" >&2; exit 1; }
-done
+mv $work/bin dist/bin
+[ -n "$(find core ca proxy controlplane cli -type f -newer $work/started)" ] || fingerprint >$work/fingerprint
+echo "Published dist/bin in $SECONDS s"

@@ -1,0 +1,27 @@
+#!/usr/bin/env bash
+# Builds konsul-server, konsul-proxy and konsulctl without analyzers and writes launchers for them to artifacts/programs.
+# They run on the SDK's runtime; eng/dist.sh publishes standalone programs.
+#   eng/build.sh [SOLUTION]   builds a solution or solution filter that includes the programs
+#   NO_BUILD=1                only writes the launchers, for an existing Release build
+set -euo pipefail
+cd "$(dirname "$0")/.."
+command -v dotnet >/dev/null || { echo "build: dotnet is not on PATH; install the .NET 10 SDK" >&2; exit 69; }
+
+if [ -z "${NO_BUILD:-}" ]; then
+  echo "Restoring packages and compiling"
+  dotnet build "${1:-eng/programs.slnf}" -c Release -nologo -v m -tl:off -clp:NoSummary -p:RunAnalyzers=false |
+    sed -uE '/^ *(Restored |Determining |.* up-to-date for restore|$|Build succeeded|0 Warning|0 Error|Time Elapsed)/d; s/^ *([^ ]+) -> .*/  built \1/'
+fi
+
+# A launcher execs the real program, so the process ID, name and signals are the program's own.
+# DOTNET_ROOT lets it find an SDK outside the default location.
+root=$(dotnet --list-runtimes | sed -nE '/^Microsoft\.AspNetCore\.App /s|.* \[(.*)/shared/.*|\1|p' | tail -n 1)
+quote() { printf "'%s'" "${1//\'/\'\\\'\'}"; }
+mkdir -p artifacts/programs
+for pair in Server=konsul-server Proxy=konsul-proxy Cli=konsulctl; do
+  program=$PWD/artifacts/bin/Konsul.Mesh.${pair%=*}/release/${pair#*=} launcher=artifacts/programs/${pair#*=}
+  [ -x "$program" ] || { echo "build: $program is missing" >&2; exit 1; }
+  printf '#!/bin/sh\nexport DOTNET_ROOT=%s\nexec %s "$@"\n' "$(quote "$root")" "$(quote "$program")" >"$launcher.$$"
+  chmod +x "$launcher.$$"
+  mv "$launcher.$$" "$launcher"
+done
