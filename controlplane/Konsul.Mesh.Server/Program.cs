@@ -1,6 +1,6 @@
 using Konsul.Mesh.Hosting.Options;
+using Konsul.Mesh.Server.ConsulAgent;
 using Konsul.Mesh.Server.Startup;
-using Konsul.Mesh.Server.Startup.Agent;
 
 var environment = ProcessEnvironment.FromProcess(args);
 return args switch

@@ -1,5 +1,6 @@
 using Konsul.Mesh.Model;
-using Konsul.Mesh.Server.Acl;
+using Konsul.Mesh.Server.Authorization;
+using Konsul.Mesh.Server.Errors;
 using Konsul.Mesh.Server.Json;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
@@ -110,7 +111,7 @@ internal sealed class ApiMiddleware
 
         var (rule, handler) = context.Route.Methods[method];
         if (rule.Kind == RouteRuleKind.Server)
-            context.Peer = _settings.Links?.ServerOf(context.Http) ?? throw new ApiException(StatusCodes.Status403Forbidden, "Only servers of the mesh may ask this");
+            context.Peer = _settings.Remote?.ServerOf(context.Http) ?? throw new ApiException(StatusCodes.Status403Forbidden, "Only servers of the mesh may ask this");
         var isChecked = rule.Kind is not (RouteRuleKind.Open or RouteRuleKind.Server);
         var token = !isChecked ? null : PresentedToken.Of(context) ?? _settings.Tokens.Default;
         if (!_entered.IsCompleted && (!HttpMethods.IsGet(method) || (_acl.Enabled && token is not null)))

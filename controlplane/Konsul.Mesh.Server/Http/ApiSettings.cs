@@ -1,4 +1,5 @@
-using Konsul.Mesh.Server.Federation;
+using Konsul.Mesh.Server.Configuration;
+using Konsul.Mesh.Server.Errors;
 
 namespace Konsul.Mesh.Server.Http;
 
@@ -6,19 +7,22 @@ namespace Konsul.Mesh.Server.Http;
 /// <param name="Datacenter">The datacenter that is answered for here.</param>
 internal sealed record ApiSettings(string Datacenter)
 {
+    /// <summary>Consul's error text for an unreachable datacenter.</summary>
+    public const string NoPath = "No path to datacenter";
+
     /// <summary>Those of this server itself.</summary>
     public AgentTokens Tokens { get; init; } = new();
 
     /// <summary>Null where there is no way to others.</summary>
-    public DatacenterLinks? Links { get; init; }
+    public IRemoteDatacenters? Remote { get; init; }
 
     /// <summary>The datacenter that decides for all; null when it is this one.</summary>
-    public string? Primary => Links?.Primary?.Primary;
+    public string? Primary => Remote?.PrimaryName;
 
     public bool IsElsewhere(string datacenter) => datacenter.Length > 0 && datacenter != Datacenter;
 
     /// <summary>Lets another datacenter answer.</summary>
     /// <exception cref="ApiException">There is no way to it.</exception>
     public Task PassOnAsync(ApiContext context, string datacenter) =>
-        Links?.Relay.SendAsync(context, datacenter) ?? throw ApiException.Failed(DatacenterClient.NoPath);
+        Remote?.ForwardAsync(context, datacenter) ?? throw ApiException.Failed(NoPath);
 }

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Konsul.Mesh.Server.Errors;
 
 namespace Konsul.Mesh.Server.Http;
 

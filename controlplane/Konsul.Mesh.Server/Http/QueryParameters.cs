@@ -1,3 +1,5 @@
+using Konsul.Mesh.Server.Errors;
+
 namespace Konsul.Mesh.Server.Http;
 
 /// <summary>The query string. Names are exact; a flag counts by its presence, whatever its value, so <c>?recurse=false</c> recurses.</summary>

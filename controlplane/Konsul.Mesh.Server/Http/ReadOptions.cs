@@ -1,4 +1,5 @@
 using Konsul.Mesh.Hosting.Options;
+using Konsul.Mesh.Server.Errors;
 using Konsul.Mesh.Server.Json;
 
 namespace Konsul.Mesh.Server.Http;

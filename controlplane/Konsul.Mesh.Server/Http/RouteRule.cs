@@ -1,4 +1,5 @@
 using Konsul.Mesh.Model.Acl;
+using Konsul.Mesh.Server.Errors;
 
 namespace Konsul.Mesh.Server.Http;
 

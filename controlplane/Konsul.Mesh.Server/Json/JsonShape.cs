@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Konsul.Mesh.Server.Errors;
 
 namespace Konsul.Mesh.Server.Json;
 

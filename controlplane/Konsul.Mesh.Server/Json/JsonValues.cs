@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
+using Konsul.Mesh.Server.Errors;
 
 namespace Konsul.Mesh.Server.Json;
 

@@ -2,7 +2,8 @@ using System.Net.Sockets;
 using Konsul.Mesh.Etcd.Protocol;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Hosting.Options;
-using Konsul.Mesh.Server.EtcdGateway;
+using Konsul.Mesh.Server.Configuration;
+using Konsul.Mesh.Server.Features.EtcdGateway;
 using Konsul.Mesh.Server.Http.Protection;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections;
@@ -27,7 +28,7 @@ internal sealed class EtcdListener : IAsyncDisposable
     public int Port { get; private init; }
 
     public static async Task<EtcdListener> StartAsync(
-        HostPort address, ServerParts parts, EtcdFace face, EtcdCaller caller, ProtectionOptions limits, ProtectionMetrics protection,
+        HostPort address, ServerParts parts, EtcdApi face, EtcdCaller caller, ProtectionOptions limits, ProtectionMetrics protection,
         CancellationToken cancellationToken)
     {
         var builder = BareHost.CreateBuilder(parts.Logging);

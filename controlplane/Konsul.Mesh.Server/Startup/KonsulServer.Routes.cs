@@ -1,16 +1,33 @@
 using Konsul.Mesh.Discovery;
-using Konsul.Mesh.Server.Acl;
-using Konsul.Mesh.Server.Certificates;
-using Konsul.Mesh.Server.Cluster;
-using Konsul.Mesh.Server.Deadlines;
-using Konsul.Mesh.Server.Endpoints;
-using Konsul.Mesh.Server.EtcdGateway;
-using Konsul.Mesh.Server.Federation;
-using Konsul.Mesh.Server.HealthChecks;
+using Konsul.Mesh.Server.Authorization;
+using Konsul.Mesh.Server.Configuration;
+using Konsul.Mesh.Server.Errors;
+using Konsul.Mesh.Server.Features.Acl;
+using Konsul.Mesh.Server.Features.Agent;
+using Konsul.Mesh.Server.Features.Autopilot;
+using Konsul.Mesh.Server.Features.Ca;
+using Konsul.Mesh.Server.Features.Catalog;
+using Konsul.Mesh.Server.Features.Cluster;
+using Konsul.Mesh.Server.Features.ConfigEntries;
+using Konsul.Mesh.Server.Features.Coordinates;
+using Konsul.Mesh.Server.Features.EtcdGateway;
+using Konsul.Mesh.Server.Features.Events;
+using Konsul.Mesh.Server.Features.Federation;
+using Konsul.Mesh.Server.Features.HealthChecks;
+using Konsul.Mesh.Server.Features.Intentions;
+using Konsul.Mesh.Server.Features.Kv;
+using Konsul.Mesh.Server.Features.Login;
+using Konsul.Mesh.Server.Features.Monitoring;
+using Konsul.Mesh.Server.Features.Proxies;
+using Konsul.Mesh.Server.Features.Queries;
+using Konsul.Mesh.Server.Features.Sessions;
+using Konsul.Mesh.Server.Features.Snapshots;
+using Konsul.Mesh.Server.Features.Transactions;
+using Konsul.Mesh.Server.Features.Workloads;
 using Konsul.Mesh.Server.Http;
-using Konsul.Mesh.Server.Operators;
-using Konsul.Mesh.Server.Queries;
-using Konsul.Mesh.Server.Workloads;
+using Konsul.Mesh.Server.Http.Blocking;
+using Konsul.Mesh.Server.Replication;
+using Konsul.Mesh.Server.Scheduling;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Server.Startup;
@@ -24,8 +41,8 @@ internal sealed partial class KonsulServer
         DeadlineService ends, DatacenterLinks links, AuthorityHolder authority, CaEndpoints ca)
     {
         _leave = new GracefulLeave(state, parts.Drain, _settings.DrainTimeout, parts.Time, parts.Logging.Factory.CreateLogger<GracefulLeave>());
-        var settings = new ApiSettings(identity.Datacenter) { Tokens = _tokens, Links = links };
-        var (members, answers, scripts) = (new MemberList(state, identity), new AnswerCache(), _settings.EnableScriptChecks);
+        var settings = new ApiSettings(identity.Datacenter) { Tokens = _tokens, Remote = links };
+        var (members, answers, scripts) = (new MemberList(state, identity), new ResponseCache(), _settings.EnableScriptChecks);
         var metrics = new HttpApiMetrics(parts.Metrics);
         var deadlines = new SharedDeadlines(parts.Time);
         var queries = new BlockingQueries(state, metrics, deadlines, parts.Random, _clients.Closing);
@@ -33,7 +50,7 @@ internal sealed partial class KonsulServer
         state.Changed += leaves.Follow;
         var renewal = new SessionRenewal(state, ends, parts.Time);
         var aclApi = new AclApi(state, queries, acl);
-        _etcd = Own(new EtcdFace(state, renewal));
+        _etcd = Own(new EtcdApi(state, renewal));
         Task ReloadAsync(CancellationToken c) => parts.Reload() is { } refused ? throw ApiException.Failed(refused) : Declared.EnsureAsync(c);
         var scope = new AgentScope(state, _workloads);
         var workloads = new WorkloadRegistry(state, _heartbeats, identity.Datacenter);
@@ -45,7 +62,7 @@ internal sealed partial class KonsulServer
             new AgentCheckEndpoints(state, scope, workloads, ttl, scripts),
             new AgentHealthEndpoints(state, scope, identity),
             new AgentTokenEndpoints(settings, acl, state.NodeName),
-            new AclEndpoints(aclApi, state, settings, _settings.DataDirectory, parts.Time),
+            new AclEndpoints(aclApi, state, settings, links.Records, _settings.DataDirectory, parts.Time),
             new AclTokenEndpoints(aclApi, acl, settings, state.NodeName, parts.Time),
             new AclPolicyEndpoints(aclApi),
             new AclRoleEndpoints(aclApi),
@@ -75,7 +92,7 @@ internal sealed partial class KonsulServer
             new FederationEndpoints(
                 state, queries, authority, links.Greeter, links.Proof, () => _dns, identity, parts.Time, parts.Logging.Factory.CreateLogger<FederationEndpoints>()),
             new StatusEndpoints(state, identity, c => _membership?.HealthAsync(c) ?? Task.FromResult(ClusterHealth.Unknown)),
-            new MeshEndpoints(discovery, (id, c) => CallPeersAsync(ClusterHost.ProxiesCall, id, c)),
+            new MeshEndpoints(discovery, (id, c) => CallPeersAsync(PeerCallKind.ListProxies, id, c)),
             new PeerEndpoints(host, identity.Datacenter),
             new RaftEndpoints(state, (id, c) => _membership?.ForgetAsync(id, c) ?? throw ApiException.Failed("No cluster leader")),
             new AutopilotEndpoints(state, cancellation => _membership?.HealthAsync(cancellation) ?? Task.FromResult(ClusterHealth.Unknown)),

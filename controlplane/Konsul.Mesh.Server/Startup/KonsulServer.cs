@@ -7,18 +7,23 @@ using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.Raft.Host;
 using Konsul.Mesh.Raft.Host.Cluster;
-using Konsul.Mesh.Server.Acl;
-using Konsul.Mesh.Server.Certificates;
-using Konsul.Mesh.Server.Cluster;
-using Konsul.Mesh.Server.Deadlines;
-using Konsul.Mesh.Server.Endpoints;
-using Konsul.Mesh.Server.EtcdGateway;
-using Konsul.Mesh.Server.Federation;
-using Konsul.Mesh.Server.HealthChecks;
+using Konsul.Mesh.Server.Authorization;
+using Konsul.Mesh.Server.Configuration;
+using Konsul.Mesh.Server.Features.Acl;
+using Konsul.Mesh.Server.Features.Autopilot;
+using Konsul.Mesh.Server.Features.Ca;
+using Konsul.Mesh.Server.Features.Cluster;
+using Konsul.Mesh.Server.Features.EtcdGateway;
+using Konsul.Mesh.Server.Features.Federation;
+using Konsul.Mesh.Server.Features.HealthChecks;
+using Konsul.Mesh.Server.Features.Liveness;
+using Konsul.Mesh.Server.Features.Proxies;
+using Konsul.Mesh.Server.Features.Queries;
+using Konsul.Mesh.Server.Features.Registration;
+using Konsul.Mesh.Server.Features.Sessions;
 using Konsul.Mesh.Server.Http;
 using Konsul.Mesh.Server.Http.Protection;
-using Konsul.Mesh.Server.Operators;
-using Konsul.Mesh.Server.Queries;
+using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.State;
 using Microsoft.Extensions.Logging;
 
@@ -40,12 +45,12 @@ internal sealed partial class KonsulServer : IAsyncDisposable
     private readonly WorkloadChecks _workloads = new();
     private readonly Heartbeats _heartbeats;
     private IServerPeers? _peers;
-    private OrphanCare? _orphans;
+    private OrphanCheckRunner? _orphans;
     private ServerListeners? _listeners;
     private IReplicatedLog? _log;
     private ServerLog? _serverLog;
     private Membership? _membership;
-    private EtcdFace? _etcd;
+    private EtcdApi? _etcd;
     private EtcdListener? _etcdListener;
     private DnsServer? _dns;
     private volatile bool _caughtUp;
@@ -161,7 +166,7 @@ internal sealed partial class KonsulServer : IAsyncDisposable
         var loggers = parts.Logging.Factory;
         var identity = ServerIdentity.Of(_settings);
         var state = new ReplicatedState(_store, identity.NodeName, parts.Mesh.Log, parts.Time);
-        Own(new StateObservation(state, parts.Mesh.Log));
+        Own(new StateMetrics(state, parts.Mesh.Log));
 
         CaSettings Certificates() => _settings.Ca.With(state.View.Ca?.Config);
         var authority = Own(new AuthorityHolder(state, _settings.KekFile, loggers.CreateLogger<AuthorityHolder>()));
@@ -172,7 +177,8 @@ internal sealed partial class KonsulServer : IAsyncDisposable
             issuer, _settings.Grpc.ToEndPoint().Address, _settings.Advertise ?? _settings.Grpc.Host,
             parts.Random, parts.Time, loggers.CreateLogger<ServerCertificate>()));
         var peers = Own(new ServerPeerIdentity(issuer, authority, parts.Random, parts.Time, loggers.CreateLogger<ServerPeerIdentity>()));
-        var links = Own(new DatacenterLinks(_settings, parts, state, certificate, _tokens, _clients.Closing));
+        var links = Own(new DatacenterLinks(
+            _settings, state, certificate, _tokens, parts.Metrics, parts.Time, loggers.CreateLogger<DatacenterLinks>(), _clients.Closing));
         Own(parts.Mesh.Ca.ObserveRootExpiry(() => authority.IsOpen ? issuer.RootNotAfter - parts.Time.GetUtcNow() : null));
 
         var discovery = new DiscoveryService(
@@ -184,12 +190,12 @@ internal sealed partial class KonsulServer : IAsyncDisposable
                 DefaultAllow = _settings.DefaultIntention == IntentionAction.Allow,
             },
             parts.Time, loggers, links.Services);
-        var spread = new TrustSpread(state, authority, discovery, c => CallPeersAsync(ClusterHost.TrustCall, default, c));
+        var spread = new TrustSpread(state, authority, discovery, c => CallPeersAsync(PeerCallKind.GetTrustReport, default, c));
         var roots = new RootMaker(state, authority, _settings.KekFile, links.Primary, parts.Time, loggers.CreateLogger<RootMaker>());
         Own(new CertificateObservation(state, certificate, parts.Mesh.Ca, parts.Time));
         var deadlines = _deadlines = new DeadlineService(state, parts.Time, loggers.CreateLogger<DeadlineService>());
         var ttl = new TtlRouter(
-            state, node => node == state.NodeName ? _checks?.Ttl : _orphans?.TtlOf(node), (body, c) => CallPeersAsync(ClusterHost.TtlCall, body, c));
+            state, node => node == state.NodeName ? _checks?.Ttl : _orphans?.TtlOf(node), (body, c) => CallPeersAsync(PeerCallKind.UpdateTtl, body, c));
         var host = new ClusterHost(state, _settings.KekFile, discovery, deadlines, spread.Own, _heartbeats, ttl);
         var log = _serverLog = Own(new ServerLog(_settings, parts, host));
         Declared = Own(new DeclaredRegistration(state, parts.Declared, _settings.DataDirectory, loggers.CreateLogger<DeclaredRegistration>()));
@@ -204,16 +210,16 @@ internal sealed partial class KonsulServer : IAsyncDisposable
         var api = Api = BuildApi(
             parts, identity, state, acl, issuer, ttl, host, discovery, deadlines, links, authority,
             new CaEndpoints(state, roots, spread, _settings.Ca, parts.Time));
-        Wire.V1.Discovery.DiscoveryBase streams = acl.Enabled ? new GuardedDiscovery(discovery, callers) : discovery;
+        Wire.V1.Discovery.DiscoveryBase streams = acl.Enabled ? new AuthorizedDiscovery(discovery, callers) : discovery;
         var protection = new ProtectionMetrics(parts.Metrics);
         var gate = new RequestGate(_settings.Protection, () => state.Log.Status.Role == LogRole.Leader, protection, parts.Time, loggers.CreateLogger<RequestGate>());
         _listeners = Own(await ServerListeners.StartAsync(
             _settings, parts, certificate, protection, gate, api, new CertificatesService(issuer, callers), streams, _clients, cancellationToken).ConfigureAwait(false));
 
-        if (_settings.EtcdFace is { } etcdFace)
+        if (_settings.EtcdAddress is { } etcdAddress)
         {
             _etcdListener = Own(await EtcdListener.StartAsync(
-                etcdFace, parts, _etcd!, new EtcdCaller(acl), _settings.Protection, protection, cancellationToken).ConfigureAwait(false));
+                etcdAddress, parts, _etcd!, new EtcdCaller(acl), _settings.Protection, protection, cancellationToken).ConfigureAwait(false));
         }
 
         _dns = StartDns(parts, identity, acl, links);
@@ -244,16 +250,16 @@ internal sealed partial class KonsulServer : IAsyncDisposable
         var others = _peers = log.Node is { } raft
             ? new RaftPeers(state, raft)
             : new EtcdPeers(state, log.Etcd!, (request, c) => links.Client.SendToAsync(identity.Datacenter, request, c), parts.Time);
-        var care = _orphans = Own(new OrphanCare(
+        var care = _orphans = Own(new OrphanCheckRunner(
             state, new ServerNodes(identity.IsServers), _workloads, () => others.Alive(AutopilotPlan.DeadAfter),
             node => new HealthCheckService(state, node, CheckReach.FromElsewhere, parts.Time, parts.Random, loggers),
-            AutopilotPlan.DeadAfter, parts.Time, loggers.CreateLogger<OrphanCare>()));
+            AutopilotPlan.DeadAfter, parts.Time, loggers.CreateLogger<OrphanCheckRunner>()));
         var rotation = Own(new RootRotation(state, authority, roots, spread, Certificates, parts.Time, loggers.CreateLogger<RootRotation>()));
         var connected = new ConnectedSidecars(discovery, _heartbeats, others, parts.Time, loggers.CreateLogger<ConnectedSidecars>());
-        var liveness = Own(new LivenessCare(
-            state, new ServerNodes(identity.IsServers), _workloads, () => others.Alive(LivenessCare.DeadAfter), connected.AskAsync,
-            LivenessCare.DeadAfter, new CheckReporter(state, loggers.CreateLogger<CheckReporter>()), parts.Time,
-            loggers.CreateLogger<LivenessCare>()));
+        var liveness = Own(new LivenessMonitor(
+            state, new ServerNodes(identity.IsServers), _workloads, () => others.Alive(LivenessMonitor.DeadAfter), connected.AskAsync,
+            LivenessMonitor.DeadAfter, new CheckReporter(state, loggers.CreateLogger<CheckReporter>()), parts.Time,
+            loggers.CreateLogger<LivenessMonitor>()));
         var bootstrap = new AuthorityBootstrap(
             state, _settings.KekFile, Certificates, links.Primary, membership.IsAlone, membership.AskForKeyAsync, parts.Time, loggers.CreateLogger<AuthorityBootstrap>());
         var token = new InitialToken(state, aclSettings, parts.Time, loggers.CreateLogger<InitialToken>());

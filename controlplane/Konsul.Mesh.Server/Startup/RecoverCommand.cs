@@ -3,6 +3,7 @@ using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Raft.Host;
 using Konsul.Mesh.Raft.Host.Cluster;
+using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.State.Commands;
 using Microsoft.Extensions.Logging;
 

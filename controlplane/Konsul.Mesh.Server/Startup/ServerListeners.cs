@@ -1,7 +1,8 @@
 using System.Net;
 using System.Net.Sockets;
 using Konsul.Mesh.Hosting.Lifecycle;
-using Konsul.Mesh.Server.Certificates;
+using Konsul.Mesh.Server.Configuration;
+using Konsul.Mesh.Server.Features.Ca;
 using Konsul.Mesh.Server.Http;
 using Konsul.Mesh.Server.Http.Protection;
 using Microsoft.AspNetCore.Builder;

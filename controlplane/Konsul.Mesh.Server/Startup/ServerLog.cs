@@ -6,7 +6,9 @@ using Konsul.Mesh.Raft.Host.Cluster;
 using Konsul.Mesh.Raft.Host.Consensus;
 using Konsul.Mesh.Raft.Host.Peers;
 using Konsul.Mesh.Raft.Host.Storage;
-using Konsul.Mesh.Server.Cluster;
+using Konsul.Mesh.Server.Configuration;
+using Konsul.Mesh.Server.Features.Cluster;
+using Konsul.Mesh.Server.Replication;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Server.Startup;

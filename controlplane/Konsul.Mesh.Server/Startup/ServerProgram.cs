@@ -1,6 +1,7 @@
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Hosting.Options;
-using Konsul.Mesh.Server.Registration;
+using Konsul.Mesh.Server.Configuration;
+using Konsul.Mesh.Server.Features.Registration;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Server.Startup;
@@ -63,7 +64,7 @@ internal static class ServerProgram
             log.LogInformation("gRPC over TLS listens on {Address}", settings.Grpc with { Port = server.GrpcPort });
             if (settings.Etcd is null)
                 log.LogInformation("Raft listens on {Address}", settings.Raft with { Port = server.RaftPort });
-            if (settings.EtcdFace is { } etcd)
+            if (settings.EtcdAddress is { } etcd)
                 log.LogInformation("etcd's gRPC API listens on {Address}", etcd with { Port = server.EtcdPort });
             if (server.Dns is { } dns)
                 log.LogInformation("DNS listens on {Address}, UDP and TCP", dns);

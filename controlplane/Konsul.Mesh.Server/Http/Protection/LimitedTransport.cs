@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Konsul.Mesh.Net;
+using Konsul.Mesh.Server.Configuration;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
@@ -21,9 +22,9 @@ internal sealed class LimitedTransport(
 
     public async ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default) => new Listener(
         await _factory.BindAsync(endpoint, cancellationToken).ConfigureAwait(false),
-        options.MaxConnections, metrics, new RateBucket(1, time), loggers.CreateLogger<LimitedTransport>());
+        options.MaxConnections, metrics, new TokenBucket(1, time), loggers.CreateLogger<LimitedTransport>());
 
-    private sealed class Listener(IConnectionListener inner, int maxConnections, ProtectionMetrics metrics, RateBucket logRate, ILogger log)
+    private sealed class Listener(IConnectionListener inner, int maxConnections, ProtectionMetrics metrics, TokenBucket logRate, ILogger log)
         : IConnectionListener
     {
         private readonly DescriptorGuard _descriptors = new();

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text;
+using Konsul.Mesh.Server.Configuration;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Logging;
@@ -17,9 +18,9 @@ internal sealed class RequestGate(ProtectionOptions options, Func<bool> leads, P
     /// <summary>What an operator needs to see and to mend a server that has too much to do.</summary>
     private static readonly string[] Exempt = ["/v1/status/", "/v1/operator/", "/v1/agent/metrics", "/v1/agent/self", "/v1/internal/peer/"];
 
-    private readonly RateBucket _reads = new(options.ReadRate, time);
-    private readonly RateBucket _writes = new(options.WriteRate, time);
-    private readonly RateBucket _lines = new(1, time);
+    private readonly TokenBucket _reads = new(options.ReadRate, time);
+    private readonly TokenBucket _writes = new(options.WriteRate, time);
+    private readonly TokenBucket _lines = new(1, time);
 
     public Task InvokeAsync(HttpContext http, RequestDelegate next)
     {

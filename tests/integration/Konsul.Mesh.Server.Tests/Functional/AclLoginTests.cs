@@ -2,7 +2,6 @@ using System.Net;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Konsul.Mesh.Server.Tests.Acl;
 using Konsul.Mesh.TestKit;
 
 namespace Konsul.Mesh.Server.Tests.Functional;

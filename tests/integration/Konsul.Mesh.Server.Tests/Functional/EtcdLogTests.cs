@@ -2,7 +2,7 @@ using System.Net;
 using Konsul.Mesh.Etcd;
 using Konsul.Mesh.Etcd.Tests.Fixtures;
 using Konsul.Mesh.Hosting.Lifecycle;
-using Konsul.Mesh.Server.Startup;
+using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.TestKit;
 
 namespace Konsul.Mesh.Server.Tests.Functional;

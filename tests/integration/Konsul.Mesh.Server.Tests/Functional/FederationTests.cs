@@ -3,7 +3,7 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Raft.Host.Peers;
-using Konsul.Mesh.Server.Federation;
+using Konsul.Mesh.Server.Features.Federation;
 using Konsul.Mesh.TestKit;
 
 namespace Konsul.Mesh.Server.Tests.Functional;
@@ -162,7 +162,7 @@ public sealed class FederationTests(TwoDatacenters datacenters) : IClassFixture<
         {
             var question = Encoding.UTF8.GetBytes($$"""{"Datacenter":"dc2","AskedAt":{{askedAt}}}""");
             var proof = new TrustProof(token is null ? null : JoinToken.Create(token)).OfQuestion(question);
-            using var request = new HttpRequestMessage(HttpMethod.Post, $"https://127.0.0.1:{one.Server.GrpcPort}{PrimaryAuthority.Path}") { Content = new ByteArrayContent(question) };
+            using var request = new HttpRequestMessage(HttpMethod.Post, $"https://127.0.0.1:{one.Server.GrpcPort}{PrimaryCaClient.Path}") { Content = new ByteArrayContent(question) };
             request.Headers.Add(TrustProof.Header, proof);
             using var answer = await client.SendAsync(request);
             Assert.Equal(expected, answer.StatusCode);

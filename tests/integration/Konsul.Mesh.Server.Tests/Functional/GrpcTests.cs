@@ -6,6 +6,7 @@ using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
 using Konsul.Mesh.Model.Identity;
+using Konsul.Mesh.Server.Tests.Features.Acl;
 using Konsul.Mesh.Wire.V1;
 
 namespace Konsul.Mesh.Server.Tests.Functional;
@@ -241,7 +242,7 @@ public sealed class GrpcTests
     [Fact]
     public async Task Sign_WithAnExpiredLeaf_WorksWithATokenOnly()
     {
-        const string Token = Acl.AclServer.Root;
+        const string Token = AclServer.Root;
         await using var server = await TestServer.StartAsync(
             change: s => s with { ManagementToken = Token, Ca = s.Ca with { LeafTtl = TimeSpan.FromSeconds(2) } });
         await server.MustPutAsync($"/v1/agent/service/register?token={Token}", """{"Name":"web","Port":1,"Connect":{"SidecarService":{"Checks":[]}}}""");

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
-using Konsul.Mesh.Server.Http.Protection;
+using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.TestKit;
 
 namespace Konsul.Mesh.Server.Tests.Functional;

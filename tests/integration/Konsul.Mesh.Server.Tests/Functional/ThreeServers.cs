@@ -3,7 +3,7 @@ using System.Text.Json;
 using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Raft.Host.Consensus;
 using Konsul.Mesh.Raft.Host.Peers;
-using Konsul.Mesh.Server.Startup;
+using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.TestKit;
 using Konsul.Mesh.TestKit.Network;
 

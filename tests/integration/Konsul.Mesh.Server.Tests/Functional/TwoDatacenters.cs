@@ -1,5 +1,5 @@
 using Konsul.Mesh.Hosting.Options;
-using Konsul.Mesh.Server.Startup;
+using Konsul.Mesh.Server.Configuration;
 
 namespace Konsul.Mesh.Server.Tests.Functional;
 

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Text.Json.Nodes;
 using Konsul.Mesh.Model.Catalog;
-using Konsul.Mesh.Server.Tests.Acl;
+using Konsul.Mesh.Server.Tests.Features.Acl;
 using Konsul.Mesh.Wire.V1;
 
 namespace Konsul.Mesh.Server.Tests.Functional;

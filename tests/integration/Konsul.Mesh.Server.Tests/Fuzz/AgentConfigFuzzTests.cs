@@ -1,7 +1,7 @@
 using FsCheck;
 using FsCheck.Fluent;
 using Konsul.Mesh.Hosting.Lifecycle;
-using Konsul.Mesh.Server.Startup.Agent;
+using Konsul.Mesh.Server.ConsulAgent;
 
 namespace Konsul.Mesh.Server.Tests.Fuzz;
 

@@ -2,7 +2,7 @@ using System.Text.Json;
 using FsCheck;
 using FsCheck.Fluent;
 using Konsul.Mesh.Model.Filtering;
-using Konsul.Mesh.Server.Shapes;
+using Konsul.Mesh.Server.Features.Catalog;
 
 namespace Konsul.Mesh.Server.Tests.Fuzz;
 

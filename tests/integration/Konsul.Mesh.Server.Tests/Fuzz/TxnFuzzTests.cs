@@ -1,10 +1,8 @@
 using System.Text;
 using FsCheck;
 using FsCheck.Fluent;
-using Konsul.Mesh.Server.Bodies;
-using Konsul.Mesh.Server.Http;
-using Konsul.Mesh.Server.Json;
-using Konsul.Mesh.Server.Registration;
+using Konsul.Mesh.Server.Errors;
+using Konsul.Mesh.Server.Features.Transactions;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Commands;
 
@@ -29,7 +27,7 @@ public sealed class TxnFuzzTests
         Transaction transaction;
         try
         {
-            var bodies = TxnBody.Shape.DecodeList(body, Transaction.MaxOperations, count => new ApiException(413, $"{count}"));
+            var bodies = TransactionRequest.Shape.DecodeList(body, Transaction.MaxOperations, count => new ApiException(413, $"{count}"));
             transaction = new Transaction { Operations = [.. bodies.Select(b => TxnTranslator.Translate(b, "", "dc1"))] };
         }
         catch (DecodeException)

@@ -1,3 +1,4 @@
+using Konsul.Mesh.Server.Errors;
 using Konsul.Mesh.Server.Http;
 
 namespace Konsul.Mesh.Server.Tests.Http;

@@ -1,7 +1,7 @@
 using System.Text;
 using Konsul.Mesh.Model.Catalog;
-using Konsul.Mesh.Server.Bodies;
-using Konsul.Mesh.Server.Json;
+using Konsul.Mesh.Server.Errors;
+using Konsul.Mesh.Server.Features.Registration;
 
 namespace Konsul.Mesh.Server.Tests.Json;
 
@@ -67,7 +67,7 @@ public sealed class JsonShapeTests
     {
         byte[] json = [.. "{\"Name\":\""u8, 0xFF, 0xFE, .. "\"}"u8];
 
-        Assert.Throws<DecodeException>(() => ServiceBody.Agent.Decode(json));
+        Assert.Throws<DecodeException>(() => ServiceRequest.Agent.Decode(json));
     }
 
     [Fact]
@@ -78,5 +78,5 @@ public sealed class JsonShapeTests
         Assert.InRange(message.Length, 1, 120);
     }
 
-    private static ServiceBody Service(string json) => ServiceBody.Agent.Decode(Encoding.UTF8.GetBytes(json));
+    private static ServiceRequest Service(string json) => ServiceRequest.Agent.Decode(Encoding.UTF8.GetBytes(json));
 }

@@ -1,5 +1,5 @@
 using Konsul.Mesh.Hosting.Options;
-using Konsul.Mesh.Server.Startup;
+using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.TestKit;
 
 namespace Konsul.Mesh.Server.Tests.Startup;

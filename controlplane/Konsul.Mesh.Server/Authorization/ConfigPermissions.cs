@@ -1,0 +1,54 @@
+using Konsul.Mesh.Model.Acl;
+using Konsul.Mesh.Model.ConfigEntries;
+
+namespace Konsul.Mesh.Server.Authorization;
+
+/// <summary>
+/// Who may read and write a config entry, by Consul's rules. What is about one service goes with that service; to lead its traffic to another one, that one
+/// must be readable. What is about the whole mesh is read by everybody whom it concerns, and written with <c>mesh:write</c>.
+/// </summary>
+internal static class ConfigPermissions
+{
+    /// <summary>Null: everybody may.</summary>
+    private static AclResource? ToRead(string kind) => kind switch
+    {
+        ProxyDefaults.KindWord or MeshConfig.KindWord or JwtProvider.KindWord => null,
+        ExportedServices.KindWord => AclResource.Mesh,
+        ServiceIntentions.KindWord => AclResource.Intention,
+        _ => AclResource.Service,
+    };
+
+    private static AclResource ToWrite(string kind) => kind switch
+    {
+        ServiceIntentions.KindWord => AclResource.Intention,
+        ServiceDefaults.KindWord or ServiceRouter.KindWord or ServiceSplitter.KindWord or ServiceResolver.KindWord or RateLimit.KindWord => AclResource.Service,
+        _ => AclResource.Mesh,
+    };
+
+    public static bool Sees(RequestAccess access, ConfigEntry entry) =>
+        ToRead(entry.Kind) is not { } resource || access.Sees.Note(access.Allows(resource, AclAccess.Read, entry.Name));
+
+    public static void RequireRead(RequestAccess access, string kind, string name)
+    {
+        if (ToRead(kind) is { } resource)
+            access.Require(resource, AclAccess.Read, name);
+    }
+
+    public static void RequireWrite(RequestAccess access, string kind, string name) => access.Require(ToWrite(kind), AclAccess.Write, name);
+
+    public static void RequireWrite(RequestAccess access, ConfigEntry entry)
+    {
+        RequireWrite(access, entry.Kind, entry.Name);
+        foreach (var service in LedTo(entry).Where(s => s.Length > 0 && s != entry.Name).Distinct(StringComparer.Ordinal))
+            access.Require(AclResource.Service, AclAccess.Read, service);
+    }
+
+    private static IEnumerable<string> LedTo(ConfigEntry entry) => entry switch
+    {
+        ServiceRouter router => router.Routes.SelectMany(r => (string[])[r.Destination?.Service ?? "", r.Mirror?.Service ?? ""]),
+        ServiceSplitter splitter => splitter.Splits.Select(s => s.Service),
+        ServiceResolver resolver =>
+            resolver.Failover.Values.SelectMany(f => f.Targets.Select(t => t.Service).Prepend(f.Service)).Prepend(resolver.Redirect?.Service ?? ""),
+        _ => [],
+    };
+}

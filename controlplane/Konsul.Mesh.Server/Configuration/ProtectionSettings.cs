@@ -1,0 +1,67 @@
+using System.Collections.Immutable;
+using System.Net;
+using Konsul.Mesh.Hosting.Lifecycle;
+using Konsul.Mesh.Hosting.Options;
+
+namespace Konsul.Mesh.Server.Configuration;
+
+/// <summary>The options that protect the HTTP API, compiled. Consul's names for them stand in the help.</summary>
+internal static class ProtectionSettings
+{
+    /// <summary>Those that stand in the server's schema.</summary>
+    public static OptionSpec[] Options { get; } =
+    [
+        OptionSpec.Integer(
+            "max-connections", "Open connections per HTTP or gRPC listener; more are closed", ProtectionOptions.DefaultMaxConnections, 1),
+        OptionSpec.Integer("http-max-conns-per-client", "Open connections of one address to the HTTP port, one more gets a 429; 0: no limit", 200),
+        OptionSpec.Choice("request-limits", "What happens to requests beyond the rates: nothing, told in log and metrics, refused", "disabled", "disabled", "permissive", "enforcing"),
+        OptionSpec.Integer("read-rate", "Reads per second that this server answers; 0: no limit", 0),
+        OptionSpec.Integer("write-rate", "Writes per second that this server takes; 0: no limit", 0),
+        OptionSpec.List("allow-write-http-from", "Networks that writes may come from, such as 10.0.0.0/8 (default: any)") with { Check = NetworkRefusal },
+        OptionSpec.List("block-endpoints", "Starts of paths that are not served, such as /v1/agent") with
+        {
+            Check = text => text.StartsWith('/') ? null : $"must begin with a slash, not \"{text}\"",
+        },
+        OptionSpec.List("response-headers", "Headers of every answer, \"NAME: VALUE\"; what follows a comma belongs to the value, unless it is another header"),
+    ];
+
+    /// <exception cref="StartupException">Usage (64).</exception>
+    public static ProtectionOptions From(OptionValues values) => new()
+    {
+        MaxConnections = values.Integer("max-connections"),
+        MaxConnectionsPerClient = values.Integer("http-max-conns-per-client"),
+        Mode = Enum.Parse<RequestLimitMode>(values.Text("request-limits"), ignoreCase: true),
+        ReadRate = values.Integer("read-rate"),
+        WriteRate = values.Integer("write-rate"),
+        WriteFrom = [.. values.List("allow-write-http-from").Select(n => Network(n)!.Value)],
+        Blocked = [.. values.List("block-endpoints")],
+        Headers = Headers(values.List("response-headers")),
+    };
+
+    private static IPNetwork? Network(string text) => IPNetwork.TryParse(text, out var network) ? network : null;
+
+    private static string? NetworkRefusal(string text) => Network(text) is null ? $"must be a network such as 10.0.0.0/8, not \"{text}\"" : null;
+
+    private static ImmutableArray<KeyValuePair<string, string>> Headers(IEnumerable<string> parts)
+    {
+        var headers = new List<KeyValuePair<string, string>>();
+        foreach (var part in parts)
+        {
+            var colon = part.IndexOf(": ", StringComparison.Ordinal);
+            if (colon > 0 && part.AsSpan(0, colon).IndexOfAnyExcept(NameCharacters) < 0)
+                headers.Add(new(part[..colon], part[(colon + 2)..].Trim()));
+            else if (headers.Count > 0)
+                headers[^1] = new(headers[^1].Key, $"{headers[^1].Value}, {part}");
+            else
+                throw new StartupException(ExitCode.Usage, $"--response-headers: \"{part}\" is not \"NAME: VALUE\"");
+        }
+
+        return headers.Find(h => h.Value.Any(c => c is < ' ' or > '~')) is { Key: { } name }
+            ? throw new StartupException(ExitCode.Usage, $"--response-headers: the value of {name} has characters that no header may have")
+            : [.. headers];
+    }
+
+    /// <summary>Those of a token (RFC 9110 section 5.6.2).</summary>
+    private static readonly System.Buffers.SearchValues<char> NameCharacters =
+        System.Buffers.SearchValues.Create("!#$%&'*+-.^_`|~0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz");
+}

@@ -1,0 +1,25 @@
+using Konsul.Mesh.Hosting.Lifecycle;
+using Konsul.Mesh.Model.Text;
+using Konsul.Mesh.Server.Features.Registration;
+
+namespace Konsul.Mesh.Server.ConsulAgent;
+
+/// <summary>What the command line and the files of Consul's agent come to here.</summary>
+/// <param name="Options">For konsul-server.</param>
+/// <param name="Ignored">Keys without an effect here.</param>
+/// <param name="Declared">Services and checks.</param>
+/// <param name="LogFile">Null: standard error.</param>
+internal sealed record AgentStart(IReadOnlyList<string> Options, IReadOnlyList<string> Ignored, DeclaredModel Declared, string? LogFile)
+{
+    /// <returns>Null when only help is wanted.</returns>
+    /// <exception cref="StartupException">What is wrong, in one sentence.</exception>
+    public static AgentStart? Read(IReadOnlyList<string> arguments)
+    {
+        var (flags, sources, help) = AgentFlags.Read(arguments);
+        if (help)
+            return null;
+        var all = AgentConfigFiles.Read(sources);
+        ConfigTree.Merge(all, flags);
+        return AgentTranslator.Translate(new AgentConfig(all));
+    }
+}

@@ -1,0 +1,259 @@
+using System.Globalization;
+using System.Net;
+using Konsul.Mesh.Hosting.Lifecycle;
+using Konsul.Mesh.Hosting.Options;
+
+namespace Konsul.Mesh.Server.ConsulAgent;
+
+/// <summary>From a configuration of Consul's agent to the options of konsul-server.</summary>
+internal sealed class AgentTranslator
+{
+    private const int DefaultHttp = 8500;
+    private const int DefaultDns = 8600;
+    private const int DefaultServer = 8300;
+    private const int DefaultGrpcTls = 8503;
+    private const int DefaultSerf = 8301;
+    private const int DefaultSerfWan = 8302;
+
+    /// <summary>Known, and without effect here: nothing gossips, nothing is sampled, and what is on by default stays on. Others are refused, as in Consul.</summary>
+    private static readonly HashSet<string> WithoutEffect = new(StringComparer.Ordinal)
+    {
+        "acl_agent_master_token", "acl_agent_token", "acl_datacenter", "acl_disabled_ttl", "acl_down_policy", "acl_enable_key_list_policy",
+        "acl_replication_token", "acl_token", "acl_ttl", "advertise_addr_wan", "advertise_addr_wan_ipv4", "advertise_addr_wan_ipv6",
+        "advertise_reconnect_timeout", "ae_interval", "audit", "auto_reload_config", "autopilot", "build_date", "cache",
+        "check_deregister_interval_min", "check_output_max_size", "check_reap_interval", "check_update_interval", "cloud", "config_entries", "connect",
+        "cors", "default_query_time", "disable_anonymous_signature", "disable_coordinates", "disable_host_node_id", "disable_http_unprintable_char_filter",
+        "disable_keyring_file", "disable_remote_exec", "disable_update_check", "discard_check_output", "discovery_max_stale", "dns_config",
+        "enable_acl_replication", "enable_central_service_config", "enable_debug", "enable_syslog", "encrypt",
+        "encrypt_verify_incoming", "encrypt_verify_outgoing", "experiments", "gossip_lan", "gossip_wan", "http_config", "leave_on_terminate", "license_path",
+        "limits", "locality", "log_rotate_bytes", "log_rotate_duration", "log_rotate_max_files", "max_query_time", "node_id", "peering", "performance",
+        "primary_gateways", "primary_gateways_interval", "protocol", "raft_boltdb", "raft_logstore", "raft_prevote_disabled", "raft_protocol",
+        "raft_snapshot_interval", "raft_snapshot_threshold", "raft_trailing_logs", "reconnect_timeout", "reconnect_timeout_wan",
+        "rejoin_after_leave", "reporting", "request_limits", "retry_interval", "retry_interval_wan", "retry_max", "retry_max_wan",
+        "revision", "rpc", "segment", "segment_limit", "segment_name_limit", "segments", "serf_lan", "serf_lan_allowed_cidrs", "serf_lan_bind", "serf_wan",
+        "serf_wan_allowed_cidrs", "serf_wan_bind", "server_rejoin_age_max", "session_ttl_min", "skip_leave_on_interrupt", "snapshot_agent",
+        "sync_coordinate_interval_min", "sync_coordinate_rate_target", "syslog", "syslog_facility", "telemetry", "translate_wan_addrs", "ui", "ui_config",
+        "ui_content_path", "ui_dir", "unix_sockets", "use_streaming_backend", "version", "version_metadata", "version_prerelease", "watches", "xds",
+    };
+
+    private readonly AgentConfig _config;
+    private readonly List<string> _options = [];
+
+    private AgentTranslator(AgentConfig config) => _config = config;
+
+    /// <param name="config">All of it, flags last.</param>
+    /// <exception cref="StartupException">Usage (64).</exception>
+    public static AgentStart Translate(AgentConfig config)
+    {
+        var translator = new AgentTranslator(config);
+        translator.Run();
+        var (declared, logFile) = (DeclaredTranslator.Translate(config), config.Text("log_file"));
+        var unused = config.Unused().ToList();
+        if (unused.Find(k => !WithoutEffect.Contains(k.Split('.')[0]) && !IsPartOfKnown(k)) is { } key)
+        {
+            throw Usage(IsAboutTls(key)
+                ? $"config key {key} is refused because it would have no effect: servers and proxies have certificates of the built-in CA, see --join-token"
+                : $"invalid config key {Json.JsonValues.Shown(key)}");
+        }
+
+        return new AgentStart(translator._options, unused, declared, logFile);
+    }
+
+    private static bool IsAboutTls(string key) => key.StartsWith("tls", StringComparison.Ordinal) || key.StartsWith("verify_", StringComparison.Ordinal)
+        || key is "ca_file" or "ca_path" or "cert_file" or "key_file" or "auto_encrypt";
+
+    private static bool IsPartOfKnown(string key) => key.Split('.') is ["acl" or "ports" or "addresses", _, ..];
+
+    private void Run()
+    {
+        var dev = _config.Flag("dev") ?? false;
+        var server = (_config.Flag("server") ?? false) || dev;
+        if (!server)
+            throw Usage("konsul-server is a server: say -server (or -dev); the agent on other nodes is another program");
+        Set("dev", dev);
+        Set("node-id", _config.Text("node_name"));
+        Set("data-dir", _config.Text("data_dir"));
+        Set("datacenter", _config.Text("datacenter")?.ToLowerInvariant());
+        Set("primary-datacenter", _config.Text("primary_datacenter")?.ToLowerInvariant());
+        Addresses(dev);
+        Cluster(dev);
+        Security();
+        Protection();
+        Dns();
+        Set("log-level", LogLevel(_config.Text("log_level")));
+        if (_config.Flag("log_json") ?? false)
+            Set("log-format", "json");
+        Set("pid-file", _config.Text("pid_file"));
+        Set("enable-script-checks", _config.Flag("enable_script_checks") ?? false);
+        foreach (var (key, value) in _config.Map("node_meta"))
+            Set("node-meta", $"{key}:{value}");
+    }
+
+    private void Addresses(bool dev)
+    {
+        var client = Address("client_addr", _config.Text("client_addr")) ?? "127.0.0.1";
+        var bind = Address("bind_addr", _config.Text("bind_addr")) ?? (dev ? "127.0.0.1" : "0.0.0.0");
+        Http(Port("ports.http", DefaultHttp) is > 0 and var http ? http : throw Usage("ports.http: the HTTP API cannot be switched off here"));
+
+        // One port for all gRPC, always with TLS; proxies need it, so "off" means any free one.
+        var (tls, plain) = (_config.Number("ports.grpc_tls"), _config.Number("ports.grpc"));
+        Listen("grpc-addr", Own("grpc_tls") ?? Own("grpc") ?? client, tls is > 0 ? tls.Value : plain is > 0 ? plain.Value : tls is null && plain is null ? DefaultGrpcTls : 0);
+        if (Port("ports.dns", DefaultDns) is > 0 and var dns)
+            Listen("dns-addr", Own("dns") ?? client, dns);
+        else
+            Set("dns-enabled", "false");
+        Listen("raft-addr", bind, Port("ports.server", DefaultServer));
+        Set("advertise-addr", Advertised(_config.Text("advertise_addr")) ?? (bind is "0.0.0.0" or "::" ? null : bind));
+    }
+
+    /// <summary>Several addresses, and sockets. One port there is always: other servers name it to proxies.</summary>
+    private void Http(int port)
+    {
+        var all = AddressTemplate.Fill(_config.Text("addresses.http") ?? _config.Text("client_addr") ?? "").Split(' ', StringSplitOptions.RemoveEmptyEntries);
+        var sockets = all.Where(a => a.StartsWith("unix://", StringComparison.Ordinal)).ToList();
+        var addresses = all.Except(sockets).Select(a => Address("addresses.http", a)!).Distinct().ToList();
+        Listen("http-addr", addresses.FirstOrDefault("127.0.0.1"), port);
+        foreach (var address in addresses.Skip(1))
+            Listen("http-also", address, port);
+        foreach (var socket in sockets)
+            Set("http-also", socket);
+        Set("http-socket-mode", _config.Text("unix_sockets.mode"));
+    }
+
+    /// <summary>An address for one protocol only.</summary>
+    private string? Own(string protocol) => Address($"addresses.{protocol}", _config.Text($"addresses.{protocol}"));
+
+    private void Cluster(bool dev)
+    {
+        var (expect, bootstrap) = (_config.Number("bootstrap_expect"), _config.Flag("bootstrap") ?? false);
+        var serf = _config.Number("ports.serf_lan") ?? DefaultSerf;
+        var join = _config.List("retry_join").Concat(_config.List("start_join")).Select(a => Joined(a, serf, Port("ports.server", DefaultServer))).ToList();
+        if (!dev && !bootstrap && expect is null && join.Count == 0)
+            throw Usage("a server needs -bootstrap, -bootstrap-expect or -retry-join: alone it would wait for ever");
+        if (bootstrap && expect > 1)
+            throw Usage("'bootstrap_expect > 0' and 'bootstrap = true' are mutually exclusive");
+        if (expect is > 1)
+            Set("bootstrap-expect", expect.Value.ToString(CultureInfo.InvariantCulture));
+        else if (join.Count > 0 && (bootstrap || expect == 1))
+            Set("raft-bootstrap", "true");
+        foreach (var address in join)
+            Set("retry-join", address);
+        var (wan, grpc) = (_config.Number("ports.serf_wan") ?? DefaultSerfWan, _config.Number("ports.grpc_tls") ?? DefaultGrpcTls);
+        foreach (var address in _config.List("retry_join_wan").Concat(_config.List("start_join_wan")))
+            Set("retry-join-wan", Joined(address, wan, grpc));
+    }
+
+    /// <summary>Where Consul names the port of its gossip, that one is meant here on which servers talk to each other.</summary>
+    private static string Joined(string address, int serf, int server)
+    {
+        if (HostPort.TryParse(address, out var full) && full.Host.Length > 0)
+            return (full.Port == serf ? full with { Port = server } : full).ToString();
+        var host = address.Trim('[', ']');
+        return Uri.CheckHostName(host) != UriHostNameType.Unknown
+            ? new HostPort(host, server).ToString()
+            : throw Usage($"retry_join: \"{Json.JsonValues.Shown(address)}\" is neither a host nor host:port");
+    }
+
+    private void Security()
+    {
+        var token = _config.Text("acl.tokens.initial_management") ?? _config.Text("acl.tokens.master") ?? _config.Text("acl_master_token");
+        var policy = _config.Text("acl.default_policy") ?? _config.Text("acl_default_policy") ?? "allow";
+        var enabled = _config.Flag("acl.enabled") ?? false;
+        Set("acl-enabled", enabled);
+        Set("acl-default-policy", enabled ? policy : null);
+        Set("initial-management-token", enabled ? token : null);
+        Set("acl-key-list-policy", _config.Flag("acl.enable_key_list_policy") ?? false);
+        Set("default-token", _config.Text("acl.tokens.default") ?? _config.Text("acl_token"));
+        Set("dns-token", _config.Text("acl.tokens.dns"));
+        Set("default-intention-policy", _config.Text("default_intention_policy") ?? (enabled && policy == "deny" ? "deny" : "allow"));
+    }
+
+    /// <summary>A rate below one whole request is one; -1 and 0 are none.</summary>
+    private void Protection()
+    {
+        if (_config.Number("limits.http_max_conns_per_client") is { } connections)
+            Set("http-max-conns-per-client", Math.Max(connections, 0).ToString(CultureInfo.InvariantCulture));
+        Set("request-limits", _config.Text("limits.request_limits.mode"));
+        foreach (var rate in (string[])["read_rate", "write_rate"])
+        {
+            if (_config.Real($"limits.request_limits.{rate}") is { } perSecond)
+                Set(rate.Replace('_', '-'), Math.Ceiling(Math.Clamp(perSecond, 0, int.MaxValue)).ToString(CultureInfo.InvariantCulture));
+        }
+
+        foreach (var network in _config.List("http_config.allow_write_http_from"))
+            Set("allow-write-http-from", network);
+        foreach (var path in _config.List("http_config.block_endpoints"))
+            Set("block-endpoints", path);
+        foreach (var (name, value) in _config.Map("http_config.response_headers"))
+            Set("response-headers", $"{name}: {value}");
+    }
+
+    private void Dns()
+    {
+        var (domain, other) = (_config.Text("domain"), _config.Text("alt_domain"));
+
+        // The first is also that of names in reverse answers.
+        Set("dns-domain", domain ?? "consul");
+        Set("dns-domain", other ?? (domain is null ? "konsul" : null));
+        foreach (var recursor in _config.List("recursors"))
+            Set("dns-recursors", recursor);
+        Set("dns-recursor-timeout", _config.Text("dns_config.recursor_timeout"));
+        Set("dns-recursor-strategy", _config.Text("dns_config.recursor_strategy"));
+        Set("dns-node-ttl", _config.Text("dns_config.node_ttl"));
+        foreach (var (service, ttl) in _config.Map("dns_config.service_ttl"))
+            Set("dns-service-ttl", $"{service}={ttl}");
+        Set("dns-only-passing", _config.Flag("dns_config.only_passing") ?? false);
+        Set("dns-enable-truncate", _config.Flag("dns_config.enable_truncate") ?? false);
+        Set("dns-udp-answer-limit", _config.Text("dns_config.udp_answer_limit"));
+        Set("dns-a-record-limit", _config.Text("dns_config.a_record_limit"));
+        foreach (var time in (string[])["refresh", "retry", "expire", "min_ttl"])
+        {
+            if (_config.Number($"dns_config.soa.{time}") is { } seconds)
+                Set($"dns-soa-{time.Replace('_', '-')}", string.Create(CultureInfo.InvariantCulture, $"{seconds}s"));
+        }
+    }
+
+    private int Port(string path, int otherwise) => (_config.Number(path) ?? otherwise) switch
+    {
+        -1 => -1,
+        >= 0 and <= 65535 and var port => port,
+        var wrong => throw Usage($"{path}: {wrong} is not a port"),
+    };
+
+    private static string? Advertised(string? text) =>
+        text != "localhost" && Uri.CheckHostName(text) == UriHostNameType.Dns ? text : Address("advertise_addr", text);
+
+    /// <summary>One address; of several, as Consul lets one write for clients, the first. HTTP listens on all of them.</summary>
+    private static string? Address(string key, string? text)
+    {
+        if (string.IsNullOrWhiteSpace(text))
+            return null;
+        var first = AddressTemplate.Fill(text).Split(' ', StringSplitOptions.RemoveEmptyEntries)[0];
+        return IPAddress.TryParse(first, out _) ? first
+            : first == "localhost" ? "127.0.0.1"
+            : throw Usage($"{key}: \"{Json.JsonValues.Shown(text)}\" is not an IP address");
+    }
+
+    private static string? LogLevel(string? level) => level?.ToLowerInvariant() switch
+    {
+        null => null,
+        "err" => "error",
+        var other => other,
+    };
+
+    private void Listen(string option, string address, int port) => Set(option, new HostPort(address, Math.Max(port, 0)).ToString());
+
+    private void Set(string option, string? value)
+    {
+        if (value is not null)
+            _options.Add($"--{option}={value}");
+    }
+
+    private void Set(string option, bool value)
+    {
+        if (value)
+            _options.Add($"--{option}");
+    }
+
+    private static StartupException Usage(string sentence) => new(ExitCode.Usage, sentence);
+}

@@ -1,8 +1,0 @@
-namespace Konsul.Mesh.Server.EtcdGateway;
-
-internal enum KeyRangeKind
-{
-    One,
-    Prefix,
-    Stretch,
-}

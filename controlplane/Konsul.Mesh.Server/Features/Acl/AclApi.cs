@@ -1,0 +1,99 @@
+using Konsul.Mesh.Model.Acl;
+using Konsul.Mesh.Server.Authorization;
+using Konsul.Mesh.Server.Errors;
+using Konsul.Mesh.Server.Http;
+using Konsul.Mesh.Server.Http.Blocking;
+using Konsul.Mesh.Server.Json;
+using Konsul.Mesh.Server.Replication;
+using Konsul.Mesh.State.Acl;
+using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.Events;
+
+namespace Konsul.Mesh.Server.Features.Acl;
+
+/// <summary>What all routes below <c>/v1/acl</c> do alike.</summary>
+internal sealed class AclApi(ReplicatedState state, BlockingQueries queries, IAclResolver acl)
+{
+    /// <summary>Bytes of rules that a policy may have, and some for the rest.</summary>
+    private const int MaxBody = 512 * 1024;
+
+    private const string ReservedIds = "00000000-0000-0000-0000-0000000000";
+
+    public static RouteRule Reads { get; } = RouteRule.Read(AclResource.Acl);
+
+    public static RouteRule Writes { get; } = RouteRule.Write(AclResource.Acl);
+
+    public static ApiRoute Route(string pattern, string? missing = null) => new(pattern, missing) { MaxBody = MaxBody };
+
+    /// <summary>Of what the primary datacenter writes for all.</summary>
+    public static ApiRoute Shared(string pattern, string? missing = null) => new(pattern, missing) { MaxBody = MaxBody, IsShared = true };
+
+    /// <exception cref="ApiException">401: ACLs are off.</exception>
+    public void RequireEnabled()
+    {
+        if (!acl.Enabled)
+            throw new ApiException(401, "ACL support disabled");
+    }
+
+    /// <exception cref="ApiException">401: ACLs are off. 403: the token does not allow it.</exception>
+    public void Require(ApiContext context, AclAccess access)
+    {
+        RequireEnabled();
+        context.Access.Require(AclResource.Acl, access);
+    }
+
+    /// <summary>Reads; waits where the client asks for that.</summary>
+    public async Task<AclView> ReadAsync(ApiContext context)
+    {
+        Require(context, AclAccess.Read);
+        return await queries.ReadAsync(context, [Topic.Acl], static view => new BlockingResult<AclView>(view.Acl.Index, view.Acl)).ConfigureAwait(false);
+    }
+
+    /// <summary>What is there before a write, as fresh as any answer so far.</summary>
+    public async Task<AclView> LookAsync(ApiContext context)
+    {
+        await state.BarrierAsync(context.Aborted).ConfigureAwait(false);
+        return state.View.Acl;
+    }
+
+    /// <returns>What is there afterwards.</returns>
+    public async Task<AclView> WriteAsync(ApiContext context, Command command)
+    {
+        await state.ProposeAsync(command, context.Aborted).ConfigureAwait(false);
+        return state.View.Acl;
+    }
+
+    public async Task DeleteAsync(ApiContext context, AclKind kind, string what, Func<AclView, string, AclRecord?> find)
+    {
+        Require(context, AclAccess.Write);
+        if (find(await LookAsync(context).ConfigureAwait(false), context.Parameter) is null)
+            throw ApiException.NotFound($"Cannot find {what} to delete");
+        await WriteAsync(context, new DeleteAcl { Kind = kind, Id = context.Parameter }).ConfigureAwait(false);
+        await context.BoolAsync(true).ConfigureAwait(false);
+    }
+
+    public static ApiException NotThere(string what) => ApiException.NotFound($"Requested {what} does not exist: {AclCaller.NotFound}");
+
+    /// <summary>The id of the path, which the body may repeat; empty for what is to be made.</summary>
+    public static string IdOf(ApiContext context, string written, string what) => written.Length == 0 || written == context.Parameter
+        ? context.Parameter
+        : throw ApiException.BadRequest(context.Route.IsPrefix ? $"{what} ID in URL and payload do not match" : $"Cannot specify the ID when creating a new {what.ToLowerInvariant()}");
+
+    /// <summary>A UUID that a client chose, or a new one that nobody can guess.</summary>
+    public static string IdOrNew(string chosen, string what)
+    {
+        if (chosen.Length == 0)
+            return SecretIds.New();
+        if (!Guid.TryParseExact(chosen, "D", out _))
+            throw ApiException.BadRequest($"Invalid Token: {what} is not a valid UUID");
+        return !chosen.StartsWith(ReservedIds, StringComparison.Ordinal)
+            ? chosen
+            : throw ApiException.BadRequest($"Invalid Token: UUIDs with the prefix \"{ReservedIds}\" are reserved");
+    }
+
+    /// <summary>Names of policies, roles and auth methods: letters, digits, <c>-</c>, <c>_</c>, and <c>/</c> inside.</summary>
+    public static string CheckName(string name, string what) =>
+        name.Length == 0 ? throw ApiException.BadRequest($"Invalid {what}: no Name is set")
+        : name.Length <= 128 && name.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '/') ? name
+        : throw ApiException.BadRequest($"Invalid {what}: invalid Name \"{JsonValues.Shown(name)}\". Only alphanumeric characters, a single '/', '-' and '_' are allowed");
+}

@@ -1,0 +1,100 @@
+using System.Globalization;
+using Konsul.Mesh.Model.Acl;
+using Konsul.Mesh.Server.Errors;
+using Konsul.Mesh.Server.Features.Federation;
+using Konsul.Mesh.Server.Http;
+using Konsul.Mesh.Server.Json;
+using Konsul.Mesh.Server.Replication;
+using Konsul.Mesh.State;
+using Konsul.Mesh.State.Commands;
+
+namespace Konsul.Mesh.Server.Features.Acl;
+
+/// <summary><c>/v1/acl/bootstrap</c>, <c>/v1/acl/replication</c>, and what a token may do: <c>/v1/internal/acl/authorize</c>.</summary>
+internal sealed class AclEndpoints(
+    AclApi api, ReplicatedState state, ApiSettings settings, PrimaryReplicator? records, string dataDirectory, TimeProvider time)
+    : IEndpoints
+{
+    /// <summary>Whoever lost all tokens writes the reset index into this file of the data directory, and may bootstrap once more.</summary>
+    private const string ResetFile = "acl-bootstrap-reset";
+    private const int MaxQuestions = 64;
+
+    public IEnumerable<ApiRoute> Routes =>
+    [
+        new ApiRoute("/v1/acl/bootstrap") { IsShared = true }.Put(RouteRule.Open, BootstrapAsync),
+        AclApi.Route("/v1/acl/replication").Get(AclApi.Reads, ReplicationAsync),
+        AclApi.Route("/v1/internal/acl/authorize").Post(RouteRule.Own, AuthorizeAsync),
+    ];
+
+    private async Task BootstrapAsync(ApiContext context)
+    {
+        api.RequireEnabled();
+        var body = await context.BodyAsync().ConfigureAwait(false);
+        var chosen = body.IsEmpty ? "" : BootstrapRequest.Shape.Decode(body.Span).BootstrapSecret;
+        var token = InitialToken.Management(SecretIds.New(), AclApi.IdOrNew(chosen, "BootstrapSecret"), "Bootstrap Token (Global Management)", time.GetUtcNow());
+        var result = await state.TryProposeAsync(new BootstrapAcl { Token = token, ResetIndex = TakeResetIndex() }, context.Aborted).ConfigureAwait(false);
+        if (!result.Success)
+            throw new ApiException(result.Failure == ApplyFailure.Conflict ? 403 : 400, $"Permission denied: {result.Reason}");
+        var acl = state.View.Acl;
+
+        // The secret stands under ID too, where clients of older versions look.
+        await context.JsonAsync(w => AclResponse.WriteToken(w, acl.Token(token.Id) ?? token, acl, secret: true, more => more.WriteString("ID", token.SecretId))).ConfigureAwait(false);
+    }
+
+    /// <summary>0 without a file. It is good for one try: left there, it would open the door again after a restore.</summary>
+    private ulong TakeResetIndex()
+    {
+        var path = Path.Combine(dataDirectory, ResetFile);
+        if (state.View.Acl.BootstrapIndex == 0 || !File.Exists(path))
+            return 0;
+        try
+        {
+            _ = ulong.TryParse(File.ReadAllText(path).Trim(), NumberStyles.None, CultureInfo.InvariantCulture, out var index);
+            File.Delete(path);
+            return index;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw ApiException.Failed($"{ResetFile} in the data directory cannot be read and removed: {e.Message}");
+        }
+    }
+
+    /// <summary>How far a secondary datacenter has what the primary one writes; complete on the server that leads.</summary>
+    private async Task ReplicationAsync(ApiContext context)
+    {
+        api.RequireEnabled();
+        await context.JsonAsync(w =>
+        {
+            w.WriteStartObject();
+            w.WriteBoolean("Enabled", records is not null);
+            w.WriteBoolean("Running", records is { Index: > 0 });
+            w.WriteString("SourceDatacenter", settings.Primary ?? "");
+            w.WriteString("ReplicationType", records is null ? "" : "tokens");
+            w.WriteNumber("ReplicatedIndex", records?.Index ?? 0);
+            w.WriteNumber("ReplicatedRoleIndex", records?.Index ?? 0);
+            w.WriteNumber("ReplicatedTokenIndex", records?.Index ?? 0);
+            w.WriteTime("LastSuccess", records?.LastSuccess ?? default);
+            w.WriteString("LastError", "0001-01-01T00:00:00Z");
+            w.WriteString("LastErrorMessage", "");
+            w.WriteEndObject();
+        }).ConfigureAwait(false);
+    }
+
+    private async Task AuthorizeAsync(ApiContext context)
+    {
+        api.RequireEnabled();
+        var body = await context.BodyAsync().ConfigureAwait(false);
+        var questions = AuthorizationRequest.Shape.DecodeList(
+            body.Span, MaxQuestions, static _ => ApiException.BadRequest($"Refusing to process more than {MaxQuestions} authorizations at once"));
+        var authorizer = context.Caller.Authorizer;
+        await context.JsonAsync(w => w.WriteList(questions, (w, question) =>
+        {
+            w.WriteStartObject();
+            w.WriteString("Resource", question.Resource);
+            w.WriteNonEmpty("Segment", question.Segment);
+            w.WriteString("Access", question.Access);
+            w.WriteBoolean("Allow", authorizer.Allows(question.AclResource, question.AclAccess, question.Segment));
+            w.WriteEndObject();
+        })).ConfigureAwait(false);
+    }
+}

@@ -1,0 +1,171 @@
+using Konsul.Mesh.Model.Acl;
+using Konsul.Mesh.Model.Text;
+using Konsul.Mesh.Server.Authorization;
+using Konsul.Mesh.Server.Errors;
+using Konsul.Mesh.Server.Http;
+using Konsul.Mesh.State.Acl;
+using Konsul.Mesh.State.Commands;
+
+namespace Konsul.Mesh.Server.Features.Acl;
+
+/// <summary><c>/v1/acl/token*</c>. Secrets are shown to who may write ACLs, and to the token itself.</summary>
+internal sealed class AclTokenEndpoints(AclApi api, IAclResolver resolver, ApiSettings settings, string node, TimeProvider time) : IEndpoints
+{
+    private const string Clone = "/clone";
+    private static readonly TimeSpan MinTtl = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan MaxTtl = TimeSpan.FromHours(24);
+
+    public IEnumerable<ApiRoute> Routes =>
+    [
+        AclApi.Route("/v1/acl/tokens").Get(AclApi.Reads, ListAsync),
+        AclApi.Route("/v1/acl/token").Put(AclApi.Writes, CreateAsync),
+        AclApi.Route("/v1/acl/token/self").Get(RouteRule.Own, SelfAsync),
+        AclApi.Route("/v1/acl/token/", "Missing token AccessorID")
+            .Get(AclApi.Reads, GetAsync).Put(AclApi.Writes, PutAsync).Delete(AclApi.Writes, DeleteAsync),
+    ];
+
+    private async Task ListAsync(ApiContext context)
+    {
+        var acl = await api.ReadAsync(context).ConfigureAwait(false);
+        var (now, query) = (time.GetUtcNow(), context.Query);
+        var (policy, role, method, service) = (query.Value("policy"), query.Value("role"), query.Value("authmethod"), query.Value("servicename"));
+        if (new[] { policy, role, method, service }.Count(f => f.Length > 0) > 1)
+            throw ApiException.BadRequest("can only filter by one of policy, role, serviceName, or methodName at a time");
+        var tokens = acl.Tokens.Where(t => !t.IsExpired(now)
+            && (policy.Length == 0 || t.Grants.Policies.Contains(policy))
+            && (role.Length == 0 || t.Roles.Contains(role))
+            && (method.Length == 0 || t.AuthMethod == method)
+            && (service.Length == 0 || t.Grants.ServiceIdentities.Any(s => s.ServiceName == service)));
+        var secrets = SeesSecrets(context);
+        await FilteredResponse.ListAsync(context, tokens, (w, token) => AclResponse.WriteToken(w, token, acl, secrets)).ConfigureAwait(false);
+    }
+
+    private async Task SelfAsync(ApiContext context)
+    {
+        api.RequireEnabled();
+        var acl = await api.LookAsync(context).ConfigureAwait(false);
+        context.SetReadHeaders(acl.Index);
+        var token = acl.Token(context.Caller.AccessorId) ?? throw new ApiException(403, AclCaller.NotFound);
+        await SendAsync(context, token, acl).ConfigureAwait(false);
+    }
+
+    private async Task GetAsync(ApiContext context)
+    {
+        var acl = await api.ReadAsync(context).ConfigureAwait(false);
+        var token = Find(acl, context.Parameter);
+        if (!context.Query.Has("expanded"))
+        {
+            await context.JsonAsync(w => AclResponse.WriteToken(w, token, acl, SeesSecrets(context))).ConfigureAwait(false);
+            return;
+        }
+
+        await context.JsonAsync(w => AclResponse.WriteToken(
+            w, token, acl, SeesSecrets(context), more => AclResponse.WriteExpanded(more, token, acl, resolver, settings.Datacenter, node))).ConfigureAwait(false);
+    }
+
+    private async Task CreateAsync(ApiContext context)
+    {
+        api.Require(context, AclAccess.Write);
+        var body = await context.DecodeAsync(AclTokenRequest.Shape).ConfigureAwait(false);
+        if (!body.Local && settings.Primary is { } primary)
+        {
+            await settings.PassOnAsync(context, primary).ConfigureAwait(false);
+            return;
+        }
+
+        var (acl, now) = (await api.LookAsync(context).ConfigureAwait(false), time.GetUtcNow());
+        var token = Filled(new AclToken(), body, acl) with
+        {
+            Id = AclApi.IdOrNew(body.AccessorId, "AccessorID"),
+            SecretId = AclApi.IdOrNew(body.SecretId, "SecretID"),
+            Local = body.Local,
+            CreateTime = now,
+            ExpirationTime = Expiration(body, now),
+        };
+        await WriteAsync(context, token, isNew: true).ConfigureAwait(false);
+    }
+
+    private async Task PutAsync(ApiContext context)
+    {
+        api.Require(context, AclAccess.Write);
+        var body = await context.DecodeAsync(AclTokenRequest.Shape).ConfigureAwait(false);
+        var acl = await api.LookAsync(context).ConfigureAwait(false);
+        if (PrimaryOf(acl, context.Parameter) is { } primary)
+        {
+            await settings.PassOnAsync(context, primary).ConfigureAwait(false);
+            return;
+        }
+
+        if (context.Parameter.EndsWith(Clone, StringComparison.Ordinal))
+        {
+            var source = Find(acl, context.Parameter[..^Clone.Length]);
+            if (source.AuthMethod.Length > 0)
+                throw ApiException.BadRequest("Cannot clone a token created from an auth method");
+            var clone = source with { Id = SecretIds.New(), SecretId = SecretIds.New(), CreateTime = time.GetUtcNow() };
+            await WriteAsync(context, body.Description.Length > 0 ? clone with { Description = body.Description } : clone, isNew: true).ConfigureAwait(false);
+            return;
+        }
+
+        var old = Find(acl, AclApi.IdOf(context, body.AccessorId, "Token Accessor"));
+        if (body.SecretId.Length > 0 && body.SecretId != old.SecretId)
+            throw ApiException.BadRequest("Changing a token's SecretID is not permitted");
+        if (body.Local != old.Local)
+            throw ApiException.BadRequest($"Cannot toggle local mode of {old.Id}");
+        if (body.ExpirationTtl > TimeSpan.Zero || (body.ExpirationTime is { } end && end != old.ExpirationTime))
+            throw ApiException.BadRequest("Cannot change expiration time");
+        await WriteAsync(context, Filled(old, body, acl), isNew: false).ConfigureAwait(false);
+    }
+
+    private async Task DeleteAsync(ApiContext context)
+    {
+        api.Require(context, AclAccess.Write);
+        if (context.Parameter == AclToken.AnonymousId)
+            throw ApiException.BadRequest("Delete operation not permitted on the anonymous token");
+        if (context.Parameter == context.Caller.AccessorId)
+            throw ApiException.BadRequest("Deletion of the request's authorization token is not permitted");
+        if (PrimaryOf(await api.LookAsync(context).ConfigureAwait(false), context.Parameter) is { } primary)
+        {
+            await settings.PassOnAsync(context, primary).ConfigureAwait(false);
+            return;
+        }
+
+        await api.DeleteAsync(context, AclKind.Token, "token", static (acl, id) => acl.Token(id)).ConfigureAwait(false);
+    }
+
+    /// <summary>The datacenter that a token has to be changed in; null for this one, which has its own ones and those of its auth methods.</summary>
+    private string? PrimaryOf(AclView acl, string path) =>
+        acl.Token(path.Split('/')[0]) is { Local: true } or { AuthMethod.Length: > 0 } ? null : settings.Primary;
+
+    private async Task WriteAsync(ApiContext context, AclToken token, bool isNew)
+    {
+        var acl = await api.WriteAsync(context, new SetAcl<AclToken> { Record = token, IsNew = isNew }).ConfigureAwait(false);
+        await SendAsync(context, acl.Token(token.Id) ?? token, acl).ConfigureAwait(false);
+    }
+
+    private static Task SendAsync(ApiContext context, AclToken token, AclView acl) =>
+        context.JsonAsync(w => AclResponse.WriteToken(w, token, acl, secret: true));
+
+    private AclToken Find(AclView acl, string id) => acl.Token(id) is { } token && !token.IsExpired(time.GetUtcNow())
+        ? token
+        : throw new ApiException(403, $"token does not exist: {AclCaller.NotFound}");
+
+    private static bool SeesSecrets(ApiContext context) => context.Caller.Authorizer.Allows(AclResource.Acl, AclAccess.Write);
+
+    private static AclToken Filled(AclToken token, AclTokenRequest body, AclView acl) => token with
+    {
+        Description = body.Description,
+        Grants = body.Grants.Resolve(acl),
+        Roles = AclLink.Resolve(body.Roles, "role", acl.Role, acl.RoleByName),
+    };
+
+    private static DateTimeOffset? Expiration(AclTokenRequest body, DateTimeOffset now)
+    {
+        if (body.ExpirationTtl > TimeSpan.Zero && body.ExpirationTime is not null)
+            throw ApiException.BadRequest("Expiration TTL and Expiration Time cannot both be set");
+        if ((body.ExpirationTtl > TimeSpan.Zero ? now + body.ExpirationTtl : body.ExpirationTime) is not { } end)
+            return null;
+        return end - now < MinTtl ? throw ApiException.BadRequest($"ExpirationTime cannot be less than {DurationText.Format(MinTtl)} in the future")
+            : end - now > MaxTtl ? throw ApiException.BadRequest($"ExpirationTime cannot be more than {DurationText.Format(MaxTtl)} in the future")
+            : end;
+    }
+}

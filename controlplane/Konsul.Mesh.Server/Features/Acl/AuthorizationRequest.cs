@@ -1,0 +1,32 @@
+using Konsul.Mesh.Model.Acl;
+using Konsul.Mesh.Server.Errors;
+using Konsul.Mesh.Server.Json;
+
+namespace Konsul.Mesh.Server.Features.Acl;
+
+/// <summary>One question: may this token do that?</summary>
+internal sealed class AuthorizationRequest
+{
+    public string Resource { get; private set; } = "";
+
+    public string Access { get; private set; } = "";
+
+    /// <summary>The name meant.</summary>
+    public string Segment { get; private set; } = "";
+
+    /// <exception cref="ApiException">400: there is no such resource.</exception>
+    public AclResource AclResource => Parse<AclResource>(Resource, "resource");
+
+    /// <exception cref="ApiException">400: there is no such access.</exception>
+    public AclAccess AclAccess => Parse<AclAccess>(Access, "access level");
+
+    public static JsonShape<AuthorizationRequest> Shape { get; } = new JsonShape<AuthorizationRequest>(() => new AuthorizationRequest())
+        .Add("Resource", static (ref r, d, p) => d.Resource = JsonValues.String(ref r, p))
+        .Add("Access", static (ref r, d, p) => d.Access = JsonValues.String(ref r, p))
+        .Add("Segment", static (ref r, d, p) => d.Segment = JsonValues.String(ref r, p));
+
+    private static T Parse<T>(string word, string what)
+        where T : struct, Enum => word.All(char.IsAsciiLetterLower) && Enum.TryParse<T>(word, ignoreCase: true, out var value)
+        ? value
+        : throw ApiException.BadRequest($"Invalid {what} for the ACL authorization: \"{JsonValues.Shown(word)}\"");
+}

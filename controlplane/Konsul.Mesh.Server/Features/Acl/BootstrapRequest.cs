@@ -1,0 +1,12 @@
+using Konsul.Mesh.Server.Json;
+
+namespace Konsul.Mesh.Server.Features.Acl;
+
+internal sealed class BootstrapRequest
+{
+    /// <summary>The secret that the token is to have; empty for a random one.</summary>
+    public string BootstrapSecret { get; private set; } = "";
+
+    public static JsonShape<BootstrapRequest> Shape { get; } = new JsonShape<BootstrapRequest>(() => new BootstrapRequest())
+        .Add("BootstrapSecret", static (ref r, d, p) => d.BootstrapSecret = JsonValues.String(ref r, p));
+}

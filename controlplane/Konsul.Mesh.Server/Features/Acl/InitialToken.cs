@@ -1,0 +1,35 @@
+using Konsul.Mesh.Model.Acl;
+using Konsul.Mesh.Server.Configuration;
+using Konsul.Mesh.Server.Replication;
+using Konsul.Mesh.State;
+using Konsul.Mesh.State.Commands;
+using Microsoft.Extensions.Logging;
+
+namespace Konsul.Mesh.Server.Features.Acl;
+
+/// <summary>Makes the management token that the server was started with a token of the cluster.</summary>
+internal sealed class InitialToken(ReplicatedState state, AclSettings settings, TimeProvider time, ILogger<InitialToken> log)
+{
+    /// <summary>Does nothing where there is one with that secret. It counts as the bootstrap if there was none.</summary>
+    public async Task EnsureAsync(CancellationToken cancellationToken)
+    {
+        if (!settings.Enabled || settings.InitialToken is not { } secret || state.View.Acl.TokenBySecret(secret) is not null)
+            return;
+        var token = Management(SecretIds.New(), secret, "Initial Management Token", time.GetUtcNow());
+        var first = await state.TryProposeAsync(new BootstrapAcl { Token = token }, cancellationToken).ConfigureAwait(false);
+        if (first.Failure == ApplyFailure.Conflict)
+            await state.TryProposeAsync(new SetAcl<AclToken> { Record = token, IsNew = true }, cancellationToken).ConfigureAwait(false);
+
+        // Another server may have been faster with the same secret; its token serves as well.
+        log.LogInformation("The initial management token is that of accessor {Accessor}", state.View.Acl.TokenBySecret(secret)?.Id);
+    }
+
+    public static AclToken Management(string id, string secret, string description, DateTimeOffset now) => new()
+    {
+        Id = id,
+        SecretId = secret,
+        Description = description,
+        Grants = new AclGrants { Policies = [AclPolicy.GlobalManagementId] },
+        CreateTime = now,
+    };
+}

@@ -1,0 +1,17 @@
+using Konsul.Mesh.Model.Acl;
+using Konsul.Mesh.Server.Features.Cluster;
+using Konsul.Mesh.Server.Http;
+
+namespace Konsul.Mesh.Server.Features.Agent;
+
+/// <summary><c>/v1/agent/leave</c>: takes this server out of the cluster, and ends it.</summary>
+internal sealed class AgentLeaveEndpoints(GracefulLeave leave, string ownNode) : IEndpoints
+{
+    public IEnumerable<ApiRoute> Routes => [new ApiRoute("/v1/agent/leave").Put(RouteRule.Write(AclResource.Agent, ownNode), LeaveAsync)];
+
+    private async Task LeaveAsync(ApiContext context)
+    {
+        await leave.AskAsync(context.Aborted).ConfigureAwait(false);
+        await context.EmptyAsync().ConfigureAwait(false);
+    }
+}

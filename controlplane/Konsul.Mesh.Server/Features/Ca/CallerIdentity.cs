@@ -1,0 +1,111 @@
+using Grpc.Core;
+using Konsul.Mesh.Discovery;
+using Konsul.Mesh.Model;
+using Konsul.Mesh.Model.Acl;
+using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.ConfigEntries;
+using Konsul.Mesh.Model.Identity;
+using Konsul.Mesh.Server.Authorization;
+using Konsul.Mesh.Server.Errors;
+using Konsul.Mesh.Server.Replication;
+using Konsul.Mesh.State.Queries;
+
+namespace Konsul.Mesh.Server.Features.Ca;
+
+/// <summary>
+/// Whether the caller of a gRPC method is the proxy that it says it is. Its identity is what the catalog registers for that id, never what
+/// the request asks for. With ACLs a token that may write the service proves it, or for who brings none a current certificate of the same service; without,
+/// being registered does. A token that is brought decides alone: to end it must end what was obtained with it.
+/// </summary>
+internal sealed class CallerIdentity(ReplicatedState state, ServerCertificate certificate, IAclResolver acl)
+{
+    private const string TokenKey = "x-consul-token";
+
+    /// <param name="context">Of the call.</param>
+    /// <param name="proxyId">Who it says it is.</param>
+    /// <param name="node">And where.</param>
+    /// <param name="outside">Set by a terminating gateway that speaks for this service.</param>
+    /// <exception cref="RpcException">INVALID_ARGUMENT, NOT_FOUND or PERMISSION_DENIED with a sentence.</exception>
+    public ProvenCaller Authorize(ServerCallContext context, string proxyId, string node, string outside = "")
+    {
+        if (Names.CheckId(proxyId) is { } wrong)
+            throw Refusal(StatusCode.InvalidArgument, $"proxy_id {wrong}");
+        var service = outside.Length == 0 ? ServiceOf(proxyId, node) : Outside(proxyId, node, outside);
+        var token = context.RequestHeaders.GetValue(TokenKey);
+        if (!acl.Enabled || (string.IsNullOrEmpty(token) && HoldsLeafOf(context, service)))
+            return new ProvenCaller(service, RequestAccess.Unchecked);
+        return Asking(() =>
+        {
+            var access = RequestAccess.Of(acl, token);
+            access.Require(AclResource.Service, AclAccess.Write, service);
+            return new ProvenCaller(service, access);
+        });
+    }
+
+    /// <summary>Asks once more, for a caller who stays. Its instances are filtered by the result.</summary>
+    /// <exception cref="RpcException">PERMISSION_DENIED: the token is gone or allows less, or the proxy stands for another service by now.</exception>
+    public AclFilter Renew(ProvenCaller caller, string proxyId, string node)
+    {
+        if (state.View.Catalog.Instance(node, proxyId) is { } instance && ServiceOf(instance) != caller.Service)
+            throw Refusal(StatusCode.PermissionDenied, $"\"{proxyId}\" no longer stands for \"{caller.Service}\"");
+        return Asking(() =>
+        {
+            caller.Access.Renew();
+            return caller.Access.Sees;
+        });
+    }
+
+    /// <summary>The entry of an ingress gateway; null for every other proxy.</summary>
+    public IngressGateway? IngressOf(string proxyId, string node) =>
+        state.View is var view && view.Catalog.Instance(node, proxyId) is { Kind: ServiceKind.IngressGateway } gateway
+            ? view.Config.Find(IngressGateway.KindWord, gateway.Name) as IngressGateway
+            : null;
+
+    /// <summary>The node to pass to the other methods. Resolve it once per call: what is authorized must be what is served.</summary>
+    public string NodeOf(string proxyId, string named) => ProxyNodes.Resolve(state.View, named, proxyId, state.NodeName);
+
+    private string ServiceOf(string proxyId, string node)
+    {
+        var instance = state.View.Catalog.Instance(node, proxyId) ??
+            throw Refusal(StatusCode.NotFound, $"There is no registration \"{proxyId}\" on node \"{node}\"");
+        return ServiceOf(instance) ?? throw Refusal(StatusCode.InvalidArgument, $"\"{proxyId}\" is neither a proxy nor a service that speaks mTLS itself");
+    }
+
+    /// <summary>Whom a gateway speaks for is its config entry's to say, as whom a sidecar speaks for is its registration's.</summary>
+    private string Outside(string proxyId, string node, string service)
+    {
+        var gateway = ServiceOf(proxyId, node);
+        return state.View.Catalog.Instance(node, proxyId) is { Kind: ServiceKind.TerminatingGateway }
+            && GatewayLink.Of(state.View, gateway).Any(l => l.Outside is not null && l.Service == service)
+                ? service
+                : throw Refusal(StatusCode.PermissionDenied, $"\"{proxyId}\" is no terminating gateway whose config entry leads to that service");
+    }
+
+    private static string? ServiceOf(ServiceInstance instance) => instance switch
+    {
+        { Kind: ServiceKind.ConnectProxy, Proxy: { } proxy } => proxy.DestinationServiceName,
+        { Kind: ServiceKind.Typical, ConnectNative: false } => null,
+        _ => instance.Name,
+    };
+
+    private bool HoldsLeafOf(ServerCallContext context, string service)
+    {
+        var presented = context.GetHttpContext().Connection.ClientCertificate;
+        return presented is not null && certificate.Verify(presented) is { Accepted: true, Id: { Service: { } held } } && held == service;
+    }
+
+    /// <summary>What the HTTP API refuses with 403 is PERMISSION_DENIED here, with the same sentence.</summary>
+    private static T Asking<T>(Func<T> ask)
+    {
+        try
+        {
+            return ask();
+        }
+        catch (ApiException e)
+        {
+            throw Refusal(StatusCode.PermissionDenied, e.Message);
+        }
+    }
+
+    private static RpcException Refusal(StatusCode code, string sentence) => new(new Status(code, sentence));
+}

@@ -1,0 +1,61 @@
+using System.Text.Json;
+using Konsul.Mesh.Model.ConfigEntries;
+using Konsul.Mesh.Server.Http;
+using Konsul.Mesh.Server.Http.Blocking;
+using Konsul.Mesh.Server.Json;
+using Konsul.Mesh.State.Events;
+using Konsul.Mesh.State.Queries;
+
+namespace Konsul.Mesh.Server.Features.Catalog;
+
+/// <summary><c>/v1/catalog/gateway-services/</c>: what is behind a gateway.</summary>
+internal sealed class GatewayEndpoints(BlockingQueries queries) : IEndpoints
+{
+    public IEnumerable<ApiRoute> Routes =>
+    [
+        new ApiRoute("/v1/catalog/gateway-services/", "Missing gateway name").Get(RouteRule.Filtered, ServicesAsync),
+    ];
+
+    private async Task ServicesAsync(ApiContext context)
+    {
+        var gateway = context.Parameter;
+        var links = await queries.ReadAsync(
+            context,
+            [Topic.Services, Topic.ConfigEntry(TerminatingGateway.KindWord, gateway), Topic.ConfigEntry(IngressGateway.KindWord, gateway)],
+            view => new BlockingResult<List<GatewayLink>>(
+                Math.Max(view.Catalog.ServicesIndex, Math.Max(view.Config.IndexOf(TerminatingGateway.KindWord), view.Config.IndexOf(IngressGateway.KindWord))),
+                [.. GatewayLink.Of(view, gateway).Where(l => context.Sees.Service(gateway) && context.Sees.Service(l.Service))])).ConfigureAwait(false);
+        await context.JsonAsync(w => w.WriteList(links, Write)).ConfigureAwait(false);
+    }
+
+    private static void Write(Utf8JsonWriter w, GatewayLink link)
+    {
+        w.WriteStartObject();
+        WriteName(w, "Gateway", link.Gateway);
+        WriteName(w, "Service", link.Service);
+        w.WriteString("GatewayKind", link.Kind);
+        if (link.Port > 0)
+            w.WriteNumber("Port", link.Port);
+        w.WriteNonEmpty("Protocol", link.Protocol);
+        if (!link.Hosts.IsEmpty)
+            w.WriteStrings("Hosts", link.Hosts);
+        if (link.Outside is { } outside)
+        {
+            w.WriteNonEmpty("CAFile", outside.CaFile);
+            w.WriteNonEmpty("CertFile", outside.CertFile);
+            w.WriteNonEmpty("KeyFile", outside.KeyFile);
+            w.WriteNonEmpty("SNI", outside.Sni);
+        }
+
+        if (link.FromWildcard)
+            w.WriteBoolean("FromWildcard", true);
+        w.WriteEndObject();
+    }
+
+    private static void WriteName(Utf8JsonWriter w, string field, string name)
+    {
+        w.WriteStartObject(field);
+        w.WriteString("Name", name);
+        w.WriteEndObject();
+    }
+}

@@ -1,0 +1,86 @@
+using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Server.Errors;
+using Konsul.Mesh.Server.Features.Registration;
+using Konsul.Mesh.Server.Http;
+using Konsul.Mesh.Server.Http.Blocking;
+using Konsul.Mesh.Server.Json;
+using Konsul.Mesh.State.Events;
+
+namespace Konsul.Mesh.Server.Features.Catalog;
+
+/// <summary><c>/v1/health/*</c>: instances with the checks that decide about them.</summary>
+internal sealed class HealthEndpoints(BlockingQueries queries, ResponseCache answers, string ownNode) : IEndpoints
+{
+    public IEnumerable<ApiRoute> Routes =>
+    [
+        new ApiRoute("/v1/health/service/", "Missing service name") { Cacheable = true }.Get(RouteRule.Filtered, c => ServiceAsync(c, InstanceSource.Named)),
+        new ApiRoute("/v1/health/connect/", "Missing service name") { Cacheable = true }.Get(RouteRule.Filtered, c => ServiceAsync(c, InstanceSource.Connect)),
+        new ApiRoute("/v1/health/ingress/", "Missing service name") { Cacheable = true }.Get(RouteRule.Filtered, c => ServiceAsync(c, InstanceSource.Ingress)),
+        new ApiRoute("/v1/health/node/", "Missing node name").Get(RouteRule.Filtered, NodeAsync),
+        new ApiRoute("/v1/health/checks/", "Missing service name").Get(RouteRule.Filtered, ChecksAsync),
+        new ApiRoute("/v1/health/state/", "Missing check state").Get(RouteRule.Filtered, StateAsync),
+    ];
+
+    private async Task ServiceAsync(ApiContext context, InstanceSource asked)
+    {
+        var source = asked.For(context.Query);
+        var (name, filter, passing) = (context.Parameter, InstanceFilter.Parse(context.Query), Passing(context.Query));
+        var place = answers.PlaceOf(context);
+        var (index, view, _) = await queries.RunAsync(
+            context, source.Topics(name), view => new BlockingResult<State.StateView>(source.Index(view, name), view)).ConfigureAwait(false);
+        context.SetReadHeaders(index);
+        context.Http.Response.Headers["X-Consul-Query-Backend"] = "blocking-query";
+        await context.JsonAsync(answers.Get(context, place, index, () => FilteredResponse.Render(context, Entries(), HealthEntryResponse.Write, FilterSchemas.Entry))).ConfigureAwait(false);
+
+        IEnumerable<HealthEntry> Entries()
+        {
+            var catalog = view.Catalog;
+            return NearSort.Sort(context, view, ownNode, filter.Apply(catalog, source.SeenBy(context.Sees, view, name)), static i => i.Node.Name)
+                .Select(i => new HealthEntry(i, catalog.ChecksOf(i.Service.Node, i.Service.Id)))
+                .Where(e => !passing || e.Checks.All(c => c.Status == CheckStatus.Passing));
+        }
+    }
+
+    private Task NodeAsync(ApiContext context)
+    {
+        var name = context.Parameter;
+        return ChecksAsync(
+            context, Topic.Node(name),
+            view => new BlockingResult<List<HealthCheck>>(view.Catalog.NodeIndex(name), [.. view.Catalog.Checks(name).Where(context.Sees.Check).OrderBy(c => c.CheckId != OwnRegistration.SerfHealth)]));
+    }
+
+    private Task ChecksAsync(ApiContext context)
+    {
+        var (name, filter) = (context.Parameter, InstanceFilter.Parse(context.Query));
+        return ChecksAsync(context, Topic.Service(name), view => new BlockingResult<List<HealthCheck>>(
+            view.Catalog.ServiceIndex(name), [.. Wanted(context, view, filter, view.Catalog.ServiceChecks(name).Where(context.Sees.Check))]));
+    }
+
+    private Task StateAsync(ApiContext context)
+    {
+        var (word, filter) = (context.Parameter, InstanceFilter.Parse(context.Query));
+        var status = CheckRequest.ParseStatus(word);
+        if (status is null && word != "any")
+            throw ApiException.BadRequest($"Invalid check state \"{JsonValues.Shown(word)}\": want any, passing, warning or critical");
+        return ChecksAsync(context, Topic.Checks, view => new BlockingResult<List<HealthCheck>>(
+            view.Catalog.ChecksIndex, [.. Wanted(context, view, filter, view.Catalog.AllChecks.Where(c => context.Sees.Check(c) && (status is null || c.Status == status)))]));
+    }
+
+    private IEnumerable<HealthCheck> Wanted(ApiContext context, State.StateView view, InstanceFilter filter, IEnumerable<HealthCheck> checks) => NearSort.Sort(
+        context, view, ownNode, filter.NodeMeta.IsEmpty ? checks : checks.Where(c => view.Catalog.Node(c.Node) is { } node && filter.Takes(node)), static c => c.Node);
+
+    private async Task ChecksAsync(ApiContext context, Topic topic, Func<State.StateView, BlockingResult<List<HealthCheck>>> read)
+    {
+        var checks = await queries.ReadAsync(context, [topic], read).ConfigureAwait(false);
+        await FilteredResponse.ListAsync(context, checks, CheckResponse.Write, FilterSchemas.Check).ConfigureAwait(false);
+    }
+
+    /// <summary>Present without a value means yes; with one, it is a truth value as Go parses it.</summary>
+    private static bool Passing(QueryParameters query)
+    {
+        if (!query.Has("passing"))
+            return false;
+        var text = query.Value("passing");
+        return text.Length == 0 || (GoBool.TryParse(text, out var passing) ? passing : throw ApiException.BadRequest("Invalid value for ?passing"));
+    }
+}

@@ -1,0 +1,40 @@
+using Konsul.Mesh.Model.Acl;
+using Konsul.Mesh.Server.Errors;
+using Konsul.Mesh.Server.Http;
+using Konsul.Mesh.Server.Json;
+using Konsul.Mesh.Server.Replication;
+using Konsul.Mesh.State.Queries;
+
+namespace Konsul.Mesh.Server.Features.Catalog;
+
+/// <summary><c>/v1/internal/service-virtual-ip</c>: gives a service addresses by which captured traffic names it, those of a Kubernetes service say.</summary>
+internal sealed class ManualAddressEndpoints(ReplicatedState state, string version) : IEndpoints
+{
+    public IEnumerable<ApiRoute> Routes =>
+        [new ApiRoute("/v1/internal/service-virtual-ip").Put(RouteRule.Write(AclResource.Mesh), AssignAsync)];
+
+    private async Task AssignAsync(ApiContext context)
+    {
+        var command = (await context.DecodeAsync(ManualAddressesRequest.Shape).ConfigureAwait(false)).ToCommand();
+        if (state.View.Cluster.Servers.FirstOrDefault(s => s.Version != version) is { } other)
+            throw ApiException.Failed($"Server {other.Name} runs {other.Version}, which may not know this: upgrade all servers first, or take it out");
+        var found = VirtualServices.AddressOf(state.View, command.Service) is not null;
+        var result = found ? await state.ProposeAsync(command, context.Aborted).ConfigureAwait(false) : null;
+        await context.JsonAsync(w =>
+        {
+            w.WriteStartObject();
+            w.WriteBoolean("Found", found);
+            w.WritePropertyName("UnassignedFrom");
+            w.WriteList(result?.UnassignedFrom ?? [], static (item, service) =>
+            {
+                item.WriteStartObject();
+                item.WriteStartObject("ServiceName");
+                item.WriteString("Name", service);
+                item.WriteEndObject();
+                item.WriteString("Peer", "");
+                item.WriteEndObject();
+            });
+            w.WriteEndObject();
+        }).ConfigureAwait(false);
+    }
+}

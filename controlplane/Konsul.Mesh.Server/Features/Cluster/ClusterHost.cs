@@ -1,0 +1,85 @@
+using System.Text;
+using Konsul.Mesh.Discovery;
+using Konsul.Mesh.Raft.Host;
+using Konsul.Mesh.Raft.Host.Cluster;
+using Konsul.Mesh.Raft.Host.Peers;
+using Konsul.Mesh.Raft.Host.Peers.Calls;
+using Konsul.Mesh.Server.Errors;
+using Konsul.Mesh.Server.Features.Ca;
+using Konsul.Mesh.Server.Features.HealthChecks;
+using Konsul.Mesh.Server.Features.Liveness;
+using Konsul.Mesh.Server.Features.Proxies;
+using Konsul.Mesh.Server.Features.Sessions;
+using Konsul.Mesh.Server.Replication;
+using Konsul.Mesh.State.Cluster;
+using Konsul.Mesh.State.Commands;
+
+namespace Konsul.Mesh.Server.Features.Cluster;
+
+/// <summary>What the cluster's servers ask of each other beyond consensus.</summary>
+internal sealed class ClusterHost(
+    ReplicatedState state, string kekFile, DiscoveryService discovery, DeadlineService deadlines, Func<TrustReport> trust,
+    Heartbeats heartbeats, TtlRouter ttl) : IClusterHost
+{
+    public bool IsRemoved(ulong node) => state.View.Cluster.IsRemoved(ServerId.Format(node));
+
+    /// <summary>It registers with its version only when it has its log.</summary>
+    public bool HasEntered(ulong node) => state.View.Cluster.Server(ServerId.Format(node)) is { Version.Length: > 0 };
+
+    /// <summary>A server that has entered has its log and its certificate, and never joins again. Whoever does so under its id has a token and no more: a
+    /// stranger, or the same machine without the votes it has given.</summary>
+    public Task AdmitAsync(ulong node, ServerAddresses addresses, CancellationToken cancellationToken) =>
+        HasEntered(node)
+            ? throw new PeerCallException(
+                PeerCallError.Failed,
+                $"server {ServerId.Format(node)} is in the cluster already: it needs the data it had, or, as a new server, an empty data directory")
+            : WriteAsync(new RegisterServer { Server = Describe(node, addresses, "") }, cancellationToken);
+
+    public Task ForgetAsync(ulong node, CancellationToken cancellationToken) =>
+        WriteAsync(new RemoveServer { Id = ServerId.Format(node) }, cancellationToken);
+
+    private async Task WriteAsync(Command command, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await state.ProposeAsync(command, cancellationToken).ConfigureAwait(false);
+        }
+        catch (ApiException e)
+        {
+            throw new ConsensusRefusedException(e.Message);
+        }
+    }
+
+    public ValueTask<ReadOnlyMemory<byte>> OnCallAsync(PeerHello from, ushort kind, ReadOnlyMemory<byte> body, CancellationToken cancellationToken)
+    {
+        ReadOnlyMemory<byte> answer = kind switch
+        {
+            PeerCallKind.GetKeyEncryptionKey when state.View.Ca is null || !File.Exists(kekFile) =>
+                throw new PeerCallException(PeerCallError.Unavailable, "This server has no key-encryption key yet."),
+            PeerCallKind.GetKeyEncryptionKey => KeyEncryptionKey.Load(kekFile),
+            PeerCallKind.RenewSession => SessionRenewal.OnCall(deadlines, body),
+            _ => Report(kind, body) ?? throw new PeerCallException(PeerCallError.UnknownKind, "This server does not know what is asked."),
+        };
+        return ValueTask.FromResult(answer);
+    }
+
+    /// <summary>The calls that servers make on either engine; null for any other kind.</summary>
+    public byte[]? Report(ushort kind, ReadOnlyMemory<byte> body) => kind switch
+    {
+        PeerCallKind.ListProxies => ConnectedProxyResponse.ToJson(discovery, Encoding.UTF8.GetString(body.Span)).ToArray(),
+        PeerCallKind.GetTrustReport => trust().ToJson(),
+        PeerCallKind.ListConnected => ConnectedSidecars.Encode(discovery, heartbeats),
+        PeerCallKind.UpdateTtl => ttl.OnCall(body),
+        _ => null,
+    };
+
+    public static ServerMember Describe(ulong node, ServerAddresses addresses, string version) => new()
+    {
+        Id = ServerId.Format(node),
+        Name = addresses.Name,
+        RaftAddress = addresses.Raft,
+        HttpAddress = addresses.Http,
+        GrpcAddress = addresses.Grpc,
+        Version = version,
+    };
+}

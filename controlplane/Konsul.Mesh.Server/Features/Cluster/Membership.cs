@@ -1,0 +1,228 @@
+using System.Collections.Immutable;
+using Konsul.Mesh.Etcd;
+using Konsul.Mesh.Hosting.Lifecycle;
+using Konsul.Mesh.Raft.Host;
+using Konsul.Mesh.Raft.Host.Cluster;
+using Konsul.Mesh.Server.Configuration;
+using Konsul.Mesh.Server.Errors;
+using Konsul.Mesh.Server.Features.Acl;
+using Konsul.Mesh.Server.Features.Autopilot;
+using Konsul.Mesh.Server.Features.Registration;
+using Konsul.Mesh.Server.Json;
+using Konsul.Mesh.Server.Replication;
+using Konsul.Mesh.State.Cluster;
+using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.Events;
+using Microsoft.Extensions.Logging;
+
+namespace Konsul.Mesh.Server.Features.Cluster;
+
+/// <summary>
+/// This server among the others: enters the state, and, while it leads, looks after them: a server that has listened in good health for long
+/// enough gets a vote; a dead one is taken out when another of its name took its place and the rest has a majority without it.
+/// </summary>
+internal sealed class Membership : IAsyncDisposable
+{
+    private static readonly TimeSpan RetryEvery = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(1);
+    private readonly CancellationTokenSource _stopping = new();
+    private readonly Lock _following = new();
+    private readonly ReplicatedState _state;
+    private readonly ClusterNode? _node;
+    private readonly EtcdLog? _etcd;
+    private readonly ServerHealthEvaluator _judge;
+    private readonly TimeProvider _time;
+    private readonly ILogger _log;
+    private Task _loop = Task.CompletedTask;
+    private volatile ClusterHealth? _judged;
+
+    /// <param name="state">With its log attached.</param>
+    /// <param name="node">Null when the log is in etcd.</param>
+    /// <param name="etcd">Null when it is not.</param>
+    /// <param name="distrusted">Servers whose state is wrong or doubtful.</param>
+    /// <param name="time">The clock.</param>
+    /// <param name="log">Says what was done.</param>
+    public Membership(ReplicatedState state, ClusterNode? node, EtcdLog? etcd, Func<ImmutableSortedSet<string>> distrusted, TimeProvider time, ILogger log)
+    {
+        (_state, _node, _etcd, _time, _log) = (state, node, etcd, time, log);
+        _judge = new ServerHealthEvaluator(distrusted, time);
+        state.Changed += OnChanged;
+        Follow();
+    }
+
+    /// <summary>The verdict of the last look; null while this server does not lead.</summary>
+    public ClusterHealth? Judged => _judged;
+
+    public bool IsAlone() => _node is null || !_node.Consensus.Members.Any(m => m.Id != _node.NodeId);
+
+    /// <summary>Registers this server, its node, the token that it was started with and what its configuration files declare; returns when that is agreed on,
+    /// which needs a leader.</summary>
+    /// <exception cref="StartupException">What is declared cannot be (64).</exception>
+    public async Task EnterAsync(ServerIdentity identity, InitialToken token, DeclaredRegistration declared, CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            try
+            {
+                await _state.ProposeAsync(new RegisterServer { Server = Self(identity) }, cancellationToken).ConfigureAwait(false);
+                var present = _etcd is null ? null : await PresentAsync(cancellationToken).ConfigureAwait(false);
+                await OwnRegistration.EnsureAsync(_state, identity, present, cancellationToken).ConfigureAwait(false);
+                await token.EnsureAsync(cancellationToken).ConfigureAwait(false);
+                await declared.EnsureAsync(cancellationToken).ConfigureAwait(false);
+                return;
+            }
+            catch (ApiException e) when (e.Status < 500)
+            {
+                throw new StartupException(ExitCode.Usage, e.Message, e);
+            }
+            catch (ApiException)
+            {
+                await Task.Delay(RetryEvery, _time, cancellationToken).ConfigureAwait(false);
+            }
+        }
+    }
+
+    /// <summary>A server on etcd has no Raft port: its id is its node's name, and what others may reach is the HTTP API.</summary>
+    private ServerMember Self(ServerIdentity identity) => _node is not null
+        ? ClusterHost.Describe(_node.NodeId, _node.Addresses, identity.Version)
+        : new ServerMember
+        {
+            Id = identity.NodeName,
+            Name = identity.NodeName,
+            RaftAddress = identity.HttpText,
+            HttpAddress = identity.HttpText,
+            GrpcAddress = identity.GrpcText,
+            Version = identity.Version,
+        };
+
+    /// <summary>Asks the other servers for the key that the CA is sealed under; null if none gives it.</summary>
+    public async Task<byte[]?> AskForKeyAsync(CancellationToken cancellationToken)
+    {
+        if (_node is null)
+            return null;
+        foreach (var member in _node.Consensus.Members.Where(m => m.Id != _node.NodeId).OrderByDescending(m => m.IsLeader))
+        {
+            if (await RaftPeers.CallAsync(_node, member.Id, PeerCallKind.GetKeyEncryptionKey, default, cancellationToken).ConfigureAwait(false) is { IsEmpty: false } key)
+                return key.ToArray();
+        }
+
+        return null;
+    }
+
+    /// <summary>How the servers are, as the leader hears of them.</summary>
+    public async Task<ClusterHealth> HealthAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            return _node is null
+                ? await JudgeOnEtcdAsync(cancellationToken).ConfigureAwait(false)
+                : _judge.Judge(await _node.AskLeaderAsync(cancellationToken).ConfigureAwait(false), _state.View.Cluster);
+        }
+        catch (ConsensusRefusedException)
+        {
+            return _judge.Judge(_node!.Consensus, _state.View.Cluster);
+        }
+    }
+
+    /// <summary>Takes a server on an etcd, one that is gone, out of the state. It may come back under its name.</summary>
+    public async Task ForgetAsync(string id, CancellationToken cancellationToken)
+    {
+        if (_state.View.Cluster.Server(id) is null)
+            throw ApiException.Failed($"id \"{JsonValues.Shown(id)}\" was not found among the servers");
+        if ((await JudgeOnEtcdAsync(cancellationToken).ConfigureAwait(false)).Servers.Any(s => s.Id == id && s.SinceContact is not null))
+            throw ApiException.Failed($"Server {id} runs: a server whose log is in etcd is taken out by stopping it");
+        await _state.ProposeAsync(new RemoveServer { Id = id, MayReturn = true }, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <exception cref="ApiException">etcd does not answer.</exception>
+    private async Task<ClusterHealth> JudgeOnEtcdAsync(CancellationToken cancellationToken) =>
+        _judge.Judge(_state.Log.Status.Leader, await PresentAsync(cancellationToken).ConfigureAwait(false), _state.View.Cluster);
+
+    /// <summary>The servers on an etcd that are there.</summary>
+    /// <exception cref="ApiException">etcd does not answer.</exception>
+    private async Task<IReadOnlySet<string>> PresentAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await _etcd!.PresentAsync(cancellationToken).ConfigureAwait(false);
+        }
+        catch (TimeoutException e)
+        {
+            throw ApiException.Failed(e.Message);
+        }
+    }
+
+    public void Start() => _loop = _node is null ? Task.CompletedTask : Task.Run(() => RunAsync(_node));
+
+    public async ValueTask DisposeAsync()
+    {
+        _state.Changed -= OnChanged;
+        await _stopping.CancelAsync().ConfigureAwait(false);
+        await _loop.ConfigureAwait(false);
+        _stopping.Dispose();
+    }
+
+    /// <summary>On the log's loop: only leaves word.</summary>
+    private void OnChanged(StateChange change)
+    {
+        if (_node is not null && (change.Restored || change.Topics.Contains(Topic.Servers)))
+            ThreadPool.UnsafeQueueUserWorkItem(static m => m.Follow(), this, preferLocal: false);
+    }
+
+    /// <summary>Keeps the way to the other servers as the newest state has it.</summary>
+    private void Follow()
+    {
+        lock (_following)
+        {
+            var cluster = _state.View.Cluster;
+            _node?.SetAddresses(cluster.Servers.Select(s => (Parse(s.Id), s.RaftAddress)), cluster.Removed.Select(Parse));
+        }
+    }
+
+    private static ulong Parse(string id) => ServerId.TryParse(id, out var node) ? node : 0;
+
+    private async Task RunAsync(ClusterNode cluster)
+    {
+        while (!_stopping.IsCancellationRequested)
+        {
+            try
+            {
+                await Task.Delay(LookEvery, _time, _stopping.Token).ConfigureAwait(false);
+                if (cluster.Consensus.Leader == cluster.NodeId)
+                    await LookAfterAsync(cluster).ConfigureAwait(false);
+                else
+                    _judged = null;
+            }
+            catch (OperationCanceledException) when (_stopping.IsCancellationRequested)
+            {
+                return;
+            }
+            catch (Exception e) when (e is ApiException or ConsensusRefusedException or LogStoppedException)
+            {
+                _log.LogDebug("Looking after the servers: {Reason}", e.Message);
+            }
+        }
+    }
+
+    private async Task LookAfterAsync(ClusterNode cluster)
+    {
+        var config = _state.View.Cluster.Autopilot;
+        var health = _judge.Judge(cluster.Consensus, _state.View.Cluster);
+        _judged = health;
+        var plan = AutopilotPlan.Make(health, config);
+        if (plan.Remove is { } dead)
+        {
+            _log.LogWarning("Server {Server} ({Name}) is dead and is taken out", dead.Id, dead.Name);
+            await cluster.RemoveAsync(Parse(dead.Id), _stopping.Token).ConfigureAwait(false);
+        }
+        else if (plan.Promote is { } learner)
+        {
+            _log.LogInformation("Server {Server} ({Name}) is stable and gets a vote", learner.Id, learner.Name);
+            await cluster.PromoteAsync(Parse(learner.Id), _stopping.Token).ConfigureAwait(false);
+        }
+
+        // A server that starts does this itself when all are as new; else the last old one may be dead and never start again.
+        if (!_state.View.Catalog.AssignsVirtualAddresses && AutopilotPlan.IsUpgraded(health))
+            await _state.ProposeAsync(new AssignVirtualAddresses(), _stopping.Token).ConfigureAwait(false);
+    }
+}

@@ -1,0 +1,74 @@
+using System.Collections.Immutable;
+using System.Net;
+using Konsul.Mesh.Model;
+using Konsul.Mesh.Model.Acl;
+using Konsul.Mesh.Model.Chains;
+using Konsul.Mesh.Model.ConfigEntries;
+using Konsul.Mesh.Model.Identity;
+using Konsul.Mesh.Server.Errors;
+using Konsul.Mesh.Server.Http;
+using Konsul.Mesh.Server.Http.Blocking;
+using Konsul.Mesh.Server.Json;
+using Konsul.Mesh.State.Events;
+using Konsul.Mesh.State.Queries;
+
+namespace Konsul.Mesh.Server.Features.ConfigEntries;
+
+/// <summary><c>/v1/discovery-chain/:service</c>: what becomes of requests to a service.</summary>
+internal sealed class DiscoveryChainEndpoints(BlockingQueries queries, ApiSettings settings) : IEndpoints
+{
+    private static readonly string[] Kinds =
+        [ProxyDefaults.KindWord, ServiceDefaults.KindWord, ServiceRouter.KindWord, ServiceSplitter.KindWord, ServiceResolver.KindWord];
+
+    private static readonly Topic[] Topics = [.. Kinds.Select(Topic.ConfigEntries)];
+
+    public IEnumerable<ApiRoute> Routes =>
+    [
+        new ApiRoute("/v1/discovery-chain/", "Missing chain name")
+            .Get(RouteRule.Read(AclResource.Service), c => ChainAsync(c, new DiscoveryChainRequest()))
+            .Post(RouteRule.Read(AclResource.Service), async c => await ChainAsync(c, await c.DecodeAsync(DiscoveryChainRequest.Shape).ConfigureAwait(false)).ConfigureAwait(false)),
+    ];
+
+    private async Task ChainAsync(ApiContext context, DiscoveryChainRequest body)
+    {
+        var service = context.Parameter;
+        if (Names.CheckName(service) is { } wrong)
+            throw ApiException.BadRequest($"Invalid service name \"{JsonValues.Shown(service)}\": {wrong}");
+        var datacenter = context.Query.Value("compile-dc") is { Length: > 0 } asked ? asked : settings.Datacenter;
+        if (Names.CheckName(datacenter) is { } bad)
+            throw ApiException.BadRequest($"Invalid datacenter \"{JsonValues.Shown(datacenter)}\": {bad}");
+        var (chain, address, manual) = await queries.ReadAsync(context, Topics, view =>
+        {
+            var request = new ChainRequest
+            {
+                Service = service,
+                Datacenter = datacenter,
+                TrustDomain = view.Ca is { } ca ? TrustDomain.ForCluster(ca.ClusterId).Name : "",
+                OverrideProtocol = body.Protocol,
+                OverrideConnectTimeout = body.ConnectTimeout,
+                OverrideMeshGateway = body.MeshGateway,
+            };
+            var made = (Compile(view.Config, request), VirtualServices.AddressOf(view, service), view.Catalog.ManualAddresses(service));
+            return new BlockingResult<(DiscoveryChain, IPAddress?, ImmutableArray<string>)>(Kinds.Max(view.Config.IndexOf), made);
+        }).ConfigureAwait(false);
+        await context.JsonAsync(w =>
+        {
+            w.WriteStartObject();
+            w.WritePropertyName("Chain");
+            DiscoveryChainResponse.Write(w, chain, address, manual);
+            w.WriteEndObject();
+        }).ConfigureAwait(false);
+    }
+
+    private static DiscoveryChain Compile(IConfigEntrySet entries, ChainRequest request)
+    {
+        try
+        {
+            return ChainCompiler.Compile(entries, request);
+        }
+        catch (ChainException e)
+        {
+            throw ApiException.Failed(e.Message);
+        }
+    }
+}

@@ -1,0 +1,27 @@
+using Konsul.Mesh.Server.Features.Sessions;
+using Konsul.Mesh.Server.Replication;
+
+namespace Konsul.Mesh.Server.Features.EtcdGateway;
+
+/// <summary>What etcd's clients may ask, behind both its JSON and its gRPC.</summary>
+internal sealed class EtcdApi : IAsyncDisposable
+{
+    private readonly EtcdHistory _history;
+
+    public EtcdApi(ReplicatedState state, SessionRenewal renewal)
+    {
+        var store = new EtcdStore(state);
+        _history = new EtcdHistory(state);
+        Keys = new EtcdKeys(state, store, _history);
+        Leases = new EtcdLeases(state, store, renewal);
+        Watcher = new EtcdWatcher(state, store, _history);
+    }
+
+    public EtcdKeys Keys { get; }
+
+    public EtcdLeases Leases { get; }
+
+    public EtcdWatcher Watcher { get; }
+
+    public ValueTask DisposeAsync() => _history.DisposeAsync();
+}

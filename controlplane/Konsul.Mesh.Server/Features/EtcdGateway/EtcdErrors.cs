@@ -1,0 +1,34 @@
+using Grpc.Core;
+using Konsul.Mesh.Server.Authorization;
+using Konsul.Mesh.Server.Errors;
+using Konsul.Mesh.Server.Replication;
+
+namespace Konsul.Mesh.Server.Features.EtcdGateway;
+
+/// <summary>Refusals in etcd's words, with the gRPC codes that its clients look at.</summary>
+internal static class EtcdErrors
+{
+    public const string PermissionDenied = "etcdserver: permission denied";
+
+    public static RpcException Invalid(string text) => Of(StatusCode.InvalidArgument, text);
+
+    public static RpcException LeaseNotFound() => Of(StatusCode.NotFound, "etcdserver: requested lease not found");
+
+    public static RpcException Compacted() => Of(StatusCode.OutOfRange, "etcdserver: mvcc: required revision has been compacted");
+
+    public static RpcException FutureRevision() => Of(StatusCode.OutOfRange, "etcdserver: mvcc: required revision is a future revision");
+
+    /// <summary>The client goes to another server.</summary>
+    public static RpcException Stopping() => Of(StatusCode.Unavailable, "etcdserver: server stopped");
+
+    public static RpcException Of(StatusCode code, string text) => new(new Status(code, text));
+
+    /// <summary>What the log or the state refused, as etcd would say it.</summary>
+    public static RpcException Of(ApiException refused) =>
+        refused.Message.StartsWith(ReplicatedState.NoLeader, StringComparison.Ordinal) ? Of(StatusCode.Unavailable, "etcdserver: no leader")
+        : refused is { Status: 403, Message: AclCaller.NotFound } ? Of(StatusCode.Unauthenticated, "etcdserver: invalid auth token")
+        : refused.Status == 403 ? Of(StatusCode.PermissionDenied, PermissionDenied)
+        : refused.Status == 503 ? Of(StatusCode.ResourceExhausted, "etcdserver: too many requests")
+        : refused.Status < 500 ? Invalid(refused.Message)
+        : Of(StatusCode.Unavailable, refused.Message);
+}

@@ -1,0 +1,137 @@
+using System.Text;
+using Google.Protobuf;
+using Grpc.Core;
+using Konsul.Mesh.Etcd.Protocol;
+using Konsul.Mesh.Server.Errors;
+using Konsul.Mesh.Server.Http;
+
+namespace Konsul.Mesh.Server.Features.EtcdGateway;
+
+/// <summary><c>/v3/*</c>: etcd's messages as JSON, as its own gateway has them. Of what is a stream there, a lease gets one answer and a watch lines.</summary>
+internal sealed class EtcdJsonEndpoints(EtcdApi face, CancellationToken draining) : IEndpoints
+{
+    /// <summary>A value of 512 KiB as base64, and what is around it.</summary>
+    private const int MaxBody = 1024 * 1024;
+
+    // Strict: a name that was mistyped must not turn one condition into another.
+    private static readonly JsonParser Parser = new(new JsonParser.Settings(recursionLimit: 32));
+    private static readonly JsonFormatter Formatter = new(JsonFormatter.Settings.Default.WithPreserveProtoFieldNames(true));
+
+    private delegate Task<TResponse> Work<TRequest, TResponse>(TRequest request, EtcdPrincipal asker, CancellationToken stop);
+
+    public IEnumerable<ApiRoute> Routes =>
+    [
+        Route<PutRequest, PutResponse>("/v3/kv/put", face.Keys.PutAsync),
+        Route<RangeRequest, RangeResponse>("/v3/kv/range", face.Keys.RangeAsync),
+        Route<DeleteRangeRequest, DeleteRangeResponse>("/v3/kv/deleterange", face.Keys.DeleteAsync),
+        Route<TxnRequest, TxnResponse>("/v3/kv/txn", face.Keys.TxnAsync),
+        Route<CompactionRequest, CompactionResponse>("/v3/kv/compaction", face.Keys.CompactAsync),
+        Route("/v3/watch", WatchAsync),
+        Route<LeaseGrantRequest, LeaseGrantResponse>("/v3/lease/grant", face.Leases.GrantAsync),
+        Route<LeaseRevokeRequest, LeaseRevokeResponse>("/v3/lease/revoke", face.Leases.RevokeAsync),
+        Route<LeaseRevokeRequest, LeaseRevokeResponse>("/v3/kv/lease/revoke", face.Leases.RevokeAsync),
+        Route("/v3/lease/keepalive", KeepAliveAsync),
+        Route<LeaseTimeToLiveRequest, LeaseTimeToLiveResponse>("/v3/lease/timetolive", face.Leases.TimeToLiveAsync),
+        Route<LeaseTimeToLiveRequest, LeaseTimeToLiveResponse>("/v3/kv/lease/timetolive", face.Leases.TimeToLiveAsync),
+        Route<LeaseLeasesRequest, LeaseLeasesResponse>("/v3/lease/leases", face.Leases.ListAsync, RouteRule.Filtered),
+        Route<LeaseLeasesRequest, LeaseLeasesResponse>("/v3/kv/lease/leases", face.Leases.ListAsync, RouteRule.Filtered),
+    ];
+
+    private static ApiRoute Route<TRequest, TResponse>(string path, Work<TRequest, TResponse> work, RouteRule? rule = null)
+        where TRequest : IMessage, new()
+        where TResponse : IMessage =>
+        Route(path, async context =>
+        {
+            var response = await work(await ReadAsync<TRequest>(context).ConfigureAwait(false), Asker(context), context.Aborted).ConfigureAwait(false);
+            await context.JsonAsync(Encoding.UTF8.GetBytes(Formatter.Format(response))).ConfigureAwait(false);
+        }, rule);
+
+    private static ApiRoute Route(string path, ApiHandler handler, RouteRule? rule = null) =>
+        new ApiRoute(path) { MaxBody = MaxBody, Namespaced = true, BareToken = true, Around = Guard }.Post(rule ?? RouteRule.Handler, handler);
+
+    private static EtcdPrincipal Asker(ApiContext context) => new(context.Namespace, context.Access);
+
+    /// <summary>What is refused, the token too, is answered as etcd's gateway answers.</summary>
+    private static ApiHandler Guard(ApiHandler handler) => async context =>
+    {
+        try
+        {
+            await handler(context).ConfigureAwait(false);
+        }
+        catch (RpcException e)
+        {
+            await RefuseAsync(context, e.Status).ConfigureAwait(false);
+        }
+        catch (ApiException e) when (e.Status != 413)
+        {
+            await RefuseAsync(context, EtcdErrors.Of(e).Status).ConfigureAwait(false);
+        }
+    };
+
+    private static async Task<T> ReadAsync<T>(ApiContext context)
+        where T : IMessage, new()
+    {
+        var body = await context.BodyAsync().ConfigureAwait(false);
+        try
+        {
+            return body.IsEmpty ? new T() : Parser.Parse<T>(Encoding.UTF8.GetString(body.Span));
+        }
+        catch (Exception e) when (e is InvalidJsonException or InvalidProtocolBufferException)
+        {
+            throw EtcdErrors.Invalid(e.Message);
+        }
+    }
+
+    private async Task KeepAliveAsync(ApiContext context)
+    {
+        var request = await ReadAsync<LeaseKeepAliveRequest>(context).ConfigureAwait(false);
+        var response = await face.Leases.KeepAliveAsync(request, Asker(context), context.Aborted).ConfigureAwait(false);
+        await context.JsonAsync(Line(response)).ConfigureAwait(false);
+    }
+
+    private async Task WatchAsync(ApiContext context)
+    {
+        var request = (await ReadAsync<WatchRequest>(context).ConfigureAwait(false)).CreateRequest ?? throw EtcdErrors.Invalid("create_request is missing");
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(context.Aborted, draining);
+        context.Blocked = true;
+        try
+        {
+            await face.Watcher.RunAsync(request, Asker(context), SendAsync, stop.Token).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (!context.Aborted.IsCancellationRequested)
+        {
+            // The server drains; the client asks another one.
+        }
+
+        async Task SendAsync(WatchResponse response)
+        {
+            if (!context.Http.Response.HasStarted)
+                context.Http.Response.ContentType = "application/json";
+            await context.Http.Response.Body.WriteAsync(Line(response), stop.Token).ConfigureAwait(false);
+            await context.Http.Response.Body.FlushAsync(stop.Token).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>One message of a stream.</summary>
+    private static byte[] Line(IMessage message) => Encoding.UTF8.GetBytes($$"""{"result":{{Formatter.Format(message)}}}{{'\n'}}""");
+
+    private static Task RefuseAsync(ApiContext context, Status status) => context.JsonAsync(
+        w =>
+        {
+            w.WriteStartObject();
+            w.WriteString("error", status.Detail);
+            w.WriteNumber("code", (int)status.StatusCode);
+            w.WriteString("message", status.Detail);
+            w.WriteEndObject();
+        },
+        status.StatusCode switch
+        {
+            StatusCode.Unauthenticated => 401,
+            StatusCode.PermissionDenied => 403,
+            StatusCode.NotFound => 404,
+            StatusCode.FailedPrecondition => 412,
+            StatusCode.ResourceExhausted => 429,
+            StatusCode.Unavailable => 503,
+            _ => 400,
+        });
+}

@@ -1,0 +1,59 @@
+using Konsul.Mesh.Etcd.Protocol;
+using Konsul.Mesh.Model;
+using Konsul.Mesh.Model.Acl;
+using Konsul.Mesh.Server.Replication;
+
+namespace Konsul.Mesh.Server.Features.EtcdGateway;
+
+/// <summary>etcd's requests about keys, whichever way they come, over the keys that <c>/v1/kv</c> has.</summary>
+internal sealed class EtcdKeys(ReplicatedState state, EtcdStore store, EtcdHistory history)
+{
+    public async Task<RangeResponse> RangeAsync(RangeRequest request, EtcdPrincipal asker, CancellationToken stop)
+    {
+        var range = KeyRange.Of(request.Key, request.RangeEnd);
+        asker.Require(range, AclAccess.Read);
+        if (!request.Serializable)
+            await state.BarrierAsync(stop).ConfigureAwait(false);
+        var view = state.View;
+        if (request.Revision > 0 && (ulong)request.Revision > view.Index)
+            throw EtcdErrors.FutureRevision();
+        if (request.Revision > 0 && range.LastChange(view.Kv, asker.Namespace) > (ulong)request.Revision)
+            throw EtcdErrors.Compacted();
+        var response = EtcdMessages.Range(request, [.. range.Read(view.Kv, asker.Namespace)]);
+        response.Header = store.Header(view.Index);
+        return response;
+    }
+
+    public async Task<PutResponse> PutAsync(PutRequest request, EtcdPrincipal asker, CancellationToken stop)
+    {
+        var done = await StepAsync(new RequestOp { RequestPut = request }, asker, stop).ConfigureAwait(false);
+        var response = done.Responses[0].ResponsePut;
+        response.Header = done.Header;
+        return response;
+    }
+
+    public async Task<DeleteRangeResponse> DeleteAsync(DeleteRangeRequest request, EtcdPrincipal asker, CancellationToken stop)
+    {
+        var done = await StepAsync(new RequestOp { RequestDeleteRange = request }, asker, stop).ConfigureAwait(false);
+        var response = done.Responses[0].ResponseDeleteRange;
+        response.Header = done.Header;
+        return response;
+    }
+
+    public Task<TxnResponse> TxnAsync(TxnRequest request, EtcdPrincipal asker, CancellationToken stop) => store.RunAsync(request, asker, stop);
+
+    /// <summary>Nothing grows that would need it: this server forgets the changes before the revision, which watches could have begun at.</summary>
+    public async Task<CompactionResponse> CompactAsync(CompactionRequest request, EtcdPrincipal asker, CancellationToken stop)
+    {
+        asker.Access.RequireBelow(AclResource.Key, AclAccess.Write, NamespacedKey.Of(asker.Namespace, ""));
+        await state.BarrierAsync(stop).ConfigureAwait(false);
+        var now = state.View.Index;
+        if (request.Revision < 0 || (ulong)request.Revision > now)
+            throw EtcdErrors.FutureRevision();
+        if (!history.Forget((ulong)request.Revision))
+            throw EtcdErrors.Compacted();
+        return new CompactionResponse { Header = store.Header(now) };
+    }
+
+    private Task<TxnResponse> StepAsync(RequestOp step, EtcdPrincipal asker, CancellationToken stop) => store.RunAsync(new TxnRequest { Success = { step } }, asker, stop);
+}

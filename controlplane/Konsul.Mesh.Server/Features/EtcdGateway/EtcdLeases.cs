@@ -1,0 +1,102 @@
+using System.Buffers.Binary;
+using System.Security.Cryptography;
+using Google.Protobuf;
+using Grpc.Core;
+using Konsul.Mesh.Etcd.Protocol;
+using Konsul.Mesh.Model;
+using Konsul.Mesh.Model.Acl;
+using Konsul.Mesh.Model.Sessions;
+using Konsul.Mesh.Server.Errors;
+using Konsul.Mesh.Server.Features.Sessions;
+using Konsul.Mesh.Server.Replication;
+using Konsul.Mesh.State;
+using Konsul.Mesh.State.Commands;
+
+namespace Konsul.Mesh.Server.Features.EtcdGateway;
+
+/// <summary>etcd's requests about leases, whichever way they come: a lease is a session that deletes its keys at its end, without a lock-delay.</summary>
+internal sealed class EtcdLeases(ReplicatedState state, EtcdStore store, SessionRenewal renewal)
+{
+    private const long MaxTtl = 10L * 365 * 24 * 3600;
+
+    public async Task<LeaseGrantResponse> GrantAsync(LeaseGrantRequest request, EtcdPrincipal asker, CancellationToken stop)
+    {
+        if (request.TTL > MaxTtl)
+            throw EtcdErrors.Of(StatusCode.OutOfRange, "etcdserver: too large lease TTL");
+        if (request.ID < 0)
+            throw EtcdErrors.Invalid("ID must not be negative");
+        asker.Access.Require(AclResource.Session, AclAccess.Write, state.NodeName);
+        var ttl = Math.Max(request.TTL, 1);
+        var id = request.ID > 0 ? request.ID : Math.Max(BinaryPrimitives.ReadInt64LittleEndian(RandomNumberGenerator.GetBytes(8)) & long.MaxValue, 1);
+
+        // The time of a session is twice its TTL; that of a lease is its TTL.
+        var session = new Session
+        {
+            Id = LeaseId.ToSession(id),
+            Namespace = asker.Namespace,
+            Name = "etcd lease",
+            Node = state.NodeName,
+            Behavior = SessionBehavior.Delete,
+            Ttl = TimeSpan.FromSeconds(ttl) / 2,
+        };
+        var result = await state.TryProposeAsync(new CreateSession { Session = session }, stop).ConfigureAwait(false);
+        if (result.Failure == ApplyFailure.Conflict)
+            throw EtcdErrors.Of(StatusCode.FailedPrecondition, "etcdserver: lease already exists");
+        return result.Success ? new LeaseGrantResponse { Header = store.Header(result.Index), ID = id, TTL = ttl } : throw EtcdErrors.Invalid(result.Reason);
+    }
+
+    public async Task<LeaseRevokeResponse> RevokeAsync(LeaseRevokeRequest request, EtcdPrincipal asker, CancellationToken stop)
+    {
+        var session = await FindAsync(request.ID, asker, AclAccess.Write, stop).ConfigureAwait(false) ?? throw EtcdErrors.LeaseNotFound();
+        var result = await state.ProposeAsync(new DestroySession { Key = NamespacedKey.Of(session.Namespace, session.Id) }, stop).ConfigureAwait(false);
+        return new LeaseRevokeResponse { Header = store.Header(result.Index) };
+    }
+
+    /// <summary>One renewal. A lease that is gone has no TTL left.</summary>
+    public async Task<LeaseKeepAliveResponse> KeepAliveAsync(LeaseKeepAliveRequest request, EtcdPrincipal asker, CancellationToken stop)
+    {
+        var session = await FindAsync(request.ID, asker, AclAccess.Write, stop).ConfigureAwait(false);
+        try
+        {
+            if (session is not null)
+                await renewal.RenewAsync(NamespacedKey.Of(session.Namespace, session.Id), stop).ConfigureAwait(false);
+        }
+        catch (ApiException e) when (e.Status == 404)
+        {
+            session = null;
+        }
+
+        return new LeaseKeepAliveResponse { Header = store.Header(state.View.Index), ID = request.ID, TTL = Granted(session) };
+    }
+
+    /// <summary>Only the leader knows what is left of it, so the whole time is told: it is at least what is left.</summary>
+    public async Task<LeaseTimeToLiveResponse> TimeToLiveAsync(LeaseTimeToLiveRequest request, EtcdPrincipal asker, CancellationToken stop)
+    {
+        var session = await FindAsync(request.ID, asker, AclAccess.Read, stop).ConfigureAwait(false);
+        var view = state.View;
+        var response = new LeaseTimeToLiveResponse { Header = store.Header(view.Index), ID = request.ID, TTL = session is null ? -1 : Granted(session), GrantedTTL = Granted(session) };
+        if (session is not null && request.Keys)
+            response.Keys.AddRange(view.Sessions.Held(asker.Namespace, session.Id).Where(k => asker.Access.Sees.Key(NamespacedKey.Of(asker.Namespace, k))).Select(ByteString.CopyFromUtf8));
+        return response;
+    }
+
+    public async Task<LeaseLeasesResponse> ListAsync(LeaseLeasesRequest request, EtcdPrincipal asker, CancellationToken stop)
+    {
+        await state.BarrierAsync(stop).ConfigureAwait(false);
+        var view = state.View;
+        var response = new LeaseLeasesResponse { Header = store.Header(view.Index) };
+        response.Leases.AddRange(view.Sessions.List(asker.Namespace).Where(asker.Access.Sees.Session).Select(s => LeaseId.Of(s.Id)).Where(id => id != 0).Select(id => new LeaseStatus { ID = id }));
+        return response;
+    }
+
+    private static long Granted(Session? session) => session is null ? 0 : (long)(2 * session.Ttl).TotalSeconds;
+
+    private async Task<Session?> FindAsync(long id, EtcdPrincipal asker, AclAccess access, CancellationToken stop)
+    {
+        await state.BarrierAsync(stop).ConfigureAwait(false);
+        var session = id > 0 ? state.View.Sessions.Get(asker.Namespace, LeaseId.ToSession(id)) : null;
+        if (session is not null)
+            asker.Access.Require(AclResource.Session, access, session.Node);
+        return session;
+    }
+}

@@ -1,0 +1,130 @@
+using System.Collections.Concurrent;
+using Grpc.Core;
+using Konsul.Mesh.Etcd.Protocol;
+using Konsul.Mesh.Server.Errors;
+
+namespace Konsul.Mesh.Server.Features.EtcdGateway;
+
+/// <summary>The watches of one client, told apart by their ids.</summary>
+/// <param name="watcher">Runs each of them.</param>
+/// <param name="ask">Who the client is: asked anew for each watch, since they run side by side.</param>
+/// <param name="answers">Where all answers go.</param>
+/// <param name="stop">Ends them all.</param>
+internal sealed class EtcdWatchStream(EtcdWatcher watcher, Func<EtcdPrincipal> ask, IServerStreamWriter<WatchResponse> answers, CancellationToken stop) : IAsyncDisposable
+{
+    private const int MaxWatches = 4096;
+    private readonly ConcurrentDictionary<long, OpenWatch> _open = new();
+    private readonly SemaphoreSlim _turn = new(1);
+    private readonly CancellationTokenSource _ended = CancellationTokenSource.CreateLinkedTokenSource(stop);
+    private long _lastId = -1;
+
+    /// <summary>The newest revision that the client was told; all before it was told, too.</summary>
+    private ResponseHeader _latest = new();
+
+    private sealed record OpenWatch(CancellationTokenSource Stop, Task Work);
+
+    public async Task TakeAsync(WatchRequest request)
+    {
+        switch (request.RequestUnionCase)
+        {
+            case WatchRequest.RequestUnionOneofCase.CreateRequest:
+                await CreateAsync(request.CreateRequest).ConfigureAwait(false);
+                break;
+            case WatchRequest.RequestUnionOneofCase.CancelRequest when _open.TryRemove(request.CancelRequest.WatchId, out var watch):
+                await EndAsync(watch).ConfigureAwait(false);
+                await SendAsync(new WatchResponse { Header = _latest, WatchId = request.CancelRequest.WatchId, Canceled = true }).ConfigureAwait(false);
+                break;
+            case WatchRequest.RequestUnionOneofCase.ProgressRequest:
+                await SendAsync(new WatchResponse { Header = _latest, WatchId = -1 }).ConfigureAwait(false);
+                break;
+        }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _ended.CancelAsync().ConfigureAwait(false);
+        foreach (var id in _open.Keys)
+        {
+            if (_open.TryRemove(id, out var watch))
+                await EndAsync(watch).ConfigureAwait(false);
+        }
+
+        _ended.Dispose();
+        _turn.Dispose();
+    }
+
+    private async Task CreateAsync(WatchCreateRequest request)
+    {
+        if (request.WatchId == 0)
+            request.WatchId = NextId();
+        else if (_open.ContainsKey(request.WatchId))
+        {
+            await RefuseAsync("mvcc: duplicate watch ID provided on the WatchStream").ConfigureAwait(false);
+            return;
+        }
+
+        if (_open.Count >= MaxWatches)
+        {
+            await RefuseAsync($"a stream has {MaxWatches} watches at most").ConfigureAwait(false);
+            return;
+        }
+
+        var own = CancellationTokenSource.CreateLinkedTokenSource(_ended.Token);
+        _open[request.WatchId] = new OpenWatch(own, RunAsync(request, own.Token));
+    }
+
+    private long NextId()
+    {
+        do
+            _lastId++;
+        while (_open.ContainsKey(_lastId));
+        return _lastId;
+    }
+
+    private async Task RunAsync(WatchCreateRequest request, CancellationToken cancelled)
+    {
+        // The caller registers it first.
+        await Task.Yield();
+        try
+        {
+            await watcher.RunAsync(request, ask(), SendAsync, cancelled).ConfigureAwait(false);
+        }
+        catch (Exception) when (cancelled.IsCancellationRequested)
+        {
+            // Whoever cancelled it has taken it out.
+            return;
+        }
+        catch (Exception e) when (e is RpcException or ApiException)
+        {
+            await RefuseAsync((e as RpcException ?? EtcdErrors.Of((ApiException)e)).Status.Detail).ConfigureAwait(false);
+        }
+
+        if (_open.TryRemove(request.WatchId, out var watch))
+            watch.Stop.Dispose();
+    }
+
+    /// <summary>A watch that never was; etcd says so by an answer that is both.</summary>
+    private Task RefuseAsync(string reason) =>
+        SendAsync(new WatchResponse { Header = _latest, WatchId = -1, Created = true, Canceled = true, CancelReason = reason });
+
+    private static async Task EndAsync(OpenWatch watch)
+    {
+        await watch.Stop.CancelAsync().ConfigureAwait(false);
+        await watch.Work.ConfigureAwait(false);
+        watch.Stop.Dispose();
+    }
+
+    private async Task SendAsync(WatchResponse response)
+    {
+        await _turn.WaitAsync(_ended.Token).ConfigureAwait(false);
+        try
+        {
+            await answers.WriteAsync(response, _ended.Token).ConfigureAwait(false);
+            _latest = response.Header;
+        }
+        finally
+        {
+            _turn.Release();
+        }
+    }
+}

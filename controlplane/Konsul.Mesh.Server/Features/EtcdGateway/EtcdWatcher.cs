@@ -1,0 +1,78 @@
+using Google.Protobuf;
+using Konsul.Mesh.Etcd.Protocol;
+using Konsul.Mesh.Model.Acl;
+using Konsul.Mesh.Model.Kv;
+using Konsul.Mesh.Server.Replication;
+using static Konsul.Mesh.Etcd.Protocol.WatchCreateRequest.Types;
+
+namespace Konsul.Mesh.Server.Features.EtcdGateway;
+
+/// <summary>
+/// One watch, whichever way it came. Every change comes once and in order, or the watch is cancelled with the revision from which another one can
+/// begin: when it asks for changes that are no longer known, when its client is too slow, when all was restored. It also ends when its token no longer
+/// allows it.
+/// </summary>
+internal sealed class EtcdWatcher(ReplicatedState state, EtcdStore store, EtcdHistory history)
+{
+    /// <summary>Returns when the watch is cancelled from here.</summary>
+    /// <param name="request">What to watch; its id comes back with every answer.</param>
+    /// <param name="asker">Whose watch it is; it ends with their permission.</param>
+    /// <param name="send">Takes the answers, one at a time.</param>
+    /// <param name="stop">Ends the watch without a word.</param>
+    public async Task RunAsync(WatchCreateRequest request, EtcdPrincipal asker, Func<WatchResponse, Task> send, CancellationToken stop)
+    {
+        var (range, ns) = (KeyRange.Of(request.Key, request.RangeEnd), asker.Namespace);
+        asker.Require(range, AclAccess.Read);
+        await state.BarrierAsync(stop).ConfigureAwait(false);
+        var begin = (ulong)Math.Max(request.StartRevision, 0);
+        var start = history.PositionOf(ref begin, out _) ?? Unchanged(range, ns, begin);
+        await send(Answer(request, Math.Min(state.View.Index, begin - 1), r => r.Created = true)).ConfigureAwait(false);
+        for (var position = start; position is { } at && await history.NextAsync(at, stop).ConfigureAwait(false) is { } change; position = at + 1)
+        {
+            if (!asker.MayGoOn())
+            {
+                await send(Answer(request, change.Revision - 1, r => (r.Canceled, r.CancelReason) = (true, EtcdErrors.PermissionDenied))).ConfigureAwait(false);
+                return;
+            }
+
+            if (change.Revision < begin)
+                continue;
+            var events = change.Entries.Where(e => range.Holds((e.After ?? e.Before)!, ns) && !IsFiltered(request, e.After)).ToList();
+            if (events.Count > 0)
+                await send(Answer(request, change.Revision, r => r.Events.AddRange(events.Select(e => Tell(e.Before, e.After, request.PrevKv, change.Revision))))).ConfigureAwait(false);
+        }
+
+        // Known again is what comes behind this; a new watch may start there, after a look at what is there.
+        var next = 0UL;
+        _ = history.PositionOf(ref next, out var floor);
+        await send(Answer(request, next - 1, r =>
+        {
+            (r.Canceled, r.CompactRevision) = (true, (long)floor + 1);
+            r.CancelReason = EtcdErrors.Compacted().Status.Detail;
+        })).ConfigureAwait(false);
+    }
+
+    /// <summary>What came before the history begins is no loss where nothing changed since.</summary>
+    private long? Unchanged(KeyRange range, string ns, ulong since)
+    {
+        var next = 0UL;
+        var now = history.PositionOf(ref next, out _);
+        return range.LastChange(state.View.Kv, ns) < since ? now : null;
+    }
+
+    private static bool IsFiltered(WatchCreateRequest request, KvEntry? after) => request.Filters.Contains(after is null ? FilterType.Nodelete : FilterType.Noput);
+
+    private static Event Tell(KvEntry? before, KvEntry? after, bool previous, ulong revision) => new()
+    {
+        Type = after is null ? Event.Types.EventType.Delete : Event.Types.EventType.Put,
+        Kv = after is not null ? EtcdMessages.Entry(after) : new KeyValue { Key = ByteString.CopyFromUtf8(before!.Key), ModRevision = (long)revision },
+        PrevKv = previous && before is not null ? EtcdMessages.Entry(before) : null,
+    };
+
+    private WatchResponse Answer(WatchCreateRequest request, ulong revision, Action<WatchResponse> fill)
+    {
+        var response = new WatchResponse { Header = store.Header(revision), WatchId = request.WatchId };
+        fill(response);
+        return response;
+    }
+}

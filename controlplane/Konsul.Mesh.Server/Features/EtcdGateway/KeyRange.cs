@@ -1,0 +1,88 @@
+using System.Text;
+using Google.Protobuf;
+using Konsul.Mesh.Model;
+using Konsul.Mesh.Model.Kv;
+using Konsul.Mesh.State.Kv;
+
+namespace Konsul.Mesh.Server.Features.EtcdGateway;
+
+/// <summary>
+/// The keys that a request is about: one, all that start alike, or a stretch of them. Keys are bytes in etcd and text here, so they must be UTF-8.
+/// </summary>
+/// <param name="Start">The key, the prefix, or the first key; plain, without its namespace.</param>
+/// <param name="Kind">What it is.</param>
+/// <param name="End">Of a stretch: the first key that is no longer in it; null for none.</param>
+internal sealed record KeyRange(string Start, KeyRangeKind Kind, string? End)
+{
+    private static readonly UTF8Encoding Strict = new(false, throwOnInvalidBytes: true);
+
+    /// <summary>One key.</summary>
+    public static KeyRange Of(ByteString key) => Of(key, ByteString.Empty);
+
+    /// <exception cref="Grpc.Core.RpcException">There is no key, or it cannot be one here.</exception>
+    /// <param name="first">The key, or the first one.</param>
+    /// <param name="behind">Empty: only the key. Else the first that is no longer meant.</param>
+    public static KeyRange Of(ByteString first, ByteString behind)
+    {
+        var key = first.Span;
+        var end = behind.Span;
+        if (key.Length == 0)
+            throw EtcdErrors.Invalid("etcdserver: key is not provided");
+        if (end.Length == 0)
+            return new KeyRange(Text(key), KeyRangeKind.One, null);
+
+        // "\0" as a key is before all keys, as an end behind them all.
+        var all = end is [0];
+        if (key is [0])
+            return all ? new KeyRange("", KeyRangeKind.Prefix, null) : new KeyRange("", KeyRangeKind.Stretch, Text(end));
+        if (all)
+            return new KeyRange(Text(key), KeyRangeKind.Stretch, null);
+        return end.SequenceEqual(Successor(key)) ? new KeyRange(Text(key), KeyRangeKind.Prefix, null) : new KeyRange(Text(key), KeyRangeKind.Stretch, Text(end));
+    }
+
+    private static string Text(ReadOnlySpan<byte> key)
+    {
+        try
+        {
+            var text = Strict.GetString(key);
+            return NamespacedKey.HeadLength(text) == 0 ? text : throw EtcdErrors.Invalid("a key may not begin with a NUL byte here");
+        }
+        catch (DecoderFallbackException)
+        {
+            throw EtcdErrors.Invalid("a key must be UTF-8 here");
+        }
+    }
+
+    /// <summary>What all keys that may ever be in it begin with.</summary>
+    public string CommonStart => Kind == KeyRangeKind.Stretch ? Start[..Start.AsSpan().CommonPrefixLength(End ?? "")] : Start;
+
+    public bool Contains(string key) => Kind switch
+    {
+        KeyRangeKind.One => key == Start,
+        KeyRangeKind.Prefix => key.StartsWith(Start, StringComparison.Ordinal),
+        _ => string.CompareOrdinal(key, Start) >= 0 && (End is null || string.CompareOrdinal(key, End) < 0),
+    };
+
+    public IEnumerable<KvEntry> Read(KvView kv, string ns) => Kind switch
+    {
+        KeyRangeKind.One => kv.Get(NamespacedKey.Of(ns, Start)) is { } entry ? [entry] : [],
+        KeyRangeKind.Prefix => kv.List(NamespacedKey.Of(ns, Start)),
+        _ => kv.List(NamespacedKey.Of(ns, "")).Where(e => Contains(e.Key)),
+    };
+
+    /// <summary>The last change in it, or of more than it.</summary>
+    public ulong LastChange(KvView kv, string ns) => kv.PrefixIndex(NamespacedKey.Of(ns, Kind == KeyRangeKind.Stretch ? "" : Start));
+
+    public bool Holds(KvEntry entry, string ns) => entry.Namespace == ns && Contains(entry.Key);
+
+    /// <summary>The end of the range of all keys that start with this one: its last byte that can be raised, raised.</summary>
+    private static byte[] Successor(ReadOnlySpan<byte> key)
+    {
+        var last = key.LastIndexOfAnyExcept((byte)0xff);
+        if (last < 0)
+            return [0];
+        var end = key[..(last + 1)].ToArray();
+        end[last]++;
+        return end;
+    }
+}

@@ -1,0 +1,26 @@
+using System.Collections.Immutable;
+using System.Text;
+using Konsul.Mesh.Model;
+
+namespace Konsul.Mesh.Server.Features.Federation;
+
+/// <summary>What servers of different datacenters tell each other: a line for each datacenter they know, its name and its servers' addresses; the own one first.</summary>
+internal static class DatacenterAnnouncement
+{
+    private const int MostServers = 16;
+    private const int MaxAddress = 300;
+
+    public static byte[] Write(string own, IEnumerable<string> servers, IEnumerable<KnownDatacenter> others) => Encoding.UTF8.GetBytes(string.Join(
+        '\n', others.Select(d => d.Servers.Prepend(d.Name)).Prepend(servers.Prepend(own)).Select(words => string.Join(' ', words))));
+
+    /// <exception cref="InvalidDataException">It is none.</exception>
+    public static IReadOnlyList<(string Datacenter, ImmutableArray<string> Servers)> Read(ReadOnlySpan<byte> text)
+    {
+        var lines = Encoding.UTF8.GetString(text).Split('\n').Select(line => line.Split(' ')).ToList();
+        return lines.All(words => Names.CheckName(words[0]) is null && words.Length <= MostServers + 1 && words.Skip(1).All(IsAddress))
+            ? [.. lines.Select(words => (words[0], words.Skip(1).ToImmutableArray()))]
+            : throw new InvalidDataException("The greeting names no datacenters and servers.");
+    }
+
+    private static bool IsAddress(string text) => text.Length <= MaxAddress && Hosting.Options.HostPort.TryParse(text, out var address) && address is { Host.Length: > 0, Port: > 0 };
+}

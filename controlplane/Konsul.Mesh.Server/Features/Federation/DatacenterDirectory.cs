@@ -1,0 +1,60 @@
+using System.Collections.Immutable;
+
+namespace Konsul.Mesh.Server.Features.Federation;
+
+/// <summary>
+/// The other datacenters and where their servers are, as they say it themselves. Kept in memory only: they say it again every few seconds. Any number of
+/// threads.
+/// </summary>
+internal sealed class DatacenterDirectory(string own, TimeProvider time)
+{
+    /// <summary>A datacenter that is silent for so long is gone. As long as in Consul.</summary>
+    public static readonly TimeSpan Remembered = TimeSpan.FromHours(72);
+
+    /// <summary>Far beyond any real federation; bounds what others can make this server keep.</summary>
+    private const int Most = 256;
+
+    private readonly Lock _writing = new();
+    private volatile ImmutableSortedDictionary<string, KnownDatacenter> _others =
+        ImmutableSortedDictionary.Create<string, KnownDatacenter>(StringComparer.Ordinal);
+
+    /// <summary>A datacenter came or went.</summary>
+    public event Action? NamesChanged;
+
+    public string Own => own;
+
+    public IEnumerable<KnownDatacenter> Others => _others.Values;
+
+    /// <summary>This one first, then by the way to them.</summary>
+    public IEnumerable<string> Names => _others.Values.OrderBy(d => d.Answers ? d.RoundTrip : TimeSpan.MaxValue).Select(d => d.Name).Prepend(own);
+
+    public KnownDatacenter? Find(string name) => _others.GetValueOrDefault(name);
+
+    /// <summary>What a datacenter says of itself counts; what others say of it is good for a try while it does not answer.</summary>
+    public void Heard(string name, ImmutableArray<string> servers, bool fromItself) => Change(name, known =>
+        known is null ? new KnownDatacenter(name, servers, time.GetUtcNow())
+        : fromItself || !known.Answers ? known with { Servers = servers, HeardAt = time.GetUtcNow(), Silent = known.Silent.Intersect(servers) }
+        : known);
+
+    public void Answered(string name, string server, TimeSpan roundTrip) =>
+        Change(name, known => known is null ? null : known with { Silent = known.Silent.Remove(server), RoundTrip = roundTrip });
+
+    public void WasSilent(string name, string server) => Change(name, known =>
+        known is null || (!known.Answers && time.GetUtcNow() - known.HeardAt > Remembered) ? null : known with { Silent = known.Silent.Add(server) });
+
+    private void Change(string name, Func<KnownDatacenter?, KnownDatacenter?> change)
+    {
+        var before = _others.Count;
+        lock (_writing)
+        {
+            var next = name == own ? null : change(_others.GetValueOrDefault(name));
+            if (next is null)
+                _others = _others.Remove(name);
+            else if (_others.Count < Most || _others.ContainsKey(name))
+                _others = _others.SetItem(name, next);
+        }
+
+        if (_others.Count != before)
+            NamesChanged?.Invoke();
+    }
+}

@@ -1,0 +1,65 @@
+using Konsul.Mesh.Hosting.Options;
+using Konsul.Mesh.Server.Errors;
+using Konsul.Mesh.Server.Replication;
+using Microsoft.Extensions.Logging;
+
+namespace Konsul.Mesh.Server.Features.Federation;
+
+/// <summary>Greets every server of every other datacenter: so each knows of the others, which of them answer, and how far away they are.</summary>
+/// <param name="state">Has this datacenter's servers.</param>
+/// <param name="directory">Gets what is heard.</param>
+/// <param name="client">The way to them.</param>
+/// <param name="seeds">Where to begin.</param>
+/// <param name="time">The clock.</param>
+/// <param name="log">Told when a datacenter comes or goes.</param>
+internal sealed class DatacenterProber(
+    ReplicatedState state, DatacenterDirectory directory, DatacenterClient client, IReadOnlyList<HostPort> seeds, TimeProvider time, ILogger log)
+{
+    public const string Path = "/v1/internal/federation/greet";
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+    private readonly HashSet<string> _answering = new(StringComparer.Ordinal);
+
+    /// <summary>What this server says, and answers with. Who does not answer is not told of: servers would remind each other of it for ever.</summary>
+    public byte[] Write() => DatacenterAnnouncement.Write(directory.Own, state.View.Cluster.Servers.Select(s => s.GrpcAddress).Where(a => a.Length > 0), directory.Others.Where(d => d.Answers));
+
+    /// <param name="from">Whose server says it, as its certificate has it; empty while that was not looked at.</param>
+    /// <param name="greeting">What it says.</param>
+    public void Take(string from, ReadOnlySpan<byte> greeting)
+    {
+        foreach (var (datacenter, servers) in DatacenterAnnouncement.Read(greeting))
+            directory.Heard(datacenter, servers, fromItself: datacenter == from);
+    }
+
+    public async Task GreetAllAsync(CancellationToken cancellationToken)
+    {
+        var known = directory.Others.SelectMany(d => d.Servers.Select(s => (d.Name, Server: s))).ToList();
+        var unmet = seeds.Select(s => s.ToString()).Where(s => !known.Exists(k => k.Server == s)).Select(s => (Name: "", Server: s));
+        await Task.WhenAll(known.Concat(unmet).Select(t => GreetAsync(t.Name, t.Server, cancellationToken))).ConfigureAwait(false);
+        foreach (var datacenter in directory.Others)
+        {
+            if (datacenter.Answers && _answering.Add(datacenter.Name))
+                log.LogInformation("Datacenter {Datacenter} answers, {Milliseconds:F0} ms away", datacenter.Name, datacenter.RoundTrip.TotalMilliseconds);
+            else if (!datacenter.Answers && _answering.Remove(datacenter.Name))
+                log.LogWarning("No server of datacenter {Datacenter} answers; what was known of its services last stays in force", datacenter.Name);
+        }
+    }
+
+    private async Task GreetAsync(string datacenter, string server, CancellationToken cancellationToken)
+    {
+        using var deadline = new CancellationTokenSource(Patience, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellationToken);
+        var started = time.GetTimestamp();
+        try
+        {
+            using var request = new HttpRequestMessage(HttpMethod.Post, $"https://{server}{Path}") { Content = new ByteArrayContent(Write()) };
+            using var answer = await client.SendToAsync(datacenter, request, either.Token).ConfigureAwait(false);
+            Take(datacenter, await DatacenterClient.ReadAsync(answer, either.Token).ConfigureAwait(false));
+            directory.Answered(datacenter, server, time.GetElapsedTime(started));
+        }
+        catch (Exception e) when (!cancellationToken.IsCancellationRequested && e is HttpRequestException or ApiException or IOException or InvalidDataException or OperationCanceledException)
+        {
+            log.LogDebug("{Server} of datacenter {Datacenter} does not answer: {Reason}", server, datacenter, e.Message);
+            directory.WasSilent(datacenter, server);
+        }
+    }
+}

@@ -1,0 +1,21 @@
+using System.Collections.Immutable;
+
+namespace Konsul.Mesh.Server.Features.Federation;
+
+/// <summary>Another datacenter.</summary>
+/// <param name="Name">Its name.</param>
+/// <param name="Servers">Where its servers speak TLS, host:port.</param>
+/// <param name="HeardAt">When one of them last said something.</param>
+internal sealed record KnownDatacenter(string Name, ImmutableArray<string> Servers, DateTimeOffset HeardAt)
+{
+    /// <summary>Those that did not answer last time.</summary>
+    public ImmutableHashSet<string> Silent { get; init; } = [];
+
+    /// <summary>Of the last answer; endless before the first.</summary>
+    public TimeSpan RoundTrip { get; init; } = TimeSpan.MaxValue;
+
+    public bool Answers => RoundTrip < TimeSpan.MaxValue && Servers.Any(s => !Silent.Contains(s));
+
+    /// <summary>Who did not answer is asked last.</summary>
+    public IEnumerable<string> InTurn => Servers.OrderBy(Silent.Contains);
+}

@@ -1,0 +1,132 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using Konsul.Mesh.Discovery.Remote;
+using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Server.Errors;
+using Konsul.Mesh.State;
+using Konsul.Mesh.State.Events;
+using Microsoft.Extensions.Logging;
+
+namespace Konsul.Mesh.Server.Features.Federation;
+
+/// <summary>
+/// Follows services of other datacenters for the proxies that reach them, each by one query that waits for news. While a datacenter does not answer, what
+/// was known last stays. What no proxy reaches any more is forgotten within a wait.
+/// </summary>
+internal sealed class RemoteServices(DatacenterDirectory directory, DatacenterClient client, StateStore store, TimeProvider time, ILogger log) : IRemoteServices, IAsyncDisposable
+{
+    public const string Path = "/v1/internal/federation/endpoints/";
+    private const string Wait = "60s";
+    private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
+
+    private readonly Lock _lock = new();
+    private readonly CancellationTokenSource _stopping = new();
+    private readonly Dictionary<RemoteService, Following> _followed = [];
+    private volatile ImmutableDictionary<RemoteService, ImmutableArray<Endpoint>> _known = ImmutableDictionary<RemoteService, ImmutableArray<Endpoint>>.Empty;
+
+    private sealed class Following
+    {
+        public int Proxies { get; set; }
+
+        public Task Loop { get; set; } = Task.CompletedTask;
+    }
+
+    public RemoteView View => new() { Datacenters = [.. directory.Others.Select(d => d.Name)], Services = _known };
+
+    public IDisposable Follow(IReadOnlySet<RemoteService> services)
+    {
+        lock (_lock)
+        {
+            foreach (var service in services)
+            {
+                if (!_followed.TryGetValue(service, out var following))
+                {
+                    _followed[service] = following = new Following();
+                    following.Loop = Task.Run(() => RunAsync(service, following));
+                }
+
+                following.Proxies++;
+            }
+        }
+
+        return new Lease(this, services);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _stopping.CancelAsync().ConfigureAwait(false);
+        List<Task> loops;
+        lock (_lock)
+        {
+            loops = [.. _followed.Values.Select(f => f.Loop)];
+        }
+
+        await Task.WhenAll(loops).ConfigureAwait(false);
+        _stopping.Dispose();
+    }
+
+    private async Task RunAsync(RemoteService service, Following following)
+    {
+        var index = 0UL;
+        while (IsWanted(service, following))
+        {
+            try
+            {
+                index = await AskAsync(service, index).ConfigureAwait(false);
+            }
+            catch (Exception e) when (e is ApiException or HttpRequestException or IOException or InvalidDataException or OperationCanceledException)
+            {
+                log.LogDebug("{Service} of datacenter {Datacenter} cannot be followed: {Reason}", service.Service, service.Datacenter, e.Message);
+                index = 0;
+                await Task.Delay(RetryAfter, time, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+        }
+    }
+
+    private bool IsWanted(RemoteService service, Following following)
+    {
+        lock (_lock)
+        {
+            if (following.Proxies > 0 || _stopping.IsCancellationRequested)
+                return !_stopping.IsCancellationRequested;
+            _followed.Remove(service);
+            _known = _known.Remove(service);
+            return false;
+        }
+    }
+
+    /// <returns>The index of the answer.</returns>
+    private async Task<ulong> AskAsync(RemoteService service, ulong index)
+    {
+        var query = string.Create(
+            CultureInfo.InvariantCulture, $"?index={index}&wait={Wait}{(service.Subset.OnlyPassing ? "&passing" : "")}&filter={Uri.EscapeDataString(service.Subset.Filter)}");
+        using var answer = await client.SendAsync(
+            service.Datacenter, server => new HttpRequestMessage(HttpMethod.Get, $"https://{server}{Path}{Uri.EscapeDataString(service.Service)}{query}"), _stopping.Token).ConfigureAwait(false);
+        var endpoints = OwnServices.Decode(service, await DatacenterClient.ReadAsync(answer, _stopping.Token).ConfigureAwait(false));
+        bool isNews;
+        lock (_lock)
+        {
+            isNews = !_known.TryGetValue(service, out var known) || !known.SequenceEqual(endpoints);
+            if (isNews)
+                _known = _known.SetItem(service, endpoints);
+        }
+
+        if (isNews)
+            store.Touch(Topic.Remote(service.Datacenter, service.Service));
+        return DatacenterClient.IndexOf(answer);
+    }
+
+    private void Release(IReadOnlySet<RemoteService> services)
+    {
+        lock (_lock)
+        {
+            foreach (var service in services)
+                _followed[service].Proxies--;
+        }
+    }
+
+    private sealed class Lease(RemoteServices owner, IReadOnlySet<RemoteService> services) : IDisposable
+    {
+        public void Dispose() => owner.Release(services);
+    }
+}

@@ -1,0 +1,37 @@
+using System.Text.Json;
+using Konsul.Mesh.Server.Json;
+
+namespace Konsul.Mesh.Server.Features.Federation;
+
+/// <summary>What a secondary datacenter asks its primary one.</summary>
+internal sealed class TrustRequest
+{
+    public static JsonShape<TrustRequest> Shape { get; } = new JsonShape<TrustRequest>(() => new TrustRequest())
+        .Add("Datacenter", static (ref r, d, p) => d.Datacenter = JsonValues.String(ref r, p))
+        .Add("Nonce", static (ref r, d, p) => d.Nonce = JsonValues.String(ref r, p))
+        .Add("AskedAt", static (ref r, d, p) => d.AskedAt = JsonValues.UInt64(ref r, p))
+        .Add("Root", static (ref r, d, p) => d.Root = JsonValues.Bytes(ref r, p))
+        .Open();
+
+    /// <summary>Who asks.</summary>
+    public string Datacenter { get; set; } = "";
+
+    /// <summary>Makes every question another one, so that an old answer is none to it.</summary>
+    public string Nonce { get; set; } = "";
+
+    /// <summary>In Unix seconds: whoever overheard a question cannot have an old root vouched for again with it.</summary>
+    public ulong AskedAt { get; set; }
+
+    /// <summary>DER of a root of the asker's, to be vouched for; empty to hear of the primary's only.</summary>
+    public ReadOnlyMemory<byte> Root { get; set; }
+
+    public void Write(Utf8JsonWriter writer)
+    {
+        writer.WriteStartObject();
+        writer.WriteString(nameof(Datacenter), Datacenter);
+        writer.WriteString(nameof(Nonce), Nonce);
+        writer.WriteNumber(nameof(AskedAt), AskedAt);
+        writer.WriteBase64String(nameof(Root), Root.Span);
+        writer.WriteEndObject();
+    }
+}

@@ -1,0 +1,113 @@
+using System.Collections.Concurrent;
+using Konsul.Mesh.Raft.Host;
+using Konsul.Mesh.Server.Features.Registration;
+using Konsul.Mesh.Server.Replication;
+using Microsoft.Extensions.Logging;
+
+namespace Konsul.Mesh.Server.Features.HealthChecks;
+
+/// <summary>
+/// While this server leads, it runs the checks of nodes whose own server is dead or was taken out, so that what was registered through that server
+/// is still looked at. Starts and stops with leadership. Nothing is inherited: every TTL begins anew, at the earliest when this server has led for
+/// long enough to know who is dead, so a change of leader never lets one expire early.
+/// </summary>
+internal sealed class OrphanCheckRunner : IAsyncDisposable
+{
+    private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(1);
+
+    private readonly CancellationTokenSource _stopping = new();
+    private readonly ConcurrentDictionary<string, HealthCheckService> _caredFor = new(StringComparer.Ordinal);
+    private readonly ReplicatedState _state;
+    private readonly ServerNodes _servers;
+    private readonly WorkloadChecks _workloads;
+    private readonly LeaderTenure _tenure;
+    private readonly Func<IReadOnlySet<string>> _alive;
+    private readonly Func<string, HealthCheckService> _begin;
+    private readonly TimeSpan _grace;
+    private readonly TimeProvider _time;
+    private readonly ILogger _log;
+    private Task _loop = Task.CompletedTask;
+    private TaskCompletionSource _woken = NewSignal();
+
+    /// <param name="state">With its log attached.</param>
+    /// <param name="servers">The nodes of servers; others have nobody who runs their checks, as in Consul.</param>
+    /// <param name="workloads">Checks that were added to self-registered instances are run here too.</param>
+    /// <param name="alive">Names of the servers that are not dead; asked while this server leads.</param>
+    /// <param name="begin">Makes what runs the checks of a node.</param>
+    /// <param name="grace">How long a new leader only listens, so that it knows who is dead.</param>
+    /// <param name="time">The clock.</param>
+    /// <param name="log">Says whose checks are run.</param>
+    public OrphanCheckRunner(
+        ReplicatedState state, ServerNodes servers, WorkloadChecks workloads,
+        Func<IReadOnlySet<string>> alive, Func<string, HealthCheckService> begin, TimeSpan grace,
+        TimeProvider time, ILogger<OrphanCheckRunner> log) =>
+        (_state, _servers, _workloads, _alive, _begin, _grace, _time, _log, _tenure) =
+            (state, servers, workloads, alive, begin, grace, time, log, new LeaderTenure(state, time));
+
+    /// <summary>The TTL timers of a node whose checks are run here; null for any other.</summary>
+    public TtlExpiry? TtlOf(string node) => _caredFor.GetValueOrDefault(node)?.Ttl;
+
+    public void Start()
+    {
+        _state.Log.LeadershipChanged += OnLeadership;
+        _loop = Task.Run(RunAsync);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        _state.Log.LeadershipChanged -= OnLeadership;
+        await _stopping.CancelAsync().ConfigureAwait(false);
+        await _loop.ConfigureAwait(false);
+        _stopping.Dispose();
+    }
+
+    private static TaskCompletionSource NewSignal() => new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    private void OnLeadership(LogStatus status) => Volatile.Read(ref _woken).TrySetResult();
+
+    private async Task RunAsync()
+    {
+        while (!_stopping.IsCancellationRequested)
+        {
+            var woken = Volatile.Read(ref _woken);
+            await SetAsync(Orphans()).ConfigureAwait(false);
+            try
+            {
+                await woken.Task.WaitAsync(LookEvery, _time, _stopping.Token).ConfigureAwait(false);
+                Volatile.Write(ref _woken, NewSignal());
+            }
+            catch (Exception e) when (e is TimeoutException or OperationCanceledException)
+            {
+                // The next look, or the end.
+            }
+        }
+
+        await SetAsync([]).ConfigureAwait(false);
+    }
+
+    /// <summary>The nodes to look after; none while this server does not lead, or not for long enough.</summary>
+    private HashSet<string> Orphans()
+    {
+        if (_tenure.Elapsed() is not { } led)
+            return [];
+        var (alive, catalog) = (_alive(), _state.View.Catalog);
+        var dead = _servers.In(catalog).Where(n => led >= _grace && n != _state.NodeName && !alive.Contains(n));
+        return [.. dead, .. _workloads.NodesToProbe(catalog)];
+    }
+
+    private async Task SetAsync(HashSet<string> orphans)
+    {
+        foreach (var (node, checks) in _caredFor.Where(c => !orphans.Contains(c.Key)).ToList())
+        {
+            _caredFor.TryRemove(node, out _);
+            await checks.DisposeAsync().ConfigureAwait(false);
+        }
+
+        foreach (var node in orphans.Where(n => !_caredFor.ContainsKey(n)))
+        {
+            _log.LogInformation("Running the checks of node {Node}, which has no live server", node);
+            var checks = _caredFor[node] = _begin(node);
+            checks.Start();
+        }
+    }
+}

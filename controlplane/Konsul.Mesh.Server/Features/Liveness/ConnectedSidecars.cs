@@ -1,0 +1,68 @@
+using System.Text;
+using Konsul.Mesh.Discovery;
+using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Server.Replication;
+using Microsoft.Extensions.Logging;
+
+namespace Konsul.Mesh.Server.Features.Liveness;
+
+/// <summary>
+/// Which sidecars hold a stream at any server, and which sent a heartbeat.
+/// A server that does not answer is believed to have what it had, until it has been gone for so long that its
+/// sidecars must have noticed and gone to another one: they must not be lost because it is. Asked by one loop.
+/// </summary>
+internal sealed class ConnectedSidecars(DiscoveryService discovery, Heartbeats heartbeats, IServerPeers peers, TimeProvider time, ILogger log)
+{
+    /// <summary>Stands in no name and no id.</summary>
+    private const char Separator = '\t';
+
+    /// <summary>Heartbeats leave an unresponsive server well within this time; streams may take longer.</summary>
+    private static readonly TimeSpan RememberFor = TimeSpan.FromSeconds(10);
+
+    private readonly Dictionary<string, (IReadOnlyList<ProxyKey> Sidecars, long At)> _known = [];
+    private int _incomplete;
+
+    /// <returns>Null while a server that may have proxies does not report them.</returns>
+    public async Task<IReadOnlySet<ProxyKey>?> AskAsync(CancellationToken cancellationToken)
+    {
+        var answers = await peers.CallEachAsync(PeerCallKind.ListConnected, default, cancellationToken).ConfigureAwait(false);
+        foreach (var (server, answer) in answers)
+        {
+            if (!answer.IsEmpty)
+                _known[server] = (Decode(answer.Span), time.GetTimestamp());
+        }
+
+        foreach (var gone in _known.Where(k => time.GetElapsedTime(k.Value.At) > SidecarLiveness.UnseenFor).Select(k => k.Key).ToList())
+            _known.Remove(gone);
+        if (peers.ServeWhileUnreachable && answers.FirstOrDefault(a => a.Response.IsEmpty).Server is { } silent)
+        {
+            if (++_incomplete % 60 == 10)
+                log.LogWarning("Proxy liveness is suspended: server {Server} needs an upgrade, or its gRPC port is unreachable", silent);
+            return null;
+        }
+
+        _incomplete = 0;
+        var remote = _known.Values.SelectMany(k => time.GetElapsedTime(k.At) <= RememberFor
+            ? k.Sidecars
+            : k.Sidecars.Where(s => !s.Id.StartsWith(LivenessChecks.AppCheckPrefix, StringComparison.Ordinal)));
+        return Own(discovery, heartbeats).Concat(remote).ToHashSet();
+    }
+
+    /// <summary>A line per sidecar, behind an empty one: an answer without sidecars is still an answer.</summary>
+    public static byte[] Encode(DiscoveryService discovery, Heartbeats heartbeats)
+    {
+        var text = new StringBuilder("\n");
+        foreach (var (node, id) in Own(discovery, heartbeats))
+            text.Append(node).Append(Separator).Append(id).Append('\n');
+        return Encoding.UTF8.GetBytes(text.ToString());
+    }
+
+    private static IReadOnlyList<ProxyKey> Decode(ReadOnlySpan<byte> answer) =>
+    [
+        .. Encoding.UTF8.GetString(answer).Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => line.Split(Separator))
+            .Where(parts => parts.Length == 2).Select(parts => new ProxyKey(parts[0], parts[1])),
+    ];
+
+    private static IEnumerable<ProxyKey> Own(DiscoveryService discovery, Heartbeats heartbeats) =>
+        discovery.ConnectedNames.Select(n => new ProxyKey(n.Node, n.ProxyId)).Concat(heartbeats.Recent());
+}

@@ -1,0 +1,141 @@
+using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Server.Features.HealthChecks;
+using Konsul.Mesh.Server.Features.Registration;
+using Konsul.Mesh.Server.Replication;
+using Konsul.Mesh.State.Commands;
+using Microsoft.Extensions.Logging;
+
+namespace Konsul.Mesh.Server.Features.Liveness;
+
+/// <summary>While this server leads, it keeps the liveness checks of servers and sidecars true, by commands.</summary>
+internal sealed class LivenessMonitor : IAsyncDisposable
+{
+    /// <summary>A server that was not heard of for so long is shown as gone. It is not taken out for that, so less will do than there.</summary>
+    public static readonly TimeSpan DeadAfter = TimeSpan.FromSeconds(5);
+
+    private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(1);
+
+    /// <summary>Checks in one command: a command has a size that it must not exceed.</summary>
+    private const int MostAtOnce = 500;
+
+    private readonly CancellationTokenSource _stopping = new();
+    private readonly ReplicatedState _state;
+    private readonly ServerNodes _servers;
+    private readonly LeaderTenure _tenure;
+    private readonly SidecarLiveness _sidecars;
+    private readonly Func<IReadOnlySet<string>> _alive;
+    private readonly WorkloadLiveness _workloads;
+    private readonly Func<CancellationToken, Task<IReadOnlySet<ProxyKey>?>> _connected;
+    private readonly TimeSpan _grace;
+    private readonly CheckReporter _reporter;
+    private readonly TimeProvider _time;
+    private readonly ILogger _log;
+    private Task _loop = Task.CompletedTask;
+    private long _observingSince;
+    private long? _lastObserved;
+
+    /// <param name="state">With its log attached.</param>
+    /// <param name="servers">The nodes of servers.</param>
+    /// <param name="workloads">The self-registered instances.</param>
+    /// <param name="alive">Names of the servers that were heard of lately; asked while this server leads.</param>
+    /// <param name="connected">The streams and heartbeats of all servers; null while they are not known.</param>
+    /// <param name="grace">How long a new leader only listens.</param>
+    /// <param name="reporter">Writes what was found.</param>
+    /// <param name="time">The clock.</param>
+    /// <param name="log">Says when it cannot go on.</param>
+    public LivenessMonitor(
+        ReplicatedState state, ServerNodes servers, WorkloadChecks workloads,
+        Func<IReadOnlySet<string>> alive, Func<CancellationToken, Task<IReadOnlySet<ProxyKey>?>> connected,
+        TimeSpan grace, CheckReporter reporter, TimeProvider time, ILogger<LivenessMonitor> log)
+    {
+        (_state, _servers, _alive, _connected, _grace, _reporter, _time, _log) = (state, servers, alive, connected, grace, reporter, time, log);
+        (_tenure, _sidecars) = (new LeaderTenure(state, time), new SidecarLiveness(time));
+        _workloads = new WorkloadLiveness(workloads, time);
+    }
+
+    public void Start() => _loop = Task.Run(RunAsync);
+
+    public async ValueTask DisposeAsync()
+    {
+        await _stopping.CancelAsync().ConfigureAwait(false);
+        await _loop.ConfigureAwait(false);
+        _stopping.Dispose();
+    }
+
+    private async Task RunAsync()
+    {
+        try
+        {
+            await RehearseAsync().ConfigureAwait(false);
+            while (true)
+            {
+                await Task.Delay(LookEvery, _time, _stopping.Token).ConfigureAwait(false);
+                if (_tenure.Elapsed() is not null)
+                    await LookAsync().ConfigureAwait(false);
+                else
+                    _lastObserved = null;
+            }
+        }
+        catch (OperationCanceledException) when (_stopping.IsCancellationRequested)
+        {
+            return;
+        }
+        catch (Exception e)
+        {
+            _log.LogCritical(e, "Liveness is no longer followed");
+        }
+    }
+
+    /// <summary>Looks once and does nothing about it: the first look is long, for its code is new, and clients of a new leader would wait meanwhile.</summary>
+    private async Task RehearseAsync()
+    {
+        if (await _connected(_stopping.Token).ConfigureAwait(false) is { } connected)
+            _sidecars.Look(_state.View.Catalog, connected, TimeSpan.Zero);
+        _sidecars.Forget();
+    }
+
+    private async Task LookAsync()
+    {
+        var before = _state.View.Catalog;
+        var connected = await _connected(_stopping.Token).ConfigureAwait(false);
+        if (_tenure.Elapsed() >= _grace)
+        {
+            var catalog = _state.View.Catalog;
+            await _reporter.ReportAsync([.. NodeLiveness.Stale(catalog, _servers.In(catalog), _alive())], _stopping.Token).ConfigureAwait(false);
+        }
+
+        if (connected is null || _tenure.Elapsed() is not { } led)
+            return;
+
+        // Silence counts only while this server listened: not before its term, nor while it was paused or lacked reports.
+        if (_lastObserved is not { } last || _time.GetElapsedTime(last) is var gap && (gap > led || gap >= WorkloadLiveness.CriticalAfter))
+        {
+            _observingSince = _time.GetTimestamp();
+            _sidecars.Forget();
+            _workloads.Reset();
+        }
+
+        _lastObserved = _time.GetTimestamp();
+        var (critical, reaped) = _workloads.Evaluate(before, connected);
+        foreach (var dead in reaped)
+            _log.LogInformation("Reaping {ServiceId} on node {Node}: no heartbeat", dead.ServiceIds[0], dead.Node);
+        foreach (var some in reaped.Concat(_workloads.EmptyNodes(_state.View.Catalog)).Chunk(MostAtOnce))
+            await _reporter.ProposeAsync(new Batch { Commands = [.. some] }, _stopping.Token).ConfigureAwait(false);
+
+        var (missing, stale) = _sidecars.Look(_state.View.Catalog, connected, _time.GetElapsedTime(_observingSince));
+        var registrations = missing.GroupBy(c => c.Node, StringComparer.Ordinal)
+            .SelectMany(node => node.Chunk(MostAtOnce).Select(some => Registration(node.Key, some)));
+        foreach (var some in registrations.Chunk(MostAtOnce))
+            await Task.WhenAll(some.Select(r => _reporter.ProposeAsync(r, _stopping.Token))).ConfigureAwait(false);
+
+        foreach (var some in stale.Concat(critical).Chunk(MostAtOnce))
+            await _reporter.ReportAsync(some, _stopping.Token).ConfigureAwait(false);
+    }
+
+    private static Register Registration(string node, HealthCheck[] checks) => new()
+    {
+        Node = new Node { Name = node, Address = "" },
+        SkipNodeUpdate = true,
+        Checks = [.. checks],
+    };
+}

@@ -1,0 +1,98 @@
+using Konsul.Mesh.Model.Acl;
+using Konsul.Mesh.Server.Errors;
+using Konsul.Mesh.Server.Features.Acl;
+using Konsul.Mesh.Server.Http;
+using Konsul.Mesh.State.Acl;
+using Konsul.Mesh.State.Commands;
+
+namespace Konsul.Mesh.Server.Features.Login;
+
+/// <summary><c>/v1/acl/auth-method*</c> and <c>/v1/acl/binding-rule*</c></summary>
+internal sealed class AuthMethodEndpoints(AclApi api) : IEndpoints
+{
+    public IEnumerable<ApiRoute> Routes =>
+    [
+        AclApi.Route("/v1/acl/auth-methods").Get(AclApi.Reads, ListAsync),
+        AclApi.Route("/v1/acl/auth-method").Put(AclApi.Writes, PutAsync),
+        AclApi.Route("/v1/acl/auth-method/", "Missing auth method name")
+            .Get(AclApi.Reads, GetAsync).Put(AclApi.Writes, PutAsync).Delete(AclApi.Writes, DeleteAsync),
+        AclApi.Route("/v1/acl/binding-rules").Get(AclApi.Reads, RulesAsync),
+        AclApi.Route("/v1/acl/binding-rule").Put(AclApi.Writes, PutRuleAsync),
+        AclApi.Route("/v1/acl/binding-rule/", "Missing binding rule ID")
+            .Get(AclApi.Reads, RuleAsync).Put(AclApi.Writes, PutRuleAsync).Delete(AclApi.Writes, DeleteRuleAsync),
+    ];
+
+    private async Task ListAsync(ApiContext context)
+    {
+        var acl = await api.ReadAsync(context).ConfigureAwait(false);
+        await FilteredResponse.ListAsync(context, acl.AuthMethods, AuthMethodResponse.WriteStub).ConfigureAwait(false);
+    }
+
+    private async Task GetAsync(ApiContext context)
+    {
+        var acl = await api.ReadAsync(context).ConfigureAwait(false);
+        var method = acl.AuthMethod(context.Parameter) ?? throw AclApi.NotThere("auth method");
+        await context.JsonAsync(w => AuthMethodResponse.Write(w, method, context.Caller.Authorizer.Allows(AclResource.Acl, AclAccess.Write))).ConfigureAwait(false);
+    }
+
+    /// <summary>Makes it or changes it: its name is its id, and clients create one that is there already.</summary>
+    private async Task PutAsync(ApiContext context)
+    {
+        api.Require(context, AclAccess.Write);
+        var method = (await context.DecodeAsync(AclAuthMethodRequest.Shape).ConfigureAwait(false)).Method;
+        if (context.Parameter.Length > 0 && method.Id.Length > 0 && method.Id != context.Parameter)
+            throw ApiException.BadRequest("AuthMethod Name in URL and payload do not match");
+        method = method with { Id = AclApi.CheckName(context.Parameter.Length > 0 ? context.Parameter : method.Id, "Auth Method") };
+        if (method.TokenLocality is not ("local" or "global" or ""))
+            throw ApiException.BadRequest("Invalid Auth Method: TokenLocality should be one of 'local' or 'global'");
+        Checked("Auth Method", () => AuthMethodTypes.Sample(method));
+        var old = (await api.LookAsync(context).ConfigureAwait(false)).AuthMethod(method.Id);
+        if (old is not null && old.Type != method.Type)
+            throw ApiException.BadRequest("Changing an auth method's type is not permitted");
+        var acl = await api.WriteAsync(context, new SetAcl<AclAuthMethod> { Record = method, IsNew = old is null }).ConfigureAwait(false);
+        await context.JsonAsync(w => AuthMethodResponse.Write(w, acl.AuthMethod(method.Id) ?? method, secrets: true)).ConfigureAwait(false);
+    }
+
+    private Task DeleteAsync(ApiContext context) => api.DeleteAsync(context, AclKind.AuthMethod, "auth method", static (acl, id) => acl.AuthMethod(id));
+
+    private async Task RulesAsync(ApiContext context)
+    {
+        var acl = await api.ReadAsync(context).ConfigureAwait(false);
+        var method = context.Query.Value("authmethod");
+        await FilteredResponse.ListAsync(context, acl.BindingRules.Where(r => method.Length == 0 || r.AuthMethod == method), AuthMethodResponse.WriteRule).ConfigureAwait(false);
+    }
+
+    private async Task RuleAsync(ApiContext context)
+    {
+        var acl = await api.ReadAsync(context).ConfigureAwait(false);
+        var rule = acl.BindingRule(context.Parameter) ?? throw AclApi.NotThere("binding rule");
+        await context.JsonAsync(w => AuthMethodResponse.WriteRule(w, rule)).ConfigureAwait(false);
+    }
+
+    private async Task PutRuleAsync(ApiContext context)
+    {
+        api.Require(context, AclAccess.Write);
+        var written = (await context.DecodeAsync(AclBindingRuleRequest.Shape).ConfigureAwait(false)).Rule;
+        var id = AclApi.IdOf(context, written.Id, "BindingRule");
+        var rule = written with { Id = id.Length > 0 ? id : SecretIds.New() };
+        var method = (await api.LookAsync(context).ConfigureAwait(false)).AuthMethod(rule.AuthMethod) ??
+            throw ApiException.BadRequest($"cannot find auth method with name \"{Json.JsonValues.Shown(rule.AuthMethod)}\"");
+        Checked("Binding Rule", () => BoundRights.Check(rule, AuthMethodTypes.Sample(method)));
+        var acl = await api.WriteAsync(context, new SetAcl<AclBindingRule> { Record = rule, IsNew = id.Length == 0 }).ConfigureAwait(false);
+        await context.JsonAsync(w => AuthMethodResponse.WriteRule(w, acl.BindingRule(rule.Id) ?? rule)).ConfigureAwait(false);
+    }
+
+    private Task DeleteRuleAsync(ApiContext context) => api.DeleteAsync(context, AclKind.BindingRule, "binding rule", static (acl, id) => acl.BindingRule(id));
+
+    private static void Checked(string what, Action check)
+    {
+        try
+        {
+            check();
+        }
+        catch (FormatException e)
+        {
+            throw ApiException.BadRequest($"Invalid {what}: {e.Message}");
+        }
+    }
+}

@@ -1,0 +1,67 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Konsul.Mesh.Model.Acl;
+using Konsul.Mesh.Server.Json;
+
+namespace Konsul.Mesh.Server.Features.Login;
+
+/// <summary>Auth methods and their binding rules as Consul shows them.</summary>
+internal static class AuthMethodResponse
+{
+    private const string Secret = "ServiceAccountJWT";
+
+    /// <param name="writer">Where to.</param>
+    /// <param name="method">What.</param>
+    /// <param name="secrets">Whether the reader may see them.</param>
+    public static void Write(Utf8JsonWriter writer, AclAuthMethod method, bool secrets)
+    {
+        WriteHead(writer, method);
+        var config = JsonNode.Parse(method.Config)!.AsObject();
+        if (!secrets && config.ContainsKey(Secret))
+            config[Secret] = "<hidden>";
+        writer.WritePropertyName("Config");
+        config.WriteTo(writer);
+        writer.WriteIndexes(method.CreateIndex, method.ModifyIndex);
+        writer.WriteEndObject();
+    }
+
+    /// <summary>As lists have it: without the configuration.</summary>
+    public static void WriteStub(Utf8JsonWriter writer, AclAuthMethod method)
+    {
+        WriteHead(writer, method);
+        writer.WriteIndexes(method.CreateIndex, method.ModifyIndex);
+        writer.WriteEndObject();
+    }
+
+    public static void WriteRule(Utf8JsonWriter writer, AclBindingRule rule)
+    {
+        writer.WriteStartObject();
+        writer.WriteString("ID", rule.Id);
+        writer.WriteString("Description", rule.Description);
+        writer.WriteString("AuthMethod", rule.AuthMethod);
+        writer.WriteString("Selector", rule.Selector);
+        writer.WriteString("BindType", rule.BindType == AclBindType.TemplatedPolicy ? "templated-policy" : rule.BindType.ToString().ToLowerInvariant());
+        writer.WriteString("BindName", rule.BindName);
+        if (rule.TemplateVariable.Length > 0)
+        {
+            writer.WriteStartObject("BindVars");
+            writer.WriteString("Name", rule.TemplateVariable);
+            writer.WriteEndObject();
+        }
+
+        writer.WriteIndexes(rule.CreateIndex, rule.ModifyIndex);
+        writer.WriteEndObject();
+    }
+
+    private static void WriteHead(Utf8JsonWriter writer, AclAuthMethod method)
+    {
+        writer.WriteStartObject();
+        writer.WriteString("Name", method.Id);
+        writer.WriteString("Type", method.Type);
+        writer.WriteNonEmpty("DisplayName", method.DisplayName);
+        writer.WriteString("Description", method.Description);
+        if (method.MaxTokenTtl > TimeSpan.Zero)
+            writer.WriteDuration("MaxTokenTTL", method.MaxTokenTtl);
+        writer.WriteString("TokenLocality", method.TokenLocality);
+    }
+}

@@ -1,0 +1,28 @@
+using System.Text.Json.Nodes;
+using Konsul.Mesh.Model.Acl;
+
+namespace Konsul.Mesh.Server.Features.Login;
+
+/// <summary>The types of auth methods that there are.</summary>
+internal static class AuthMethodTypes
+{
+    private const string Jwt = "jwt";
+    private const string Kubernetes = "kubernetes";
+
+    /// <summary>What binding rules of the method can ask for, with something in every place.</summary>
+    /// <exception cref="FormatException">The type is not known, or its configuration is wrong.</exception>
+    public static JsonObject Sample(AclAuthMethod method) => method.Type switch
+    {
+        Jwt => JwtVerifier.Sample(JwtConfig.Parse(method.Config)),
+        Kubernetes => KubernetesReview.Sample(method.Config),
+        _ => throw new FormatException($"there is no auth method of type \"{Json.JsonValues.Shown(method.Type)}\": jwt and kubernetes are known"),
+    };
+
+    /// <summary>Who the bearer is.</summary>
+    /// <exception cref="LoginRefusedException">Nothing is proven.</exception>
+    /// <exception cref="FormatException">The configuration is one of another program.</exception>
+    public static async Task<JsonObject> ProveAsync(AclAuthMethod method, string bearer, DateTimeOffset now, CancellationToken cancellationToken) =>
+        method.Type == Kubernetes
+            ? await KubernetesReview.Parse(method.Config).VerifyAsync(bearer, cancellationToken).ConfigureAwait(false)
+            : JwtVerifier.Verify(bearer, JwtConfig.Parse(method.Config), now);
+}

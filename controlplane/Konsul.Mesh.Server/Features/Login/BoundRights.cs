@@ -1,0 +1,99 @@
+using System.Collections.Immutable;
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Konsul.Mesh.Model.Acl;
+using Konsul.Mesh.Model.Filtering;
+using Konsul.Mesh.State.Acl;
+
+namespace Konsul.Mesh.Server.Features.Login;
+
+/// <summary>What the binding rules of an auth method give to somebody. Pure.</summary>
+/// <param name="Grants">Policies and identities.</param>
+/// <param name="Roles">Ids of roles.</param>
+internal sealed record BoundRights(AclGrants Grants, ImmutableArray<string> Roles)
+{
+    public bool IsNothing => Roles.IsEmpty && Grants is { Policies.IsEmpty: true, ServiceIdentities.IsEmpty: true, NodeIdentities.IsEmpty: true, TemplatedPolicies.IsEmpty: true };
+
+    /// <summary>Roles and policies that are not there, and names that cannot be ones, give nothing.</summary>
+    public static BoundRights Of(AclView acl, AclAuthMethod method, JsonObject identity, string datacenter)
+    {
+        var rights = new BoundRights(AclGrants.None, []);
+        var shape = ElementOf(identity);
+        foreach (var rule in acl.BindingRules.Where(r => r.AuthMethod == method.Id && (r.Selector.Length == 0 || FilterParser.Parse(r.Selector)(shape))))
+            rights = rights.With(rule, Fill(rule.BindName, identity), identity, acl, datacenter);
+        return rights;
+    }
+
+    /// <summary>A selector may ask for claims that the auth method does not map yet, a name may not.</summary>
+    /// <exception cref="FormatException">The selector or a name asks for what the auth method does not prove.</exception>
+    public static void Check(AclBindingRule rule, JsonObject sample)
+    {
+        if (rule.Selector.Length > 0)
+        {
+            var any = (JsonObject)sample.DeepClone();
+            (any["value"] as JsonObject)?.Add(FilterSchema.AnyKey, "");
+            (any["list"] as JsonObject)?.Add(FilterSchema.AnyKey, new JsonArray(""));
+            FilterParser.Parse(rule.Selector, FilterSchema.Of(any, static (w, s) => s.WriteTo(w)));
+        }
+
+        var name = Fill(rule.BindName, sample);
+        if (name.Length == 0)
+            throw new FormatException("BindName is missing");
+        if (rule.BindType == AclBindType.TemplatedPolicy)
+        {
+            var template = AclTemplate.All.GetValueOrDefault(name) ?? throw new FormatException($"there is no templated policy \"{Json.JsonValues.Shown(name)}\"");
+            if (template.TakesName && Fill(rule.TemplateVariable, sample).Length == 0)
+                throw new FormatException("BindVars must have a Name for that template");
+        }
+    }
+
+    /// <summary>A text with the values of the identity in place of <c>${serviceaccount.name}</c> and the like.</summary>
+    private static string Fill(string text, JsonObject identity)
+    {
+        var filled = new StringBuilder();
+        for (var at = 0; at < text.Length;)
+        {
+            var start = text.IndexOf("${", at, StringComparison.Ordinal);
+            if (start < 0)
+                return filled.Append(text.AsSpan(at)).ToString();
+            var end = text.IndexOf('}', start);
+            if (end < 0)
+                throw new FormatException("a \"${\" is not closed");
+            filled.Append(text.AsSpan(at, start - at)).Append(Value(text[(start + 2)..end].Trim(), identity));
+            at = end + 1;
+        }
+
+        return filled.ToString();
+    }
+
+    private static string Value(string path, JsonObject identity)
+    {
+        JsonNode? node = identity;
+        foreach (var step in path.Split('.'))
+            node = (node as JsonObject)?[step];
+        return node is JsonValue value ? value.ToString() : throw new FormatException($"nothing is known as \"{Json.JsonValues.Shown(path)}\"");
+    }
+
+    private static JsonElement ElementOf(JsonObject identity)
+    {
+        using var document = JsonDocument.Parse(identity.ToJsonString());
+        return document.RootElement.Clone();
+    }
+
+    private BoundRights With(AclBindingRule rule, string name, JsonObject identity, AclView acl, string datacenter) => rule.BindType switch
+    {
+        AclBindType.Role => acl.RoleByName(name) is { } role ? this with { Roles = Roles.Add(role.Id) } : this,
+        AclBindType.Policy => acl.PolicyByName(name) is { } policy ? this with { Grants = Grants with { Policies = Grants.Policies.Add(policy.Id) } } : this,
+        AclBindType.TemplatedPolicy => this with
+        {
+            Grants = Grants with
+            {
+                TemplatedPolicies = Grants.TemplatedPolicies.Add(new AclTemplatedPolicy { TemplateName = name, Name = Fill(rule.TemplateVariable, identity) }),
+            },
+        },
+        _ when !AclTemplate.IsName(name) => this,
+        AclBindType.Service => this with { Grants = Grants with { ServiceIdentities = Grants.ServiceIdentities.Add(new AclServiceIdentity { ServiceName = name }) } },
+        _ => this with { Grants = Grants with { NodeIdentities = Grants.NodeIdentities.Add(new AclNodeIdentity { NodeName = name, Datacenter = datacenter }) } },
+    };
+}

@@ -1,0 +1,74 @@
+using System.Text.Json.Nodes;
+using Konsul.Mesh.Model.Acl;
+using Konsul.Mesh.Server.Authorization;
+using Konsul.Mesh.Server.Errors;
+using Konsul.Mesh.Server.Features.Acl;
+using Konsul.Mesh.Server.Http;
+using Konsul.Mesh.Server.Json;
+using Konsul.Mesh.State.Acl;
+using Konsul.Mesh.State.Commands;
+using Microsoft.Extensions.Logging;
+
+namespace Konsul.Mesh.Server.Features.Login;
+
+/// <summary><c>/v1/acl/login</c> and <c>/v1/acl/logout</c>: a token for a proof of identity, and its end.</summary>
+internal sealed class LoginEndpoints(AclApi api, string datacenter, TimeProvider time, ILogger<LoginEndpoints> log) : IEndpoints
+{
+    public IEnumerable<ApiRoute> Routes =>
+    [
+        new ApiRoute("/v1/acl/login").Post(RouteRule.Open, LoginAsync),
+        AclApi.Route("/v1/acl/logout").Post(RouteRule.Own, LogoutAsync),
+    ];
+
+    private async Task LoginAsync(ApiContext context)
+    {
+        api.RequireEnabled();
+        var body = await context.DecodeAsync(LoginRequest.Shape).ConfigureAwait(false);
+        var acl = await api.LookAsync(context).ConfigureAwait(false);
+        var method = acl.AuthMethod(body.AuthMethod) ?? throw new ApiException(403, $"auth method \"{JsonValues.Shown(body.AuthMethod)}\" not found: {AclCaller.NotFound}");
+        var (now, rights) = (time.GetUtcNow(), await ProveAsync(context, acl, method, body.BearerToken).ConfigureAwait(false));
+        var token = new AclToken
+        {
+            Id = SecretIds.New(),
+            SecretId = SecretIds.New(),
+            Description = body.Meta.IsEmpty ? "token created via login" : $"token created via login: {MetaText(body)}",
+            Grants = rights.Grants,
+            Roles = rights.Roles,
+            AuthMethod = method.Id,
+            Local = method.TokenLocality != "global",
+            CreateTime = now,
+            ExpirationTime = method.MaxTokenTtl > TimeSpan.Zero ? now + method.MaxTokenTtl : null,
+        };
+        acl = await api.WriteAsync(context, new SetAcl<AclToken> { Record = token, IsNew = true }).ConfigureAwait(false);
+        await context.JsonAsync(w => AclResponse.WriteToken(w, acl.Token(token.Id) ?? token, acl, secret: true)).ConfigureAwait(false);
+    }
+
+    private async Task LogoutAsync(ApiContext context)
+    {
+        api.RequireEnabled();
+        if (context.Caller.IsAnonymous)
+            throw new ApiException(401, "Supplied token does not exist");
+        var acl = await api.LookAsync(context).ConfigureAwait(false);
+        if (acl.Token(context.Caller.AccessorId) is not { AuthMethod.Length: > 0 })
+            throw new ApiException(403, "Permission denied: token was not created via login");
+        await api.WriteAsync(context, new DeleteAcl { Kind = AclKind.Token, Id = context.Caller.AccessorId }).ConfigureAwait(false);
+        await context.BoolAsync(true).ConfigureAwait(false);
+    }
+
+    private async Task<BoundRights> ProveAsync(ApiContext context, AclView acl, AclAuthMethod method, string bearer)
+    {
+        try
+        {
+            var identity = await AuthMethodTypes.ProveAsync(method, bearer, time.GetUtcNow(), context.Aborted).ConfigureAwait(false);
+            var rights = BoundRights.Of(acl, method, identity, datacenter);
+            return !rights.IsNothing ? rights : throw new LoginRefusedException("no binding rule gives anything to who this is");
+        }
+        catch (Exception e) when (e is LoginRefusedException or FormatException)
+        {
+            log.LogInformation("A login by {Method} is refused: {Reason}", method.Id, e.InnerException is { } inner ? $"{e.Message}: {inner.Message}" : e.Message);
+            throw new ApiException(403, $"Permission denied: {e.Message}");
+        }
+    }
+
+    private static string MetaText(LoginRequest body) => new JsonObject(body.Meta.Select(m => KeyValuePair.Create(m.Key, (JsonNode?)m.Value))).ToJsonString();
+}

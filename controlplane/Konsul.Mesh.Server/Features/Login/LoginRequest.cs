@@ -1,0 +1,20 @@
+using System.Collections.Immutable;
+using Konsul.Mesh.Server.Json;
+
+namespace Konsul.Mesh.Server.Features.Login;
+
+internal sealed class LoginRequest
+{
+    public string AuthMethod { get; private set; } = "";
+
+    public string BearerToken { get; private set; } = "";
+
+    /// <summary>Goes into the token's description.</summary>
+    public ImmutableSortedDictionary<string, string> Meta { get; private set; } = ImmutableSortedDictionary<string, string>.Empty;
+
+    public static JsonShape<LoginRequest> Shape { get; } = new JsonShape<LoginRequest>(() => new LoginRequest())
+        .Add("AuthMethod", static (ref r, d, p) => d.AuthMethod = JsonValues.String(ref r, p))
+        .Add("BearerToken", static (ref r, d, p) => d.BearerToken = JsonValues.String(ref r, p))
+        .Add("Meta", static (ref r, d, p) => d.Meta = JsonValues.StringMap(ref r, p))
+        .Ignore("Namespace", "Partition");
+}

@@ -1,0 +1,46 @@
+using Grpc.Core;
+using Konsul.Mesh.Discovery;
+using Konsul.Mesh.Discovery.Streams;
+using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Server.Authorization;
+using Konsul.Mesh.Server.Features.Ca;
+using Konsul.Mesh.Wire.V1;
+
+namespace Konsul.Mesh.Server.Features.Proxies;
+
+/// <summary>
+/// The discovery stream behind the same proof of identity as signing. Only wired in while ACLs are on. A proxy is told of the instances that its token may
+/// read, and its stream ends with its token.
+/// </summary>
+internal sealed class AuthorizedDiscovery(DiscoveryService inner, CallerIdentity callers) : Wire.V1.Discovery.DiscoveryBase
+{
+    public override async Task StreamDeltas(
+        IAsyncStreamReader<DeltaRequest> requestStream, IServerStreamWriter<DeltaResponse> responseStream, ServerCallContext context)
+    {
+        if (!await requestStream.MoveNext(context.CancellationToken).ConfigureAwait(false))
+            return;
+        var first = requestStream.Current;
+        first.Node ??= new ProxyNode();
+        var proxy = first.Node.ProxyId;
+        var node = first.Node.Node = callers.NodeOf(proxy, first.Node.Node);
+        var caller = callers.Authorize(context, proxy, node);
+        var sight = new ProxySight(AclTopics.All, () => Seen(callers.Renew(caller, proxy, node)));
+        await inner.ServeAsync(new Replayed(first, requestStream), responseStream, context, sight).ConfigureAwait(false);
+    }
+
+    /// <summary>Whoever may not see a service does not see what stands before it.</summary>
+    private static Func<ServiceInstance, bool>? Seen(AclFilter sees) => sees.WholeCatalog
+        ? null
+        : instance => sees.Instance(instance) && (instance.Proxy is null || sees.Service(instance.Proxy.DestinationServiceName));
+
+    /// <summary>Gives the request that was read here once more, then the rest.</summary>
+    private sealed class Replayed(DeltaRequest first, IAsyncStreamReader<DeltaRequest> rest) : IAsyncStreamReader<DeltaRequest>
+    {
+        private int _reads;
+
+        public DeltaRequest Current => _reads <= 1 ? first : rest.Current;
+
+        public Task<bool> MoveNext(CancellationToken cancellationToken) =>
+            Interlocked.Increment(ref _reads) == 1 ? Task.FromResult(true) : rest.MoveNext(cancellationToken);
+    }
+}

@@ -1,0 +1,41 @@
+using System.Text;
+using System.Text.Json;
+using Konsul.Mesh.Discovery;
+using Konsul.Mesh.Model.Acl;
+using Konsul.Mesh.Server.Http;
+using Konsul.Mesh.Server.Json;
+
+namespace Konsul.Mesh.Server.Features.Proxies;
+
+/// <summary>
+/// <c>/v1/mesh/proxies</c>: which proxies are connected to the servers, and what they have taken. <c>?proxy=ID</c> is about that one, with the version of
+/// each resource that it should have.
+/// </summary>
+/// <param name="discovery">Those of this server.</param>
+/// <param name="elsewhere">The same list of each other server that answers; takes the id, empty for all.</param>
+internal sealed class MeshEndpoints(
+    DiscoveryService discovery, Func<ReadOnlyMemory<byte>, CancellationToken, Task<IReadOnlyList<ReadOnlyMemory<byte>>>> elsewhere) : IEndpoints
+{
+    public IEnumerable<ApiRoute> Routes => [new ApiRoute("/v1/mesh/proxies").Get(RouteRule.Filtered, ProxiesAsync)];
+
+    private async Task ProxiesAsync(ApiContext context)
+    {
+        var only = context.Query.Value("proxy");
+        var lists = await elsewhere(Encoding.UTF8.GetBytes(only), context.Aborted).ConfigureAwait(false);
+        var proxies = lists.Prepend(ConnectedProxyResponse.ToJson(discovery, only)).SelectMany(Elements)
+            .Where(p => Sees(context, p.GetProperty("Node").GetString()!, p.GetProperty("Service").GetString()!, resources: only.Length > 0))
+            .OrderBy(p => p.GetProperty("ProxyID").GetString(), StringComparer.Ordinal);
+        await context.JsonAsync(w => w.WriteList(proxies, static (writer, proxy) => proxy.WriteTo(writer))).ConfigureAwait(false);
+    }
+
+    /// <summary>Resources name other services: they are for those who may read all, or may open that proxy's stream themselves.</summary>
+    private static bool Sees(ApiContext context, string node, string service, bool resources) =>
+        context.Sees.Node(node) && context.Sees.Service(service)
+        && (!resources || context.Sees.WholeCatalog || context.Sees.Note(context.Access.Allows(AclResource.Service, AclAccess.Write, service)));
+
+    private static IEnumerable<JsonElement> Elements(ReadOnlyMemory<byte> list)
+    {
+        var reader = new Utf8JsonReader(list.Span);
+        return JsonElement.ParseValue(ref reader).EnumerateArray();
+    }
+}

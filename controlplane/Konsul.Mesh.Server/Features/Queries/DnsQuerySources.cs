@@ -1,0 +1,50 @@
+using Konsul.Mesh.Dns;
+using Konsul.Mesh.Model;
+using Konsul.Mesh.Model.Acl;
+using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Server.Authorization;
+using Konsul.Mesh.Server.Configuration;
+using Konsul.Mesh.Server.Features.Federation;
+using Konsul.Mesh.State;
+using Konsul.Mesh.State.Queries;
+
+namespace Konsul.Mesh.Server.Features.Queries;
+
+/// <summary>What DNS answers from the catalog, and prepared queries by their names and ids.</summary>
+internal sealed class DnsQuerySources(ServerIdentity identity, IAclResolver acl, AgentTokens tokens, DatacenterLinks links, IRandom random) : CatalogSources
+{
+    /// <summary>That of the server's token for DNS; without one, or when it is no more, what everybody may read.</summary>
+    public override IAclAuthorizer Authorizer => (acl.Find(tokens.Dns) ?? acl.Find(null))?.Authorizer ?? FixedAuthorizer.DenyAll;
+
+    public override DnsQueryResult? Query(StateView view, string name)
+    {
+        try
+        {
+            var asked = new QueryAsked { Datacenter = identity.Datacenter, OwnNode = identity.NodeName, Sees = new AclFilter(AskerOf(view, name)).Instance };
+            return PreparedQueries.Resolve(view, name, asked, random) is { } answer ? Of(answer) : null;
+        }
+        catch (FormatException)
+        {
+            // The template has no meaning for this name.
+            return null;
+        }
+    }
+
+    public override bool IsDatacenter(string name) => links.Directory.Find(name) is not null;
+
+    public override Task<byte[]?> AskAsync(string datacenter, ReadOnlyMemory<byte> query, CancellationToken cancellation) => links.AskNameAsync(datacenter, query, cancellation);
+
+    /// <summary>A query may have a token of its own.</summary>
+    private IAclAuthorizer AskerOf(StateView view, string name) => view.Queries.ByIdOrName(name) is { Token.Length: > 0 } query
+        ? acl.Find(query.Token)?.Authorizer ?? FixedAuthorizer.DenyAll
+        : Authorizer;
+
+    private DnsQueryResult Of(QueryAnswer answer) => new(
+        [.. answer.Instances.Select(i => new DnsEndpoint(i.Node, i.Service, WeightOf(i)))],
+        identity.Datacenter,
+        answer.Query.Dns is { Ttl: var ttl } && ttl > TimeSpan.Zero ? ttl : null,
+        KeepOrder: answer.Query.Service?.Near.Length > 0);
+
+    private static int WeightOf(QueryInstance found) =>
+        found.Checks.Any(c => c.Status == CheckStatus.Warning) ? found.Service.WarningWeight : found.Service.PassingWeight;
+}

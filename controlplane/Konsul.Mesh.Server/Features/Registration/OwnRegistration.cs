@@ -1,0 +1,69 @@
+using System.Collections.Immutable;
+using System.Net;
+using System.Net.Sockets;
+using Konsul.Mesh.Model;
+using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Server.Configuration;
+using Konsul.Mesh.Server.Replication;
+using Konsul.Mesh.State.Commands;
+
+namespace Konsul.Mesh.Server.Features.Registration;
+
+/// <summary>The node that this server is in its own catalog, with the check that says it is alive. Written at every start.</summary>
+internal static class OwnRegistration
+{
+    /// <summary>The id that Consul's clients look for.</summary>
+    public const string SerfHealth = LivenessChecks.NodeCheckId;
+
+    /// <summary>Consul's output text for a live node.</summary>
+    public const string Alive = "Agent alive and reachable";
+
+    /// <summary>The id and the name of the service that every server is, as in Consul.</summary>
+    public const string ServiceName = Names.ServerService;
+
+    /// <param name="state">With its log.</param>
+    /// <param name="identity">This server's.</param>
+    /// <param name="present">The ids of the servers that are there; null where that is not known.</param>
+    /// <param name="cancellationToken">Gives up.</param>
+    public static async Task EnsureAsync(ReplicatedState state, ServerIdentity identity, IReadOnlySet<string>? present, CancellationToken cancellationToken)
+    {
+        var node = new Node
+        {
+            Id = identity.NodeId.ToString("D"),
+            Name = identity.NodeName,
+            Address = identity.Address,
+            Datacenter = identity.Datacenter,
+            Meta = identity.Meta,
+            TaggedAddresses = AddressesOf(identity.Address),
+        };
+        var check = new HealthCheck
+        {
+            Node = identity.NodeName,
+            CheckId = SerfHealth,
+            Name = "Serf Health Status",
+            Status = CheckStatus.Passing,
+            Output = Alive,
+        };
+        var service = new ServiceInstance { Node = identity.NodeName, Id = ServiceName, Name = ServiceName, Port = identity.RaftPort, Meta = Meta(identity) };
+        await state.ProposeAsync(new Register { Node = node, Services = [service], Checks = [check] }, cancellationToken).ConfigureAwait(false);
+
+        // A server of an older program would stop at a command that it does not know: the last one to be replaced writes it.
+        if (!state.View.Catalog.AssignsVirtualAddresses && state.View.Cluster.Servers.All(s => s.Version == identity.Version || present?.Contains(s.Id) == false))
+            await state.ProposeAsync(new AssignVirtualAddresses(), cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Consul's four tags; there is one network here.</summary>
+    private static ImmutableSortedDictionary<string, string> AddressesOf(string host)
+    {
+        var family = !IPAddress.TryParse(host, out var ip) ? null : ip.AddressFamily == AddressFamily.InterNetwork ? "ipv4" : "ipv6";
+        string[] tags = family is null ? ["lan", "wan"] : ["lan", $"lan_{family}", "wan", $"wan_{family}"];
+        return tags.ToImmutableSortedDictionary(tag => tag, _ => host, StringComparer.Ordinal);
+    }
+
+    private static ImmutableSortedDictionary<string, string> Meta(ServerIdentity identity) => ImmutableSortedDictionary.CreateRange(
+        StringComparer.Ordinal,
+        [
+            new KeyValuePair<string, string>("raft_version", "3"), new("serf_protocol_current", "2"), new("serf_protocol_max", "5"), new("serf_protocol_min", "1"),
+            new("version", identity.Version),
+        ]);
+}

@@ -1,0 +1,27 @@
+using System.Collections.Immutable;
+using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Server.Errors;
+using Konsul.Mesh.Server.Json;
+
+namespace Konsul.Mesh.Server.Features.Registration;
+
+/// <summary>From a service as written for the agent to all that it stands for: itself, its sidecar, and the checks of both.</summary>
+internal static class RegistrationTranslator
+{
+    public static (ImmutableArray<ServiceInstance> Services, ImmutableArray<HealthCheck> Checks) Translate(ServiceRequest body, string node)
+    {
+        var service = ServiceTranslator.Translate(body, node);
+        var services = ImmutableArray.Create(service);
+        var checks = CheckTranslator.OfService(service, body.Checks).ToImmutableArray();
+        if (body.Sidecar is { } sidecarBody)
+        {
+            var sidecar = SidecarTranslator.Translate(service, sidecarBody);
+            services = services.Add(sidecar);
+            checks = checks.AddRange(SidecarTranslator.Checks(sidecar, service, sidecarBody));
+        }
+
+        return checks.GroupBy(c => c.CheckId).FirstOrDefault(g => g.Count() > 1) is { } twice
+            ? throw ApiException.BadRequest($"Invalid check: CheckID \"{JsonValues.Shown(twice.Key)}\" is given twice")
+            : (services, checks);
+    }
+}

@@ -1,0 +1,52 @@
+using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.State.Catalog;
+
+namespace Konsul.Mesh.Server.Features.Registration;
+
+/// <summary>Recognizes and indexes the checks of self-registered workloads. Thread-safe.</summary>
+internal sealed class WorkloadChecks
+{
+    /// <summary>Node metadata that marks a node created for a workload, which is removed once it is empty.</summary>
+    public const string NodeMetaKey = "konsul-workload";
+
+    /// <summary>
+    /// The stored TTL of a check whose heartbeats the leader monitors. It is long so that a 0.1.0 server, which sees an ordinary
+    /// TTL check, leaves it alone.
+    /// </summary>
+    public static readonly TimeSpan MonitoredTtl = TimeSpan.FromHours(24);
+
+    private volatile Cached? _cached;
+
+    public static bool IsAppCheck(HealthCheck check) =>
+        check.Type == CheckKind.Ttl
+        && check.CheckId.StartsWith(LivenessChecks.AppCheckPrefix, StringComparison.Ordinal)
+        && check.CheckId.AsSpan(LivenessChecks.AppCheckPrefix.Length).SequenceEqual(check.ServiceId)
+        && check.ServiceId.Length > 0;
+
+    public static bool IsMonitored(HealthCheck check) => check.Definition.Ttl == MonitoredTtl && IsAppCheck(check);
+
+    public static bool IsWorkloadNode(Node? node) => node?.Meta.ContainsKey(NodeMetaKey) == true;
+
+    /// <summary>The app check of a self-registered service; null for any other.</summary>
+    public static HealthCheck? Of(CatalogView catalog, string node, string serviceId) =>
+        catalog.Check(node, LivenessChecks.AppCheckPrefix + serviceId) is { } check && IsAppCheck(check) ? check : null;
+
+    /// <summary>Workload nodes with checks that somebody added and that a server must run.</summary>
+    public IEnumerable<string> NodesToProbe(CatalogView catalog) => Read(catalog).NodesToProbe;
+
+    public IReadOnlyList<HealthCheck> All(CatalogView catalog) => Read(catalog).AppChecks;
+
+    private Cached Read(CatalogView catalog)
+    {
+        if (_cached is { } cached && cached.Index == catalog.ChecksIndex)
+            return cached;
+        List<HealthCheck> checks = [.. catalog.AllChecks.Where(IsAppCheck)];
+        var nodes = checks.Select(c => c.Node).Distinct().Where(n => IsWorkloadNode(catalog.Node(n)) && catalog.Checks(n).Any(NeedsRunner));
+        return _cached = new Cached(catalog.ChecksIndex, checks, [.. nodes]);
+    }
+
+    private static bool NeedsRunner(HealthCheck check) =>
+        check.Type is not ("" or CheckKind.Alias or CheckKind.Sidecar or CheckKind.Maintenance) && !IsAppCheck(check);
+
+    private sealed record Cached(ulong Index, List<HealthCheck> AppChecks, List<string> NodesToProbe);
+}

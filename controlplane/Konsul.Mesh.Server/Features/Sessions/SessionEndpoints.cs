@@ -1,0 +1,94 @@
+using Konsul.Mesh.Model;
+using Konsul.Mesh.Model.Acl;
+using Konsul.Mesh.Model.Sessions;
+using Konsul.Mesh.Server.Errors;
+using Konsul.Mesh.Server.Http;
+using Konsul.Mesh.Server.Http.Blocking;
+using Konsul.Mesh.Server.Json;
+using Konsul.Mesh.Server.Replication;
+using Konsul.Mesh.State;
+using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.Events;
+
+namespace Konsul.Mesh.Server.Features.Sessions;
+
+/// <summary><c>/v1/session/*</c></summary>
+internal sealed class SessionEndpoints(ReplicatedState state, BlockingQueries queries, SessionRenewal renewal, ApiSettings settings) : IEndpoints
+{
+    public IEnumerable<ApiRoute> Routes =>
+    [
+        Route("/v1/session/create").Put(RouteRule.Handler, CreateAsync),
+        Route("/v1/session/destroy/", "Missing session").Put(RouteRule.Handler, DestroyAsync),
+        Route("/v1/session/renew/", "Missing session").Put(RouteRule.Handler, RenewAsync),
+        Route("/v1/session/info/", "Missing session").Get(RouteRule.Filtered, InfoAsync),
+        Route("/v1/session/node/", "Missing node name").Get(RouteRule.Filtered, NodeAsync),
+        Route("/v1/session/list").Get(RouteRule.Filtered, ListAsync),
+    ];
+
+    private static ApiRoute Route(string pattern, string? missing = null) => new(pattern, missing) { Namespaced = true };
+
+    private async Task CreateAsync(ApiContext context)
+    {
+        var bytes = await context.BodyAsync().ConfigureAwait(false);
+        var body = bytes.IsEmpty ? new SessionRequest() : SessionRequest.Shape.Decode(bytes.Span);
+        if (settings.IsElsewhere(body.Datacenter))
+        {
+            await settings.PassOnAsync(context, body.Datacenter).ConfigureAwait(false);
+            return;
+        }
+
+        var session = SessionTranslator.Translate(body, Guid.NewGuid().ToString("D"), context.Namespace, state.NodeName, state.View.Catalog);
+        context.Access.Require(AclResource.Session, AclAccess.Write, session.Node);
+        var result = await state.TryProposeAsync(new CreateSession { Session = session }, context.Aborted).ConfigureAwait(false);
+        if (!result.Success)
+            throw ApiException.Failed(result.Reason);
+        await context.JsonAsync(w =>
+        {
+            w.WriteStartObject();
+            w.WriteString("ID", session.Id);
+            w.WriteEndObject();
+        }).ConfigureAwait(false);
+    }
+
+    private async Task DestroyAsync(ApiContext context)
+    {
+        // Only a session that is there has a node to ask for. Ids are not given twice, so one that is not there stays away.
+        var view = await context.Access.LookAsync(state, context.Aborted).ConfigureAwait(false);
+        if (view.Sessions.Get(context.Namespace, context.Parameter) is { } session)
+            context.Access.Require(AclResource.Session, AclAccess.Write, session.Node);
+        await state.ProposeAsync(new DestroySession { Key = KeyOf(context) }, context.Aborted).ConfigureAwait(false);
+        await context.BoolAsync(true).ConfigureAwait(false);
+    }
+
+    private async Task RenewAsync(ApiContext context)
+    {
+        var view = await queries.ViewAsync(context).ConfigureAwait(false);
+        if (view.Sessions.Get(context.Namespace, context.Parameter) is not { } session)
+            throw ApiException.NotFound($"Session id '{JsonValues.Shown(context.Parameter)}' not found");
+        context.Access.Require(AclResource.Session, AclAccess.Write, session.Node);
+        await renewal.RenewAsync(KeyOf(context), context.Aborted).ConfigureAwait(false);
+        context.SetReadHeaders(session.ModifyIndex);
+        await context.JsonAsync(w => w.WriteList([session], SessionResponse.Write)).ConfigureAwait(false);
+    }
+
+    private Task InfoAsync(ApiContext context) => ReadAsync(context, Topic.Session(KeyOf(context)), view =>
+    {
+        var found = view.Sessions.Get(context.Namespace, context.Parameter) is { } session && context.Sees.Session(session) ? session : null;
+        return new BlockingResult<List<Session>>(found?.ModifyIndex ?? view.Sessions.Index, found is null ? [] : [found], Missing: found is null);
+    });
+
+    private Task NodeAsync(ApiContext context) => ReadAsync(context, Topic.SessionsOn(context.Parameter), view =>
+        new BlockingResult<List<Session>>(view.Sessions.Index, [.. view.Sessions.OnNode(context.Namespace, context.Parameter).Where(context.Sees.Session)]));
+
+    private Task ListAsync(ApiContext context) => ReadAsync(context, Topic.Sessions, view =>
+        new BlockingResult<List<Session>>(view.Sessions.Index, [.. view.Sessions.List(context.Namespace).Where(context.Sees.Session)]));
+
+    private async Task ReadAsync(ApiContext context, Topic topic, Func<StateView, BlockingResult<List<Session>>> read)
+    {
+        var sessions = await queries.ReadAsync(context, [topic], read).ConfigureAwait(false);
+        await FilteredResponse.ListAsync(context, sessions, SessionResponse.Write).ConfigureAwait(false);
+    }
+
+    /// <summary>A session's id holds no character that a namespace's mark could be; what does is no session's.</summary>
+    private static string KeyOf(ApiContext context) => NamespacedKey.Of(context.Namespace, context.Parameter);
+}

@@ -1,0 +1,55 @@
+using Konsul.Mesh.Server.Authorization;
+using Konsul.Mesh.Server.Errors;
+using Konsul.Mesh.Server.Features.Registration;
+using Konsul.Mesh.Server.Http;
+using Konsul.Mesh.Server.Http.Blocking;
+using Konsul.Mesh.Server.Replication;
+using Konsul.Mesh.State;
+using Konsul.Mesh.State.Commands;
+using Microsoft.AspNetCore.Http;
+
+namespace Konsul.Mesh.Server.Features.Transactions;
+
+/// <summary><c>/v1/txn</c>: up to 128 operations, all or none. One that only reads is answered from the state and needs no place in the log.</summary>
+internal sealed class TxnEndpoints(ReplicatedState state, BlockingQueries queries, ApiSettings settings) : IEndpoints
+{
+    private const int MaxBody = 512 * 1024;
+
+    public IEnumerable<ApiRoute> Routes =>
+    [
+        new ApiRoute("/v1/txn") { MaxBody = MaxBody, Namespaced = true }.Put(RouteRule.Handler, RunAsync),
+    ];
+
+    private async Task RunAsync(ApiContext context)
+    {
+        var body = await context.BodyAsync().ConfigureAwait(false);
+        var bodies = TransactionRequest.Shape.DecodeList(body.Span, Transaction.MaxOperations, TooMany);
+        var transaction = new Transaction { Operations = [.. bodies.Select(b => TxnTranslator.Translate(b, context.Namespace, settings.Datacenter))] };
+        var view = await context.Access.LookAsync(state, context.Aborted).ConfigureAwait(false);
+        var refusals = TransactionPermissions.Refusals(context.Access, view.Catalog, transaction);
+        if (!refusals.IsEmpty)
+        {
+            await context.JsonAsync(w => TransactionResponse.Write(w, null, refusals), StatusCodes.Status409Conflict).ConfigureAwait(false);
+            return;
+        }
+
+        var result = transaction.Operations.All(o => o.IsRead)
+            ? await ReadAsync(context, transaction).ConfigureAwait(false)
+            : await state.TryProposeAsync(Tombstones.Add(view.Catalog, transaction), context.Aborted).ConfigureAwait(false);
+        if (!result.Success && result.Errors.IsEmpty)
+            throw ApiException.Failed(result.Reason);
+        var seen = result.Results.Where(r => TransactionPermissions.Sees(context.Sees, r)).ToList();
+        await context.JsonAsync(
+            w => TransactionResponse.Write(w, seen, result.Errors), result.Success ? StatusCodes.Status200OK : StatusCodes.Status409Conflict).ConfigureAwait(false);
+    }
+
+    private async Task<ApplyResult> ReadAsync(ApiContext context, Transaction transaction)
+    {
+        var view = await queries.ViewAsync(context).ConfigureAwait(false);
+        context.SetReadHeaders(view.Index);
+        return StateStore.Read(view, transaction);
+    }
+
+    private static ApiException TooMany(int count) => new(
+        StatusCodes.Status413PayloadTooLarge, $"Transaction contains too many operations ({count} > {Transaction.MaxOperations})");
+}

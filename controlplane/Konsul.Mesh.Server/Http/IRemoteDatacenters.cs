@@ -1,0 +1,19 @@
+using Microsoft.AspNetCore.Http;
+
+namespace Konsul.Mesh.Server.Http;
+
+/// <summary>What request handling needs from federation.</summary>
+internal interface IRemoteDatacenters
+{
+    /// <summary>The primary datacenter's name; null when it is the local one.</summary>
+    string? PrimaryName { get; }
+
+    /// <summary>All known datacenters: the local one, then the others by round-trip time.</summary>
+    IEnumerable<string> Names { get; }
+
+    /// <summary>Forwards the request to a server of <paramref name="datacenter"/> and streams its response back.</summary>
+    Task ForwardAsync(ApiContext context, string datacenter);
+
+    /// <summary>The datacenter of the calling server, by its client certificate; null for any other caller.</summary>
+    string? ServerOf(HttpContext http);
+}

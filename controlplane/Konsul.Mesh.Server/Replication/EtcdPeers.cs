@@ -1,0 +1,65 @@
+using System.Globalization;
+using Konsul.Mesh.Etcd;
+using Konsul.Mesh.Server.Errors;
+
+namespace Konsul.Mesh.Server.Replication;
+
+/// <summary>Servers on etcd: their leases say who is alive, and they call each other's gRPC port over mutual TLS.</summary>
+/// <param name="state">Has the servers' addresses.</param>
+/// <param name="etcd">Has their leases.</param>
+/// <param name="send">Sends a request with this server's certificate, to a server of this datacenter only.</param>
+/// <param name="time">The clock.</param>
+internal sealed class EtcdPeers(
+    ReplicatedState state, EtcdLog etcd, Func<HttpRequestMessage, CancellationToken, Task<HttpResponseMessage>> send, TimeProvider time)
+    : IServerPeers
+{
+    public const string Path = "/v1/internal/peer/";
+
+    private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(2);
+
+    private volatile IReadOnlySet<string>? _present;
+
+    public bool ServeWhileUnreachable => true;
+
+    /// <summary>As of the last call, which the leader makes every second. The lease's TTL replaces <paramref name="within"/>.</summary>
+    public IReadOnlySet<string> Alive(TimeSpan within) => _present ?? state.View.Cluster.Servers.Select(s => s.Name).ToHashSet();
+
+    public async Task<IReadOnlyList<(string Server, ReadOnlyMemory<byte> Response)>> CallEachAsync(
+        ushort kind, ReadOnlyMemory<byte> body, CancellationToken cancellationToken)
+    {
+        try
+        {
+            _present = await etcd.PresentAsync(cancellationToken).ConfigureAwait(false);
+        }
+        catch (TimeoutException)
+        {
+            _present = null;
+        }
+        catch (Exception) when (cancellationToken.IsCancellationRequested)
+        {
+            throw new OperationCanceledException(cancellationToken);
+        }
+
+        var alive = Alive(default);
+        return await Task.WhenAll(state.View.Cluster.Servers.Where(s => s.Name != state.NodeName && alive.Contains(s.Name)).Select(async s =>
+            (s.Name, await CallAsync(s.GrpcAddress, kind, body, cancellationToken).ConfigureAwait(false)))).ConfigureAwait(false);
+    }
+
+    private async Task<ReadOnlyMemory<byte>> CallAsync(string address, ushort kind, ReadOnlyMemory<byte> body, CancellationToken cancellation)
+    {
+        using var timeout = new CancellationTokenSource(CallTimeout, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellation);
+        try
+        {
+            var url = string.Create(CultureInfo.InvariantCulture, $"https://{address}{Path}{kind}?body={Convert.ToHexString(body.Span)}");
+            using var request = new HttpRequestMessage(HttpMethod.Get, url);
+            using var response = await send(request, either.Token).ConfigureAwait(false);
+            return await response.EnsureSuccessStatusCode().Content.ReadAsByteArrayAsync(either.Token).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is HttpRequestException or IOException or OperationCanceledException or ApiException or UriFormatException)
+        {
+            cancellation.ThrowIfCancellationRequested();
+            return default;
+        }
+    }
+}

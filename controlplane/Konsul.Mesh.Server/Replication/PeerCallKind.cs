@@ -1,0 +1,25 @@
+using Konsul.Mesh.Raft.Host.Cluster;
+
+namespace Konsul.Mesh.Server.Replication;
+
+/// <summary>The RPCs between servers, other than consensus. The numbers are part of the wire protocol.</summary>
+internal static class PeerCallKind
+{
+    /// <summary>Fetches the key-encryption key that the CA's key is sealed under.</summary>
+    public const ushort GetKeyEncryptionKey = ClusterNode.FirstHostKind;
+
+    /// <summary>Lists a server's connected proxies as JSON; the body names one proxy, or is empty for all.</summary>
+    public const ushort ListProxies = ClusterNode.FirstHostKind + 1;
+
+    /// <summary>Reports which CA roots a server and its proxies have acknowledged.</summary>
+    public const ushort GetTrustReport = ClusterNode.FirstHostKind + 2;
+
+    /// <summary>Renews a session on the leader.</summary>
+    public const ushort RenewSession = ClusterNode.FirstHostKind + 3;
+
+    /// <summary>Lists only the IDs of connected proxies; the leader polls it every second.</summary>
+    public const ushort ListConnected = ClusterNode.FirstHostKind + 4;
+
+    /// <summary>Resets a TTL check's timer on the server that runs it.</summary>
+    public const ushort UpdateTtl = ClusterNode.FirstHostKind + 5;
+}

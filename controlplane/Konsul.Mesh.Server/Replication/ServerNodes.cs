@@ -1,0 +1,18 @@
+using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.State.Catalog;
+
+namespace Konsul.Mesh.Server.Replication;
+
+/// <summary>The nodes of one kind, such as those of servers. Looked for only when a node has changed: there may be very many that are none.</summary>
+internal sealed class ServerNodes(Func<Node, bool> matches)
+{
+    private IReadOnlyList<string> _names = [];
+    private ulong _index;
+
+    public IReadOnlyList<string> In(CatalogView catalog)
+    {
+        if (catalog.NodesIndex != _index)
+            (_names, _index) = ([.. catalog.Nodes.Where(matches).Select(n => n.Name)], catalog.NodesIndex);
+        return _names;
+    }
+}

@@ -1,0 +1,125 @@
+using System.Collections.Immutable;
+using Konsul.Mesh.Raft.Host;
+using Konsul.Mesh.Raft.Host.Audit;
+using Konsul.Mesh.Telemetry.Families;
+using Microsoft.Extensions.Logging;
+
+namespace Konsul.Mesh.Server.Replication;
+
+/// <summary>
+/// Compares this server's state with the others' every few seconds. Whose state differs from what a majority has at the same index has gone wrong
+/// and cannot go on: it takes itself out of service, for good. Where no majority agrees it is said, and an operator has to decide.
+/// </summary>
+internal sealed class StateAudit : IAsyncDisposable
+{
+    /// <summary>Between two looks; etcd is asked less often, for every look is a write there.</summary>
+    public static readonly TimeSpan Every = TimeSpan.FromSeconds(2);
+
+    public static readonly TimeSpan EveryInEtcd = TimeSpan.FromSeconds(10);
+
+    private readonly CancellationTokenSource _stopping = new();
+    private readonly IAuditedLog _log;
+    private readonly string _dataDirectory;
+    private readonly Action _withdraw;
+    private readonly TimeSpan _every;
+    private readonly TimeProvider _time;
+    private readonly ILogger _logger;
+    private readonly IDisposable _observed;
+    private Task _loop = Task.CompletedTask;
+    private volatile DivergenceVerdict _verdict = DivergenceVerdict.Unknown;
+
+    /// <param name="log">Whose state.</param>
+    /// <param name="dataDirectory">Where a fence is left for the next start.</param>
+    /// <param name="withdraw">Called when this server's own state is wrong: from then on nothing of it may be served.</param>
+    /// <param name="every">Between two looks.</param>
+    /// <param name="metrics">Show the verdict.</param>
+    /// <param name="time">The clock.</param>
+    /// <param name="logger">Tells of what differs.</param>
+    public StateAudit(
+        IAuditedLog log, string dataDirectory, Action withdraw, TimeSpan every, LogMetrics metrics, TimeProvider time, ILogger<StateAudit> logger)
+    {
+        (_log, _dataDirectory, _withdraw, _every, _time, _logger) = (log, dataDirectory, withdraw, every, time, logger);
+        _observed = metrics.ObserveAudit(() => (_verdict.Agreed, _verdict.Diverged.Count, _verdict.Disputed.Count));
+    }
+
+    /// <summary>Servers that must not be believed, by id; on an own server as much as on others.</summary>
+    public ImmutableSortedSet<string> Distrusted => _verdict.Diverged.Union(_verdict.Disputed);
+
+    public void Start() => _loop = Task.Run(RunAsync);
+
+    public async ValueTask DisposeAsync()
+    {
+        _observed.Dispose();
+        await _stopping.CancelAsync().ConfigureAwait(false);
+        await _loop.ConfigureAwait(false);
+        _stopping.Dispose();
+    }
+
+    /// <summary>Looks as soon as it starts: the first look is long, for its code is new, and later clients may wait for this server to lead.</summary>
+    private async Task RunAsync()
+    {
+        while (!_stopping.IsCancellationRequested)
+        {
+            try
+            {
+                await LookAsync().ConfigureAwait(false);
+            }
+            catch (Exception e) when (_stopping.IsCancellationRequested || e is LogStoppedException)
+            {
+                // The server ends.
+                return;
+            }
+            catch (Exception e)
+            {
+                // One look that fails must not be the last one.
+                _logger.LogError(e, "The states of the servers could not be compared");
+            }
+
+            await Task.Delay(_every, _time, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private async Task LookAsync()
+    {
+        var own = await _log.ReportAsync(_stopping.Token).ConfigureAwait(false);
+        var others = await _log.ExchangeAsync(own, _stopping.Token).ConfigureAwait(false);
+        var verdict = DivergenceJudge.Judge([own, .. others], own.Form, _log.Voters);
+        Tell(verdict);
+        _verdict = Remembered(verdict);
+        if (verdict.Diverged.Contains(own.Server))
+            await FenceAsync(own.Server, verdict.Agreed).ConfigureAwait(false);
+    }
+
+    /// <summary>One that was found wrong and says nothing any more is still wrong, until it is seen to be right or belongs no more.</summary>
+    private DivergenceVerdict Remembered(DivergenceVerdict verdict) =>
+        verdict with { Diverged = [.. _verdict.Diverged.Where(_log.IsMember).Except(verdict.Equal).Union(verdict.Diverged)] };
+
+    private void Tell(DivergenceVerdict verdict)
+    {
+        var before = _verdict;
+        foreach (var server in verdict.Diverged.Except(before.Diverged))
+            _logger.LogCritical("The state of server {Server} differs from the majority's at entry {Index} or before: it is wrong", server, verdict.Agreed);
+        if (!verdict.Disputed.IsEmpty && !verdict.Disputed.SetEquals(before.Disputed))
+            _logger.LogCritical("The states of servers {Servers} differ at the same entry, and no majority tells which is right", string.Join(", ", verdict.Disputed));
+    }
+
+    /// <summary>Clients get nothing from here any more. The other servers must see the difference for themselves, to raise the alarm, so they get the
+    /// time of a look and a half.</summary>
+    private async Task FenceAsync(string server, ulong index)
+    {
+        _withdraw();
+        await Task.Delay(1.5 * _every, _time, _stopping.Token).ConfigureAwait(false);
+        var reason = $"Server {server} is fenced: its state differs from the majority's at entry {index} or before, so it serves nothing any more."
+            + $" Remove {_dataDirectory} and start it again; it then joins as a new server with the majority's state.";
+        try
+        {
+            FenceFile.Write(_dataDirectory, reason);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            _logger.LogError("That could not be written down for the next start: {Reason}", e.Message);
+        }
+
+        _log.Fence(reason);
+    }
+}

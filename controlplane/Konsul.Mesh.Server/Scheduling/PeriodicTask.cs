@@ -1,0 +1,56 @@
+using Konsul.Mesh.Server.Errors;
+using Microsoft.Extensions.Logging;
+
+namespace Konsul.Mesh.Server.Scheduling;
+
+/// <summary>Does something again and again until it is disposed. A round that fails is not the last one, and the same failure is told once.</summary>
+/// <param name="what">What cannot be done then, for the log.</param>
+/// <param name="round">Must end when it is cancelled.</param>
+/// <param name="pause">Between two rounds; after one that failed at least a second.</param>
+/// <param name="time">The clock.</param>
+/// <param name="log">Gets failures.</param>
+internal sealed class PeriodicTask(string what, Func<CancellationToken, Task> round, TimeSpan pause, TimeProvider time, ILogger log) : IAsyncDisposable
+{
+    private static readonly TimeSpan AfterFailure = TimeSpan.FromSeconds(1);
+    private readonly CancellationTokenSource _stopping = new();
+    private Task _loop = Task.CompletedTask;
+    private string _told = "";
+
+    public void Start() => _loop = Task.Run(RunAsync);
+
+    public async ValueTask DisposeAsync()
+    {
+        await _stopping.CancelAsync().ConfigureAwait(false);
+        await _loop.ConfigureAwait(false);
+        _stopping.Dispose();
+    }
+
+    private async Task RunAsync()
+    {
+        while (!_stopping.IsCancellationRequested)
+        {
+            try
+            {
+                await round(_stopping.Token).ConfigureAwait(false);
+                _told = "";
+            }
+            catch (Exception e)
+            {
+                Tell(e);
+            }
+
+            await Task.Delay(_told.Length > 0 && pause < AfterFailure ? AfterFailure : pause, time, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private void Tell(Exception e)
+    {
+        if (_stopping.IsCancellationRequested || _told == e.Message)
+            return;
+        _told = e.Message;
+        if (e is ApiException or DecodeException or HttpRequestException or IOException or InvalidDataException or OperationCanceledException)
+            log.LogWarning("{What}, it is tried again: {Reason}", what, e.Message);
+        else
+            log.LogError(e, "{What}, it is tried again", what);
+    }
+}

@@ -1,0 +1,59 @@
+using Konsul.Mesh.Server.Features.Login;
+using Konsul.Mesh.TestKit;
+
+namespace Konsul.Mesh.Server.Tests.Features.Login;
+
+public sealed class JwtVerifierTests : IDisposable
+{
+    private const string Claims = """{"iss":"issuer","aud":["other","konsul"],"exp":1000,"sub":"alice","team":{"name":"shop"},"groups":["dev","ops"]}""";
+    private static readonly DateTimeOffset Now = DateTimeOffset.UnixEpoch.AddSeconds(900);
+    private readonly TestJwt _jwt = new();
+
+    public void Dispose() => _jwt.Dispose();
+
+    [Theory]
+    [InlineData("RS256")]
+    [InlineData("PS384")]
+    [InlineData("ES256")]
+    public void Verify_SignedByAKeyOfTheMethod_SaysWhoItIs(string algorithm) => Assert.Equal(
+        """{"value":{"team":"shop","user":"alice"},"list":{"groups":["dev","ops"]}}""",
+        JwtVerifier.Verify(_jwt.Sign(algorithm, Claims), JwtConfig.Parse(_jwt.Config()), Now).ToJsonString());
+
+    [Theory]
+    [InlineData("none", Claims, "not signed by a key")]
+    [InlineData("HS256", Claims, "not signed by a key")]
+    [InlineData("RS256", """{"iss":"other","aud":"konsul","exp":1000}""", "issuer")]
+    [InlineData("RS256", """{"iss":"issuer","aud":"other","exp":1000}""", "audience")]
+    [InlineData("RS256", """{"iss":"issuer","exp":1000}""", "audience")]
+    [InlineData("RS256", """{"iss":"issuer","aud":"konsul"}""", "expired")]
+    [InlineData("RS256", """{"iss":"issuer","aud":"konsul","exp":840}""", "expired")]
+    [InlineData("RS256", """{"iss":"issuer","aud":"konsul","exp":9999,"nbf":961}""", "not valid yet")]
+    [InlineData("RS256", "[]", "not a signed JWT")]
+    [InlineData("RS256", "x", "not a signed JWT")]
+    public void Verify_NotGood_IsRefusedWithTheReason(string algorithm, string claims, string part) => Assert.Contains(
+        part,
+        Assert.Throws<LoginRefusedException>(() => JwtVerifier.Verify(_jwt.Sign(algorithm, claims), JwtConfig.Parse(_jwt.Config()), Now)).Message,
+        StringComparison.Ordinal);
+
+    [Fact]
+    public void Verify_ChangedAfterSigning_IsRefused()
+    {
+        var (good, other) = (_jwt.Sign("RS256", Claims).Split('.'), _jwt.Sign("RS256", Claims.Replace("alice", "admin", StringComparison.Ordinal)).Split('.'));
+
+        foreach (var token in new[] { $"{good[0]}.{other[1]}.{good[2]}", $"{good[0]}.{good[1]}", "", "a.b.c", new string('a', 100_000) })
+            Assert.Throws<LoginRefusedException>(() => JwtVerifier.Verify(token, JwtConfig.Parse(_jwt.Config()), Now));
+    }
+
+    [Fact]
+    public void Verify_AlgorithmThatIsNotListed_IsRefused() => Assert.Throws<LoginRefusedException>(
+        () => JwtVerifier.Verify(_jwt.Sign("ES256", Claims), JwtConfig.Parse(_jwt.Config(",\"JWTSupportedAlgs\":[\"RS256\"]")), Now));
+
+    [Theory]
+    [InlineData("{}")]
+    [InlineData("""{"JWTValidationPubKeys":["x"]}""")]
+    [InlineData("""{"JWKS":"{}"}""")]
+    [InlineData("""{"JWKS":"[]"}""")]
+    [InlineData("""{"JWKS":{"keys":[{"kty":"EC","crv":"P-1","x":"","y":""}]}}""")]
+    [InlineData("""{"JWKSURL":"https://example.com"}""")]
+    public void Parse_ConfigWithoutAKeyThatCanBeRead_IsRefused(string config) => Assert.Throws<FormatException>(() => JwtConfig.Parse(config));
+}

@@ -1,0 +1,58 @@
+using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.Sessions;
+using Konsul.Mesh.Raft.Host;
+using Konsul.Mesh.Server.Features.Sessions;
+using Konsul.Mesh.Server.Replication;
+using Konsul.Mesh.State;
+using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.Telemetry.Families;
+using Konsul.Mesh.Telemetry.Metrics;
+using Konsul.Mesh.TestKit;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace Konsul.Mesh.Server.Tests.Features.Sessions;
+
+public sealed class DeadlineServiceTests
+{
+    /// <summary>The log tells on the loop that also sends heartbeats and writes: with many sessions a new leader kept its clients waiting.</summary>
+    [Fact]
+    public async Task NewLeader_TimesTakeLongToBegin_TheLogIsNotHeldUp()
+    {
+        var time = new SlowClock();
+        var log = new ToldLog();
+        var state = StateWithASession(time);
+        state.Attach(log, null);
+        await using var deadlines = new DeadlineService(state, time, NullLogger<DeadlineService>.Instance);
+        deadlines.Start();
+        Assert.Equal(0, deadlines.Armed);
+
+        time.Runs.Reset();
+        await Task.Run(() => log.Tell(LogRole.Leader), TestContext.Current.CancellationToken)
+            .WaitAsync(Eventually.DefaultTimeout, TestContext.Current.CancellationToken);
+        time.Runs.Set();
+
+        await Eventually.HoldsAsync("the session's time is measured", () => Task.FromResult(deadlines.Armed == 1));
+        log.Tell(LogRole.Follower);
+        await Eventually.HoldsAsync("nothing is measured any more", () => Task.FromResult(deadlines.Armed == 0));
+    }
+
+    private static ReplicatedState StateWithASession(TimeProvider time)
+    {
+        var store = new StateStore();
+        store.Apply(1, CommandCodec.Encode(new Register { Node = new Node { Name = "n", Address = "10.0.0.1" } }));
+        store.Apply(2, CommandCodec.Encode(new CreateSession { Session = new Session { Id = "s", Node = "n", Ttl = TimeSpan.FromMinutes(1) } }));
+        return new ReplicatedState(store, "n", new MeshMetrics(new MetricRegistry(time, new MetricRegistryOptions())).Log, time);
+    }
+
+    /// <summary>Whoever asks it the time waits until it runs.</summary>
+    private sealed class SlowClock : TimeProvider
+    {
+        public ManualResetEventSlim Runs { get; } = new(true);
+
+        public override long GetTimestamp()
+        {
+            Runs.Wait();
+            return base.GetTimestamp();
+        }
+    }
+}

@@ -1,0 +1,79 @@
+using System.Text;
+using Konsul.Mesh.Server.Errors;
+using Konsul.Mesh.Server.Http;
+using Konsul.Mesh.Server.Http.Blocking;
+using Microsoft.AspNetCore.Http;
+
+namespace Konsul.Mesh.Server.Tests.Http.Blocking;
+
+public sealed class ResponseCacheTests
+{
+    private static readonly ApiRoute Route = new("/v1/health/service/");
+    private readonly ResponseCache _answers = new();
+    private int _written;
+
+    [Fact]
+    public void Get_SameQuestionAndIndex_IsWrittenOnce()
+    {
+        var first = Get("web", "passing&index=7&wait=5s", 8);
+        var second = Get("web", "index=8&passing", 8);
+
+        Assert.Equal((1, "1"), (_written, second));
+        Assert.Equal(first, second);
+    }
+
+    [Fact]
+    public void Get_OtherIndexOrQuestion_IsWrittenAnew()
+    {
+        Get("web", "", 8);
+
+        Assert.Equal("2", Get("web", "", 9));
+        Assert.Equal("3", Get("web", "passing", 9));
+        Assert.Equal("4", Get("api", "", 9));
+        Assert.Equal("5", Get("web", "tag=a", 9));
+        Assert.Equal("2", Get("web", "", 9));
+    }
+
+    [Fact]
+    public void Get_ByNearness_IsNotKept()
+    {
+        Get("web", "near=x", 8);
+
+        Assert.Equal("2", Get("web", "near=x", 8));
+    }
+
+    [Fact]
+    public void Get_RefusedWhileWritten_LeavesNothing()
+    {
+        var context = Context("web", "filter=x");
+
+        Assert.Throws<ApiException>(() => _answers.Get(context, _answers.PlaceOf(context), 8, () => throw ApiException.BadRequest("no")));
+        Assert.Equal("1", Get("web", "filter=x", 8));
+    }
+
+    /// <summary>Who waited while everything was forgotten gets an answer that was written for them.</summary>
+    [Fact]
+    public void Get_PlaceForgottenMeanwhile_IsWrittenAnew()
+    {
+        var context = Context("web", "");
+        var place = _answers.PlaceOf(context);
+        Get("web", "", 8);
+        for (var i = 0; i < 5000; i++)
+            _answers.PlaceOf(Context("other", $"tag={i}"));
+
+        Assert.Equal("2", Get("web", "", 8));
+        Assert.Equal("3", Text(_answers.Get(context, place, 8, Write)));
+    }
+
+    private string Get(string parameter, string query, ulong index)
+    {
+        var context = Context(parameter, query);
+        return Text(_answers.Get(context, _answers.PlaceOf(context), index, Write));
+    }
+
+    private ReadOnlyMemory<byte> Write() => Encoding.UTF8.GetBytes($"{++_written}");
+
+    private static string Text(ReadOnlyMemory<byte> answer) => Encoding.UTF8.GetString(answer.Span);
+
+    private static ApiContext Context(string parameter, string query) => new(new DefaultHttpContext(), Route, parameter, QueryParameters.Parse(query));
+}

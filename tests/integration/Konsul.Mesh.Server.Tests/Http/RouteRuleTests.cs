@@ -1,0 +1,154 @@
+using System.Net;
+using Konsul.Mesh.Server.Http;
+using Konsul.Mesh.Server.Tests.Features.Acl;
+
+namespace Konsul.Mesh.Server.Tests.Http;
+
+/// <summary>Every method of every route, asked with every kind of token. A new route is in here by itself; a handler that asks itself needs a case.</summary>
+public sealed class RouteRuleTests(AclServer acl) : IClassFixture<AclServer>
+{
+    /// <summary>Would take the server down.</summary>
+    private static readonly string[] Deadly = ["PUT /v1/agent/leave"];
+
+    private readonly List<string> _wrong = [];
+
+    private IEnumerable<(string Name, string Method, ApiRoute Route, RouteRule Rule)> Methods =>
+        from route in acl.Server.Server.Api.Routes
+        from method in route.Methods
+        orderby route.Pattern, method.Key
+        select ($"{method.Key} {route.Pattern}", method.Key, route, method.Value.Rule);
+
+    private IEnumerable<(string Name, string Method, ApiRoute Route, AclCase Case)> Guarded =>
+        from m in Methods
+        where m.Rule.Kind is RouteRuleKind.Stated or RouteRuleKind.Handler
+        select (m.Name, m.Method, m.Route, m.Rule.Kind == RouteRuleKind.Stated ? AclCase.Of(m.Route, m.Rule) : AclCase.OfHandlers[m.Name]);
+
+    [Fact]
+    public void Routes_AskedByTheirHandler_HaveACase() => Assert.Equal(
+        Methods.Where(m => m.Rule.Kind == RouteRuleKind.Handler).Select(m => m.Name).Order(StringComparer.Ordinal), AclCase.OfHandlers.Keys.Order(StringComparer.Ordinal));
+
+    /// <summary>What asks for no permission is a decision, so it is written down twice.</summary>
+    [Fact]
+    public void Routes_WithoutAPermission_AreTheseAlone()
+    {
+        Assert.Equal(
+            [
+                "GET /", "GET /health", "GET /health/live", "GET /health/ready", "GET /metrics", "GET /v1/agent/connect/ca/roots", "GET /v1/catalog/datacenters",
+                "GET /v1/connect/ca/roots", "GET /v1/status/leader", "GET /v1/status/peers", "POST /v1/acl/login", "POST /v1/internal/federation/trust", "PUT /v1/acl/bootstrap",
+            ],
+            Methods.Where(m => m.Rule.Kind == RouteRuleKind.Open).Select(m => m.Name).Order(StringComparer.Ordinal));
+        Assert.Equal(
+            ["GET /v1/internal/federation/endpoints/", "GET /v1/internal/federation/records", "GET /v1/internal/peer/", "POST /v1/internal/federation/dns", "POST /v1/internal/federation/greet"],
+            Methods.Where(m => m.Rule.Kind == RouteRuleKind.Server).Select(m => m.Name).Order(StringComparer.Ordinal));
+        Assert.Equal(
+            ["GET /v1/acl/token/self", "POST /v1/acl/logout", "POST /v1/internal/acl/authorize"],
+            Methods.Where(m => m.Rule.Kind == RouteRuleKind.Own).Select(m => m.Name).Order(StringComparer.Ordinal));
+    }
+
+    [Fact]
+    public async Task Send_NoTokenOrOneForOtherNames_IsRefused()
+    {
+        var other = await acl.TokenAsync(string.Concat(
+            new[] { "agent", "event", "key", "node", "query", "service", "session" }.Select(r => $$"""{{r}}_prefix "mark" { policy = "deny" } {{r}}_prefix "other" { policy = "write" } """)));
+        var known = await acl.PrepareAsync();
+        foreach (var (name, method, route, wanted) in Guarded)
+        {
+            Expect(name, "no token", wanted.Refusal, await AskAsync(null, method, route, wanted, known), "anonymous token lacks permission", route);
+            Expect(name, "another name's token", wanted.Refusal, await AskAsync(other, method, route, wanted, known), "lacks permission", route);
+        }
+
+        Assert.True(_wrong.Count == 0, string.Join('\n', _wrong));
+    }
+
+    [Fact]
+    public async Task Send_ReadOnlyToken_ReadsAndWritesNothing()
+    {
+        var reader = await acl.TokenAsync(string.Concat(
+            new[] { "agent", "event", "key", "node", "query", "service", "session" }.Select(r => $$"""{{r}}_prefix "" { policy = "read" } """)) + "operator = \"read\" acl = \"read\"");
+        var known = await acl.PrepareAsync();
+        foreach (var (name, method, route, wanted) in Guarded)
+        {
+            var reply = await AskAsync(reader, method, route, wanted, known);
+            if (wanted.Writes)
+                Expect(name, "a read-only token", wanted.Refusal, reply, "lacks permission", route);
+            else if (IsRefusal(reply))
+                _wrong.Add($"{name} refuses a read-only token: {reply.Text}");
+        }
+
+        Assert.True(_wrong.Count == 0, string.Join('\n', _wrong));
+    }
+
+    [Fact]
+    public async Task Send_JustEnough_OrManagement_IsLetThrough()
+    {
+        var (tokens, known) = (new Dictionary<string, string>(StringComparer.Ordinal), await acl.PrepareAsync());
+        foreach (var (name, method, route, wanted) in Guarded.Where(g => !Deadly.Contains(g.Name)))
+        {
+            if (!tokens.ContainsKey(wanted.Rules))
+                tokens[wanted.Rules] = await acl.TokenAsync(wanted.Rules);
+            foreach (var token in new[] { tokens[wanted.Rules], AclServer.Root })
+            {
+                var reply = await AskAsync(token, method, route, wanted, known);
+                if (wanted.Writes)
+                    known = await acl.PrepareAsync();
+                if (IsRefusal(reply))
+                    _wrong.Add($"{name} refuses {(token == AclServer.Root ? "the management token" : wanted.Rules)}: {(int)reply.Status} {reply.Text}");
+            }
+        }
+
+        Assert.True(_wrong.Count == 0, string.Join('\n', _wrong));
+    }
+
+    [Fact]
+    public async Task Send_UnknownToken_IsNotFoundEverywhere()
+    {
+        var known = await acl.PrepareAsync();
+        foreach (var (name, method, route, rule) in Methods.Where(m => m.Rule.Kind is not (RouteRuleKind.Open or RouteRuleKind.Server)))
+        {
+            var wanted = rule.Kind == RouteRuleKind.Handler ? AclCase.OfHandlers[name] : new AclCase(route.IsPrefix ? AclServer.Marked : "", "");
+            var reply = await AskAsync("ffffffff-0000-0000-0000-000000000000", method, route, wanted, known);
+            var (status, text) = route.Around is null ? (403, "ACL not found") : (401, "invalid auth token");
+            if ((int)reply.Status != status || !reply.Text.Contains(text, StringComparison.Ordinal))
+                _wrong.Add($"{name}: {(int)reply.Status} {reply.Text}");
+        }
+
+        Assert.True(_wrong.Count == 0, string.Join('\n', _wrong));
+    }
+
+    [Fact]
+    public async Task Get_FilteredList_HoldsNothingOfOthers()
+    {
+        var other = await acl.TokenAsync("""service "other" { policy = "write" } key "other" { policy = "write" }""");
+        foreach (var (name, method, route, _) in Methods.Where(m => m.Rule.Kind == RouteRuleKind.Filtered))
+        {
+            var wanted = new AclCase(route.Pattern.EndsWith("/state/", StringComparison.Ordinal) ? "any" : route.IsPrefix ? AclServer.Marked : "", "");
+            var (nobody, stranger, root) = (
+                await AskAsync(null, method, route, wanted, null), await AskAsync(other, method, route, wanted, null), await AskAsync(AclServer.Root, method, route, wanted, null));
+            if ((nobody.Status, stranger.Status, root.Status) != (HttpStatusCode.OK, HttpStatusCode.OK, HttpStatusCode.OK))
+                _wrong.Add($"{name}: {nobody.Status}, {stranger.Status}, {root.Status}: {nobody.Text}");
+            if (nobody.Text.Contains("marked", StringComparison.Ordinal) || stranger.Text.Contains("marked", StringComparison.Ordinal))
+                _wrong.Add($"{name} tells: {nobody.Text} or {stranger.Text}");
+            const string Header = "X-Consul-Results-Filtered-By-ACLs";
+            if (nobody.Headers.ContainsKey(Header) || root.Headers.ContainsKey(Header) || (root.Text.Contains("marked", StringComparison.Ordinal) && !stranger.Headers.ContainsKey(Header)))
+                _wrong.Add($"{name}: the header that tells of filtering is wrong");
+        }
+
+        Assert.True(_wrong.Count == 0, string.Join('\n', _wrong));
+    }
+
+    private Task<Functional.Reply> AskAsync(string? token, string method, ApiRoute route, AclCase wanted, IReadOnlyDictionary<string, string>? known)
+    {
+        var path = (known ?? new Dictionary<string, string>()).Aggregate(wanted.Path, (p, k) => p.Replace(k.Key, k.Value, StringComparison.Ordinal));
+        return acl.AsAsync(token, method, route.Pattern + path, wanted.Body);
+    }
+
+    /// <summary>Not every 403 is one: a token that is asked for and does not exist is another.</summary>
+    private static bool IsRefusal(Functional.Reply reply) =>
+        reply.Text is "ACL not found" || reply.Text.Contains("lacks permission", StringComparison.Ordinal) || reply.Text.Contains("etcdserver: permission denied", StringComparison.Ordinal);
+
+    private void Expect(string name, string who, int status, Functional.Reply reply, string text, ApiRoute route)
+    {
+        if ((int)reply.Status != status || !reply.Text.Contains(route.Around is null ? text : "permission denied", StringComparison.Ordinal))
+            _wrong.Add($"{name} with {who}: {(int)reply.Status} {reply.Text}");
+    }
+}
