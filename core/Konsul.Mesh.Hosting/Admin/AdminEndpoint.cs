@@ -64,7 +64,7 @@ public sealed class AdminEndpoint : IAsyncDisposable
 
         var address = ((IApplicationBuilder)_app).ServerFeatures.Get<IServerAddressesFeature>()!.Addresses.First();
         Port = int.Parse(address.AsSpan(address.LastIndexOf(':') + 1), NumberStyles.None, CultureInfo.InvariantCulture);
-        _log.LogInformation("Admin endpoint listens on {Address}.", address);
+        _log.LogInformation("Admin endpoint listening on {Address}.", address);
     }
 
     public async ValueTask DisposeAsync()
@@ -109,7 +109,7 @@ public sealed class AdminEndpoint : IAsyncDisposable
         // A page in a browser on this machine could post here; programs do not send Origin.
         if (!isGet && context.Request.Headers.Origin.Count > 0)
         {
-            await PlainResponse.WriteAsync(context, 403, "requests from web pages are refused\n").ConfigureAwait(false);
+            await PlainResponse.WriteAsync(context, 403, "requests with an Origin header are forbidden\n").ConfigureAwait(false);
             return;
         }
 
@@ -120,7 +120,7 @@ public sealed class AdminEndpoint : IAsyncDisposable
         catch (Exception e) when (e is not (OperationCanceledException or Microsoft.AspNetCore.Http.BadHttpRequestException)
             && !context.Response.HasStarted)
         {
-            _log.LogError(e, "Admin page {Path} failed.", path);
+            _log.LogError(e, "Admin request to {Path} failed.", path);
             await PlainResponse.WriteAsync(context, 500, "internal error\n").ConfigureAwait(false);
         }
     }

@@ -11,7 +11,7 @@ public sealed class ReadinessHandler(Readiness readiness, Func<bool>? isDraining
         var missing = readiness.Missing.Select(c => (c.Name, Reason: c.Missing ?? "")).ToList();
         if (isDraining?.Invoke() == true)
         {
-            missing.Add(("drain", "the program is ending"));
+            missing.Add(("drain", "shutting down"));
         }
 
         context.Response.StatusCode = missing.Count == 0 ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable;

@@ -54,7 +54,7 @@ public sealed class ProgramContext : IDisposable
     public SignalWatcher WatchSignals(TimeSpan drainTimeout, Action<OptionValues>? reload = null) => new(
         drain: () =>
         {
-            _log.LogInformation("Asked to stop; draining for {Timeout} at most.", drainTimeout);
+            _log.LogInformation("Shutting down; draining for up to {Timeout}.", drainTimeout);
             _ = Drain.StartAsync(drainTimeout);
         },
         force: Drain.Force,
@@ -86,7 +86,7 @@ public sealed class ProgramContext : IDisposable
                 {
                     apply?.Invoke(values);
                     Logging.Level = LevelOf(values);
-                    _log.LogInformation("Configuration read again.");
+                    _log.LogInformation("Configuration reloaded.");
                 }
 
                 return null;
@@ -94,7 +94,7 @@ public sealed class ProgramContext : IDisposable
             catch (Exception e)
             {
                 // This runs on a timer or in a signal handler, where any exception would abort the process.
-                _log.LogError("The new configuration is refused, the old one is kept: {Reason}", e.Message);
+                _log.LogError("Reload failed; keeping the previous configuration: {Reason}", e.Message);
                 return e.Message;
             }
         }
@@ -109,7 +109,7 @@ public sealed class ProgramContext : IDisposable
 
     internal void LogStart()
     {
-        _log.LogInformation("{Program} {Version} starts.", _schema.Program, _schema.Version);
+        _log.LogInformation("Starting {Program} {Version}.", _schema.Program, _schema.Version);
         foreach (var (name, value) in Values.Describe())
         {
             _log.LogDebug("Option {Name} = {Value}", name, value);

@@ -2,7 +2,7 @@ using Konsul.Mesh.Hosting.Lifecycle;
 
 namespace Konsul.Mesh.Hosting.Options;
 
-/// <summary>The arguments, taken apart by the schema.</summary>
+/// <summary>The parsed command line.</summary>
 internal sealed class CommandLine
 {
     public string Verb { get; private set; } = "";
@@ -63,10 +63,10 @@ internal sealed class CommandLine
         }
         else
         {
-            value = ++at < arguments.Count ? arguments[at] : throw new StartupException(ExitCode.Usage, $"option --{name} needs a value");
+            value = ++at < arguments.Count ? arguments[at] : throw new StartupException(ExitCode.Usage, $"option --{name} requires a value");
         }
 
-        if (option.Refusal(value) is { } reason)
+        if (option.Validate(value) is { } reason)
         {
             throw new StartupException(ExitCode.Usage, $"option --{name} {reason}");
         }
@@ -77,7 +77,7 @@ internal sealed class CommandLine
         }
         else if (Values.ContainsKey(option.Name))
         {
-            throw new StartupException(ExitCode.Usage, $"option --{option.Name} is given twice");
+            throw new StartupException(ExitCode.Usage, $"option --{option.Name} is set more than once");
         }
 
         Values[option.Name] = value;

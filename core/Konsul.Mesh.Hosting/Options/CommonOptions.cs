@@ -2,7 +2,7 @@ using Konsul.Mesh.Telemetry.Logging;
 
 namespace Konsul.Mesh.Hosting.Options;
 
-/// <summary>What every program of the mesh takes.</summary>
+/// <summary>Options that the server and the proxy share.</summary>
 public static class CommonOptions
 {
     public const string Config = "config";
@@ -12,11 +12,11 @@ public static class CommonOptions
 
     public static OptionSchema AddCommon(this OptionSchema schema) => schema.Add(
         OptionSpec.Text(Config, "Read options from this YAML file") with { Placeholder = "FILE" },
-        OptionSpec.Text(LogLevel, "Least severity that is logged: " + string.Join(", ", LogLevels.Names), "info") with
+        OptionSpec.Text(LogLevel, "Minimum log level: " + string.Join(", ", LogLevels.Names), "info") with
         {
             Placeholder = "LEVEL",
             Check = text => LogLevels.TryParse(text, out _) ? null : $"must be one of {string.Join(", ", LogLevels.Names)}, not \"{text}\"",
         },
-        OptionSpec.Choice(LogFormat, "Form of log lines", "text", "text", "json"),
-        OptionSpec.Text(PortsFile, "Write the ports that are listened on to this file, as JSON") with { Placeholder = "FILE" });
+        OptionSpec.Choice(LogFormat, "Log format", "text", "text", "json"),
+        OptionSpec.Text(PortsFile, "Write the bound ports to this file as JSON") with { Placeholder = "FILE" });
 }

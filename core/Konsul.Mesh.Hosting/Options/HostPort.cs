@@ -52,7 +52,7 @@ public readonly record struct HostPort(string Host, int Port)
         "" => new IPEndPoint(IPAddress.Any, Port),
         "localhost" => new IPEndPoint(IPAddress.Loopback, Port),
         _ when IPAddress.TryParse(Host, out var address) => new IPEndPoint(address, Port),
-        _ => new IPEndPoint(ResolveLocal() ?? throw new FormatException($"\"{Host}\" is not a name of this machine."), Port),
+        _ => new IPEndPoint(ResolveLocal() ?? throw new FormatException($"\"{Host}\" does not resolve to a local address."), Port),
     };
 
     public override string ToString() => Host is not null && Host.Contains(':', StringComparison.Ordinal)

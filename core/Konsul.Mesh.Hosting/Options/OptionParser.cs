@@ -2,27 +2,29 @@ using Konsul.Mesh.Hosting.Lifecycle;
 
 namespace Konsul.Mesh.Hosting.Options;
 
-/// <summary>Flag beats environment beats file beats default; everything is checked, also what is overruled.</summary>
+/// <summary>Precedence is flag, environment, file, default. Overridden values are validated too.</summary>
 internal sealed class OptionParser(OptionSchema schema, ProcessEnvironment environment)
 {
     private readonly List<string> _warnings = [];
 
-    public OptionParse Parse()
+    public OptionParseResult Parse()
     {
         var line = CommandLine.Read(schema, environment.Arguments);
         if (line.Help)
         {
-            return new OptionParse(null, HelpText.Of(schema, line.Verb));
+            return new OptionParseResult(null, HelpText.Of(schema, line.Verb));
         }
 
         if (line.Version)
         {
-            return new OptionParse(null, $"{schema.Program} {schema.Version}\n");
+            var commit = AppContext.GetData("Konsul.Commit") is string id ? $" (commit {id})" : "";
+            return new OptionParseResult(null, $"{schema.Program} {schema.Version}{commit}\n");
         }
 
         if (schema.Verbs.Count > 0 && line.Verb.Length == 0)
         {
-            throw new StartupException(ExitCode.Usage, $"a verb is missing: one of {string.Join(", ", schema.Verbs.Select(v => v.Name))}");
+            var commands = string.Join(", ", schema.Verbs.Select(v => v.Name));
+            throw new StartupException(ExitCode.Usage, $"missing command; use one of {commands}");
         }
 
         var options = schema.OptionsOf(line.Verb);
@@ -38,7 +40,7 @@ internal sealed class OptionParser(OptionSchema schema, ProcessEnvironment envir
                 : (option, option.Default, OptionSource.Default);
         }
 
-        return new OptionParse(new OptionValues(line.Verb, values, _warnings), null);
+        return new OptionParseResult(new OptionValues(line.Verb, values, _warnings), null);
     }
 
     private Dictionary<string, string> ReadEnvironment(IReadOnlyList<OptionSpec> options)
@@ -53,7 +55,7 @@ internal sealed class OptionParser(OptionSchema schema, ProcessEnvironment envir
                 // An empty variable counts as unset: manifests leave them behind.
                 if (environment.Variables.TryGetValue(name, out var value) && value.Length > 0)
                 {
-                    values[option.Name] = option.Refusal(value) is { } reason
+                    values[option.Name] = option.Validate(value) is { } reason
                         ? throw new StartupException(ExitCode.Usage, $"environment variable {name} {reason}")
                         : value;
                 }
@@ -64,7 +66,7 @@ internal sealed class OptionParser(OptionSchema schema, ProcessEnvironment envir
         {
             if (!known.Contains(name) && !IsServiceLink(name))
             {
-                _warnings.Add($"environment variable {name} is not known and is ignored{Suggestion.For(name, known)}");
+                _warnings.Add($"Ignoring unknown environment variable {name}{Suggestion.For(name, known)}");
             }
         }
 

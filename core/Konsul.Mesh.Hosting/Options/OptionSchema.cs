@@ -43,14 +43,14 @@ public sealed class OptionSchema(string program, string summary, string version)
 
     /// <exception cref="Lifecycle.StartupException">Usage (64) or an unreadable file (65); its message is the one line to
     /// print.</exception>
-    public OptionParse Parse(ProcessEnvironment environment) => new OptionParser(this, environment).Parse();
+    public OptionParseResult Parse(ProcessEnvironment environment) => new OptionParser(this, environment).Parse();
 
     internal IReadOnlyList<OptionSpec> OptionsOf(string verb) =>
         [.. _options, .. _verbs.Where(v => v.Name == verb).SelectMany(v => v.Options)];
 
     private static void EnsureNew(OptionSpec option, IEnumerable<OptionSpec> known)
     {
-        if (option.Default is { } text && option.Refusal(text) is { } reason)
+        if (option.Default is { } text && option.Validate(text) is { } reason)
         {
             throw new ArgumentException($"The default of {option.Name} {reason}.", nameof(option));
         }

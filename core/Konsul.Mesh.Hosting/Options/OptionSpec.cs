@@ -65,12 +65,12 @@ public sealed record OptionSpec
 
     public static OptionSpec HostPort(string name, string help, string? defaultText = null) => new(name, OptionKind.HostPort, help, defaultText);
 
-    /// <summary>An address to listen on: the host must be an IP literal, a name of this machine or empty.</summary>
+    /// <summary>An address to listen on: the host must be an IP literal, a local host name or empty.</summary>
     public static OptionSpec Listen(string name, string help, string? defaultText = null) => HostPort(name, help, defaultText) with
     {
         Check = text => Options.HostPort.TryParse(text, out var address) && address.IsListenable
             ? null
-            : $"must be an IP address or a name of this machine, and a port, not \"{text}\"",
+            : $"must be HOST:PORT with an IP address or a local host name, not \"{text}\"",
     };
 
     public static OptionSpec List(string name, string help, string? defaultText = null) => new(name, OptionKind.List, help, defaultText);
@@ -78,12 +78,12 @@ public sealed record OptionSpec
     public static OptionSpec Choice(string name, string help, string? defaultText, params string[] choices) =>
         new(name, OptionKind.Choice, help, defaultText) { Choices = choices };
 
-    /// <summary>Null for a good value, else the reason.</summary>
-    internal string? Refusal(string value) => Kind switch
+    /// <summary>Null for a valid value, otherwise the error.</summary>
+    internal string? Validate(string value) => Kind switch
     {
         OptionKind.Flag when !bool.TryParse(value, out _) => $"must be true or false, not \"{value}\"",
         OptionKind.Integer when !int.TryParse(value, CultureInfo.InvariantCulture, out var n) || n < Minimum || n > Maximum =>
-            $"must be a whole number from {Minimum}{(Maximum == int.MaxValue ? " up" : $" to {Maximum}")}, not \"{value}\"",
+            $"must be an integer {(Maximum == int.MaxValue ? $"of at least {Minimum}" : $"from {Minimum} to {Maximum}")}, not \"{value}\"",
         OptionKind.Duration when !GoDuration.TryParse(value, out _) => $"must be a duration such as 30s, 1m30s or 100ms, not \"{value}\"",
         OptionKind.HostPort when !Options.HostPort.TryParse(value, out _) => $"must be HOST:PORT, not \"{value}\"",
         OptionKind.Choice when !Choices.Contains(value) => $"must be one of {string.Join(", ", Choices)}, not \"{value}\"",

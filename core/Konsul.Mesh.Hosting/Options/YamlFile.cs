@@ -30,21 +30,21 @@ internal static class YamlFile
         foreach (var (key, node) in Root(path))
         {
             var where = $"{path} line {key.Start.Line}";
-            var name = (key as YamlScalarNode)?.Value ?? throw new StartupException(ExitCode.BadFile, $"{where}: a key must be a word");
+            var name = (key as YamlScalarNode)?.Value ?? throw new StartupException(ExitCode.BadFile, $"{where}: keys must be strings");
             if (!byKey.TryGetValue(name, out var option))
             {
                 throw new StartupException(ExitCode.Usage, $"{where}: unknown key {name}{Suggestion.For(name, byKey.Values.Select(o => o.Key))}");
             }
 
             var value = ValueOf(node, option, where);
-            if (value.Length > 0 && option.Refusal(value) is { } reason)
+            if (value.Length > 0 && option.Validate(value) is { } reason)
             {
                 throw new StartupException(ExitCode.Usage, $"{where}: {name} {reason}");
             }
 
             if (value.Length > 0 && !values.TryAdd(option.Name, value))
             {
-                throw new StartupException(ExitCode.Usage, $"{where}: {option.Key} is given twice, under different names");
+                throw new StartupException(ExitCode.Usage, $"{where}: {option.Key} is set twice, under different names");
             }
         }
 
@@ -57,7 +57,7 @@ internal static class YamlFile
         YamlSequenceNode list when option.Kind == OptionKind.List && list.Children.All(c => c is YamlScalarNode) =>
             string.Join(',', list.Children.Cast<YamlScalarNode>().Select(c => c.Value)),
         _ => throw new StartupException(
-            ExitCode.Usage, $"{where}: {option.Key} must be {(option.Kind == OptionKind.List ? "a list of words" : "a single value")}"),
+            ExitCode.Usage, $"{where}: {option.Key} must be {(option.Kind == OptionKind.List ? "a list of strings" : "a single value")}"),
     };
 
     /// <summary>The loader recurses without a limit, and the scanner reports some syntax errors without a position.</summary>
@@ -112,12 +112,12 @@ internal static class YamlFile
                 0 => [],
                 1 when yaml.Documents[0].RootNode is YamlMappingNode mapping => mapping.Children,
                 1 when yaml.Documents[0].RootNode is YamlScalarNode scalar && IsNull(scalar) => [],
-                _ => throw new StartupException(ExitCode.BadFile, $"the configuration file {path} must be one mapping of keys to values"),
+                _ => throw new StartupException(ExitCode.BadFile, $"the configuration file {path} must contain a single YAML mapping"),
             };
         }
         catch (YamlException e)
         {
-            throw new StartupException(ExitCode.BadFile, $"{path} line {e.Start.Line}: not valid YAML: {e.Message}");
+            throw new StartupException(ExitCode.BadFile, $"{path} line {e.Start.Line}: invalid YAML: {e.Message}");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

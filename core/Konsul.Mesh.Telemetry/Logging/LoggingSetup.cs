@@ -11,7 +11,7 @@ public sealed class LoggingSetup : ILoggerProvider
     private readonly LogQueue _queue;
     private readonly TimeProvider _time;
     private volatile int _level;
-    private ImmutableArray<LogFollower> _followers = [];
+    private ImmutableArray<LogSubscription> _subscriptions = [];
 
     /// <param name="sink">Usually standard error.</param>
     public LoggingSetup(Stream sink, LogFormat format, LogLevel level, TimeProvider time, MetricRegistry metrics)
@@ -36,17 +36,17 @@ public sealed class LoggingSetup : ILoggerProvider
 
     internal LoggerExternalScopeProvider Scopes { get; } = new();
 
-    internal ImmutableArray<LogFollower> Followers => _followers;
+    internal ImmutableArray<LogSubscription> Subscriptions => _subscriptions;
 
     /// <summary>Shows every event from now on to one more reader, also those below <see cref="Level"/>.</summary>
-    public LogFollower Follow(LogLevel level, LogFormat format)
+    public LogSubscription Follow(LogLevel level, LogFormat format)
     {
-        var follower = new LogFollower(this, level, format);
-        ImmutableInterlocked.Update(ref _followers, static (list, one) => list.Add(one), follower);
-        return follower;
+        var subscription = new LogSubscription(this, level, format);
+        ImmutableInterlocked.Update(ref _subscriptions, static (list, one) => list.Add(one), subscription);
+        return subscription;
     }
 
-    internal void Leave(LogFollower follower) => ImmutableInterlocked.Update(ref _followers, static (list, one) => list.Remove(one), follower);
+    internal void Leave(LogSubscription subscription) => ImmutableInterlocked.Update(ref _subscriptions, static (list, one) => list.Remove(one), subscription);
 
     /// <summary>Makes a host log here and nowhere else.</summary>
     public void AddTo(ILoggingBuilder builder)

@@ -20,9 +20,9 @@ internal sealed class QueueLogger(string category, LoggingSetup setup, LogQueue 
             return true;
         }
 
-        foreach (var follower in setup.Followers)
+        foreach (var subscription in setup.Subscriptions)
         {
-            if (IsEnabled(logLevel, follower.Level))
+            if (IsEnabled(logLevel, subscription.Level))
             {
                 return true;
             }
@@ -51,7 +51,7 @@ internal sealed class QueueLogger(string category, LoggingSetup setup, LogQueue 
             return;
         }
 
-        var followers = setup.Followers;
+        var followers = setup.Subscriptions;
         var fields = new List<KeyValuePair<string, string>>();
         if (setup.Format == LogFormat.Json)
         {
@@ -67,11 +67,11 @@ internal sealed class QueueLogger(string category, LoggingSetup setup, LogQueue 
             queue.Enqueue(entry);
         }
 
-        foreach (var follower in followers)
+        foreach (var subscription in followers)
         {
-            if (IsEnabled(logLevel, follower.Level))
+            if (IsEnabled(logLevel, subscription.Level))
             {
-                follower.Take(entry);
+                subscription.Take(entry);
             }
         }
     }

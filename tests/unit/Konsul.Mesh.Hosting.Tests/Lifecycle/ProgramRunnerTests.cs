@@ -89,7 +89,7 @@ public sealed class ProgramRunnerTests
         });
 
         Assert.Equal(3, code);
-        Assert.Contains("\"message\":\"konsul-test 9.8.7 starts.\"", Error, StringComparison.Ordinal);
+        Assert.Contains("\"message\":\"Starting konsul-test 9.8.7.\"", Error, StringComparison.Ordinal);
         Assert.Contains("\"message\":\"works\"", Error, StringComparison.Ordinal);
     }
 
@@ -107,7 +107,7 @@ public sealed class ProgramRunnerTests
         });
 
         Assert.Equal(0, code);
-        Assert.Contains("Asked to stop; draining for 00:00:30 at most.", Error, StringComparison.Ordinal);
+        Assert.Contains("Shutting down; draining for up to 00:00:30.", Error, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -131,7 +131,7 @@ public sealed class ProgramRunnerTests
             });
 
             Assert.Equal(["debug"], applied);
-            Assert.Contains("The new configuration is refused, the old one is kept: ", Error, StringComparison.Ordinal);
+            Assert.Contains("Reload failed; keeping the previous configuration: ", Error, StringComparison.Ordinal);
         }
         finally
         {

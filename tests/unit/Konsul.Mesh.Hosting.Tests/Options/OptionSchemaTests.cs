@@ -109,19 +109,19 @@ public sealed class OptionSchemaTests : IDisposable
     [Theory]
     [InlineData("unknown option --data-dri; did you mean --data-dir?", "--data-dri", "x")]
     [InlineData("unknown option --zzzzzzzzzzzz", "--zzzzzzzzzzzz")]
-    [InlineData("option --data-dir needs a value", "--data-dir")]
-    [InlineData("option --data-dir is given twice", "--data-dir", "a", "--data-dir", "b")]
-    [InlineData("option --expect must be a whole number from 1 to 9, not \"ten\"", "--expect", "ten")]
-    [InlineData("option --expect must be a whole number from 1 to 9, not \"10\"", "--expect", "10")]
+    [InlineData("option --data-dir requires a value", "--data-dir")]
+    [InlineData("option --data-dir is set more than once", "--data-dir", "a", "--data-dir", "b")]
+    [InlineData("option --expect must be an integer from 1 to 9, not \"ten\"", "--expect", "ten")]
+    [InlineData("option --expect must be an integer from 1 to 9, not \"10\"", "--expect", "10")]
     [InlineData("option --dev must be true or false, not \"maybe\"", "--dev=maybe")]
     [InlineData("option --drain-timeout must be a duration such as 30s, 1m30s or 100ms, not \"30\"", "--drain-timeout", "30")]
     [InlineData("option --http-addr must be HOST:PORT, not \"8500\"", "--http-addr", "8500")]
     [InlineData("option --http-addr must be HOST:PORT, not \"a:65536\"", "--http-addr", "a:65536")]
-    [InlineData("option --http-addr must be an IP address or a name of this machine, and a port, not \"nowhere.invalid:80\"", "--http-addr", "nowhere.invalid:80")]
+    [InlineData("option --http-addr must be HOST:PORT with an IP address or a local host name, not \"nowhere.invalid:80\"", "--http-addr", "nowhere.invalid:80")]
     [InlineData("option --server must be HOST:PORT, not \"http://x:1\"", "--server", "http://x:1")]
     [InlineData("option --policy must be one of allow, deny, not \"perhaps\"", "--policy", "perhaps")]
     [InlineData("option --log-level must be one of trace, debug, info, warn, error, off, not \"loud\"", "--log-level", "loud")]
-    [InlineData("option --expect is given twice", "--expect", "1", "--server-count", "3")]
+    [InlineData("option --expect is set more than once", "--expect", "1", "--server-count", "3")]
     [InlineData("unexpected argument \"extra\"", "extra")]
     [InlineData("unexpected argument \"-x\"", "-x")]
     public void Parse_BadFlag_NamesItAndExits64(string sentence, params string[] arguments)
@@ -137,7 +137,7 @@ public sealed class OptionSchemaTests : IDisposable
     {
         var failure = Assert.Throws<StartupException>(() => Values([], new() { ["KONSUL_EXPECT"] = "many" }));
 
-        Assert.Equal("environment variable KONSUL_EXPECT must be a whole number from 1 to 9, not \"many\"", failure.Message);
+        Assert.Equal("environment variable KONSUL_EXPECT must be an integer from 1 to 9, not \"many\"", failure.Message);
         Assert.Equal(64, failure.ExitCode);
     }
 
@@ -152,18 +152,18 @@ public sealed class OptionSchemaTests : IDisposable
             ["OTHER"] = "y",
         });
 
-        Assert.Equal("environment variable KONSUL_DATA_DRI is not known and is ignored; did you mean KONSUL_DATA_DIR?", Assert.Single(values.Warnings));
+        Assert.Equal("Ignoring unknown environment variable KONSUL_DATA_DRI; did you mean KONSUL_DATA_DIR?", Assert.Single(values.Warnings));
     }
 
     [Theory]
     [InlineData("data_dir: /x\nexpcet: 3\n", 64, "FILE line 2: unknown key expcet; did you mean expect?")]
-    [InlineData("\n\nexpect: lots\n", 64, "FILE line 3: expect must be a whole number from 1 to 9, not \"lots\"")]
+    [InlineData("\n\nexpect: lots\n", 64, "FILE line 3: expect must be an integer from 1 to 9, not \"lots\"")]
     [InlineData("data_dir: {a: b}\n", 64, "FILE line 1: data_dir must be a single value")]
-    [InlineData("join: [[a]]\n", 64, "FILE line 1: join must be a list of words")]
-    [InlineData("expect: 1\nserver_count: 3\n", 64, "FILE line 2: expect is given twice, under different names")]
+    [InlineData("join: [[a]]\n", 64, "FILE line 1: join must be a list of strings")]
+    [InlineData("expect: 1\nserver_count: 3\n", 64, "FILE line 2: expect is set twice, under different names")]
     [InlineData("config: other.yaml\n", 64, "FILE line 1: unknown key config")]
-    [InlineData("- a\n- b\n", 65, "the configuration file FILE must be one mapping of keys to values")]
-    [InlineData("? [a]\n: b\n", 65, "FILE line 1: a key must be a word")]
+    [InlineData("- a\n- b\n", 65, "the configuration file FILE must contain a single YAML mapping")]
+    [InlineData("? [a]\n: b\n", 65, "FILE line 1: keys must be strings")]
     public void Parse_BadFile_NamesLineAndKey(string yaml, int code, string sentence)
     {
         var file = Write(yaml);
@@ -236,7 +236,7 @@ public sealed class OptionSchemaTests : IDisposable
     }
 
     [Theory]
-    [InlineData("a verb is missing: one of sidecar, gateway")]
+    [InlineData("missing command; use one of sidecar, gateway")]
     [InlineData("unexpected argument \"sidecra\"; did you mean sidecar?", "sidecra")]
     [InlineData("unexpected argument \"gateway\"", "sidecar", "gateway")]
     public void Parse_BadVerb_Exits64(string sentence, params string[] arguments) =>
@@ -262,6 +262,30 @@ public sealed class OptionSchemaTests : IDisposable
         Assert.Contains("  --policy allow|deny             Default (default deny)\n", text, StringComparison.Ordinal);
         Assert.Contains("  --expect N                      Servers (alias --server-count) (default 1)\n", text, StringComparison.Ordinal);
         Assert.Contains("  --dev                           One node\n", text, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Parse_Help_WrapsLongTextsAndNamesVariables()
+    {
+        var help = string.Join(' ', Enumerable.Repeat("word", 20));
+
+        var text = Schema.Add(OptionSpec.Text("long", help, "x")).Parse(Environment(["--help"])).Text!;
+
+        Assert.All(text.Split('\n'), line => Assert.InRange(line.Length, 0, 100));
+        Assert.Contains($"  --long TEXT                     {help[..64]}\n{"",34}{help[65..]} (default x)\n", text, StringComparison.Ordinal);
+        Assert.Contains("(also $KONSUL_OLD_DIR)", text, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Parse_HelpWithVerbs_ListsCommandsOrTheOptionsOfOne()
+    {
+        var general = WithVerbs.Parse(Environment(["--help"])).Text!;
+        var sidecar = WithVerbs.Parse(Environment(["sidecar", "--help"])).Text!;
+
+        Assert.Contains("Usage: konsul-proxy COMMAND [options]\n\nCommands:\n  sidecar ", general, StringComparison.Ordinal);
+        Assert.Contains("Usage: konsul-proxy sidecar [options]\n\nOptions of sidecar:\n  --service ", sidecar, StringComparison.Ordinal);
+        Assert.Contains("Common options:\n  --config ", sidecar, StringComparison.Ordinal);
+        Assert.DoesNotContain("--kind", sidecar, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -4,8 +4,8 @@ using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Telemetry.Logging;
 
-/// <summary>Somebody who watches the log while it is written. What is too much for the reader is left out, oldest first. Dispose it to stop.</summary>
-public sealed class LogFollower : IDisposable
+/// <summary>Streams log lines to one reader until disposed. A slow reader loses the oldest lines.</summary>
+public sealed class LogSubscription : IDisposable
 {
     private const int Kept = 512;
     private readonly Channel<byte[]> _lines = Channel.CreateBounded<byte[]>(
@@ -13,7 +13,7 @@ public sealed class LogFollower : IDisposable
 
     private readonly LoggingSetup _setup;
 
-    internal LogFollower(LoggingSetup setup, LogLevel level, LogFormat format) => (_setup, Level, Format) = (setup, level, format);
+    internal LogSubscription(LoggingSetup setup, LogLevel level, LogFormat format) => (_setup, Level, Format) = (setup, level, format);
 
     /// <summary>Whole lines with their ends, until disposed.</summary>
     public ChannelReader<byte[]> Lines => _lines.Reader;
