@@ -84,7 +84,7 @@ public sealed partial class EtcdLog : IReplicatedLog
     {
         ArgumentNullException.ThrowIfNull(options);
         var local = new LocalSnapshots(options.Directory);
-        var client = new EtcdClient(options.Connection, time, logger);
+        var client = new EtcdClient(options.Connection, logger);
         EtcdLog? log = null;
         var started = false;
         try

@@ -14,7 +14,7 @@ internal sealed class Endpoint : IDisposable
 
     private readonly GrpcChannel _channel;
 
-    public Endpoint(Uri address, EtcdConnectionOptions options, TimeProvider time)
+    public Endpoint(Uri address, EtcdConnectionOptions options)
     {
         Address = address;
         _channel = GrpcChannel.ForAddress(address, new GrpcChannelOptions
@@ -22,7 +22,6 @@ internal sealed class Endpoint : IDisposable
             HttpHandler = Handler(options),
             DisposeHttpClient = true,
             MaxReceiveMessageSize = MaxAnswer,
-            TimeProvider = time,
         });
         Invoker = _channel.CreateCallInvoker();
         Store = new KV.KVClient(Invoker);
@@ -44,8 +43,7 @@ internal sealed class Endpoint : IDisposable
 
     private static SocketsHttpHandler Handler(EtcdConnectionOptions options)
     {
-        var handler = GrpcChannel.CreateDefaultHandler();
-        handler.ConnectCallback = HappyEyeballs.ConnectShuffledAsync;
+        var handler = GrpcHttpHandler.Create();
         handler.ConnectTimeout = options.CallTimeout < TimeSpan.FromSeconds(2) ? options.CallTimeout : TimeSpan.FromSeconds(2);
 
         // etcd ends connections that ping without a call (grpc's enforcement policy), or more often than every 5 s.

@@ -11,7 +11,6 @@ namespace Konsul.Mesh.Etcd.Client;
 internal sealed class EtcdClient : IDisposable
 {
     private readonly EtcdConnectionOptions _options;
-    private readonly TimeProvider _time;
     private readonly ILogger _logger;
     private readonly Endpoint[] _endpoints;
     private readonly SemaphoreSlim _login = new(1);
@@ -19,10 +18,10 @@ internal sealed class EtcdClient : IDisposable
     private ulong _clusterId;
     private string? _token;
 
-    public EtcdClient(EtcdConnectionOptions options, TimeProvider time, ILogger logger)
+    public EtcdClient(EtcdConnectionOptions options, ILogger logger)
     {
-        (_options, _time, _logger) = (options, time, logger);
-        _endpoints = options.Endpoints.Select(e => new Endpoint(e, options, time)).ToArray();
+        (_options, _logger) = (options, logger);
+        _endpoints = options.Endpoints.Select(e => new Endpoint(e, options)).ToArray();
         if (_endpoints.Length == 0)
         {
             throw new ArgumentException("There is no endpoint.", nameof(options));
@@ -204,7 +203,8 @@ internal sealed class EtcdClient : IDisposable
             headers.Add("hasleader", "true");
         }
 
-        return new CallOptions(headers, timeout is { } limit ? (_time.GetUtcNow() + limit).UtcDateTime : null, stop);
+        // Grpc.Net.Client measures deadlines against the system clock.
+        return new CallOptions(headers, timeout is { } limit ? (TimeProvider.System.GetUtcNow() + limit).UtcDateTime : null, stop);
     }
 
     private void Check(Endpoint endpoint, ResponseHeader? header)

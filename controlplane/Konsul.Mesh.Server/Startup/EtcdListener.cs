@@ -28,7 +28,7 @@ internal sealed class EtcdListener : IAsyncDisposable
     public int Port { get; private init; }
 
     public static async Task<EtcdListener> StartAsync(
-        HostPort address, ServerParts parts, EtcdApi face, EtcdCaller caller, ProtectionOptions limits, ProtectionMetrics protection,
+        HostPort address, ServerParts parts, EtcdApi api, EtcdCaller caller, ProtectionOptions limits, ProtectionMetrics protection,
         CancellationToken cancellationToken)
     {
         var builder = BareHost.CreateBuilder(parts.Logging);
@@ -43,9 +43,10 @@ internal sealed class EtcdListener : IAsyncDisposable
         });
         var app = builder.Build();
         app.UseRouting();
-        app.MapGrpcService(KV.BindService(new EtcdKvService(face, caller)));
-        app.MapGrpcService(Lease.BindService(new EtcdLeaseService(face, caller, parts.Drain.Draining)));
-        app.MapGrpcService(Watch.BindService(new EtcdWatchService(face, caller, parts.Drain.Draining)));
+        app.MapGrpcService(KV.BindService(new EtcdKvService(api, caller)));
+        app.MapGrpcService(Lease.BindService(new EtcdLeaseService(api, caller, parts.Drain.Draining)));
+        app.MapGrpcService(Watch.BindService(new EtcdWatchService(api, caller, parts.Drain.Draining)));
+        app.MapGrpcReflection(KV.Descriptor, Lease.Descriptor, Watch.Descriptor);
         try
         {
             await app.StartAsync(cancellationToken).ConfigureAwait(false);

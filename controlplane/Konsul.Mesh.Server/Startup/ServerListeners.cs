@@ -83,6 +83,7 @@ internal sealed class ServerListeners : IAsyncDisposable
         app.Use((http, next) => http.GetEndpoint() is null || !http.Request.IsHttps ? gate.InvokeAsync(http, api.InvokeAsync) : next(http));
         app.MapGrpcService(Wire.V1.Certificates.BindService(certificates));
         app.MapGrpcService(Wire.V1.Discovery.BindService(discovery));
+        app.MapGrpcReflection(Wire.V1.Certificates.Descriptor, Wire.V1.Discovery.Descriptor);
         var sockets = settings.HttpAlso.OfType<UnixDomainSocketEndPoint>().Select(s => s.ToString()).ToList();
         sockets.ForEach(HttpSocket.Clear);
         try

@@ -7,7 +7,8 @@ internal sealed class QueueLogger(string category, LoggingSetup setup, LogQueue 
 {
     /// <summary>Libraries speak up from Warning on only, unless somebody looks for trouble.</summary>
     private readonly bool _foreign = category.StartsWith("Microsoft.", StringComparison.Ordinal)
-        || category.StartsWith("System.", StringComparison.Ordinal) || category.StartsWith("Yarp.", StringComparison.Ordinal);
+        || category.StartsWith("System.", StringComparison.Ordinal) || category.StartsWith("Yarp.", StringComparison.Ordinal)
+        || category.StartsWith("Grpc.", StringComparison.Ordinal);
 
     /// <summary>The one says only that starting failed, which the program itself reports in its one line; the other never warns of anything, but makes an
     /// activity and a scope for each request as long as it might.</summary>

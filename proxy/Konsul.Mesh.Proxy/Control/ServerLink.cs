@@ -21,8 +21,7 @@ internal sealed class ServerLink : IDisposable
     public ServerLink(string address, RemoteCertificateValidationCallback validate, Func<X509Certificate2?>? leaf = null)
     {
         Address = address;
-        var handler = GrpcChannel.CreateDefaultHandler();
-        handler.ConnectCallback = HappyEyeballs.ConnectShuffledAsync;
+        var handler = GrpcHttpHandler.Create();
         handler.ConnectTimeout = ConnectTimeout;
         handler.SslOptions = new SslClientAuthenticationOptions
         {

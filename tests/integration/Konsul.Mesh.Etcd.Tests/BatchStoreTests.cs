@@ -21,7 +21,7 @@ public sealed class BatchStoreTests : IAsyncLifetime
             // Made the log.
         }
 
-        _client = new EtcdClient(new EtcdConnectionOptions { Endpoints = [_etcd.Address] }, TimeProvider.System, NullLogger.Instance);
+        _client = new EtcdClient(new EtcdConnectionOptions { Endpoints = [_etcd.Address] }, NullLogger.Instance);
         _store = new BatchStore(_client, new LogKeys("/konsul/dc1/"), TimeProvider.System, NullLogger.Instance);
     }
 
@@ -85,7 +85,7 @@ public sealed class BatchStoreTests : IAsyncLifetime
     public async Task AppendAsync_TooLargeAndTheFirstAnswerIsLost_IsRefusedAllTheSame()
     {
         await using var link = new LossyLink(_etcd.Port);
-        using var client = new EtcdClient(new EtcdConnectionOptions { Endpoints = [link.Address] }, TimeProvider.System, NullLogger.Instance);
+        using var client = new EtcdClient(new EtcdConnectionOptions { Endpoints = [link.Address] }, NullLogger.Instance);
         var log = new LogLines();
         link.Swallow();
 

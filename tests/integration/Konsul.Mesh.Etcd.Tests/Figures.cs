@@ -22,7 +22,7 @@ public sealed class Figures
         var connection = new EtcdConnectionOptions { Endpoints = [etcd.Address] };
         for (var round = 1; round <= 2; round++)
         {
-            using var client = new EtcdClient(connection, TimeProvider.System, NullLogger.Instance);
+            using var client = new EtcdClient(connection, NullLogger.Instance);
             var value = UnsafeByteOperations.UnsafeWrap(Command);
             await RunAsync($"round {round}: puts of etcd alone", i => client.PutAsync(
                 new PutRequest { Key = ByteString.CopyFromUtf8($"/put/{i}"), Value = value }, CancellationToken.None));

@@ -1,12 +1,14 @@
 using Grpc.Core;
+using Grpc.Health.V1;
 using Grpc.Net.Client;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Net;
 using Konsul.Mesh.Server.Features.Registration;
+using static Grpc.Health.V1.HealthCheckResponse.Types;
 
 namespace Konsul.Mesh.Server.Features.HealthChecks;
 
-/// <summary>Passing when the target's health service answers SERVING. Every look opens its own connection, as a client's first call would.</summary>
+/// <summary>Passes when the target's grpc.health.v1 service responds SERVING. Every probe opens a new connection.</summary>
 internal sealed class GrpcProbe : IProbe
 {
     public async Task<ProbeResult> RunAsync(HealthCheck check, CancellationToken cancellationToken)
@@ -14,7 +16,7 @@ internal sealed class GrpcProbe : IProbe
         var definition = check.Definition;
         if (!GrpcTarget.TryParse(definition.Grpc, out var target))
             return new ProbeResult(CheckStatus.Critical, $"gRPC check: \"{definition.Grpc}\" is not host:port[/service]");
-        var handler = GrpcChannel.CreateDefaultHandler();
+        var handler = GrpcHttpHandler.Create();
         handler.ConnectCallback = HappyEyeballs.ConnectAsync;
         if (definition.GrpcUseTls)
             handler.SslOptions = ProbeTls.Options(definition, target.Address.Host);
@@ -23,12 +25,12 @@ internal sealed class GrpcProbe : IProbe
             new GrpcChannelOptions { HttpHandler = handler, DisposeHttpClient = true, MaxReceiveMessageSize = CheckOutput.DefaultMaxBytes });
         try
         {
-            using var call = channel.CreateCallInvoker().AsyncUnaryCall(
-                GrpcHealth.Check, null, new CallOptions(cancellationToken: cancellationToken), target.Service);
-            var status = GrpcHealth.StatusIn(await call.ResponseAsync.ConfigureAwait(false));
-            return status == GrpcHealth.Serving
+            var request = new HealthCheckRequest { Service = target.Service };
+            using var call = new Health.HealthClient(channel).CheckAsync(request, cancellationToken: cancellationToken);
+            var status = (await call.ResponseAsync.ConfigureAwait(false)).Status;
+            return status == ServingStatus.Serving
                 ? new ProbeResult(CheckStatus.Passing, $"gRPC check {definition.Grpc}: success")
-                : new ProbeResult(CheckStatus.Critical, $"gRPC check {definition.Grpc}: service is {GrpcHealth.Name(status)}");
+                : new ProbeResult(CheckStatus.Critical, $"gRPC check {definition.Grpc}: service is {NameOf(status)}");
         }
         catch (RpcException e) when (!cancellationToken.IsCancellationRequested)
         {
@@ -39,4 +41,7 @@ internal sealed class GrpcProbe : IProbe
             throw new OperationCanceledException(e.Message, e, cancellationToken);
         }
     }
+
+    private static string NameOf(ServingStatus status) =>
+        HealthCheckResponse.Descriptor.EnumTypes[0].FindValueByNumber((int)status)?.Name ?? $"in unknown state {(int)status}";
 }

@@ -1,5 +1,5 @@
-using Konsul.Mesh.Grpc.Tests;
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Proxy.Core.Tests.Interop;
 using Konsul.Mesh.TestKit;
 
 namespace Konsul.Mesh.Proxy.Core.Tests.Http;

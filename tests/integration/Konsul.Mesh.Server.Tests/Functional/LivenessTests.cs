@@ -65,7 +65,7 @@ public sealed class LivenessTests
 
     private static GrpcChannel Dial(TestServer server)
     {
-        var handler = GrpcChannel.CreateDefaultHandler();
+        var handler = Net.GrpcHttpHandler.Create();
         handler.SslOptions = new SslClientAuthenticationOptions { RemoteCertificateValidationCallback = (_, _, _, _) => true };
         return GrpcChannel.ForAddress(
             string.Create(CultureInfo.InvariantCulture, $"https://127.0.0.1:{server.Server.GrpcPort}"),

@@ -1,9 +1,9 @@
 using System.Diagnostics;
 using System.Runtime.CompilerServices;
 
-namespace Konsul.Mesh.Grpc.Tests;
+namespace Konsul.Mesh.Proxy.Core.Tests.Interop;
 
-/// <summary>An independent implementation of gRPC as a process: what it needs on the machine, and its script in interop/.</summary>
+/// <summary>An independent implementation of gRPC as a process: what it needs on the machine, and its script in this folder.</summary>
 internal sealed class InteropPeer
 {
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
@@ -18,7 +18,7 @@ internal sealed class InteropPeer
         _script = script;
     }
 
-    private static string Folder { get; } = Path.Combine(SourceFolder(), "interop");
+    private static string Folder { get; } = SourceFolder();
 
     /// <summary>The peer by name; skips the running test with the reason where the machine does not have it.</summary>
     public static async Task<InteropPeer> FindAsync(string name)
