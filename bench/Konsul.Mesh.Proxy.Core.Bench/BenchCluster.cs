@@ -2,11 +2,10 @@ using System.Collections.Immutable;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Model.Snapshots;
-using Konsul.Mesh.Proxy.Core.Authorization;
-using Konsul.Mesh.Proxy.Core.Authorization.Tokens;
+using Konsul.Mesh.Proxy.Core.Clusters;
+using Konsul.Mesh.Proxy.Core.Clusters.Dialing;
+using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Identity;
-using Konsul.Mesh.Proxy.Core.Outbound;
-using Konsul.Mesh.Proxy.Core.RateLimiting;
 using Konsul.Mesh.Telemetry.Families;
 using Konsul.Mesh.Telemetry.Metrics;
 using Konsul.Mesh.Transport.Sockets;
@@ -24,12 +23,7 @@ internal sealed class BenchCluster : IIdentitySource
     {
         var identity = new IdentityState(this);
         var metrics = new MeshMetrics(new MetricRegistry(TimeProvider.System));
-        var engine = new EngineContext(
-            new ProxyEngineOptions(), TimeProvider.System, SystemRandom.Instance, NullLogger.Instance, identity,
-            new Gatekeeper(identity, TimeProvider.System), new TokenProviders(TimeProvider.System, metrics.Tokens, NullLogger.Instance), new RateLimiter(null, TimeProvider.System, metrics, NullLogger.Instance), metrics)
-        {
-            Sockets = SocketTransport.Create(null, NullLogger.Instance),
-        };
+        var dialer = new MeshDialer(SocketTransport.Create(null, NullLogger.Instance), TimeSpan.FromSeconds(1), TimeProvider.System);
         _config = new Cluster
         {
             Name = "api.default.dc1",
@@ -39,7 +33,8 @@ internal sealed class BenchCluster : IIdentitySource
             Identity = SpiffeId.ForService(Domain, "default", "dc1", "api"),
             Balancing = new Balancing { Algorithm = algorithm },
         };
-        State = new ClusterState(engine, new MeshDialer(engine.Sockets, TimeSpan.FromSeconds(1), TimeProvider.System), "web", _config);
+        State = new ClusterState(
+            _config, "web", dialer, identity, new ProxyEngineOptions(), metrics, TimeProvider.System, SystemRandom.Instance, NullLogger.Instance);
         Endpoints = [.. Enumerable.Range(0, endpoints).Select(i => Endpoint(i, 0))];
         Update(Endpoints);
     }

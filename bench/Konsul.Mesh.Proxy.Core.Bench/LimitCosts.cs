@@ -2,6 +2,7 @@ using System.Diagnostics;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
 using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.RateLimiting;
 using Konsul.Mesh.Proxy.Core.Redis;
 using Konsul.Mesh.Telemetry.Families;

@@ -5,12 +5,12 @@ namespace Konsul.Mesh.Proxy.Core;
 /// <summary>What operators ask of rate limits.</summary>
 public sealed partial class ProxyEngine
 {
-    private const int MostShown = 20;
+    private const int MaxKeysShown = 20;
 
     public LimitsDescription DescribeLimits() => new(
         _redis is null ? "none" : _redis.IsUp ? "up" : "down",
-        Math.Round(_redis?.LastAnswer.TotalMilliseconds ?? 0, 3),
-        [.. _engine.Limits.Services.OrderBy(s => s.Key, StringComparer.Ordinal).SelectMany(s => s.Value.All).Select(l => l.Describe(MostShown))]);
+        Math.Round(_redis?.LastLatency.TotalMilliseconds ?? 0, 3),
+        [.. _rateLimiter.Services.OrderBy(s => s.Key, StringComparer.Ordinal).SelectMany(s => s.Value.All).Select(l => l.Describe(MaxKeysShown))]);
 
     /// <summary>Gives budgets back whole, here and in Redis. Other proxies may hold some of their own for a second.</summary>
     /// <param name="service">Of this service; null for all that this proxy has limits of.</param>
@@ -20,7 +20,7 @@ public sealed partial class ProxyEngine
     /// <exception cref="InvalidOperationException">Redis is out of reach.</exception>
     public async Task<int> ResetLimitsAsync(string? service, string? limit, CancellationToken cancellation)
     {
-        var limits = _engine.Limits.Services.Where(s => service is null || s.Key == service).SelectMany(s => s.Value.All)
+        var limits = _rateLimiter.Services.Where(s => service is null || s.Key == service).SelectMany(s => s.Value.All)
             .Where(l => limit is null || l.Model.Config.Name == limit).ToList();
         foreach (var one in limits)
         {

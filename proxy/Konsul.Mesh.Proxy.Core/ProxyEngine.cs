@@ -2,20 +2,27 @@ using System.Net;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Proxy.Core.AccessLogs;
 using Konsul.Mesh.Proxy.Core.Authorization;
-using Konsul.Mesh.Proxy.Core.Authorization.Tokens;
-using Konsul.Mesh.Proxy.Core.Capture;
-using Konsul.Mesh.Proxy.Core.FastLane;
-using Konsul.Mesh.Proxy.Core.Gateway;
-using Konsul.Mesh.Proxy.Core.Http;
+using Konsul.Mesh.Proxy.Core.Clusters.Dialing;
+using Konsul.Mesh.Proxy.Core.Configuration;
+using Konsul.Mesh.Proxy.Core.Forwarding.Kestrel;
+using Konsul.Mesh.Proxy.Core.Forwarding.Tcp;
+using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
+using Konsul.Mesh.Proxy.Core.Gateways.Ingress;
+using Konsul.Mesh.Proxy.Core.Gateways.Mesh;
 using Konsul.Mesh.Proxy.Core.Identity;
 using Konsul.Mesh.Proxy.Core.Inbound;
+using Konsul.Mesh.Proxy.Core.Jwt;
 using Konsul.Mesh.Proxy.Core.Listeners;
+using Konsul.Mesh.Proxy.Core.Listeners.Capture;
+using Konsul.Mesh.Proxy.Core.Management;
 using Konsul.Mesh.Proxy.Core.Outbound;
 using Konsul.Mesh.Proxy.Core.RateLimiting;
 using Konsul.Mesh.Proxy.Core.Redis;
 using Konsul.Mesh.Proxy.Core.Routing;
 using Konsul.Mesh.Telemetry.Families;
+using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Loops;
 using Konsul.Mesh.Transport.Sockets;
 using Microsoft.Extensions.DependencyInjection;
@@ -32,17 +39,27 @@ public sealed partial class ProxyEngine : IAsyncDisposable
 {
     private static readonly TimeSpan SweepPeriod = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan DrainPoll = TimeSpan.FromMilliseconds(50);
-    private readonly EngineContext _engine;
+    private readonly ProxyEngineOptions _options;
+    private readonly MeshMetrics _metrics;
+    private readonly TimeProvider _time;
+    private readonly ILogger _log;
+    private readonly ConnectionAuthorizer _authorizer;
+    private readonly TokenProviders _tokens;
+    private readonly RateLimiter _rateLimiter;
+    private readonly AccessLog _accessLog;
+    private readonly MemoryLimiter _memory;
+    private readonly OpenTcpConnections _relays = new();
+    private readonly InboundTls _inboundTls;
     private readonly IdentityState _identity;
     private readonly SocketTransport _sockets;
     private readonly AppPool _app;
     private readonly AppPool _exposed;
-    private readonly HttpEngine _http;
-    private readonly HttpForwarding _forwarding;
+    private readonly KestrelHost _http;
+    private readonly RequestDispatcher _dispatcher;
     private readonly InboundHandler _inbound;
     private readonly OutboundHandler _outbound;
     private readonly IngressHandler _ingress;
-    private readonly PassingHandler _passing;
+    private readonly SniPassthroughHandler _sniPassthrough;
     private readonly FileSecrets _files;
     private readonly GatewayCompiler _gateway;
     private readonly ClusterCompiler _clusters;
@@ -71,38 +88,54 @@ public sealed partial class ProxyEngine : IAsyncDisposable
         MeshMetrics metrics,
         TimeProvider? time = null,
         IRandom? random = null,
-        IOutsideIdentities? outside = null)
+        IExternalServiceIdentities? outside = null)
     {
         ArgumentNullException.ThrowIfNull(options);
         var clock = time ?? TimeProvider.System;
-        _identity = new IdentityState(identity);
-        var gatekeeper = new Gatekeeper(_identity, clock);
+        var rng = random ?? SystemRandom.Instance;
         var log = loggers.CreateLogger<ProxyEngine>();
-        var tokens = new TokenProviders(clock, metrics.Tokens, log);
-        var chance = random ?? SystemRandom.Instance;
-        _redis = options.Redis is { } redis ? new RedisLink(redis, clock, chance, metrics.Redis, log) : null;
-        _budgets = _redis is null ? null : new RedisBudgets(_redis, chance);
-        var limits = new RateLimiter(_budgets, clock, metrics, log, options.TrustedHops);
+        (_options, _metrics, _time, _log) = (options, metrics, clock, log);
+
+        _identity = new IdentityState(identity);
+        _files = new FileSecrets(log);
+        _authorizer = new ConnectionAuthorizer(_identity, clock);
+        _tokens = new TokenProviders(clock, metrics.Tokens, log);
+        _redis = options.Redis is { } redis ? new RedisLink(redis, clock, rng, metrics.Redis, log) : null;
+        _budgets = _redis is null ? null : new RedisBudgets(_redis, rng);
+        _rateLimiter = new RateLimiter(_budgets, clock, metrics, log, options.TrustedHops);
+        _accessLog = new AccessLog(clock, metrics.Registry);
+        _memory = new MemoryLimiter(options.MaxMemoryBytes, ProcessMemory.Instance, BlockPool.Instance);
         var loops = new EventLoopOptions { Count = options.EventLoops, ArePinned = options.PinEventLoops, Time = clock };
-        _engine = new EngineContext(options, clock, chance, log, _identity, gatekeeper, tokens, limits, metrics)
-        {
-            Sockets = _sockets = SocketTransport.Create(options.EventLoops > 0 ? loops : null, log),
-            Sessions = _redis is not null && options.SessionLifetime > TimeSpan.Zero ? new GatewaySessions(_redis, options.SessionLifetime, metrics.Sessions) : null,
-        };
+        _sockets = SocketTransport.Create(options.EventLoops > 0 ? loops : null, log);
+
+        var (drain, pending, reporter) = (new DrainState(), new PendingConnections(), new RequestReporter(_accessLog, metrics));
+        var router = new RequestRouter(
+            host => _model.Route(host), new RoutePolicy { RequestTimeout = options.RequestTimeout, Retry = options.Retry });
+        var tcp = new TcpProxy(_identity, _rateLimiter, options.MaxAttempts, clock, log);
         _services = ForwarderServices();
         _app = new AppPool(options, _sockets, clock);
         _exposed = new AppPool(options, _sockets, clock);
-        _http = new HttpEngine(_engine, loggers);
-        var router = new RequestRouter(host => _model.Route(host));
-        _forwarding = Forwarding(_services.GetRequiredService<IHttpForwarder>(), router);
-        _outbound = new OutboundHandler(_engine, _http, new PeerLane(_engine, router));
-        _inbound = new InboundHandler(_engine, _http, _app, _outbound, outside);
-        _ingress = new IngressHandler(_engine, _outbound);
-        _passing = new PassingHandler(_engine, _outbound);
-        _files = new FileSecrets(_engine.Log);
+        _http = new KestrelHost(options, drain, pending, reporter, clock, loggers);
+        _dispatcher = CreateDispatcher(router, drain, reporter, rng);
+
+        var passthrough = new OriginalDestinationProxy(options.PassthroughConnectTimeout, clock, log);
+        _outbound = new OutboundHandler(
+            _http, new OutboundFastPath(router, _identity, clock), tcp, passthrough, _relays, options, metrics.Bounds, clock, log);
+        _inboundTls = new InboundTls(_identity, outside, options, metrics.Bounds, clock, log);
+        _inbound = new InboundHandler(
+            _inboundTls, _authorizer, _rateLimiter, _http,
+            peer => new InboundFastPath(peer, _app, _tokens, _rateLimiter, metrics.Authorization, clock),
+            _app, tcp, new PermissiveInbound(_app, _relays, metrics), _identity, options, metrics, clock);
+        _ingress = new IngressHandler(_outbound, _identity, options, clock);
+        _sniPassthrough = new SniPassthroughHandler(tcp, _relays, options.HandshakeTimeout, clock, log);
+
+        var dialer = new MeshDialer(_sockets, options.PeerAckTimeout, clock, new TlsOrigination(_files));
+        _clusters = new ClusterCompiler(
+            (config, source) => new RoutedCluster(config, source, dialer, _identity, options, metrics, clock, rng, log));
         _gateway = new GatewayCompiler(options, _files);
-        _clusters = new ClusterCompiler(_engine, new MeshDialer(_sockets, options.PeerAckTimeout, clock, new OutsideTls(_files)));
-        _listeners = new ListenerSet(_engine);
+        _listeners = new ListenerSet(
+            (socket, model) => new ListenerState(socket, model, options, _sockets, pending, _memory, metrics.Bounds, clock, log),
+            options.ListenBacklog, log);
         _sweep = clock.CreateTimer(_ => Sweep(), null, SweepPeriod, SweepPeriod);
         _identity.Changed += RetireStaleLinks;
     }
@@ -111,7 +144,7 @@ public sealed partial class ProxyEngine : IAsyncDisposable
     public ProxySnapshot Current => _model.Snapshot;
 
     /// <summary>Starts the HTTP engine; ports are bound by snapshots.</summary>
-    public Task StartAsync(CancellationToken cancellation = default) => _http.StartAsync(_forwarding, cancellation);
+    public Task StartAsync(CancellationToken cancellation = default) => _http.StartAsync(_dispatcher, cancellation);
 
     /// <summary>Binds the inbound port before a snapshot names it, so that it can be registered. Clients wait in the kernel until then.</summary>
     /// <param name="wish">Port 0 asks for a free one.</param>
@@ -145,7 +178,8 @@ public sealed partial class ProxyEngine : IAsyncDisposable
         ? _model.Listeners.Values.SelectMany(l => l.Model.Ingress?.Served(l.Model.Name, own.Identity.Handshake) ?? [])
         : [];
 
-    public EngineDescription Describe() => EngineDescriber.Describe(_model, _engine, _draining);
+    public EngineDescription Describe() =>
+        EngineDescriber.Describe(_model, _identity.Current?.Identity, _authorizer.OpenConnections, _draining, _time);
 
     /// <summary>That part of <see cref="Describe"/> which does not grow with the endpoints.</summary>
     public IReadOnlyList<ListenerDescription> DescribeListeners() => EngineDescriber.Listeners(_model);
@@ -153,21 +187,21 @@ public sealed partial class ProxyEngine : IAsyncDisposable
     /// <summary>Takes nothing new, tells peers and clients so, waits for what is in flight and cuts what is left at the limit.</summary>
     public async Task DrainAsync(TimeSpan limit, CancellationToken cancellation = default)
     {
-        using var deadline = new CancellationTokenSource(limit, _engine.Time);
+        using var deadline = new CancellationTokenSource(limit, _time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellation);
         await StopAcceptingAsync().ConfigureAwait(false);
         await _http.StopAsync(either.Token).ConfigureAwait(false);
         try
         {
-            while (_outbound.OpenTcp > 0 || _engine.Gatekeeper.OpenConnections > 0)
+            while (_relays.Count > 0 || _authorizer.OpenConnections > 0)
             {
-                await Task.Delay(DrainPoll, _engine.Time, either.Token).ConfigureAwait(false);
+                await Task.Delay(DrainPoll, _time, either.Token).ConfigureAwait(false);
             }
         }
         catch (OperationCanceledException)
         {
-            _outbound.AbortTcp();
-            _engine.Gatekeeper.AbortAll();
+            _relays.AbortAll();
+            _authorizer.AbortAll();
         }
     }
 
@@ -180,8 +214,8 @@ public sealed partial class ProxyEngine : IAsyncDisposable
 
         await _sweep.DisposeAsync().ConfigureAwait(false);
         await StopAcceptingAsync().ConfigureAwait(false);
-        _outbound.AbortTcp();
-        _engine.Gatekeeper.AbortAll();
+        _relays.AbortAll();
+        _authorizer.AbortAll();
         await _http.DisposeAsync().ConfigureAwait(false);
         foreach (var cluster in _model.Clusters.Values)
         {
@@ -190,9 +224,9 @@ public sealed partial class ProxyEngine : IAsyncDisposable
 
         _identity.Changed -= RetireStaleLinks;
         _identity.Dispose();
-        _inbound.Dispose();
-        _engine.Tokens.Dispose();
-        _engine.AccessLog.Dispose();
+        _inboundTls.Dispose();
+        _tokens.Dispose();
+        _accessLog.Dispose();
         if (_redis is not null)
         {
             await _redis.DisposeAsync().ConfigureAwait(false);
@@ -206,11 +240,22 @@ public sealed partial class ProxyEngine : IAsyncDisposable
         _writer.Dispose();
     }
 
-    private HttpForwarding Forwarding(IHttpForwarder forwarder, RequestRouter router)
+    private RequestDispatcher CreateDispatcher(RequestRouter router, DrainState drain, RequestReporter reporter, IRandom random)
     {
-        var config = new ForwarderConfigs(_engine.Options.RequestIdleTimeout);
-        var peers = new PeerForwarding(_engine, router, new PeerAttempts(_engine, forwarder, config));
-        return new HttpForwarding(_engine, new AppForwarding(_engine, forwarder, _app, config, peers), peers, new ExposedForwarding(forwarder, _exposed, config));
+        var forwarder = _services.GetRequiredService<IHttpForwarder>();
+        var config = new ForwarderConfigs(_options.RequestIdleTimeout);
+        var mirrors = new RequestMirror(_identity, _metrics.Mirrors, _time, _log);
+        var outbound = new OutboundForwarder(router, new RetryingForwarder(forwarder, config, _options, _time), mirrors, _identity, _time);
+        var sessions = _redis is not null && _options.SessionLifetime > TimeSpan.Zero
+            ? new GatewaySessions(_redis, _options.SessionLifetime, _metrics.Sessions)
+            : null;
+        return new RequestDispatcher(
+            features => new RequestContext(features, _options, _tokens, drain, _metrics.Retries, _time, random),
+            new InboundForwarder(forwarder, config, _app, outbound, _rateLimiter, _options, _metrics.Authorization, _time),
+            outbound,
+            new IngressForwarder(outbound, _rateLimiter, _tokens, sessions, _options.TrustedHops),
+            new ExposedPathForwarder(forwarder, _exposed, config),
+            reporter, _options.TrustedHops, _time);
     }
 
     /// <summary>YARP's forwarder and nothing else of it; it gets no logger, since it formats a line per request for one.</summary>
@@ -247,14 +292,14 @@ public sealed partial class ProxyEngine : IAsyncDisposable
             return unbound;
         }
 
-        _app.ConnectTimeout = next.Inbound is { ConnectTimeout.Ticks: > 0 } inbound ? inbound.ConnectTimeout : _engine.Options.LocalConnectTimeout;
+        _app.ConnectTimeout = next.Inbound is { ConnectTimeout.Ticks: > 0 } inbound ? inbound.ConnectTimeout : _options.LocalConnectTimeout;
         ClusterCompiler.Update(clusters, old, next);
         RouteTableCompiler.Publish(routes, clusters);
         _identity.UseBundle(next.TrustBundle);
-        _engine.Tokens.Use(next.Intentions.TokenProviders, next.OutsideIntentions.Values.SelectMany(i => i.TokenProviders).Concat(next.Gateway?.TokenProviders ?? []));
-        _engine.Limits.Publish(next.RateLimits);
-        _engine.AccessLog.Use(next.Inbound?.AccessLogs ?? next.Gateway?.AccessLogs);
-        _engine.Gatekeeper.Publish(next.Intentions, next.OutsideIntentions);
+        _tokens.Use(next.Intentions.TokenProviders, next.OutsideIntentions.Values.SelectMany(i => i.TokenProviders).Concat(next.Gateway?.TokenProviders ?? []));
+        _rateLimiter.Publish(next.RateLimits);
+        _accessLog.Use(next.Inbound?.AccessLogs ?? next.Gateway?.AccessLogs);
+        _authorizer.Publish(next.Intentions, next.OutsideIntentions);
         foreach (var (listener, model) in models)
         {
             listener.Model = model;
@@ -263,7 +308,7 @@ public sealed partial class ProxyEngine : IAsyncDisposable
         _model = new EngineModel(next, clusters, listeners);
         foreach (var (listener, model) in models)
         {
-            listener.Start(model.PassesOn ? _passing : model.TakesPeers ? _inbound : model.Ingress is not null ? _ingress : _outbound);
+            listener.Start(model.IsSniPassthrough ? _sniPassthrough : model.AcceptsPeers ? _inbound : model.Ingress is not null ? _ingress : _outbound);
         }
 
         foreach (var gone in old.Listeners.Values.Except(listeners.Values))
@@ -274,7 +319,7 @@ public sealed partial class ProxyEngine : IAsyncDisposable
 
         ClusterCompiler.Retire(clusters, old);
         _files.Keep([.. ports.SelectMany(p => p.Model.Ingress?.Secrets ?? [])]);
-        _engine.Metrics.Snapshot.Version.Set((long)next.Version);
+        _metrics.Snapshot.Version.Set((long)next.Version);
         return null;
     }
 
@@ -297,9 +342,9 @@ public sealed partial class ProxyEngine : IAsyncDisposable
 
     private void Sweep()
     {
-        _engine.Gatekeeper.Sweep();
-        _engine.Limits.Sweep();
-        _engine.Memory.Sweep(_model.Listeners.Values.Sum(l => l.OpenConnections));
+        _authorizer.Sweep();
+        _rateLimiter.Sweep();
+        _memory.Sweep(_model.Listeners.Values.Sum(l => l.OpenConnections));
         _files.Refresh();
         RetireStaleLinks();
         foreach (var cluster in _model.Clusters.Values)

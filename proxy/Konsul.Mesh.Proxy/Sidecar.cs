@@ -10,9 +10,10 @@ using Konsul.Mesh.Proxy.Admin;
 using Konsul.Mesh.Proxy.Agent;
 using Konsul.Mesh.Proxy.Control;
 using Konsul.Mesh.Proxy.Core;
-using Konsul.Mesh.Proxy.Handover;
+using Konsul.Mesh.Proxy.Gateways;
 using Konsul.Mesh.Proxy.Options;
 using Konsul.Mesh.Proxy.Registration;
+using Konsul.Mesh.Proxy.Restart;
 using Konsul.Mesh.Wire.Caching;
 using Konsul.Mesh.Wire.Mapping;
 using Konsul.Mesh.Wire.Streaming;
@@ -44,8 +45,8 @@ internal sealed class Sidecar : IAsyncDisposable
     private readonly CancellationTokenSource _stop = new();
     private readonly TaskCompletionSource _registered = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly SidecarState _state;
-    private readonly Succession _succession;
-    private OutsideIdentities? _outside;
+    private readonly HotRestart _hotRestart;
+    private ExternalServiceIdentities? _outside;
 
     public Sidecar(ProgramContext context, SidecarOptions options)
     {
@@ -55,7 +56,7 @@ internal sealed class Sidecar : IAsyncDisposable
         _servers = new ServerPool(options.Servers, _trust, options.Token, context.Time, _log) { Node = options.RegistrationNode };
         _api = new ServerApi(_servers, context.Time);
         _state = new SidecarState(context, _trust);
-        _succession = new Succession(options.HotRestart, context.Time, _log);
+        _hotRestart = new HotRestart(options.HotRestart, context.Time, _log);
         _admin = new AdminEndpoint(AdminOptions.From(context, options.AdminAddress, options.DrainTimeout));
         _admin.MapGet("/healthz", http => _state.LivenessFailure is { } reason
             ? PlainResponse.WriteAsync(http, 503, $"not live: {reason}\n")
@@ -70,24 +71,24 @@ internal sealed class Sidecar : IAsyncDisposable
         var reload = new OptionReload(_context, _servers, _state, _log);
         using var signals = _context.WatchSignals(_options.DrainTimeout, reload.Apply);
         using var file = _context.WatchFile(reload.Apply);
-        await _succession.BeginAsync(_stop.Token);
-        if (!_succession.IsHeir)
+        await _hotRestart.StartAsync(_stop.Token);
+        if (!_hotRestart.HasParent)
         {
             await OpenEndpointsAsync();
         }
 
-        _context.Ports.Add("admin", _succession.AdminPort.Port);
-        _context.Ports.Add("agent", _succession.AgentPort.Port);
+        _context.Ports.Add("admin", _hotRestart.AdminPort.Port);
+        _context.Ports.Add("agent", _hotRestart.AgentPort.Port);
         var draining = _context.WhenDrainingAsync();
         var node = new ProxyNode { Node = _options.RegistrationNode ?? _options.Node, Version = typeof(Sidecar).Assembly.GetName().Version?.ToString(3) ?? "" };
         var identity = CreateIdentity(node);
-        _outside = new OutsideIdentities(service => CreateIdentity(node, service), _stop.Token);
+        _outside = new ExternalServiceIdentities(service => CreateIdentity(node, service), _stop.Token);
         await using var engine = new ProxyEngine(
             _options.Engine, identity, _context.Logging.Factory, _context.Mesh, _context.Time, outside: _outside);
         await engine.StartAsync(_stop.Token);
-        _succession.Endow(engine);
-        var isInherited = _options.OutboundAddress is { } outbound && engine.Inherits(OutboundByHost.Name, outbound.ToEndPoint());
-        var byHost = new OutboundByHost(_options.OutboundAddress, _options.OutboundRequired, _log, isInherited);
+        _hotRestart.TransferListeners(engine);
+        var isInherited = _options.OutboundAddress is { } outbound && engine.Inherits(LocalListeners.Name, outbound.ToEndPoint());
+        var byHost = new LocalListeners(_options.OutboundAddress, _options.OutboundRequired, _log, isInherited);
         var inbound = ReserveInbound(engine) ?? engine.InheritedInbound;
         _context.Ports.Write();
         AdminPages.Map(_admin, engine, () => _state.Discovery, identity, _outside, _context.Time);
@@ -100,7 +101,7 @@ internal sealed class Sidecar : IAsyncDisposable
             await joining;
         }
 
-        await LeaveAsync(engine);
+        await ShutDownAsync(engine);
         await joining.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return ExitCode.Ok;
     }
@@ -110,27 +111,27 @@ internal sealed class Sidecar : IAsyncDisposable
         await _stop.CancelAsync();
         await _agent.DisposeAsync();
         await _admin.DisposeAsync();
-        _succession.Dispose();
+        _hotRestart.Dispose();
         _state.Dispose();
         _servers.Dispose();
         _stop.Dispose();
     }
 
     /// <summary>From nothing to ready, and then on until stopped.</summary>
-    private async Task JoinAsync(ProxyNode node, IdentityClient identity, ProxyEngine engine, OutboundByHost byHost, IPEndPoint? inbound)
+    private async Task JoinAsync(ProxyNode node, IdentityClient identity, ProxyEngine engine, LocalListeners byHost, IPEndPoint? inbound)
     {
         var registration = await PrepareRegistrationAsync(node, inbound);
         var renewing = RenewAsync(identity);
         var discovery = CreateDiscovery(node, identity, engine, byHost);
         _state.Watch(discovery);
-        if (!_succession.IsHeir && await discovery.RestoreAsync())
+        if (!_hotRestart.HasParent && await discovery.RestoreAsync())
         {
             _log.LogInformation("Serving the configuration of {Directory} until a server answers.", _options.CacheDirectory);
         }
 
-        await MeetServerAsync();
+        await WaitForServerAsync();
         var monitor = new ServerMonitor(_servers, () => discovery.State, _state.RetryNow, _context.Time);
-        List<Task> loops = [renewing, FollowAsync(identity, discovery), monitor.RunAsync(_stop.Token)];
+        List<Task> loops = [renewing, RunDiscoveryAsync(identity, discovery), monitor.RunAsync(_stop.Token)];
         if (registration is null)
         {
             _registered.TrySetResult();
@@ -142,7 +143,7 @@ internal sealed class Sidecar : IAsyncDisposable
 
         if (_options.HotRestart is not null)
         {
-            loops.Add(SucceedAsync(engine));
+            loops.Add(RunHotRestartAsync(engine));
         }
 
         // None of them ends before the stop but by a fault, which must not go unseen.
@@ -157,14 +158,14 @@ internal sealed class Sidecar : IAsyncDisposable
 
     private async Task OpenEndpointsAsync()
     {
-        await _admin.StartAsync(_stop.Token, _succession.AdminPort);
-        await _agent.StartAsync(_succession.AgentPort);
+        await _admin.StartAsync(_stop.Token, _hotRestart.AdminPort);
+        await _agent.StartAsync(_hotRestart.AgentPort);
     }
 
-    private async Task SucceedAsync(ProxyEngine engine)
+    private async Task RunHotRestartAsync(ProxyEngine engine)
     {
         await _state.Serving.WaitAsync(_stop.Token);
-        await _succession.RunAsync(engine, OpenEndpointsAsync, _stop.Token);
+        await _hotRestart.RunAsync(engine, OpenEndpointsAsync, _stop.Token);
         _log.LogInformation("Another process has taken over; what is in flight here may end within {Timeout}.", _options.DrainTimeout);
         _ = _context.Drain.StartAsync(_options.DrainTimeout);
     }
@@ -180,7 +181,7 @@ internal sealed class Sidecar : IAsyncDisposable
         await identity.RunAsync(_stop.Token);
     }
 
-    private async Task FollowAsync(IdentityClient identity, DiscoveryClient discovery)
+    private async Task RunDiscoveryAsync(IdentityClient identity, DiscoveryClient discovery)
     {
         await identity.WaitAsync(_stop.Token);
         _servers.UseIdentity(identity);
@@ -197,12 +198,12 @@ internal sealed class Sidecar : IAsyncDisposable
 
         var address = service.Address ?? await FindAddressAsync(inbound);
         var id = service.Id ?? RegistrationBody.DefaultId(service, address);
-        node.ProxyId = service.ProxyId(id);
+        node.ProxyId = service.Gateway is null ? RegistrationBody.SidecarId(id) : id;
         return _state.Registration = new SelfRegistration(
             service, id, address, inbound?.Port ?? service.Gateway?.Listen.Port ?? 0, _api, _context.Time, _log)
         {
             // The process before this one takes the traffic until then.
-            Unavailability = () => _succession.IsHeir && !_state.Serving.IsCompleted ? null : _state.Unavailability,
+            Unavailability = () => _hotRestart.HasParent && !_state.Serving.IsCompleted ? null : _state.Unavailability,
             OnRegistered = name =>
             {
                 node.Node = name ?? node.Node;
@@ -230,7 +231,7 @@ internal sealed class Sidecar : IAsyncDisposable
         }
     }
 
-    private async Task MeetServerAsync()
+    private async Task WaitForServerAsync()
     {
         for (var failures = 1; await _servers.EnsureTrustAsync(_stop.Token) is { } reason; failures++)
         {
@@ -260,7 +261,7 @@ internal sealed class Sidecar : IAsyncDisposable
         SystemRandom.Instance,
         _context.Logging.Factory.CreateLogger<IdentityClient>());
 
-    private DiscoveryClient CreateDiscovery(ProxyNode node, IdentityClient identity, ProxyEngine engine, OutboundByHost byHost) => new(
+    private DiscoveryClient CreateDiscovery(ProxyNode node, IdentityClient identity, ProxyEngine engine, LocalListeners byHost) => new(
         new DiscoveryClientOptions
         {
             Node = node,
@@ -273,9 +274,9 @@ internal sealed class Sidecar : IAsyncDisposable
             Refused = type => _context.Mesh.Snapshot.RejectedOf(ResourceKinds.Label(type)).Increment(),
             Apply = async snapshot =>
             {
-                _outside!.Follow(snapshot);
+                _outside!.Update(snapshot);
                 var refusal = await engine.ApplyAsync(byHost.AddTo(snapshot), _stop.Token);
-                if (refusal is not null && byHost.GiveUp(engine.Current))
+                if (refusal is not null && byHost.TryDropHostListener(engine.Current))
                 {
                     refusal = await engine.ApplyAsync(snapshot, _stop.Token);
                 }
@@ -309,7 +310,7 @@ internal sealed class Sidecar : IAsyncDisposable
         }
 
         var wish = new HostPort(inbound.Address, inbound.Port);
-        if (!wish.IsListenable || OutboundByHost.Unbindable(wish) is not { } reason)
+        if (!wish.IsListenable || LocalListeners.BindError(wish) is not { } reason)
         {
             return;
         }
@@ -338,11 +339,11 @@ internal sealed class Sidecar : IAsyncDisposable
         }
     }
 
-    private async Task LeaveAsync(ProxyEngine engine)
+    private async Task ShutDownAsync(ProxyEngine engine)
     {
         var started = _context.Time.GetTimestamp();
         await _stop.CancelAsync();
-        if (_state.Registration is { } registration && !_succession.IsFollowed)
+        if (_state.Registration is { } registration && !_hotRestart.IsReplaced)
         {
             await registration.DeregisterAsync(_context.Drain.Forced).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             var pause = _options.DrainTimeout / 4 < LameDuck ? _options.DrainTimeout / 4 : LameDuck;

@@ -4,6 +4,7 @@ using Konsul.Mesh.Identity;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Proxy.Control;
 using Konsul.Mesh.Proxy.Core;
+using Konsul.Mesh.Proxy.Gateways;
 using Konsul.Mesh.Proxy.Registration;
 using Konsul.Mesh.Wire.Mapping;
 using Konsul.Mesh.Wire.Streaming;
@@ -14,7 +15,7 @@ namespace Konsul.Mesh.Proxy;
 /// <summary>What others see of a running sidecar: readiness, ports, metrics.</summary>
 internal sealed class SidecarState(ProgramContext context, ServerTrust trust) : IDisposable
 {
-    private static readonly TimeSpan Look = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
 
     private readonly ReadinessCondition _identity = context.Readiness.Add("identity", "no certificate yet");
     private readonly ReadinessCondition _snapshot = context.Readiness.Add("snapshot", "no configuration yet");
@@ -22,7 +23,7 @@ internal sealed class SidecarState(ProgramContext context, ServerTrust trust) : 
     private readonly ReadinessCondition _inbound = Met(context.Readiness.Add("inbound"));
     private readonly TaskCompletionSource _serving = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly List<IDisposable> _owned = [];
-    private readonly CertifiedNames _names = new(context.Time);
+    private readonly CertificateNameMonitor _names = new(context.Time);
     private readonly ILogger _log = context.Logging.Factory.CreateLogger<SidecarState>();
     private volatile DiscoveryClient? _discovery;
     private volatile IdentityClient? _certificates;
@@ -67,8 +68,8 @@ internal sealed class SidecarState(ProgramContext context, ServerTrust trust) : 
     public void Watch(IdentityClient identity)
     {
         _certificates = identity;
-        identity.Changed += _ => Judge(identity);
-        _owned.Add(context.Time.CreateTimer(_ => Judge(identity), null, Look, Look));
+        identity.Changed += _ => UpdateReadiness(identity);
+        _owned.Add(context.Time.CreateTimer(_ => UpdateReadiness(identity), null, PollInterval, PollInterval));
         _owned.Add(context.Mesh.Snapshot.ObserveIdentityExpiry(() => identity.RemainingLife));
     }
 
@@ -85,7 +86,7 @@ internal sealed class SidecarState(ProgramContext context, ServerTrust trust) : 
         foreach (var listener in engine.DescribeListeners())
         {
             context.Ports.Add(
-                listener.Name is ResourceNames.Inbound or OutboundByHost.Name || snapshot.Gateway is not null
+                listener.Name is ResourceNames.Inbound or LocalListeners.Name || snapshot.Gateway is not null
                     ? listener.Name
                     : $"upstream:{snapshot.Clusters.GetValueOrDefault(listener.Cluster)?.Service ?? listener.Name}",
                 listener.Port);
@@ -102,8 +103,8 @@ internal sealed class SidecarState(ProgramContext context, ServerTrust trust) : 
             Registration?.KeepPort(inbound.Port);
         }
 
-        _names.Want(snapshot.Gateway?.Names ?? []);
-        _names.Judge(_certificates!);
+        _names.Require(snapshot.Gateway?.Names ?? []);
+        _names.RenewIfNeeded(_certificates!);
         try
         {
             // Before anybody hears that the sidecar is ready and reads which port to use.
@@ -116,7 +117,7 @@ internal sealed class SidecarState(ProgramContext context, ServerTrust trust) : 
         }
 
         _snapshot.Met();
-        JudgeServing();
+        UpdateServing();
     }
 
     public void Dispose() => _owned.ForEach(o => o.Dispose());
@@ -127,7 +128,7 @@ internal sealed class SidecarState(ProgramContext context, ServerTrust trust) : 
         return condition;
     }
 
-    private void JudgeServing()
+    private void UpdateServing()
     {
         if (_identity.IsMet && _snapshot.IsMet && _serving.TrySetResult())
         {
@@ -135,9 +136,9 @@ internal sealed class SidecarState(ProgramContext context, ServerTrust trust) : 
         }
     }
 
-    private void Judge(IdentityClient identity)
+    private void UpdateReadiness(IdentityClient identity)
     {
-        _names.Judge(identity);
+        _names.RenewIfNeeded(identity);
         if ((Registration?.Rejection ?? Discovery.Denial) is { } reason)
         {
             _registration.NotMet(reason);
@@ -155,7 +156,7 @@ internal sealed class SidecarState(ProgramContext context, ServerTrust trust) : 
         if (left > TimeSpan.Zero)
         {
             _identity.Met();
-            JudgeServing();
+            UpdateServing();
         }
         else
         {

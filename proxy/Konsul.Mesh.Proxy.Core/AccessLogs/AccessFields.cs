@@ -28,7 +28,7 @@ internal static class AccessFields
         "DOWNSTREAM_PEER_URI_SAN" => e => e.Request.Connection.Peer?.ToString(),
         "REQUESTED_SERVER_NAME" => e => e.Request.Connection.ServerName,
         "REQ" => Header(argument, OfRequest),
-        "RESP" => Header(argument, header => e => e.Request.AnswerHeader(header)),
+        "RESP" => Header(argument, header => e => e.Request.ResponseHeader(header)),
         _ => static _ => null,
     };
 

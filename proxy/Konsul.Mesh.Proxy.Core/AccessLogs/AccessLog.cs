@@ -1,5 +1,5 @@
 using Konsul.Mesh.Model.ConfigEntries.Parts;
-using Konsul.Mesh.Proxy.Core.Http;
+using Konsul.Mesh.Proxy.Core.Requests;
 using Konsul.Mesh.Telemetry.Logging;
 using Konsul.Mesh.Telemetry.Metrics;
 using Microsoft.Win32.SafeHandles;
@@ -30,7 +30,7 @@ internal sealed class AccessLog(TimeProvider time, MetricRegistry metrics) : IDi
         old?.Lines.Dispose();
     }
 
-    public void Write(in EndedRequest request)
+    public void Write(in CompletedRequest request)
     {
         if (_target is { } target)
         {

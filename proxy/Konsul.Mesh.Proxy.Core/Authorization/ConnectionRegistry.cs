@@ -1,3 +1,5 @@
+using Konsul.Mesh.Proxy.Core.Requests;
+
 namespace Konsul.Mesh.Proxy.Core.Authorization;
 
 /// <summary>All open inbound connections of an engine.</summary>

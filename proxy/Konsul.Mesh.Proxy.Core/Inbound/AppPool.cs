@@ -1,10 +1,11 @@
 using System.Net;
 using System.Net.Sockets;
+using Konsul.Mesh.Http.Http1;
+using Konsul.Mesh.Http.Http2;
 using Konsul.Mesh.Model.Snapshots;
-using Konsul.Mesh.Proxy.Core.AppClient;
-using Konsul.Mesh.Proxy.Core.AppClient.Http2;
-using Konsul.Mesh.Proxy.Core.Connections;
-using Konsul.Mesh.Proxy.Core.Http;
+using Konsul.Mesh.Proxy.Core.Clusters.Dialing;
+using Konsul.Mesh.Proxy.Core.Configuration;
+using Konsul.Mesh.Proxy.Core.Networking;
 using Konsul.Mesh.Transport.Sockets;
 
 namespace Konsul.Mesh.Proxy.Core.Inbound;
@@ -21,7 +22,7 @@ internal sealed class AppPool(ProxyEngineOptions options, SocketTransport socket
     public HttpMessageInvoker Http11(InboundListener inbound) => For(inbound).Http11;
 
     /// <summary>What is behind <see cref="Http11"/>.</summary>
-    public AppHandler Direct(InboundListener inbound) => For(inbound).Direct;
+    public Http1ConnectionPool Direct(InboundListener inbound) => For(inbound).Direct;
 
     /// <summary>HTTP/1.1 for requests that ask for another protocol on their connection.</summary>
     public HttpMessageInvoker Upgrades(InboundListener inbound) => For(inbound).Upgrades;
@@ -80,20 +81,21 @@ internal sealed class AppPool(ProxyEngineOptions options, SocketTransport socket
         public Pair(string address, int port, AppPool pool, ProxyEngineOptions options, TimeProvider time)
         {
             (Address, Port) = (address, port);
-            Direct = new AppHandler(options, DialAsync, time);
+            Direct = new Http1ConnectionPool(options.ToPoolOptions(), DialAsync, time);
             Http11 = new HttpMessageInvoker(Direct);
             var idle = options.LocalIdleTimeout;
-            Upgrades = Pools.Invoker(options, idle, h => h.ConnectCallback = async (_, c) => await pool.ConnectAsync(address, port, c).ConfigureAwait(false));
-            Http2 = new HttpMessageInvoker(new Http2Handler(options, options.EventLoops, DialAsync, time) { IdleTimeout = idle });
+            Upgrades = SocketsInvoker.Invoker(options, idle, h => h.ConnectCallback = async (_, c) => await pool.ConnectAsync(address, port, c).ConfigureAwait(false));
+            Http2 = new HttpMessageInvoker(
+                new Http2ConnectionPool(options.ToPoolOptions(), options.EventLoops, DialAsync, time) { IdleTimeout = idle });
 
-            async ValueTask<Stream> DialAsync(CancellationToken cancellation) => OnLoop.Stay(await pool.ConnectAsync(address, port, cancellation).ConfigureAwait(false));
+            async ValueTask<Stream> DialAsync(CancellationToken cancellation) => LoopAffinity.Stay(await pool.ConnectAsync(address, port, cancellation).ConfigureAwait(false));
         }
 
         public string Address { get; }
 
         public int Port { get; }
 
-        public AppHandler Direct { get; }
+        public Http1ConnectionPool Direct { get; }
 
         public HttpMessageInvoker Http11 { get; }
 

@@ -1,5 +1,4 @@
 using System.Net.Sockets;
-using Konsul.Mesh.Proxy.Core.Connections;
 
 namespace Konsul.Mesh.Proxy.Core.Listeners;
 
@@ -12,6 +11,6 @@ internal interface IConnectionHandler
     /// <summary>Completes when the connection is over. May throw: the listener logs it. It closes the connection either way.</summary>
     /// <param name="listener">Where it was accepted.</param>
     /// <param name="client">The connection.</param>
-    /// <param name="arrival">Over when it is known what the client wants.</param>
-    Task HandleAsync(ListenerState listener, NetworkStream client, Arrivals.Arrival arrival);
+    /// <param name="pending">Over when it is known what the client wants.</param>
+    Task HandleAsync(ListenerState listener, NetworkStream client, PendingConnections.Entry pending);
 }

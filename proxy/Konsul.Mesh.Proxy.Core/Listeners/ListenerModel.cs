@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Snapshots;
-using Konsul.Mesh.Proxy.Core.Capture;
-using Konsul.Mesh.Proxy.Core.Gateway;
-using Konsul.Mesh.Proxy.Core.Http;
-using Konsul.Mesh.Proxy.Core.Outbound;
+using Konsul.Mesh.Proxy.Core.HttpRules;
+using Konsul.Mesh.Proxy.Core.Listeners.Capture;
+using Konsul.Mesh.Proxy.Core.Listeners.Ingress;
+using Konsul.Mesh.Proxy.Core.Routing;
 
 namespace Konsul.Mesh.Proxy.Core.Listeners;
 
@@ -14,7 +14,7 @@ namespace Konsul.Mesh.Proxy.Core.Listeners;
 /// <param name="Protocol">What clients speak; <see cref="ServiceProtocol.Auto"/> looks at the first bytes.</param>
 /// <param name="Inbound">Set on the inbound listener only.</param>
 /// <param name="Cluster">The destination of an upstream's listener; null on the inbound one and where the Host decides.</param>
-internal sealed record ListenerModel(string Name, string Service, ServiceProtocol Protocol, InboundListener? Inbound, ClusterState? Cluster)
+internal sealed record ListenerModel(string Name, string Service, ServiceProtocol Protocol, InboundListener? Inbound, RoutedCluster? Cluster)
 {
     /// <summary>A removed listener: connections that are still open are told that nothing is here any more.</summary>
     public static ListenerModel Removed { get; } = new("removed", "", ServiceProtocol.Auto, null, null);
@@ -23,22 +23,22 @@ internal sealed record ListenerModel(string Name, string Service, ServiceProtoco
     public CaptureModel? Capture { get; init; }
 
     /// <summary>How requests are brought to one form.</summary>
-    public NormalForm Normal { get; init; } = NormalForm.Default;
+    public PathNormalizer Normalizer { get; init; } = PathNormalizer.Default;
 
     /// <summary>Set on the ports of an ingress gateway only.</summary>
     public IngressModel? Ingress { get; init; }
 
     /// <summary>Set on the mTLS port of a terminating or mesh gateway only.</summary>
-    public OutsideModel? Outside { get; init; }
+    public SniRouteTable? SniRoutes { get; init; }
 
     /// <summary>Connections go there unopened.</summary>
-    public bool PassesOn { get; init; }
+    public bool IsSniPassthrough { get; init; }
 
     /// <summary>Set where everybody may ask for a few paths of the app, and for nothing else.</summary>
     public ImmutableArray<(string Path, InboundListener App)> Exposed { get; init; } = [];
 
     /// <summary>Whether peers come here by mTLS, rather than the local app or callers from outside.</summary>
-    public bool TakesPeers => Inbound is not null || Outside is not null;
+    public bool AcceptsPeers => Inbound is not null || SniRoutes is not null;
 
     public bool IsHttp => Protocol is ServiceProtocol.Http or ServiceProtocol.Http2 or ServiceProtocol.Grpc;
 }

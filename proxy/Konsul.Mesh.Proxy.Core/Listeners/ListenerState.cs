@@ -2,9 +2,11 @@ using System.Net;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using Konsul.Mesh.Net;
-using Konsul.Mesh.Proxy.Core.Connections;
+using Konsul.Mesh.Proxy.Core.Configuration;
+using Konsul.Mesh.Proxy.Core.Networking;
+using Konsul.Mesh.Proxy.Core.Resilience;
 using Konsul.Mesh.Telemetry.Families;
-using Konsul.Mesh.Transport.Connections;
+using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Loops;
 using Konsul.Mesh.Transport.Sockets;
 using Microsoft.Extensions.Logging;
@@ -18,6 +20,7 @@ internal sealed class ListenerState
     private readonly Socket _socket;
     private readonly TimeProvider _time;
     private readonly int _maxConnections;
+    private readonly int _maxCanceledRequests;
     private readonly ILogger _log;
     private volatile ListenerModel _model;
     private int _open;
@@ -28,21 +31,25 @@ internal sealed class ListenerState
     private volatile Action? _endAccepting;
     private volatile ISocketAcceptor? _acceptor;
     private int _started;
-    private readonly Arrivals _arrivals;
+    private readonly PendingConnections _arrivals;
     private readonly SocketTransport _sockets;
     private readonly BoundMetrics _bounds;
-    private readonly MemoryBound _memory;
+    private readonly MemoryLimiter _memory;
 
-    private ListenerState(Socket socket, EngineContext engine, ListenerModel model)
+    /// <summary>Takes a listening socket. Clients wait in its backlog until <see cref="Start"/>.</summary>
+    public ListenerState(
+        Socket socket, ListenerModel model, ProxyEngineOptions options, SocketTransport sockets,
+        PendingConnections pending, MemoryLimiter memory, BoundMetrics bounds, TimeProvider time, ILogger log)
     {
         _socket = socket;
-        _maxConnections = engine.Options.MaxConnectionsPerListener;
-        _time = engine.Time;
-        _arrivals = engine.Arrivals;
-        _sockets = engine.Sockets;
-        _bounds = engine.Metrics.Bounds;
-        _memory = engine.Memory;
-        _log = engine.Log;
+        _maxConnections = options.MaxConnectionsPerListener;
+        _maxCanceledRequests = options.MaxCanceledRequests;
+        _time = time;
+        _arrivals = pending;
+        _sockets = sockets;
+        _bounds = bounds;
+        _memory = memory;
+        _log = log;
         _model = model;
         Address = (IPEndPoint)socket.LocalEndPoint!;
     }
@@ -64,31 +71,11 @@ internal sealed class ListenerState
 
     public long Refused => Volatile.Read(ref _refused);
 
-    /// <summary>Binds and listens; clients wait in the kernel until <see cref="Start"/>.</summary>
-    /// <exception cref="SocketException">The address is taken, or not of this machine.</exception>
-    public static ListenerState Bind(IPEndPoint address, EngineContext engine, ListenerModel model)
-    {
-        var socket = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
-        try
-        {
-            if (address.Address.Equals(IPAddress.IPv6Any))
-            {
-                socket.DualMode = true;
-            }
+    /// <summary>The limit on the requests that one client connection may cancel.</summary>
+    public TokenBucket CreateCancellationLimit() => new(_maxCanceledRequests, _time);
 
-            socket.Bind(address);
-            socket.Listen(engine.Options.ListenBacklog);
-            return new ListenerState(socket, engine, model);
-        }
-        catch
-        {
-            socket.Dispose();
-            throw;
-        }
-    }
-
-    /// <summary>Takes a socket that listens already, with the clients that wait there.</summary>
-    public static ListenerState Over(Socket listening, EngineContext engine, ListenerModel model) => new(listening, engine, model);
+    /// <summary>Counts a connection that is closed for flooding.</summary>
+    public void CountFlood() => _bounds.Floods.Increment();
 
     public void Start(IConnectionHandler handler)
     {
@@ -191,18 +178,18 @@ internal sealed class ListenerState
 
             if (handler.BeginsOnLoop && EventLoop.Current is not null)
             {
-                _ = ServeAsync(handler, connection, _arrivals.Expect());
+                _ = ServeAsync(handler, connection, _arrivals.Add());
                 continue;
             }
 
             ThreadPool.UnsafeQueueUserWorkItem(
                 static work => _ = work.Listener.ServeAsync(work.Handler, work.Socket, work.Arrival),
-                (Listener: this, Handler: handler, Socket: connection, Arrival: _arrivals.Expect()),
+                (Listener: this, Handler: handler, Socket: connection, Arrival: _arrivals.Add()),
                 preferLocal: false);
         }
     }
 
-    private async Task ServeAsync(IConnectionHandler handler, Socket socket, Arrivals.Arrival arrival)
+    private async Task ServeAsync(IConnectionHandler handler, Socket socket, PendingConnections.Entry arrival)
     {
         NetworkStream? client = null;
         await ServeAsync(() =>

@@ -1,3 +1,5 @@
+using Konsul.Mesh.Proxy.Core.Configuration;
+
 namespace Konsul.Mesh.Proxy.Core.LoadBalancing;
 
 /// <summary>What balancing knows of one endpoint. Shared by all threads without a lock.</summary>
@@ -17,7 +19,7 @@ internal sealed class EndpointLoad
     private readonly long _maxBackoff;
     private int _pending;
     private int _connectFailures;
-    private int _absence;
+    private int _exclusion;
     private long _notBefore;
     private long _busySince;
     private long _pausesSince;
@@ -39,12 +41,12 @@ internal sealed class EndpointLoad
     }
 
     /// <summary>How long it may be silent while it owes answers.</summary>
-    public TimeSpan Patience => TimeSpan.FromSeconds(Longest / _firstPause);
+    public TimeSpan ResponseDeadline => TimeSpan.FromSeconds(Longest / _firstPause);
 
     /// <summary>The estimate without fading.</summary>
     private double Usual => Math.Max(_ewma.Last, _noiseFloor);
 
-    /// <summary><see cref="Patience"/> in timestamp units.</summary>
+    /// <summary><see cref="ResponseDeadline"/> in timestamp units.</summary>
     private double Longest => Math.Max(Usual * Overdue, _leastSilence);
 
     public int Weight { get; set; }
@@ -62,7 +64,7 @@ internal sealed class EndpointLoad
 
     public int ConnectFailures => Volatile.Read(ref _connectFailures);
 
-    public Absence Absence => (Absence)Volatile.Read(ref _absence);
+    public ExclusionReason Exclusion => (ExclusionReason)Volatile.Read(ref _exclusion);
 
     /// <summary>The latency estimate in timestamp units, for display.</summary>
     public double Estimate(long now) => _ewma.Read(now);
@@ -73,8 +75,8 @@ internal sealed class EndpointLoad
     /// <param name="panic">Whether the reasons against it do not count, because too many are out.</param>
     public bool IsIn(bool panic)
     {
-        var absence = Absence;
-        return absence == Absence.None || panic || (absence == Absence.OnProbation && Pending == 0);
+        var absence = Exclusion;
+        return absence == ExclusionReason.None || panic || (absence == ExclusionReason.OnProbation && Pending == 0);
     }
 
     /// <summary>Whether it is good for a request now.</summary>
@@ -83,9 +85,9 @@ internal sealed class EndpointLoad
     /// <summary>The part of its share that it gets, from a tenth to 1.</summary>
     public double Growth(long now, double slowStart) => Since == 0 ? 1 : Math.Clamp((now - Since) / slowStart, 0.1, 1);
 
-    public void Add(Absence reason) => Interlocked.Or(ref _absence, (int)reason);
+    public void Add(ExclusionReason reason) => Interlocked.Or(ref _exclusion, (int)reason);
 
-    public void Remove(Absence reason) => Interlocked.And(ref _absence, ~(int)reason);
+    public void Remove(ExclusionReason reason) => Interlocked.And(ref _exclusion, ~(int)reason);
 
     /// <summary>The estimate that picks compare, timestamp units. An idle endpoint that has not answered often enough counts as 0: it is asked,
     /// one request at a time, until it is known; else a newcomer would wait until the default estimate, or one cold answer, has faded.
@@ -139,7 +141,7 @@ internal sealed class EndpointLoad
 
     /// <param name="latency">In timestamp units.</param>
     /// <param name="now">When the answer came.</param>
-    public void Answered(long latency, long now)
+    public void RecordResponse(long latency, long now)
     {
         if (Volatile.Read(ref _connectFailures) != 0)
         {
@@ -157,7 +159,7 @@ internal sealed class EndpointLoad
 
     /// <summary>A caller gave a request up before there was an answer. That says nothing of an endpoint that answers others; but one that was silent for long
     /// must not look idle and fast as soon as nobody waits for it any more.</summary>
-    public void GivenUp(long now)
+    public void RecordCancellation(long now)
     {
         if (IsSilent(now))
         {
@@ -178,7 +180,7 @@ internal sealed class EndpointLoad
     }
 
     /// <summary>Since when it owes an answer.</summary>
-    private long Silence(long now) => now - Math.Max(Volatile.Read(ref _busySince), _ewma.LastAnswer);
+    private long Silence(long now) => now - Math.Max(Volatile.Read(ref _busySince), _ewma.LastResponse);
 
     private bool IsSilent(long now) => Silence(now) > Longest;
 

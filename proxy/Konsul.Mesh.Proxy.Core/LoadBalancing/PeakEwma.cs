@@ -1,3 +1,5 @@
+using Konsul.Mesh.Proxy.Core.Configuration;
+
 namespace Konsul.Mesh.Proxy.Core.LoadBalancing;
 
 /// <summary>
@@ -16,7 +18,7 @@ internal sealed class PeakEwma
     private double _rtt;
     private long _last;
     private long _previous;
-    private int _answers;
+    private int _samples;
 
     /// <param name="options">The constants.</param>
     /// <param name="frequency">Timestamps per second.</param>
@@ -25,29 +27,29 @@ internal sealed class PeakEwma
     {
         _decay = options.Decay.TotalSeconds * frequency;
         _defaultRtt = options.DefaultRtt.TotalSeconds * frequency;
-        _warmUp = options.WarmUpAnswers;
+        _warmUp = options.WarmUpSamples;
         _rtt = _defaultRtt;
         _last = now;
     }
 
     /// <summary>Whether there were enough answers to compare it with others.</summary>
-    public bool IsWarm => Volatile.Read(ref _answers) >= _warmUp;
+    public bool IsWarm => Volatile.Read(ref _samples) >= _warmUp;
 
     /// <summary>The estimate as of the last answer, timestamp units.</summary>
     public double Last => Volatile.Read(ref _rtt);
 
     /// <summary>When the last answer came; at first the timestamp of birth.</summary>
-    public long LastAnswer => Volatile.Read(ref _last);
+    public long LastResponse => Volatile.Read(ref _last);
 
     /// <param name="latency">In timestamp units.</param>
     /// <param name="now">When the answer came.</param>
     public void Observe(long latency, long now)
     {
-        var answers = _answers;
+        var answers = _samples;
         if (answers < _warmUp)
         {
             Volatile.Write(ref _rtt, answers == 0 ? latency : Math.Min(Volatile.Read(ref _rtt), latency));
-            Volatile.Write(ref _answers, answers + 1);
+            Volatile.Write(ref _samples, answers + 1);
         }
         else
         {

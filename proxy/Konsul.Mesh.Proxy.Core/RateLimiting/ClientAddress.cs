@@ -1,6 +1,6 @@
 using System.Net;
-using Konsul.Mesh.Proxy.Core.Gateway;
-using Konsul.Mesh.Proxy.Core.Http;
+using Konsul.Mesh.Proxy.Core.HttpRules;
+using Konsul.Mesh.Proxy.Core.Requests;
 
 namespace Konsul.Mesh.Proxy.Core.RateLimiting;
 

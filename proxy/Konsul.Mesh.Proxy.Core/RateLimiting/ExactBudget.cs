@@ -9,7 +9,7 @@ internal sealed class ExactBudget(LimitState limit, IBudgetStore store, string k
     private double _opensAt;
     private double _closedFor;
 
-    public override async ValueTask<Verdict> TakeAsync(double units)
+    public override async ValueTask<RateLimitResult> TakeAsync(double units)
     {
         units = Math.Min(units, Limit.Model.Budget.Burst);
         var asked = Limit.Now;
@@ -17,7 +17,7 @@ internal sealed class ExactBudget(LimitState limit, IBudgetStore store, string k
         {
             if (asked < _asksAgainAt && units >= _closedFor)
             {
-                return new Verdict(_opensAt - asked);
+                return new RateLimitResult(_opensAt - asked);
             }
         }
 
@@ -31,12 +31,12 @@ internal sealed class ExactBudget(LimitState limit, IBudgetStore store, string k
             Remember(grant, asked);
             if (grant.Units >= units)
             {
-                return Verdict.Passed;
+                return RateLimitResult.Passed;
             }
 
             (_asksAgainAt, _opensAt, _closedFor) = (asked + Math.Min(grant.Wait, LongestMemory), asked + grant.Wait, units);
         }
 
-        return new Verdict(grant.Wait);
+        return new RateLimitResult(grant.Wait);
     }
 }

@@ -18,7 +18,7 @@ internal abstract class KeyBudget(LimitState limit)
     /// <summary>When the last of them came, seconds.</summary>
     public double LastRefused { get; private set; }
 
-    public abstract ValueTask<Verdict> TakeAsync(double units);
+    public abstract ValueTask<RateLimitResult> TakeAsync(double units);
 
     /// <summary>Whether a new one would behave the same. Not before the store has forgotten it too: else whoever makes up keys would fill the store, where nobody
     /// counts them.</summary>
@@ -39,22 +39,22 @@ internal abstract class KeyBudget(LimitState limit)
     /// <summary>Under the lock.</summary>
     protected void Remember(BudgetGrant grant, double asked) => _keptUntil = asked + grant.Kept;
 
-    protected Verdict TakeOwn(Budget budget, double units)
+    protected RateLimitResult TakeOwn(Budget budget, double units)
     {
         lock (Gate)
         {
-            return new Verdict(_own.Take(budget, units, limit.Now));
+            return new RateLimitResult(_own.Take(budget, units, limit.Now));
         }
     }
 
     /// <summary>While the store is out of reach.</summary>
-    protected Verdict TakeWithoutStore(double units)
+    protected RateLimitResult TakeWithoutStore(double units)
     {
         limit.Series.WithoutStore.Increment();
         return limit.Model.OnStoreFailure switch
         {
-            StoreFailure.Open => Verdict.Passed,
-            StoreFailure.Closed => Verdict.Unknown,
+            StoreFailure.Open => RateLimitResult.Passed,
+            StoreFailure.Closed => RateLimitResult.Unknown,
             _ => TakeOwn(limit.Model.Share, units),
         };
     }

@@ -13,7 +13,7 @@ internal sealed class LeasedBudget(LimitState limit, IBudgetStore store, string 
     private double _waiting;
     private double _lostUntil;
 
-    public override ValueTask<Verdict> TakeAsync(double units)
+    public override ValueTask<RateLimitResult> TakeAsync(double units)
     {
         units = Math.Min(units, Limit.Model.Budget.Burst);
         lock (Gate)
@@ -27,7 +27,7 @@ internal sealed class LeasedBudget(LimitState limit, IBudgetStore store, string 
                     Ask(now);
                 }
 
-                return new ValueTask<Verdict>(verdict);
+                return new ValueTask<RateLimitResult>(verdict);
             }
         }
 
@@ -43,13 +43,13 @@ internal sealed class LeasedBudget(LimitState limit, IBudgetStore store, string 
     }
 
     /// <summary>Under the lock. Null: the store has to be asked first.</summary>
-    private Verdict? Decide(double units, double now) =>
-        _held.TryTake(units, now) ? Verdict.Passed
-        : _held.ClosedFor(now) is > 0 and var wait ? new Verdict(wait)
+    private RateLimitResult? Decide(double units, double now) =>
+        _held.TryTake(units, now) ? RateLimitResult.Passed
+        : _held.ClosedFor(now) is > 0 and var wait ? new RateLimitResult(wait)
         : now < _lostUntil ? TakeWithoutStore(units)
         : null;
 
-    private async ValueTask<Verdict> WaitAsync(double units)
+    private async ValueTask<RateLimitResult> WaitAsync(double units)
     {
         for (var round = 0; round < MaxRounds; round++)
         {
@@ -69,7 +69,7 @@ internal sealed class LeasedBudget(LimitState limit, IBudgetStore store, string 
             await answered.ConfigureAwait(false);
         }
 
-        return new Verdict(LeasedUnits.Lifetime);
+        return new RateLimitResult(LeasedUnits.Lifetime);
     }
 
     /// <summary>One at a time; under the lock.</summary>

@@ -2,8 +2,9 @@ using System.Collections.Immutable;
 using System.Globalization;
 using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
-using Konsul.Mesh.Proxy.Core.Http;
+using Konsul.Mesh.Proxy.Core.HttpRules;
 using Konsul.Mesh.Proxy.Core.Redis;
+using Konsul.Mesh.Proxy.Core.Requests;
 
 namespace Konsul.Mesh.Proxy.Core.RateLimiting;
 

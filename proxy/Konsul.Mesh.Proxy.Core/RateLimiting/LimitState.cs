@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
-using Konsul.Mesh.Proxy.Core.Http;
 using Konsul.Mesh.Proxy.Core.Redis;
+using Konsul.Mesh.Proxy.Core.Requests;
 using Konsul.Mesh.Telemetry.Families;
 
 namespace Konsul.Mesh.Proxy.Core.RateLimiting;
@@ -53,7 +53,7 @@ internal sealed class LimitState
     public void Update(LimitModel model) => _model = model;
 
     /// <summary>Waits for its turn where the limit says so.</summary>
-    public async ValueTask<Verdict> TakeAsync(string key, double units)
+    public async ValueTask<RateLimitResult> TakeAsync(string key, double units)
     {
         var budget = Find(key);
         var verdict = await budget.TakeAsync(units).ConfigureAwait(false);
@@ -66,13 +66,13 @@ internal sealed class LimitState
         if (_model.OnLimit == OnLimit.LogOnly)
         {
             Series.Over.Increment();
-            return Verdict.Passed;
+            return RateLimitResult.Passed;
         }
 
         if (_model.OnLimit == OnLimit.Delay && !verdict.IsUnknown && await DelayAsync(budget, units, verdict).ConfigureAwait(false))
         {
             Series.Delayed.Increment();
-            return Verdict.Passed;
+            return RateLimitResult.Passed;
         }
 
         Series.Limited.Increment();
@@ -150,7 +150,7 @@ internal sealed class LimitState
             return Find(Others);
         }
 
-        var made = _store is null || _model.Mode == LimitMode.Local ? new OwnBudget(this)
+        var made = _store is null || _model.Mode == LimitMode.Local ? new LocalBudget(this)
             : _model.Mode == LimitMode.Leased ? new LeasedBudget(this, _store, StoreKey(key))
             : (KeyBudget)new ExactBudget(this, _store, StoreKey(key));
         var kept = _keys.GetOrAdd(key, made);
@@ -164,7 +164,7 @@ internal sealed class LimitState
 
     private string StoreKey(string key) => _prefix + HashedName.Of(key);
 
-    private async ValueTask<bool> DelayAsync(KeyBudget budget, double units, Verdict verdict)
+    private async ValueTask<bool> DelayAsync(KeyBudget budget, double units, RateLimitResult verdict)
     {
         var end = Now + _model.MaxDelay;
         if (Interlocked.Increment(ref _delayed) > MaxDelayed)

@@ -1,12 +1,9 @@
 using System.Collections.Frozen;
 using System.Collections.Immutable;
-using System.Globalization;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
 using Konsul.Mesh.Model.Snapshots;
-using Konsul.Mesh.Proxy.Core.Authorization;
-using Konsul.Mesh.Proxy.Core.Http;
+using Konsul.Mesh.Proxy.Core.Requests;
 using Konsul.Mesh.Telemetry.Families;
-using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Proxy.Core.RateLimiting;
@@ -45,7 +42,7 @@ internal sealed class RateLimiter(IBudgetStore? store, TimeProvider time, MeshMe
 
     /// <summary>Takes a request's units out of all budgets that are about it. Once for each request.</summary>
     /// <returns>Null when it may go on.</returns>
-    public ValueTask<Rejection?> TakeAsync(IRequestView request) =>
+    public ValueTask<RateLimitDenial?> TakeAsync(IRequestView request) =>
         _services.Count > 0 && _services.TryGetValue(request.Connection.Service, out var limits) ? TakeAsync(request, limits) : default;
 
     /// <summary>Whether a TCP connection may be used.</summary>
@@ -90,13 +87,13 @@ internal sealed class RateLimiter(IBudgetStore? store, TimeProvider time, MeshMe
     private static string KeyOf(LimitState limit, ConnectionState connection) =>
         limit.Model.Key.Of(ClientAddress.Of(connection.Remote), connection.Peer?.Service ?? "");
 
-    private static async ValueTask<Rejection?> TakeAsync(IRequestView request, ServiceLimits limits)
+    private static async ValueTask<RateLimitDenial?> TakeAsync(IRequestView request, ServiceLimits limits)
     {
         foreach (var limit in limits.Requests)
         {
-            if (limit.Model.Matcher?.Matches(request) != false && await TakeAsync(request, limit).ConfigureAwait(false) is { } rejection)
+            if (limit.Model.Matcher?.Matches(request) != false && await TakeAsync(request, limit).ConfigureAwait(false) is { } denial)
             {
-                return rejection;
+                return denial;
             }
         }
 
@@ -111,34 +108,12 @@ internal sealed class RateLimiter(IBudgetStore? store, TimeProvider time, MeshMe
         return null;
     }
 
-    private static async ValueTask<Rejection?> TakeAsync(IRequestView request, LimitState limit)
+    private static async ValueTask<RateLimitDenial?> TakeAsync(IRequestView request, LimitState limit)
     {
         var began = limit.Now;
         var verdict = await limit.TakeAsync(limit.Model.Key.Of(request), limit.UnitsOf(request)).ConfigureAwait(false);
         limit.Series.Duration.Record(limit.Now - began);
-        return verdict.IsPassed ? null : RejectionOf(limit.Model, verdict);
-    }
-
-    private static Rejection RejectionOf(LimitModel limit, Verdict verdict) => context => RefuseAsync(context, limit, verdict);
-
-    /// <summary>429 (RFC 6585 section 4) with the fields of draft-ietf-httpapi-ratelimit-headers-07; 503 where nobody knows.</summary>
-    private static Task RefuseAsync(RequestContext context, LimitModel limit, Verdict verdict)
-    {
-        var headers = context.Http.Response.Headers;
-        var seconds = Math.Max(1, Math.Ceiling(verdict.Wait)).ToString(CultureInfo.InvariantCulture);
-        headers.RetryAfter = seconds;
-        if (verdict.IsUnknown)
-        {
-            return ErrorAnswer.WriteAsync(
-                context, StatusCodes.Status503ServiceUnavailable, ResponseFlag.RL, $"the limit {limit.Config.Name} of {limit.Service} cannot be checked now");
-        }
-
-        headers["RateLimit-Limit"] = limit.Config.Limit.ToString(CultureInfo.InvariantCulture);
-        headers["RateLimit-Remaining"] = "0";
-        headers["RateLimit-Reset"] = seconds;
-        headers["RateLimit-Policy"] = string.Create(CultureInfo.InvariantCulture, $"{limit.Config.Limit};w={Math.Max(1, Math.Ceiling(limit.Config.Window.TotalSeconds))}");
-        return ErrorAnswer.WriteAsync(
-            context, StatusCodes.Status429TooManyRequests, ResponseFlag.RL, $"too many requests: limit {limit.Config.Name} of {limit.Service}");
+        return verdict.IsPassed ? null : new RateLimitDenial(limit.Model, verdict);
     }
 
     private ServiceLimits Compile(string service, RateLimitPolicy policy, ServiceLimits? before)

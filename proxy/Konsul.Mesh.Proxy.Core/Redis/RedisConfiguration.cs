@@ -1,5 +1,6 @@
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
+using Konsul.Mesh.Proxy.Core.Configuration;
 using StackExchange.Redis;
 
 namespace Konsul.Mesh.Proxy.Core.Redis;

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Konsul.Mesh.Model;
+using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Telemetry.Families;
 using Microsoft.Extensions.Logging;
 using StackExchange.Redis;
@@ -45,14 +46,14 @@ internal sealed class RedisLink : IAsyncDisposable
     public bool IsUp => _connection is { IsConnected: true } && _nodes.Values.All(n => n.IsOpen);
 
     /// <summary>How long it took, of the slowest node; zero before the first.</summary>
-    public TimeSpan LastAnswer => _nodes.Values.Select(n => n.LastAnswer).DefaultIfEmpty().Max();
+    public TimeSpan LastLatency => _nodes.Values.Select(n => n.LastLatency).DefaultIfEmpty().Max();
 
     /// <summary>Never throws.</summary>
     /// <param name="kind">Of what is kept.</param>
     /// <param name="name">Of one of them.</param>
-    /// <param name="question">Asks about its key.</param>
+    /// <param name="command">Asks about its key.</param>
     /// <returns>Not answered: it is out of reach now, or was already.</returns>
-    public ValueTask<(bool IsAnswered, T? Answer)> AskAsync<T>(string kind, string name, Func<IDatabase, RedisKey, Task<T>> question)
+    public ValueTask<(bool IsAnswered, T? Answer)> ExecuteAsync<T>(string kind, string name, Func<IDatabase, RedisKey, Task<T>> command)
     {
         if (_connection is not { } connection)
         {
@@ -60,7 +61,7 @@ internal sealed class RedisLink : IAsyncDisposable
         }
 
         var key = KeyOf(kind, name);
-        return NodeOf(key).AskAsync(name, () => question(connection.GetDatabase(), key));
+        return NodeOf(key).ExecuteAsync(name, () => command(connection.GetDatabase(), key));
     }
 
     /// <summary>Deletes all of a kind whose names begin like this.</summary>
@@ -117,7 +118,7 @@ internal sealed class RedisLink : IAsyncDisposable
     {
         var owner = _cluster?.GetBySlot(key);
         var id = owner?.NodeId ?? Unknown;
-        return _nodes.TryGetValue(id, out var known) ? known : _nodes.GetOrAdd(id, Node(owner?.EndPoint?.ToString() ?? Addresses, name => AnswersAsync(_connection!, name)));
+        return _nodes.TryGetValue(id, out var known) ? known : _nodes.GetOrAdd(id, Node(owner?.EndPoint?.ToString() ?? Addresses, name => ProbeAsync(_connection!, name)));
     }
 
     private RedisNode Node(string address, Func<string, Task<bool>> probe) => new(address, _options.Timeout, probe, _time, _random, _metrics, _log, _stop.Token);
@@ -148,7 +149,7 @@ internal sealed class RedisLink : IAsyncDisposable
 
             // Other names lead to other nodes: one that answers is enough to begin.
             var tries = 0;
-            using var any = Node(Addresses, _ => AnswersAsync(connection, $"{tries++}"));
+            using var any = Node(Addresses, _ => ProbeAsync(connection, $"{tries++}"));
             await any.ProbeAsync("").ConfigureAwait(false);
             _connection = connection;
         }
@@ -159,7 +160,7 @@ internal sealed class RedisLink : IAsyncDisposable
     }
 
     /// <summary>Whether it takes a write; a replica, or one without memory left, does not.</summary>
-    private async Task<bool> AnswersAsync(ConnectionMultiplexer connection, string name)
+    private async Task<bool> ProbeAsync(ConnectionMultiplexer connection, string name)
     {
         if (_problem.Length > 0 && !connection.IsConnected)
         {

@@ -54,23 +54,23 @@ internal sealed class RedisNode : IDisposable
     public bool IsOpen => Volatile.Read(ref _open) is not null;
 
     /// <summary>How long it took; zero before the first.</summary>
-    public TimeSpan LastAnswer => TimeSpan.FromTicks(Volatile.Read(ref _lastAnswer));
+    public TimeSpan LastLatency => TimeSpan.FromTicks(Volatile.Read(ref _lastAnswer));
 
     /// <summary>A tenth of the usual is enough for one that is near, four times its best for one that is far away.</summary>
-    private TimeSpan Patience => TimeSpan.FromTicks(Math.Min(_timeout.Ticks, Math.Max(_timeout.Ticks / 10, 4 * Volatile.Read(ref _fastest))));
+    private TimeSpan ProbationTimeout => TimeSpan.FromTicks(Math.Min(_timeout.Ticks, Math.Max(_timeout.Ticks / 10, 4 * Volatile.Read(ref _fastest))));
 
     /// <summary>Never throws.</summary>
     /// <param name="name">What it is about.</param>
-    /// <param name="question">Asks.</param>
+    /// <param name="command">Asks.</param>
     /// <returns>Not answered: it is out of reach now, or was already, or is just back and slow.</returns>
-    public async ValueTask<(bool IsAnswered, T? Answer)> AskAsync<T>(string name, Func<Task<T>> question)
+    public async ValueTask<(bool IsAnswered, T? Answer)> ExecuteAsync<T>(string name, Func<Task<T>> command)
     {
         if (Volatile.Read(ref _open) is not { } open)
         {
             return default;
         }
 
-        var asked = AskAsync(open, name, question);
+        var asked = ExecuteAsync(open, name, command);
         if (_time.GetElapsedTime(Volatile.Read(ref _opened)) >= Probation)
         {
             return await asked.ConfigureAwait(false);
@@ -78,7 +78,7 @@ internal sealed class RedisNode : IDisposable
 
         try
         {
-            return await asked.WaitAsync(Patience, _time, CancellationToken.None).ConfigureAwait(false);
+            return await asked.WaitAsync(ProbationTimeout, _time, CancellationToken.None).ConfigureAwait(false);
         }
         catch (TimeoutException)
         {
@@ -113,17 +113,17 @@ internal sealed class RedisNode : IDisposable
 
     public static bool IsFailure(Exception e) => e is RedisException or RedisCommandException or TimeoutException;
 
-    private async Task<(bool IsAnswered, T? Answer)> AskAsync<T>(CancellationTokenSource open, string name, Func<Task<T>> question)
+    private async Task<(bool IsAnswered, T? Answer)> ExecuteAsync<T>(CancellationTokenSource open, string name, Func<Task<T>> command)
     {
         var began = _time.GetTimestamp();
         try
         {
-            var answer = await InTimeAsync(question(), began, open.Token).ConfigureAwait(false);
+            var response = await InTimeAsync(command(), began, open.Token).ConfigureAwait(false);
             var took = _time.GetElapsedTime(began);
             Volatile.Write(ref _lastAnswer, took.Ticks);
             Volatile.Write(ref _fastest, Math.Min(Volatile.Read(ref _fastest), took.Ticks));
             _metrics.Duration.Record(took);
-            return (true, answer);
+            return (true, response);
         }
         catch (Exception e) when (IsFailure(e) || e is OperationCanceledException or ObjectDisposedException)
         {
@@ -139,16 +139,16 @@ internal sealed class RedisNode : IDisposable
         }
     }
 
-    private async Task<T> InTimeAsync<T>(Task<T> answer, long asked, CancellationToken letGo)
+    private async Task<T> InTimeAsync<T>(Task<T> response, long asked, CancellationToken letGo)
     {
         // Timers ring a few milliseconds early, each.
-        for (var looks = 0; !answer.IsCompleted && !letGo.IsCancellationRequested
+        for (var looks = 0; !response.IsCompleted && !letGo.IsCancellationRequested
             && (looks < Looks || Math.Round(_time.GetElapsedTime(asked).TotalMilliseconds) < _timeout.TotalMilliseconds); looks++)
         {
-            await ((Task)answer).WaitAsync(_timeout / Looks, _time, letGo).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await ((Task)response).WaitAsync(_timeout / Looks, _time, letGo).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        return await answer.WaitAsync(TimeSpan.Zero, _time, letGo).ConfigureAwait(false);
+        return await response.WaitAsync(TimeSpan.Zero, _time, letGo).ConfigureAwait(false);
     }
 
     private void Close(CancellationTokenSource open, string name, string reason)

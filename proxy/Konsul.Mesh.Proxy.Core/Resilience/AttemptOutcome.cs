@@ -13,11 +13,11 @@ internal enum AttemptOutcome
     Unprocessed,
 
     /// <summary>The connection broke before an answer; whether somebody acted on it is not known.</summary>
-    Broken,
+    Reset,
 
     /// <summary>The attempt's own time was up.</summary>
     TimedOut,
 
     /// <summary>An answer that a rule wants to be tried again.</summary>
-    Unwanted,
+    RetriableResponse,
 }

@@ -22,7 +22,7 @@ internal static class Outcomes
     };
 
     /// <summary>Null when it says nothing about the instance, because the client ended the request or sent nonsense.</summary>
-    public static Outcome? OfNoAnswer(ForwarderError error) => error switch
+    public static Outcome? OfNoResponse(ForwarderError error) => error switch
     {
         ForwarderError.Request or ForwarderError.RequestTimedOut or ForwarderError.RequestBodyDestination or ForwarderError.ResponseHeaders => Outcome.LocalFailure,
         _ => null,

@@ -8,17 +8,12 @@ internal sealed class RetryBudget
 {
     private const double Share = 0.2;
     private const int Floor = 3;
-    private int _requests;
     private int _retries;
 
-    public void Enter() => Interlocked.Increment(ref _requests);
-
-    public void Leave() => Interlocked.Decrement(ref _requests);
-
     /// <summary>Takes a place for one retry; <see cref="Return"/> gives it back when the attempt has ended.</summary>
-    public bool TryTake()
+    public bool TryTake(int activeRequests)
     {
-        if (Interlocked.Increment(ref _retries) <= Math.Max(Floor, Share * Volatile.Read(ref _requests)))
+        if (Interlocked.Increment(ref _retries) <= Math.Max(Floor, Share * activeRequests))
         {
             return true;
         }

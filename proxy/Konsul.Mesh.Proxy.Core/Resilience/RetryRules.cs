@@ -2,7 +2,7 @@ using System.Collections.Frozen;
 using System.Globalization;
 using System.Net;
 using Konsul.Mesh.Model.Snapshots;
-using Konsul.Mesh.Proxy.Core.Http;
+using Konsul.Mesh.Proxy.Core.HttpRules;
 using Microsoft.AspNetCore.Http;
 
 namespace Konsul.Mesh.Proxy.Core.Resilience;
@@ -45,57 +45,57 @@ internal sealed class RetryRules
 
     public static RetryRules Of(RetryPolicy policy) => new(policy);
 
-    public static Repeatability Of(HttpRequest request) => request.Method switch
+    public static Idempotency Of(HttpRequest request) => request.Method switch
     {
-        "GET" or "HEAD" or "OPTIONS" or "TRACE" => Repeatability.Safe,
-        "PUT" or "DELETE" => Repeatability.Idempotent,
-        _ when request.Headers.ContainsKey(IdempotencyKey) => Repeatability.Idempotent,
-        _ => ErrorAnswer.IsGrpc(request) ? Repeatability.Grpc : Repeatability.Never,
+        "GET" or "HEAD" or "OPTIONS" or "TRACE" => Idempotency.Safe,
+        "PUT" or "DELETE" => Idempotency.Idempotent,
+        _ when request.Headers.ContainsKey(IdempotencyKey) => Idempotency.Idempotent,
+        _ => HeaderRules.IsGrpc(request) ? Idempotency.Grpc : Idempotency.Never,
     };
 
-    public bool Allow(AttemptOutcome outcome, Repeatability request) => outcome switch
+    public bool Allow(AttemptOutcome outcome, Idempotency request) => outcome switch
     {
-        AttemptOutcome.Unsent or AttemptOutcome.Unprocessed or AttemptOutcome.Unwanted => true,
-        AttemptOutcome.Broken or AttemptOutcome.TimedOut => request switch
+        AttemptOutcome.Unsent or AttemptOutcome.Unprocessed or AttemptOutcome.RetriableResponse => true,
+        AttemptOutcome.Reset or AttemptOutcome.TimedOut => request switch
         {
-            Repeatability.Safe => true,
-            Repeatability.Idempotent => _broken,
-            Repeatability.Grpc => _grpc.Contains(GrpcCodes[outcome == AttemptOutcome.Broken ? "unavailable" : "deadline-exceeded"]),
+            Idempotency.Safe => true,
+            Idempotency.Idempotent => _broken,
+            Idempotency.Grpc => _grpc.Contains(GrpcCodes[outcome == AttemptOutcome.Reset ? "unavailable" : "deadline-exceeded"]),
             _ => false,
         },
         _ => false,
     };
 
     /// <summary>Whether a status is one to ask again after.</summary>
-    public bool IsUnwanted(int status) => _statuses.Contains(status);
+    public bool IsRetriableStatus(int status) => _statuses.Contains(status);
 
     /// <summary>Judges the head of an answer.</summary>
     /// <returns><see cref="AttemptOutcome.Final"/> for one to pass on.</returns>
-    public AttemptOutcome Judge(HttpResponseMessage answer, Repeatability request)
+    public AttemptOutcome Classify(HttpResponseMessage response, Idempotency request)
     {
         // Only the peer's sidecar says this, never an app: it is taken from the app's answers.
-        if (answer.Headers.NonValidated.TryGetValues(ErrorAnswer.FlagsHeader, out var flags))
+        if (response.Headers.NonValidated.TryGetValues(HeaderRules.ResponseFlags, out var flags))
         {
             return flags.ToString() switch
             {
                 // Not reachable, overloaded, not there any more, without an identity.
                 "UF" or "UO" or "NR" or "NI" => AttemptOutcome.Unprocessed,
-                "UC" when Allow(AttemptOutcome.Broken, request) => AttemptOutcome.Broken,
+                "UC" when Allow(AttemptOutcome.Reset, request) => AttemptOutcome.Reset,
                 _ => AttemptOutcome.Final,
             };
         }
 
         return request switch
         {
-            Repeatability.Grpc => _grpc.Count > 0 && _grpc.Contains(GrpcStatus(answer)) ? AttemptOutcome.Unwanted : AttemptOutcome.Final,
-            Repeatability.Never => AttemptOutcome.Final,
-            _ => IsUnwanted((int)answer.StatusCode) ? AttemptOutcome.Unwanted : AttemptOutcome.Final,
+            Idempotency.Grpc => _grpc.Count > 0 && _grpc.Contains(GrpcStatus(response)) ? AttemptOutcome.RetriableResponse : AttemptOutcome.Final,
+            Idempotency.Never => AttemptOutcome.Final,
+            _ => IsRetriableStatus((int)response.StatusCode) ? AttemptOutcome.RetriableResponse : AttemptOutcome.Final,
         };
     }
 
     /// <summary>A status in the head means that there is no message: the server has not done what was asked.</summary>
-    private static int GrpcStatus(HttpResponseMessage answer) =>
-        answer.Headers.NonValidated.TryGetValues("grpc-status", out var status)
+    private static int GrpcStatus(HttpResponseMessage response) =>
+        response.Headers.NonValidated.TryGetValues("grpc-status", out var status)
         && int.TryParse(status.ToString(), NumberStyles.None, CultureInfo.InvariantCulture, out var code)
             ? code
             : -1;

@@ -1,34 +1,16 @@
 using Konsul.Mesh.Model.ConfigEntries.Parts;
-using Konsul.Mesh.Proxy.Core.Http;
-using Konsul.Mesh.Telemetry.Families;
 
 namespace Konsul.Mesh.Proxy.Core.Routing;
 
 /// <summary>Failures made on purpose for exact shares of a rule's requests.</summary>
 internal sealed class FaultStep(ServiceRouteFault fault)
 {
-    private readonly EvenSequence _delays = new(EvenSequence.Delay);
-    private readonly EvenSequence _aborts = new(EvenSequence.Abort);
+    private readonly WeylSequence _delays = new(WeylSequence.Delay);
+    private readonly WeylSequence _aborts = new(WeylSequence.Abort);
 
-    /// <returns>True when the request was answered.</returns>
-    public async ValueTask<bool> RunAsync(RequestContext context, TimeProvider time)
-    {
-        if (_delays.Takes(fault.DelayPercent))
-        {
-            await Task.Delay(fault.Delay, time, context.Http.RequestAborted).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (context.Http.RequestAborted.IsCancellationRequested)
-            {
-                context.Flag = ResponseFlag.DC;
-                return true;
-            }
-        }
+    /// <summary>The delay to inject into the next request; null for none.</summary>
+    public TimeSpan? NextDelay() => _delays.Takes(fault.DelayPercent) ? fault.Delay : null;
 
-        if (!_aborts.Takes(fault.AbortPercent))
-        {
-            return false;
-        }
-
-        await ErrorAnswer.WriteAsync(context, fault.AbortStatus, ResponseFlag.FI, "aborted on purpose, by a fault of the route").ConfigureAwait(false);
-        return true;
-    }
+    /// <summary>The status with which to abort the next request; null for none.</summary>
+    public int? NextAbort() => _aborts.Takes(fault.AbortPercent) ? fault.AbortStatus : null;
 }

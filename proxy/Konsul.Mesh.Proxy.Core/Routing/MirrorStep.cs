@@ -1,12 +1,12 @@
 using Konsul.Mesh.Model.Snapshots;
-using Konsul.Mesh.Proxy.Core.Outbound;
+using Konsul.Mesh.Proxy.Core.Clusters;
 
 namespace Konsul.Mesh.Proxy.Core.Routing;
 
 /// <summary>Where copies of an exact share of a rule's requests go, and how many are on their way.</summary>
 internal sealed class MirrorStep(ClusterState cluster, RouteMirror rules)
 {
-    private readonly EvenSequence _copied = new(EvenSequence.Mirror);
+    private readonly WeylSequence _copied = new(WeylSequence.Mirror);
     private int _open;
 
     public ClusterState Cluster => cluster;

@@ -1,4 +1,5 @@
-using Konsul.Mesh.Proxy.Core.Outbound;
+using Konsul.Mesh.Proxy.Core.Clusters;
+using Konsul.Mesh.Proxy.Core.Configuration;
 
 namespace Konsul.Mesh.Proxy.Core.Routing;
 
@@ -9,5 +10,5 @@ namespace Konsul.Mesh.Proxy.Core.Routing;
 internal readonly record struct RequestPlan(ClusterState Cluster, RoutePolicy Policy, RouteSteps? Steps = null)
 {
     /// <summary>The fastest one that can do its steps. Its policy may need a slower one.</summary>
-    public Lane Lane { get; } = Steps is null ? Lane.Fast : Steps.Answer is null ? Lane.Direct : Lane.Reject;
+    public Lane Lane { get; } = Steps is null ? Lane.Fast : Steps.Response is null ? Lane.Direct : Lane.Reject;
 }

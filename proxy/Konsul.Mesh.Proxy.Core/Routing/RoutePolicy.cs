@@ -1,4 +1,5 @@
 using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Resilience;
 
 namespace Konsul.Mesh.Proxy.Core.Routing;
@@ -26,4 +27,7 @@ internal sealed record RoutePolicy
 
     /// <summary>Compiled from <see cref="Retry"/>.</summary>
     public RetryRules Rules { get; private init; } = RetryRules.Of(RetryPolicy.Default);
+
+    /// <summary>Starts the request timeout. Null when the policy sets no timeout.</summary>
+    public RequestTimeouts? StartTimeouts(TimeProvider time) => RequestTimeouts.Of(RequestTimeout, Retry.PerTryTimeout, time);
 }

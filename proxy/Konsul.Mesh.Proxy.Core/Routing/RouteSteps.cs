@@ -8,7 +8,7 @@ internal sealed record RouteSteps
     public FaultStep? Fault { get; init; }
 
     /// <summary>Set: nothing is forwarded.</summary>
-    public DirectAnswer? Answer { get; init; }
+    public DirectResponse? Response { get; init; }
 
     public RewriteStep? Rewrite { get; init; }
 

@@ -1,5 +1,5 @@
 using Konsul.Mesh.Model.Chains;
-using Konsul.Mesh.Proxy.Core.Outbound;
+using Konsul.Mesh.Proxy.Core.Clusters;
 
 namespace Konsul.Mesh.Proxy.Core.Routing;
 

@@ -7,7 +7,7 @@ namespace Konsul.Mesh.Proxy.Core.Routing;
 /// <param name="shares">Where they go, each up to a part of the whole; the last one up to its end.</param>
 internal sealed class RuleModel(RouteMatcher matcher, (int UpTo, RequestPlan Plan)[] shares)
 {
-    private readonly EvenSequence _split = new(EvenSequence.Split);
+    private readonly WeylSequence _split = new(WeylSequence.Split);
 
     public RouteMatcher Matcher => matcher;
 

@@ -3,6 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 using Konsul.Mesh.Proxy.Core;
+using Konsul.Mesh.Proxy.Core.Management;
 using Konsul.Mesh.Proxy.Core.RateLimiting;
 
 namespace Konsul.Mesh.Proxy.Admin;

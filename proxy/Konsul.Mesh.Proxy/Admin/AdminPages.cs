@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using Konsul.Mesh.Hosting.Admin;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Proxy.Core;
+using Konsul.Mesh.Proxy.Gateways;
 using Konsul.Mesh.Wire.Streaming;
 using Microsoft.AspNetCore.Http;
 
@@ -11,7 +12,7 @@ namespace Konsul.Mesh.Proxy.Admin;
 internal static class AdminPages
 {
     public static void Map(
-        AdminEndpoint admin, ProxyEngine engine, Func<DiscoveryState> discovery, IIdentitySource identity, OutsideIdentities outside, TimeProvider time)
+        AdminEndpoint admin, ProxyEngine engine, Func<DiscoveryState> discovery, IIdentitySource identity, ExternalServiceIdentities outside, TimeProvider time)
     {
         admin.MapGet("/config_dump", context => context.Response.WriteAsJsonAsync(ConfigDump.Create(engine.Current, discovery()), AdminJson.Pages.JsonObject));
         admin.MapGet("/ratelimits", context => context.Response.WriteAsJsonAsync(engine.DescribeLimits(), AdminJson.Pages.LimitsDescription));

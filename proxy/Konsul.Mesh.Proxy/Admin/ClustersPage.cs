@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text;
-using Konsul.Mesh.Proxy.Core;
+using Konsul.Mesh.Proxy.Core.Management;
 
 namespace Konsul.Mesh.Proxy.Admin;
 

@@ -23,7 +23,7 @@ internal sealed class AgentRelay(ServerPool servers, Func<bool> isConnected, ILo
         var method = context.Request.Method;
         if (rawTarget == "/health" && HttpMethods.IsGet(method))
         {
-            await AnswerHealthAsync(context);
+            await WriteHealthAsync(context);
             return;
         }
 
@@ -93,11 +93,11 @@ internal sealed class AgentRelay(ServerPool servers, Func<bool> isConnected, ILo
     {
         try
         {
-            using var answer = await servers.SendAsync(request, rawTarget, context.RequestAborted);
-            context.Response.StatusCode = (int)answer.StatusCode;
-            Copy(answer.Headers, context.Response);
-            Copy(answer.Content.Headers, context.Response);
-            await using var body = await answer.Content.ReadAsStreamAsync(context.RequestAborted);
+            using var response = await servers.SendAsync(request, rawTarget, context.RequestAborted);
+            context.Response.StatusCode = (int)response.StatusCode;
+            Copy(response.Headers, context.Response);
+            Copy(response.Content.Headers, context.Response);
+            await using var body = await response.Content.ReadAsStreamAsync(context.RequestAborted);
             await body.CopyToAsync(context.Response.Body, context.RequestAborted);
         }
         catch (HttpRequestException e) when (!context.Response.HasStarted)
@@ -112,7 +112,7 @@ internal sealed class AgentRelay(ServerPool servers, Func<bool> isConnected, ILo
         }
     }
 
-    private Task AnswerHealthAsync(HttpContext context)
+    private Task WriteHealthAsync(HttpContext context)
     {
         var connected = isConnected();
         context.Response.StatusCode = connected ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable;

@@ -155,13 +155,13 @@ internal sealed class ServerPool(IReadOnlyList<HostPort> servers, ServerTrust tr
         });
         using var call = new Certificates.CertificatesClient(link.Invoker).GetTrustBundleAsync(
             new TrustBundleRequest(), Headers, (time.GetUtcNow() + ServerLink.ConnectTimeout).UtcDateTime, cancellation);
-        var answer = await call.ResponseAsync;
-        if (leaf is null || !TrustDomain.TryParse(answer.TrustDomain, out var domain))
+        var response = await call.ResponseAsync;
+        if (leaf is null || !TrustDomain.TryParse(response.TrustDomain, out var domain))
         {
             return leaf is null ? refusal : "Its trust domain is not one.";
         }
 
-        var bundle = new TrustBundle(domain, [.. answer.Roots.Select(root => (ReadOnlyMemory<byte>)root.ToByteArray())]);
+        var bundle = new TrustBundle(domain, [.. response.Roots.Select(root => (ReadOnlyMemory<byte>)root.ToByteArray())]);
         using var chain = new X509Chain();
         chain.ChainPolicy.ExtraStore.AddRange(others);
         refusal = trust.Refusal(leaf, chain, bundle);

@@ -37,7 +37,7 @@ internal static class ProxySchema
             OptionSpec.Flag("pin-event-loops", "Keep each event loop on one core; for a proxy that has its cores to itself"),
             OptionSpec.Choice("kmux", "Whether kmux/1 is spoken instead of HTTP/2 with sidecars that know it", "true", "true", "false"),
             OptionSpec.Duration("drain-timeout", "Longest wait for traffic in flight at the end", "30s"))
-        .Add(BoundOptions.Options)
+        .Add(LimitOptions.Options)
         .Verb("sidecar", "Stand beside one service",
             OptionSpec.Text("sidecar-for", "The service id whose sidecar this is; its registration is in the catalog") with { Placeholder = "SERVICE_ID" },
             OptionSpec.Text("service", "Register this service, and deregister it at the end") with { Placeholder = "NAME" },

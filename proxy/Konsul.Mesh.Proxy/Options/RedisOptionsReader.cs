@@ -1,6 +1,6 @@
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Hosting.Options;
-using Konsul.Mesh.Proxy.Core.Redis;
+using Konsul.Mesh.Proxy.Core.Configuration;
 
 namespace Konsul.Mesh.Proxy.Options;
 

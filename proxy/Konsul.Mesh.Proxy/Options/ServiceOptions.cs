@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using Konsul.Mesh.Proxy.Registration;
 
 namespace Konsul.Mesh.Proxy.Options;
 
@@ -12,8 +11,4 @@ internal sealed record ServiceOptions(
 {
     /// <summary>Set: it is no app but this proxy itself.</summary>
     public GatewayOptions? Gateway { get; init; }
-
-    /// <summary>The proxy's own id in the catalog.</summary>
-    /// <param name="id">The service's.</param>
-    public string ProxyId(string id) => Gateway is null ? RegistrationBody.SidecarId(id) : id;
 }

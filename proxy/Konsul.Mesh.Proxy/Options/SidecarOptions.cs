@@ -5,8 +5,7 @@ using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Proxy.Control;
-using Konsul.Mesh.Proxy.Core;
-using Konsul.Mesh.Proxy.Core.Redis;
+using Konsul.Mesh.Proxy.Core.Configuration;
 
 namespace Konsul.Mesh.Proxy.Options;
 
@@ -23,7 +22,7 @@ internal sealed record SidecarOptions
     /// <summary>Tells this sidecar from others; the same after a restart.</summary>
     public string InstanceId => $"{Environment.MachineName}/{Node}/{SidecarFor ?? Service?.Id ?? $"{Service?.Name}:{Service?.Port}"}";
 
-    public ProxyEngineOptions Engine => Bounds with
+    public ProxyEngineOptions Engine => Limits with
     {
         InstanceId = InstanceId,
         CertificateFile = Service?.Gateway?.CertificateFile ?? "",
@@ -37,7 +36,7 @@ internal sealed record SidecarOptions
         PinEventLoops = PinEventLoops,
     };
 
-    public required ProxyEngineOptions Bounds { get; init; }
+    public required ProxyEngineOptions Limits { get; init; }
 
     public required ImmutableArray<HostPort> Servers { get; init; }
 
@@ -139,7 +138,7 @@ internal sealed record SidecarOptions
         HotRestart = values.TextOrNull("hot-restart"),
         Redis = RedisOptionsReader.Read(values),
         DrainTimeout = values.Duration("drain-timeout"),
-        Bounds = BoundOptions.Read(values),
+        Limits = LimitOptions.Read(values),
         UseKmux = values.Text("kmux") == "true",
         FastestLane = Enum.Parse<Lane>(values.Text("fastest-lane"), ignoreCase: true),
         PinEventLoops = values.Flag("pin-event-loops"),

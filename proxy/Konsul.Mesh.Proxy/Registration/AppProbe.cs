@@ -6,14 +6,14 @@ namespace Konsul.Mesh.Proxy.Registration;
 /// <summary>Whether the app accepts connections now.</summary>
 internal static class AppProbe
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>Null when it does, else why not. An app that lets the time pass is asked a second time: this machine may just have been busy.</summary>
     public static async Task<string?> CheckAsync(int port, TimeProvider time, CancellationToken cancellation)
     {
         for (var isLast = false; ; isLast = true)
         {
-            using var limit = new CancellationTokenSource(Patience, time);
+            using var limit = new CancellationTokenSource(ConnectTimeout, time);
             using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellation);
             using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
             try
@@ -29,7 +29,7 @@ internal static class AppProbe
             {
                 if (isLast)
                 {
-                    return $"127.0.0.1:{port}: no connection within {Patience.TotalSeconds:0} s, twice";
+                    return $"127.0.0.1:{port}: no connection within {ConnectTimeout.TotalSeconds:0} s, twice";
                 }
             }
         }

@@ -1,3 +1,5 @@
+using Konsul.Mesh.Transport.Buffers;
+
 namespace Konsul.Mesh.Transport.Connections;
 
 /// <summary>What has to do with the end of the input, the peer's or the parser's.</summary>

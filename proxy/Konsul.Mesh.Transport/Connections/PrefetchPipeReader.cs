@@ -1,7 +1,7 @@
-using System.Buffers;
 using System.IO.Pipelines;
 using System.Runtime.CompilerServices;
 using System.Threading.Tasks.Sources;
+using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Loops;
 using Konsul.Mesh.Transport.Sockets;
 
@@ -11,7 +11,7 @@ namespace Konsul.Mesh.Transport.Connections;
 /// Reads a stream for an HTTP parser with one copy and no second loop. As soon as the parser has taken everything, the next receive
 /// is started, into one block and no more: so a client that goes away is noticed while its request is being answered, for the same number of
 /// system calls. Continuations run on the thread that completed the receive. While the client is silent there is no block, if the stream can wait without.
-/// Between two requests an <see cref="IRequestTaker"/> sees first what comes.
+/// Between two requests an <see cref="IRequestInterceptor"/> sees first what comes.
 /// </summary>
 /// <remarks>
 /// Invariants, under the lock: at most one receive is in flight; it writes only behind what the last block
@@ -314,7 +314,7 @@ internal sealed partial class PrefetchPipeReader : PipeReader, IValueTaskSource<
             }
 
             wake = _waiting && !_isTaken;
-            isOffered = wake && count > 0 && _isBetweenRequests && Taker is not null;
+            isOffered = wake && count > 0 && _isBetweenRequests && Interceptor is not null;
             if (isOffered)
             {
                 _isTaken = true;
@@ -352,7 +352,7 @@ internal sealed partial class PrefetchPipeReader : PipeReader, IValueTaskSource<
 
     private void Wake(ReadResult result, Exception? error)
     {
-        LoopWatch.GoOnWith(_waiter);
+        LoopStallMonitor.GoOnWith(_waiter);
         if (error is not null)
         {
             _source.SetException(error as IOException ?? new IOException(error.Message, error));

@@ -1,4 +1,5 @@
 using System.Buffers;
+using Konsul.Mesh.Transport.Buffers;
 
 namespace Konsul.Mesh.Transport.Connections;
 

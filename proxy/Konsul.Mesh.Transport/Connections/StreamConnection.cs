@@ -2,6 +2,7 @@ using System.IO.Pipelines;
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
+using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Loops;
 using Konsul.Mesh.Transport.Mux;
 using Konsul.Mesh.Transport.Sockets;
@@ -18,10 +19,10 @@ namespace Konsul.Mesh.Transport.Connections;
 public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPoolFeature, IThreadPoolWorkItem
 {
     /// <summary>For a peer to read the last frames and close its side.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan LingerTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>For a client to take the end of its last answer.</summary>
-    private static readonly TimeSpan LastAnswer = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan LastResponseTimeout = TimeSpan.FromMinutes(5);
 
     /// <summary>Null where it is a stream of a link to a peer.</summary>
     private readonly NetworkStream? _socket;
@@ -117,10 +118,10 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
     public Task Done => _done.Task;
 
     /// <summary>Answers what it can in the HTTP engine's place, where requests come one after the other. Set before the connection is served.</summary>
-    public IRequestTaker? Taker
+    public IRequestInterceptor? Interceptor
     {
-        get => _input.Taker;
-        set => _input.Taker = value;
+        get => _input.Interceptor;
+        set => _input.Interceptor = value;
     }
 
     /// <summary>A request is being served. Of use where there is one at a time; may be said again with another grace.</summary>
@@ -153,9 +154,9 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
         {
             if (_output is not null)
             {
-                await _output.Sent.WaitAsync(LastAnswer, _time).ConfigureAwait(false);
+                await _output.Sent.WaitAsync(LastResponseTimeout, _time).ConfigureAwait(false);
                 await _output.FlushAsync().ConfigureAwait(false);
-                await _output.Sent.WaitAsync(LastAnswer, _time).ConfigureAwait(false);
+                await _output.Sent.WaitAsync(LastResponseTimeout, _time).ConfigureAwait(false);
             }
             else if (_gathering is not null)
             {
@@ -201,14 +202,14 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
     /// <summary>The taker has answered the first bytes that it was shown.</summary>
     /// <param name="count">How many.</param>
     /// <param name="isLast">Whether the connection ends with this answer.</param>
-    public void Answered(long count, bool isLast) => _input.Answered(count, isLast);
+    public void CompleteIntercepted(long count, bool isLast) => _input.CompleteIntercepted(count, isLast);
 
     /// <summary>The taker waits no longer for the rest of a request. From any thread, at any time.</summary>
     /// <returns>False when it is being shown more just now: to be asked again.</returns>
     public bool TryStopGathering() => _input.TryStopGathering();
 
     /// <summary>The taker leaves what it was shown to the engine.</summary>
-    public void GiveBack() => _input.GiveBack();
+    public void DeclineIntercepted() => _input.DeclineIntercepted();
 
     void IThreadPoolWorkItem.Execute() => _closed.Cancel();
 
@@ -243,7 +244,7 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
     {
         try
         {
-            await _input.DrainAsync().WaitAsync(Patience, _time).ConfigureAwait(false);
+            await _input.DrainAsync().WaitAsync(LingerTimeout, _time).ConfigureAwait(false);
         }
         catch (TimeoutException)
         {

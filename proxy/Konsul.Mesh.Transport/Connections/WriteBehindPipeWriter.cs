@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.IO.Pipelines;
+using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Loops;
 
 namespace Konsul.Mesh.Transport.Connections;

@@ -89,7 +89,7 @@ public struct DetachedBuilder
 
         protected override void MoveNext()
         {
-            LoopWatch.GoOnWith(this);
+            LoopStallMonitor.GoOnWith(this);
             State.MoveNext();
         }
     }

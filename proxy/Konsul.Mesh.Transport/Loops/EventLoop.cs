@@ -34,7 +34,7 @@ public sealed class EventLoop : PipeScheduler, IAsyncDisposable
     internal EventLoop(EventLoops all, int index, EventLoopOptions options, ILogger log)
     {
         (All, Index, Name, _log) = (all, index, $"loop {index}", log);
-        Watch = new LoopWatch(Name, options.SlowCallback, options.Time, log);
+        Watch = new LoopStallMonitor(Name, options.SlowCallback, options.Time, log);
         Time = new LoopTime(this, options.Time);
         new Thread(() => Run(options.ArePinned)) { IsBackground = true, Name = Name }.UnsafeStart();
     }
@@ -55,7 +55,7 @@ public sealed class EventLoop : PipeScheduler, IAsyncDisposable
 
     public bool IsCurrent => ReferenceEquals(_current, this);
 
-    internal LoopWatch Watch { get; }
+    internal LoopStallMonitor Watch { get; }
 
     /// <summary>CPU time that its thread had used when it last ran after <see cref="AskForUsed"/>.</summary>
     internal TimeSpan Used { get; private set; }

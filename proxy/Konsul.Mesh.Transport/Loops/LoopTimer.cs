@@ -19,7 +19,7 @@ internal sealed class LoopTimer(LoopTime? time, TimerCallback callback, object? 
     {
         if (!IsDisposed)
         {
-            LoopWatch.GoOnWith(callback);
+            LoopStallMonitor.GoOnWith(callback);
             callback(state);
         }
     }

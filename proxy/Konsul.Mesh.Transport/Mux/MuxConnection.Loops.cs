@@ -1,6 +1,6 @@
 using System.Buffers;
 using System.Net.Sockets;
-using Konsul.Mesh.Transport.Connections;
+using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Loops;
 
 namespace Konsul.Mesh.Transport.Mux;

@@ -1,5 +1,5 @@
 using System.Buffers.Binary;
-using Konsul.Mesh.Transport.Connections;
+using Konsul.Mesh.Transport.Buffers;
 
 namespace Konsul.Mesh.Transport.Mux;
 

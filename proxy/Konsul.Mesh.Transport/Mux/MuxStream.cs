@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Threading.Tasks.Sources;
-using Konsul.Mesh.Transport.Connections;
 using Konsul.Mesh.Transport.Loops;
+using Konsul.Mesh.Transport.Streams;
 
 namespace Konsul.Mesh.Transport.Mux;
 

@@ -1,4 +1,4 @@
-using Konsul.Mesh.Transport.Connections;
+using Konsul.Mesh.Transport.Buffers;
 
 namespace Konsul.Mesh.Transport.Mux;
 

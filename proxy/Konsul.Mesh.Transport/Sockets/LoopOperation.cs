@@ -116,7 +116,7 @@ internal abstract class LoopOperation : IValueTaskSource<int>, IValueTaskSource,
             }
 
             Forget();
-            LoopWatch.GoOnWith(_waiter);
+            LoopStallMonitor.GoOnWith(_waiter);
             _source.RunContinuationsAsynchronously = !StaysOnLoop;
             if (result >= 0)
             {

@@ -7,7 +7,8 @@ using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.Model.Snapshots;
-using Konsul.Mesh.Proxy.Core.Gateway;
+using Konsul.Mesh.Proxy.Core.Configuration;
+using Konsul.Mesh.Proxy.Core.Identity;
 using Konsul.Mesh.Telemetry.Families;
 using Konsul.Mesh.Telemetry.Metrics;
 using Konsul.Mesh.Telemetry.Prometheus;
@@ -36,7 +37,7 @@ internal sealed class Sidecar : IAsyncDisposable
     private readonly MetricRegistry _registry = new(TimeProvider.System);
     private ProxySnapshot _snapshot;
 
-    private Sidecar(CertFactory certs, string service, ProxyEngineOptions? options, IOutsideIdentities? outside, TimeProvider? time)
+    private Sidecar(CertFactory certs, string service, ProxyEngineOptions? options, IExternalServiceIdentities? outside, TimeProvider? time)
     {
         _certs = certs;
         Service = service;
@@ -77,7 +78,7 @@ internal sealed class Sidecar : IAsyncDisposable
     /// <param name="outside">For a terminating gateway.</param>
     /// <param name="time">The engine's clock. A manual one begins now, since certificates count by it.</param>
     public static async Task<Sidecar> StartAsync(
-        CertFactory certs, string service, ProxyEngineOptions? options = null, IOutsideIdentities? outside = null, TimeProvider? time = null)
+        CertFactory certs, string service, ProxyEngineOptions? options = null, IExternalServiceIdentities? outside = null, TimeProvider? time = null)
     {
         var sidecar = new Sidecar(certs, service, options, outside, time);
         await sidecar.Engine.StartAsync();

@@ -1,7 +1,6 @@
 using System.Text.Json;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
-using Konsul.Mesh.Proxy.Core.Tests.Http;
 using Konsul.Mesh.TestKit;
 using Konsul.Mesh.TestKit.Apps;
 

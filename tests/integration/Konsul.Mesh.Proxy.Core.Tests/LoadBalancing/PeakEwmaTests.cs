@@ -1,3 +1,4 @@
+using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.LoadBalancing;
 
 namespace Konsul.Mesh.Proxy.Core.Tests.LoadBalancing;
@@ -58,7 +59,7 @@ public sealed class PeakEwmaTests
     {
         var options = new PeakEwmaOptions();
         var ewma = new PeakEwma(options, Frequency, 0);
-        for (var i = 0; i < options.WarmUpAnswers; i++)
+        for (var i = 0; i < options.WarmUpSamples; i++)
         {
             ewma.Observe(latency, 0);
         }

@@ -1,5 +1,6 @@
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.LoadBalancing;
 
 namespace Konsul.Mesh.Proxy.Core.Tests.LoadBalancing;
@@ -8,7 +9,7 @@ namespace Konsul.Mesh.Proxy.Core.Tests.LoadBalancing;
 internal sealed class Trial
 {
     private const long Frequency = 1000;
-    private readonly IPickPolicy _policy;
+    private readonly ILoadBalancingPolicy _policy;
 
     public Trial(Balancing balancing, params int[] weights)
         : this(balancing, [.. weights.Select((_, i) => $"i{i}")], weights)
@@ -19,7 +20,7 @@ internal sealed class Trial
     {
         Names = names;
         Loads = [.. names.Zip(weights, (name, weight) => Load(name, weight))];
-        _policy = PickPolicies.Make(balancing, Loads, weights, new Turns(0));
+        _policy = LoadBalancingPolicies.Create(balancing, Loads, weights, new RoundRobinCounter(0));
     }
 
     public string[] Names { get; }
@@ -75,7 +76,7 @@ internal sealed class Trial
             while (open.TryPeek(out var done, out var at) && at <= Now)
             {
                 open.Dequeue();
-                Loads[done.Endpoint].Answered(at - done.Started, at);
+                Loads[done.Endpoint].RecordResponse(at - done.Started, at);
                 Loads[done.Endpoint].End();
             }
 
@@ -94,7 +95,7 @@ internal sealed class Trial
 
         while (open.TryDequeue(out var done, out var at))
         {
-            Loads[done.Endpoint].Answered(at - done.Started, at);
+            Loads[done.Endpoint].RecordResponse(at - done.Started, at);
             Loads[done.Endpoint].End();
             Now = Math.Max(Now, at);
         }

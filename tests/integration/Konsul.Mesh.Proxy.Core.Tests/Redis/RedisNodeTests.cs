@@ -49,7 +49,7 @@ public sealed class RedisNodeTests : IDisposable
         for (var i = 0; i < 4; i++)
         {
             _probes = 0;
-            Assert.False((await _node.AskAsync("x", () => Task.FromException<int>(new TimeoutException()))).IsAnswered);
+            Assert.False((await _node.ExecuteAsync("x", () => Task.FromException<int>(new TimeoutException()))).IsAnswered);
             await Eventually.HoldsAsync("the way is open", () =>
             {
                 _time.Advance(TimeSpan.FromMilliseconds(100));
@@ -59,15 +59,15 @@ public sealed class RedisNodeTests : IDisposable
         }
 
         Assert.Equal([1, 2, 4, 8], probes);
-        Assert.Equal((true, 5), await _node.AskAsync("x", () => Task.FromResult(5)));
+        Assert.Equal((true, 5), await _node.ExecuteAsync("x", () => Task.FromResult(5)));
     }
 
     /// <summary>A busy machine answers late now and then, which closed the way in its first second, again and again, for as long as it was busy.</summary>
     [Fact]
     public async Task Ask_OfANodeThatIsBackAndSlow_IsLetGoSoonAndKeepsTheWayOpen()
     {
-        Assert.True((await _node.AskAsync("x", () => Task.FromResult(5))).IsAnswered);
-        Assert.False((await _node.AskAsync("x", () => Task.FromException<int>(new TimeoutException()))).IsAnswered);
+        Assert.True((await _node.ExecuteAsync("x", () => Task.FromResult(5))).IsAnswered);
+        Assert.False((await _node.ExecuteAsync("x", () => Task.FromException<int>(new TimeoutException()))).IsAnswered);
         await _time.AdvanceUntilAsync("the way is open", TimeSpan.FromMilliseconds(100), () => _node.IsOpen);
 
         var late = HangAsync();
@@ -85,7 +85,7 @@ public sealed class RedisNodeTests : IDisposable
     {
         using var node = Node(new LateTime(_time));
 
-        var asked = node.AskAsync("x", async () =>
+        var asked = node.ExecuteAsync("x", async () =>
         {
             await Task.Delay(TimeSpan.FromMilliseconds(120), _time, TestContext.Current.CancellationToken);
             return 5;
@@ -99,7 +99,7 @@ public sealed class RedisNodeTests : IDisposable
     private RedisNode Node(TimeProvider time) =>
         new("there", TimeSpan.FromMilliseconds(50), _ => Task.FromResult(++_probes > 0), time, SystemRandom.Instance, new MeshMetrics(_registry).Redis, NullLogger.Instance, _stop.Token);
 
-    private async Task<bool> HangAsync() => (await _node.AskAsync("x", () => new TaskCompletionSource<int>().Task)).IsAnswered;
+    private async Task<bool> HangAsync() => (await _node.ExecuteAsync("x", () => new TaskCompletionSource<int>().Task)).IsAnswered;
 
     /// <summary>Its timers ring 50 ms after their time.</summary>
     private sealed class LateTime(ManualTimeProvider time) : TimeProvider

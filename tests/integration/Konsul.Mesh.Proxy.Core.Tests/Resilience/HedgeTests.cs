@@ -1,4 +1,3 @@
-using System.Net;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.TestKit;

@@ -35,7 +35,7 @@ public sealed class RetryRulesTests
     {
         var rules = Rules(on);
 
-        Assert.Equal(expected, Those(r => rules.Allow(AttemptOutcome.Broken, r)));
+        Assert.Equal(expected, Those(r => rules.Allow(AttemptOutcome.Reset, r)));
         Assert.Equal("Safe Idempotent Grpc Never", Those(r => rules.Allow(AttemptOutcome.Unsent, r)));
         Assert.Equal("Safe Idempotent Grpc Never", Those(r => rules.Allow(AttemptOutcome.Unprocessed, r)));
         Assert.Equal("", Those(r => rules.Allow(AttemptOutcome.Final, r)));
@@ -51,7 +51,7 @@ public sealed class RetryRulesTests
     {
         using var answer = new HttpResponseMessage((HttpStatusCode)status);
 
-        Assert.Equal(expected, Those(r => Rules(on).Judge(answer, r) == AttemptOutcome.Unwanted));
+        Assert.Equal(expected, Those(r => Rules(on).Classify(answer, r) == AttemptOutcome.RetriableResponse));
     }
 
     [Theory]
@@ -65,22 +65,17 @@ public sealed class RetryRulesTests
         using var answer = new HttpResponseMessage(HttpStatusCode.ServiceUnavailable);
         answer.Headers.Add("x-konsul-response-flags", flag);
 
-        Assert.Equal(expected, Those(r => Rules("").Judge(answer, r) != AttemptOutcome.Final));
+        Assert.Equal(expected, Those(r => Rules("").Classify(answer, r) != AttemptOutcome.Final));
     }
 
     [Fact]
     public void Budget_IsAFifthOfWhatRuns_ButNeverBelowThree()
     {
         var budget = new RetryBudget();
-        Assert.Equal(3, Take(budget));
-        for (var i = 0; i < 100; i++)
-        {
-            budget.Enter();
-        }
-
-        Assert.Equal(17, Take(budget));
+        Assert.Equal(3, Take(budget, activeRequests: 0));
+        Assert.Equal(17, Take(budget, activeRequests: 100));
         budget.Return();
-        Assert.Equal(1, Take(budget));
+        Assert.Equal(1, Take(budget, activeRequests: 100));
     }
 
     [Fact]
@@ -93,13 +88,13 @@ public sealed class RetryRulesTests
     private static RetryRules Rules(string on) =>
         RetryRules.Of(new RetryPolicy { On = [.. on.Split(' ', StringSplitOptions.RemoveEmptyEntries)] });
 
-    private static string Those(Func<Repeatability, bool> which) => string.Join(
-        ' ', new[] { Repeatability.Safe, Repeatability.Idempotent, Repeatability.Grpc, Repeatability.Never }.Where(which));
+    private static string Those(Func<Idempotency, bool> which) => string.Join(
+        ' ', new[] { Idempotency.Safe, Idempotency.Idempotent, Idempotency.Grpc, Idempotency.Never }.Where(which));
 
-    private static int Take(RetryBudget budget)
+    private static int Take(RetryBudget budget, int activeRequests)
     {
         var taken = 0;
-        while (budget.TryTake())
+        while (budget.TryTake(activeRequests))
         {
             taken++;
         }

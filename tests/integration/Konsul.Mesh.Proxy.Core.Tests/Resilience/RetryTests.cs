@@ -1,7 +1,9 @@
 using System.Net;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Snapshots;
-using Konsul.Mesh.Proxy.Core.Tests.Http;
+using Konsul.Mesh.Proxy.Core.Configuration;
+using Konsul.Mesh.Proxy.Core.Tests.Forwarding.Yarp;
+using Konsul.Mesh.Proxy.Core.Tests.Http.Http2;
 using Konsul.Mesh.TestKit;
 using Konsul.Mesh.TestKit.Apps;
 using Microsoft.AspNetCore.Http;

@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using Konsul.Mesh.TestKit;
+using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Connections;
 using Konsul.Mesh.Transport.Sockets;
 using Konsul.Mesh.Transport.Tests.Sockets;

@@ -1,5 +1,6 @@
 using System.IO.Pipelines;
 using Konsul.Mesh.TestKit;
+using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Connections;
 
 namespace Konsul.Mesh.Transport.Tests.Connections;

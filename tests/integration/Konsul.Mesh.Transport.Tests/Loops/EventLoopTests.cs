@@ -128,7 +128,7 @@ public sealed class EventLoopTests : IAsyncDisposable
     [Fact]
     public async Task Work_ThatKeepsTheLoop_IsReportedByNameButNotEachTime()
     {
-        var watch = new LoopWatch("loop 0", TimeSpan.FromMilliseconds(5), _time, _log);
+        var watch = new LoopStallMonitor("loop 0", TimeSpan.FromMilliseconds(5), _time, _log);
 
         // As a loop's, its thread has compiled nothing yet.
         await Task.Factory.StartNew(

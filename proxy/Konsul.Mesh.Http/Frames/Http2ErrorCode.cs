@@ -1,0 +1,14 @@
+namespace Konsul.Mesh.Http.Frames;
+
+/// <summary>Why a stream or a connection ends (RFC 9113 section 7).</summary>
+internal enum Http2ErrorCode
+{
+    None = 0,
+    Protocol = 1,
+    FlowControl = 3,
+    FrameSize = 6,
+    RefusedStream = 7,
+    Cancel = 8,
+    Compression = 9,
+    EnhanceYourCalm = 11,
+}

@@ -1,0 +1,213 @@
+using System.Buffers;
+using System.Net.Sockets;
+using System.Runtime.CompilerServices;
+using Konsul.Mesh.Http.Streams;
+using Konsul.Mesh.Transport.Buffers;
+using Konsul.Mesh.Transport.Loops;
+using Konsul.Mesh.Transport.Mux;
+using Konsul.Mesh.Transport.Sockets;
+
+namespace Konsul.Mesh.Http.Http1;
+
+/// <summary>
+/// One connection to the app and what was received on it. Used by one exchange at a time; only <see cref="Abort"/> may be called
+/// by anyone. While it is idle a receive is pending, so that it is known without a system call whether the app closed it.
+/// </summary>
+/// <param name="stream">Plain to the app, or TLS to a peer; owned.</param>
+/// <param name="maxHeadBytes">Of an answer.</param>
+public sealed class Http1Connection(Stream stream, int maxHeadBytes)
+{
+    /// <summary>Null where there is TLS.</summary>
+    private readonly Socket? _socket = (stream as NetworkStream)?.Socket;
+
+    /// <summary>Set where it is a stream of a link to a peer.</summary>
+    private readonly MuxStream? _ofLink = stream as MuxStream;
+    private IMemoryOwner<byte> _block = BlockPool.Instance.Rent(BlockPool.SmallBlock);
+    private int _start;
+    private int _end;
+    private ValueTask<int> _pending;
+    private bool _armed;
+
+    /// <summary>A receive into the block has begun and its end was not seen: the block must not be given to anybody else.</summary>
+    private bool _receiving;
+
+    private bool _isFirstSend;
+    private bool _isUnseen;
+    private long _waitsSince;
+
+    /// <summary>What its exchanges lock: one after the other.</summary>
+    public Lock Gate { get; } = new();
+
+    /// <summary>Reused from exchange to exchange.</summary>
+    public ResponseHead Head { get; } = new(maxHeadBytes);
+
+    /// <summary>Since when a request without a timer of its own waits for its answer, timestamp; 0 when none does. See <see cref="ResponseTimeoutMonitor"/>.</summary>
+    public long WaitingSince
+    {
+        get => Volatile.Read(ref _waitsSince);
+        set => Volatile.Write(ref _waitsSince, value);
+    }
+
+    /// <summary>The event loop that brings its answers; null where there is none, or nobody knows.</summary>
+    public EventLoop? Home => _ofLink is not null ? _ofLink.Loop : (stream as LoopStream)?.Loop;
+
+    /// <summary>Whether the watch knows it.</summary>
+    public bool IsWatched { get; set; }
+
+    /// <summary>Whether it was ended because the answer did not come in time.</summary>
+    public bool IsTimedOut { get; private set; }
+
+    public bool IsClosed { get; private set; }
+
+    /// <summary>Since when it is idle, timestamp.</summary>
+    public long IdleSince { get; set; }
+
+    /// <summary>Whether it carried a request before this one.</summary>
+    public bool IsReused { get; set; }
+
+    /// <summary>Whether an idle connection is of no more use: the other end closed it, is about to, or sent what nobody asked for.</summary>
+    public bool IsStale => (_armed && _pending.IsCompleted) || _ofLink is { IsLeaving: true };
+
+    /// <summary>Whether the other end had closed the connection before the first byte of the request could reach it.</summary>
+    public bool IsUnseen => _isUnseen || _ofLink is { IsUnseen: true };
+
+    /// <summary>Whether the other end says so when it closes an idle connection and a request was on its way. An app cannot.</summary>
+    public bool TellsUnseen => _ofLink is not null;
+
+    public ReadOnlySpan<byte> Unread => _block.Memory.Span[_start.._end];
+
+    public void Consume(int count) => _start += count;
+
+    /// <param name="onlyOnce">Whether it must be known if the request reached the app, because it is not simply sent again.</param>
+    public void BeginRequest(bool onlyOnce)
+    {
+        Head.Begin();
+        _isFirstSend = IsReused && onlyOnce && _socket is not null;
+        _isUnseen = false;
+    }
+
+    /// <summary>Waits for more bytes behind <see cref="Unread"/>. <see cref="Received"/> must be called with the result.</summary>
+    public ValueTask<int> ReceiveAsync()
+    {
+        _receiving = true;
+        if (_armed)
+        {
+            _armed = false;
+            return _pending;
+        }
+
+        MakeRoom();
+        return ReceiveAsync(_block.Memory[_end..]);
+    }
+
+    public void Received(int count)
+    {
+        _receiving = false;
+        _end += count;
+    }
+
+    /// <summary>Receives into the caller's memory; only while nothing is unread. Empty memory waits until there is something.</summary>
+    public ValueTask<int> ReceiveAsync(Memory<byte> destination) => stream.ReadAsync(destination);
+
+    public ValueTask SendAsync(ReadOnlyMemory<byte> bytes) => _isFirstSend ? SendFirstAsync(bytes) : stream.WriteAsync(bytes);
+
+    /// <summary>Begins to watch an idle connection.</summary>
+    /// <returns>False when it is of no more use.</returns>
+    public bool TryArm()
+    {
+        if (_block.Memory.Length > BlockPool.SmallBlock)
+        {
+            _block.Dispose();
+            _block = BlockPool.Instance.Rent(BlockPool.SmallBlock);
+        }
+
+        _start = _end = 0;
+        try
+        {
+            Watch(ReceiveAsync(_block.Memory));
+        }
+        catch (ObjectDisposedException)
+        {
+            return false;
+        }
+
+        _receiving = _armed = true;
+        return !IsStale;
+    }
+
+    /// <summary>Ends it at once, from any thread, any number of times. Whoever uses it gets an exception.</summary>
+    public void Abort()
+    {
+        if (_ofLink is not null)
+        {
+            _ofLink.Abort();
+            return;
+        }
+
+        stream.Dispose();
+    }
+
+    /// <summary>Ends it at once, because the app is silent.</summary>
+    public void TimeOut()
+    {
+        IsTimedOut = true;
+        Abort();
+    }
+
+    /// <summary>Ends it; called once by whoever uses it.</summary>
+    public void Close()
+    {
+        IsClosed = true;
+        Abort();
+        if (!_receiving)
+        {
+            _block.Dispose();
+        }
+        else if (_armed)
+        {
+            _pending.ConfigureAwait(false).GetAwaiter().UnsafeOnCompleted(_block.Dispose);
+        }
+    }
+
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
+    private async ValueTask SendFirstAsync(ReadOnlyMemory<byte> bytes)
+    {
+        (_isFirstSend, _isUnseen) = (false, true);
+        bytes = bytes[await SendSomeAsync(bytes).ConfigureAwait(false)..];
+        _isUnseen = LoopbackSocket.WasClosedByPeer(stream);
+        if (!bytes.IsEmpty)
+        {
+            await stream.WriteAsync(bytes).ConfigureAwait(false);
+        }
+    }
+
+    private ValueTask<int> SendSomeAsync(ReadOnlyMemory<byte> bytes) =>
+        stream is LoopStream loop ? loop.SendSomeAsync(bytes) : _socket!.SendAsync(bytes, SocketFlags.None);
+
+    private void Watch(ValueTask<int> receive) => _pending = receive;
+
+    private void MakeRoom()
+    {
+        if (_start == _end)
+        {
+            _start = _end = 0;
+        }
+
+        if (_end < _block.Memory.Length)
+        {
+            return;
+        }
+
+        if (_start > 0)
+        {
+            _block.Memory[_start.._end].CopyTo(_block.Memory);
+            (_start, _end) = (0, _end - _start);
+            return;
+        }
+
+        var larger = BlockPool.Instance.Rent(_block.Memory.Length * 4);
+        _block.Memory[.._end].CopyTo(larger.Memory);
+        _block.Dispose();
+        _block = larger;
+    }
+}

@@ -1,0 +1,370 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Runtime.CompilerServices;
+using Konsul.Mesh.Http.Messages;
+
+namespace Konsul.Mesh.Http.Http1;
+
+/// <summary>
+/// One request and its answer on one connection, both directions at the same time. The connection goes back to the pool, or is closed, exactly
+/// once: when the answer has ended and the request too. An answer that ends before the request stops the request's body.
+/// </summary>
+public sealed class Http1Exchange(Http1ConnectionPool pool, Http1Connection connection, CancellationToken cancellation)
+{
+    /// <summary>100, 102 and 103 before the answer itself.</summary>
+    private const int MaxInterim = 32;
+    private readonly Lock _lock = connection.Gate;
+    private CancellationTokenRegistration _registration;
+    private CancellationTokenRegistration _limit;
+    private Action? _stopBody;
+    private TaskCompletionSource? _continue;
+    private Task? _reading;
+    private IInformationalResponseWriter? _interim;
+    private RequestPart _request = RequestPart.Going;
+    private bool _keepAlive;
+    private bool _responseEnded;
+    private bool _released;
+
+    private enum RequestPart
+    {
+        Going,
+        LastGoesOut,
+        Whole,
+        Broken,
+    }
+
+    public Http1Connection Connection => connection;
+
+    /// <summary>Ends the connection when it is cancelled, for as long as the exchange runs.</summary>
+    public CancellationToken Cancellation => cancellation;
+
+    /// <summary>Whether the head of the final answer was read.</summary>
+    public bool HasHead { get; private set; }
+
+    /// <summary>What ended it before; for who goes on with it.</summary>
+    public Exception? Failure { get; set; }
+
+    /// <summary>Whether a byte of the answer came.</summary>
+    public bool HasResponseStarted { get; private set; }
+
+    /// <summary>Whether the content was asked for its bytes: it gives them only once.</summary>
+    public bool IsContentTouched => _stopBody is not null;
+
+    public static bool IsConnectionFailure(Exception e) => e is SocketException or ObjectDisposedException or IOException;
+
+    /// <summary>Sends the head, and begins with the body beside it.</summary>
+    public ValueTask BeginAsync(HttpRequestMessage request, TimeProvider time)
+    {
+        _registration = AbortAt(cancellation);
+        connection.BeginRequest(onlyOnce: request.Content is not null || !HttpSyntax.IsIdempotent(request.Method));
+        _interim = request.GetInformationalWriter();
+
+        // Trailers come behind chunks only.
+        Func<byte[]>? lastChunk = request.GetTrailers() is { } trailers ? () => LastChunk.Of(trailers()) : null;
+        var length = lastChunk is null ? request.Content?.Headers.ContentLength : null;
+        var head = RequestHead.Write(request, length, out var count);
+        if (request.Content is not { } content || length == 0)
+        {
+            return SendHeadAsync(head, count, isWhole: true);
+        }
+
+        if (request.Headers.ExpectContinue == true)
+        {
+            return SendAfterContinueAsync(head, count, content, (length, lastChunk), time);
+        }
+
+        StartBody(content, head, count, (length, lastChunk));
+        return ValueTask.CompletedTask;
+    }
+
+    /// <summary>Sends a request that is there as a whole; <see cref="RequestEnded"/> must follow.</summary>
+    /// <param name="request">Head and body.</param>
+    /// <param name="onlyOnce">Whether it is not simply sent again.</param>
+    /// <param name="limit">Ends the connection when the request's time is up.</param>
+    public ValueTask BeginAsync(ReadOnlyMemory<byte> request, bool onlyOnce, CancellationToken limit)
+    {
+        (_registration, _limit) = (AbortAt(cancellation), AbortAt(limit));
+        connection.BeginRequest(onlyOnce);
+        return connection.SendAsync(request);
+    }
+
+    /// <summary>Reads until the head of the final answer; begun already if the body had to wait for it.</summary>
+    public ValueTask HeadAsync() => _reading is { } begun ? new ValueTask(begun) : ReadHeadAsync();
+
+    /// <summary>More of the answer came.</summary>
+    /// <exception cref="HttpIOException">It was the end of the connection.</exception>
+    public void Received(int count)
+    {
+        connection.Received(count);
+        if (count == 0)
+        {
+            throw ResponseErrors.Truncated();
+        }
+
+        HasResponseStarted = true;
+    }
+
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
+    private async ValueTask ReadHeadAsync()
+    {
+        var head = connection.Head;
+        for (var interim = 0; interim < MaxInterim; interim++)
+        {
+            int consumed;
+            while (!head.TryParse(connection.Unread, out consumed))
+            {
+                Received(await connection.ReceiveAsync().ConfigureAwait(false));
+            }
+
+            connection.Consume(consumed);
+            if (head.Status >= 200)
+            {
+                HasHead = true;
+                return;
+            }
+
+            if (head.Status == (int)HttpStatusCode.SwitchingProtocols)
+            {
+                throw ResponseErrors.Invalid("It switches protocols without being asked.");
+            }
+
+            if (head.Status == (int)HttpStatusCode.Continue)
+            {
+                _continue?.TrySetResult();
+            }
+            else if (_interim is not null)
+            {
+                await _interim.SendAsync(head.Status, head.Fields).ConfigureAwait(false);
+            }
+
+            head.Begin();
+        }
+
+        throw ResponseErrors.TooLarge($"More than {MaxInterim} interim answers.");
+    }
+
+    /// <summary>The body of the answer if all of it is here already; <see cref="EndWhole"/> must follow.</summary>
+    /// <exception cref="HttpIOException">The framing is ambiguous.</exception>
+    public bool TryTakeWhole(bool isHead, out ReadOnlySpan<byte> body)
+    {
+        var head = connection.Head;
+        var framing = head.Framing(isHead);
+        var length = framing == BodyFraming.Length ? head.Length : 0;
+        var isWhole = framing is BodyFraming.None or BodyFraming.Length && connection.Unread.Length >= length;
+        body = isWhole ? connection.Unread[..(int)length] : default;
+        return isWhole;
+    }
+
+    /// <summary>The rest of the answer was taken: the connection is free for the next request.</summary>
+    public void EndWhole(int length, bool keepsAlive)
+    {
+        connection.Consume(length);
+        _keepAlive = keepsAlive;
+        ResponseEnded(whole: true);
+    }
+
+    /// <summary>The body behind a head that was consumed, without its trailers.</summary>
+    public ResponseBody Body(BodyFraming framing, long length, bool keepsAlive)
+    {
+        _keepAlive = keepsAlive;
+        return new ResponseBody(this, framing, length, response: null);
+    }
+
+    /// <summary>Makes the message of the head that was read.</summary>
+    public HttpResponseMessage CreateResponse(HttpRequestMessage request)
+    {
+        var head = connection.Head;
+        var framing = head.Framing(request.Method == HttpMethod.Head);
+        _keepAlive = head.KeepsAlive && framing != BodyFraming.UntilClose;
+        var response = new HttpResponseMessage((HttpStatusCode)head.Status) { RequestMessage = request, Version = HttpVersion.Version11 };
+        if (head.Reason is not null)
+        {
+            response.ReasonPhrase = head.Reason;
+        }
+
+        var body = new ResponseBody(this, framing, head.Length, response);
+        var content = new ResponseContent(body);
+        response.Content = content;
+        for (var i = 0; i < head.Fields.Count; i++)
+        {
+            var (name, value) = head.Fields[i];
+            if (!response.Headers.TryAddWithoutValidation(name, value))
+            {
+                content.Headers.TryAddWithoutValidation(name, value);
+            }
+        }
+
+        if (framing == BodyFraming.None)
+        {
+            ResponseEnded(whole: true);
+        }
+
+        return response;
+    }
+
+    /// <summary>The answer was read to its end, or nobody reads it any more. Only the first call counts.</summary>
+    public void ResponseEnded(bool whole)
+    {
+        bool reuse;
+        var stop = false;
+        lock (_lock)
+        {
+            if (_responseEnded)
+            {
+                return;
+            }
+
+            _responseEnded = true;
+            _keepAlive &= whole;
+            if (_request == RequestPart.LastGoesOut && whole)
+            {
+                // A matter of microseconds; whoever sends it releases the connection.
+                return;
+            }
+
+            reuse = _keepAlive && _request == RequestPart.Whole;
+            stop = _request is RequestPart.Going or RequestPart.LastGoesOut;
+            _released = true;
+        }
+
+        Release(reuse);
+        if (stop)
+        {
+            _stopBody?.Invoke();
+        }
+    }
+
+    public void LastOfRequestGoesOut()
+    {
+        lock (_lock)
+        {
+            _request = RequestPart.LastGoesOut;
+        }
+    }
+
+    /// <summary>The app does not take the last bytes yet. If it has answered, it may never.</summary>
+    public void LastOfRequestIsHeldUp()
+    {
+        bool release;
+        lock (_lock)
+        {
+            _request = RequestPart.Going;
+            release = _responseEnded && !_released;
+            _released |= release;
+        }
+
+        if (release)
+        {
+            Release(reuse: false);
+            _stopBody?.Invoke();
+        }
+    }
+
+    public void RequestEnded(bool whole)
+    {
+        bool release;
+        lock (_lock)
+        {
+            _request = whole ? RequestPart.Whole : RequestPart.Broken;
+            release = _responseEnded && !_released;
+            _released |= release;
+        }
+
+        if (release)
+        {
+            Release(_keepAlive && whole);
+        }
+    }
+
+    /// <summary>What the caller is told: a cancellation if it was one.</summary>
+    public Exception Translate(Exception e)
+    {
+        if (cancellation.IsCancellationRequested || _limit.Token.IsCancellationRequested || connection.IsTimedOut)
+        {
+            return new OperationCanceledException("The request was given up.", e, cancellation);
+        }
+
+        return e switch
+        {
+            HttpIOException => e,
+            _ => ResponseErrors.Truncated(e),
+        };
+    }
+
+    private CancellationTokenRegistration AbortAt(CancellationToken token) => token.UnsafeRegister(static c => ((Http1Connection)c!).Abort(), connection);
+
+    private void Release(bool reuse)
+    {
+        // A callback that runs, or ran, has closed the socket.
+        var intact = (!cancellation.CanBeCanceled || _registration.Unregister()) & (_limit == default || _limit.Unregister());
+        if (reuse && intact && connection.Unread.IsEmpty)
+        {
+            pool.Return(connection);
+        }
+        else
+        {
+            pool.Discard(connection);
+        }
+    }
+
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
+    private async ValueTask SendHeadAsync(byte[] head, int count, bool isWhole)
+    {
+        await connection.SendAsync(head.AsMemory(0, count)).ConfigureAwait(false);
+        System.Buffers.ArrayPool<byte>.Shared.Return(head);
+        if (isWhole)
+        {
+            RequestEnded(whole: true);
+        }
+    }
+
+    /// <summary>RFC 9110 section 10.1.1: the body waits for 100, but not for ever; a final answer spares it.</summary>
+    private async ValueTask SendAfterContinueAsync(byte[] head, int count, HttpContent content, (long?, Func<byte[]>?) end, TimeProvider time)
+    {
+        _continue = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        await SendHeadAsync(head, count, isWhole: false).ConfigureAwait(false);
+        _reading = ReadHeadAsync().AsTask();
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        await Task.WhenAny(_reading, _continue.Task, Task.Delay(pool.ContinueTimeout, time, either.Token)).ConfigureAwait(false);
+        await either.CancelAsync().ConfigureAwait(false);
+        if (!_reading.IsCompleted)
+        {
+            StartBody(content, null, 0, end);
+        }
+    }
+
+    private void StartBody(HttpContent content, byte[]? head, int count, (long? Length, Func<byte[]>? LastChunk) end)
+    {
+        var body = new RequestBody(this, connection, end.Length, end.LastChunk);
+        _stopBody = body.Stop;
+        if (head is not null)
+        {
+            body.Gather(head, count);
+        }
+
+        _ = PumpAsync(body, content.CopyToAsync(body, null, body.Stopped));
+    }
+
+    private async Task PumpAsync(RequestBody body, Task copying)
+    {
+        try
+        {
+            if (!copying.IsCompleted)
+            {
+                await body.OpenAsync().ConfigureAwait(false);
+            }
+
+            await copying.ConfigureAwait(false);
+            await body.FinishAsync().ConfigureAwait(false);
+        }
+        catch (Exception) when (body.IsRefused)
+        {
+            // The app may have answered without wanting the rest: the answer decides.
+        }
+        catch (Exception)
+        {
+            // The client broke off. The app must not take what it has for the whole.
+            connection.Abort();
+        }
+    }
+}

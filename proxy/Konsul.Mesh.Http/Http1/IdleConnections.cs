@@ -1,0 +1,144 @@
+using System.Diagnostics.CodeAnalysis;
+using Konsul.Mesh.Transport.Loops;
+
+namespace Konsul.Mesh.Http.Http1;
+
+/// <summary>Unused connections, the one used last on top, so that those not needed grow old. One timer ends the old and those that the
+/// app closed.</summary>
+internal sealed class IdleConnections : IDisposable
+{
+    private static readonly TimeSpan SweepPeriod = TimeSpan.FromSeconds(1);
+    private readonly Lock _lock = new();
+    private readonly List<Http1Connection> _stack = [];
+    private readonly int _max;
+    private readonly TimeSpan _timeout;
+    private readonly TimeProvider _time;
+    private readonly ITimer _sweep;
+    private bool _disposed;
+
+    public IdleConnections(int max, TimeSpan timeout, TimeProvider time)
+    {
+        _max = max;
+        _timeout = timeout;
+        _time = time;
+        _sweep = time.CreateTimer(static s => ((IdleConnections)s!).Sweep(), this, SweepPeriod, SweepPeriod);
+    }
+
+    public int Count
+    {
+        get
+        {
+            lock (_lock)
+            {
+                return _stack.Count;
+            }
+        }
+    }
+
+    /// <param name="longest">Connections that were idle for longer are left where they are.</param>
+    /// <param name="home">None of another event loop than this; null: any.</param>
+    /// <param name="connection">The one used last.</param>
+    public bool TryTake(TimeSpan longest, EventLoop? home, [NotNullWhen(true)] out Http1Connection? connection)
+    {
+        while (TryPop(longest < _timeout ? longest : _timeout, home, out connection))
+        {
+            if (!connection.IsStale)
+            {
+                connection.IsReused = true;
+                return true;
+            }
+
+            connection.Close();
+        }
+
+        return false;
+    }
+
+    public void Put(Http1Connection connection)
+    {
+        connection.IdleSince = _time.GetTimestamp();
+        if (!connection.TryArm())
+        {
+            connection.Close();
+            return;
+        }
+
+        lock (_lock)
+        {
+            if (!_disposed && _stack.Count < _max)
+            {
+                _stack.Add(connection);
+                return;
+            }
+        }
+
+        connection.Close();
+    }
+
+    public void Dispose()
+    {
+        lock (_lock)
+        {
+            _disposed = true;
+        }
+
+        _sweep.Dispose();
+        Clear();
+    }
+
+    /// <summary>Closes all that are idle now.</summary>
+    public void Clear()
+    {
+        Http1Connection[] all;
+        lock (_lock)
+        {
+            all = [.. _stack];
+            _stack.Clear();
+        }
+
+        foreach (var connection in all)
+        {
+            connection.Close();
+        }
+    }
+
+    private bool TryPop(TimeSpan longest, EventLoop? home, [NotNullWhen(true)] out Http1Connection? connection)
+    {
+        lock (_lock)
+        {
+            var last = _stack.Count - 1;
+            while (last >= 0 && home is not null && _stack[last].Home is { } other && other != home)
+            {
+                last--;
+            }
+
+            if (last < 0 || _time.GetElapsedTime(_stack[last].IdleSince) >= longest)
+            {
+                connection = null;
+                return false;
+            }
+
+            connection = _stack[last];
+            _stack.RemoveAt(last);
+            return true;
+        }
+    }
+
+    private bool IsOver(Http1Connection connection) => connection.IsStale || _time.GetElapsedTime(connection.IdleSince) >= _timeout;
+
+    /// <summary>Closes those that are of no more use.</summary>
+    public void Sweep()
+    {
+        List<Http1Connection>? over = null;
+        lock (_lock)
+        {
+            if (_stack.Exists(IsOver))
+            {
+                over = _stack.FindAll(IsOver);
+                _stack.RemoveAll(over.ToHashSet().Contains);
+            }
+        }
+
+        over?.ForEach(c => c.Close());
+    }
+}

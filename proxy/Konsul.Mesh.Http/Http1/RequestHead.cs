@@ -1,0 +1,165 @@
+using System.Buffers;
+using System.Buffers.Text;
+using System.Net.Http.Headers;
+using System.Text;
+using Konsul.Mesh.Http.Messages;
+using Microsoft.Extensions.Primitives;
+
+namespace Konsul.Mesh.Http.Http1;
+
+/// <summary>Writes a request line and headers. Refuses what would change where one ends (RFC 9112 section 11.1).</summary>
+public ref struct RequestHead
+{
+    private const int FirstSize = 4096;
+
+    /// <summary>HTTP/2 lets through names that would be another field in HTTP/1.1.</summary>
+    private static readonly SearchValues<char> NameChars = SearchValues.Create(HttpSyntax.TokenChars);
+
+    private byte[] _buffer;
+    private int _count;
+
+    /// <param name="request">What to send.</param>
+    /// <param name="length">Of the body; null is chunked if there is content.</param>
+    /// <param name="count">Bytes written.</param>
+    /// <returns>From the shared array pool.</returns>
+    /// <exception cref="HttpRequestException">It cannot be written as it is.</exception>
+    public static byte[] Write(HttpRequestMessage request, long? length, out int count)
+    {
+        var head = Begin(request.Method.Method, HttpSyntax.TargetOf(request));
+        head.WriteFields(request.Headers);
+        if (!request.Headers.NonValidated.Contains("Host"))
+        {
+            head.WriteField("Host", request.RequestUri!.Authority);
+        }
+
+        head.WriteFraming(request, length);
+        return head.End(out count);
+    }
+
+    /// <summary>Writes the request line. Fields and <see cref="End"/> follow.</summary>
+    public static RequestHead Begin(string method, ReadOnlySpan<char> target)
+    {
+        var head = new RequestHead { _buffer = ArrayPool<byte>.Shared.Rent(FirstSize) };
+        head.WriteLine(method, target);
+        return head;
+    }
+
+    /// <returns>A buffer from the shared array pool, which the caller returns.</returns>
+    public byte[] End(out int count)
+    {
+        Append("\r\n");
+        count = _count;
+        return _buffer;
+    }
+
+    public bool TryWriteFields(string name, StringValues values)
+    {
+        if (name.AsSpan().ContainsAnyExcept(NameChars))
+        {
+            return false;
+        }
+
+        if (values.Count > 1 && name.Equals("Cookie", StringComparison.OrdinalIgnoreCase))
+        {
+            values = string.Join("; ", values.ToArray());
+        }
+
+        foreach (var value in values)
+        {
+            if (!HttpSyntax.IsValidValue(value))
+            {
+                return false;
+            }
+
+            WriteField(name, value ?? "");
+        }
+
+        return true;
+    }
+
+    private void WriteLine(string method, ReadOnlySpan<char> target)
+    {
+        Append(method);
+        Append(" ");
+        Append(target);
+        Append(" HTTP/1.1\r\n");
+    }
+
+    private void WriteFields(HttpHeaders headers)
+    {
+        foreach (var (name, values) in headers.NonValidated)
+        {
+            if (HttpSyntax.IsConnectionSpecific(name))
+            {
+                continue;
+            }
+
+            if (values.Count > 1 && name.Equals("Cookie", StringComparison.OrdinalIgnoreCase))
+            {
+                // RFC 9113 section 8.2.3.
+                WriteField(name, string.Join("; ", values));
+                continue;
+            }
+
+            foreach (var value in values)
+            {
+                WriteField(name, value);
+            }
+        }
+    }
+
+    private void WriteFraming(HttpRequestMessage request, long? length)
+    {
+        if (request.Content is not { } content)
+        {
+            // Who gets one of these without a length may wait for a body (RFC 9110 section 8.6).
+            if (request.Method == HttpMethod.Post || request.Method == HttpMethod.Put || request.Method == HttpMethod.Patch)
+            {
+                Append("Content-Length: 0\r\n");
+            }
+
+            return;
+        }
+
+        WriteFields(content.Headers);
+        if (length is null)
+        {
+            Append("Transfer-Encoding: chunked\r\n");
+            return;
+        }
+
+        Append("Content-Length: ");
+        Ensure(20);
+        Utf8Formatter.TryFormat(length.Value, _buffer.AsSpan(_count), out var digits);
+        _count += digits;
+        Append("\r\n");
+    }
+
+    public void WriteField(string name, string value)
+    {
+        HttpSyntax.ValidateValue(name, value);
+        Append(name);
+        Append(": ");
+        Append(value);
+        Append("\r\n");
+    }
+
+    private void Append(ReadOnlySpan<char> text)
+    {
+        Ensure(text.Length);
+        _count += Encoding.Latin1.GetBytes(text, _buffer.AsSpan(_count));
+    }
+
+    private void Ensure(int more)
+    {
+        if (_buffer.Length - _count >= more)
+        {
+            return;
+        }
+
+        var larger = ArrayPool<byte>.Shared.Rent(Math.Max(_buffer.Length * 2, _count + more));
+        _buffer.AsSpan(0, _count).CopyTo(larger);
+        ArrayPool<byte>.Shared.Return(_buffer);
+        _buffer = larger;
+    }
+}

@@ -1,0 +1,3 @@
+namespace Konsul.Mesh.Http.Messages;
+
+public readonly record struct HeaderField(string Name, string Value);

@@ -1,0 +1,21 @@
+namespace Konsul.Mesh.Http.Messages;
+
+/// <summary>Limits and timeouts of a connection pool. The HTTP/2 pool uses only the last two.</summary>
+public sealed record HttpPoolOptions
+{
+    /// <summary>Connections in use at once; further requests queue. <see cref="int.MaxValue"/> means unlimited.</summary>
+    public required int MaxConnections { get; init; }
+
+    public required int MaxIdleConnections { get; init; }
+
+    public required TimeSpan IdleTimeout { get; init; }
+
+    /// <summary>How long a request that has no timer of its own waits for the response head.</summary>
+    public required TimeSpan ResponseTimeout { get; init; }
+
+    /// <summary>How long a request body waits for 100 Continue.</summary>
+    public required TimeSpan ContinueTimeout { get; init; }
+
+    /// <summary>Maximum size of a response head, and of its trailers.</summary>
+    public required int MaxResponseHeadBytes { get; init; }
+}

@@ -1,0 +1,60 @@
+using System.Buffers;
+
+namespace Konsul.Mesh.Http.Messages;
+
+/// <summary>Rules of RFC 9110 that HTTP/1.1 and HTTP/2 share.</summary>
+public static class HttpSyntax
+{
+    /// <summary>All that the name of a field may hold (RFC 9110 section 5.6.2).</summary>
+    public const string TokenChars = "!#$%&'*+-.^_`|~0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
+    private static readonly SearchValues<char> LineEnds = SearchValues.Create("\r\n\0");
+
+    /// <summary>Visible ASCII: all that a request target may hold.</summary>
+    private static readonly SearchValues<char> TargetChars = SearchValues.Create([.. Enumerable.Range(0x21, 0x5E).Select(c => (char)c)]);
+
+    public static bool IsValidTarget(ReadOnlySpan<char> target) => !target.ContainsAnyExcept(TargetChars);
+
+    /// <summary>False for a field value with CR, LF or NUL, which could end the field early.</summary>
+    public static bool IsValidValue(ReadOnlySpan<char> value) => !value.ContainsAny(LineEnds);
+
+    /// <summary>Path and query, byte by byte as they are.</summary>
+    /// <exception cref="HttpRequestException">It cannot be written.</exception>
+    public static ReadOnlySpan<char> TargetOf(HttpRequestMessage request)
+    {
+        var uri = request.RequestUri ?? throw InvalidRequest("no address");
+        var prefix = uri.OriginalString.IndexOf('/', "http://".Length);
+        var target = prefix > 0 ? uri.OriginalString.AsSpan(prefix) : uri.PathAndQuery;
+        return !IsValidTarget(target) ? throw InvalidRequest("a character that a request target must not hold") : target;
+    }
+
+    /// <exception cref="HttpRequestException">It would end where it must not.</exception>
+    public static void ValidateValue(string name, string value)
+    {
+        if (!IsValidValue(value))
+        {
+            throw InvalidRequest($"a line end in the header {name}");
+        }
+    }
+
+    public static bool IsConnectionSpecific(string name) => name.Length switch
+    {
+        7 => name.Equals("Upgrade", StringComparison.OrdinalIgnoreCase),
+        10 => name.Equals("Connection", StringComparison.OrdinalIgnoreCase) || name.Equals("Keep-Alive", StringComparison.OrdinalIgnoreCase),
+        14 => name.Equals("Content-Length", StringComparison.OrdinalIgnoreCase),
+        16 => name.Equals("Proxy-Connection", StringComparison.OrdinalIgnoreCase),
+        17 => name.Equals("Transfer-Encoding", StringComparison.OrdinalIgnoreCase),
+        _ => false,
+    };
+
+    public static bool IsIdempotent(HttpMethod method) =>
+        method == HttpMethod.Get || method == HttpMethod.Head || method == HttpMethod.Options || method == HttpMethod.Put
+        || method == HttpMethod.Delete || method == HttpMethod.Trace;
+
+    /// <summary>Headers that say where a message ends or to whom it goes: never among the trailers (RFC 9110 section 6.5.1).</summary>
+    public static bool IsFraming(string name) =>
+        Is(name, "content-length") || Is(name, "transfer-encoding") || Is(name, "trailer") || Is(name, "host") || Is(name, "connection");
+
+    private static HttpRequestException InvalidRequest(string why) => new(HttpRequestError.Unknown, $"The request cannot be sent: {why}.");
+
+    private static bool Is(string name, string other) => name.Equals(other, StringComparison.OrdinalIgnoreCase);
+}

@@ -1,0 +1,102 @@
+using System.Collections.Immutable;
+using System.Security.Cryptography;
+using Konsul.Mesh.Model.Identity;
+using Konsul.Mesh.Model.Intentions;
+using Konsul.Mesh.Proxy.Core.Identity;
+using Konsul.Mesh.Proxy.Core.Requests;
+
+namespace Konsul.Mesh.Proxy.Core.Authorization;
+
+/// <summary>
+/// Decides about inbound connections: once when they are admitted and again whenever the rules change. A connection is registered before it
+/// is judged, and rules are published before open connections are judged again, so whichever comes later sees the other.
+/// </summary>
+internal sealed class ConnectionAuthorizer(IdentityState identity, TimeProvider time)
+{
+    private readonly ConnectionRegistry _open = new();
+    private volatile IntentionPolicy _policy = IntentionPolicy.DenyAll;
+    private volatile ImmutableDictionary<string, IntentionPolicy> _outside = ImmutableDictionary<string, IntentionPolicy>.Empty;
+
+    public int OpenConnections => _open.Count;
+
+    public IntentionPolicy Policy => _policy;
+
+    public void Register(ConnectionState connection)
+    {
+        _open.Add(connection);
+        Authorize(connection);
+    }
+
+    public void Unregister(ConnectionState connection) => _open.Remove(connection);
+
+    /// <param name="policy">About the service that this proxy stands for.</param>
+    /// <param name="outside">About the services outside of the mesh that it stands for.</param>
+    public void Publish(IntentionPolicy policy, ImmutableDictionary<string, IntentionPolicy> outside)
+    {
+        if (ReferenceEquals(policy, _policy) && ReferenceEquals(outside, _outside))
+        {
+            return;
+        }
+
+        (_policy, _outside) = (policy, outside);
+        foreach (var connection in _open.Snapshot())
+        {
+            Authorize(connection);
+        }
+    }
+
+    /// <summary>Ends connections whose peer can no longer prove who it is: an expired certificate, or a root that is not trusted any more.</summary>
+    public void Sweep()
+    {
+        var now = time.GetUtcNow();
+        var bundle = identity.Current?.Bundle;
+        foreach (var connection in _open.Snapshot())
+        {
+            if (connection.PeerExpiry < now || !IsStillTrusted(connection, bundle, now))
+            {
+                connection.Abort();
+            }
+        }
+    }
+
+    public void AbortAll()
+    {
+        foreach (var connection in _open.Snapshot())
+        {
+            connection.Abort();
+        }
+    }
+
+    private static bool IsStillTrusted(ConnectionState connection, TrustBundle? bundle, DateTimeOffset now)
+    {
+        if (bundle is null || ReferenceEquals(bundle, connection.VerifiedAgainst))
+        {
+            return true;
+        }
+
+        connection.VerifiedAgainst = bundle;
+        try
+        {
+            return VerifyPeer(connection, bundle, now);
+        }
+        catch (CryptographicException)
+        {
+            // The connection is just being closed, its certificate with it.
+            return false;
+        }
+    }
+
+    private static bool VerifyPeer(ConnectionState connection, TrustBundle bundle, DateTimeOffset now) =>
+        SvidVerifier.For(bundle).Verify(connection.PeerLeaf, connection.PeerIntermediates, now, SvidUsage.Client, connection.Peer).Accepted;
+
+    private void Authorize(ConnectionState connection)
+    {
+        lock (connection)
+        {
+            // The policy is read under the lock, so a slow judge cannot overwrite a newer verdict with an older one.
+            var policy = connection.ExternalService is null ? _policy : _outside.GetValueOrDefault(connection.Service) ?? IntentionPolicy.DenyAll;
+            var decision = connection.Peer?.Service is { } service ? policy.Decide(service) : IntentionDecision.Refused;
+            connection.SetDecision(decision);
+        }
+    }
+}

@@ -1,0 +1,38 @@
+using Konsul.Mesh.Model.Intentions;
+using Konsul.Mesh.Proxy.Core.HttpRules;
+using Konsul.Mesh.Proxy.Core.Jwt;
+using Konsul.Mesh.Proxy.Core.Requests;
+using Konsul.Mesh.Telemetry.Families;
+using Microsoft.AspNetCore.Http;
+
+namespace Konsul.Mesh.Proxy.Core.Authorization;
+
+/// <summary>Holds single requests against the permissions of an intention.</summary>
+internal static class RequestAuthorizer
+{
+    /// <param name="permissions">Of the intention.</param>
+    /// <param name="request">In any lane.</param>
+    /// <param name="tokens">Null: it counts as one without any.</param>
+    public static bool Allows(RequestPermissions permissions, IRequestView request, RequestTokens? tokens)
+    {
+        // An app sees the WebSocket of HTTP/2 as what it was before.
+        var (method, path) = (HttpMethods.IsConnect(request.Method) ? HttpMethods.Get : request.Method, request.Path);
+        var judged = new JudgedRequest(method, path, PathNormalizer.MostPermissive(path)) { Tokens = tokens is null ? static _ => default : tokens.Of };
+        foreach (var (name, values) in request.Headers)
+        {
+            foreach (var value in values)
+            {
+                judged.AddHeader(name, value ?? "");
+            }
+        }
+
+        return permissions.Allow(judged);
+    }
+
+    /// <summary>Counts a verdict on a peer's connection, or on one of its requests.</summary>
+    public static void Count(AuthorizationMetrics metrics, ConnectionState connection, IntentionDecision decision, bool isAllowed)
+    {
+        var (source, destination) = (connection.Peer!.Service ?? "", connection.Service);
+        (isAllowed ? metrics.Allowed(decision.IntentionId, source, destination) : metrics.Denied(decision.IntentionId, source, destination)).Increment();
+    }
+}

@@ -1,0 +1,159 @@
+using System.Collections.Immutable;
+using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Proxy.Core.Clusters.Dialing;
+using Konsul.Mesh.Proxy.Core.LoadBalancing;
+
+namespace Konsul.Mesh.Proxy.Core.Clusters;
+
+/// <summary>
+/// From one model of a cluster to the next. Endpoints that stayed at both ends of the list are taken over as blocks, so that one change among
+/// thousands costs a look at each and no new object for any but the changed one.
+/// </summary>
+/// <param name="own">Where the proxy runs.</param>
+/// <param name="proxy">Tells this proxy from others, for subsets.</param>
+/// <param name="turns">Of the cluster.</param>
+/// <param name="frequency">Timestamps per second.</param>
+internal sealed class ClusterModelBuilder(Place own, ulong proxy, RoundRobinCounter turns, long frequency)
+{
+    /// <summary>Same zone, same region, elsewhere.</summary>
+    private const int Distances = 3;
+
+    public Place Own => own;
+
+    public static ClusterModel Empty(Cluster config) => new()
+    {
+        Config = config,
+        Source = [],
+        Chosen = [],
+        Endpoints = [],
+        Loads = [],
+        Weights = [],
+        Tiers = [new LocalityTier(0, 0, new RandomPolicy(new WeightedRandom([])))],
+    };
+
+    /// <param name="old">What is in force.</param>
+    /// <param name="config">The new configuration.</param>
+    /// <param name="source">The new endpoints.</param>
+    /// <param name="make">Makes the live object of a new endpoint.</param>
+    /// <param name="gone">Live objects that the new model does not have.</param>
+    public ClusterModel Next(
+        ClusterModel old, Cluster config, ImmutableArray<Endpoint> source, Func<Endpoint, PeerTarget, EndpointState> make, out IReadOnlyCollection<EndpointState> gone)
+    {
+        var balancing = config.Balancing;
+        var chosen = Subset.Of(source, balancing.SubsetSize, proxy);
+        chosen = balancing.PreferNear ? [.. chosen.OrderBy(own.DistanceTo)] : chosen;
+        var (head, tail) = SameEnds(old, config, chosen);
+        var endpoints = WithEnds(old.Endpoints, head, tail, chosen.Length);
+        var loads = WithEnds(old.Loads, head, tail, chosen.Length);
+        var weights = WithEnds(old.Weights, head, tail, chosen.Length);
+        var known = old.Endpoints[head..^tail].ToDictionary(e => e.Endpoint.Id, StringComparer.Ordinal);
+        for (var i = head; i < chosen.Length - tail; i++)
+        {
+            var endpoint = chosen[i];
+            var target = PeerTarget.Of(config, endpoint);
+            if (known.TryGetValue(endpoint.Id, out var state) && state.Target == target)
+            {
+                known.Remove(endpoint.Id);
+                state.Endpoint = endpoint;
+            }
+            else
+            {
+                state = make(endpoint, target);
+            }
+
+            state.Load.Weight = weights[i] = Math.Max(1, endpoint.Weight);
+            (endpoints[i], loads[i]) = (state, state.Load);
+        }
+
+        gone = known.Values;
+        return new ClusterModel
+        {
+            Config = config,
+            Source = source,
+            Chosen = chosen,
+            Endpoints = endpoints,
+            Loads = loads,
+            Weights = weights,
+            Tiers = IsSameChoice(old, balancing, chosen, head, tail) ? old.Tiers : Tiers(balancing, chosen, loads, weights),
+            Hash = balancing.Hash.IsEmpty ? null : new RequestHash(balancing.Hash),
+            SlowStart = balancing.SlowStart.TotalSeconds * frequency,
+        };
+    }
+
+    private LocalityTier[] Tiers(Balancing balancing, ImmutableArray<Endpoint> chosen, EndpointLoad[] loads, int[] weights)
+    {
+        if (!balancing.PreferNear)
+        {
+            return [new LocalityTier(0, chosen.Length, LoadBalancingPolicies.Create(balancing, loads, weights, turns))];
+        }
+
+        var tiers = new LocalityTier[Distances];
+        for (int i = 0, start = 0; i < tiers.Length; i++)
+        {
+            var end = start;
+            while (end < chosen.Length && own.DistanceTo(chosen[end]) == i)
+            {
+                end++;
+            }
+
+            tiers[i] = new LocalityTier(start, end - start, LoadBalancingPolicies.Create(balancing, loads.AsSpan(start..end), weights.AsSpan(start..end), turns));
+            start = end;
+        }
+
+        return tiers;
+    }
+
+    /// <summary>Whether policies, which know names and weights only, can stay: tables of hashes are dear.</summary>
+    private static bool IsSameChoice(ClusterModel old, Balancing balancing, ImmutableArray<Endpoint> chosen, int head, int tail)
+    {
+        if (balancing.PreferNear || old.Config.Balancing != balancing || old.Chosen.Length != chosen.Length)
+        {
+            return false;
+        }
+
+        for (var i = head; i < chosen.Length - tail; i++)
+        {
+            if (old.Chosen[i].Id != chosen[i].Id || old.Chosen[i].Weight != chosen[i].Weight)
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+
+    /// <summary>How many endpoints at the beginning and at the end are as before, connection rules included.</summary>
+    private static (int Head, int Tail) SameEnds(ClusterModel old, Cluster config, ImmutableArray<Endpoint> chosen)
+    {
+        if (old.Config.Sni != config.Sni || old.Config.Identity != config.Identity || old.Config.ConnectTimeout != config.ConnectTimeout
+            || old.Config.Outside != config.Outside)
+        {
+            return (0, 0);
+        }
+
+        var before = old.Chosen.AsSpan();
+        var after = chosen.AsSpan();
+        var head = 0;
+        var most = Math.Min(before.Length, after.Length);
+        while (head < most && before[head] == after[head])
+        {
+            head++;
+        }
+
+        var tail = 0;
+        while (tail < most - head && before[^(tail + 1)] == after[^(tail + 1)])
+        {
+            tail++;
+        }
+
+        return (head, tail);
+    }
+
+    private static T[] WithEnds<T>(T[] old, int head, int tail, int length)
+    {
+        var next = new T[length];
+        old.AsSpan(0, head).CopyTo(next);
+        old.AsSpan(old.Length - tail).CopyTo(next.AsSpan(length - tail));
+        return next;
+    }
+}

@@ -1,0 +1,186 @@
+using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Proxy.Core.LoadBalancing;
+using Konsul.Mesh.Proxy.Core.Resilience;
+using Microsoft.Extensions.Logging;
+
+namespace Konsul.Mesh.Proxy.Core.Clusters;
+
+/// <summary>Which endpoints are put out, and when they come back.</summary>
+internal partial class ClusterState
+{
+    /// <summary>How long a nearer tier must do well before it gets back what it lost.</summary>
+    private static readonly TimeSpan ReturnHold = TimeSpan.FromSeconds(30);
+
+    private readonly LocalityWeights _shares;
+
+    /// <summary>Endpoints that are ejected or unhealthy. Guarded by the writer's lock, like all below.</summary>
+    private readonly HashSet<EndpointState> _out = [];
+
+    private long _nextInterval;
+
+    /// <summary>Takes note of what one request met.</summary>
+    public void Observe(EndpointState endpoint, Outcome outcome, long now)
+    {
+        var load = endpoint.Load;
+        var onProbation = load.Exclusion.HasFlag(ExclusionReason.OnProbation);
+        if (onProbation && outcome == Outcome.Success)
+        {
+            load.Remove(ExclusionReason.OnProbation);
+        }
+
+        var rules = _model.Config.OutlierDetection;
+        if (endpoint.Failures.Add(outcome, rules, onProbation, now / _time.TimestampFrequency) is { } reason
+            && (rules.EnforcingPercent >= 100 || _random.Next(100) < rules.EnforcingPercent))
+        {
+            lock (_writer)
+            {
+                Eject(endpoint, reason, now);
+            }
+        }
+    }
+
+    /// <summary>Takes note of an answer to the proxy's own question.</summary>
+    public void RecordHealthCheck(EndpointState endpoint, bool healthy, ActiveHealthCheck check)
+    {
+        lock (_writer)
+        {
+            if (!endpoint.Checks.Add(healthy, check) || endpoint.IsGone)
+            {
+                return;
+            }
+
+            if (healthy)
+            {
+                Return(endpoint, ExclusionReason.Unhealthy | ExclusionReason.Ejected);
+            }
+            else
+            {
+                endpoint.Load.Add(ExclusionReason.Unhealthy);
+                _out.Add(endpoint);
+            }
+
+            Publish(_model);
+            _log.LogInformation(
+                "{Cluster}: {Endpoint} {Change}.", _model.Config.Name, endpoint.Endpoint.Id, healthy ? "passes its health checks again" : "fails its health checks");
+        }
+    }
+
+    /// <summary>Brings back whose time is over, and compares the endpoints once in each interval. Call it every second.</summary>
+    public void Sweep()
+    {
+        lock (_writer)
+        {
+            var now = _time.GetTimestamp();
+            if (now >= _nextInterval)
+            {
+                _nextInterval = now + Ticks(_model.Config.OutlierDetection.Interval);
+                Compare(now);
+            }
+
+            foreach (var endpoint in _out.Where(e => e.Load.Exclusion.HasFlag(ExclusionReason.Ejected) && e.Failures.OutUntil <= now).ToList())
+            {
+                Return(endpoint, ExclusionReason.Ejected);
+                endpoint.Load.Add(ExclusionReason.OnProbation);
+                Publish(_model);
+            }
+
+            if (_model.Tiers.Length > 1)
+            {
+                Publish(_model);
+            }
+        }
+    }
+
+    private void Compare(long now)
+    {
+        var model = _model;
+        var rules = model.Config.OutlierDetection;
+        var counts = new (int Good, int All)[model.Endpoints.Length];
+        for (var i = 0; i < counts.Length; i++)
+        {
+            var failures = model.Endpoints[i].Failures;
+            counts[i] = failures.Take();
+            if (failures.Ejections > 0 && !_out.Contains(model.Endpoints[i]))
+            {
+                failures.Ejections--;
+            }
+        }
+
+        foreach (var outlier in SuccessRates.Outliers(counts, rules))
+        {
+            Eject(model.Endpoints[outlier], "much worse than the others", now);
+        }
+    }
+
+    private void Eject(EndpointState endpoint, string reason, long now)
+    {
+        var rules = _model.Config.OutlierDetection;
+        var ejected = _out.Count(e => e.Load.Exclusion.HasFlag(ExclusionReason.Ejected));
+        if (endpoint.IsGone || endpoint.Load.Exclusion.HasFlag(ExclusionReason.Ejected) || !EjectionRules.MayEject(rules, ejected, _model.Endpoints.Length))
+        {
+            return;
+        }
+
+        var failures = endpoint.Failures;
+        var time = EjectionRules.Duration(rules, ++failures.Ejections, _random);
+        failures.OutUntil = now + Ticks(time);
+        failures.Forget();
+        endpoint.Load.Remove(ExclusionReason.OnProbation);
+        endpoint.Load.Add(ExclusionReason.Ejected);
+        _out.Add(endpoint);
+        Publish(_model);
+        Upstream.Ejections.Increment();
+        _log.LogInformation(
+            "{Cluster}: {Endpoint} is out for {Seconds:0.#} s: {Reason}.", _model.Config.Name, endpoint.Endpoint.Id, time.TotalSeconds, reason);
+    }
+
+    private void Return(EndpointState endpoint, ExclusionReason reason)
+    {
+        endpoint.Load.Remove(reason);
+        endpoint.Load.Since = _time.GetTimestamp();
+        if ((endpoint.Load.Exclusion & (ExclusionReason.Ejected | ExclusionReason.Unhealthy)) == 0)
+        {
+            _out.Remove(endpoint);
+        }
+    }
+
+    private void Forget(IEnumerable<EndpointState> gone)
+    {
+        foreach (var endpoint in gone)
+        {
+            endpoint.IsGone = true;
+            _out.Remove(endpoint);
+        }
+    }
+
+    /// <summary>Puts a model in force, with what follows from those that are out.</summary>
+    private void Publish(ClusterModel model)
+    {
+        var total = model.Endpoints.Length;
+        var fit = total - _out.Count;
+        _model = model with
+        {
+            Healthy = fit,
+            Panic = _failover.Length == 0 && fit * 100L < (long)model.Config.Balancing.PanicPercent * total,
+            Shares = model.Tiers.Length == 1 ? model.Shares : Shares(model),
+        };
+        Upstream.Healthy.Set(fit);
+        Upstream.Ejected.Set(_out.Count);
+    }
+
+    private int[] Shares(ClusterModel model)
+    {
+        Span<(int Fit, int Total)> tiers = stackalloc (int, int)[model.Tiers.Length];
+        for (var i = 0; i < tiers.Length; i++)
+        {
+            tiers[i] = (model.Tiers[i].Count, model.Tiers[i].Count);
+        }
+
+        foreach (var endpoint in _out)
+        {
+            tiers[_models.Own.DistanceTo(endpoint.Endpoint)].Fit--;
+        }
+
+        return _shares.Next(tiers, [_models.Own.ZoneShare, _models.Own.RegionShare], _time.GetTimestamp());
+    }
+}

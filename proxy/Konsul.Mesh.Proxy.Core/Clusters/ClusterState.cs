@@ -1,0 +1,196 @@
+using System.Collections.Immutable;
+using System.Net;
+using Konsul.Mesh.Model;
+using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Proxy.Core.Clusters.Dialing;
+using Konsul.Mesh.Proxy.Core.Configuration;
+using Konsul.Mesh.Proxy.Core.Identity;
+using Konsul.Mesh.Proxy.Core.LoadBalancing;
+using Konsul.Mesh.Proxy.Core.Resilience;
+using Konsul.Mesh.Telemetry.Families;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Logging;
+using Endpoint = Konsul.Mesh.Model.Snapshots.Endpoint;
+
+namespace Konsul.Mesh.Proxy.Core.Clusters;
+
+/// <summary>A destination while it is known. Requests read <see cref="Model"/> and take no lock; whoever changes it does.</summary>
+internal partial class ClusterState
+{
+    /// <summary>Endpoints looked at to tell where a newcomer stands.</summary>
+    private const int Sample = 16;
+
+    private readonly IdentityState _identity;
+    private readonly ProxyEngineOptions _options;
+    private readonly MeshMetrics _metrics;
+    private readonly TimeProvider _time;
+    private readonly IRandom _random;
+    private readonly ILogger _log;
+    private readonly MeshDialer _dialer;
+    private readonly Lock _writer = new();
+    private readonly RoundRobinCounter _turns;
+    private readonly ulong _proxy;
+    private ClusterModelBuilder _models;
+    private HealthChecker? _checker;
+    private volatile ClusterModel _model;
+    private volatile ClusterState[] _failover = [];
+
+    /// <summary>Starts without endpoints; <see cref="Update"/> adds them. <paramref name="sourceService"/> labels the metrics.</summary>
+    public ClusterState(
+        Cluster config, string sourceService, MeshDialer dialer, IdentityState identity, ProxyEngineOptions options,
+        MeshMetrics metrics, TimeProvider time, IRandom random, ILogger log)
+    {
+        (_dialer, _identity, _options, _metrics, _time, _random, _log) = (dialer, identity, options, metrics, time, random, log);
+        _turns = new RoundRobinCounter(random.Next(int.MaxValue));
+        _proxy = StableHash.Of(options.InstanceId);
+        _models = new ClusterModelBuilder(Place.Unknown, _proxy, _turns, time.TimestampFrequency);
+        _model = ClusterModelBuilder.Empty(config);
+        _shares = new LocalityWeights(Ticks(ReturnHold));
+        Upstream = metrics.Upstreams.For(config.Name);
+        Circuit = new CircuitBreaker(Upstream, time.TimestampFrequency, random) { Limits = config.Limits };
+        Traffic = new TrafficRecorders(
+            metrics,
+            new TrafficLabels
+            {
+                Reporter = Reporter.Source,
+                SourceService = sourceService,
+                DestinationService = config.Service,
+                DestinationNamespace = config.Identity.Namespace ?? Konsul.Mesh.Model.Names.DefaultNamespace,
+                Protocol = "",
+            },
+            config.Protocol);
+    }
+
+    public ClusterModel Model => _model;
+
+    public UpstreamSeries Upstream { get; }
+
+    public TrafficRecorders Traffic { get; }
+
+    public CircuitBreaker Circuit { get; }
+
+    /// <summary>Clusters that answer while this one has no endpoint that is fit, in this order. Their own are not asked.</summary>
+    public ClusterState[] Failover
+    {
+        get => _failover;
+        set => _failover = value;
+    }
+
+    /// <summary>What <see cref="Pick"/> needs to send requests that belong together to one endpoint.</summary>
+    public ulong? HashOf(HttpContext request) => _model.Hash?.Of(request, _random);
+
+    public ulong? HashOf(EndPoint? client) => _model.Hash?.OfConnection(client);
+
+    /// <summary>Chooses an endpoint: of this cluster, else of a stand-in, else one that refused a connection a moment ago.</summary>
+    /// <param name="hash">Of the request or connection.</param>
+    /// <param name="tried">Loads of the endpoints that it has used up.</param>
+    /// <returns>Null when nothing is left to try.</returns>
+    public EndpointState? Pick(ulong? hash, ReadOnlySpan<EndpointLoad?> tried)
+    {
+        var model = _model;
+        var now = _time.GetTimestamp();
+        if (model.Pick(hash, tried, Circuit.Requests, now, _random) is { } own)
+        {
+            return own;
+        }
+
+        foreach (var other in _failover)
+        {
+            if (other._model.Pick(hash, tried, other.Circuit.Requests, now, _random) is { } found)
+            {
+                return found;
+            }
+        }
+
+        return model.PickRefused(tried, now, _random);
+    }
+
+    /// <summary>Takes over configuration and endpoints; endpoints whose address stayed keep their connections and what is known of them.</summary>
+    public void Update(Cluster config, ImmutableArray<Endpoint> endpoints, Place? own = null)
+    {
+        own ??= Place.Unknown;
+        IReadOnlyCollection<EndpointState> gone;
+        lock (_writer)
+        {
+            var old = _model;
+            if (old.Source == endpoints && old.Config == config && _models.Own == own)
+            {
+                return;
+            }
+
+            if (_models.Own != own)
+            {
+                _models = new ClusterModelBuilder(own, _proxy, _turns, _time.TimestampFrequency);
+            }
+
+            var leastPass = LeastPass(old.Loads);
+            var since = old.Endpoints.Length == 0 ? 0 : _time.GetTimestamp();
+            var next = _models.Next(old, config, endpoints, (endpoint, target) => Create(endpoint, target, leastPass, since), out gone);
+            Forget(gone);
+            Circuit.Limits = config.Limits;
+            Publish(next);
+            Upstream.Total.Set(next.Endpoints.Length);
+            if (old.Config.HealthCheck != config.HealthCheck || (_checker is null && config.HealthCheck is not null))
+            {
+                _checker?.Dispose();
+                _checker = config.HealthCheck is { } check ? new HealthChecker(this, check, _identity, _time, _random) : null;
+            }
+        }
+
+        foreach (var endpoint in gone)
+        {
+            endpoint.Retire();
+        }
+    }
+
+    public void RetireStale(PeerCredentials? current)
+    {
+        foreach (var endpoint in _model.Endpoints)
+        {
+            endpoint.RetireStale(current);
+        }
+    }
+
+    /// <summary>The model stays: a request that was led here a moment ago still finds its instance.</summary>
+    public void Retire()
+    {
+        lock (_writer)
+        {
+            _checker?.Dispose();
+            _checker = null;
+        }
+
+        foreach (var endpoint in _model.Endpoints)
+        {
+            endpoint.Retire();
+        }
+
+        _metrics.Upstreams.Remove(_model.Config.Name);
+        _metrics.Retries.Remove(_model.Config.Name);
+        _metrics.Mirrors.Remove(_model.Config.Name);
+    }
+
+    private static double LeastPass(EndpointLoad[] loads)
+    {
+        var least = loads.Length == 0 ? 0 : loads[0].Pass;
+        for (var i = 0; i < loads.Length; i += Math.Max(1, loads.Length / Sample))
+        {
+            least = Math.Min(least, loads[i].Pass);
+        }
+
+        return least;
+    }
+
+    private EndpointState Create(Endpoint endpoint, PeerTarget target, double pass, long since)
+    {
+        var load = new EndpointLoad(_options.Balancing, _time.TimestampFrequency, _time.GetTimestamp(), endpoint.Weight)
+        {
+            Key = StableHash.Of(endpoint.Id),
+            Pass = pass,
+            Since = since,
+        };
+        return new EndpointState(this, endpoint, target, load, _dialer, _options, _time, _random, _log);
+    }
+
+    private long Ticks(TimeSpan span) => (long)(span.TotalSeconds * _time.TimestampFrequency);
+}

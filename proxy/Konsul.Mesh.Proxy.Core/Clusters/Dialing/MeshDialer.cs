@@ -1,0 +1,96 @@
+using System.Net.Security;
+using System.Net.Sockets;
+using System.Security.Authentication;
+using Konsul.Mesh.Model.Identity;
+using Konsul.Mesh.Proxy.Core.Identity;
+using Konsul.Mesh.Proxy.Core.Networking;
+using Konsul.Mesh.Transport.Loops;
+using Konsul.Mesh.Transport.Sockets;
+using Konsul.Mesh.Transport.Streams;
+
+namespace Konsul.Mesh.Proxy.Core.Clusters.Dialing;
+
+/// <summary>Opens mTLS connections to peers; HTTP and TCP share it. A connection that it returns belongs to exactly the asked identity. Names are resolved
+/// anew for each.</summary>
+/// <param name="sockets">Carries them.</param>
+/// <param name="ackTimeout">How long a peer may leave bytes unacknowledged.</param>
+/// <param name="time">The clock.</param>
+/// <param name="outside">For services that are not in the mesh; null where there are none.</param>
+internal sealed class MeshDialer(SocketTransport sockets, TimeSpan ackTimeout, TimeProvider time, TlsOrigination? outside = null)
+{
+    public SocketTransport Sockets => sockets;
+
+    /// <param name="target">Where to, and who must answer.</param>
+    /// <param name="credentials">With what.</param>
+    /// <param name="protocol">What to speak.</param>
+    /// <param name="better">What to speak instead with who can; null for nothing else.</param>
+    /// <param name="cancellation">Gives up.</param>
+    /// <exception cref="DialException">The endpoint cannot be reached, or is not who it should be.</exception>
+    public async Task<Stream> DialAsync(
+        PeerTarget target, PeerCredentials credentials, SslApplicationProtocol protocol, SslApplicationProtocol? better, CancellationToken cancellation)
+    {
+        using var limit = new CancellationTokenSource(target.ConnectTimeout, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellation);
+        NetworkStream? plain = null;
+        SslStream? tls = null;
+        var validator = new PeerCertificateValidator(credentials.Bundle, SvidUsage.Server, target.Identity, time);
+        try
+        {
+            plain = await sockets.ConnectAsync(target.Address, either.Token).ConfigureAwait(false);
+            SocketTuning.Apply(plain.Socket);
+            SocketTuning.DetectVanishedPeer(plain.Socket, ackTimeout);
+            if (EventLoop.Current is not null)
+            {
+                // A handshake computes for a millisecond and more.
+                await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+            }
+
+            if (target.Outside is not null)
+            {
+                return await outside!.SecureAsync(plain, target, protocol, either.Token).ConfigureAwait(false);
+            }
+
+            tls = new TlsStream(plain);
+            var rules = TlsRules.Client(credentials, target.Sni, better is { } first ? [first, protocol] : [protocol], validator.Validate);
+            await tls.AuthenticateAsClientAsync(rules, either.Token).ConfigureAwait(false);
+            if (tls.NegotiatedApplicationProtocol != protocol && tls.NegotiatedApplicationProtocol != better)
+            {
+                throw new DialException($"{target} does not speak {protocol}.");
+            }
+
+            LoopAffinity.Stay(plain);
+            return tls;
+        }
+        catch (Exception e)
+        {
+            if (tls is not null)
+            {
+                await tls.DisposeAsync().ConfigureAwait(false);
+            }
+
+            plain?.Dispose();
+            if (e is DialException)
+            {
+                throw;
+            }
+
+            if (e is OperationCanceledException && cancellation.IsCancellationRequested)
+            {
+                cancellation.ThrowIfCancellationRequested();
+            }
+
+            throw new DialException(Explain(e, target, validator, limit.IsCancellationRequested), e)
+            {
+                Reason = target.Outside is null ? "" : limit.IsCancellationRequested ? "it does not answer in time" : "no connection can be opened",
+            };
+        }
+    }
+
+    private static string Explain(Exception e, PeerTarget target, PeerCertificateValidator validator, bool timedOut) => e switch
+    {
+        _ when timedOut => $"{target} did not answer within {target.ConnectTimeout.TotalMilliseconds:0} ms.",
+        SocketException socket => $"{target}: {socket.Message}.",
+        AuthenticationException when validator.Id is null && validator.FailureReason.Length > 0 => $"{target}: {validator.FailureReason}",
+        _ => $"{target}: {e.Message}",
+    };
+}

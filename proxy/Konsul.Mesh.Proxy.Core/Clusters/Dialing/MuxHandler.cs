@@ -1,0 +1,40 @@
+using Konsul.Mesh.Http.Messages;
+
+namespace Konsul.Mesh.Proxy.Core.Clusters.Dialing;
+
+/// <summary>Below the forwarder, to a peer: over its links where it speaks kmux/1, else over HTTP/2.</summary>
+/// <param name="links">To the peer.</param>
+/// <param name="streams">HTTP/1.1 on streams of the links.</param>
+/// <param name="http2">Gets its connections from the links as well.</param>
+internal sealed class MuxHandler(MuxLinks links, HttpMessageInvoker streams, Func<HttpMessageInvoker> http2) : HttpMessageHandler
+{
+    protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken) =>
+        links.IsOpen ? streams.SendAsync(request, cancellationToken) : ConnectAndSendAsync(request, cancellationToken);
+
+    private async Task<HttpResponseMessage> ConnectAndSendAsync(HttpRequestMessage request, CancellationToken cancellation)
+    {
+        if (!links.IsForeign && await links.ConnectAsync(cancellation).ConfigureAwait(false))
+        {
+            return await streams.SendAsync(request, cancellation).ConfigureAwait(false);
+        }
+
+        try
+        {
+            return await http2().SendAsync(request, cancellation).ConfigureAwait(false);
+        }
+        catch (HttpRequestException e) when (ExceptionChain.Find<PeerUpgradedException>(e) is not null)
+        {
+            return await streams.SendAsync(request, cancellation).ConfigureAwait(false);
+        }
+    }
+
+    protected override void Dispose(bool disposing)
+    {
+        if (disposing)
+        {
+            streams.Dispose();
+        }
+
+        base.Dispose(disposing);
+    }
+}

@@ -1,0 +1,193 @@
+using System.Net.Security;
+using Konsul.Mesh.Http.Messages;
+using Konsul.Mesh.Proxy.Core.Identity;
+using Konsul.Mesh.Transport.Loops;
+using Konsul.Mesh.Transport.Mux;
+using Konsul.Mesh.Transport.Sockets;
+
+namespace Konsul.Mesh.Proxy.Core.Clusters.Dialing;
+
+/// <summary>
+/// The links of kmux to one endpoint, opened when they are needed, one for each event loop and more when those are full. A peer that does not know them answers with another protocol: the connection that
+/// found that out is kept for it, and each later one asks again.
+/// </summary>
+internal sealed class MuxLinks : IDisposable
+{
+    private readonly Lock _lock = new();
+    private readonly Func<CancellationToken, ValueTask<Stream>> _dial;
+    private readonly SocketTransport _sockets;
+    private readonly int _eventLoops;
+    private readonly TimeProvider _time;
+    private readonly Slot[] _slots;
+    private readonly SslApplicationProtocol _protocol;
+    private Stream? _foreign;
+    private volatile bool _isForeign;
+    private bool _isDisposed;
+
+    /// <summary><paramref name="dial"/> opens a connection that offers <paramref name="protocol"/> and a fallback through ALPN.</summary>
+    public MuxLinks(
+        int slots, SslApplicationProtocol protocol, Func<CancellationToken, ValueTask<Stream>> dial,
+        SocketTransport sockets, int eventLoops, TimeProvider time)
+    {
+        (_protocol, _dial, _sockets, _eventLoops, _time) = (protocol, dial, sockets, eventLoops, time);
+        _slots = [.. Enumerable.Range(0, Math.Max(1, slots)).Select(i => new Slot(i))];
+    }
+
+    /// <summary>Told when a peer wants nothing new on a link.</summary>
+    public Action? Leaving { get; set; }
+
+    /// <summary>Whether the peer did not know links when it was asked last.</summary>
+    public bool IsForeign => _isForeign;
+
+    /// <summary>Whether there is a link that takes requests.</summary>
+    public bool IsOpen => Own.IsOpen;
+
+    /// <summary>The event loop of the next stream. Where there are fewer links than loops it may be another one than who asks.</summary>
+    public EventLoop? Nearest => Own.Link is { } link ? link.Loop : EventLoop.Current;
+
+    /// <summary>One event loop's requests share one link, where there are no loops one core's.</summary>
+    private Slot Own => _slots[(EventLoop.Current?.Index ?? Thread.GetCurrentProcessorId()) % _slots.Length];
+
+    /// <returns>A stream of the nearest link, else of any that is there; null when there is none.</returns>
+    public Stream? TryOpen() => TryOpenNearest() ?? _slots.Select(l => l.TryOpen()).FirstOrDefault(s => s is not null);
+
+    /// <returns>Null when the nearest link is not there, or full.</returns>
+    public Stream? TryOpenNearest() => Own.TryOpen();
+
+    /// <exception cref="DialException">The peer cannot be reached.</exception>
+    /// <exception cref="UnprocessedException">The peer does not know links by now.</exception>
+    public async ValueTask<Stream> OpenAsync(CancellationToken cancellation)
+    {
+        var slot = Own;
+        while (true)
+        {
+            var link = slot.Link;
+            if (slot.TryOpen() is { } stream)
+            {
+                return stream;
+            }
+
+            if (!await ConnectAsync(slot, link, cancellation).ConfigureAwait(false))
+            {
+                throw new UnprocessedException("The peer does not know links by now.");
+            }
+        }
+    }
+
+    /// <returns>False when the peer does not know links.</returns>
+    /// <exception cref="DialException">It cannot be reached.</exception>
+    public Task<bool> ConnectAsync(CancellationToken cancellation)
+    {
+        var slot = Own;
+        return slot.IsOpen ? Task.FromResult(true) : ConnectAsync(slot, slot.Link, cancellation);
+    }
+
+    /// <returns>The connection that found out that the peer does not know links, for whoever comes first.</returns>
+    public Stream? TakeForeign() => Interlocked.Exchange(ref _foreign, null);
+
+    /// <summary>A connection that speaks the other protocol.</summary>
+    /// <exception cref="PeerUpgradedException">The peer knows links by now.</exception>
+    public async ValueTask<Stream> ConnectForeignAsync(CancellationToken cancellation)
+    {
+        while (true)
+        {
+            if (TakeForeign() is { } stream)
+            {
+                return stream;
+            }
+
+            if (await ConnectAsync(cancellation).ConfigureAwait(false))
+            {
+                throw new PeerUpgradedException();
+            }
+        }
+    }
+
+    /// <summary>Links end after their last stream.</summary>
+    public void Dispose()
+    {
+        lock (_lock)
+        {
+            _isDisposed = true;
+        }
+
+        TakeForeign()?.Dispose();
+        foreach (var link in _slots.SelectMany(s => s.Links))
+        {
+            link.Leave();
+        }
+    }
+
+    /// <summary>Those who need a link at the same time wait for the same one.</summary>
+    /// <param name="slot">Where.</param>
+    /// <param name="seen">The one that will not do.</param>
+    /// <param name="cancellation">Ends the waiting, not the connecting.</param>
+    private Task<bool> ConnectAsync(Slot slot, MuxConnection? seen, CancellationToken cancellation)
+    {
+        Task<bool> connecting;
+        lock (_lock)
+        {
+            if (!ReferenceEquals(slot.Link, seen))
+            {
+                return Task.FromResult(true);
+            }
+
+            connecting = slot.Connecting is { IsCompleted: false } begun ? begun : slot.Connecting = ConnectAsync(slot);
+        }
+
+        return connecting.WaitAsync(cancellation);
+    }
+
+    private async Task<bool> ConnectAsync(Slot slot)
+    {
+        if (_slots.Length >= _eventLoops)
+        {
+            // On another loop than its requests, each of them would change threads twice for as long as the link lives.
+            await _sockets.SwitchToLoop(slot.Index);
+        }
+
+        var stream = await _dial(CancellationToken.None).ConfigureAwait(false);
+        _isForeign = stream is not SslStream tls || tls.NegotiatedApplicationProtocol != _protocol;
+        if (_isForeign)
+        {
+            Interlocked.Exchange(ref _foreign, stream)?.Dispose();
+            return false;
+        }
+
+        Use(slot, new MuxConnection(stream, MuxOptions.Default, _time) { Leaving = Leaving, Kind = _protocol == TlsRules.Kmux ? MuxStream.Http : MuxStream.Tcp });
+        return true;
+    }
+
+    private void Use(Slot slot, MuxConnection link)
+    {
+        _ = link.RunAsync();
+        bool isLate;
+        lock (_lock)
+        {
+            slot.Links = [.. slot.Links.Where(l => !l.IsLeaving), link];
+            isLate = _isDisposed;
+        }
+
+        if (isLate)
+        {
+            link.Leave();
+        }
+    }
+
+    private sealed class Slot(int index)
+    {
+        /// <summary>The oldest first. It is filled first, so that the others become idle and end when the load falls.</summary>
+        public volatile MuxConnection[] Links = [];
+
+        public int Index => index;
+
+        /// <summary>The newest.</summary>
+        public MuxConnection? Link => Links is [.., var last] ? last : null;
+
+        public bool IsOpen => Array.Exists(Links, static l => !l.IsLeaving);
+
+        public Task<bool>? Connecting { get; set; }
+
+        public MuxStream? TryOpen() => Links.Select(static l => l.TryOpen()).FirstOrDefault(static s => s is not null);
+    }
+}

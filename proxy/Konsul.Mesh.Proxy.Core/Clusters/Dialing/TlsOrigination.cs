@@ -1,0 +1,88 @@
+using System.Net;
+using System.Net.Security;
+using System.Security.Authentication;
+using System.Security.Cryptography.X509Certificates;
+using Konsul.Mesh.Proxy.Core.Identity;
+using Konsul.Mesh.Transport.Streams;
+
+namespace Konsul.Mesh.Proxy.Core.Clusters.Dialing;
+
+/// <summary>TLS with a service outside of the mesh. Its certificate must come from the given roots and have the expected name among its alternative
+/// names; the common name and the operating system's roots have no say.</summary>
+internal sealed class TlsOrigination(FileSecrets files)
+{
+    /// <returns>The connection itself where the service is spoken to in plain.</returns>
+    /// <exception cref="DialException">The service is not who it should be, or does not speak TLS.</exception>
+    public async Task<Stream> SecureAsync(Stream plain, PeerTarget target, SslApplicationProtocol protocol, CancellationToken cancellation)
+    {
+        var rules = target.Outside!;
+        if (rules.CaFile.Length == 0)
+        {
+            return plain;
+        }
+
+        var name = rules.Sni.Length > 0 ? rules.Sni : target.Host;
+        var refusal = "";
+        var tls = new TlsStream(plain);
+        try
+        {
+            await tls.AuthenticateAsClientAsync(
+                new SslClientAuthenticationOptions
+                {
+                    TargetHost = name,
+                    ClientCertificateContext = rules.CertFile.Length > 0 ? files.Certificate(rules.CertFile, rules.KeyFile).Current : null,
+                    EnabledSslProtocols = SslProtocols.Tls12 | SslProtocols.Tls13,
+                    ApplicationProtocols = protocol == TlsRules.KonsulTcp ? null : [protocol],
+                    CertificateRevocationCheckMode = X509RevocationMode.NoCheck,
+                    CertificateChainPolicy = Policy(files.Roots(rules.CaFile).Current),
+                    RemoteCertificateValidationCallback = (_, certificate, chain, errors) => (refusal = Validate(certificate as X509Certificate2, chain, errors, name)).Length == 0,
+                },
+                cancellation).ConfigureAwait(false);
+            return protocol != SslApplicationProtocol.Http2 || tls.NegotiatedApplicationProtocol == protocol
+                ? tls
+                : throw new DialException($"{target} does not speak HTTP/2.") { Reason = "it does not speak HTTP/2" };
+        }
+        catch (Exception e) when (e is not OperationCanceledException)
+        {
+            await tls.DisposeAsync().ConfigureAwait(false);
+            if (e is DialException)
+            {
+                throw;
+            }
+
+            var reason = refusal.Length > 0 ? refusal
+                : e is AuthenticationException ? "the TLS handshake failed"
+                : FileSecrets.IsUnusable(e) ? "the gateway cannot use the certificate files of its config entry" : "the connection broke in the TLS handshake";
+            throw new DialException($"{target}: {reason}: {e.Message}", e) { Reason = reason };
+        }
+    }
+
+    private static X509ChainPolicy Policy(X509Certificate2Collection roots)
+    {
+        var policy = new X509ChainPolicy
+        {
+            TrustMode = X509ChainTrustMode.CustomRootTrust,
+            DisableCertificateDownloads = true,
+            RevocationMode = X509RevocationMode.NoCheck,
+        };
+        policy.CustomTrustStore.AddRange(roots);
+        return policy;
+    }
+
+    /// <returns>Empty for a good one.</returns>
+    private static string Validate(X509Certificate2? certificate, X509Chain? chain, SslPolicyErrors errors, string name)
+    {
+        if (certificate is null || errors.HasFlag(SslPolicyErrors.RemoteCertificateNotAvailable))
+        {
+            return "it shows no certificate";
+        }
+
+        if (errors.HasFlag(SslPolicyErrors.RemoteCertificateChainErrors))
+        {
+            var isOld = chain?.ChainStatus.Any(s => s.Status == X509ChainStatusFlags.NotTimeValid) == true;
+            return isOld ? "its certificate is expired or not valid yet" : "its certificate does not come from the expected authority";
+        }
+
+        return certificate.MatchesHostname(name, allowWildcards: !IPAddress.TryParse(name, out _), allowCommonName: false) ? "" : $"its certificate is not for {name}";
+    }
+}

@@ -1,0 +1,182 @@
+using System.Net.Security;
+using Konsul.Mesh.Model;
+using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Proxy.Core.Clusters.Dialing;
+using Konsul.Mesh.Proxy.Core.Configuration;
+using Konsul.Mesh.Proxy.Core.Identity;
+using Konsul.Mesh.Proxy.Core.LoadBalancing;
+using Konsul.Mesh.Proxy.Core.Resilience;
+using Microsoft.Extensions.Logging;
+
+namespace Konsul.Mesh.Proxy.Core.Clusters;
+
+/// <summary>What lives as long as an endpoint keeps its address: its load and its connections.</summary>
+internal sealed class EndpointState(
+    ClusterState cluster, Endpoint endpoint, PeerTarget target, EndpointLoad load,
+    MeshDialer dialer, ProxyEngineOptions options, TimeProvider time, IRandom random, ILogger log)
+{
+    private readonly Lock _lock = new();
+    private volatile PeerLink? _link;
+    private volatile Endpoint _endpoint = endpoint;
+    private volatile string _trouble = "";
+    private bool _retired;
+
+    /// <summary>As the snapshot has it; what does not concern connections may change.</summary>
+    public Endpoint Endpoint
+    {
+        get => _endpoint;
+        set => _endpoint = value;
+    }
+
+    /// <summary>The one it belongs to, which need not be the one that a request asked for.</summary>
+    public ClusterState Cluster => cluster;
+
+    public OutlierCounters Failures { get; } = new();
+
+    public ConnectionVolume Volume { get; } = new();
+
+    /// <summary>Guarded by the cluster, like <see cref="IsGone"/>.</summary>
+    public HealthCheckCounter Checks { get; } = new();
+
+    public bool IsGone { get; set; }
+
+    public PeerTarget Target => target;
+
+    public EndpointLoad Load => load;
+
+    /// <summary>Counts a request as active, for load balancing and metrics, until <see cref="EndRequest"/>.</summary>
+    /// <returns>True when the request probes an endpoint that has been unresponsive.</returns>
+    public bool BeginRequest(long now)
+    {
+        cluster.Upstream.Active.Add(1);
+        return load.Begin(now);
+    }
+
+    public void EndRequest()
+    {
+        cluster.Upstream.Active.Add(-1);
+        load.End();
+    }
+
+    /// <summary>Takes note of the head of an answer. A gRPC call that fails says so there, unless it had begun to answer.</summary>
+    public void Observe(HttpResponseMessage response, long now) => cluster.Observe(
+        this,
+        response.Headers.NonValidated.TryGetValues("grpc-status", out var status) ? Outcomes.OfGrpc(status.ToString()) : Outcomes.Of(response.StatusCode),
+        now);
+
+    /// <summary>The head of a good answer came.</summary>
+    /// <param name="latency">In timestamp units; null when the request had to wait for a handshake.</param>
+    /// <param name="now">When.</param>
+    public void RecordSuccess(long? latency, long now)
+    {
+        RecordLatency(latency, now);
+        cluster.Observe(this, Outcome.Success, now);
+    }
+
+    /// <summary>An answer that had to wait for a handshake is not timed: it would tell how far away a certificate is, not how busy the endpoint.</summary>
+    public void RecordLatency(long? latency, long now)
+    {
+        if (latency is { } elapsed)
+        {
+            load.RecordResponse(elapsed, now);
+            cluster.Circuit.RecordLatency(elapsed, now);
+        }
+    }
+
+    /// <summary>Opens one connection and keeps count of how that went.</summary>
+    public async Task<Stream> DialAsync(
+        PeerCredentials credentials, SslApplicationProtocol protocol, CancellationToken cancellation, SslApplicationProtocol? better = null)
+    {
+        var start = time.GetTimestamp();
+        try
+        {
+            var stream = await dialer.DialAsync(target, credentials, protocol, better, cancellation).ConfigureAwait(false);
+            load.ConnectSucceeded();
+            _trouble = "";
+            cluster.Upstream.ConnectDuration.Record(time.GetElapsedTime(start));
+            return stream;
+        }
+        catch (DialException e)
+        {
+            if (target.Outside is not null && _trouble != e.Message)
+            {
+                // Who answers there is nobody's but the operator's to put right. Told when it is news.
+                log.LogWarning("{Cluster}: {Reason}", cluster.Model.Config.Name, e.Message);
+            }
+
+            _trouble = e.Message;
+            cluster.Upstream.ConnectFailures.Increment();
+            load.ConnectFailed(time.GetTimestamp(), random.NextDouble());
+            throw;
+        }
+    }
+
+    /// <summary>Holds the link for one request; the caller releases it.</summary>
+    public PeerLink AcquireLink(PeerCredentials credentials)
+    {
+        while (true)
+        {
+            var link = _link;
+            if (link is null || !ReferenceEquals(link.Credentials, credentials))
+            {
+                if (Replace(link, credentials, out link))
+                {
+                    return link;
+                }
+            }
+
+            if (link.TryAcquire())
+            {
+                return link;
+            }
+        }
+    }
+
+    /// <summary>Closes connections made with other credentials as soon as their last request ended.</summary>
+    public void RetireStale(PeerCredentials? current)
+    {
+        lock (_lock)
+        {
+            if (_link is { } link && !ReferenceEquals(link.Credentials, current))
+            {
+                _link = null;
+                link.Release();
+            }
+        }
+    }
+
+    /// <summary>The endpoint is gone: nothing new is kept, what runs ends by itself.</summary>
+    public void Retire()
+    {
+        lock (_lock)
+        {
+            _retired = true;
+            _link?.Release();
+            _link = null;
+        }
+    }
+
+    /// <returns>True when <paramref name="link"/> is already held for the caller.</returns>
+    private bool Replace(PeerLink? seen, PeerCredentials credentials, out PeerLink link)
+    {
+        lock (_lock)
+        {
+            if (_link is { } other && !ReferenceEquals(other, seen))
+            {
+                link = other;
+                return false;
+            }
+
+            link = new PeerLink(this, credentials, options, dialer.Sockets, time);
+            if (_retired)
+            {
+                // A request that picked this endpoint just before it went: the link lives for that request only.
+                return true;
+            }
+
+            _link?.Release();
+            _link = link;
+            return false;
+        }
+    }
+}

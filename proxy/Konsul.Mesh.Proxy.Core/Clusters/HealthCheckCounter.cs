@@ -1,0 +1,24 @@
+using Konsul.Mesh.Model.Snapshots;
+
+namespace Konsul.Mesh.Proxy.Core.Clusters;
+
+/// <summary>Answers of one instance to health checks. It counts as healthy until it has failed often enough in a row, and the other way round.</summary>
+internal sealed class HealthCheckCounter
+{
+    private int _against;
+
+    public bool IsHealthy { get; private set; } = true;
+
+    /// <returns>Whether that changed <see cref="IsHealthy"/>.</returns>
+    public bool Add(bool healthy, ActiveHealthCheck check)
+    {
+        _against = healthy == IsHealthy ? 0 : _against + 1;
+        if (_against < (IsHealthy ? check.UnhealthyThreshold : check.HealthyThreshold))
+        {
+            return false;
+        }
+
+        (IsHealthy, _against) = (healthy, 0);
+        return true;
+    }
+}

@@ -1,0 +1,76 @@
+using Konsul.Mesh.Model;
+using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Proxy.Core.Identity;
+
+namespace Konsul.Mesh.Proxy.Core.Clusters;
+
+/// <summary>Asks all instances of one cluster, again and again, and tells the cluster who changed. Runs until disposed.</summary>
+internal sealed class HealthChecker : IDisposable
+{
+    private const int MaxConcurrency = 32;
+    private readonly IdentityState _identity;
+    private readonly TimeProvider _time;
+    private readonly IRandom _random;
+    private readonly ClusterState _cluster;
+    private readonly ActiveHealthCheck _check;
+    private readonly CancellationTokenSource _stop = new();
+
+    public HealthChecker(ClusterState cluster, ActiveHealthCheck check, IdentityState identity, TimeProvider time, IRandom random)
+    {
+        (_cluster, _check, _identity, _time, _random) = (cluster, check, identity, time, random);
+        _ = RunAsync(_stop.Token);
+    }
+
+    public void Dispose()
+    {
+        _stop.Cancel();
+        _stop.Dispose();
+    }
+
+    private async Task RunAsync(CancellationToken stop)
+    {
+        using var timer = new PeriodicTimer(_check.Interval, _time);
+        var parallel = new ParallelOptions { MaxDegreeOfParallelism = MaxConcurrency, CancellationToken = stop };
+        try
+        {
+            // Whoever starts the checker holds a lock, and proxies that start together should not ask together.
+            await Task.Delay(_check.Interval * _random.NextDouble() / 10, _time, stop).ConfigureAwait(false);
+            do
+            {
+                await Parallel.ForEachAsync(_cluster.Model.Endpoints, parallel, CheckAsync).ConfigureAwait(false);
+            }
+            while (await timer.WaitForNextTickAsync(stop).ConfigureAwait(false));
+        }
+        catch (OperationCanceledException) when (stop.IsCancellationRequested)
+        {
+            // Disposed.
+        }
+    }
+
+    private async ValueTask CheckAsync(EndpointState endpoint, CancellationToken stop)
+    {
+        if (_identity.Current is not { } credentials)
+        {
+            return;
+        }
+
+        using var limit = new CancellationTokenSource(_check.Timeout, _time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, stop);
+        bool healthy;
+        try
+        {
+            healthy = await HealthProbe.ProbeAsync(endpoint, _cluster.Model.Config, _check, credentials, either.Token).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is IOException or HttpRequestException or OperationCanceledException or ObjectDisposedException)
+        {
+            if (stop.IsCancellationRequested)
+            {
+                return;
+            }
+
+            healthy = false;
+        }
+
+        _cluster.RecordHealthCheck(endpoint, healthy, _check);
+    }
+}

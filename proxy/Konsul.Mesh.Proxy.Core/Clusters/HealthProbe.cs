@@ -1,0 +1,82 @@
+using System.Buffers.Binary;
+using System.Net;
+using System.Net.Http.Headers;
+using System.Text;
+using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Proxy.Core.Identity;
+
+namespace Konsul.Mesh.Proxy.Core.Clusters;
+
+/// <summary>Asks one instance once, the way its requests go. Whatever is wrong comes out as an exception or as false.</summary>
+internal static class HealthProbe
+{
+    private const int FrameHead = 5;
+
+    /// <summary>Field 1 of a HealthCheckResponse, SERVING.</summary>
+    private static readonly byte[] Serving = [0x08, 0x01];
+
+    public static async Task<bool> ProbeAsync(
+        EndpointState endpoint, Cluster cluster, ActiveHealthCheck check, PeerCredentials credentials, CancellationToken cancellation)
+    {
+        if (check.Kind == HealthCheckKind.Tcp)
+        {
+            var protocol = cluster.Protocol == ServiceProtocol.Tcp ? TlsRules.KonsulTcp : System.Net.Security.SslApplicationProtocol.Http2;
+            var stream = await endpoint.DialAsync(credentials, protocol, cancellation).ConfigureAwait(false);
+            await stream.DisposeAsync().ConfigureAwait(false);
+            return true;
+        }
+
+        var link = endpoint.AcquireLink(credentials);
+        try
+        {
+            using var request = check.Kind == HealthCheckKind.Grpc ? Grpc(check.Target) : new HttpRequestMessage(HttpMethod.Get, PeerLink.PeerPrefix + check.Target);
+            request.Headers.Host = cluster.Service;
+            request.Version = HttpVersion.Version20;
+            request.VersionPolicy = HttpVersionPolicy.RequestVersionExact;
+            using var response = await link.Streams.SendAsync(request, cancellation).ConfigureAwait(false);
+            return response.IsSuccessStatusCode
+                && (check.Kind != HealthCheckKind.Grpc || await IsServingAsync(response.Content, cancellation).ConfigureAwait(false));
+        }
+        finally
+        {
+            link.Release();
+        }
+    }
+
+    /// <summary>A HealthCheckRequest: field 1 is the service.</summary>
+    private static HttpRequestMessage Grpc(string service)
+    {
+        var name = Encoding.UTF8.GetBytes(service);
+        using var message = new MemoryStream();
+        if (name.Length > 0)
+        {
+            message.WriteByte(0x0a);
+            var left = name.Length;
+            for (; left > 0x7f; left >>= 7)
+            {
+                message.WriteByte((byte)(left | 0x80));
+            }
+
+            message.WriteByte((byte)left);
+            message.Write(name);
+        }
+
+        var body = new byte[FrameHead + message.Length];
+        BinaryPrimitives.WriteInt32BigEndian(body.AsSpan(1), (int)message.Length);
+        message.ToArray().CopyTo(body, FrameHead);
+        var request = new HttpRequestMessage(HttpMethod.Post, PeerLink.PeerPrefix + "/grpc.health.v1.Health/Check") { Content = new ByteArrayContent(body) };
+        request.Content.Headers.ContentType = new MediaTypeHeaderValue("application/grpc");
+        request.Headers.TE.Add(new TransferCodingWithQualityHeaderValue("trailers"));
+        return request;
+    }
+
+    private static async Task<bool> IsServingAsync(HttpContent content, CancellationToken cancellation)
+    {
+        var answer = new byte[FrameHead + Serving.Length];
+        var stream = await content.ReadAsStreamAsync(cancellation).ConfigureAwait(false);
+        await using var owned = stream.ConfigureAwait(false);
+        var read = await stream.ReadAtLeastAsync(answer, answer.Length, throwOnEndOfStream: false, cancellation).ConfigureAwait(false);
+        return read == answer.Length && answer.AsSpan(FrameHead).SequenceEqual(Serving);
+    }
+}

@@ -1,0 +1,9 @@
+using Konsul.Mesh.Proxy.Core.LoadBalancing;
+
+namespace Konsul.Mesh.Proxy.Core.Clusters;
+
+/// <summary>Neighbouring endpoints of a cluster that are equally near to the proxy.</summary>
+/// <param name="Start">Index of the first.</param>
+/// <param name="Count">May be 0.</param>
+/// <param name="Policy">Chooses among them.</param>
+internal readonly record struct LocalityTier(int Start, int Count, ILoadBalancingPolicy Policy);

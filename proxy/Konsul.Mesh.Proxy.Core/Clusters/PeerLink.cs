@@ -1,0 +1,176 @@
+using System.Net.Security;
+using Konsul.Mesh.Http.Http1;
+using Konsul.Mesh.Http.Http2;
+using Konsul.Mesh.Http.Messages;
+using Konsul.Mesh.Proxy.Core.Clusters.Dialing;
+using Konsul.Mesh.Proxy.Core.Configuration;
+using Konsul.Mesh.Proxy.Core.Identity;
+using Konsul.Mesh.Proxy.Core.Resilience;
+using Konsul.Mesh.Transport.Sockets;
+
+namespace Konsul.Mesh.Proxy.Core.Clusters;
+
+/// <summary>
+/// The connections to one endpoint under one set of credentials. Counted: its maker holds it until it retires it, each request while it
+/// runs; who lets go last disposes. So a renewal closes the old connections only after their last request.
+/// </summary>
+internal sealed class PeerLink
+{
+    /// <summary>Prefix of request URIs. The link decides where a request goes, so the host is a placeholder.</summary>
+    public const string PeerPrefix = "http://peer";
+
+    private readonly EndpointState _endpoint;
+    private readonly CircuitBreaker _circuit;
+    private readonly MuxLinks? _links;
+    private readonly MuxLinks? _tcp;
+    private readonly Http1ConnectionPool? _streams;
+    private readonly HttpMessageInvoker? _muxed;
+    private readonly Lazy<HttpMessageInvoker> _http2;
+    private readonly Lazy<HttpMessageInvoker> _whole;
+    private readonly Lazy<HttpMessageInvoker> _upgrades;
+    private int _references = 1;
+    private int _dials;
+    private volatile bool _isOpen;
+
+    public PeerLink(
+        EndpointState endpoint, PeerCredentials credentials, ProxyEngineOptions options, SocketTransport sockets, TimeProvider time)
+    {
+        (_endpoint, _circuit, Credentials) = (endpoint, endpoint.Cluster.Circuit, credentials);
+        var pool = options.ToPoolOptions();
+        if (options.UseKmux && endpoint.Target.Outside is null)
+        {
+            var slots = options.ConnectionsPerPeer == 1 ? 1 : Math.Max(options.EventLoops, options.ConnectionsPerPeer);
+            var links = Links(slots, TlsRules.Kmux, fallback: SslApplicationProtocol.Http2);
+            var streams = new Http1ConnectionPool(pool with { MaxConnections = int.MaxValue, MaxIdleConnections = int.MaxValue }, links.OpenAsync, time)
+            {
+                Nearest = () => links.Nearest,
+                TryOpen = links.TryOpenNearest,
+            };
+            links.Leaving = streams.CloseStale;
+            Begun = new HttpMessageInvoker(streams);
+            _streams = streams;
+            _muxed = Counted(new MuxHandler(links, Begun, () => Http2));
+            var tcp = Links(options.ConnectionsPerPeer, TlsRules.KmuxTcp, fallback: TlsRules.KonsulTcp);
+            (_links, _tcp) = (links, tcp);
+        }
+
+        var lifetime = endpoint.Target.Outside is null ? Timeout.InfiniteTimeSpan : options.ExternalConnectionLifetime;
+        _http2 = new Lazy<HttpMessageInvoker>(() =>
+        {
+            var handler = new Http2ConnectionPool(
+                pool, options.ConnectionsPerPeer, c => _links?.ConnectForeignAsync(c) ?? DialAsync(SslApplicationProtocol.Http2, c), time)
+            {
+                IdleTimeout = options.PeerIdleTimeout,
+                Lifetime = lifetime,
+            };
+            return _links is null ? Counted(handler) : new HttpMessageInvoker(handler);
+        });
+        _upgrades = new Lazy<HttpMessageInvoker>(() => SocketsInvoker.Invoker(options, options.PeerIdleTimeout, h =>
+        {
+            h.ConnectCallback = (_, c) => ConnectHttp1Async(c);
+            h.PooledConnectionLifetime = lifetime;
+        }));
+        _whole = new Lazy<HttpMessageInvoker>(() => new HttpMessageInvoker(new Http1ConnectionPool(pool, c => DialAsync(SslApplicationProtocol.Http11, c), time)));
+
+        MuxLinks Links(int slots, SslApplicationProtocol protocol, SslApplicationProtocol fallback) =>
+            new(slots, protocol, c => DialAsync(fallback, c, protocol), sockets, options.EventLoops, time);
+    }
+
+    public PeerCredentials Credentials { get; }
+
+    /// <summary>Connections opened or tried so far. A request during which it grew has waited for a handshake.</summary>
+    public int Dials => Volatile.Read(ref _dials);
+
+    /// <summary>Whether the last connection for requests could be opened, and none is being opened.</summary>
+    public bool IsOpen => _isOpen;
+
+    /// <summary>Open streams of links to the peer; null where there is none.</summary>
+    public Http1ConnectionPool? Direct => _links is { IsOpen: true } ? _streams : null;
+
+    /// <summary>For requests that were begun upon <see cref="Direct"/>.</summary>
+    public HttpMessageInvoker? Begun { get; }
+
+    /// <summary>For ordinary requests: kmux/1 or HTTP/2.</summary>
+    public HttpMessageInvoker Streams => _muxed ?? Http2;
+
+    /// <summary>For requests with trailers or early hints to an external service that speaks HTTP/1.1.</summary>
+    public HttpMessageInvoker Whole => _whole.Value;
+
+    /// <summary>HTTP/1.1: for upgrades, one stream or connection each, and for most services outside of the mesh.</summary>
+    public HttpMessageInvoker Upgrades => _upgrades.Value;
+
+    private HttpMessageInvoker Http2 => _http2.Value;
+
+    /// <summary>For an upgrade: a stream of a link that is open, else a connection of its own.</summary>
+    /// <exception cref="DialException">The peer cannot be reached.</exception>
+    public ValueTask<Stream> ConnectHttp1Async(CancellationToken cancellation) =>
+        _links?.TryOpen() is { } stream ? new(stream) : DialAsync(SslApplicationProtocol.Http11, cancellation);
+
+    /// <summary>For a TCP connection: a stream of a link, or where the peer knows none, or there will be much to carry, a connection of its own.</summary>
+    /// <exception cref="DialException">The peer cannot be reached.</exception>
+    public async ValueTask<Stream> ConnectTcpAsync(bool isAlone, CancellationToken cancellation)
+    {
+        if (_tcp is { IsForeign: false } && !isAlone)
+        {
+            try
+            {
+                return await _tcp.OpenAsync(cancellation).ConfigureAwait(false);
+            }
+            catch (UnprocessedException)
+            {
+                // It knows none. The connection that found that out is for one of those who waited.
+                if (_tcp.TakeForeign() is { } found)
+                {
+                    return found;
+                }
+            }
+        }
+
+        return await DialAsync(TlsRules.KonsulTcp, cancellation).ConfigureAwait(false);
+    }
+
+    public bool TryAcquire()
+    {
+        var seen = Volatile.Read(ref _references);
+        while (seen > 0)
+        {
+            var before = Interlocked.CompareExchange(ref _references, seen + 1, seen);
+            if (before == seen)
+            {
+                return true;
+            }
+
+            seen = before;
+        }
+
+        return false;
+    }
+
+    public void Release()
+    {
+        if (Interlocked.Decrement(ref _references) != 0)
+        {
+            return;
+        }
+
+        _muxed?.Dispose();
+        _links?.Dispose();
+        _tcp?.Dispose();
+        foreach (var invoker in new[] { _http2, _upgrades, _whole }.Where(i => i.IsValueCreated))
+        {
+            invoker.Value.Dispose();
+        }
+    }
+
+    private HttpMessageInvoker Counted(HttpMessageHandler handler) => new(new PendingRequestLimiter(handler, this, _circuit));
+
+    private async ValueTask<Stream> DialAsync(SslApplicationProtocol protocol, CancellationToken cancellation, SslApplicationProtocol? better = null)
+    {
+        Interlocked.Increment(ref _dials);
+        var isShared = protocol == SslApplicationProtocol.Http2;
+        _isOpen &= !isShared;
+        var stream = await _endpoint.DialAsync(Credentials, protocol, cancellation, better).ConfigureAwait(false);
+        _isOpen |= isShared;
+        return stream;
+    }
+}

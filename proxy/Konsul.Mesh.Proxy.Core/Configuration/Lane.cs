@@ -1,0 +1,20 @@
+namespace Konsul.Mesh.Proxy.Core.Configuration;
+
+/// <summary>
+/// The ways of an HTTP request through a proxy (docs/lanes.md). They differ in cost and in nothing that app or client may rely on; a request
+/// that turns out to need more goes on in a slower one from where it is.
+/// </summary>
+public enum Lane
+{
+    /// <summary>The proxy answers itself, and nobody else is asked.</summary>
+    Reject,
+
+    /// <summary>Kestrel and YARP's forwarder: carries everything.</summary>
+    Pipeline,
+
+    /// <summary>Kestrel without the forwarder.</summary>
+    Direct,
+
+    /// <summary>Neither: from the bytes that came to the bytes that go.</summary>
+    Fast,
+}

@@ -1,4 +1,0 @@
-namespace Konsul.Mesh.Proxy.Core.Connections;
-
-/// <summary>A request went out on a connection that ended, and nothing acted on it: it may be sent again, whatever its method.</summary>
-internal sealed class UnprocessedException(string message, Exception? inner = null) : IOException(message, inner);

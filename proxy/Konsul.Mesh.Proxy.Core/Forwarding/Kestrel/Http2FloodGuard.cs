@@ -1,0 +1,92 @@
+using Konsul.Mesh.Http.Frames;
+using Konsul.Mesh.Proxy.Core.Configuration;
+using Konsul.Mesh.Proxy.Core.Resilience;
+
+namespace Konsul.Mesh.Proxy.Core.Forwarding.Kestrel;
+
+/// <summary>
+/// Bounds the frames of an HTTP/2 client that keep the proxy busy for nothing: resets, pings, settings, priorities and empty data (CVE-2019-9512 to 9518).
+/// Requests that are taken back at once (CVE-2023-44487), which is within one to two seconds, have a lower bound of their own: each costs the proxy as much as an answered one.
+/// Window updates and what carries something are free.
+/// </summary>
+internal sealed class Http2FloodGuard(ProxyEngineOptions options, TimeProvider time)
+{
+    private static readonly TimeSpan Early = TimeSpan.FromSeconds(1);
+    private readonly TokenBucket _controlFrames = new(options.MaxUselessFrames, time);
+    private readonly TokenBucket _rapidResets = new(options.MaxEarlyResets, time);
+    private readonly byte[] _head = new byte[FrameHeader.Size];
+    private int _headCount;
+    private int _skip = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".Length;
+
+    // Requests have growing numbers: those up to _old are older than a second, _last was the newest at _since.
+    private long _since = time.GetTimestamp();
+    private int _old;
+    private int _last;
+    private int _newest;
+
+    /// <param name="bytes">The next ones of the connection, however they came apart.</param>
+    /// <returns>False when it is too much.</returns>
+    public bool Accepts(ReadOnlySpan<byte> bytes)
+    {
+        while (bytes.Length > 0)
+        {
+            if (_skip > 0)
+            {
+                var skipped = Math.Min(_skip, bytes.Length);
+                _skip -= skipped;
+                bytes = bytes[skipped..];
+                continue;
+            }
+
+            var part = Math.Min(FrameHeader.Size - _headCount, bytes.Length);
+            bytes[..part].CopyTo(_head.AsSpan(_headCount));
+            _headCount += part;
+            bytes = bytes[part..];
+            if (_headCount < FrameHeader.Size)
+            {
+                return true;
+            }
+
+            _headCount = 0;
+            var frame = FrameHeader.Read(_head);
+            _skip = frame.Length;
+            if (!AcceptsFrame(frame))
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+
+    private bool AcceptsFrame(FrameHeader frame)
+    {
+        switch (frame.Type)
+        {
+            case FrameType.Headers:
+                AdvanceWindow();
+                _newest = Math.Max(_newest, frame.Stream);
+                return true;
+            case FrameType.Reset:
+                AdvanceWindow();
+                return (frame.Stream <= _old || _rapidResets.TryTake()) && _controlFrames.TryTake();
+            case FrameType.Data when frame.Length > 0:
+            case FrameType.PushPromise or FrameType.GoAway or FrameType.WindowUpdate or FrameType.Continuation:
+                return true;
+            default:
+                return _controlFrames.TryTake();
+        }
+    }
+
+    private void AdvanceWindow()
+    {
+        var now = time.GetTimestamp();
+        var passed = time.GetElapsedTime(_since, now);
+        if (passed >= Early)
+        {
+            // No request has come since the second after _since was over: it would have been here.
+            _old = passed >= 2 * Early ? _newest : _last;
+            (_since, _last) = (now, _newest);
+        }
+    }
+}

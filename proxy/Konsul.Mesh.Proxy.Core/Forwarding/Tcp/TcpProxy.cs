@@ -1,0 +1,147 @@
+using System.Net;
+using Konsul.Mesh.Proxy.Core.Clusters;
+using Konsul.Mesh.Proxy.Core.Clusters.Dialing;
+using Konsul.Mesh.Proxy.Core.Identity;
+using Konsul.Mesh.Proxy.Core.LoadBalancing;
+using Konsul.Mesh.Proxy.Core.RateLimiting;
+using Konsul.Mesh.Proxy.Core.Requests;
+using Konsul.Mesh.Proxy.Core.Resilience;
+using Konsul.Mesh.Telemetry.Families;
+using Konsul.Mesh.Transport.Mux;
+using Microsoft.Extensions.Logging;
+
+namespace Konsul.Mesh.Proxy.Core.Forwarding.Tcp;
+
+/// <summary>Proxies a TCP connection to an endpoint of a cluster, applying rate limits, the circuit breaker and connect retries.</summary>
+internal sealed class TcpProxy(IdentityState identity, RateLimiter rateLimiter, int maxAttempts, TimeProvider time, ILogger log)
+{
+    /// <summary>Byte by byte, until both directions ended.</summary>
+    /// <param name="cluster">Who answers.</param>
+    /// <param name="client">The connection.</param>
+    /// <param name="from">Its other end.</param>
+    /// <param name="caller">Who is to be held to rate limits; null for nobody.</param>
+    /// <param name="read">What was read of it already.</param>
+    public async Task RelayAsync(ClusterState cluster, Stream client, EndPoint? from, ConnectionState? caller = null, ReadOnlyMemory<byte> read = default)
+    {
+        var traffic = cluster.Traffic.Tcp;
+        traffic.Opened();
+        var flag = ResponseFlag.RL;
+        try
+        {
+            if (caller is not null && !await rateLimiter.AdmitAsync(caller).ConfigureAwait(false))
+            {
+                return;
+            }
+
+            flag = ResponseFlag.UF;
+            if (!cluster.Circuit.TryConnection())
+            {
+                flag = ResponseFlag.UO;
+                return;
+            }
+
+            try
+            {
+                flag = await RelayAsync(cluster, client, from, traffic, caller is null ? null : rateLimiter.PaceOf(caller), read).ConfigureAwait(false);
+            }
+            finally
+            {
+                cluster.Circuit.EndConnection();
+            }
+        }
+        finally
+        {
+            traffic.Closed(flag);
+        }
+    }
+
+    private async Task<ResponseFlag> RelayAsync(
+        ClusterState cluster, Stream client, EndPoint? from, TcpRecorder traffic, Func<int, CancellationToken, ValueTask>? pace, ReadOnlyMemory<byte> read)
+    {
+        var (endpoint, upstream, noEndpoint) = await DialAsync(cluster, from).ConfigureAwait(false);
+        if (endpoint is null || upstream is null)
+        {
+            return noEndpoint;
+        }
+
+        await using var owned = upstream.ConfigureAwait(false);
+        var active = endpoint.Cluster.Upstream.Active;
+        active.Add(1);
+        try
+        {
+            if (!read.IsEmpty)
+            {
+                await upstream.WriteAsync(read).ConfigureAwait(false);
+                traffic.Received.Add(read.Length);
+            }
+
+            endpoint.Volume.Ended(await TcpRelay.BetweenAsync(client, upstream, traffic, default, pace).ConfigureAwait(false));
+            return ResponseFlag.None;
+        }
+        finally
+        {
+            active.Add(-1);
+            endpoint.Load.End();
+        }
+    }
+
+    private static async ValueTask<Stream> ConnectAsync(EndpointState endpoint, PeerCredentials credentials)
+    {
+        // Who lets go of links ends them after their last stream.
+        var link = endpoint.AcquireLink(credentials);
+        try
+        {
+            return await link.ConnectTcpAsync(endpoint.Volume.IsLarge, default).ConfigureAwait(false);
+        }
+        finally
+        {
+            link.Release();
+        }
+    }
+
+    /// <summary>Tries different endpoints until one takes the connection. Its load is begun for the caller.</summary>
+    private async Task<(EndpointState? Endpoint, Stream? Stream, ResponseFlag Flag)> DialAsync(ClusterState cluster, EndPoint? client)
+    {
+        if (identity.Current is not { } credentials)
+        {
+            return (null, null, ResponseFlag.NI);
+        }
+
+        var hash = cluster.HashOf(client);
+        var tried = new EndpointLoad?[maxAttempts];
+        var flag = ResponseFlag.UH;
+        for (var attempt = 0; attempt < tried.Length; attempt++)
+        {
+            if (cluster.Pick(hash, tried.AsSpan(0, attempt)) is not { } endpoint)
+            {
+                break;
+            }
+
+            tried[attempt] = endpoint.Load;
+            var start = time.GetTimestamp();
+            endpoint.Load.Begin(start);
+            try
+            {
+                var stream = await ConnectAsync(endpoint, credentials).ConfigureAwait(false);
+                var now = time.GetTimestamp();
+                if (stream is not MuxStream)
+                {
+                    // For TCP the time to connect is the only latency there is.
+                    endpoint.Load.RecordResponse(now - start, now);
+                }
+
+                endpoint.Cluster.Observe(endpoint, Outcome.Success, now);
+                return (endpoint, stream, ResponseFlag.None);
+            }
+            catch (DialException e)
+            {
+                endpoint.Load.End();
+                endpoint.Cluster.Observe(endpoint, Outcome.LocalFailure, time.GetTimestamp());
+                flag = ResponseFlag.UF;
+                log.LogDebug("{Cluster}: {Reason}", cluster.Model.Config.Name, e.Message);
+            }
+        }
+
+        return (null, null, flag);
+    }
+}

@@ -1,0 +1,39 @@
+using Konsul.Mesh.Http.Messages;
+using Konsul.Mesh.Proxy.Core.Clusters.Dialing;
+using Konsul.Mesh.Proxy.Core.Resilience;
+using Microsoft.AspNetCore.Http;
+using Yarp.ReverseProxy.Forwarder;
+
+namespace Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
+
+/// <summary>What a failure says about the request: whether anybody can have acted on it.</summary>
+internal static class AttemptFailure
+{
+    public static AttemptOutcome OutcomeOf(RequestContext context, ForwarderError error, RequestTimeouts? limits)
+    {
+        if (context.Http.RequestAborted.IsCancellationRequested || context.Http.Response.HasStarted || limits?.IsRequestTimedOut == true)
+        {
+            return AttemptOutcome.Final;
+        }
+
+        if (limits?.IsAttemptTimedOut == true)
+        {
+            return AttemptOutcome.TimedOut;
+        }
+
+        var exception = UpstreamErrorReply.ExceptionOf(context);
+        return ExceptionChain.Find<DialException>(exception) is not null ? AttemptOutcome.Unsent
+            : ExceptionChain.Find<UnprocessedException>(exception) is not null ? AttemptOutcome.Unprocessed
+            : error is ForwarderError.Request or ForwarderError.RequestBodyDestination or ForwarderError.ResponseBodyDestination
+                && !IsInvalid(exception) ? AttemptOutcome.Reset
+            : AttemptOutcome.Final;
+    }
+
+    /// <summary>The next one would say the same, or the request itself is at fault.</summary>
+    public static bool IsInvalid(Exception? exception) => ExceptionChain.Find<BadHttpRequestException>(exception) is not null || IsResponseInvalid(exception);
+
+    public static bool IsResponseInvalid(Exception? exception) => ExceptionChain.Find<HttpIOException>(exception) is
+    {
+        HttpRequestError: HttpRequestError.InvalidResponse or HttpRequestError.ConfigurationLimitExceeded,
+    };
+}

@@ -1,0 +1,218 @@
+using System.Runtime.InteropServices;
+using Konsul.Mesh.Http.Http1;
+using Konsul.Mesh.Model;
+using Konsul.Mesh.Proxy.Core.Clusters;
+using Konsul.Mesh.Proxy.Core.HttpRules;
+using Konsul.Mesh.Proxy.Core.Identity;
+using Konsul.Mesh.Proxy.Core.LoadBalancing;
+using Konsul.Mesh.Proxy.Core.Networking;
+using Konsul.Mesh.Proxy.Core.Resilience;
+using Konsul.Mesh.Proxy.Core.Routing;
+using Konsul.Mesh.Telemetry.Families;
+using Microsoft.AspNetCore.Http.Features;
+
+namespace Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
+
+/// <summary>
+/// The attempts of one request: whose turn it is, whether the answer is taken, whether there is a further attempt. Reused with the request's
+/// context. Invariant: once <see cref="TryRetry"/> has said yes, the next attempt is certain, so an answer may be thrown away for it.
+/// </summary>
+internal sealed class RequestAttempts(RequestContext context, int maxAttempts, RetryMetrics metrics, TimeProvider time, IRandom random)
+{
+    private readonly List<EndpointLoad?> _tried = [];
+    private ulong? _hash;
+    private ClusterState? _cluster;
+    private RetryRules _rules = RoutePolicy.Default.Rules;
+    private Idempotency _request;
+    private PeerLink? _link;
+    private int _dials;
+    private bool _spends;
+    private bool _isFirstTurn;
+
+    public EndpointState Endpoint { get; private set; } = null!;
+
+    /// <summary>What the fast lane has begun: the first attempt is to go on with it.</summary>
+    public FastPathProgress? FastPath { get; set; }
+
+    /// <summary>When the attempt began, timestamp.</summary>
+    public long Started { get; private set; }
+
+    /// <summary>Whether the attempt finds out if an instance that was silent for long still answers.</summary>
+    public bool IsProbe { get; private set; }
+
+    /// <summary>Null when the policy sets no limit.</summary>
+    public RequestTimeouts? Timeouts { get; private set; }
+
+    /// <summary>Whether the last answer was thrown away for another attempt.</summary>
+    public bool IsResponseDiscarded { get; private set; }
+
+    /// <summary>Pause before the attempt that comes.</summary>
+    public TimeSpan Pause { get; private set; }
+
+    /// <returns>False when the cluster has no instance to ask.</returns>
+    public bool TryBegin(ClusterState cluster, RoutePolicy policy)
+    {
+        _cluster = cluster;
+        _rules = policy.Rules;
+        _request = RetryRules.Of(context.Http.Request);
+        Timeouts = FastPath?.Timeouts ?? policy.StartTimeouts(time.OnCurrentLoop());
+        Pause = TimeSpan.Zero;
+        _hash = _cluster.HashOf(context.Http);
+        return TryPick(mayAskAgain: false);
+    }
+
+    public void End()
+    {
+        ReleaseRetry();
+        Timeouts?.Dispose();
+        Timeouts = null;
+        _cluster = null;
+        _link = null;
+        _tried.Clear();
+    }
+
+    /// <summary>Whether somebody else may be asked at the same time: a first attempt that does nothing when it is made twice.</summary>
+    public bool MayHedge =>
+        _tried.Count == 1 && _request == Idempotency.Safe && context.Http.Features.Get<IHttpRequestBodyDetectionFeature>() is { CanHaveBody: false };
+
+    /// <returns>Who; null when there is nobody, or the budget of retries is used up. It had its turn then.</returns>
+    public EndpointState? TryHedge()
+    {
+        var name = _cluster!.Model.Config.Name;
+        if (!IsProbe && !(_spends = _cluster.Circuit.TryRetry()))
+        {
+            metrics.Refused(name).Increment();
+            return null;
+        }
+
+        if (_cluster.Pick(_hash, CollectionsMarshal.AsSpan(_tried)) is not { } other)
+        {
+            ReleaseRetry();
+            return null;
+        }
+
+        _tried.Add(other.Load);
+        metrics.Hedged(name).Increment();
+        return other;
+    }
+
+    /// <summary>The answer comes from who was asked as well. How slow the first one is, is known by now as well as it will be; who was silent before still is.</summary>
+    public void UseHedge(EndpointState other, PeerLink link, int dials, long started)
+    {
+        if (!IsProbe)
+        {
+            var now = time.GetTimestamp();
+            Endpoint.Load.RecordResponse(now - Started, now);
+        }
+
+        (Endpoint, _link, _dials, Started) = (other, link, dials, started);
+        metrics.HedgesHeard(_cluster!.Model.Config.Name).Increment();
+    }
+
+    /// <summary>Begins an attempt. The caller calls <see cref="EndpointState.EndRequest"/> and releases the link.</summary>
+    public PeerLink Start(PeerCredentials credentials)
+    {
+        var now = time.GetTimestamp();
+        IsResponseDiscarded = false;
+        _link = FastPath?.Link ?? Endpoint.AcquireLink(credentials);
+        _dials = _link.Dials;
+        Started = FastPath?.Started ?? now;
+        FastPath = null;
+        IsProbe = Endpoint.BeginRequest(now);
+        return _link;
+    }
+
+    /// <summary>The head of an answer came.</summary>
+    /// <returns>False when it is thrown away and another attempt follows.</returns>
+    public bool Accepts(HttpResponseMessage response, long now)
+    {
+        Endpoint.RecordLatency(Latency(now), now);
+        Endpoint.Observe(response, now);
+
+        var outcome = _rules.Classify(response, _request);
+        if (outcome != AttemptOutcome.Final && TryRetry(outcome))
+        {
+            IsResponseDiscarded = true;
+            return false;
+        }
+
+        Timeouts?.ResponseStarted();
+        return true;
+    }
+
+    /// <summary>The same for a whole answer, if nothing about it needs a closer look.</summary>
+    /// <returns>False when it does: nothing has happened yet.</returns>
+    public bool AcceptsSuccess(ResponseHead head, long now)
+    {
+        if (head.Status >= 500 || _rules.IsRetriableStatus(head.Status) || head.Has(HeaderRules.ResponseFlags))
+        {
+            return false;
+        }
+
+        Endpoint.RecordSuccess(Latency(now), now);
+        return true;
+    }
+
+    /// <summary>Decides whether there is a further attempt, and with whom.</summary>
+    public bool TryRetry(AttemptOutcome outcome)
+    {
+        var nothingDone = outcome is AttemptOutcome.Unsent or AttemptOutcome.Unprocessed;
+        var own = maxAttempts - 1;
+        var retries = nothingDone ? Math.Max(own, _rules.MaxRetries ?? 0) : _rules.MaxRetries ?? own;
+        ReleaseRetry();
+        if (_tried.Count > retries || !_rules.Allow(outcome, _request) || !context.Body.CanRewind)
+        {
+            return false;
+        }
+
+        var name = _cluster!.Model.Config.Name;
+        if (!nothingDone && !(_spends = _cluster.Circuit.TryRetry()))
+        {
+            metrics.Refused(name).Increment();
+            return false;
+        }
+
+        var retry = _tried.Count;
+        if (!TryPick(mayAskAgain: outcome != AttemptOutcome.Unsent))
+        {
+            return false;
+        }
+
+        metrics.Made(name).Increment();
+        Pause = nothingDone && _isFirstTurn ? TimeSpan.Zero : BackOff.Before(retry, random.NextDouble());
+        return true;
+    }
+
+    /// <summary>Somebody who had no turn yet; else, if they may be asked again, anybody but the last one; else the last one.</summary>
+    private bool TryPick(bool mayAskAgain)
+    {
+        var tried = CollectionsMarshal.AsSpan(_tried);
+        var picked = FastPath?.Endpoint ?? _cluster!.Pick(_hash, tried);
+        if (mayAskAgain)
+        {
+            picked ??= _cluster!.Pick(_hash, tried[^1..]) ?? _cluster.Pick(_hash, []);
+        }
+
+        if (picked is null)
+        {
+            return false;
+        }
+
+        Endpoint = picked;
+        _isFirstTurn = !_tried.Contains(picked.Load);
+        _tried.Add(picked.Load);
+        return true;
+    }
+
+    /// <returns>Null when the request had to wait for a handshake.</returns>
+    private long? Latency(long now) => _link!.Dials == _dials ? now - Started : null;
+
+    private void ReleaseRetry()
+    {
+        if (_spends)
+        {
+            _spends = false;
+            _cluster!.Circuit.EndRetry();
+        }
+    }
+}

@@ -1,0 +1,311 @@
+using System.Globalization;
+using System.Net;
+using Konsul.Mesh.Http.Http1;
+using Konsul.Mesh.Model;
+using Konsul.Mesh.Model.Intentions;
+using Konsul.Mesh.Model.Text;
+using Konsul.Mesh.Proxy.Core.Authorization;
+using Konsul.Mesh.Proxy.Core.Clusters;
+using Konsul.Mesh.Proxy.Core.Configuration;
+using Konsul.Mesh.Proxy.Core.HttpRules;
+using Konsul.Mesh.Proxy.Core.Jwt;
+using Konsul.Mesh.Proxy.Core.Listeners;
+using Konsul.Mesh.Proxy.Core.Requests;
+using Konsul.Mesh.Telemetry.Families;
+using Konsul.Mesh.Transport.Connections;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+using Microsoft.Extensions.Primitives;
+using Yarp.ReverseProxy.Forwarder;
+
+namespace Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
+
+/// <summary>
+/// One request while it runs; reused for the following ones of its connection (HTTP/1.1) or stream slot (HTTP/2). It is the forwarder's
+/// transformer itself, so that nothing has to be looked up or allocated to get from the forwarder back to here.
+/// </summary>
+internal sealed class RequestContext : HttpTransformer, IActiveRequest, IRequestView
+{
+    private readonly DrainState _drain;
+    private readonly TimeProvider _time;
+    private readonly TokenProviders _providers;
+    private readonly IHttpRequestLifetimeFeature _lifetime;
+    private readonly int _certificateHops;
+    private readonly StreamConnection? _carrier;
+    private readonly IFastPathHandoff? _fastPath;
+    private Http1Exchange? _exchange;
+
+    public RequestContext(
+        IFeatureCollection features, ProxyEngineOptions options, TokenProviders tokens, DrainState drain,
+        RetryMetrics retries, TimeProvider time, IRandom random)
+    {
+        (_providers, _drain, _time) = (tokens, drain, time);
+        _certificateHops = options.CertificateHops;
+        Body = new ReplayableBody(options.RetryBufferBytes);
+        Connection = features.Get<ConnectionState>() ?? throw new InvalidOperationException("A connection came in without its state.");
+        _lifetime = features.GetRequiredFeature<IHttpRequestLifetimeFeature>();
+        _carrier = features.Get<StreamConnection>();
+        _fastPath = _carrier?.Interceptor as IFastPathHandoff;
+        Http = new DefaultHttpContext(features);
+        Attempts = new RequestAttempts(this, options.MaxAttempts, retries, time, random);
+    }
+
+    public ConnectionState Connection { get; }
+
+    int IActiveRequest.Slot { get; set; }
+
+    public DefaultHttpContext Http { get; }
+
+    /// <summary>What the proxy itself has to say about the answer; none when the answer is the upstream's.</summary>
+    public ResponseFlag Flag { get; set; }
+
+    /// <summary>When the request came, timestamp.</summary>
+    public long Started { get; private set; }
+
+    /// <summary>When the head of the upstream's answer came, timestamp; 0 before.</summary>
+    public long ResponseStarted { get; private set; }
+
+    /// <summary>Whether the upstream's answer came to its end, body and trailers.</summary>
+    public bool IsResponseComplete { get; private set; }
+
+    /// <summary>Set on the inbound side: what the app is told about the peer.</summary>
+    public string? ClientCertificateHeader { get; set; }
+
+    /// <summary>The normal form, which has taken the place of the raw target: what is routed, judged and forwarded.</summary>
+    public NormalizedTarget Target { get; private set; }
+
+    /// <summary>What was read of the request's body, so that it can be read again.</summary>
+    public ReplayableBody Body { get; }
+
+    /// <summary>Set on the inbound side when its intention was asked about this request: what it has brought.</summary>
+    public RequestTokens? Tokens { get; private set; }
+
+    /// <summary>Used on the outbound side.</summary>
+    public RequestAttempts Attempts { get; }
+
+    /// <summary>Whether what goes to the app depends on tokens.</summary>
+    public bool VerifiesTokens => _providers.ByName.Count > 0;
+
+    /// <summary>Set on the inbound side when the request has gone a part of its way to the app already; the forwarder goes on from there.</summary>
+    public Http1Exchange? StartedExchange
+    {
+        get;
+        set => (field, _exchange) = (value, value ?? _exchange);
+    }
+
+    /// <summary>Set on the outbound side once the request was routed.</summary>
+    public ClusterState? Cluster { get; set; }
+
+    /// <summary>What the fast lane has done about the request before it came here; null for nothing.</summary>
+    public FastPathProgress? FastPath { get; private set; }
+
+    /// <summary>The one that it has taken so far.</summary>
+    public Lane Lane { get; set; }
+
+    public string Method => Http.Request.Method;
+
+    public string Path => Target.Path;
+
+    public string Protocol => Http.Request.Protocol;
+
+    public string Scheme => Http.Request.Scheme;
+
+    public IPAddress? Client => Http.Connection.RemoteIpAddress;
+
+    public IEnumerable<KeyValuePair<string, StringValues>> Headers => Http.Request.Headers;
+
+    public StringValues Header(string name) => Http.Request.Headers[name];
+
+    public StringValues ResponseHeader(string name) => Http.Response.Headers[name];
+
+    public string? QueryValue(string name) => QueryText.First(Http.Request.QueryString.Value, name);
+
+    public void Enter(IFeatureCollection features)
+    {
+        Http.Initialize(features);
+        Lane = Lane.Reject;
+        ResponseStarted = 0;
+        IsResponseComplete = false;
+        Cluster = null;
+        Tokens = null;
+        Attempts.FastPath = FastPath = _fastPath?.TakeProgress();
+        Flag = FastPath?.Flag ?? ResponseFlag.None;
+        StartedExchange = FastPath?.Exchange;
+        Started = FastPath?.Started ?? _time.GetTimestamp();
+        HeaderRules.Clean(Http.Request.Headers, _certificateHops);
+        var normal = Connection.Listener.Model.Normalizer;
+        var request = features.GetRequiredFeature<IHttpRequestFeature>();
+        _carrier?.BeginRequest(HeaderRules.IsLast(request) ? ConnectionState.HalfCloseGrace : TimeSpan.Zero);
+        Target = HeaderRules.Ambiguity(request) is { } ambiguity ? NormalizedTarget.Invalid(ambiguity)
+            : normal.TryClean(request.Headers) ? normal.Normalize(request.RawTarget)
+            : NormalizedTarget.Invalid("a header name must not hold '_'");
+        request.RawTarget = Target.Text;
+        Body.Begin(Http);
+        Connection.Requests.Enter(this);
+        Connection.Pending.Dispose();
+    }
+
+    public void Leave()
+    {
+        Connection.Requests.Leave(this);
+
+        // Should the forwarder not have come to it, the connection would never be free; else this does nothing.
+        _exchange?.ResponseEnded(whole: false);
+        _exchange = null;
+        Connection.RequestEnded(isCanceled: !IsResponseComplete && Http.RequestAborted.IsCancellationRequested);
+        Attempts.FastPath?.Release();
+        Attempts.FastPath = FastPath = null;
+        if (Body.IsReceived)
+        {
+            _carrier?.ExpectRequest();
+        }
+
+        Body.End();
+        Http.Uninitialize();
+        _carrier?.EndRequest();
+    }
+
+    /// <summary>Asked once by who forwards it.</summary>
+    public bool Authorize(RequestPermissions permissions) => RequestAuthorizer.Allows(permissions, this, Tokens = NewTokens());
+
+    /// <summary>May be asked by anybody while it runs: nothing that it looks at changes any more.</summary>
+    bool IActiveRequest.IsAllowedBy(RequestPermissions permissions) => RequestAuthorizer.Allows(permissions, this, NewTokens());
+
+    private RequestTokens NewTokens() => new(_providers, Http.Request, Target.Text);
+
+    void IActiveRequest.Abort()
+    {
+        Flag = ResponseFlag.INT;
+        _lifetime.Abort();
+    }
+
+    /// <summary>Makes request and answer what they were before an attempt of whose answer the client has seen nothing.</summary>
+    public void Reset()
+    {
+        Body.Rewind();
+        Clear();
+    }
+
+    /// <summary>Makes the answer empty again, for another one.</summary>
+    public void Clear()
+    {
+        Http.Response.Clear();
+        Http.Features.Set<IForwarderErrorFeature>(null);
+        ResponseStarted = 0;
+        IsResponseComplete = false;
+    }
+
+    /// <summary>The head of a whole answer is here.</summary>
+    /// <returns>False when it is not simply passed on.</returns>
+    public bool TryBeginResponse(ResponseHead head)
+    {
+        var now = _time.GetTimestamp();
+        if (Cluster is not null && !Attempts.AcceptsSuccess(head, now))
+        {
+            return false;
+        }
+
+        ResponseStarted = now;
+        Body.StopBuffering();
+        CloseIfDraining();
+        return true;
+    }
+
+    public void EndResponse() => IsResponseComplete = true;
+
+    public override async ValueTask TransformRequestAsync(
+        HttpContext httpContext, HttpRequestMessage proxyRequest, string destinationPrefix, CancellationToken cancellationToken)
+    {
+        await base.TransformRequestAsync(httpContext, proxyRequest, destinationPrefix, cancellationToken).ConfigureAwait(false);
+        proxyRequest.RequestUri = RequestTarget.Of(destinationPrefix, httpContext);
+        if (httpContext.Request.Protocol == "HTTP/1.1" && HeaderRules.WantsTrailers(httpContext.Request.Headers))
+        {
+            // The forwarder says it for HTTP/2 clients only, since it has no trailers for the others.
+            proxyRequest.Headers.TryAddWithoutValidation("TE", "trailers");
+        }
+
+        if (Cluster is not null && Attempts.Endpoint.Target is { Outside: { KeepHost: false } outside, Address: DnsEndPoint host })
+        {
+            // Who answers for many names outside does not know those of the mesh.
+            var isUsual = host.Port == (outside.CaFile.Length > 0 ? 443 : 80);
+            proxyRequest.Headers.Host = isUsual ? host.Host : string.Create(CultureInfo.InvariantCulture, $"{host.Host}:{host.Port}");
+        }
+
+        if (StartedExchange is { } begun)
+        {
+            Http1ConnectionPool.Resume(proxyRequest, begun);
+            StartedExchange = null;
+        }
+
+        if (TrailersAndHints.IsNeeded(httpContext))
+        {
+            TrailersAndHints.Attach(httpContext, proxyRequest);
+        }
+
+        if (ClientCertificateHeader is not null)
+        {
+            HeaderRules.Set(proxyRequest.Headers, HeaderRules.ForwardedClientCertificate, ClientCertificateHeader);
+            RequestTokens.Apply(_providers, Tokens, proxyRequest.Headers);
+        }
+    }
+
+    public override async ValueTask<bool> TransformResponseAsync(
+        HttpContext httpContext, HttpResponseMessage? proxyResponse, CancellationToken cancellationToken)
+    {
+        if (proxyResponse is null)
+        {
+            return await base.TransformResponseAsync(httpContext, proxyResponse, cancellationToken).ConfigureAwait(false);
+        }
+
+        ResponseStarted = _time.GetTimestamp();
+        if (Cluster is not null && Attempts.Endpoint.Target.Outside is not null)
+        {
+            // What a sidecar says of a request decides whether it is sent again; nobody else may say it.
+            proxyResponse.Headers.Remove(HeaderRules.ResponseFlags);
+        }
+
+        if (Cluster is not null && !Attempts.Accepts(proxyResponse, ResponseStarted))
+        {
+            return false;
+        }
+
+        Body.StopBuffering();
+        var goesOn = await base.TransformResponseAsync(httpContext, proxyResponse, cancellationToken).ConfigureAwait(false);
+        if (Cluster is null)
+        {
+            // What a sidecar says of a request decides whether it is sent again; an app must not say it.
+            httpContext.Response.Headers.Remove(HeaderRules.ResponseFlags);
+        }
+
+        CloseIfDraining();
+
+        if (TrailerContent.Suits(httpContext, proxyResponse))
+        {
+            proxyResponse.Content = new TrailerContent(proxyResponse, proxyResponse.Content);
+            httpContext.Response.Headers.TransferEncoding = "chunked";
+        }
+
+        if (HeaderFlushingContent.Suits(proxyResponse))
+        {
+            proxyResponse.Content = new HeaderFlushingContent(proxyResponse.Content, httpContext.Response);
+        }
+
+        return goesOn;
+    }
+
+    private void CloseIfDraining()
+    {
+        if (_drain.IsDraining && HttpProtocol.IsHttp11(Http.Request.Protocol) && Http.Response.StatusCode != StatusCodes.Status101SwitchingProtocols)
+        {
+            Http.Response.Headers.Connection = "close";
+        }
+    }
+
+    public override ValueTask TransformResponseTrailersAsync(
+        HttpContext httpContext, HttpResponseMessage proxyResponse, CancellationToken cancellationToken)
+    {
+        // The forwarder comes here only after it has copied the body.
+        EndResponse();
+        return base.TransformResponseTrailersAsync(httpContext, proxyResponse, cancellationToken);
+    }
+}

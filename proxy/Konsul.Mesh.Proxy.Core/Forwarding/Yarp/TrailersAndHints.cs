@@ -1,0 +1,59 @@
+using Konsul.Mesh.Http.Messages;
+using Konsul.Mesh.Proxy.Core.HttpRules;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+
+namespace Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
+
+/// <summary>
+/// What .NET's HTTP client does not carry, and our own do: trailers of a request, and answers before the answer (103). Who has trailers announces them; who
+/// wants hints is a browser that opens a page, since other clients have been known to take a 103 for the answer.
+/// </summary>
+internal static class TrailersAndHints
+{
+    public static bool IsNeeded(HttpContext http) => HasTrailers(http.Request) || WantsHints(http.Request);
+
+    /// <summary>Lets the request take along what it has.</summary>
+    public static void Attach(HttpContext http, HttpRequestMessage request)
+    {
+        if (HasTrailers(http.Request))
+        {
+            // The forwarder leaves it out.
+            request.Headers.Remove("Trailer");
+            request.Headers.TryAddWithoutValidation("Trailer", http.Request.Headers.Trailer.ToString());
+            request.SetTrailers(() => TrailersOf(http));
+        }
+        else if (WantsHints(http.Request) && InformationalResponseWriter.To(http) is { } interim)
+        {
+            request.SetInformationalWriter(interim);
+        }
+    }
+
+    private static bool HasTrailers(HttpRequest request) =>
+        request.Headers.Trailer.Count > 0 && request.HttpContext.Features.Get<IHttpRequestBodyDetectionFeature>() is { CanHaveBody: true };
+
+    private static bool WantsHints(HttpRequest request) =>
+        HttpMethods.IsGet(request.Method) && request.Headers["Sec-Fetch-Mode"] == "navigate"
+        && request.HttpContext.Features.Get<IHttpRequestBodyDetectionFeature>() is { CanHaveBody: false };
+
+    /// <summary>Those that were announced and say nothing that was decided by the headers already (RFC 9110 section 6.5.1).</summary>
+    private static IEnumerable<(string Name, string Value)> TrailersOf(HttpContext http)
+    {
+        if (http.Features.Get<IHttpRequestTrailersFeature>() is not { Available: true } trailers)
+        {
+            yield break;
+        }
+
+        var announced = http.Request.Headers.Trailer.ToString().Split(',', StringSplitOptions.TrimEntries);
+        foreach (var (name, values) in trailers.Trailers)
+        {
+            foreach (var value in values)
+            {
+                if (announced.Contains(name, StringComparer.OrdinalIgnoreCase) && !HeaderRules.IsDecidedByHead(name))
+                {
+                    yield return (name, value ?? "");
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,63 @@
+using Konsul.Mesh.Http.Messages;
+using Konsul.Mesh.Proxy.Core.Clusters.Dialing;
+using Konsul.Mesh.Telemetry.Families;
+using Microsoft.AspNetCore.Http;
+using Yarp.ReverseProxy.Forwarder;
+
+namespace Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
+
+/// <summary>What a client is told when a request could not be forwarded, or not to its end.</summary>
+internal static class UpstreamErrorReply
+{
+    public static Exception? ExceptionOf(RequestContext context) => context.Http.Features.Get<IForwarderErrorFeature>()?.Exception;
+
+    /// <param name="context">The request.</param>
+    /// <param name="error">How its last attempt ended.</param>
+    /// <param name="upstream">Who should have answered, for people.</param>
+    /// <param name="timedOut">Whether a limit of its rule ended it.</param>
+    public static Task WriteAsync(RequestContext context, ForwarderError error, string upstream, bool timedOut = false) =>
+        WriteAsync(context, error, ExceptionOf(context), upstream, timedOut);
+
+    /// <summary>For a request that found no connection before it came to the forwarder.</summary>
+    public static Rejection Unreachable(DialException cause, string upstream) => context => WriteAsync(context, ForwarderError.Request, cause, upstream, timedOut: false);
+
+    private static Task WriteAsync(RequestContext context, ForwarderError error, Exception? cause, string upstream, bool timedOut)
+    {
+        if (context.Http.RequestAborted.IsCancellationRequested)
+        {
+            context.Flag = context.Flag == ResponseFlag.None ? ResponseFlag.DC : context.Flag;
+            return Task.CompletedTask;
+        }
+
+        if (context.IsResponseComplete)
+        {
+            // The whole answer is there, only the request did not end: nobody wanted the rest of it.
+            return Task.CompletedTask;
+        }
+
+        var (status, flag, reason) = error switch
+        {
+            _ when ExceptionChain.Find<BadHttpRequestException>(cause) is { } bad => (bad.StatusCode, ResponseFlag.DPE, "the request is malformed"),
+            ForwarderError.RequestBodyClient => (StatusCodes.Status400BadRequest, ResponseFlag.DPE, "the request's body is malformed"),
+            _ when ExceptionChain.Find<DialException>(cause) is { } dial => dial.IsOverflow
+                ? (StatusCodes.Status503ServiceUnavailable, ResponseFlag.UO, $"{upstream} has as many waiting requests as its limit allows")
+                : (StatusCodes.Status503ServiceUnavailable, ResponseFlag.UF, $"{upstream} cannot be reached{(dial.Reason.Length > 0 ? ": " : "")}{dial.Reason}"),
+            _ when AttemptFailure.IsResponseInvalid(cause) =>
+                (StatusCodes.Status502BadGateway, ResponseFlag.UC, $"{upstream} gave an answer that is not valid"),
+            _ when timedOut || error == ForwarderError.RequestTimedOut => (StatusCodes.Status504GatewayTimeout, ResponseFlag.UT, $"{upstream} did not answer in time"),
+            ForwarderError.RequestCanceled or ForwarderError.RequestBodyCanceled or ForwarderError.ResponseBodyCanceled
+                or ForwarderError.ResponseBodyClient or ForwarderError.UpgradeRequestClient or ForwarderError.UpgradeResponseClient
+                or ForwarderError.UpgradeRequestCanceled or ForwarderError.UpgradeResponseCanceled =>
+                (StatusCodes.Status502BadGateway, ResponseFlag.DC, "the client ended the request"),
+            _ => (StatusCodes.Status502BadGateway, ResponseFlag.UC, $"{upstream} ended the connection before its answer was complete"),
+        };
+        if (context.Http.Response.HasStarted)
+        {
+            context.Flag = context.Flag == ResponseFlag.None ? flag : context.Flag;
+            return Task.CompletedTask;
+        }
+
+        context.Clear();
+        return LocalReply.WriteAsync(context, status, flag, reason);
+    }
+}

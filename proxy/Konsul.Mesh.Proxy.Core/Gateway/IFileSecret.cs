@@ -1,9 +1,0 @@
-using Microsoft.Extensions.Logging;
-
-namespace Konsul.Mesh.Proxy.Core.Gateway;
-
-/// <summary>Something read from files that may change.</summary>
-internal interface IFileSecret
-{
-    void Refresh(ILogger log);
-}

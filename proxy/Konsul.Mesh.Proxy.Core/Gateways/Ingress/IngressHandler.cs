@@ -1,0 +1,59 @@
+using System.Net.Security;
+using System.Net.Sockets;
+using System.Security.Authentication;
+using Konsul.Mesh.Proxy.Core.Configuration;
+using Konsul.Mesh.Proxy.Core.Identity;
+using Konsul.Mesh.Proxy.Core.Listeners;
+using Konsul.Mesh.Proxy.Core.Listeners.Ingress;
+using Konsul.Mesh.Proxy.Core.Networking;
+using Konsul.Mesh.Proxy.Core.Outbound;
+using Konsul.Mesh.Proxy.Core.RateLimiting;
+using Konsul.Mesh.Transport.Streams;
+
+namespace Konsul.Mesh.Proxy.Core.Gateways.Ingress;
+
+/// <summary>Connections from outside: TLS where the port has it, then as the connections of an app.</summary>
+internal sealed class IngressHandler(OutboundHandler outbound, IdentityState identity, ProxyEngineOptions options, TimeProvider time)
+    : IConnectionHandler, IDisposable
+{
+    private readonly HandshakeLimiter _places = new(options, time);
+
+    public async Task HandleAsync(ListenerState listener, NetworkStream client, PendingConnections.Entry pending)
+    {
+        SocketTuning.DetectVanishedPeer(client.Socket, options.PeerAckTimeout);
+        if (listener.Model is not { Ingress: { Tls: not null } ingress } model)
+        {
+            await outbound.HandleAsync(listener, client, pending).ConfigureAwait(false);
+            return;
+        }
+
+        var tls = await HandshakeAsync(ingress, model.IsHttp, client).ConfigureAwait(false);
+        await using var owned = tls.ConfigureAwait(false);
+        var protocol = !model.IsHttp ? DetectedProtocol.Unknown
+            : tls.NegotiatedApplicationProtocol == SslApplicationProtocol.Http2 ? DetectedProtocol.Http2 : DetectedProtocol.Http1;
+        await outbound.ServeAsync(listener, client, tls, protocol, pending).ConfigureAwait(false);
+    }
+
+    public void Dispose() => _places.Dispose();
+
+    private async Task<SslStream> HandshakeAsync(IngressModel ingress, bool isHttp, NetworkStream client)
+    {
+        using var limit = new CancellationTokenSource(options.HandshakeTimeout, time);
+        using var place = await _places.AcquireAsync(client, limit.Token).ConfigureAwait(false);
+        var own = identity.Current ?? throw new AuthenticationException("There is no certificate yet.");
+        var tls = new TlsStream(client);
+        try
+        {
+            await tls.AuthenticateAsServerAsync(
+                (_, hello, _, _) => ValueTask.FromResult(ingress.Tls!.Options(own.Identity.Handshake, ingress.CertificateOf(hello.ServerName), isHttp)),
+                null,
+                limit.Token).ConfigureAwait(false);
+            return tls;
+        }
+        catch
+        {
+            await tls.DisposeAsync().ConfigureAwait(false);
+            throw;
+        }
+    }
+}

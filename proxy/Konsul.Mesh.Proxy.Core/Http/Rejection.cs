@@ -1,4 +1,0 @@
-namespace Konsul.Mesh.Proxy.Core.Http;
-
-/// <summary>Writes the answer to a request that is not forwarded. Any lane may decide on one; it is always the HTTP engine that writes it.</summary>
-internal delegate Task Rejection(RequestContext context);

@@ -1,0 +1,160 @@
+using System.Collections.Frozen;
+using System.Net.Http.Headers;
+using Konsul.Mesh.Http.Messages;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+using Microsoft.Extensions.Primitives;
+
+namespace Konsul.Mesh.Proxy.Core.HttpRules;
+
+/// <summary>Which headers do not pass a proxy. Fixed hop-by-hop names are the forwarder's business; these are the others.</summary>
+internal static class HeaderRules
+{
+    /// <summary>Names the peer to the app. Whoever sends it from outside lies.</summary>
+    public const string ForwardedClientCertificate = "x-forwarded-client-cert";
+
+    /// <summary>Carries the response flags of a local reply.</summary>
+    public const string ResponseFlags = "x-konsul-response-flags";
+
+    /// <summary>Under this name Kestrel keeps a Content-Length that a Transfer-Encoding overrules.</summary>
+    private const string DroppedLength = "X-Content-Length";
+
+    /// <summary>What the forwarder does not carry on, either way.</summary>
+    private static readonly FrozenSet<string> HopByHop = FrozenSet.Create(
+        StringComparer.OrdinalIgnoreCase,
+        "Connection", "Transfer-Encoding", "Keep-Alive", "Upgrade", "Proxy-Connection", "Proxy-Authenticate", "Proxy-Authentication-Info", "Proxy-Authorization",
+        "Proxy-Features", "Proxy-Instruction", "Security-Scheme", "ALPN", "Close", "HTTP2-Settings", "Upgrade-Insecure-Requests", "TE", "Alt-Svc");
+
+    public static IEnumerable<string> HopByHopNames => HopByHop;
+
+    public static bool IsHopByHop(string name) => HopByHop.Contains(name);
+
+    /// <summary>Whether an app may take one for the other: some take '_' for '-'.</summary>
+    public static bool IsLike(string name, string header) =>
+        name.Length == header.Length && Is(name.Replace('_', '-'), header.Replace('_', '-'));
+
+    /// <summary>To be called once, before anybody reads the headers.</summary>
+    /// <param name="headers">Of a request.</param>
+    /// <param name="certificateHops">Proxies in front whose word about client certificates is taken.</param>
+    public static void Clean(IHeaderDictionary headers, int certificateHops)
+    {
+        var believed = certificateHops == 0 ? "" : ForwardedClientCert.Last(headers[ForwardedClientCertificate].ToString(), certificateHops);
+        headers.Remove(ForwardedClientCertificate);
+        if (believed.Length > 0)
+        {
+            headers[ForwardedClientCertificate] = believed;
+        }
+
+        var connection = headers.Connection;
+        if (connection.Count > 0)
+        {
+            RemoveNamedByConnection(headers, connection);
+        }
+    }
+
+    /// <summary>What the HTTP engine lets through although others may see another end of the body (RFC 9112 sections 6.1 and 6.3).</summary>
+    /// <returns>Null when there is one meaning.</returns>
+    public static string? Ambiguity(IHttpRequestFeature request)
+    {
+        var coding = request.Headers.TransferEncoding;
+        return coding.Count == 0 ? null
+            : coding.Count > 1 || !Is(coding.ToString(), "chunked") ? "a transfer coding other than chunked"
+            : request.Protocol == "HTTP/1.0" ? "a chunked body in HTTP/1.0"
+            : request.Headers.ContainsKey(DroppedLength) ? "two lengths of one body"
+            : null;
+    }
+
+    /// <summary>Whether its client has said that no other follows on the connection (RFC 9112 section 9.3).</summary>
+    public static bool IsLast(IHttpRequestFeature request) =>
+        request.Headers.Connection is { Count: > 0 } options ? Is(options.ToString(), "close") : request.Protocol == "HTTP/1.0";
+
+    public static bool IsGrpc(HttpRequest request) =>
+        request.ContentType is { } type && type.StartsWith("application/grpc", StringComparison.OrdinalIgnoreCase)
+        && (type.Length == 16 || type[16] is '+' or ';');
+
+    public static bool WantsTrailers(IHeaderDictionary headers)
+    {
+        foreach (var value in headers.TE)
+        {
+            foreach (var range in value.AsSpan().Split(','))
+            {
+                if (Is(value.AsSpan(range).Trim(), "trailers"))
+                {
+                    return true;
+                }
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>What was routed, judged and forwarded by the head of a request: a trailer of that name must not say something else afterwards.</summary>
+    public static bool IsDecidedByHead(string name) =>
+        HttpSyntax.IsFraming(name) || Is(name, "authorization") || Is(name, "cookie") || Is(name, "te") || Is(name, "expect") || Is(name, "upgrade")
+        || name.Replace('_', '-').StartsWith("x-forwarded-", StringComparison.OrdinalIgnoreCase);
+
+    /// <summary>Makes a header say what the mesh knows, and be the only one of its name: some apps take '_' for '-'.</summary>
+    /// <param name="headers">Of a request to the app.</param>
+    /// <param name="header">Which.</param>
+    /// <param name="value">Null for none.</param>
+    public static void Set(HttpRequestHeaders headers, string header, string? value)
+    {
+        while (FindLookalike(headers, header) is { } name)
+        {
+            headers.Remove(name);
+        }
+
+        if (value is not null)
+        {
+            headers.TryAddWithoutValidation(header, value);
+        }
+    }
+
+    /// <summary>The same for a request that has come and is still to be sent on.</summary>
+    public static void Set(IHeaderDictionary headers, string header, string? value)
+    {
+        foreach (var impostor in headers.Keys.Where(n => IsLike(n, header)).ToList())
+        {
+            headers.Remove(impostor);
+        }
+
+        if (value is not null)
+        {
+            headers[header] = value;
+        }
+    }
+
+    /// <summary>RFC 9110 section 7.6.1: what Connection names belongs to this hop. Upgrade is carried on by whoever handles upgrades.</summary>
+    private static void RemoveNamedByConnection(IHeaderDictionary headers, StringValues connection)
+    {
+        foreach (var value in connection)
+        {
+            foreach (var range in value.AsSpan().Split(','))
+            {
+                var name = value.AsSpan(range).Trim();
+                if (name.IsEmpty || Is(name, "keep-alive") || Is(name, "close") || Is(name, "upgrade") || Is(name, "te") || Is(name, "connection")
+                    || Is(name, "host") || Is(name, "content-length") || Is(name, "transfer-encoding"))
+                {
+                    continue;
+                }
+
+                headers.Remove(name.ToString());
+            }
+        }
+    }
+
+    private static string? FindLookalike(HttpRequestHeaders headers, string header)
+    {
+        foreach (var (name, _) in headers.NonValidated)
+        {
+            if (IsLike(name, header))
+            {
+                return name;
+            }
+        }
+
+        return null;
+    }
+
+    private static bool Is(ReadOnlySpan<char> name, string other) => name.Equals(other, StringComparison.OrdinalIgnoreCase);
+}

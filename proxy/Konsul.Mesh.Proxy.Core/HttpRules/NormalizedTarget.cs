@@ -1,0 +1,18 @@
+using Konsul.Mesh.Model.Text;
+
+namespace Konsul.Mesh.Proxy.Core.HttpRules;
+
+/// <summary>The target of a request in normal form, or why there is none.</summary>
+/// <param name="Text">Path and query; empty when refused.</param>
+internal readonly record struct NormalizedTarget(string Text)
+{
+    /// <summary>For the client; null when it is accepted.</summary>
+    public string? Error { get; private init; }
+
+    /// <summary>Whether the client is to ask for <see cref="Text"/> instead.</summary>
+    public bool IsRedirect { get; init; }
+
+    public string Path => RequestPath.WithoutQuery(Text);
+
+    public static NormalizedTarget Invalid(string reason) => new("") { Error = reason };
+}

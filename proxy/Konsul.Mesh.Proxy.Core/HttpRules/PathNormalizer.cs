@@ -1,0 +1,207 @@
+using System.Buffers;
+using System.Globalization;
+using System.Text;
+using Konsul.Mesh.Model.ConfigEntries.Parts;
+using Microsoft.AspNetCore.Http;
+
+namespace Konsul.Mesh.Proxy.Core.HttpRules;
+
+/// <summary>
+/// Brings the path of a request to one form, which is the one that is routed, judged and forwarded: letters and digits are not escaped, no dot
+/// segments (RFC 3986 section 6.2.2). Whatever two readers might take for different paths and nobody needs is refused. Pure.
+/// </summary>
+internal sealed class PathNormalizer
+{
+    private static readonly SearchValues<char> Escapes = SearchValues.Create("%\\");
+    private readonly bool _isOff;
+    private readonly bool _mergeSlashes;
+    private readonly EscapedSlashes _escapedSlashes;
+    private readonly string _underscores;
+
+    private PathNormalizer(RequestNormalization rules)
+    {
+        _isOff = rules.InsecureDisablePathNormalization;
+        _mergeSlashes = rules.MergeSlashes;
+        _escapedSlashes = rules.PathWithEscapedSlashesAction switch
+        {
+            "REJECT_REQUEST" => EscapedSlashes.Refuse,
+            "UNESCAPE_AND_FORWARD" => EscapedSlashes.Forward,
+            "UNESCAPE_AND_REDIRECT" => EscapedSlashes.Redirect,
+            _ => EscapedSlashes.Keep,
+        };
+        _underscores = rules.HeadersWithUnderscoresAction;
+    }
+
+    private enum EscapedSlashes
+    {
+        Keep,
+        Refuse,
+        Forward,
+        Redirect,
+    }
+
+    public static PathNormalizer Default { get; } = new(new RequestNormalization());
+
+    public static PathNormalizer Of(RequestNormalization? rules) => rules is null ? Default : new PathNormalizer(rules);
+
+    /// <summary>Drops headers with '_' in their names if it is told to.</summary>
+    /// <returns>False when the request is to be refused for them.</returns>
+    public bool TryClean(IHeaderDictionary headers)
+    {
+        if (_underscores is not ("REJECT_REQUEST" or "DROP_HEADER"))
+        {
+            return true;
+        }
+
+        var names = headers.Keys.Where(name => name.Contains('_')).ToList();
+        names.ForEach(name => headers.Remove(name));
+        return names.Count == 0 || _underscores == "DROP_HEADER";
+    }
+
+    /// <param name="raw">The target as the client sent it.</param>
+    public NormalizedTarget Normalize(string raw)
+    {
+        if (raw == "*")
+        {
+            return new NormalizedTarget("/");
+        }
+
+        // A fragment never belongs into a request, and what ignores it judges another path than what reads it (CVE-2021-39156).
+        var origin = OriginForm(raw);
+        if (origin.Contains('#') || !origin.StartsWith('/'))
+        {
+            return NormalizedTarget.Invalid(origin.Contains('#') ? "a request target must not hold '#'" : "a request target must begin with '/'");
+        }
+
+        var end = origin.IndexOf('?');
+        var path = end < 0 ? origin : origin[..end];
+        if (_isOff || IsNormal(path))
+        {
+            return new NormalizedTarget(origin.Length == raw.Length ? raw : origin.ToString());
+        }
+
+        var text = new StringBuilder(origin.Length);
+        var (refusal, redirect) = Unescape(path, text);
+        return refusal is null && RemoveDots(text.ToString(), _mergeSlashes) is { } normal
+            ? new NormalizedTarget(end < 0 ? normal : string.Concat(normal, origin[end..])) { IsRedirect = redirect }
+            : NormalizedTarget.Invalid(refusal ?? "a dot segment with parameters");
+    }
+
+    /// <summary>The widest sense in which an app may take a path of normal form: everything unescaped, no parameters, slashes merged.</summary>
+    public static string MostPermissive(string path)
+    {
+        if (!path.AsSpan().ContainsAny('%', ';') && !path.Contains("//", StringComparison.Ordinal))
+        {
+            return path;
+        }
+
+        var plain = Uri.UnescapeDataString(path).Replace('\\', '/').Split('/').Select(s => s.Split(';')[0]);
+        return RemoveDots(string.Join('/', plain), mergeSlashes: true) ?? path;
+    }
+
+    /// <summary>RFC 9112 section 3.2.2: a proxy is sent whole addresses. The authority is in the Host header too, the HTTP engine sees to that.</summary>
+    private static ReadOnlySpan<char> OriginForm(string raw)
+    {
+        if (raw.StartsWith('/'))
+        {
+            return raw;
+        }
+
+        var scheme = raw.IndexOf("://", StringComparison.Ordinal);
+        if (scheme < 0)
+        {
+            return raw;
+        }
+
+        var rest = raw.AsSpan(scheme + 3);
+        var path = rest.IndexOfAny('/', '?');
+        return path < 0 ? "/" : rest[path] == '?' ? string.Concat("/", rest[path..]) : rest[path..];
+    }
+
+    private bool IsNormal(ReadOnlySpan<char> path) =>
+        !path.ContainsAny(Escapes) && !path.Contains("/.", StringComparison.Ordinal) && !(_mergeSlashes && path.Contains("//", StringComparison.Ordinal));
+
+    private (string? Refusal, bool Redirect) Unescape(ReadOnlySpan<char> path, StringBuilder text)
+    {
+        var redirect = false;
+        for (var i = 0; i < path.Length; i++)
+        {
+            if (path[i] != '%')
+            {
+                if (path[i] == '\\')
+                {
+                    return ("a path must not hold '\\'", false);
+                }
+
+                text.Append(path[i]);
+                continue;
+            }
+
+            if (i + 2 >= path.Length || !byte.TryParse(path.Slice(i + 1, 2), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var value))
+            {
+                return ("a '%' in a path that is no escape", false);
+            }
+
+            var isSlash = value is (byte)'/' or (byte)'\\';
+            if (value is < 0x20 or 0x7F || (isSlash && _escapedSlashes == EscapedSlashes.Refuse))
+            {
+                return (isSlash ? "an escaped slash in a path" : "an escaped control character in a path", false);
+            }
+
+            if (isSlash && _escapedSlashes != EscapedSlashes.Keep)
+            {
+                text.Append('/');
+                redirect = _escapedSlashes == EscapedSlashes.Redirect;
+            }
+            else if (char.IsAsciiLetterOrDigit((char)value) || value is (byte)'-' or (byte)'.' or (byte)'_' or (byte)'~')
+            {
+                text.Append((char)value);
+            }
+            else
+            {
+                text.Append(path.Slice(i, 3));
+            }
+
+            i += 2;
+        }
+
+        return (null, redirect);
+    }
+
+    /// <returns>Null for a dot segment that hides behind parameters.</returns>
+    private static string? RemoveDots(string path, bool mergeSlashes)
+    {
+        var segments = path[1..].Split('/');
+        var kept = new List<string>(segments.Length);
+        for (var i = 0; i < segments.Length; i++)
+        {
+            var (segment, isLast) = (segments[i], i == segments.Length - 1);
+            if (segment.StartsWith("..;", StringComparison.Ordinal) || segment.StartsWith(".;", StringComparison.Ordinal))
+            {
+                return null;
+            }
+
+            if (segment == ".." && kept.Count > 0)
+            {
+                kept.RemoveAt(kept.Count - 1);
+            }
+
+            if (segment is "." or "..")
+            {
+                segment = "";
+            }
+            else if (segment.Length > 0 || !mergeSlashes)
+            {
+                kept.Add(segment);
+                continue;
+            }
+
+            if (isLast)
+            {
+                kept.Add(segment);
+            }
+        }
+
+        return "/" + string.Join('/', kept);
+    }
+}

@@ -1,0 +1,57 @@
+using System.Security.Cryptography;
+using System.Text;
+using Microsoft.Extensions.Logging;
+
+namespace Konsul.Mesh.Proxy.Core.Identity;
+
+/// <summary>What was read from PEM files, which may be replaced at any time. What is in use stays until the new files fit.</summary>
+/// <param name="paths">Where they are.</param>
+/// <param name="read">Makes something of their texts.</param>
+internal sealed class FileSecret<T>(string[] paths, Func<string[], T> read) : IFileSecret
+    where T : class
+{
+    private byte[] _seen = [];
+    private string _trouble = "";
+    private volatile T? _current;
+
+    public T Current => _current!;
+
+    /// <summary>Looks at the content, not at the time of the files: mounted secrets change by a link above them.</summary>
+    /// <returns>Whether there is something new.</returns>
+    /// <exception cref="Exception">See <see cref="FileSecrets.IsUnusable"/>.</exception>
+    public bool Load()
+    {
+        var texts = Array.ConvertAll(paths, File.ReadAllText);
+        var hash = SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\0', texts)));
+        if (hash.AsSpan().SequenceEqual(_seen))
+        {
+            return false;
+        }
+
+        (_current, _seen) = (read(texts), hash);
+        return true;
+    }
+
+    /// <summary>Takes up what was replaced. What cannot be used is told once.</summary>
+    public void Refresh(ILogger log)
+    {
+        try
+        {
+            if (Load())
+            {
+                log.LogInformation("{Path} was replaced.", paths[0]);
+            }
+
+            _trouble = "";
+        }
+        catch (Exception e) when (FileSecrets.IsUnusable(e))
+        {
+            if (_trouble != e.Message)
+            {
+                log.LogWarning("{Path} is not what it should be, what it held before stays in use: {Reason}", paths[0], e.Message);
+            }
+
+            _trouble = e.Message;
+        }
+    }
+}

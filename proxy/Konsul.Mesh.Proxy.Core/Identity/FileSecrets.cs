@@ -1,0 +1,74 @@
+using System.Net.Security;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using Microsoft.Extensions.Logging;
+
+namespace Konsul.Mesh.Proxy.Core.Identity;
+
+/// <summary>The certificates and roots that a gateway has from files, each read once and again when its files change. From any thread.</summary>
+internal sealed class FileSecrets(ILogger log)
+{
+    private readonly Dictionary<(string, string), IFileSecret> _known = [];
+
+    /// <summary>Whether it says that a file cannot be read or does not hold what it should.</summary>
+    public static bool IsUnusable(Exception e) => e is IOException or UnauthorizedAccessException or CryptographicException or ArgumentException;
+
+    /// <summary>A certificate with its chain, and its key.</summary>
+    /// <exception cref="Exception">See <see cref="IsUnusable"/>.</exception>
+    public FileSecret<SslStreamCertificateContext> Certificate(string certificate, string key) =>
+        Get<SslStreamCertificateContext>((certificate, key), () => new([certificate, key], texts =>
+        {
+            X509Certificate2Collection all = [];
+            all.ImportFromPem(texts[0]);
+            return SslStreamCertificateContext.Create(X509Certificate2.CreateFromPem(texts[0], texts[1]), [.. all.Skip(1)], offline: true);
+        }));
+
+    /// <summary>Whom to believe.</summary>
+    /// <exception cref="Exception">See <see cref="IsUnusable"/>.</exception>
+    public FileSecret<X509Certificate2Collection> Roots(string path) => Get<X509Certificate2Collection>((path, ""), () => new([path], texts =>
+    {
+        X509Certificate2Collection all = [];
+        all.ImportFromPem(texts[0]);
+        return all.Count > 0 ? all : throw new CryptographicException($"{path} holds no certificate.");
+    }));
+
+    public void Refresh()
+    {
+        lock (_known)
+        {
+            foreach (var secret in _known.Values)
+            {
+                secret.Refresh(log);
+            }
+        }
+    }
+
+    /// <summary>Forgets what is not used any more. Who asks again gets it read again.</summary>
+    public void Keep(IEnumerable<IFileSecret> used)
+    {
+        lock (_known)
+        {
+            foreach (var files in _known.Where(k => !used.Contains(k.Value)).Select(k => k.Key).ToList())
+            {
+                _known.Remove(files);
+            }
+        }
+    }
+
+    private FileSecret<T> Get<T>((string, string) files, Func<FileSecret<T>> make)
+        where T : class
+    {
+        lock (_known)
+        {
+            if (_known.TryGetValue(files, out var known))
+            {
+                return (FileSecret<T>)known;
+            }
+
+            var secret = make();
+            secret.Load();
+            _known.Add(files, secret);
+            return secret;
+        }
+    }
+}

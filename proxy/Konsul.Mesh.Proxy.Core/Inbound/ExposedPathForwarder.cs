@@ -1,0 +1,36 @@
+using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Proxy.Core.Configuration;
+using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
+using Konsul.Mesh.Telemetry.Families;
+using Microsoft.AspNetCore.Http;
+using Yarp.ReverseProxy.Forwarder;
+
+namespace Konsul.Mesh.Proxy.Core.Inbound;
+
+/// <summary>Requests without mTLS for the few paths of the app that are open to everybody: what probes and monitoring ask for.</summary>
+/// <param name="forwarder">Sends them on.</param>
+/// <param name="app">Connections for these requests alone: their ports may be others than the one that peers' requests go to.</param>
+/// <param name="config">Of the forwarder.</param>
+internal sealed class ExposedPathForwarder(IHttpForwarder forwarder, AppPool app, ForwarderConfigs config)
+{
+    private const string AppPrefix = "http://app";
+
+    public async Task ForwardAsync(RequestContext context)
+    {
+        var path = context.Target.Path;
+        if (context.Connection.Listener.Model.Exposed.FirstOrDefault(e => e.Path == path).App is not { } open)
+        {
+            await LocalReply.WriteAsync(context, StatusCodes.Status404NotFound, ResponseFlag.NR, "this path is not open here").ConfigureAwait(false);
+            return;
+        }
+
+        context.Lane = Lane.Pipeline;
+        var isHttp2 = open.Protocol == ServiceProtocol.Http2;
+        var error = await forwarder.SendAsync(
+            context.Http, AppPrefix, isHttp2 ? app.Http2(open) : app.Http11(open), isHttp2 ? config.Http2 : config.Http11, context).ConfigureAwait(false);
+        if (error != ForwarderError.None)
+        {
+            await UpstreamErrorReply.WriteAsync(context, error, "the app").ConfigureAwait(false);
+        }
+    }
+}

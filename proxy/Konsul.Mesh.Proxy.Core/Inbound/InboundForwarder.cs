@@ -1,0 +1,104 @@
+using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.Intentions;
+using Konsul.Mesh.Proxy.Core.Authorization;
+using Konsul.Mesh.Proxy.Core.Configuration;
+using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
+using Konsul.Mesh.Proxy.Core.HttpRules;
+using Konsul.Mesh.Proxy.Core.Networking;
+using Konsul.Mesh.Proxy.Core.Outbound;
+using Konsul.Mesh.Proxy.Core.RateLimiting;
+using Konsul.Mesh.Proxy.Core.Resilience;
+using Konsul.Mesh.Telemetry.Families;
+using Microsoft.AspNetCore.Http;
+using Yarp.ReverseProxy.Forwarder;
+
+namespace Konsul.Mesh.Proxy.Core.Inbound;
+
+/// <summary>Requests of peers: authorise, forward to the local app, or on a terminating gateway to the service outside.</summary>
+internal sealed class InboundForwarder(
+    IHttpForwarder forwarder, ForwarderConfigs config, AppPool app, OutboundForwarder outside, RateLimiter rateLimiter,
+    ProxyEngineOptions options, AuthorizationMetrics metrics, TimeProvider time)
+{
+    private const string AppPrefix = "http://app";
+    private const int MaxAttempts = 3;
+
+    /// <summary>The peer is known since the handshake; where its intention has no permissions, the verdict is one volatile read.</summary>
+    public async Task ForwardAsync(RequestContext context)
+    {
+        var connection = context.Connection;
+        var decision = connection.Decision!;
+        if (!decision.Allowed && !IsAllowed(context, decision))
+        {
+            await AuthorizationReply.WriteAsync(context, $"{connection.Peer!.Service} may not call {connection.Service}").ConfigureAwait(false);
+            return;
+        }
+
+        if (context.FastPath is not { IsAdmitted: true } && await rateLimiter.TakeAsync(context).ConfigureAwait(false) is { } denial)
+        {
+            await RateLimitReply.WriteAsync(context, denial).ConfigureAwait(false);
+            return;
+        }
+
+        if (connection.ExternalService is { } service)
+        {
+            await outside.ForwardAsync(context, service).ConfigureAwait(false);
+            return;
+        }
+
+        if (connection.Listener.Model.Inbound is not { } inbound)
+        {
+            await LocalReply.WriteAsync(
+                context, StatusCodes.Status404NotFound, ResponseFlag.NR, "this service is no longer here").ConfigureAwait(false);
+            return;
+        }
+
+        var isGrpc = HeaderRules.IsGrpc(context.Http.Request);
+        var upgrade = Upgrade.IsAskedFor(context.Http);
+        var h2 = !upgrade && context.StartedExchange is null && (isGrpc || inbound.Protocol is ServiceProtocol.Http2 or ServiceProtocol.Grpc);
+        context.ClientCertificateHeader = options.CertificateHops == 0 ? connection.ClientCertificateHeader
+            : ForwardedClientCert.Append(context.Http.Request.Headers[HeaderRules.ForwardedClientCertificate].ToString(), connection.ClientCertificateHeader!);
+        using var limits = context.FastPath?.Timeouts ?? (upgrade ? null : RequestTimeouts.Of(inbound.RequestTimeout, TimeSpan.Zero, time.OnCurrentLoop()));
+        var limit = (context.FastPath?.Timeouts is null ? limits?.Begin() : limits!.Attempt) ?? CancellationToken.None;
+        context.Lane = Lane.Pipeline;
+        if (!h2 && !upgrade && DirectForwarder.CanForward(context, options) && await DirectForwarder.TryForwardAsync(context, app.Direct(inbound), limit).ConfigureAwait(false))
+        {
+            return;
+        }
+
+        var invoker = h2 ? app.Http2(inbound) : upgrade ? app.Upgrades(inbound) : app.Http11(inbound);
+        for (var attempt = 1; ; attempt++)
+        {
+            var error = upgrade && !Upgrade.IsKnownToForwarder(context.Http)
+                ? await Upgrade.ForwardAsync(context, AppPrefix, options, app.Dialer(inbound)).ConfigureAwait(false)
+                : await forwarder.SendAsync(context.Http, AppPrefix, invoker, h2 ? config.Http2 : config.Http11, context, limit).ConfigureAwait(false);
+            if (error == ForwarderError.None)
+            {
+                return;
+            }
+
+            // An app closes a connection that it finds idle: what was sent just then goes on another one. Nothing else is repeated here; the
+            // caller's side knows other instances.
+            if (attempt == MaxAttempts || !context.Body.CanRewind
+                || AttemptFailure.OutcomeOf(context, error, limits) != AttemptOutcome.Unprocessed)
+            {
+                await UpstreamErrorReply.WriteAsync(context, error, "the app", limits?.IsRequestTimedOut == true).ConfigureAwait(false);
+                return;
+            }
+
+            context.Reset();
+        }
+    }
+
+    /// <summary>For whom no connection as a whole is allowed; a single request may be.</summary>
+    private bool IsAllowed(RequestContext context, IntentionDecision decision)
+    {
+        // One that the fast lane has let in is judged again, since the intention may have changed on its way here, but is not counted again.
+        var isAllowed = decision.Permissions is { } permissions && context.Authorize(permissions);
+        if (context.FastPath is not { IsAdmitted: true })
+        {
+            RequestAuthorizer.Count(metrics, context.Connection, decision, isAllowed);
+        }
+
+        return isAllowed;
+    }
+}

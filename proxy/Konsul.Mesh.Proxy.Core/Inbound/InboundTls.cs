@@ -1,0 +1,90 @@
+using System.Net.Security;
+using System.Net.Sockets;
+using System.Security.Authentication;
+using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.Identity;
+using Konsul.Mesh.Proxy.Core.Configuration;
+using Konsul.Mesh.Proxy.Core.Identity;
+using Konsul.Mesh.Proxy.Core.Listeners;
+using Konsul.Mesh.Proxy.Core.RateLimiting;
+using Konsul.Mesh.Proxy.Core.Routing;
+using Konsul.Mesh.Telemetry.Families;
+using Konsul.Mesh.Transport.Streams;
+using Microsoft.Extensions.Logging;
+
+namespace Konsul.Mesh.Proxy.Core.Inbound;
+
+/// <summary>The server side of the mTLS handshake with a peer: selects the certificate, negotiates ALPN and validates the peer.</summary>
+/// <remarks>On a terminating gateway, <c>identities</c> supplies the certificate of the external service that SNI names.</remarks>
+internal sealed class InboundTls(
+    IdentityState identity, IExternalServiceIdentities? identities, ProxyEngineOptions options, BoundMetrics bounds, TimeProvider time, ILogger log)
+    : IDisposable
+{
+    private static readonly List<SslApplicationProtocol> TcpAlone = [TlsRules.KonsulTcp];
+    private static readonly List<SslApplicationProtocol> StandardHttp = [SslApplicationProtocol.Http2, SslApplicationProtocol.Http11];
+
+    // In order of preference.
+    private readonly List<SslApplicationProtocol> _tcpProtocols = options.UseKmux ? [TlsRules.KmuxTcp, .. TcpAlone] : TcpAlone;
+    private readonly List<SslApplicationProtocol> _httpProtocols = options.UseKmux ? [TlsRules.Kmux, .. StandardHttp] : StandardHttp;
+    private readonly HandshakeLimiter _handshakes = new(options, time);
+
+    public void Dispose() => _handshakes.Dispose();
+
+    public async Task<(SslStream Tls, PeerCertificateValidator Judge, RoutedCluster? Outside)> HandshakeAsync(ListenerState listener, NetworkStream client)
+    {
+        using var limit = new CancellationTokenSource(options.HandshakeTimeout, time);
+        using var place = await _handshakes.AcquireAsync(client, limit.Token).ConfigureAwait(false);
+        var credentials = identity.Current ?? throw new AuthenticationException("There is no certificate yet.");
+        var validator = new PeerCertificateValidator(credentials.Bundle, SvidUsage.Client, null, time);
+        RoutedCluster? outside = null;
+        var tls = new TlsStream(client);
+        try
+        {
+            if (listener.Model.SniRoutes is { } services)
+            {
+                await tls.AuthenticateAsServerAsync(
+                    async (_, hello, _, cancellation) =>
+                    {
+                        outside = services.Find(hello.ServerName) ?? throw new AuthenticationException($"This gateway does not stand for \"{hello.ServerName}\".");
+                        var service = outside.Model.Config;
+                        var identity = await identities!.GetAsync(service.Service, cancellation).ConfigureAwait(false);
+                        return TlsRules.Server(credentials with { Identity = identity }, Protocols(service.Protocol, isCounted: false), validator.Validate);
+                    },
+                    null,
+                    limit.Token).ConfigureAwait(false);
+            }
+            else
+            {
+                var rules = TlsRules.Server(credentials, Protocols(listener.Model.Protocol, listener.Model.Inbound?.MaxConnections > 0), validator.Validate);
+                await tls.AuthenticateAsServerAsync(rules, limit.Token).ConfigureAwait(false);
+            }
+
+            return validator.Id is not null && tls.NegotiatedApplicationProtocol != default
+                ? (tls, validator, outside)
+                : throw new AuthenticationException("The peer named no protocol.");
+        }
+        catch (Exception e)
+        {
+            await tls.DisposeAsync().ConfigureAwait(false);
+            if (limit.IsCancellationRequested)
+            {
+                bounds.Handshakes.Increment();
+            }
+
+            if (log.IsEnabled(LogLevel.Debug))
+            {
+                log.LogDebug("Inbound handshake refused: {Reason}", validator.FailureReason.Length > 0 ? validator.FailureReason : e.Message);
+            }
+
+            throw;
+        }
+    }
+
+    /// <param name="protocol">Of the service.</param>
+    /// <param name="isCounted">Whether connections beyond some are refused: then each must be one, since who is refused by its handshake goes elsewhere.</param>
+    private List<SslApplicationProtocol> Protocols(ServiceProtocol protocol, bool isCounted) =>
+    [
+        .. protocol == ServiceProtocol.Tcp ? [] : _httpProtocols,
+        .. protocol is not (ServiceProtocol.Tcp or ServiceProtocol.Auto) ? [] : isCounted ? TcpAlone : _tcpProtocols,
+    ];
+}

@@ -1,0 +1,57 @@
+using System.Globalization;
+using System.Net.Sockets;
+using Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
+using Konsul.Mesh.Proxy.Core.Forwarding.Kestrel;
+using Konsul.Mesh.Proxy.Core.Requests;
+using Konsul.Mesh.Transport.Connections;
+using Konsul.Mesh.Transport.Mux;
+
+namespace Konsul.Mesh.Proxy.Core.Inbound;
+
+/// <summary>Serves a peer's link: each of its streams is a connection of its own to the HTTP engine, and all are the one peer's.</summary>
+internal sealed class MuxHttpServer : IDisposable
+{
+    private readonly KestrelHost _http;
+    private readonly TimeProvider _time;
+    private readonly Socket _socket;
+    private readonly string _id;
+    private readonly MuxConnection _link;
+    private ConnectionState? _peer;
+    private FastPathUpstream? _lane;
+    private int _streams;
+
+    /// <param name="http">For the streams.</param>
+    /// <param name="socket">Not owned.</param>
+    /// <param name="tls">The decrypted view of it; owned.</param>
+    /// <param name="id">For Kestrel's logs.</param>
+    /// <param name="maxStreams">Concurrent streams that the peer may open.</param>
+    /// <param name="time">The clock.</param>
+    public MuxHttpServer(KestrelHost http, Socket socket, Stream tls, string id, int maxStreams, TimeProvider time)
+    {
+        (_http, _socket, _id, _time) = (http, socket, id, time);
+        var limits = new MuxLimits { MaxStreams = Math.Clamp(maxStreams, MuxLimits.LeastStreams, ushort.MaxValue) };
+        _link = new MuxConnection(tls, MuxOptions.Default with { Limits = limits }, time, Accept);
+    }
+
+    /// <summary>Ends it at once.</summary>
+    public void Dispose() => _link.Dispose();
+
+    public Task ServeAsync(ConnectionState peer, FastPathUpstream lane)
+    {
+        (_peer, _lane) = (peer, lane);
+        return _http.ServeAsync(_link);
+    }
+
+    private void Accept(MuxStream stream)
+    {
+        // Each stream must be made good by a request that is answered, or by time.
+        if (!_peer!.Cancellations.TryTake())
+        {
+            Dispose();
+            return;
+        }
+
+        var connection = new StreamConnection(stream, _socket, string.Create(CultureInfo.InvariantCulture, $"{_id}-{++_streams}"), _time);
+        _ = _http.ServeAsync(connection, _peer, isHttp2: false, _lane);
+    }
+}

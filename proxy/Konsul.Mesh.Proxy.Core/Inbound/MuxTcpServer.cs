@@ -1,0 +1,44 @@
+using Konsul.Mesh.Proxy.Core.Forwarding.Kestrel;
+using Konsul.Mesh.Proxy.Core.Listeners;
+using Konsul.Mesh.Transport.Mux;
+
+namespace Konsul.Mesh.Proxy.Core.Inbound;
+
+/// <summary>Serves a peer's link each of whose streams is a TCP connection.</summary>
+internal sealed class MuxTcpServer : IDisposable
+{
+    private readonly KestrelHost _http;
+    private readonly ListenerState _listener;
+    private readonly MuxConnection _link;
+    private Func<Stream, Task>? _serve;
+
+    /// <param name="http">Tells the peer when the proxy stops.</param>
+    /// <param name="listener">Counts the streams.</param>
+    /// <param name="tls">The decrypted connection; owned.</param>
+    /// <param name="time">The clock.</param>
+    public MuxTcpServer(KestrelHost http, ListenerState listener, Stream tls, TimeProvider time)
+    {
+        (_http, _listener) = (http, listener);
+        _link = new MuxConnection(tls, MuxOptions.Default, time, stream => _ = ServeAsync(stream)) { Kind = MuxStream.Tcp };
+    }
+
+    /// <summary>Ends it at once.</summary>
+    public void Dispose() => _link.Dispose();
+
+    /// <param name="serve">Serves one stream to its end.</param>
+    public Task ServeAsync(Func<Stream, Task> serve)
+    {
+        _serve = serve;
+        return _listener.ServeUncountedAsync(() => _http.ServeAsync(_link));
+    }
+
+    private async Task ServeAsync(MuxStream stream)
+    {
+        if (!await _listener.TryServeAsync(() => _serve!(stream)).ConfigureAwait(false))
+        {
+            stream.Refuse();
+        }
+
+        await stream.DisposeAsync().ConfigureAwait(false);
+    }
+}

@@ -1,0 +1,47 @@
+using System.Collections.Frozen;
+using System.Collections.Immutable;
+using Konsul.Mesh.Model.ConfigEntries;
+using Konsul.Mesh.Model.ConfigEntries.Parts;
+using Konsul.Mesh.Telemetry.Families;
+using Microsoft.Extensions.Logging;
+
+namespace Konsul.Mesh.Proxy.Core.Jwt;
+
+/// <summary>All whose tokens the intentions in force ask for. Replaced as a whole; keys stay as long as they are to be found in the same place.</summary>
+internal sealed class TokenProviders(TimeProvider time, TokenMetrics metrics, ILogger log) : IDisposable
+{
+    private volatile FrozenDictionary<string, TokenProvider> _byName = FrozenDictionary<string, TokenProvider>.Empty;
+    private ImmutableArray<JwtProvider> _configs = [];
+
+    public TimeProvider Time => time;
+
+    public TokenMetrics Metrics => metrics;
+
+    public FrozenDictionary<string, TokenProvider> ByName => _byName;
+
+    /// <summary>Not by several at a time.</summary>
+    /// <param name="own">Those of the proxy's own service.</param>
+    /// <param name="others">On a gateway: those of the services for which it stands, and those whose tokens it asks for itself.</param>
+    public void Use(ImmutableArray<JwtProvider> own, IEnumerable<JwtProvider> others)
+    {
+        ImmutableArray<JwtProvider> configs = [.. own.Concat(others).DistinctBy(c => c.Name)];
+        if (configs.SequenceEqual(_configs))
+        {
+            return;
+        }
+
+        _configs = configs;
+        var old = _byName;
+        _byName = configs.Select(c => new TokenProvider(c, Source(old.GetValueOrDefault(c.Name), c))).ToFrozenDictionary(p => p.Config.Name, StringComparer.Ordinal);
+        foreach (var source in old.Values.Select(p => p.Source).Except(_byName.Values.Select(p => p.Source)))
+        {
+            source.Dispose();
+        }
+    }
+
+    public void Dispose() => Use([], []);
+
+    private KeySource Source(TokenProvider? old, JwtProvider config) => old is not null && old.Source.Config == config.JsonWebKeySet
+        ? old.Source
+        : new KeySource(config.Name, config.JsonWebKeySet ?? new JsonWebKeySetConfig(), time, metrics, log);
+}

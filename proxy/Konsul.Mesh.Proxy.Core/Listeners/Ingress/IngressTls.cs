@@ -1,0 +1,55 @@
+using System.Net.Security;
+using System.Security.Authentication;
+using System.Security.Cryptography.X509Certificates;
+using Konsul.Mesh.Model.ConfigEntries.Parts;
+using Konsul.Mesh.Proxy.Core.Identity;
+
+namespace Konsul.Mesh.Proxy.Core.Listeners.Ingress;
+
+/// <summary>How a port speaks TLS with callers from outside, who need no certificate.</summary>
+/// <param name="Certificate">Null: the gateway's own of the mesh.</param>
+internal sealed record IngressTls(FileSecret<SslStreamCertificateContext>? Certificate, SslProtocols Versions, CipherSuitesPolicy? Ciphers)
+{
+    private static readonly TlsCipherSuite[] OfTls13 =
+        [TlsCipherSuite.TLS_AES_128_GCM_SHA256, TlsCipherSuite.TLS_AES_256_GCM_SHA384, TlsCipherSuite.TLS_CHACHA20_POLY1305_SHA256];
+
+    private static readonly List<SslApplicationProtocol> Http = [SslApplicationProtocol.Http2, SslApplicationProtocol.Http11];
+
+    /// <exception cref="NotSupportedException">They ask for something that is not offered.</exception>
+    public static IngressTls Of(GatewayTls written, FileSecret<SslStreamCertificateContext>? certificate)
+    {
+        if (written.TlsMaxVersion is "TLSv1_0" or "TLSv1_1")
+        {
+            throw new NotSupportedException($"{written.TlsMaxVersion} is not offered; the oldest version is TLSv1_2.");
+        }
+
+        var versions = (written.TlsMinVersion == "TLSv1_3" ? SslProtocols.None : SslProtocols.Tls12)
+            | (written.TlsMaxVersion == "TLSv1_2" ? SslProtocols.None : SslProtocols.Tls13);
+        var suites = new List<TlsCipherSuite>();
+        foreach (var name in written.CipherSuites)
+        {
+            if (!Enum.TryParse<TlsCipherSuite>(name, out var suite))
+            {
+                throw new NotSupportedException($"There is no cipher suite {name}.");
+            }
+
+            suites.Add(suite);
+        }
+
+        // Those of TLS 1.3 are not the entry's to choose, as in Consul.
+        return new IngressTls(certificate, versions, suites.Count == 0 || OperatingSystem.IsWindows() ? null : new CipherSuitesPolicy(suites.Concat(OfTls13)));
+    }
+
+    /// <param name="own">The gateway's of the mesh.</param>
+    /// <param name="host">Of the host that the client asked for; null where it has none of its own.</param>
+    /// <param name="isHttp">Whether HTTP is spoken.</param>
+    public SslServerAuthenticationOptions Options(SslStreamCertificateContext own, SslStreamCertificateContext? host, bool isHttp) => new()
+    {
+        ServerCertificateContext = host ?? Certificate?.Current ?? own,
+        EnabledSslProtocols = Versions,
+        CipherSuitesPolicy = Ciphers,
+        ApplicationProtocols = isHttp ? Http : null,
+        AllowRenegotiation = false,
+        CertificateRevocationCheckMode = X509RevocationMode.NoCheck,
+    };
+}

@@ -1,0 +1,35 @@
+namespace Konsul.Mesh.Proxy.Core.Listeners;
+
+/// <summary>
+/// Connections that were accepted and have brought no request yet: their handshake is under way, or their first bytes. Who stops waits for them. Their
+/// clients have an open connection, and many requests may wait for it; closed before it said anything, it would fail all of them.
+/// </summary>
+internal sealed class PendingConnections
+{
+    private int _count;
+
+    public int Count => Volatile.Read(ref _count);
+
+    /// <returns>To be disposed when it is known what becomes of the connection; any number of times.</returns>
+    public Entry Add() => new(this);
+
+    internal sealed class Entry : IDisposable
+    {
+        private readonly PendingConnections _all;
+        private int _isOver;
+
+        public Entry(PendingConnections all)
+        {
+            _all = all;
+            Interlocked.Increment(ref all._count);
+        }
+
+        public void Dispose()
+        {
+            if (Volatile.Read(ref _isOver) == 0 && Interlocked.Exchange(ref _isOver, 1) == 0)
+            {
+                Interlocked.Decrement(ref _all._count);
+            }
+        }
+    }
+}

@@ -1,0 +1,71 @@
+namespace Konsul.Mesh.Proxy.Core.LoadBalancing;
+
+/// <summary>
+/// How much of the requests each tier gets, nearest first. What is called from within a zone stays there as long as its instances can bear it, and so
+/// for a region: they bear 1.4 times what one would have if all were fit and had the same (Envoy's overprovisioning factor). With as many callers in each
+/// zone as instances that is until fewer than 72 % of them are fit. What was lost is lost at once, and comes back only after a time without a further loss,
+/// so that a flapping zone does not throw the requests about.
+/// </summary>
+/// <param name="hold">That time, in timestamp units.</param>
+internal sealed class LocalityWeights(long hold)
+{
+    private const double Overprovisioning = 1.4;
+    private int[] _shares = [];
+    private long _heldUntil;
+
+    /// <param name="tiers">How many instances of each tier are fit, and how many there are.</param>
+    /// <param name="callers">Thousandths of all callers that are as near as each tier or nearer, but for the last, which has all; 0 where that is not known.</param>
+    /// <param name="now">A timestamp.</param>
+    /// <returns>Percent, running sums; the last is 100.</returns>
+    public int[] Next(ReadOnlySpan<(int Fit, int Total)> tiers, ReadOnlySpan<int> callers, long now)
+    {
+        var wanted = Wanted(tiers, callers);
+        var isLoss = wanted.AsSpan().SequenceCompareTo(_shares) < 0;
+        if (isLoss)
+        {
+            _heldUntil = now + hold;
+        }
+
+        if (isLoss || now >= _heldUntil || _shares.Length != wanted.Length || IsOnDeadTier(tiers))
+        {
+            _shares = wanted;
+        }
+
+        return _shares;
+    }
+
+    private static int[] Wanted(ReadOnlySpan<(int Fit, int Total)> tiers, ReadOnlySpan<int> callers)
+    {
+        var all = 0;
+        foreach (var (_, total) in tiers)
+        {
+            all += total;
+        }
+
+        var borne = new double[tiers.Length];
+        var (fit, known) = (0, 0);
+        for (var i = 0; i < tiers.Length; i++)
+        {
+            (fit, known) = (fit + tiers[i].Fit, known + tiers[i].Total);
+            var asking = i == tiers.Length - 1 ? 1 : callers[i] > 0 ? callers[i] / 1000.0 : known / (double)all;
+            borne[i] = fit == 0 ? 0 : Math.Max(i == 0 ? 0 : borne[i - 1], Overprovisioning * fit / all / asking);
+        }
+
+        // Where all together bear too little, each gets more than it can.
+        var most = Math.Min(1, borne[^1]);
+        return [.. borne.Select(b => most == 0 ? 100 : (int)Math.Round(100 * Math.Min(1, b / most)))];
+    }
+
+    private bool IsOnDeadTier(ReadOnlySpan<(int Fit, int Total)> tiers)
+    {
+        for (var i = 0; i < tiers.Length; i++)
+        {
+            if (tiers[i].Fit == 0 && _shares[i] > (i == 0 ? 0 : _shares[i - 1]))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+}

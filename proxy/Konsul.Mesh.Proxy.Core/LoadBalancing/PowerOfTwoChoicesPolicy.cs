@@ -1,0 +1,65 @@
+namespace Konsul.Mesh.Proxy.Core.LoadBalancing;
+
+/// <summary>
+/// Power of two choices: two distinct candidates at random, the one of lower latency × (pending + 1) wins (a weight w counts pending as
+/// pending / w), and one that hangs loses. Where as much is pending on both and their latencies are of the same order, the one that had less of
+/// its share wins, so that instances that are alike take turns instead of the luckier one taking all.
+/// </summary>
+internal sealed class PowerOfTwoChoicesPolicy(WeightedRandom draw) : ILoadBalancingPolicy
+{
+    /// <summary>Latencies within this factor say nothing about the next answer.</summary>
+    private const double Alike = 4;
+
+    private const int Tries = 3;
+    private const double MostMissed = 8;
+
+    public int Pick(in Candidates from)
+    {
+        if (from.Count == 1)
+        {
+            return from.Allows(0) ? 0 : -1;
+        }
+
+        for (var i = 0; i < Tries; i++)
+        {
+            var a = draw.Next(from.Random);
+            var b = draw.NextBut(a, from.Random);
+            var (takesA, takesB) = (from.Takes(a), from.Takes(b));
+            if (takesA || takesB)
+            {
+                return takesA && takesB ? Cheaper(from, a, b) : takesA ? a : b;
+            }
+        }
+
+        return -1;
+    }
+
+    private int Cheaper(in Candidates from, int a, int b)
+    {
+        var (first, second) = (from.Loads[a], from.Loads[b]);
+        if (first.Hangs(from.Now) is var hangs && hangs != second.Hangs(from.Now))
+        {
+            return hangs ? b : a;
+        }
+
+        var (loadA, loadB) = (first.Pending * draw.Mean / first.Weight, second.Pending * draw.Mean / second.Weight);
+        var (latencyA, latencyB) = (first.Latency(from.Now), second.Latency(from.Now));
+        var (costA, costB) = (latencyA * (loadA + 1), latencyB * (loadB + 1));
+        var alike = loadA == loadB && latencyA < Alike * latencyB && latencyB < Alike * latencyA;
+        if (!alike && costA != costB)
+        {
+            return costA < costB ? a : b;
+        }
+
+        // A newcomer has had less than the others and shall not win for that; the first of the pair is as good as the second.
+        return from.IsGrowing(a) || from.IsGrowing(b) || HadLess(first, second) ? a : b;
+    }
+
+    /// <summary>Who was away gets back no more than a few of the requests it missed.</summary>
+    private static bool HadLess(EndpointLoad first, EndpointLoad second)
+    {
+        var (behind, ahead) = first.Pass <= second.Pass ? (first, second) : (second, first);
+        behind.Pass = Math.Max(behind.Pass, ahead.Pass - (MostMissed / behind.Weight));
+        return ReferenceEquals(behind, first);
+    }
+}

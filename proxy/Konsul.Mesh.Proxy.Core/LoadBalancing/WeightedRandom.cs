@@ -1,0 +1,66 @@
+using Konsul.Mesh.Model;
+
+namespace Konsul.Mesh.Proxy.Core.LoadBalancing;
+
+/// <summary>Draws endpoints at random, each as often as it weighs.</summary>
+internal sealed class WeightedRandom
+{
+    private readonly int _count;
+
+    /// <summary>Running sums; null when all weigh the same.</summary>
+    private readonly int[]? _sums;
+
+    public WeightedRandom(ReadOnlySpan<int> weights)
+    {
+        _count = weights.Length;
+        Mean = weights.IsEmpty ? 1 : weights[0];
+        if (weights.IsEmpty || weights.IndexOfAnyExcept(weights[0]) < 0)
+        {
+            return;
+        }
+
+        long total = 0;
+        foreach (var weight in weights)
+        {
+            total += weight;
+        }
+
+        Mean = (double)total / weights.Length;
+
+        // Sums must fit a number that chance can draw.
+        var scale = Math.Min(1, (int.MaxValue / 2) / (double)total);
+        _sums = new int[weights.Length];
+        var sum = 0;
+        for (var i = 0; i < weights.Length; i++)
+        {
+            sum += Math.Max(1, (int)(weights[i] * scale));
+            _sums[i] = sum;
+        }
+    }
+
+    public double Mean { get; }
+
+    public int Next(IRandom random)
+    {
+        if (_sums is null)
+        {
+            return random.Next(_count);
+        }
+
+        var at = Array.BinarySearch(_sums, random.Next(_sums[^1]) + 1);
+        return at >= 0 ? at : ~at;
+    }
+
+    /// <summary>One that is not <paramref name="other"/>, of at least two.</summary>
+    public int NextBut(int other, IRandom random)
+    {
+        if (_sums is null)
+        {
+            var drawn = random.Next(_count - 1);
+            return drawn >= other ? drawn + 1 : drawn;
+        }
+
+        var at = Next(random);
+        return at == other ? (at + 1 + random.Next(_count - 1)) % _count : at;
+    }
+}

@@ -1,0 +1,66 @@
+using System.Collections.Immutable;
+using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Proxy.Core.Routing;
+
+namespace Konsul.Mesh.Proxy.Core.Management;
+
+/// <summary>From the clusters of one snapshot to those of the next: what did not change is not touched, and costs a reference comparison.</summary>
+internal sealed class ClusterCompiler(Func<Cluster, string, RoutedCluster> create)
+{
+    public ImmutableDictionary<string, RoutedCluster> Next(EngineModel old, ProxySnapshot next)
+    {
+        if (ReferenceEquals(old.Snapshot.Clusters, next.Clusters))
+        {
+            return old.Clusters;
+        }
+
+        var clusters = old.Clusters.ToBuilder();
+        foreach (var (name, config) in next.Clusters)
+        {
+            if (!clusters.ContainsKey(name))
+            {
+                clusters[name] = create(config, next.Service);
+            }
+        }
+
+        clusters.RemoveRange(old.Clusters.Keys.Where(name => !next.Clusters.ContainsKey(name)));
+        return clusters.ToImmutable();
+    }
+
+    /// <summary>Brings the live objects up to date, once the snapshot is accepted.</summary>
+    public static void Update(ImmutableDictionary<string, RoutedCluster> clusters, EngineModel old, ProxySnapshot next)
+    {
+        if (ReferenceEquals(old.Snapshot.Clusters, next.Clusters) && ReferenceEquals(old.Snapshot.Endpoints, next.Endpoints))
+        {
+            return;
+        }
+
+        var own = (next.Inbound?.Place ?? next.Gateway?.Place) ?? Place.Unknown;
+        foreach (var (name, state) in clusters)
+        {
+            var config = next.Clusters[name];
+            var endpoints = next.Endpoints.GetValueOrDefault(name);
+            state.Failover = config.Failover.IsEmpty
+                ? []
+                : [.. config.Failover.Where(other => other != name).Select(other => clusters.GetValueOrDefault(other)).OfType<RoutedCluster>()];
+            state.Update(config, endpoints.IsDefault ? [] : endpoints, own);
+        }
+    }
+
+    /// <summary>Lets go of what the new snapshot does not have, once nothing leads there.</summary>
+    public static void Retire(ImmutableDictionary<string, RoutedCluster> clusters, EngineModel old)
+    {
+        if (ReferenceEquals(clusters, old.Clusters))
+        {
+            return;
+        }
+
+        foreach (var (name, state) in old.Clusters)
+        {
+            if (!clusters.ContainsKey(name))
+            {
+                state.Retire();
+            }
+        }
+    }
+}

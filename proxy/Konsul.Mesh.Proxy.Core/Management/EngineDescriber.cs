@@ -1,0 +1,72 @@
+using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.Identity;
+using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Proxy.Core.Clusters;
+using Konsul.Mesh.Proxy.Core.Listeners;
+using Konsul.Mesh.Proxy.Core.LoadBalancing;
+
+namespace Konsul.Mesh.Proxy.Core.Management;
+
+/// <summary>From live objects to plain values.</summary>
+internal static class EngineDescriber
+{
+    public static EngineDescription Describe(
+        EngineModel model, WorkloadIdentity? identity, int inboundConnections, bool draining, TimeProvider time)
+    {
+        return new EngineDescription(
+            model.Snapshot.Version,
+            model.Snapshot.Service,
+            draining,
+            identity?.Id.ToString() ?? "",
+            identity?.NotAfter,
+            inboundConnections,
+            Listeners(model),
+            [.. model.Clusters.Values.Select(c => Describe(c, time)).OrderBy(c => c.Name, StringComparer.Ordinal)]);
+    }
+
+    public static IReadOnlyList<ListenerDescription> Listeners(EngineModel model) =>
+        [.. model.Listeners.Values.Select(Describe).OrderBy(l => l.Name, StringComparer.Ordinal)];
+
+    private static ListenerDescription Describe(ListenerState listener)
+    {
+        var model = listener.Model;
+        return new ListenerDescription(
+            model.Name, listener.Address.ToString(), listener.Address.Port, Text(model.Protocol), model.Cluster?.Model.Config.Name ?? "",
+            listener.OpenConnections, listener.Accepted, listener.Refused);
+    }
+
+    private static ClusterDescription Describe(ClusterState cluster, TimeProvider time)
+    {
+        var model = cluster.Model;
+        var config = model.Config;
+        return new ClusterDescription(
+            config.Name, config.Service, config.Datacenter, Text(config.Protocol), config.Sni, config.Identity.ToString(),
+            [.. model.Endpoints.Select(e => Describe(e, time))])
+        {
+            Balancing = BalancingNames.Of(config.Balancing.Algorithm),
+            Panic = model.Panic,
+            Requests = cluster.Circuit.Requests,
+            Waiting = cluster.Circuit.Waiting,
+            Connections = cluster.Circuit.Connections,
+        };
+    }
+
+    private static EndpointDescription Describe(EndpointState state, TimeProvider time) => new(
+        state.Endpoint.Id, state.Endpoint.Address, state.Endpoint.Port, state.Load.Weight,
+        state.Load.Estimate(time.GetTimestamp()) * 1000 / time.TimestampFrequency, state.Load.Pending, state.Load.ConnectFailures)
+    {
+        Health = Text(state.Load.Exclusion),
+        Region = state.Endpoint.Region,
+        Zone = state.Endpoint.Zone,
+    };
+
+    private static string Text(ExclusionReason absence) => absence switch
+    {
+        ExclusionReason.None => "ok",
+        ExclusionReason.OnProbation => "on probation",
+        _ when absence.HasFlag(ExclusionReason.Unhealthy) => "unhealthy",
+        _ => "ejected",
+    };
+
+    private static string Text(ServiceProtocol protocol) => protocol.ToString().ToLowerInvariant();
+}

@@ -1,0 +1,105 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using System.Net.Security;
+using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.Intentions;
+using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Proxy.Core.Configuration;
+using Konsul.Mesh.Proxy.Core.HttpRules;
+using Konsul.Mesh.Proxy.Core.Identity;
+using Konsul.Mesh.Proxy.Core.Listeners;
+using Konsul.Mesh.Proxy.Core.Listeners.Ingress;
+using Konsul.Mesh.Proxy.Core.Routing;
+
+namespace Konsul.Mesh.Proxy.Core.Management;
+
+/// <summary>The ports of a gateway's snapshot → what its listeners do.</summary>
+internal sealed class GatewayCompiler(ProxyEngineOptions options, FileSecrets files)
+{
+    public static string NameOf(IngressPort port) => string.Create(CultureInfo.InvariantCulture, $"ingress:{port.Port}");
+
+    /// <returns>A model for each port, or why there is none.</returns>
+    public (IReadOnlyList<(int Port, ListenerModel Model)>? Models, string? Refusal) Compile(
+        ProxySnapshot snapshot, ImmutableDictionary<string, RoutedCluster> clusters)
+    {
+        var models = new List<(int, ListenerModel)>();
+        if (snapshot.Gateway is { Port: > 0 } own)
+        {
+            if (own.Outside.FirstOrDefault(c => !clusters.ContainsKey(c)) is { } missing)
+            {
+                return (null, $"The gateway leads to cluster {missing}, which the snapshot does not have.");
+            }
+
+            models.Add((own.Port, new ListenerModel("inbound", snapshot.Service, ServiceProtocol.Auto, null, null)
+            {
+                Normalizer = PathNormalizer.Of(own.Normalization),
+                SniRoutes = new SniRouteTable(own.Outside.Select(c => (snapshot.Clusters[c].Sni, clusters[c]))),
+                IsSniPassthrough = own.PassesOn,
+            }));
+        }
+
+        foreach (var port in snapshot.Gateway?.Ingress ?? [])
+        {
+            if (port.Hosts.FirstOrDefault(h => !clusters.ContainsKey(h.Cluster)) is { } lost)
+            {
+                return (null, $"Port {port.Port} leads to cluster {lost.Cluster}, which the snapshot does not have.");
+            }
+
+            try
+            {
+                var isTcp = port.Protocol == ServiceProtocol.Tcp;
+                models.Add((port.Port, new ListenerModel(NameOf(port), snapshot.Service, port.Protocol, null, isTcp ? clusters[port.Hosts[0].Cluster] : null)
+                {
+                    Normalizer = PathNormalizer.Of(snapshot.Gateway!.Normalization),
+                    Ingress = Compile(port, clusters),
+                }));
+            }
+            catch (NotSupportedException e)
+            {
+                return (null, $"Port {port.Port}: {e.Message}");
+            }
+        }
+
+        return (models, null);
+    }
+
+    /// <exception cref="NotSupportedException">Its TLS settings cannot be had.</exception>
+    private IngressModel Compile(IngressPort port, ImmutableDictionary<string, RoutedCluster> clusters)
+    {
+        var (byHost, byCluster) = (new Dictionary<string, IngressService>(StringComparer.Ordinal), new Dictionary<string, IngressService>(StringComparer.Ordinal));
+        foreach (var host in port.Hosts)
+        {
+            // One object for all hosts of a service: that is how a request for another one is told apart.
+            if (!byCluster.TryGetValue(host.Cluster, out var service))
+            {
+                service = new IngressService(
+                    clusters[host.Cluster], HeaderStep.Of(host.RequestHeaders), HeaderStep.Of(host.ResponseHeaders),
+                    port.Tls is null ? null : Certificate(host.CertFile, host.KeyFile))
+                {
+                    Permissions = host.Permission is { } permission ? RequestPermissions.Of(permission) : null,
+                };
+                byCluster.Add(host.Cluster, service);
+            }
+
+            byHost[host.Host] = service;
+        }
+
+        var (path, key) = port.Tls is { CertFile.Length: > 0 } own ? (own.CertFile, own.KeyFile) : (options.CertificateFile, options.KeyFile);
+        return new IngressModel(new HostTable<IngressService>(byHost), port.Tls is null ? null : IngressTls.Of(port.Tls, Certificate(path, key)))
+        {
+            Certificates = [.. byHost.Where(h => h.Value.Certificate is not null).Select(h => (h.Key, h.Value.Certificate!))],
+        };
+    }
+
+    private FileSecret<SslStreamCertificateContext>? Certificate(string path, string key)
+    {
+        try
+        {
+            return path.Length == 0 ? null : files.Certificate(path, key);
+        }
+        catch (Exception e) when (FileSecrets.IsUnusable(e))
+        {
+            throw new NotSupportedException($"The certificate {path} with the key {key} cannot be used: {e.Message}", e);
+        }
+    }
+}

@@ -1,0 +1,103 @@
+using System.Collections.Immutable;
+using System.Net;
+using System.Net.Sockets;
+using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Proxy.Core.HttpRules;
+using Konsul.Mesh.Proxy.Core.Listeners;
+using Konsul.Mesh.Proxy.Core.Listeners.Capture;
+using Konsul.Mesh.Proxy.Core.Routing;
+
+namespace Konsul.Mesh.Proxy.Core.Management;
+
+/// <summary>The listeners that a snapshot asks for, checked. Pure.</summary>
+internal sealed record ListenerPlan(IReadOnlyList<(string Key, IPEndPoint Address, ListenerModel Model)> Wanted)
+{
+    /// <summary>Who asks for a free port is found again by its name, everybody else by the address.</summary>
+    public static string KeyOf(string name, IPEndPoint address) => address.Port == 0 ? name : address.ToString();
+
+    /// <param name="snapshot">What is wanted.</param>
+    /// <param name="clusters">Its clusters.</param>
+    /// <param name="gateway">What the ports of its gateway do.</param>
+    /// <returns>The plan, or the reason why there is none.</returns>
+    public static (ListenerPlan? Plan, string? Refusal) Of(
+        ProxySnapshot snapshot, ImmutableDictionary<string, RoutedCluster> clusters, IReadOnlyList<(int Port, ListenerModel Model)> gateway)
+    {
+        var wanted = new List<(string, IPEndPoint, ListenerModel)>();
+        var addresses = new Dictionary<IPEndPoint, string>();
+        if (snapshot.Inbound is { } inbound)
+        {
+            var model = new ListenerModel("inbound", snapshot.Service, inbound.Protocol, inbound, null) { Normalizer = PathNormalizer.Of(inbound.Normalization) };
+            if (Add(model.Name, inbound.Address, inbound.Port, model) is { } refusal)
+            {
+                return (null, refusal);
+            }
+
+            foreach (var paths in inbound.Exposed.GroupBy(p => p.ListenerPort))
+            {
+                var exposed = new ListenerModel($"exposed:{paths.Key}", snapshot.Service, ServiceProtocol.Http, null, null)
+                {
+                    Normalizer = model.Normalizer,
+                    Exposed = [.. paths.Select(p => (p.Path, inbound with { LocalPort = p.LocalPathPort, Protocol = p.Protocol == "http2" ? ServiceProtocol.Http2 : ServiceProtocol.Http }))],
+                };
+                if (Add(exposed.Name, inbound.Address, paths.Key, exposed) is { } taken)
+                {
+                    return (null, taken);
+                }
+            }
+        }
+
+        var capture = CaptureModel.Of(snapshot, clusters);
+        foreach (var outbound in snapshot.Outbound)
+        {
+            RoutedCluster? cluster = null;
+            if (outbound.Cluster.Length > 0 && !clusters.TryGetValue(outbound.Cluster, out cluster))
+            {
+                return (null, $"Listener {outbound.Name} leads to cluster {outbound.Cluster}, which the snapshot does not have.");
+            }
+
+            var model = new ListenerModel(outbound.Name, snapshot.Service, outbound.Protocol, null, cluster)
+            {
+                Normalizer = PathNormalizer.Of(outbound.Normalization),
+                Capture = cluster is null ? capture : null,
+            };
+            if (cluster is null && !model.IsHttp)
+            {
+                return (null, $"Listener {outbound.Name} has no cluster, so it routes by host and must be http.");
+            }
+
+            if (Add(outbound.Name, outbound.Address, outbound.Port, model) is { } refusal)
+            {
+                return (null, refusal);
+            }
+        }
+
+        foreach (var (port, model) in gateway)
+        {
+            if (Add(model.Name, snapshot.Gateway!.Address, port, model) is { } refusal)
+            {
+                return (null, refusal);
+            }
+        }
+
+        return (new ListenerPlan(wanted), null);
+
+        string? Add(string name, string address, int port, ListenerModel model)
+        {
+            address = address == "localhost" ? "127.0.0.1" : address == "::" && !Socket.OSSupportsIPv6 ? "0.0.0.0" : address;
+            if (!IPAddress.TryParse(address, out var ip) || port is < 0 or > IPEndPoint.MaxPort)
+            {
+                return $"Listener {name}: {address}:{port} is not an address to listen on.";
+            }
+
+            var endPoint = new IPEndPoint(ip, port);
+            if (port != 0 && !addresses.TryAdd(endPoint, name))
+            {
+                return $"Listeners {addresses[endPoint]} and {name} want the same address {endPoint}.";
+            }
+
+            wanted.Add((KeyOf(name, endPoint), endPoint, model));
+            return null;
+        }
+    }
+}

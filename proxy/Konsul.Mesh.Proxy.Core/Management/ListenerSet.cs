@@ -1,0 +1,151 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using System.Net;
+using System.Net.Sockets;
+using Konsul.Mesh.Proxy.Core.Listeners;
+using Microsoft.Extensions.Logging;
+
+namespace Konsul.Mesh.Proxy.Core.Management;
+
+/// <summary>Binds what a plan wants beyond what is bound, all or nothing.</summary>
+internal sealed class ListenerSet(Func<Socket, ListenerModel, ListenerState> create, int backlog, ILogger log)
+{
+    private const string InboundPrefix = "inbound:";
+
+    /// <summary>Bound before a snapshot named them, here or by the process before this one. By name, see <see cref="NameOf"/>.</summary>
+    private readonly Dictionary<string, ListenerState> _waiting = new(StringComparer.Ordinal);
+
+    /// <summary>While another process is about to take them over: what is new is for it to bind.</summary>
+    private bool _isOffered;
+
+    /// <summary>How many of the inherited or reserved ones no snapshot has named yet.</summary>
+    public int Waiting => _waiting.Count;
+
+    /// <summary>Where the process before this one took mTLS; null without one.</summary>
+    public IPEndPoint? InheritedInbound => _waiting.FirstOrDefault(w => w.Key.StartsWith(InboundPrefix, StringComparison.Ordinal)).Value?.Address;
+
+    public IPEndPoint Reserve(IPEndPoint wish)
+    {
+        if (InheritedInbound is { } inherited && (wish.Port == 0 || wish.Port == inherited.Port))
+        {
+            return inherited;
+        }
+
+        var listener = Listen(wish, ListenerModel.Removed);
+        _waiting[InboundName(listener.Address.Port)] = listener;
+        return listener.Address;
+    }
+
+    public bool Has(string name) => _waiting.ContainsKey(name);
+
+    public void Inherit(string name, Socket listening) => _waiting[name] = create(listening, ListenerModel.Removed);
+
+    /// <param name="plan">What is wanted.</param>
+    /// <param name="bound">What runs now, by key.</param>
+    /// <param name="models">The new model of each listener; not put in force here.</param>
+    /// <returns>The next set, or the reason; in that case nothing has changed.</returns>
+    public (ImmutableDictionary<string, ListenerState>? Next, string? Refusal) Bind(
+        ListenerPlan plan, ImmutableDictionary<string, ListenerState> bound, out List<(ListenerState Listener, ListenerModel Model)> models)
+    {
+        models = [];
+        var next = ImmutableDictionary.CreateBuilder<string, ListenerState>();
+        var fresh = new List<ListenerState>();
+        var adopted = new List<string>();
+        foreach (var (key, address, model) in plan.Wanted)
+        {
+            if (!bound.TryGetValue(key, out var listener))
+            {
+                var name = model.AcceptsPeers ? InboundName(address.Port) : key;
+                if (_waiting.TryGetValue(name, out listener))
+                {
+                    adopted.Add(name);
+                }
+                else if (_isOffered)
+                {
+                    continue;
+                }
+                else
+                {
+                    try
+                    {
+                        listener = Listen(address, model);
+                        fresh.Add(listener);
+                    }
+                    catch (SocketException e) when (!model.Exposed.IsEmpty)
+                    {
+                        // Another instance on this machine may have it. Probes fail then, and nothing else.
+                        log.LogWarning("Port {Port} for paths that are open to everybody cannot be bound: {Reason}", address.Port, e.Message);
+                        continue;
+                    }
+                    catch (SocketException e)
+                    {
+                        fresh.ForEach(f => f.Stop());
+                        return (null, $"Listener {model.Name} cannot be bound to {address}: {e.Message}.");
+                    }
+                }
+            }
+
+            next[key] = listener;
+            models.Add((listener, model));
+        }
+
+        adopted.ForEach(name => _waiting.Remove(name));
+        return (next.ToImmutable(), null);
+    }
+
+    /// <summary>All sockets by name, for a process that takes them over. Until <see cref="Keep"/> nothing new is bound here.</summary>
+    public IReadOnlyDictionary<string, Socket> Offer(ImmutableDictionary<string, ListenerState> bound)
+    {
+        _isOffered = true;
+        return bound.Select(b => (Name: NameOf(b.Key, b.Value), Listener: b.Value)).Concat(_waiting.Select(w => (w.Key, w.Value)))
+            .ToDictionary(l => l.Item1, l => l.Item2.Share(), StringComparer.Ordinal);
+    }
+
+    /// <summary>Nobody took them over.</summary>
+    public void Keep(ImmutableDictionary<string, ListenerState> bound)
+    {
+        _isOffered = false;
+        foreach (var listener in bound.Values.Concat(_waiting.Values))
+        {
+            listener.Unshare();
+        }
+    }
+
+    /// <summary>Closes what waits for a snapshot that names it.</summary>
+    public void Stop()
+    {
+        foreach (var listener in _waiting.Values)
+        {
+            listener.Stop();
+        }
+
+        _waiting.Clear();
+    }
+
+    /// <summary>The same in the next process: the inbound listener by its port, since registrations know that, the others by their key.</summary>
+    private static string NameOf(string key, ListenerState listener) => listener.Model.AcceptsPeers ? InboundName(listener.Address.Port) : key;
+
+    private static string InboundName(int port) => string.Create(CultureInfo.InvariantCulture, $"{InboundPrefix}{port}");
+
+    /// <exception cref="SocketException">The address is in use or not local.</exception>
+    private ListenerState Listen(IPEndPoint address, ListenerModel model)
+    {
+        var socket = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
+        try
+        {
+            if (address.Address.Equals(IPAddress.IPv6Any))
+            {
+                socket.DualMode = true;
+            }
+
+            socket.Bind(address);
+            socket.Listen(backlog);
+            return create(socket, model);
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
+        }
+    }
+}

@@ -1,0 +1,99 @@
+using Konsul.Mesh.Proxy.Core.AccessLogs;
+using Konsul.Mesh.Proxy.Core.Configuration;
+using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
+using Konsul.Mesh.Proxy.Core.Gateways.Ingress;
+using Konsul.Mesh.Proxy.Core.HttpRules;
+using Konsul.Mesh.Proxy.Core.Inbound;
+using Konsul.Mesh.Proxy.Core.Outbound;
+using Konsul.Mesh.Proxy.Core.Requests;
+using Konsul.Mesh.Telemetry.Families;
+using Microsoft.AspNetCore.Hosting.Server;
+using Microsoft.AspNetCore.Hosting.Server.Abstractions;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+
+namespace Konsul.Mesh.Proxy.Core.Management;
+
+/// <summary>
+/// Kestrel's application: validates each request, passes it to the forwarder for its listener and records the result. There is no
+/// middleware and no per-request service scope.
+/// </summary>
+internal sealed class RequestDispatcher(
+    Func<IFeatureCollection, RequestContext> createContext,
+    InboundForwarder inbound, OutboundForwarder outbound, IngressForwarder ingress, ExposedPathForwarder exposed,
+    RequestReporter reporter, int trustedHops, TimeProvider time) : IHttpApplication<RequestContext>
+{
+    public RequestContext CreateContext(IFeatureCollection contextFeatures)
+    {
+        RequestContext? context;
+        if (contextFeatures is IHostContextContainer<RequestContext> container)
+        {
+            context = container.HostContext ??= createContext(contextFeatures);
+        }
+        else
+        {
+            context = createContext(contextFeatures);
+        }
+
+        context.Enter(contextFeatures);
+        return context;
+    }
+
+    public Task ProcessRequestAsync(RequestContext context)
+    {
+        if (HttpMethods.IsConnect(context.Http.Request.Method) && !Upgrade.IsWebSocketOverHttp2(context.Http))
+        {
+            return LocalReply.WriteAsync(
+                context, StatusCodes.Status405MethodNotAllowed, ResponseFlag.DPE, "CONNECT is carried for a service of protocol tcp, and here for WebSocket over HTTP/2 only");
+        }
+
+        if (context.Target.Error is { } refusal)
+        {
+            return LocalReply.WriteAsync(context, StatusCodes.Status400BadRequest, ResponseFlag.DPE, refusal);
+        }
+
+        if (context.Target.IsRedirect)
+        {
+            context.Http.Response.Headers.Location = context.Target.Text;
+            context.Http.Response.StatusCode = StatusCodes.Status307TemporaryRedirect;
+            return Task.CompletedTask;
+        }
+
+        if (context.FastPath is { Rejection: { } reject } before)
+        {
+            context.Cluster = before.Plan?.Cluster;
+            return reject(context);
+        }
+
+        if (trustedHops > 0 && context.Connection.Peer is null)
+        {
+            ForwardedHeaders.UseTrustedAddress(context.Http, trustedHops);
+        }
+
+        return context.Connection.Peer is not null
+            ? inbound.ForwardAsync(context)
+            : context.Connection.Listener.Model.Ingress is { } model ? ingress.ForwardAsync(context, model)
+            : !context.Connection.Listener.Model.Exposed.IsEmpty ? exposed.ForwardAsync(context)
+            : outbound.ForwardAsync(context);
+    }
+
+    public void DisposeContext(RequestContext context, Exception? exception)
+    {
+        Record(context, exception);
+        context.Leave();
+    }
+
+    private void Record(RequestContext context, Exception? exception)
+    {
+        var http = context.Http;
+        var flag = exception is not null && context.Flag == ResponseFlag.None ? ResponseFlag.DC : context.Flag;
+        reporter.Record(new CompletedRequest(context, context.Lane, time.GetElapsedTime(context.Started), http.Response.StatusCode, flag)
+        {
+            BytesReceived = http.Request.ContentLength ?? 0,
+            BytesSent = http.Response.ContentLength ?? 0,
+            GrpcStatus = HeaderRules.IsGrpc(http.Request) ? LocalReply.GrpcStatus(http) : null,
+            Cluster = context.Cluster,
+            Endpoint = context.Cluster is null || context.Lane == Lane.Reject ? null : context.Attempts.Endpoint,
+        });
+    }
+}

@@ -1,0 +1,91 @@
+using System.Collections.Immutable;
+using Konsul.Mesh.Model.Chains;
+using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Proxy.Core.Routing;
+
+namespace Konsul.Mesh.Proxy.Core.Management;
+
+/// <summary>The route tables of a snapshot → models, with the clusters that they name found. Tables that did not change are kept, and so is how far
+/// their splits are.</summary>
+internal static class RouteTableCompiler
+{
+    /// <param name="old">The snapshot in force.</param>
+    /// <param name="next">The new one.</param>
+    /// <param name="clusters">Its clusters.</param>
+    /// <param name="models">By cluster; null when nothing changed.</param>
+    /// <returns>Null, or why the snapshot makes no sense; nothing is in force yet in either case.</returns>
+    public static string? Compile(
+        ProxySnapshot old, ProxySnapshot next, ImmutableDictionary<string, RoutedCluster> clusters, out Dictionary<string, RouteTableModel>? models)
+    {
+        models = null;
+        if (ReferenceEquals(old.RouteTables, next.RouteTables) && ReferenceEquals(old.Clusters, next.Clusters))
+        {
+            return null;
+        }
+
+        var compiled = new Dictionary<string, RouteTableModel>(next.RouteTables.Count, StringComparer.Ordinal);
+        foreach (var (name, table) in next.RouteTables)
+        {
+            if (table.Clusters.FirstOrDefault(c => !clusters.ContainsKey(c)) is { } missing)
+            {
+                return $"The route table of {name} leads to cluster {missing}, which the snapshot does not have.";
+            }
+
+            var isSame = ReferenceEquals(old.RouteTables.GetValueOrDefault(name), table);
+            compiled[name] = isSame && clusters[name].Routes is { } known ? known : Compile(table, clusters);
+        }
+
+        models = compiled;
+        return null;
+    }
+
+    public static void Publish(Dictionary<string, RouteTableModel>? models, ImmutableDictionary<string, RoutedCluster> clusters)
+    {
+        if (models is null)
+        {
+            return;
+        }
+
+        foreach (var (name, cluster) in clusters)
+        {
+            cluster.Routes = models.GetValueOrDefault(name);
+        }
+    }
+
+    private static RouteTableModel Compile(RouteTable table, ImmutableDictionary<string, RoutedCluster> clusters) =>
+        new([.. table.Rules.Select(rule => new RuleModel(new RouteMatcher(rule.Match), Shares(table, rule, clusters)))]);
+
+    private static (int, RequestPlan)[] Shares(RouteTable table, RouteRule rule, ImmutableDictionary<string, RoutedCluster> clusters)
+    {
+        var fault = rule.Fault is null ? null : new FaultStep(rule.Fault);
+        if (rule.Shares.IsEmpty)
+        {
+            // Answered here: told as one of the destination's own.
+            var response = new RouteSteps { Fault = fault, Response = new DirectResponse(rule) };
+            return [(RouteShare.Whole, new RequestPlan(clusters[table.Cluster], RoutePolicy.Default, response))];
+        }
+
+        var shares = new (int, RequestPlan)[rule.Shares.Length];
+        var mirror = rule.Mirror is { } copy ? new MirrorStep(clusters[copy.Cluster], copy) : null;
+        var upTo = 0;
+        for (var i = 0; i < shares.Length; i++)
+        {
+            var share = rule.Shares[i];
+            upTo = i == shares.Length - 1 ? RouteShare.Whole : upTo + share.Parts;
+            var steps = new RouteSteps
+            {
+                Fault = fault,
+                Rewrite = rule.PrefixRewrite.Length > 0 ? new RewriteStep(rule.Match, rule.PrefixRewrite) : null,
+                RequestHeaders = HeaderStep.Of(share.RequestHeaders),
+                ResponseHeaders = HeaderStep.Of(share.ResponseHeaders),
+                Mirror = mirror,
+            };
+            shares[i] = (upTo, new RequestPlan(clusters[share.Cluster], Policy(rule, share), steps == RouteSteps.None ? null : steps));
+        }
+
+        return shares;
+    }
+
+    private static RoutePolicy Policy(RouteRule rule, RouteShare share) =>
+        new() { RequestTimeout = share.RequestTimeout, IdleTimeout = rule.IdleTimeout, Retry = rule.Retry };
+}

@@ -1,0 +1,27 @@
+using System.Net.Sockets;
+using System.Runtime.CompilerServices;
+using Konsul.Mesh.Transport.Sockets;
+
+namespace Konsul.Mesh.Proxy.Core.Networking;
+
+/// <summary>For connections whose users neither block nor take long.</summary>
+internal static class LoopAffinity
+{
+    /// <summary>Where there are event loops, what the connection brings is handled upon its loop from here on.</summary>
+    public static NetworkStream Stay(NetworkStream connection)
+    {
+        if (connection is LoopStream loop)
+        {
+            loop.StaysOnLoop = true;
+        }
+
+        return connection;
+    }
+
+    /// <summary>For one that cannot move when the load grows: it leaves the loop that accepted it for the next in turn, and who waits for the thread pool.</summary>
+    public static ConfiguredTaskAwaitable Spread(NetworkStream connection)
+    {
+        (connection as LoopStream)?.Spread();
+        return Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+    }
+}

@@ -1,0 +1,33 @@
+using System.Buffers.Binary;
+using System.Net;
+using System.Net.Sockets;
+
+namespace Konsul.Mesh.Proxy.Core.Networking;
+
+/// <summary>Where a redirected connection was meant to go, as netfilter remembers it (SO_ORIGINAL_DST, IP6T_SO_ORIGINAL_DST).</summary>
+internal static class OriginalDestination
+{
+    private const int LevelIp = 0;
+    private const int LevelIpv6 = 41;
+    private const int Option = 80;
+
+    /// <returns>Null for a connection that was meant for this proxy.</returns>
+    public static IPEndPoint? Of(Socket accepted)
+    {
+        var isIpv6 = accepted.LocalEndPoint is IPEndPoint { Address: { AddressFamily: AddressFamily.InterNetworkV6, IsIPv4MappedToIPv6: false } };
+        Span<byte> address = stackalloc byte[28];
+        try
+        {
+            accepted.GetRawSocketOption(isIpv6 ? LevelIpv6 : LevelIp, Option, address);
+        }
+        catch (SocketException)
+        {
+            // Nothing on this machine tracks connections.
+            return null;
+        }
+
+        // struct sockaddr_in has the address behind the port, sockaddr_in6 behind the flow as well.
+        var found = new IPEndPoint(new IPAddress(isIpv6 ? address[8..24] : address[4..8]), BinaryPrimitives.ReadUInt16BigEndian(address[2..]));
+        return found.Equals(accepted.LocalEndPoint) ? null : found;
+    }
+}

@@ -1,0 +1,137 @@
+using Konsul.Mesh.Proxy.Core.Clusters;
+using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
+using Konsul.Mesh.Proxy.Core.Identity;
+using Konsul.Mesh.Proxy.Core.Routing;
+
+namespace Konsul.Mesh.Proxy.Core.Outbound;
+
+/// <summary>
+/// The first attempt of a request that does no harm when it is made twice: has its instance not answered for a while, another one is asked as well. Who
+/// answers first is heard and the other request ended; a failure is heard only when nothing better comes.
+/// </summary>
+internal sealed class HedgingHandler : HttpMessageHandler
+{
+    private readonly TimeProvider _time;
+    private readonly RequestAttempts _attempts;
+    private readonly PeerLink _link;
+    private readonly PeerCredentials _credentials;
+    private readonly TimeSpan _delay;
+    private EndpointState? _other;
+    private PeerLink? _otherLink;
+
+    private HedgingHandler(RequestAttempts attempts, PeerLink link, PeerCredentials credentials, TimeSpan delay, TimeProvider time)
+    {
+        (_attempts, _link, _credentials, _delay, _time) = (attempts, link, credentials, delay, time);
+        Invoker = new HttpMessageInvoker(this, disposeHandler: false);
+    }
+
+    public HttpMessageInvoker Invoker { get; }
+
+    /// <returns>Null when the attempt on <paramref name="link"/> is not to be hedged.</returns>
+    public static HedgingHandler? Of(RequestContext context, RoutePolicy policy, PeerLink link, PeerCredentials credentials, TimeProvider time)
+    {
+        var (attempts, delay) = (context.Attempts, policy.Retry.HedgeDelay);
+        if (delay == TimeSpan.Zero && attempts.IsProbe)
+        {
+            // Nobody shall wait for an instance that most likely hangs.
+            delay = attempts.Endpoint.Load.ResponseDeadline;
+        }
+
+        return delay > TimeSpan.Zero && attempts.MayHedge ? new HedgingHandler(attempts, link, credentials, delay, time) : null;
+    }
+
+    protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+    {
+        using var endFirst = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        var first = _link.Streams.SendAsync(request, endFirst.Token);
+        if (await IsOverInTimeAsync(first, cancellationToken).ConfigureAwait(false) || _attempts.TryHedge() is not { } other)
+        {
+            return await first.ConfigureAwait(false);
+        }
+
+        var (link, started) = (other.AcquireLink(_credentials), _time.GetTimestamp());
+        (_other, _otherLink) = (other, link);
+        other.BeginRequest(started);
+        var dials = link.Dials;
+        using var endSecond = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        using var copy = Copy(request);
+        var second = link.Streams.SendAsync(copy, endSecond.Token);
+        var heard = await BetterAsync(first, second).ConfigureAwait(false);
+        if (heard == second)
+        {
+            _attempts.UseHedge(other, link, dials, started);
+            await endFirst.CancelAsync().ConfigureAwait(false);
+            _ = ForgetAsync(first);
+        }
+        else
+        {
+            await endSecond.CancelAsync().ConfigureAwait(false);
+            _ = ForgetAsync(second);
+            LetGo();
+        }
+
+        return await heard.ConfigureAwait(false);
+    }
+
+    protected override void Dispose(bool disposing)
+    {
+        LetGo();
+        base.Dispose(disposing);
+    }
+
+    private static async Task<Task<HttpResponseMessage>> BetterAsync(Task<HttpResponseMessage> first, Task<HttpResponseMessage> second)
+    {
+        var sooner = await Task.WhenAny(first, second).ConfigureAwait(false);
+        if (await IsGoodAsync(sooner).ConfigureAwait(false))
+        {
+            return sooner;
+        }
+
+        var later = sooner == first ? second : first;
+        await ((Task)later).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return await IsGoodAsync(later).ConfigureAwait(false) ? later : sooner;
+    }
+
+    /// <param name="response">Over.</param>
+    private static async ValueTask<bool> IsGoodAsync(Task<HttpResponseMessage> response) =>
+        response.IsCompletedSuccessfully && (int)(await response.ConfigureAwait(false)).StatusCode < 500;
+
+    /// <summary>An answer that came all the same is not left open.</summary>
+    private static async Task ForgetAsync(Task<HttpResponseMessage> unheard)
+    {
+        await ((Task)unheard).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (unheard.IsCompletedSuccessfully)
+        {
+            (await unheard.ConfigureAwait(false)).Dispose();
+        }
+    }
+
+    private static HttpRequestMessage Copy(HttpRequestMessage request)
+    {
+        var copy = new HttpRequestMessage(request.Method, request.RequestUri) { Version = request.Version, VersionPolicy = request.VersionPolicy };
+        foreach (var (name, values) in request.Headers.NonValidated)
+        {
+            copy.Headers.TryAddWithoutValidation(name, values);
+        }
+
+        return copy;
+    }
+
+    private async Task<bool> IsOverInTimeAsync(Task first, CancellationToken cancellation)
+    {
+        using var over = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        await Task.WhenAny(first, Task.Delay(_delay, _time, over.Token)).ConfigureAwait(false);
+        await over.CancelAsync().ConfigureAwait(false);
+        return first.IsCompleted;
+    }
+
+    private void LetGo()
+    {
+        if (_other is { } other)
+        {
+            _other = null;
+            other.EndRequest();
+            _otherLink!.Release();
+        }
+    }
+}

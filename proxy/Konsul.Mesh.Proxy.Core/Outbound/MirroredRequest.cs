@@ -1,0 +1,46 @@
+using System.Net;
+using Konsul.Mesh.Proxy.Core.Clusters;
+using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
+using Konsul.Mesh.Proxy.Core.Routing;
+using Microsoft.AspNetCore.Http;
+using Yarp.ReverseProxy.Forwarder;
+
+namespace Konsul.Mesh.Proxy.Core.Outbound;
+
+/// <summary>A request that is being copied. Holds one of the places that its rule has until it is sent or disposed.</summary>
+/// <param name="mirrors">Sends it.</param>
+/// <param name="mirror">Where the copy goes, and whose place it holds.</param>
+/// <param name="body">Null for a request without one.</param>
+internal sealed class MirroredRequest(RequestMirror mirrors, MirrorStep mirror, MirroredBody? body) : IDisposable
+{
+    private bool _sent;
+
+    /// <summary>Sends off what was kept, with the headers that the request itself was sent with; nothing if a part of the body is missing.</summary>
+    public async ValueTask SendAsync(HttpContext http)
+    {
+        if (body is { IsWhole: false })
+        {
+            mirrors.Drop(mirror);
+            return;
+        }
+
+        var request = new HttpRequestMessage(HttpMethod.Parse(http.Request.Method), (Uri?)null)
+        {
+            Version = HttpVersion.Version20,
+            VersionPolicy = HttpVersionPolicy.RequestVersionExact,
+            Content = body is null ? null : new ReadOnlyMemoryContent(body.Kept),
+        };
+        await HttpTransformer.Default.TransformRequestAsync(http, request, PeerLink.PeerPrefix, CancellationToken.None).ConfigureAwait(false);
+        request.RequestUri = RequestTarget.Of(PeerLink.PeerPrefix, http);
+        _sent = true;
+        _ = mirrors.SendAsync(mirror, request);
+    }
+
+    public void Dispose()
+    {
+        if (!_sent)
+        {
+            mirror.Leave();
+        }
+    }
+}

@@ -1,0 +1,60 @@
+using System.Collections.Concurrent;
+using System.Net;
+using System.Net.Sockets;
+using Konsul.Mesh.Proxy.Core.Forwarding.Tcp;
+using Konsul.Mesh.Proxy.Core.Networking;
+using Microsoft.Extensions.Logging;
+
+namespace Konsul.Mesh.Proxy.Core.Outbound;
+
+/// <summary>Captured connections to what is no service of the mesh: byte by byte to where they were meant to go.</summary>
+internal sealed class OriginalDestinationProxy(TimeSpan connectTimeout, TimeProvider time, ILogger log)
+{
+    /// <summary>Local ports of the connections that it has opened.</summary>
+    private readonly ConcurrentDictionary<int, bool> _own = new();
+
+    private int _told;
+
+    /// <exception cref="SocketException">Nobody answers there.</exception>
+    /// <exception cref="OperationCanceledException">Nobody answers there in time.</exception>
+    public async Task RelayAsync(NetworkStream client, IPEndPoint destination)
+    {
+        if (_own.ContainsKey(((IPEndPoint)client.Socket.RemoteEndPoint!).Port))
+        {
+            // It would go round for ever.
+            if (Interlocked.Exchange(ref _told, 1) == 0)
+            {
+                log.LogError("The rules redirect this proxy's own connections: they must leave out the user that it runs as.");
+            }
+
+            Refuse(client.Socket);
+            return;
+        }
+
+        using var socket = new Socket(destination.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
+        socket.Bind(new IPEndPoint(destination.AddressFamily == AddressFamily.InterNetworkV6 ? IPAddress.IPv6Any : IPAddress.Any, 0));
+        var port = ((IPEndPoint)socket.LocalEndPoint!).Port;
+        _own[port] = true;
+        try
+        {
+            using var limit = new CancellationTokenSource(connectTimeout, time);
+            SocketTuning.Apply(socket);
+            await socket.ConnectAsync(destination, limit.Token).ConfigureAwait(false);
+            var upstream = new NetworkStream(socket);
+            await using var owned = upstream.ConfigureAwait(false);
+            await TcpRelay.BetweenAsync(client, upstream, null, default).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is SocketException or OperationCanceledException)
+        {
+            Refuse(client.Socket);
+            throw;
+        }
+        finally
+        {
+            _own.TryRemove(port, out _);
+        }
+    }
+
+    /// <summary>The client is told by a reset, not by an answer that ends before it began.</summary>
+    public static void Refuse(Socket client) => client.LingerState = new LingerOption(enable: true, seconds: 0);
+}

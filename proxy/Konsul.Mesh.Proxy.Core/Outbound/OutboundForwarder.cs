@@ -1,0 +1,85 @@
+using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
+using Konsul.Mesh.Proxy.Core.Identity;
+using Konsul.Mesh.Proxy.Core.Routing;
+using Konsul.Mesh.Telemetry.Families;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+
+namespace Konsul.Mesh.Proxy.Core.Outbound;
+
+/// <summary>Requests of the local app: route, do what the route says, then try instances until one answers.</summary>
+internal sealed class OutboundForwarder(
+    RequestRouter router, RetryingForwarder attempts, RequestMirror mirrors, IdentityState identity, TimeProvider time)
+{
+    public Task ForwardAsync(RequestContext context)
+    {
+        return (context.FastPath?.Plan ?? router.Plan(context)) is { } plan
+            ? ForwardAsync(context, plan)
+            : LocalReply.WriteAsync(context, StatusCodes.Status404NotFound, ResponseFlag.NR, "no service answers for this host");
+    }
+
+    /// <summary>For a request whose destination is known.</summary>
+    public Task ForwardAsync(RequestContext context, RoutedCluster cluster) => ForwardAsync(context, router.Plan(context, cluster));
+
+    private Task ForwardAsync(RequestContext context, RequestPlan plan)
+    {
+        context.Cluster = plan.Cluster;
+        return plan.Steps is { } steps ? ForwardAsync(context, plan, steps) : SendAsync(context, plan);
+    }
+
+    private async Task ForwardAsync(RequestContext context, RequestPlan plan, RouteSteps steps)
+    {
+        if (steps.Fault is { } fault && await InjectFaultAsync(context, fault).ConfigureAwait(false))
+        {
+            return;
+        }
+
+        if (steps.Response is { } response)
+        {
+            await response.WriteAsync(context.Http).ConfigureAwait(false);
+            return;
+        }
+
+        var http = context.Http;
+        if (steps.Rewrite is { } rewrite)
+        {
+            var request = http.Features.GetRequiredFeature<IHttpRequestFeature>();
+            request.RawTarget = rewrite.Apply(request.RawTarget);
+        }
+
+        steps.RequestHeaders?.Apply(http.Request.Headers);
+        steps.ResponseHeaders?.ApplyAtStart(http.Response);
+        using var copy = steps.Mirror is { } mirror ? mirrors.Begin(http, mirror) : null;
+        await SendAsync(context, plan).ConfigureAwait(false);
+        if (copy is not null)
+        {
+            await copy.SendAsync(http).ConfigureAwait(false);
+        }
+    }
+
+    private Task SendAsync(RequestContext context, RequestPlan plan) => identity.Current is { } credentials
+        ? attempts.RunAsync(context, plan, credentials)
+        : LocalReply.WriteAsync(context, StatusCodes.Status503ServiceUnavailable, ResponseFlag.NI, "this sidecar has no certificate yet");
+
+    /// <returns>True when the request has ended.</returns>
+    private async ValueTask<bool> InjectFaultAsync(RequestContext context, FaultStep fault)
+    {
+        if (fault.NextDelay() is { } delay)
+        {
+            await Task.Delay(delay, time, context.Http.RequestAborted).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (context.Http.RequestAborted.IsCancellationRequested)
+            {
+                context.Flag = ResponseFlag.DC;
+                return true;
+            }
+        }
+
+        if (fault.NextAbort() is not { } status)
+        {
+            return false;
+        }
+
+        await LocalReply.WriteAsync(context, status, ResponseFlag.FI, "aborted on purpose, by a fault of the route").ConfigureAwait(false);
+        return true;
+    }
+}

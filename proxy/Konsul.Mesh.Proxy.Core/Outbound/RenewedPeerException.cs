@@ -1,4 +1,0 @@
-namespace Konsul.Mesh.Proxy.Core.Outbound;
-
-/// <summary>A peer that spoke HTTP/2 until now speaks kmux/1: nothing was sent, and it is to be asked so.</summary>
-internal sealed class RenewedPeerException() : IOException("The peer speaks kmux/1 by now.");

@@ -1,0 +1,76 @@
+using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
+using Konsul.Mesh.Proxy.Core.Identity;
+using Konsul.Mesh.Proxy.Core.Routing;
+using Konsul.Mesh.Telemetry.Families;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+using Microsoft.Extensions.Logging;
+
+namespace Konsul.Mesh.Proxy.Core.Outbound;
+
+/// <summary>Sends copies of requests and forgets them. A copy goes out when its request has been answered, so that it never holds one up; how many
+/// there are at a time, and how large, is bounded.</summary>
+internal sealed class RequestMirror(IdentityState identity, MirrorMetrics metrics, TimeProvider time, ILogger log)
+{
+    /// <summary>Keeps the body of a request from here on. Null when it is not to be copied.</summary>
+    public MirroredRequest? Begin(HttpContext http, MirrorStep mirror)
+    {
+        if (!mirror.Takes() || Upgrade.IsAskedFor(http))
+        {
+            return null;
+        }
+
+        if (!mirror.TryEnter())
+        {
+            metrics.Dropped(mirror.Cluster.Model.Config.Name).Increment();
+            return null;
+        }
+
+        MirroredBody? body = null;
+        if (http.Features.Get<IHttpRequestBodyDetectionFeature>() is not { CanHaveBody: false })
+        {
+            http.Request.Body = body = new MirroredBody(http.Request.Body, mirror.Rules.MaxBodyBytes);
+        }
+
+        return new MirroredRequest(this, mirror, body);
+    }
+
+    /// <summary>For a request that is not copied after all, since its body is too large or did not come to its end.</summary>
+    public void Drop(MirrorStep mirror) => metrics.Dropped(mirror.Cluster.Model.Config.Name).Increment();
+
+    public async Task SendAsync(MirrorStep mirror, HttpRequestMessage request)
+    {
+        var cluster = mirror.Cluster;
+        metrics.Sent(cluster.Model.Config.Name).Increment();
+        using var limit = new CancellationTokenSource(mirror.Rules.Timeout, time);
+        try
+        {
+            if (identity.Current is not { } credentials || cluster.Pick(hash: null, []) is not { } endpoint)
+            {
+                return;
+            }
+
+            var link = endpoint.AcquireLink(credentials);
+            endpoint.Load.Begin(time.GetTimestamp());
+            try
+            {
+                using var response = await link.Streams.SendAsync(request, limit.Token).ConfigureAwait(false);
+                await response.Content.CopyToAsync(Stream.Null, limit.Token).ConfigureAwait(false);
+            }
+            finally
+            {
+                endpoint.Load.End();
+                link.Release();
+            }
+        }
+        catch (Exception e) when (e is HttpRequestException or IOException or OperationCanceledException)
+        {
+            log.LogDebug("The copy for {Cluster} was lost: {Reason}", cluster.Model.Config.Name, e.Message);
+        }
+        finally
+        {
+            request.Dispose();
+            mirror.Leave();
+        }
+    }
+}

@@ -1,0 +1,27 @@
+using Konsul.Mesh.Proxy.Core.HttpRules;
+using Konsul.Mesh.Proxy.Core.Requests;
+using Konsul.Mesh.Proxy.Core.Routing;
+
+namespace Konsul.Mesh.Proxy.Core.Outbound;
+
+/// <summary>Requests of the local app → where they go. An upstream's own listener knows its destination, the shared one asks where a captured
+/// connection was meant to go, else the Host; a destination with a route table sends them on by it.</summary>
+/// <param name="byHost">The cluster of a normalised host.</param>
+/// <param name="defaultPolicy">For destinations without a route table.</param>
+internal sealed class RequestRouter(Func<string, RoutedCluster?> byHost, RoutePolicy defaultPolicy)
+{
+    /// <summary>Once for each request, since splits count.</summary>
+    /// <returns>Null when nobody answers for the request.</returns>
+    public RequestPlan? Plan(IRequestView request)
+    {
+        var listener = request.Connection.Listener.Model;
+        var cluster = request.Connection.Destination is { } destination
+            ? listener.Capture?.Find(destination)
+            : listener.Cluster ?? byHost(HostName.Of(request.Header("Host")));
+        return cluster is null ? null : Plan(request, cluster);
+    }
+
+    /// <summary>For a request whose destination is known.</summary>
+    public RequestPlan Plan(IRequestView request, RoutedCluster cluster) =>
+        cluster.Routes is { } routes ? routes.Plan(request) : new RequestPlan(cluster, defaultPolicy);
+}

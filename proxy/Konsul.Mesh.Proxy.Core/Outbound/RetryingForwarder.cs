@@ -1,0 +1,146 @@
+using System.Runtime.CompilerServices;
+using Konsul.Mesh.Http.Messages;
+using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Proxy.Core.Clusters;
+using Konsul.Mesh.Proxy.Core.Clusters.Dialing;
+using Konsul.Mesh.Proxy.Core.Configuration;
+using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
+using Konsul.Mesh.Proxy.Core.HttpRules;
+using Konsul.Mesh.Proxy.Core.Identity;
+using Konsul.Mesh.Proxy.Core.Resilience;
+using Konsul.Mesh.Proxy.Core.Routing;
+using Konsul.Mesh.Telemetry.Families;
+using Microsoft.AspNetCore.Http;
+using Yarp.ReverseProxy.Forwarder;
+
+namespace Konsul.Mesh.Proxy.Core.Outbound;
+
+/// <summary>Forwards a request to one instance after the other until one answers, as far as sending it again is safe.</summary>
+internal sealed class RetryingForwarder(IHttpForwarder forwarder, ForwarderConfigs config, ProxyEngineOptions options, TimeProvider time)
+{
+    public Task RunAsync(RequestContext context, RequestPlan plan, PeerCredentials credentials)
+    {
+        var circuit = plan.Cluster.Circuit;
+        if (context.StartedExchange is null && !circuit.TryRequest())
+        {
+            return RefuseRequestAsync(context);
+        }
+
+        var upgrade = Upgrade.IsAskedFor(context.Http);
+        if (upgrade && !circuit.TryConnection())
+        {
+            circuit.EndRequest();
+            return RefuseAsync(context, plan.Cluster, "connections");
+        }
+
+        return TryAllAsync(context, plan.Cluster, plan.Policy, credentials, upgrade);
+    }
+
+    /// <summary>For one that is too many for the cluster to which it was routed.</summary>
+    public static Task RefuseRequestAsync(RequestContext context) => RefuseAsync(context, context.Cluster!, "requests");
+
+    private static Task RefuseAsync(RequestContext context, ClusterState cluster, string what) => LocalReply.WriteAsync(
+        context, StatusCodes.Status503ServiceUnavailable, ResponseFlag.UO, $"{NameOf(context, cluster)} has as many {what} as its limit allows");
+
+    /// <summary>What the mesh calls its services is nothing for callers from outside.</summary>
+    private static string NameOf(RequestContext context, ClusterState cluster) =>
+        context.Connection.Listener.Model.Ingress is null ? cluster.Model.Config.Name : "the service";
+
+    private async Task TryAllAsync(RequestContext context, ClusterState cluster, RoutePolicy policy, PeerCredentials credentials, bool upgrade)
+    {
+        var attempts = context.Attempts;
+        try
+        {
+            if (!attempts.TryBegin(cluster, policy))
+            {
+                await LocalReply.WriteAsync(
+                    context, StatusCodes.Status503ServiceUnavailable, ResponseFlag.UH, $"{NameOf(context, cluster)} has no healthy instance").ConfigureAwait(false);
+                return;
+            }
+
+            while (true)
+            {
+                var error = await TryPeerAsync(context, policy, credentials, upgrade).ConfigureAwait(false);
+                if (error == ForwarderError.None && !attempts.IsResponseDiscarded)
+                {
+                    return;
+                }
+
+                if (!attempts.IsResponseDiscarded && !attempts.TryRetry(AttemptFailure.OutcomeOf(context, error, attempts.Timeouts)))
+                {
+                    await UpstreamErrorReply.WriteAsync(context, error, NameOf(context, cluster), attempts.Timeouts?.IsAttemptTimedOut == true).ConfigureAwait(false);
+                    return;
+                }
+
+                context.Reset();
+                if (attempts.Pause > TimeSpan.Zero)
+                {
+                    await Task.Delay(attempts.Pause, time, context.Http.RequestAborted)
+                        .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                }
+            }
+        }
+        finally
+        {
+            attempts.End();
+            cluster.Circuit.EndRequest();
+            if (upgrade)
+            {
+                cluster.Circuit.EndConnection();
+            }
+        }
+    }
+
+    /// <summary>Nobody outside is taken for one who does, unless it is declared or the request is gRPC.</summary>
+    private static bool SpeaksHttp2(RequestContext context, EndpointState endpoint) =>
+        endpoint.Cluster.Model.Config.Protocol is ServiceProtocol.Http2 or ServiceProtocol.Grpc || HeaderRules.IsGrpc(context.Http.Request);
+
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    private async ValueTask<ForwarderError> TryPeerAsync(RequestContext context, RoutePolicy policy, PeerCredentials credentials, bool upgrade)
+    {
+        var attempts = context.Attempts;
+        var endpoint = attempts.Endpoint;
+        var link = attempts.Start(credentials);
+        var limit = (context.StartedExchange is null ? attempts.Timeouts?.Begin() : attempts.Timeouts?.Attempt) ?? CancellationToken.None;
+        var isHttp1 = upgrade || (endpoint.Target.Outside is not null && !SpeaksHttp2(context, endpoint));
+        var whole = TrailersAndHints.IsNeeded(context.Http);
+        using var hedge = isHttp1 || whole || context.StartedExchange is not null ? null : HedgingHandler.Of(context, policy, link, credentials, time);
+        try
+        {
+            context.Lane = Lane.Pipeline;
+            if (!isHttp1 && hedge is null && policy.Lane >= Lane.Direct && link.Direct is { } direct && DirectForwarder.CanForward(context, options)
+                && await DirectForwarder.TryForwardAsync(context, direct, limit).ConfigureAwait(false))
+            {
+                return ForwarderError.None;
+            }
+
+            var error = upgrade && !Upgrade.IsKnownToForwarder(context.Http)
+                ? await Upgrade.ForwardAsync(context, PeerLink.PeerPrefix, options, link.ConnectHttp1Async, limit).ConfigureAwait(false)
+                : await forwarder.SendAsync(
+                    context.Http,
+                    PeerLink.PeerPrefix,
+                    context.StartedExchange is not null ? link.Begun! : isHttp1 ? (whole ? link.Whole : link.Upgrades) : hedge?.Invoker ?? link.Streams,
+                    config.For(isHttp1, policy.IdleTimeout),
+                    context,
+                    limit).ConfigureAwait(false);
+            if (context.ResponseStarted == 0 && !context.Http.RequestAborted.IsCancellationRequested
+                && (limit.IsCancellationRequested ? Outcome.LocalFailure : Outcomes.OfNoResponse(error)) is { } outcome
+                && ExceptionChain.Find<DialException>(UpstreamErrorReply.ExceptionOf(context)) is not { IsOverflow: true })
+            {
+                endpoint.Cluster.Observe(endpoint, outcome, time.GetTimestamp());
+            }
+
+            if (context.ResponseStarted == 0 && context.Http.RequestAborted.IsCancellationRequested)
+            {
+                endpoint.Load.RecordCancellation(time.GetTimestamp());
+            }
+
+            return error;
+        }
+        finally
+        {
+            endpoint.EndRequest();
+            link.Release();
+        }
+    }
+}

@@ -1,9 +1,0 @@
-using Konsul.Mesh.Proxy.Core.LoadBalancing;
-
-namespace Konsul.Mesh.Proxy.Core.Outbound;
-
-/// <summary>Neighbouring endpoints of a cluster that are equally near to the proxy.</summary>
-/// <param name="Start">Index of the first.</param>
-/// <param name="Count">May be 0.</param>
-/// <param name="Policy">Chooses among them.</param>
-internal readonly record struct Tier(int Start, int Count, IPickPolicy Policy);

@@ -1,0 +1,48 @@
+using Konsul.Mesh.Proxy.Core.Configuration;
+
+namespace Konsul.Mesh.Proxy.Core.RateLimiting;
+
+/// <summary>Bounds how many handshakes are under way at a time, and how many begin in a second. The others wait, in the order in which they came.</summary>
+internal sealed class HandshakeLimiter(ProxyEngineOptions options, TimeProvider time) : IDisposable
+{
+    private readonly SemaphoreSlim _permits = new(options.MaxConcurrentHandshakes);
+
+    /// <summary>Held by who is next. Nobody takes from the budget ahead of its turn, so those who give up have used none of it.</summary>
+    private readonly SemaphoreSlim _queue = new(1);
+    private readonly Budget _budget = new(options.MaxHandshakesPerSecond, options.MaxHandshakesPerSecond);
+    private readonly long _began = time.GetTimestamp();
+    private Gcra _rate;
+
+    /// <summary>Waits for the client's first byte and then for a place; disposing the result gives it back.</summary>
+    public async ValueTask<Permit> AcquireAsync(Stream client, CancellationToken limit)
+    {
+        // A client that says nothing waits here, without one of the places.
+        await client.ReadAsync(Memory<byte>.Empty, limit).ConfigureAwait(false);
+        await _queue.WaitAsync(limit).ConfigureAwait(false);
+        try
+        {
+            while (_rate.Take(_budget, 1, time.GetElapsedTime(_began).TotalSeconds) is > 0 and var wait)
+            {
+                await Task.Delay(TimeSpan.FromMilliseconds(Math.Ceiling(wait * 1000)), time, limit).ConfigureAwait(false);
+            }
+
+            await _permits.WaitAsync(limit).ConfigureAwait(false);
+            return new Permit(_permits);
+        }
+        finally
+        {
+            _queue.Release();
+        }
+    }
+
+    public void Dispose()
+    {
+        _permits.Dispose();
+        _queue.Dispose();
+    }
+
+    internal readonly struct Permit(SemaphoreSlim places) : IDisposable
+    {
+        public void Dispose() => places.Release();
+    }
+}

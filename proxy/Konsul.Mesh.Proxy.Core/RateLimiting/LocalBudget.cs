@@ -1,0 +1,16 @@
+namespace Konsul.Mesh.Proxy.Core.RateLimiting;
+
+/// <summary>Kept by this proxy alone.</summary>
+internal sealed class LocalBudget(LimitState limit) : KeyBudget(limit)
+{
+    public override ValueTask<RateLimitResult> TakeAsync(double units)
+    {
+        if (Limit.Model.Mode != LimitMode.Local)
+        {
+            // It should be shared, and there is nowhere to share it.
+            Limit.Series.WithoutStore.Increment();
+        }
+
+        return new ValueTask<RateLimitResult>(TakeOwn(Limit.Model.Budget, units));
+    }
+}

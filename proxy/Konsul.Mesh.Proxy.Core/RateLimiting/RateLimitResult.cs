@@ -1,0 +1,13 @@
+namespace Konsul.Mesh.Proxy.Core.RateLimiting;
+
+/// <summary>What a budget says to one request.</summary>
+/// <param name="Wait">Seconds until it is worth trying again; 0 for one that passes.</param>
+/// <param name="IsUnknown">The store is out of reach, and nothing passes without it.</param>
+internal readonly record struct RateLimitResult(double Wait, bool IsUnknown = false)
+{
+    public static RateLimitResult Passed => default;
+
+    public static RateLimitResult Unknown => new(1, IsUnknown: true);
+
+    public bool IsPassed => Wait <= 0;
+}

@@ -1,0 +1,54 @@
+namespace Konsul.Mesh.Proxy.Core.Requests;
+
+/// <summary>
+/// The requests of one connection that run just now. The HTTP engine gives a stream to the next request as soon as the last one has left, so
+/// an abort must never come after that: leaving waits for an abort that has begun.
+/// </summary>
+internal sealed class ActiveRequests
+{
+    private readonly Lock _lock = new();
+    private readonly List<IActiveRequest> _running = [];
+
+    public int Count
+    {
+        get
+        {
+            lock (_lock)
+            {
+                return _running.Count;
+            }
+        }
+    }
+
+    public void Enter(IActiveRequest request)
+    {
+        lock (_lock)
+        {
+            request.Slot = _running.Count;
+            _running.Add(request);
+        }
+    }
+
+    public void Leave(IActiveRequest request)
+    {
+        lock (_lock)
+        {
+            var last = _running[^1];
+            _running[request.Slot] = last;
+            last.Slot = request.Slot;
+            _running.RemoveAt(_running.Count - 1);
+        }
+    }
+
+    public void AbortWhere(Func<IActiveRequest, bool> isOver)
+    {
+        lock (_lock)
+        {
+            // A copy: a request whose write waits leaves within its abort.
+            foreach (var request in _running.Where(isOver).ToList())
+            {
+                request.Abort();
+            }
+        }
+    }
+}

@@ -1,0 +1,15 @@
+using Konsul.Mesh.Model.Intentions;
+
+namespace Konsul.Mesh.Proxy.Core.Requests;
+
+/// <summary>A request that can be ended from outside while it runs.</summary>
+internal interface IActiveRequest
+{
+    /// <summary>Where <see cref="ActiveRequests"/> keeps it; nobody else's affair.</summary>
+    int Slot { get; set; }
+
+    bool IsAllowedBy(RequestPermissions permissions);
+
+    /// <summary>Ends it. Called only between its entering and its leaving.</summary>
+    void Abort();
+}

@@ -1,0 +1,40 @@
+using System.Net;
+using Konsul.Mesh.Model.Chains;
+using Konsul.Mesh.Proxy.Core.HttpRules;
+using Konsul.Mesh.Proxy.Core.Jwt;
+using Microsoft.Extensions.Primitives;
+
+namespace Konsul.Mesh.Proxy.Core.Requests;
+
+/// <summary>
+/// A request as routes, permissions, rate limits and access logs see it, so that they are the same code in every <see cref="Lane"/>. Its target
+/// is in normal form: what is routed is what is judged and forwarded. Good until the request ends.
+/// </summary>
+internal interface IRequestView : IRoutedRequest
+{
+    ConnectionState Connection { get; }
+
+    NormalizedTarget Target { get; }
+
+    /// <summary>As in "HTTP/1.1".</summary>
+    string Protocol { get; }
+
+    string Scheme { get; }
+
+    /// <summary>Who is connected, or whom trusted proxies name.</summary>
+    IPAddress? Client { get; }
+
+    /// <summary>Null unless its intention has asked for them.</summary>
+    RequestTokens? Tokens { get; }
+
+    /// <summary>A name may come more than once.</summary>
+    IEnumerable<KeyValuePair<string, StringValues>> Headers { get; }
+
+    /// <summary>A value for each line of that name, whatever its case.</summary>
+    StringValues Header(string name);
+
+    /// <summary>The same of its answer, for the access log.</summary>
+    StringValues ResponseHeader(string name);
+
+    string? IRoutedRequest.HeaderValue(string name) => Header(name) is { Count: > 0 } values ? values.ToString() : null;
+}

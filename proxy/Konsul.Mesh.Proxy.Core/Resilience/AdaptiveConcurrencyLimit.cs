@@ -1,0 +1,75 @@
+using Konsul.Mesh.Model;
+
+namespace Konsul.Mesh.Proxy.Core.Resilience;
+
+/// <summary>
+/// How many requests at a time a cluster bears, found out from its latency (Envoy's gradient controller). Now and then few requests are let
+/// through, and the median of their latencies is what an answer takes without a queue. From then on every 100 ms the limit follows
+/// limit · unqueued · 1.25 / median + √limit: it grows while answers stay that fast, and shrinks as they wait. Pure: time comes in as a timestamp.
+/// </summary>
+internal sealed class AdaptiveConcurrencyLimit
+{
+    private const int Least = 3;
+    private const int Most = 1000;
+    private const int MeasuredRequests = 50;
+    private const int MaxSamples = 512;
+    private const int FloorWindows = 5;
+    private const double Buffer = 1.25;
+    private readonly IRandom _random;
+    private readonly long _window;
+    private readonly Lock _lock = new();
+    private readonly long[] _samples = new long[MaxSamples];
+    private int _count;
+    private int _atFloor;
+    private double _limit = Least;
+    private double _unqueued;
+    private bool _isMeasuring = true;
+    private long _windowEnd;
+    private long _nextMeasure;
+
+    /// <param name="frequency">Timestamps per second.</param>
+    /// <param name="random">Spreads the measurements of many proxies.</param>
+    public AdaptiveConcurrencyLimit(long frequency, IRandom random) => (_window, _random) = (frequency / 10, random);
+
+    /// <summary>Requests that may be under way.</summary>
+    public int Current => Volatile.Read(ref _isMeasuring) ? Least : (int)Volatile.Read(ref _limit);
+
+    /// <param name="latency">Of one answer, in timestamp units.</param>
+    /// <param name="now">When it came.</param>
+    public void Add(long latency, long now)
+    {
+        lock (_lock)
+        {
+            if (_count < MaxSamples)
+            {
+                _samples[_count++] = latency;
+            }
+
+            if (_isMeasuring)
+            {
+                if (_count >= MeasuredRequests)
+                {
+                    (_unqueued, _isMeasuring, _atFloor) = (Math.Max(1, Median()), false, 0);
+                    _nextMeasure = now + (long)(_window * 600 * (1 + (0.15 * _random.NextDouble())));
+                    _windowEnd = now + _window;
+                }
+            }
+            else if (now >= _windowEnd)
+            {
+                var gradient = Math.Clamp(_unqueued * Buffer / Math.Max(1, Median()), 0.5, 2);
+                _limit = Math.Clamp((_limit * gradient) + Math.Sqrt(_limit), Least, Most);
+                _atFloor = _limit <= Least ? _atFloor + 1 : 0;
+                _isMeasuring = now >= _nextMeasure || _atFloor >= FloorWindows;
+                _windowEnd = now + _window;
+            }
+        }
+    }
+
+    private long Median()
+    {
+        var samples = _samples.AsSpan(0, _count);
+        samples.Sort();
+        _count = 0;
+        return samples[samples.Length / 2];
+    }
+}

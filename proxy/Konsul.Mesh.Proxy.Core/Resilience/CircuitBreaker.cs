@@ -1,0 +1,81 @@
+using Konsul.Mesh.Model;
+using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Telemetry.Families;
+
+namespace Konsul.Mesh.Proxy.Core.Resilience;
+
+/// <summary>How much is under way to one cluster, against its limits. Every Try that returned true is followed by its End.</summary>
+internal sealed class CircuitBreaker(UpstreamSeries metrics, long frequency, IRandom random)
+{
+    private readonly RetryBudget _retries = new();
+    private volatile CircuitLimits _limits = CircuitLimits.None;
+    private volatile AdaptiveConcurrencyLimit? _adaptive;
+    private int _requests;
+    private int _waiting;
+    private int _connections;
+
+    public CircuitLimits Limits
+    {
+        get => _limits;
+        set
+        {
+            _limits = value;
+            _adaptive = value.AdaptiveConcurrency ? _adaptive ?? new AdaptiveConcurrencyLimit(frequency, random) : null;
+        }
+    }
+
+    public int Requests => Volatile.Read(ref _requests);
+
+    public int Waiting => Volatile.Read(ref _waiting);
+
+    public int Connections => Volatile.Read(ref _connections);
+
+    /// <summary>For one request, with all its attempts.</summary>
+    public bool TryRequest() => TryAdd(ref _requests, Math.Min(_limits.MaxConcurrentRequests ?? int.MaxValue, _adaptive?.Current ?? int.MaxValue));
+
+    public void EndRequest() => Interlocked.Decrement(ref _requests);
+
+    /// <summary>For one retry or hedged attempt, within the <see cref="RetryBudget"/>.</summary>
+    public bool TryRetry() => _retries.TryTake(Requests);
+
+    public void EndRetry() => _retries.Return();
+
+    /// <param name="latency">Of one answer, in timestamp units.</param>
+    /// <param name="now">When it came.</param>
+    public void RecordLatency(long latency, long now) => _adaptive?.Add(latency, now);
+
+    /// <summary>For a connection that serves one client: TCP or an upgrade. Requests share a few connections, which are not counted.</summary>
+    public bool TryConnection() => TryAdd(ref _connections, _limits.MaxConnections);
+
+    public void EndConnection() => Interlocked.Decrement(ref _connections);
+
+    /// <summary>For a request that has to wait until a connection is open.</summary>
+    public bool TryWait()
+    {
+        if (!TryAdd(ref _waiting, _limits.MaxPendingRequests))
+        {
+            return false;
+        }
+
+        metrics.Pending.Add(1);
+        return true;
+    }
+
+    public void EndWait()
+    {
+        metrics.Pending.Add(-1);
+        Interlocked.Decrement(ref _waiting);
+    }
+
+    private bool TryAdd(ref int count, int? most)
+    {
+        if (Interlocked.Increment(ref count) <= (most ?? int.MaxValue))
+        {
+            return true;
+        }
+
+        Interlocked.Decrement(ref count);
+        metrics.Overflows.Increment();
+        return false;
+    }
+}

@@ -1,0 +1,88 @@
+using Konsul.Mesh.Model.Snapshots;
+
+namespace Konsul.Mesh.Proxy.Core.Resilience;
+
+/// <summary>How the requests to one instance went, as outlier detection counts them. Any number of threads; a success costs one addition.</summary>
+internal sealed class OutlierCounters
+{
+    private readonly SuccessWindow _window = new();
+    private int _failures;
+    private int _gatewayFailures;
+    private int _localFailures;
+    private int _failed;
+    private int _all;
+
+    /// <summary>How often it was put out of late. Guarded by who ejects, like <see cref="OutUntil"/>.</summary>
+    public int Ejections { get; set; }
+
+    /// <summary>The timestamp at which it comes back.</summary>
+    public long OutUntil { get; set; }
+
+    /// <param name="outcome">Of one request.</param>
+    /// <param name="rules">What is too much.</param>
+    /// <param name="onProbation">Whether the instance has yet to prove itself: then one failure is enough.</param>
+    /// <param name="second">Any count of seconds.</param>
+    /// <returns>Why the instance should be put out; null when it should not.</returns>
+    public string? Add(Outcome outcome, OutlierDetection rules, bool onProbation, long second)
+    {
+        Interlocked.Increment(ref _all);
+        var isSlipping = rules.WindowSuccessPercent > 0 && _window.Add(outcome == Outcome.Success, second, rules.WindowSuccessPercent);
+        if (outcome == Outcome.Success)
+        {
+            Clear(ref _failures);
+            Clear(ref _gatewayFailures);
+            Clear(ref _localFailures);
+            return null;
+        }
+
+        Interlocked.Increment(ref _failed);
+        if (outcome == Outcome.LocalFailure)
+        {
+            return Reaches(ref _localFailures, rules.ConsecutiveLocalFailures, onProbation) ? "no answers" : Window(isSlipping);
+        }
+
+        Clear(ref _localFailures);
+        var isOver = Reaches(ref _failures, rules.ConsecutiveFailures, onProbation);
+        if (outcome == Outcome.GatewayFailure)
+        {
+            isOver |= Reaches(ref _gatewayFailures, rules.ConsecutiveGatewayFailures, onProbation);
+        }
+        else
+        {
+            Clear(ref _gatewayFailures);
+        }
+
+        return isOver ? "failures in a row" : Window(isSlipping);
+    }
+
+    /// <summary>The counts since the last call.</summary>
+    public (int Good, int All) Take()
+    {
+        var all = Interlocked.Exchange(ref _all, 0);
+        return (all - Interlocked.Exchange(ref _failed, 0), all);
+    }
+
+    /// <summary>What was before an ejection does not count after it.</summary>
+    public void Forget()
+    {
+        _window.Clear();
+        Clear(ref _failures);
+        Clear(ref _gatewayFailures);
+        Clear(ref _localFailures);
+        Take();
+    }
+
+    private static string? Window(bool isSlipping) => isSlipping ? "low success rate" : null;
+
+    private static bool Reaches(ref int count, int limit, bool onProbation) =>
+        Interlocked.Increment(ref count) >= (onProbation ? 1 : limit) && limit > 0;
+
+    /// <summary>Written only when there is something to clear, so that good answers leave the others' caches alone.</summary>
+    private static void Clear(ref int count)
+    {
+        if (Volatile.Read(ref count) != 0)
+        {
+            Volatile.Write(ref count, 0);
+        }
+    }
+}

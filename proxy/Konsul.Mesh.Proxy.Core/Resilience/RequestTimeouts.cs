@@ -1,0 +1,48 @@
+namespace Konsul.Mesh.Proxy.Core.Resilience;
+
+/// <summary>The time limits of one request that a rule sets: for all of it, and for each attempt until its answer begins.</summary>
+internal sealed class RequestTimeouts : IDisposable
+{
+    private readonly TimeProvider _time;
+    private readonly TimeSpan _perTry;
+    private readonly CancellationTokenSource _request;
+    private CancellationTokenSource _attempt = new();
+
+    private RequestTimeouts(TimeSpan request, TimeSpan perTry, TimeProvider time)
+    {
+        _time = time;
+        _perTry = perTry;
+        _request = request > TimeSpan.Zero ? new CancellationTokenSource(request, time) : new CancellationTokenSource();
+    }
+
+    public bool IsRequestTimedOut => _request.IsCancellationRequested;
+
+    /// <summary>Also true when the whole request's time is up.</summary>
+    public bool IsAttemptTimedOut => _attempt.IsCancellationRequested;
+
+    /// <summary>What <see cref="Begin"/> returned last.</summary>
+    public CancellationToken Attempt => _attempt.Token;
+
+    /// <returns>Null when both timeouts are zero, as for most requests.</returns>
+    public static RequestTimeouts? Of(TimeSpan request, TimeSpan perTry, TimeProvider time) =>
+        request > TimeSpan.Zero || perTry > TimeSpan.Zero ? new RequestTimeouts(request, perTry, time) : null;
+
+    /// <summary>Begins with an attempt.</summary>
+    /// <returns>Cancelled when its time is up.</returns>
+    public CancellationToken Begin()
+    {
+        _attempt.Dispose();
+        _attempt = _perTry > TimeSpan.Zero ? new CancellationTokenSource(_perTry, _time) : new CancellationTokenSource();
+        _request.Token.UnsafeRegister(static a => ((CancellationTokenSource)a!).Cancel(), _attempt);
+        return _attempt.Token;
+    }
+
+    /// <summary>The answer has begun: from now on only the request's own limit holds.</summary>
+    public void ResponseStarted() => _attempt.CancelAfter(Timeout.InfiniteTimeSpan);
+
+    public void Dispose()
+    {
+        _request.Dispose();
+        _attempt.Dispose();
+    }
+}

@@ -1,0 +1,35 @@
+namespace Konsul.Mesh.Proxy.Core.Resilience;
+
+/// <summary>How often a client may do what is of no use to anybody but fits no attack in small numbers: so often at once, then a tenth of that a second.</summary>
+/// <param name="capacity">At least 1.</param>
+/// <param name="time">The clock.</param>
+internal sealed class TokenBucket(int capacity, TimeProvider time)
+{
+    private readonly Lock _lock = new();
+    private long _since = time.GetTimestamp();
+    private double _used;
+
+    /// <returns>False when it was too often.</returns>
+    public bool TryTake()
+    {
+        lock (_lock)
+        {
+            var now = time.GetTimestamp();
+            _used = Math.Max(0, _used - (capacity / 10.0 * time.GetElapsedTime(_since, now).TotalSeconds)) + 1;
+            _since = now;
+            return _used <= capacity;
+        }
+    }
+
+    /// <summary>Makes one good.</summary>
+    public void Refund()
+    {
+        if (Volatile.Read(ref _used) > 0)
+        {
+            lock (_lock)
+            {
+                _used--;
+            }
+        }
+    }
+}

@@ -1,0 +1,57 @@
+using System.Text;
+using Konsul.Mesh.Model.ConfigEntries.Parts;
+using Konsul.Mesh.Model.Snapshots;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+
+namespace Konsul.Mesh.Proxy.Core.Routing;
+
+/// <summary>A rule's own answer: a redirect or a fixed one.</summary>
+internal sealed class DirectResponse(RouteRule rule)
+{
+    private readonly byte[] _body = Encoding.UTF8.GetBytes(rule.Response?.Body ?? "");
+    private readonly HeaderStep? _headers = HeaderStep.Of(rule.Response is { } response ? new HeaderModifiers { Set = response.Headers } : null);
+    private readonly RewriteStep? _rewrite = rule.Redirect is { PathPrefix.Length: > 0 } redirect ? new RewriteStep(rule.Match, redirect.PathPrefix) : null;
+
+    public Task WriteAsync(HttpContext http)
+    {
+        var (request, response) = (http.Request, http.Response);
+        if (rule.Redirect is { } redirect)
+        {
+            response.StatusCode = redirect.StatusCode == 0 ? StatusCodes.Status302Found : redirect.StatusCode;
+            response.Headers.Location = Location(redirect, request);
+            response.ContentLength = 0;
+            return Task.CompletedTask;
+        }
+
+        response.StatusCode = rule.Response!.StatusCode;
+        response.ContentType = "text/plain; charset=utf-8";
+        _headers?.Apply(response.Headers);
+        if (response.StatusCode is StatusCodes.Status204NoContent or StatusCodes.Status304NotModified)
+        {
+            return Task.CompletedTask;
+        }
+
+        response.ContentLength = _body.Length;
+        return HttpMethods.IsHead(request.Method) ? Task.CompletedTask : response.Body.WriteAsync(_body, 0, _body.Length);
+    }
+
+    /// <summary>Relative as long as the client stays on its host.</summary>
+    private string Location(ServiceRouteRedirect redirect, HttpRequest request)
+    {
+        var target = request.HttpContext.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget;
+        target = redirect.Path.Length > 0 ? redirect.Path + request.QueryString
+            : _rewrite is not null ? _rewrite.Apply(target)
+            : target;
+        if (redirect.Scheme.Length + redirect.Host.Length + redirect.Port == 0)
+        {
+            // Two slashes, or what browsers take for them, would begin another host.
+            return $"/{target.AsSpan().TrimStart("/\\")}";
+        }
+
+        // A port belongs to its scheme and host: it stays only while they do.
+        var host = redirect.Host.Length > 0 ? redirect.Host : request.Host.Host;
+        var port = redirect.Port > 0 ? redirect.Port : redirect.Scheme.Length + redirect.Host.Length == 0 ? request.Host.Port : null;
+        return $"{(redirect.Scheme.Length > 0 ? redirect.Scheme : "http")}://{(port is { } number ? new HostString(host, number) : new HostString(host))}{target}";
+    }
+}

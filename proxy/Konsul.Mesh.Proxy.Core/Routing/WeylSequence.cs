@@ -1,0 +1,29 @@
+using Konsul.Mesh.Model.Snapshots;
+
+namespace Konsul.Mesh.Proxy.Core.Routing;
+
+/// <summary>
+/// Numbers that fall evenly over a whole at every length, so that shares are kept without chance: any 10,000 in a row hold each hundredth of a
+/// percent exactly once. The step is coprime to 10,000; near the golden ratio of it, neighbours lie far apart (a Weyl sequence).
+/// </summary>
+/// <param name="step">Different ones for decisions about the same request, which would else fall together.</param>
+internal sealed class WeylSequence(uint step)
+{
+    public const uint Split = 6181;
+    public const uint Mirror = 3819;
+    public const uint Delay = 7549;
+    public const uint Abort = 5699;
+    private const uint Slots = 10_000;
+    private const uint PartsOfSlot = RouteShare.Whole / Slots;
+    private uint _count = uint.MaxValue;
+
+    /// <summary>From 0 to below <see cref="RouteShare.Whole"/>.</summary>
+    public int Next()
+    {
+        var count = Interlocked.Increment(ref _count);
+        return (int)((count % Slots * step % Slots * PartsOfSlot) + (count / Slots * 61 % PartsOfSlot));
+    }
+
+    /// <summary>Whether the next one is in a share.</summary>
+    public bool Takes(double percent) => percent > 0 && (percent >= 100 || Next() < percent / 100 * RouteShare.Whole);
+}

@@ -1,0 +1,53 @@
+using System.Collections.Immutable;
+using System.Security.Cryptography.X509Certificates;
+using Konsul.Mesh.Identity;
+
+namespace Konsul.Mesh.Proxy.Gateways;
+
+/// <summary>
+/// Has a gateway's certificate renewed when it lacks a name that it should have. The server that signs may hear of a new name later than this
+/// proxy: asked again after 1, 2, 4, … s, at most every 5 min.
+/// </summary>
+internal sealed class CertificateNameMonitor(TimeProvider time)
+{
+    private const int MaxBackoffSeconds = 300;
+
+    private readonly Lock _lock = new();
+    private ImmutableArray<string> _wanted = [];
+    private DateTimeOffset _next;
+    private int _pause = 1;
+
+    public void Require(ImmutableArray<string> names)
+    {
+        lock (_lock)
+        {
+            if (!_wanted.SequenceEqual(names))
+            {
+                (_wanted, _next, _pause) = (names, default, 1);
+            }
+        }
+    }
+
+    /// <summary>To be called now and then.</summary>
+    public void RenewIfNeeded(IdentityClient identity)
+    {
+        lock (_lock)
+        {
+            if (_wanted.IsEmpty || time.GetUtcNow() < _next || identity.Current is not { } current || Has(current.Leaf))
+            {
+                return;
+            }
+
+            _next = time.GetUtcNow() + TimeSpan.FromSeconds(_pause);
+            _pause = Math.Min(_pause * 2, MaxBackoffSeconds);
+        }
+
+        identity.RenewNow();
+    }
+
+    private bool Has(X509Certificate2 leaf)
+    {
+        var names = leaf.Extensions.OfType<X509SubjectAlternativeNameExtension>().SelectMany(e => e.EnumerateDnsNames());
+        return !_wanted.Except(names, StringComparer.OrdinalIgnoreCase).Any();
+    }
+}

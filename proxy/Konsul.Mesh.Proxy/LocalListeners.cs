@@ -1,0 +1,127 @@
+using System.Net;
+using System.Net.Sockets;
+using Konsul.Mesh.Hosting.Lifecycle;
+using Konsul.Mesh.Hosting.Options;
+using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.Snapshots;
+using Microsoft.Extensions.Logging;
+
+namespace Konsul.Mesh.Proxy;
+
+/// <summary>
+/// Adds the listener that routes by Host to every snapshot, and those to which the app's connections are redirected: where they listen is this proxy's
+/// affair, not the control plane's.
+/// </summary>
+internal sealed class LocalListeners
+{
+    public const string Name = "outbound";
+
+    private readonly HostPort _address;
+    private readonly bool _required;
+    private readonly bool _isInherited;
+    private readonly ILogger _log;
+    private readonly bool _hasIpv6 = BindError(new HostPort("::1", 0)) is null;
+    private OutboundListener? _listener;
+    private ProxySnapshot _last = ProxySnapshot.Empty;
+    private ProxySnapshot _lastWith = ProxySnapshot.Empty;
+
+    /// <param name="address">Where to listen; null for no such listener.</param>
+    /// <param name="required">Somebody asked for the address.</param>
+    /// <param name="log">Says why there is none.</param>
+    /// <param name="isInherited">The process before this one has it, and hands it over.</param>
+    /// <exception cref="StartupException">The address is required and cannot be bound (69).</exception>
+    public LocalListeners(HostPort? address, bool required, ILogger log, bool isInherited = false)
+    {
+        (_address, _required, _log, _isInherited) = (address ?? default, required, log, isInherited);
+        if (address is null)
+        {
+            return;
+        }
+
+        if (!isInherited && BindError(_address) is { } reason)
+        {
+            if (required)
+            {
+                throw new StartupException(ExitCode.Unavailable, $"cannot listen on --outbound-addr {address}: {reason}");
+            }
+
+            Warn(reason);
+            return;
+        }
+
+        var endPoint = _address.ToEndPoint();
+        _listener = Listener(Name, endPoint.Address, endPoint.Port);
+    }
+
+    /// <summary>Equal input gives the same array again, so that an unchanged part stays the same object. An upstream of the same port wins.</summary>
+    public ProxySnapshot AddTo(ProxySnapshot snapshot)
+    {
+        var capture = snapshot.Inbound?.Capture;
+        if (_lastWith.Version == 0 || _last.Outbound != snapshot.Outbound || _last.Inbound?.Capture != capture)
+        {
+            var own = new List<OutboundListener>();
+            Add(own, snapshot, _listener);
+            if (capture is not null)
+            {
+                Add(own, snapshot, Listener("capture", IPAddress.Loopback, capture.Port));
+                Add(own, snapshot, _hasIpv6 ? Listener("capture-ipv6", IPAddress.IPv6Loopback, capture.Port) : null);
+            }
+
+            _lastWith = snapshot with { Outbound = own.Count > 0 ? snapshot.Outbound.AddRange(own) : snapshot.Outbound };
+        }
+
+        _last = snapshot;
+        return _lastWith = snapshot with { Outbound = _lastWith.Outbound };
+    }
+
+    /// <summary>After a refusal: another program may have taken the address meanwhile. Nobody asked for this listener by name, so the rest goes on
+    /// without it. True when it was given up, and the snapshot deserves another try.</summary>
+    public bool TryDropHostListener(ProxySnapshot inForce)
+    {
+        if (_listener is null || _required || _isInherited || inForce.Outbound.Any(l => l.Name == Name) || BindError(_address) is not { } reason)
+        {
+            return false;
+        }
+
+        Warn(reason);
+        _listener = null;
+
+        // What was added to the last snapshot holds the listener still.
+        _lastWith = ProxySnapshot.Empty;
+        return true;
+    }
+
+    /// <summary>Null when the address can be listened on now, else why not.</summary>
+    internal static string? BindError(HostPort address)
+    {
+        try
+        {
+            var endPoint = address.ToEndPoint();
+            using var probe = new Socket(endPoint.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
+            probe.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.ReuseAddress, true);
+            probe.Bind(endPoint);
+            probe.Listen(1);
+            return null;
+        }
+        catch (SocketException e)
+        {
+            return e.Message;
+        }
+    }
+
+    private static void Add(List<OutboundListener> own, ProxySnapshot snapshot, OutboundListener? listener)
+    {
+        if (listener is not null && !snapshot.Outbound.Concat(own).Any(l => l.Port == listener.Port && l.Port != 0 && IsSame(l.Address, listener.Address)))
+        {
+            own.Add(listener);
+        }
+    }
+
+    /// <summary>Whether one listener leaves no room for the other: addresses of one family overlap or may do so.</summary>
+    private static bool IsSame(string one, string other) => one.Contains(':', StringComparison.Ordinal) == other.Contains(':', StringComparison.Ordinal);
+
+    private static OutboundListener Listener(string name, IPAddress address, int port) =>
+        new() { Name = name, Address = address.ToString(), Port = port, Protocol = ServiceProtocol.Http, Cluster = "" };
+
+    private void Warn(string reason) => _log.LogWarning("No listener that routes by Host: {Address} cannot be bound: {Reason}", _address, reason);
+}

@@ -1,0 +1,30 @@
+using Konsul.Mesh.Hosting.Lifecycle;
+using Konsul.Mesh.Hosting.Options;
+using Konsul.Mesh.Proxy.Control;
+using Konsul.Mesh.Proxy.Options;
+using Microsoft.Extensions.Logging;
+
+namespace Konsul.Mesh.Proxy;
+
+/// <summary>Options that were read again: what can change while the proxy runs does, the rest is named and waits for the next start.</summary>
+internal sealed class OptionReload(ProgramContext context, ServerPool servers, SidecarState state, ILogger log)
+{
+    private static readonly string[] Reloadable = [CommonOptions.LogLevel, "token", "upstream", "protocol"];
+
+    /// <exception cref="StartupException">They do not go together; nothing was changed.</exception>
+    public void Apply(OptionValues values)
+    {
+        var next = SidecarOptions.From(values);
+        servers.Token = next.Token;
+        if (next.Service is { } service)
+        {
+            state.Registration?.Change(service.Protocol, service.Upstreams);
+        }
+
+        var late = values.DifferingFrom(context.Values).Except(Reloadable).Order().ToList();
+        if (late.Count > 0)
+        {
+            log.LogWarning("These count from the next start on: {Options}", string.Join(", ", late.Select(name => $"--{name}")));
+        }
+    }
+}

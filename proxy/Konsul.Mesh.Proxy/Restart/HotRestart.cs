@@ -1,0 +1,119 @@
+using System.Net.Sockets;
+using Konsul.Mesh.Hosting.Lifecycle;
+using Konsul.Mesh.Proxy.Core;
+using Microsoft.Extensions.Logging;
+
+namespace Konsul.Mesh.Proxy.Restart;
+
+/// <summary>
+/// Hot restart: this process may follow another one of the same sidecar, and be followed. The older one serves until the younger can; the sockets
+/// that both listen on are the same, so that no client is refused in between.
+/// </summary>
+/// <param name="path">Where processes of this sidecar meet; null: each starts and ends alone.</param>
+internal sealed class HotRestart(string? path, TimeProvider time, ILogger log) : IDisposable
+{
+    private const string Admin = "admin";
+    private const string Agent = "agent";
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
+
+    /// <summary>Upstreams that the older process had and this one does not get after so long are gone.</summary>
+    private static readonly TimeSpan ListenerAdoptionTimeout = TimeSpan.FromSeconds(5);
+
+    private HotRestartClient? _parent;
+    private HotRestartListener? _listener;
+
+    public HandedPort AdminPort { get; } = new();
+
+    public HandedPort AgentPort { get; } = new();
+
+    /// <summary>Another process serves until this one does.</summary>
+    public bool HasParent => _parent is not null;
+
+    /// <summary>Another process has taken over.</summary>
+    public bool IsReplaced { get; private set; }
+
+    /// <exception cref="StartupException">The path cannot be used, or the process there does not hand over.</exception>
+    public async Task StartAsync(CancellationToken cancellation)
+    {
+        if (path is null)
+        {
+            return;
+        }
+
+        _parent = await HotRestartClient.ConnectAsync(path, time, cancellation);
+        if (_parent is null)
+        {
+            _listener = new HotRestartListener(path, log);
+            return;
+        }
+
+        log.LogInformation("Follows the process at {Path}, which serves until this one can.", path);
+        Inherit(AdminPort, Admin);
+        Inherit(AgentPort, Agent);
+    }
+
+    /// <summary>Gives the engine what the older process listened on.</summary>
+    public void TransferListeners(ProxyEngine engine)
+    {
+        foreach (var (name, socket) in _parent?.Sockets ?? [])
+        {
+            engine.Inherit(name, socket);
+        }
+    }
+
+    /// <summary>To be called when this process can serve. Ends when another one has taken over.</summary>
+    /// <param name="engine">Has its first snapshot.</param>
+    /// <param name="open">Starts the endpoints that the older process still answers.</param>
+    /// <param name="cancellation">This process ends without a successor.</param>
+    public async Task RunAsync(ProxyEngine engine, Func<Task> open, CancellationToken cancellation)
+    {
+        if (_parent is { } parent)
+        {
+            var began = time.GetTimestamp();
+            while (engine.HasUnusedListeners && time.GetElapsedTime(began) < ListenerAdoptionTimeout)
+            {
+                await Task.Delay(PollInterval, time, cancellation);
+            }
+
+            await open();
+            _listener = new HotRestartListener(path!, log);
+            NotifyReady(parent);
+            await engine.DropUnusedListenersAsync();
+        }
+
+        await _listener!.WaitAsync(() => OfferAsync(engine), engine.KeepListenersAsync, cancellation);
+        IsReplaced = true;
+        AdminPort.Leave();
+        AgentPort.Leave();
+    }
+
+    public void Dispose()
+    {
+        _listener?.Dispose();
+        _parent?.Dispose();
+    }
+
+    private void NotifyReady(HotRestartClient parent)
+    {
+        try
+        {
+            parent.SendReady();
+            log.LogInformation("Serves; the process before it ends.");
+        }
+        catch (IOException e)
+        {
+            log.LogWarning("Serves; the process before it is gone already: {Reason}", e.Message);
+        }
+    }
+
+    private void Inherit(HandedPort port, string name)
+    {
+        if (_parent!.Sockets.Remove(name, out var socket))
+        {
+            port.Inherit(socket);
+        }
+    }
+
+    private async Task<IReadOnlyDictionary<string, Socket>> OfferAsync(ProxyEngine engine) =>
+        new Dictionary<string, Socket>(await engine.OfferListenersAsync()) { [Admin] = AdminPort.Socket!, [Agent] = AgentPort.Socket! };
+}

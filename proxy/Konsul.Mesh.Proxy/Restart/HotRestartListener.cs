@@ -1,0 +1,119 @@
+using System.Net.Sockets;
+using Konsul.Mesh.Hosting.Lifecycle;
+using Microsoft.Extensions.Logging;
+
+namespace Konsul.Mesh.Proxy.Restart;
+
+/// <summary>Where the process that is to follow this one asks for the listening sockets. Only the user of this process can connect.</summary>
+internal sealed class HotRestartListener : IDisposable
+{
+    private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+    private readonly string _path;
+    private readonly ILogger _log;
+    private readonly Socket _socket = DescriptorChannel.NewSocket();
+    private bool _isReplaced;
+
+    /// <exception cref="StartupException">There can be no socket at the path (69), or another file is there (64).</exception>
+    public HotRestartListener(string path, ILogger log)
+    {
+        (_path, _log) = (path, log);
+        if (IsOrdinaryFile(path))
+        {
+            throw new StartupException(ExitCode.Usage, $"option --hot-restart must name a Unix socket or nothing that exists, not the file {path}");
+        }
+
+        try
+        {
+            // Made beside it and renamed, so that there is never a moment without one.
+            var made = $"{path}.{Environment.ProcessId}";
+            File.Delete(made);
+            _socket.Bind(new UnixDomainSocketEndPoint(made));
+            if (!OperatingSystem.IsWindows())
+            {
+                File.SetUnixFileMode(made, OwnerOnly);
+            }
+
+            _socket.Listen();
+            File.Move(made, path, overwrite: true);
+        }
+        catch (Exception e) when (e is SocketException or IOException or UnauthorizedAccessException)
+        {
+            _socket.Dispose();
+            throw new StartupException(ExitCode.Unavailable, $"cannot listen on --hot-restart {path}: {e.Message}", e);
+        }
+    }
+
+    /// <summary>Serves those who ask, one after the other, until one of them has taken over.</summary>
+    /// <param name="offer">The sockets by name; called for each who asks.</param>
+    /// <param name="keep">Called when it went away without taking over.</param>
+    /// <param name="cancellation">This process ends without a successor.</param>
+    public async Task WaitAsync(Func<Task<IReadOnlyDictionary<string, Socket>>> offer, Func<Task> keep, CancellationToken cancellation)
+    {
+        while (!_isReplaced)
+        {
+            using var channel = new DescriptorChannel(await _socket.AcceptAsync(cancellation));
+            _log.LogInformation("Another process asks for the ports of this one.");
+            var offered = await offer();
+            try
+            {
+                _isReplaced = await SendSocketsAsync(channel, offered, cancellation);
+            }
+            catch (IOException e)
+            {
+                _log.LogWarning("It broke off: {Reason}", e.Message);
+            }
+
+            if (!_isReplaced)
+            {
+                _log.LogWarning("It went away without taking over; this process goes on.");
+                await keep();
+            }
+        }
+    }
+
+    public void Dispose()
+    {
+        _socket.Dispose();
+        if (!_isReplaced)
+        {
+            File.Delete(_path);
+        }
+    }
+
+    private static async Task<bool> SendSocketsAsync(DescriptorChannel channel, IReadOnlyDictionary<string, Socket> offered, CancellationToken cancellation)
+    {
+        using var sockets = offered.GetEnumerator();
+        while (await channel.ReceiveAsync(cancellation) is var (word, _))
+        {
+            switch (word)
+            {
+                case HotRestartMessages.Next when sockets.MoveNext():
+                    channel.Send(sockets.Current.Key, sockets.Current.Value);
+                    break;
+                case HotRestartMessages.Next:
+                    channel.Send(HotRestartMessages.End);
+                    break;
+                case HotRestartMessages.Ready:
+                    return true;
+                default:
+                    throw new IOException($"it said {word}, which is not known here");
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>A socket cannot be opened.</summary>
+    private static bool IsOrdinaryFile(string path)
+    {
+        try
+        {
+            using var file = File.OpenHandle(path);
+            return true;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return false;
+        }
+    }
+}

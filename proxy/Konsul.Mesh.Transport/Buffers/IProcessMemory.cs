@@ -1,0 +1,11 @@
+namespace Konsul.Mesh.Transport.Buffers;
+
+/// <summary>The memory of the process, as the system sees it.</summary>
+public interface IProcessMemory
+{
+    /// <summary>What is resident and cannot be dropped.</summary>
+    long PrivateBytes();
+
+    /// <summary>Returns to the system all that is not in use. Takes milliseconds, in which no other thread runs.</summary>
+    void ReleaseUnused();
+}

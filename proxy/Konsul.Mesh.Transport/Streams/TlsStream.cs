@@ -1,0 +1,151 @@
+using System.Net.Security;
+using System.Runtime.CompilerServices;
+
+namespace Konsul.Mesh.Transport.Streams;
+
+/// <summary>TLS over a stream. Unlike its base it may be shut down while somebody reads, and the reader goes on.</summary>
+/// <remarks>
+/// <see cref="SslStream.ShutdownAsync"/> of .NET 10 calls OpenSSL without the lock that reads and writes take. OpenSSL allows one thread for each connection: beside a read the
+/// call destroys memory, and the process with it. So here a reader that waits is interrupted, and begins again after the call.
+/// </remarks>
+public sealed class TlsStream : SslStream
+{
+    private readonly RecordStream _records;
+    private readonly Lock _lock = new();
+    private CancellationTokenSource _interruption = new();
+    private TaskCompletionSource<Task>? _shutdown;
+    private bool _isReading;
+
+    /// <param name="inner">Owned.</param>
+    public TlsStream(Stream inner)
+        : this(new RecordStream(inner))
+    {
+    }
+
+    private TlsStream(RecordStream records)
+        : base(records, leaveInnerStreamOpen: false) => _records = records;
+
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
+    {
+        using var registration = cancellationToken.UnsafeRegister(static s => ((TlsStream)s!).Interrupt(), this);
+        while (true)
+        {
+            var interrupted = Begin();
+            try
+            {
+                return await base.ReadAsync(buffer, interrupted).ConfigureAwait(false);
+            }
+            catch (OperationCanceledException) when (interrupted.IsCancellationRequested)
+            {
+                cancellationToken.ThrowIfCancellationRequested();
+            }
+            finally
+            {
+                End();
+            }
+        }
+    }
+
+    public override Task<int> ReadAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
+        ReadAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
+
+    /// <summary>All records leave together, once they are there.</summary>
+    public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
+    {
+        _records.Gathers = true;
+        var write = base.WriteAsync(buffer, cancellationToken);
+        if (!write.IsCompletedSuccessfully)
+        {
+            return SendAfterAsync(write, cancellationToken);
+        }
+
+        _records.Gathers = false;
+        return _records.SendAsync(cancellationToken);
+    }
+
+    public override Task WriteAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
+        WriteAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
+
+    /// <summary>Says that this end sends no more. No write may be under way.</summary>
+    public override Task ShutdownAsync()
+    {
+        TaskCompletionSource<Task> shutdown;
+        lock (_lock)
+        {
+            if (!_isReading)
+            {
+                // All calls of OpenSSL are over when it returns.
+                return base.ShutdownAsync();
+            }
+
+            shutdown = _shutdown ??= new TaskCompletionSource<Task>(TaskCreationOptions.RunContinuationsAsynchronously);
+        }
+
+        Interrupt();
+        return shutdown.Task.Unwrap();
+    }
+
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
+    private async ValueTask SendAfterAsync(ValueTask write, CancellationToken cancellation)
+    {
+        try
+        {
+            await write.ConfigureAwait(false);
+        }
+        finally
+        {
+            _records.Gathers = false;
+        }
+
+        await _records.SendAsync(cancellation).ConfigureAwait(false);
+    }
+
+    private CancellationToken Begin()
+    {
+        lock (_lock)
+        {
+            if (_interruption.IsCancellationRequested)
+            {
+                _interruption = new CancellationTokenSource();
+            }
+
+            _isReading = true;
+            return _interruption.Token;
+        }
+    }
+
+    private void End()
+    {
+        lock (_lock)
+        {
+            _isReading = false;
+            if (_shutdown is not { } shutdown)
+            {
+                return;
+            }
+
+            _shutdown = null;
+            try
+            {
+                shutdown.SetResult(base.ShutdownAsync());
+            }
+            catch (Exception e)
+            {
+                // Its own way to say that the connection is over.
+                shutdown.SetException(e);
+            }
+        }
+    }
+
+    private void Interrupt()
+    {
+        CancellationTokenSource interruption;
+        lock (_lock)
+        {
+            interruption = _interruption;
+        }
+
+        interruption.Cancel();
+    }
+}

@@ -1,0 +1,215 @@
+using System.Collections.Immutable;
+using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Proxy.Core.Clusters;
+using Konsul.Mesh.Proxy.Core.Clusters.Dialing;
+using Konsul.Mesh.Proxy.Core.Configuration;
+using Konsul.Mesh.Proxy.Core.Identity;
+using Konsul.Mesh.Proxy.Core.Resilience;
+using Konsul.Mesh.Telemetry.Families;
+using Konsul.Mesh.Telemetry.Metrics;
+using Konsul.Mesh.TestKit;
+using Konsul.Mesh.Transport.Sockets;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace Konsul.Mesh.Proxy.Core.Tests.Clusters;
+
+public sealed class ClusterStateTests : IDisposable
+{
+    private readonly CertFactory _certs = new();
+    private readonly ManualTimeProvider _time = new();
+    private readonly MetricRegistry _registry;
+    private readonly IdentityState _identity;
+    private readonly MeshMetrics _metrics;
+    private readonly MeshDialer _dialer;
+    private readonly SeededRandom _random = new(1);
+
+    public ClusterStateTests()
+    {
+        _registry = new MetricRegistry(_time);
+        _identity = new IdentityState(new StaticIdentitySource(_certs.Identity("web")));
+        _metrics = new MeshMetrics(_registry);
+        _dialer = new MeshDialer(SocketTransport.Create(null, NullLogger.Instance), TimeSpan.FromSeconds(1), _time);
+    }
+
+    [Fact]
+    public void Update_AnySeriesOfChanges_KeepsWhatStayedAndLinesUp()
+    {
+        var random = new Random(3);
+        var cluster = Cluster();
+        var live = new Dictionary<string, (string Address, EndpointState State)>();
+        for (var round = 0; round < 200; round++)
+        {
+            ImmutableArray<Endpoint> next = [.. Enumerable.Range(0, 40).Where(_ => random.Next(8) > 0)
+                .Select(i => Endpoint(i) with { Address = $"10.0.0.{random.Next(20) / 19}", Weight = 1 + (random.Next(20) / 19) })];
+
+            cluster.Update(cluster.Model.Config, next);
+
+            var model = cluster.Model;
+            Assert.Equal(next, model.Endpoints.Select(e => e.Endpoint));
+            Assert.Equal(model.Endpoints.Select(e => e.Load), model.Loads);
+            Assert.Equal(next.Select(e => e.Weight), model.Weights);
+            Assert.Equal(next.Select(e => e.Weight), model.Loads.Select(l => l.Weight));
+            Assert.All(model.Endpoints, e => Assert.True(
+                !live.TryGetValue(e.Endpoint.Id, out var before) || (before.Address == e.Endpoint.Address) == ReferenceEquals(before.State, e)));
+            live = model.Endpoints.ToDictionary(e => e.Endpoint.Id, e => (e.Endpoint.Address, e));
+        }
+    }
+
+    [Fact]
+    public void Observe_FiveFailures_PutsTheInstanceOutUntilItHasProvenItself()
+    {
+        var cluster = Cluster(3);
+        var bad = cluster.Model.Endpoints[1];
+
+        Observe(bad, Outcome.Failure, 5);
+        Assert.DoesNotContain(bad, Picks(cluster));
+
+        _time.Advance(TimeSpan.FromSeconds(31));
+        cluster.Sweep();
+        Assert.Contains(bad, Picks(cluster));
+
+        Observe(bad, Outcome.Failure, 1);
+        Assert.DoesNotContain(bad, Picks(cluster));
+
+        _time.Advance(TimeSpan.FromSeconds(31));
+        cluster.Sweep();
+        Assert.DoesNotContain(bad, Picks(cluster));
+
+        _time.Advance(TimeSpan.FromSeconds(30));
+        cluster.Sweep();
+        Observe(bad, Outcome.Success, 1);
+        Observe(bad, Outcome.Failure, 4);
+        Assert.Contains(bad, Picks(cluster));
+    }
+
+    [Fact]
+    public void Observe_WhenAllFail_PutsOutOnlyOne()
+    {
+        var cluster = Cluster(3);
+
+        foreach (var endpoint in cluster.Model.Endpoints)
+        {
+            Observe(endpoint, Outcome.LocalFailure, 10);
+        }
+
+        Assert.Equal(2, Picks(cluster).Distinct().Count());
+    }
+
+    [Fact]
+    public void Update_WhenAnEjectedInstanceIsGone_ForgetsIt()
+    {
+        var cluster = Cluster(3);
+        var bad = cluster.Model.Endpoints[1];
+        Observe(bad, Outcome.Failure, 5);
+
+        cluster.Update(cluster.Model.Config, [Endpoint(0), Endpoint(2)]);
+        Observe(bad, Outcome.Failure, 50);
+
+        Assert.Equal(2, cluster.Model.Healthy);
+        Assert.Equal(2, Picks(cluster).Distinct().Count());
+    }
+
+    [Fact]
+    public void Checked_MostInstancesUnhealthy_UsesAllOfThem()
+    {
+        var cluster = Cluster(4);
+        Fail(cluster, 0);
+        Fail(cluster, 1);
+        Assert.Equal(2, Picks(cluster).Distinct().Count());
+
+        Fail(cluster, 2);
+
+        Assert.True(cluster.Model.Panic);
+        Assert.Equal(4, Picks(cluster).Distinct().Count());
+    }
+
+    [Fact]
+    public void Pick_WithStandIns_GoesThereOnlyWhileNoInstanceIsFit()
+    {
+        var (cluster, other) = (Cluster(2), Cluster(2));
+        cluster.Failover = [Cluster(), other];
+        Fail(cluster, 0);
+        Assert.All(Picks(cluster), p => Assert.Same(cluster.Model.Endpoints[1], p));
+
+        Fail(cluster, 1);
+        Assert.All(Picks(cluster), p => Assert.Same(other, p!.Cluster));
+
+        for (var i = 0; i < 2; i++)
+        {
+            cluster.RecordHealthCheck(cluster.Model.Endpoints[0], true, new ActiveHealthCheck());
+        }
+
+        Assert.All(Picks(cluster), p => Assert.Same(cluster.Model.Endpoints[0], p));
+    }
+
+    [Fact]
+    public void Pick_WhenEveryInstanceRefusedAConnection_TriesAStandInBeforeThemAgain()
+    {
+        var (cluster, other) = (Cluster(1), Cluster(1));
+        var own = cluster.Model.Endpoints[0];
+        own.Load.ConnectFailed(_time.GetTimestamp(), 1);
+        Assert.Same(own, cluster.Pick(null, []));
+
+        cluster.Failover = [other];
+
+        Assert.Same(other.Model.Endpoints[0], cluster.Pick(null, []));
+        Assert.Same(own, cluster.Pick(null, [other.Model.Loads[0]]));
+        Assert.Null(cluster.Pick(null, [other.Model.Loads[0], own.Load]));
+    }
+
+    [Fact]
+    public void Pick_PreferringNear_StaysInTheZoneWhileItBearsTheLoad()
+    {
+        var cluster = Cluster();
+        ImmutableArray<Endpoint> endpoints =
+        [
+            .. Enumerable.Range(0, 12).Select(i => Endpoint(i) with { Region = i < 8 ? "eu" : "us", Zone = i % 2 == 0 ? "a" : "b" }),
+        ];
+
+        cluster.Update(cluster.Model.Config with { Balancing = new Balancing { PreferNear = true } }, endpoints, new Place("eu", "a"));
+        Assert.Equal(["n0", "n2", "n4", "n6"], Picks(cluster).Select(p => p!.Endpoint.Id).Distinct().Order());
+
+        Fail(cluster, 0);
+        Fail(cluster, 1);
+
+        // 1.4 times a half stay.
+        Assert.InRange(Picks(cluster, 1000).Count(p => p!.Endpoint is { Region: "eu", Zone: "a" }), 620, 780);
+        Assert.DoesNotContain(Picks(cluster), p => p!.Endpoint.Region == "us");
+    }
+
+    public void Dispose()
+    {
+        _identity.Dispose();
+        _registry.Dispose();
+        _certs.Dispose();
+    }
+
+    private static Endpoint Endpoint(int number) => new($"n{number}", "10.0.0.1", 21000 + number, 1);
+
+    private static void Fail(ClusterState cluster, int at)
+    {
+        for (var i = 0; i < 3; i++)
+        {
+            cluster.RecordHealthCheck(cluster.Model.Endpoints[at], false, new ActiveHealthCheck());
+        }
+    }
+
+    private static List<EndpointState?> Picks(ClusterState cluster, int count = 100) => [.. Enumerable.Range(0, count).Select(_ => cluster.Pick(null, []))];
+
+    private void Observe(EndpointState endpoint, Outcome outcome, int times)
+    {
+        for (var i = 0; i < times; i++)
+        {
+            endpoint.Cluster.Observe(endpoint, outcome, _time.GetTimestamp());
+        }
+    }
+
+    private ClusterState Cluster(int endpoints = 0)
+    {
+        var config = new Cluster { Name = "api.default.dc1", Service = "api", Datacenter = "dc1", Sni = "api", Identity = _certs.Id("api") };
+        var cluster = new ClusterState(
+            config, "web", _dialer, _identity, new ProxyEngineOptions(), _metrics, _time, _random, NullLogger.Instance);
+        cluster.Update(config, [.. Enumerable.Range(0, endpoints).Select(Endpoint)]);
+        return cluster;
+    }
+}

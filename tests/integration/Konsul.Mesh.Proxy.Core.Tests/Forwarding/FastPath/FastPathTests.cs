@@ -1,0 +1,143 @@
+using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.ConfigEntries.Parts;
+using Konsul.Mesh.Model.Intentions;
+using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Proxy.Core.Configuration;
+using Konsul.Mesh.Proxy.Core.Tests.Http.Http1;
+using Konsul.Mesh.TestKit;
+using static Konsul.Mesh.Proxy.Core.Tests.Forwarding.FastPath.LanePair;
+
+namespace Konsul.Mesh.Proxy.Core.Tests.Forwarding.FastPath;
+
+/// <summary>Which lane a request takes, and that rules hold in each, once, also when it changes lanes on its way.</summary>
+public sealed class FastPathTests
+{
+    private const string Failing = "HTTP/1.1 500 Oh\r\nContent-Length: 0\r\n\r\n";
+    private readonly CertFactory _certs = new();
+
+    [Theory]
+    [InlineData(Get, Ok, Lane.Fast)]
+    [InlineData("DELETE /a?b HTTP/1.1\r\nHost: x:1\r\nsec-fetch-mode: cors\r\n\r\n", "HTTP/1.1 204 No Content\r\n\r\n", Lane.Fast)]
+    [InlineData("POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 3\r\n\r\nabc", Ok, Lane.Fast)]
+    [InlineData("PUT / HTTP/1.1\r\nHost: x\r\nContent-Length: 0\r\nConnection: close\r\n\r\n", Ok, Lane.Fast)]
+    [InlineData(Get, "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\nConnection: close\r\n\r\n1\r\na\r\n0\r\n\r\n", Lane.Fast)]
+    [InlineData("GET /a/../b HTTP/1.1\r\nHost: x\r\n\r\n", Ok, Lane.Direct)]
+    [InlineData("POST / HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n", Ok, Lane.Pipeline)]
+    [InlineData(Get, Failing, Lane.Pipeline)]
+    public async Task FirstRequestOfAConnection_TakesTheFastestLaneThatCanCarryIt(string request, string answer, Lane lane)
+    {
+        await using var pair = await SayingAsync(Options(Lane.Fast), answer);
+        using var client = await pair.ConnectAsync();
+        var before = pair.Web.RequestsIn(lane);
+
+        await client.AskAsync(request);
+
+        await pair.EndedAsync(2);
+        Assert.Equal(before + 1, pair.Web.RequestsIn(lane));
+    }
+
+    [Theory]
+    [InlineData(414, 600, 0)]
+    [InlineData(431, 1, 40)]
+    public async Task PlainRequest_BeyondASmallBound_IsNotLetThrough(int status, int path, int fields)
+    {
+        await using var pair = await SayingAsync(Options(Lane.Fast) with { MaxRequestLineBytes = 512, MaxRequestHeaderCount = 5 }, Ok);
+        using var client = await pair.ConnectAsync();
+        await client.AskAsync(Get);
+
+        var answer = await client.AskAsync($"GET /{new string('a', path)} HTTP/1.1\r\nHost: x\r\n{string.Concat(Enumerable.Range(0, fields).Select(i => $"a{i}: b\r\n"))}\r\n");
+
+        Assert.Equal(status, answer!.Status);
+    }
+
+    [Fact]
+    public async Task RequestOfSeveralBlocks_ThatComesInPieces_TakesTheFastLane()
+    {
+        var body = string.Join(',', Enumerable.Range(0, 4000));
+        await using var pair = await StartAsync(
+            _certs, Options(Lane.Fast), (request, sidecar) => sidecar.WriteAsync(request.Body == body ? Ok : Failing), new ManualTimeProvider(TimeProvider.System.GetUtcNow()));
+        using var client = await pair.ConnectAsync();
+
+        await client.WriteAsync($"POST / HTTP/1.1\r\nHost: x\r\nContent-Length: {body.Length}\r\n\r\n");
+        var answer = await client.AskAsync(body);
+
+        await pair.EndedAsync(2);
+        Assert.Equal((200, 1), (answer!.Status, pair.Web.RequestsIn(Lane.Fast)));
+    }
+
+    [Theory]
+    [MemberData(nameof(Lanes), MemberType = typeof(LanePair))]
+    public async Task RequestWithRouteIntentionAndLimit_StaysInItsLaneAndIsLoggedAlike(Lane lane)
+    {
+        using var folder = new TemporaryFolder();
+        await using var pair = await SayingAsync(Options(lane), Ok);
+        await pair.RouteAsync(new RouteRule { Shares = [All with { RequestTimeout = TimeSpan.FromHours(1) }] });
+        await pair.DenyAsync(new IntentionHttpMatch { PathPrefix = "/admin" });
+        await pair.LimitAsync(Limit(5));
+        var logs = new AccessLogsConfig
+        {
+            Enabled = true,
+            Type = "file",
+            Path = folder.File("log"),
+            TextFormat = "%REQ(:METHOD)% %REQ(:SCHEME)% %REQ(:AUTHORITY)% %REQ(:PATH)% %PROTOCOL% %REQ(a)% %RESPONSE_CODE% %RESP(date)% %BYTES_SENT% %UPSTREAM_CLUSTER% %UPSTREAM_HOST%",
+        };
+        await pair.Web.MustApplyAsync(s => s with { Inbound = s.Inbound! with { AccessLogs = logs } });
+        using var client = await pair.ConnectAsync();
+        var before = pair.Web.RequestsIn(lane);
+
+        await client.AskAsync("GET /a?b HTTP/1.1\r\nHost: x\r\nA: 1\r\na: 2\r\n\r\n");
+
+        await pair.EndedAsync(2);
+        Assert.Equal(before + 1, pair.Web.RequestsIn(lane));
+        Assert.Equal(lane == Lane.Fast ? 2 : 0, pair.Api.RequestsIn(Lane.Fast));
+        await Eventually.HoldsAsync("the line is written", async () => (await File.ReadAllTextAsync(logs.Path)).EndsWith('\n'));
+        Assert.Equal($"GET http x /a?b HTTP/1.1 1,2 200 x 2 {LanePair.Cluster} 127.0.0.1:{pair.Api.InboundPort}\n", await File.ReadAllTextAsync(logs.Path));
+    }
+
+    [Fact]
+    public async Task RequestThatLeavesTheFastLane_IsNotTakenOutOfItsLimitTwice()
+    {
+        await using var pair = await SayingAsync(Options(Lane.Fast), Failing);
+        await pair.LimitAsync(Limit(2));
+
+        Assert.Equal([500, 500, 429], (await AskAsync(pair, 3)).Select(a => a.Status));
+    }
+
+    [Fact]
+    public async Task Split_BetweenAPlainShareAndOneWithSteps_KeepsItsWeights()
+    {
+        await using var pair = await SayingAsync(Options(Lane.Fast), Ok);
+        var half = All with { Parts = RouteShare.Whole / 2 };
+        await pair.RouteAsync(new RouteRule { Shares = [half, half with { ResponseHeaders = new HeaderModifiers { Remove = ["date"] } }] });
+
+        Assert.InRange((await AskAsync(pair, 100)).Count(a => a["date"] == "x"), 48, 52);
+    }
+
+    [Fact]
+    public async Task RoundRobin_InstanceWithoutALinkYet_DoesNotLoseItsTurns()
+    {
+        await using var pair = await SayingAsync(Options(Lane.Fast), Ok);
+        using var app = RawApp.Answering("HTTP/1.1 202 Accepted\r\nContent-Length: 0\r\n\r\n");
+        await using var other = await Sidecar.ForAppAsync(_certs, "api", app.Port, ServiceProtocol.Http, Options(Lane.Fast));
+        await pair.ChangeClusterAsync(c => c with { Balancing = new Balancing { Algorithm = BalancingAlgorithm.RoundRobin } });
+        await pair.Web.SetEndpointsAsync("api", ("a", pair.Api.InboundPort), ("b", other.InboundPort));
+
+        Assert.InRange((await AskAsync(pair, 20)).Count(a => a.Status == 202), 9, 11);
+    }
+
+    private static RateLimitRule Limit(int requests) => new() { Name = "all", Limit = requests, Window = TimeSpan.FromDays(1), Mode = "local" };
+
+    private static async Task<List<Message>> AskAsync(LanePair pair, int times)
+    {
+        using var client = await pair.ConnectAsync();
+        List<Message> answers = [];
+        while (answers.Count < times)
+        {
+            answers.Add((await client.AskAsync(Get))!);
+        }
+
+        return answers;
+    }
+
+    private Task<LanePair> SayingAsync(ProxyEngineOptions options, string answer) => StartAsync(_certs, options, (_, sidecar) => sidecar.WriteAsync(answer));
+}

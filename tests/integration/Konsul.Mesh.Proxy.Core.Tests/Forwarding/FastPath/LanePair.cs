@@ -1,0 +1,79 @@
+using System.Collections.Immutable;
+using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.ConfigEntries.Parts;
+using Konsul.Mesh.Model.Intentions;
+using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Proxy.Core.Configuration;
+using Konsul.Mesh.Proxy.Core.Tests.Http.Http1;
+using Konsul.Mesh.TestKit;
+
+namespace Konsul.Mesh.Proxy.Core.Tests.Forwarding.FastPath;
+
+/// <summary>Two sidecars with one link between them, and an app that says the bytes that it is told to.</summary>
+internal sealed record LanePair(RawApp App, Sidecar Api, Sidecar Web, int Port) : IAsyncDisposable
+{
+    public const string Cluster = "api.default.dc1";
+    public const string Get = "GET / HTTP/1.1\r\nHost: x\r\n\r\n";
+    public const string Ok = "HTTP/1.1 200 OK\r\nDate: x\r\nContent-Length: 2\r\n\r\nok";
+
+    public static TheoryData<Lane> Lanes => [Lane.Pipeline, Lane.Direct, Lane.Fast];
+
+    public static RouteShare All { get; } = new(Cluster, RouteShare.Whole);
+
+    public static ProxyEngineOptions Options(Lane lane) => Sidecar.Patient with { FastestLane = lane, UseKmux = true, ConnectionsPerPeer = 1 };
+
+    /// <summary>One request has gone through it, so that its connections are open.</summary>
+    /// <param name="certs">Of the mesh.</param>
+    /// <param name="options">Of both.</param>
+    /// <param name="answer">For all later requests.</param>
+    /// <param name="time">The clock of the calling sidecar.</param>
+    public static async Task<LanePair> StartAsync(CertFactory certs, ProxyEngineOptions options, Func<Message, MessageStream, Task> answer, TimeProvider? time = null)
+    {
+        var app = RawApp.Start(async c =>
+        {
+            var sidecar = new MessageStream(c.Stream);
+            while (await sidecar.ReadAsync() is { } request)
+            {
+                await (request["host"] == "first" ? sidecar.WriteAsync(Ok) : answer(request, sidecar));
+            }
+        });
+        var api = await Sidecar.ForAppAsync(certs, "api", app.Port, ServiceProtocol.Http, options);
+        var web = await Sidecar.ForAppAsync(certs, "web", app.Port, ServiceProtocol.Http, options, time);
+        var pair = new LanePair(app, api, web, await web.AddUpstreamAsync("api", ServiceProtocol.Http, ("a", api.InboundPort)));
+        using var client = await pair.ConnectAsync();
+        await client.AskAsync("GET / HTTP/1.1\r\nHost: first\r\n\r\n");
+        await pair.EndedAsync(1);
+        return pair;
+    }
+
+    public Task<MessageStream> ConnectAsync() => MessageStream.ConnectAsync(Port);
+
+    /// <summary>Waits until both have counted so many, the first one included.</summary>
+    public Task EndedAsync(int requests) => Eventually.HoldsAsync(
+        "the requests are counted", () => Task.FromResult(new[] { Api, Web }.All(s => Enum.GetValues<Lane>().Sum(s.RequestsIn) == requests)));
+
+    public Task RouteAsync(params ImmutableArray<RouteRule> rules) =>
+        Web.MustApplyAsync(s => s with { RouteTables = s.RouteTables.SetItem(Cluster, new RouteTable(Cluster, rules)) });
+
+    public Task ChangeClusterAsync(Func<Cluster, Cluster> change) =>
+        Web.MustApplyAsync(s => s with { Clusters = s.Clusters.SetItem(Cluster, change(s.Clusters[Cluster])) });
+
+    public Task LimitAsync(params ImmutableArray<RateLimitRule> limits) =>
+        Api.MustApplyAsync(s => s with { RateLimits = s.RateLimits.SetItem("api", new RateLimitPolicy { Limits = limits }) });
+
+    /// <summary>All else is allowed.</summary>
+    public Task DenyAsync(params IntentionHttpMatch[] requests) => Api.MustApplyAsync(s => s with
+    {
+        Intentions = Sidecar.Policy("api", IntentionAction.Allow, Sidecar.Deny("web", "api") with
+        {
+            Permissions = [.. requests.Select(r => new IntentionPermission { Action = "deny", Http = r })],
+        }),
+    });
+
+    public async ValueTask DisposeAsync()
+    {
+        await Web.DisposeAsync();
+        await Api.DisposeAsync();
+        App.Dispose();
+    }
+}

@@ -1,0 +1,151 @@
+using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Proxy.Core.Tests.Http.Http2;
+using Konsul.Mesh.TestKit;
+using Konsul.Mesh.TestKit.Apps;
+using Microsoft.AspNetCore.Http;
+
+namespace Konsul.Mesh.Proxy.Core.Tests.Forwarding.Kestrel;
+
+/// <summary>Clients that use HTTP/2 against the proxy, on the app's side and on the mesh's: they are cut off or held back, and others are served.</summary>
+[Collection(nameof(Floods))]
+public sealed class Http2AttackTests
+{
+    /// <summary>Of a large answer: more than all buffers on its way, and an end, since writes to a client that has gone return at once.</summary>
+    private const int Pieces = 4096;
+
+    private static readonly byte[] Piece = new byte[16 * 1024];
+    private readonly CertFactory _certs = new();
+
+    /// <summary>CVE-2023-44487.</summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public Task RapidReset_IsCutOff(bool asPeer) => AttackAsync(asPeer, isCutOff: true, (wire, _) => wire.FloodAsync(20_000, i =>
+    [
+        .. Http2Wire.Frame(Http2Wire.Headers, Http2Wire.EndHeaders | Http2Wire.EndStream, (2 * i) + 1, Http2Wire.Get),
+        .. Http2Wire.Frame(Http2Wire.Reset, 0, (2 * i) + 1, 0, 0, 0, 8),
+    ], mayStall: false));
+
+    /// <summary>CVE-2025-8671: the client makes the proxy do the resetting, here by a window beyond all bounds.</summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public Task MadeYouReset_HarmsNobody(bool asPeer) => AttackAsync(asPeer, isCutOff: false, (wire, _) => wire.FloodAsync(20_000, i =>
+    [
+        .. Http2Wire.Frame(Http2Wire.Headers, Http2Wire.EndHeaders | Http2Wire.EndStream, (2 * i) + 1, Http2Wire.Get),
+        .. Http2Wire.Frame(Http2Wire.WindowUpdate, 0, (2 * i) + 1, 0x7F, 0xFF, 0xFF, 0xFF),
+    ]));
+
+    /// <summary>CVE-2024-27919, CVE-2024-30255.</summary>
+    [Theory]
+    [InlineData(true, "x")]
+    [InlineData(false, "x")]
+    [InlineData(true, "")]
+    public Task ContinuationFlood_IsCutOff(bool asPeer, string name) => AttackAsync(asPeer, isCutOff: true, async (wire, _) =>
+    {
+        await wire.SendAsync(Http2Wire.Frame(Http2Wire.Headers, Http2Wire.EndStream, 1, Http2Wire.Get));
+        var more = Http2Wire.Frame(Http2Wire.Continuation, 0, 1, name.Length == 0 ? [] : Http2Wire.Literal(name, new string('y', 100)));
+        return await wire.FloodAsync(100_000, _ => more, mayStall: false);
+    });
+
+    /// <summary>One large field in the table, named again and again: few bytes that become many (CVE-2026-47774).</summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public Task HpackBomb_IsCutOff(bool asPeer) => AttackAsync(asPeer, isCutOff: true, async (wire, _) =>
+    {
+        byte[] large = [0x40, 1, (byte)'x', 0x7F, 0x81, 0x1D, .. Enumerable.Repeat((byte)'y', 3840)];
+        var again = Enumerable.Repeat((byte)0xBE, 10_000).ToArray();
+        await wire.SendAsync(Http2Wire.Frame(Http2Wire.Headers, Http2Wire.EndHeaders | Http2Wire.EndStream, 1, [.. Http2Wire.Get, .. large, .. again]));
+        return false;
+    });
+
+    [Theory]
+    [InlineData(true, Http2Wire.Settings)]
+    [InlineData(false, Http2Wire.Settings)]
+    [InlineData(true, Http2Wire.Ping)]
+    [InlineData(false, Http2Wire.Ping)]
+    [InlineData(true, Http2Wire.Priority)]
+    public Task ControlFrames_WithoutEnd_HarmNobody(bool asPeer, byte type) => AttackAsync(asPeer, isCutOff: false, (wire, _) =>
+    {
+        var frame = type switch
+        {
+            Http2Wire.Settings => Http2Wire.Frame(type, 0, 0, 0, 4, 0, 0, 1, 0),
+            Http2Wire.Ping => Http2Wire.Frame(type, 0, 0, 1, 2, 3, 4, 5, 6, 7, 8),
+            _ => Http2Wire.Frame(type, 0, 1, 0, 0, 0, 3, 1),
+        };
+        return wire.FloodAsync(100_000, _ => frame);
+    });
+
+    /// <summary>CVE-2020-12604: answers that nobody takes.</summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task ClosedWindows_HoldNoMoreThanTheirBuffers(bool asPeer)
+    {
+        var before = GC.GetTotalMemory(forceFullCollection: true);
+        await AttackAsync(
+            asPeer,
+            isCutOff: false,
+            async (wire, _) =>
+            {
+                for (var i = 0; i < 100; i++)
+                {
+                    byte[] large = [0x82, 0x86, 0x04, 0x06, .. "/large"u8, 0x01, 0x01, (byte)'a'];
+                    await wire.SendAsync(Http2Wire.Frame(Http2Wire.Headers, Http2Wire.EndHeaders | Http2Wire.EndStream, (2 * i) + 1, large));
+                }
+
+                await Task.Delay(500);
+                Assert.InRange(GC.GetTotalMemory(forceFullCollection: true) - before, long.MinValue, 250_000_000);
+                return true;
+            },
+            settings: [0, 4, 0, 0, 0, 0]);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public Task HeadThatNeverEnds_IsCutOff(bool asPeer) => AttackAsync(asPeer, isCutOff: true, async (wire, _) =>
+    {
+        await wire.SendAsync(Http2Wire.Frame(Http2Wire.Headers, Http2Wire.EndStream, 1, Http2Wire.Get));
+        return false;
+    });
+
+    private async Task AttackAsync(bool asPeer, bool isCutOff, Func<Http2Wire, int, Task<bool>> attack, byte[]? settings = null)
+    {
+        await using var app = await FakeApp.StartAsync(async c =>
+        {
+            if (c.Request.Path == "/large")
+            {
+                for (var i = 0; i < Pieces; i++)
+                {
+                    await c.Response.Body.WriteAsync(Piece, c.RequestAborted);
+                }
+            }
+
+            await c.Response.WriteAsync("ok");
+        });
+        var options = Sidecar.Patient with { RequestHeadTimeout = TimeSpan.FromSeconds(2) };
+        await using var api = await Sidecar.ForAppAsync(_certs, "api", app.Port, ServiceProtocol.Http, options);
+        await using var web = await Sidecar.StartAsync(_certs, "web", options);
+        var port = await web.AddUpstreamAsync("api", ServiceProtocol.Http, ("a", api.InboundPort));
+        using var wire = asPeer ? await Http2Wire.PeerAsync(api.InboundPort, _certs, settings ?? []) : await Http2Wire.PlainAsync(port, settings ?? []);
+        using var client = Sidecar.Client(port);
+
+        var attacking = attack(wire, port);
+        var served = 0;
+        while (!attacking.IsCompleted || served < 20)
+        {
+            Assert.Equal("ok", await client.GetStringAsync("/"));
+            served++;
+        }
+
+        await attacking;
+        if (isCutOff)
+        {
+            await wire.EndedAsync();
+        }
+
+        Assert.Equal("ok", await client.GetStringAsync("/"));
+    }
+}

@@ -1,0 +1,78 @@
+using System.Text;
+using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Proxy.Core.Tests.Http.Http2;
+using Konsul.Mesh.TestKit;
+
+namespace Konsul.Mesh.Proxy.Core.Tests.Forwarding.Kestrel;
+
+/// <summary>Requests of HTTP/2 that would mean something else once they are HTTP/1.1, which is what the app speaks.</summary>
+public sealed class Http2RequestTests : IDisposable
+{
+    private readonly CertFactory _certs = new();
+    private readonly RecordingApp _app = new();
+
+    /// <summary>CVE-2026-33186 and the ways from HTTP/2 to HTTP/1.1 of CVE-2023-27491.</summary>
+    [Theory]
+    [InlineData("admin", "", "", "")]
+    [InlineData("/ HTTP/1.1\r\nx: ", "", "", "")]
+    [InlineData("/", "x", "a\r\n\r\nGET /admin HTTP/1.1", "")]
+    [InlineData("/", "x", "a\nx-role: admin", "")]
+    [InlineData("/", "X-Role", "admin", "")]
+    [InlineData("/", ":x-role", "admin", "")]
+    [InlineData("/", "connection", "x-role", "")]
+    [InlineData("/", "content-length", "3, 3", "abc")]
+    public async Task Request_ThatIsAnotherOneInHttp1_NeverReachesTheApp(string path, string name, string value, string body)
+    {
+        await SendAsync(path, name, value, body, isRefused: true);
+
+        Assert.Equal("GET /good\n", _app.Seen);
+    }
+
+    /// <summary>Such a request is a good one until its body comes: it may have been answered by then, or be refused.</summary>
+    [Fact]
+    public async Task BodyOfARequestThatSaysItHasNone_IsNotAnotherRequest()
+    {
+        await SendAsync("/", "content-length", "0", "GET /admin HTTP/1.1\r\n\r\n", isRefused: null);
+
+        Assert.DoesNotContain("/admin", _app.Seen, StringComparison.Ordinal);
+        Assert.EndsWith("GET /good\n", _app.Seen, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("x: a\r\nx-role", "admin", "", "GET /")]
+    [InlineData("x-role:", "admin", "", "GET /")]
+    [InlineData("transfer-encoding", "chunked", "5\r\nhello", "GET / | transfer-encoding: chunked | 8~5~hello~0~~")]
+    public async Task Field_ThatIsAnotherOneInHttp1_IsLeftOut(string name, string value, string body, string seen)
+    {
+        await SendAsync("/", name, value, body, isRefused: false);
+
+        Assert.Equal($"{seen}\n{seen}\nGET /good\n", _app.Seen);
+    }
+
+    public void Dispose()
+    {
+        _app.Dispose();
+        _certs.Dispose();
+    }
+
+    /// <summary>To a sidecar as its app does and as a peer does; then a good request.</summary>
+    private async Task SendAsync(string path, string name, string value, string body, bool? isRefused)
+    {
+        await using var api = await Sidecar.ForAppAsync(_certs, "api", _app.Port, ServiceProtocol.Http);
+        await using var web = await Sidecar.StartAsync(_certs, "web");
+        var port = await web.AddUpstreamAsync("api", ServiceProtocol.Http, ("a", api.InboundPort));
+        foreach (var asPeer in new[] { false, true })
+        {
+            using var wire = asPeer ? await Http2Wire.PeerAsync(api.InboundPort, _certs) : await Http2Wire.PlainAsync(port);
+            byte[] head = [0x82, 0x86, 0x04, (byte)path.Length, .. Encoding.Latin1.GetBytes(path), 0x01, 1, (byte)'a', .. name.Length > 0 ? Http2Wire.Literal(name, value) : []];
+            var headers = Http2Wire.Frame(Http2Wire.Headers, (byte)(Http2Wire.EndHeaders | (body.Length > 0 ? 0 : Http2Wire.EndStream)), 1, head);
+            await wire.SendAsync([.. headers, .. body.Length > 0 ? Http2Wire.Frame(Http2Wire.Data, Http2Wire.EndStream, 1, Encoding.Latin1.GetBytes(body)) : []]);
+
+            var wasRefused = await wire.IsRefusedAsync(stream: 1);
+            Assert.Equal(isRefused ?? wasRefused, wasRefused);
+        }
+
+        using var client = Sidecar.Client(port);
+        Assert.Equal("ok", await client.GetStringAsync("/good"));
+    }
+}

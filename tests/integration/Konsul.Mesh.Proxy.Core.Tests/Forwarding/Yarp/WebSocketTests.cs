@@ -1,0 +1,48 @@
+using System.Net.WebSockets;
+using System.Text;
+using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.TestKit;
+using Konsul.Mesh.TestKit.Apps;
+
+namespace Konsul.Mesh.Proxy.Core.Tests.Forwarding.Yarp;
+
+public sealed class WebSocketTests
+{
+    private readonly CertFactory _certs = new();
+
+    /// <summary>RFC 8441: over HTTP/2 it is a CONNECT; the app gets the upgrade that it knows.</summary>
+    [Theory]
+    [InlineData("1.1")]
+    [InlineData("2.0")]
+    public async Task WebSocket_OfEitherVersion_EchoesThroughBothSidecars(string version)
+    {
+        await using var app = await FakeApp.StartAsync(async c =>
+        {
+            using var socket = await c.WebSockets.AcceptWebSocketAsync();
+            var buffer = new byte[64];
+            WebSocketReceiveResult got;
+            while ((got = await socket.ReceiveAsync(buffer, c.RequestAborted)).MessageType != WebSocketMessageType.Close)
+            {
+                await socket.SendAsync(buffer.AsMemory(0, got.Count), got.MessageType, got.EndOfMessage, c.RequestAborted);
+            }
+
+            await socket.CloseAsync(WebSocketCloseStatus.NormalClosure, null, c.RequestAborted);
+        });
+        await using var api = await Sidecar.ForAppAsync(_certs, "api", app.Port, ServiceProtocol.Http);
+        await using var web = await Sidecar.StartAsync(_certs, "web");
+        var port = await web.AddUpstreamAsync("api", ServiceProtocol.Http, ("a", api.InboundPort));
+        using var invoker = new HttpMessageInvoker(new SocketsHttpHandler { UseProxy = false });
+        using var socket = new ClientWebSocket();
+        socket.Options.HttpVersion = Version.Parse(version);
+        socket.Options.HttpVersionPolicy = HttpVersionPolicy.RequestVersionExact;
+        using var limit = new CancellationTokenSource(Eventually.DefaultTimeout);
+
+        await socket.ConnectAsync(new Uri($"ws://127.0.0.1:{port}/chat"), invoker, limit.Token);
+        await socket.SendAsync("ping"u8.ToArray(), WebSocketMessageType.Text, true, limit.Token);
+        var buffer = new byte[64];
+        var echo = await socket.ReceiveAsync(buffer, limit.Token);
+        await socket.CloseAsync(WebSocketCloseStatus.NormalClosure, null, limit.Token);
+
+        Assert.Equal("ping", Encoding.ASCII.GetString(buffer, 0, echo.Count));
+    }
+}

@@ -1,0 +1,92 @@
+using System.Collections.Immutable;
+using System.Net;
+using System.Net.Sockets;
+using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.Identity;
+using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.TestKit;
+using Konsul.Mesh.TestKit.Apps;
+using Microsoft.AspNetCore.Http;
+using Endpoint = Konsul.Mesh.Model.Snapshots.Endpoint;
+
+namespace Konsul.Mesh.Proxy.Core.Tests.Gateways;
+
+/// <summary>An engine as a mesh gateway between the sidecars of "web" and "api".</summary>
+public sealed class SniPassthroughTests : IAsyncLifetime
+{
+    private readonly CertFactory _certs = new();
+    private Sidecar _gateway = null!;
+    private Sidecar _web = null!;
+
+    public async ValueTask InitializeAsync()
+    {
+        _gateway = await Sidecar.StartAsync(_certs, "border");
+        _web = await Sidecar.StartAsync(_certs, "web");
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _web.DisposeAsync();
+        await _gateway.DisposeAsync();
+        _certs.Dispose();
+    }
+
+    [Fact]
+    public async Task Request_ByTheGateway_IsStillBetweenTheTwoSidecars()
+    {
+        await using var app = await FakeApp.StartAsync(c => c.Response.WriteAsync(c.Request.Headers["x-forwarded-client-cert"].ToString()));
+        await using var api = await Sidecar.ForAppAsync(_certs, "api", app.Port, ServiceProtocol.Http);
+        await LeadAsync("api", api.InboundPort);
+        using var client = Sidecar.Client(await _web.AddUpstreamAsync("api", ServiceProtocol.Http, ("g", _gateway.InboundPort)));
+
+        Assert.EndsWith($"URI={_certs.Id("web")}", await client.GetStringAsync("/"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Tcp_ByTheGateway_EndsInOneDirectionAndGoesOnInTheOther()
+    {
+        using var echo = TcpEcho.Start();
+        await using var api = await Sidecar.ForAppAsync(_certs, "api", echo.Port, ServiceProtocol.Tcp);
+        await LeadAsync("api", api.InboundPort);
+        using var client = new TcpClient("127.0.0.1", await _web.AddUpstreamAsync("api", ServiceProtocol.Tcp, ("g", _gateway.InboundPort)));
+
+        await client.GetStream().WriteAsync("ping"u8.ToArray());
+
+        Assert.Equal("ping", await TcpEcho.EndAsync(client));
+    }
+
+    [Fact]
+    public async Task Connection_ForNobodyHere_IsClosedBeforeItsHandshake()
+    {
+        await LeadAsync("api", FreePorts.Next());
+        using var client = Sidecar.Client(await _web.AddUpstreamAsync("payroll", ServiceProtocol.Http, ("g", _gateway.InboundPort)));
+        Assert.Equal(HttpStatusCode.ServiceUnavailable, (await client.GetAsync("/")).StatusCode);
+
+        using var plain = new TcpClient("127.0.0.1", _gateway.InboundPort);
+        await plain.GetStream().WriteAsync("GET / HTTP/1.1\r\n\r\n"u8.ToArray());
+
+        Assert.Equal("", await TcpEcho.ReadToEndAsync(plain));
+    }
+
+    private Task LeadAsync(string service, int port)
+    {
+        var name = $"{service}.default.dc1";
+        var cluster = new Cluster
+        {
+            Name = name,
+            Service = service,
+            Datacenter = "dc1",
+            Sni = ServiceSni.For(service, "default", "dc1", _certs.TrustDomain),
+            Identity = _certs.Id(service),
+            Protocol = ServiceProtocol.Tcp,
+            ConnectTimeout = Eventually.DefaultTimeout,
+            Outside = new OutsideRules(),
+        };
+        return _gateway.MustApplyAsync(s => s with
+        {
+            Gateway = new() { Address = "127.0.0.1", Port = FreePorts.Next(), PassesOn = true, Outside = [name] },
+            Clusters = ImmutableDictionary<string, Cluster>.Empty.Add(name, cluster),
+            Endpoints = ImmutableDictionary<string, ImmutableArray<Endpoint>>.Empty.Add(name, [new Endpoint("s", "127.0.0.1", port, 1)]),
+        });
+    }
+}

@@ -1,0 +1,163 @@
+using System.Collections.Immutable;
+using System.Net;
+using System.Net.Sockets;
+using Konsul.Mesh.Ca;
+using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.Identity;
+using Konsul.Mesh.Model.Intentions;
+using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Proxy.Core.Identity;
+using Konsul.Mesh.TestKit;
+using Konsul.Mesh.TestKit.Apps;
+using Microsoft.AspNetCore.Http;
+using Endpoint = Konsul.Mesh.Model.Snapshots.Endpoint;
+
+namespace Konsul.Mesh.Proxy.Core.Tests.Gateways;
+
+/// <summary>An engine as a terminating gateway between the sidecar of "web" and a service "billing" that knows nothing of the mesh.</summary>
+public sealed class TerminatingTests : IAsyncLifetime
+{
+    private readonly CertFactory _certs = new();
+    private readonly CertFactory _public = new();
+    private readonly TemporaryFolder _folder = new();
+    private Sidecar _gateway = null!;
+    private Sidecar _web = null!;
+
+    private string Roots => Path.Combine(_folder.Path, "roots.pem");
+
+    public async ValueTask InitializeAsync()
+    {
+        await File.WriteAllTextAsync(Roots, _public.Root.ExportCertificatePem());
+        _gateway = await Sidecar.StartAsync(_certs, "way-out", outside: new Identities(_certs));
+        _web = await Sidecar.StartAsync(_certs, "web");
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _web.DisposeAsync();
+        await _gateway.DisposeAsync();
+        _folder.Dispose();
+        _public.Dispose();
+        _certs.Dispose();
+    }
+
+    [Fact]
+    public async Task Request_ToAServiceWithTheRightCertificate_ArrivesUnderItsOwnName()
+    {
+        await using var billing = await OutsideAsync(_public, "localhost");
+        using var client = await CallAsync(billing.Port, new OutsideRules { CaFile = Roots });
+
+        using var answer = await client.GetAsync("/");
+        var seen = await answer.Content.ReadAsStringAsync();
+
+        Assert.Contains($"host: localhost:{billing.Port}", seen, StringComparison.Ordinal);
+        Assert.DoesNotContain("x-forwarded-client-cert", seen, StringComparison.Ordinal);
+        Assert.False(answer.Headers.Contains("x-konsul-response-flags"), "A service outside spoke as a sidecar.");
+    }
+
+    [Theory]
+    [InlineData("other.example.com", false, "its certificate is not for localhost")]
+    [InlineData("localhost", true, "its certificate does not come from the expected authority")]
+    public async Task Request_ToAServiceWithAWrongCertificate_Gets503WithTheReason(string name, bool foreign, string reason)
+    {
+        await using var billing = await OutsideAsync(foreign ? _certs : _public, name);
+        using var client = await CallAsync(billing.Port, new OutsideRules { CaFile = Roots });
+
+        using var answer = await client.GetAsync("/");
+
+        Assert.Equal(HttpStatusCode.ServiceUnavailable, answer.StatusCode);
+        Assert.Contains(reason, await answer.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Request_WithAnExpectedName_GoesByThatNameAndNotByTheHosts()
+    {
+        await using var billing = await OutsideAsync(_public, "billing.example.com");
+        using var client = await CallAsync(billing.Port, new OutsideRules { CaFile = Roots, Sni = "billing.example.com", KeepHost = true });
+
+        Assert.Contains("host: 127.0.0.1:", await client.GetStringAsync("/"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Request_OfACallerThatTheServicesIntentionsDeny_Gets403()
+    {
+        await using var billing = await OutsideAsync(null, "");
+        using var client = await CallAsync(billing.Port, new OutsideRules());
+        Assert.Equal(HttpStatusCode.OK, (await client.GetAsync("/")).StatusCode);
+
+        await _gateway.MustApplyAsync(s => s with { OutsideIntentions = Policies(IntentionAction.Deny) });
+        using var denied = await client.GetAsync("/");
+
+        Assert.Equal(HttpStatusCode.Forbidden, denied.StatusCode);
+        Assert.Contains("web may not call billing", await denied.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Tcp_ToAServiceOutside_IsCarriedAndCutWhenDenied()
+    {
+        using var echo = TcpEcho.Start();
+        await OpenAsync(echo.Port, new OutsideRules(), ServiceProtocol.Tcp);
+        using var client = new TcpClient("127.0.0.1", await _web.AddUpstreamAsync("billing", ServiceProtocol.Tcp, ("g", _gateway.InboundPort)));
+        Assert.Equal("ping", await TcpEcho.RoundTripAsync(client, "ping"));
+
+        await _gateway.MustApplyAsync(s => s with { OutsideIntentions = ImmutableDictionary<string, IntentionPolicy>.Empty });
+
+        Assert.Equal("", await TcpEcho.ReadToEndAsync(client));
+    }
+
+    [Fact]
+    public async Task Handshake_ForAServiceThatTheGatewayDoesNotStandFor_IsRefused()
+    {
+        await using var billing = await OutsideAsync(null, "");
+        await OpenAsync(billing.Port, new OutsideRules(), ServiceProtocol.Http);
+        using var client = Sidecar.Client(await _web.AddUpstreamAsync("payroll", ServiceProtocol.Http, ("g", _gateway.InboundPort)));
+
+        Assert.Equal(HttpStatusCode.ServiceUnavailable, (await client.GetAsync("/")).StatusCode);
+    }
+
+    private static ImmutableDictionary<string, IntentionPolicy> Policies(IntentionAction action) =>
+        ImmutableDictionary<string, IntentionPolicy>.Empty.Add("billing", Sidecar.Policy("billing", action));
+
+    /// <summary>Plain without an authority.</summary>
+    private static Task<FakeApp> OutsideAsync(CertFactory? authority, string name) => FakeApp.StartAsync(
+        context =>
+        {
+            context.Response.Headers["x-konsul-response-flags"] = "UF";
+            return context.Response.WriteAsync(string.Join('\n', context.Request.Headers.Select(h => $"{h.Key.ToLowerInvariant()}: {h.Value}")));
+        },
+        certificate: authority?.Leaf(authority.Id("any"), LeafPolicy.Default with { DnsNames = [name] }));
+
+    private async Task<HttpClient> CallAsync(int port, OutsideRules rules)
+    {
+        await OpenAsync(port, rules, ServiceProtocol.Http);
+        return Sidecar.Client(await _web.AddUpstreamAsync("billing", ServiceProtocol.Http, ("g", _gateway.InboundPort)));
+    }
+
+    private Task OpenAsync(int port, OutsideRules rules, ServiceProtocol protocol)
+    {
+        const string name = "billing.default.dc1";
+        var cluster = new Cluster
+        {
+            Name = name,
+            Service = "billing",
+            Datacenter = "dc1",
+            Sni = ServiceSni.For("billing", "default", "dc1", _certs.TrustDomain),
+            Identity = _certs.Id("billing"),
+            Protocol = protocol,
+            ConnectTimeout = Eventually.DefaultTimeout,
+            Outside = rules,
+        };
+        return _gateway.MustApplyAsync(s => s with
+        {
+            Gateway = new() { Address = "127.0.0.1", Port = FreePorts.Next(), Outside = [name] },
+            Clusters = s.Clusters.SetItem(name, cluster),
+            Endpoints = s.Endpoints.SetItem(name, [new Endpoint("o", "localhost", port, 1)]),
+            OutsideIntentions = Policies(IntentionAction.Allow),
+        });
+    }
+
+    private sealed class Identities(CertFactory certs) : IExternalServiceIdentities
+    {
+        public ValueTask<WorkloadIdentity> GetAsync(string service, CancellationToken cancellation) => ValueTask.FromResult(certs.Identity(service));
+    }
+}

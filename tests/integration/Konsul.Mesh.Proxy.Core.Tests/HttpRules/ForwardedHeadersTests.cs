@@ -1,0 +1,71 @@
+using System.Net;
+using Konsul.Mesh.Proxy.Core.HttpRules;
+using Microsoft.AspNetCore.Http;
+
+namespace Konsul.Mesh.Proxy.Core.Tests.HttpRules;
+
+public sealed class ForwardedHeadersTests
+{
+    private static readonly IPAddress Client = IPAddress.Parse("::ffff:203.0.113.7");
+
+    [Theory]
+    [InlineData(0, "203.0.113.7")]
+    [InlineData(1, "198.51.100.2, 203.0.113.7")]
+    [InlineData(2, "10.0.0.1, 198.51.100.2, 203.0.113.7")]
+    [InlineData(3, "1.1.1.1, 10.0.0.1, 198.51.100.2, 203.0.113.7")]
+    [InlineData(4, "203.0.113.7")] // not by way of all that are trusted
+    public void Apply_CallersOwnEntries_StayOnlyAsFarAsTrustedProxiesWroteThem(int hops, string expected)
+    {
+        var headers = new HeaderDictionary { ["X-Forwarded-For"] = new(["1.1.1.1, 10.0.0.1", "198.51.100.2"]) };
+
+        ForwardedHeaders.Apply(headers, Client, isTls: false, hops);
+
+        Assert.Equal(expected, headers["X-Forwarded-For"].ToString());
+    }
+
+    [Theory]
+    [InlineData(1, "198.51.100.2")]
+    [InlineData(2, "10.0.0.1")]
+    [InlineData(3, "2001:db8::1")]
+    [InlineData(4, "203.0.113.7")] // the fourth is no address
+    [InlineData(9, "203.0.113.7")] // not by way of all that are trusted: nothing is believed
+    public void Believe_TrustedProxies_NameTheCaller(int hops, string caller)
+    {
+        var http = new DefaultHttpContext();
+        http.Connection.RemoteIpAddress = Client.MapToIPv4();
+        http.Request.Headers["X-Forwarded-For"] = new(["unknown, [2001:db8::1]:4711", "10.0.0.1:80, 198.51.100.2"]);
+
+        ForwardedHeaders.UseTrustedAddress(http, hops);
+
+        Assert.Equal(caller, http.Connection.RemoteIpAddress.ToString());
+    }
+
+    [Fact]
+    public void Apply_WithoutTrustedProxies_BelievesNothingOfTheCaller()
+    {
+        var headers = new HeaderDictionary
+        {
+            ["X-Forwarded-Proto"] = "gopher",
+            ["Forwarded"] = "for=1.1.1.1",
+            ["X-Real-IP"] = "1.1.1.1",
+            ["X-Forwarded-Host"] = "evil",
+            ["X_Forwarded_For"] = "1.1.1.1",
+            ["x_real-ip"] = "1.1.1.1",
+            ["Accept"] = "*/*",
+        };
+
+        ForwardedHeaders.Apply(headers, Client, isTls: true, trustedHops: 0);
+
+        Assert.Equal(["Accept: */*", "X-Forwarded-For: 203.0.113.7", "X-Forwarded-Proto: https"], headers.Select(h => $"{h.Key}: {h.Value}").Order());
+    }
+
+    [Fact]
+    public void Apply_BehindATrustedProxy_KeepsHowTheCallerCameThere()
+    {
+        var headers = new HeaderDictionary { ["X-Forwarded-Proto"] = "https", ["X-Forwarded-Host"] = "shop.example.com" };
+
+        ForwardedHeaders.Apply(headers, Client, isTls: false, trustedHops: 1);
+
+        Assert.Equal(("https", "shop.example.com"), (headers["X-Forwarded-Proto"].ToString(), headers["X-Forwarded-Host"].ToString()));
+    }
+}

@@ -1,0 +1,91 @@
+using System.Net;
+using Konsul.Mesh.Model.ConfigEntries.Parts;
+using Konsul.Mesh.Proxy.Core.Tests.Http.Http2;
+using Konsul.Mesh.TestKit;
+using Konsul.Mesh.TestKit.Apps;
+using Microsoft.AspNetCore.Http;
+
+namespace Konsul.Mesh.Proxy.Core.Tests.Inbound;
+
+/// <summary>What a service's defaults say about the way from its sidecar to the app.</summary>
+public sealed class InboundSettingsTests : IAsyncLifetime
+{
+    private readonly CertFactory _certs = new();
+    private FakeApp _app = null!;
+    private Sidecar _api = null!;
+
+    public async ValueTask InitializeAsync()
+    {
+        _app = await FakeApp.StartAsync(async c =>
+        {
+            if (c.Request.Path == "/hang")
+            {
+                await Task.Delay(Timeout.Infinite, c.RequestAborted).ContinueWith(_ => { }, TaskScheduler.Default);
+            }
+
+            await c.Response.WriteAsync($"{c.Request.Path} {c.Request.Headers["x-forwarded-client-cert"]}");
+        });
+        _api = await Sidecar.ForAppAsync(_certs, "api", _app.Port);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _api.DisposeAsync();
+        await _app.DisposeAsync();
+        _certs.Dispose();
+    }
+
+    [Theory]
+    [InlineData("/health", "200", "/health ")]
+    [InlineData("/a/../health", "200", "/health ")]
+    [InlineData("/health/x", "404", "not open here")]
+    [InlineData("/", "404", "not open here")]
+    public async Task ExposedPath_IsAnsweredWithoutACertificate_AndNoOther(string path, string status, string text)
+    {
+        var port = FreePorts.Next();
+        await _api.MustApplyAsync(s => s with
+        {
+            Inbound = s.Inbound! with { Exposed = [new ExposePath { ListenerPort = port, Path = "/health", LocalPathPort = _app.Port }] },
+        });
+
+        var answer = await RawClient.AskAsync(port, $"GET {path} HTTP/1.1\r\nHost: a\r\nConnection: close\r\nx-forwarded-client-cert: forged\r\n\r\n");
+
+        Assert.StartsWith($"HTTP/1.1 {status} ", answer, StringComparison.Ordinal);
+        Assert.Contains(text, answer, StringComparison.Ordinal);
+        Assert.DoesNotContain("forged", answer, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task ExposedPort_ThatIsTaken_StopsNothingElse()
+    {
+        using var other = new System.Net.Sockets.TcpListener(IPAddress.Loopback, 0);
+        other.Start();
+        var port = ((IPEndPoint)other.LocalEndpoint).Port;
+
+        await _api.MustApplyAsync(s => s with { Inbound = s.Inbound! with { Exposed = [new ExposePath { ListenerPort = port, Path = "/health", LocalPathPort = _app.Port }] } });
+
+        Assert.DoesNotContain(_api.Engine.Describe().Listeners, l => l.Port == port);
+    }
+
+    [Fact]
+    public async Task Request_PastTheTimeOfTheApp_Gets504()
+    {
+        await _api.MustApplyAsync(s => s with { Inbound = s.Inbound! with { RequestTimeout = TimeSpan.FromMilliseconds(300) } });
+        await using var web = await Sidecar.StartAsync(_certs, "web");
+        using var client = Sidecar.Client(await web.AddUpstreamAsync("api", Konsul.Mesh.Model.Catalog.ServiceProtocol.Http, ("a", _api.InboundPort)));
+
+        using var late = await client.GetAsync("/hang");
+
+        Assert.Equal(HttpStatusCode.GatewayTimeout, late.StatusCode);
+        Assert.Contains("the app did not answer in time (UT)", await late.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Connections_PastTheMostThatTheServiceTakes_AreClosed()
+    {
+        await _api.MustApplyAsync(s => s with { Inbound = s.Inbound! with { MaxConnections = 1 } });
+        using var first = await Http2Wire.PeerAsync(_api.InboundPort, _certs);
+
+        await Assert.ThrowsAnyAsync<Exception>(() => Http2Wire.PeerAsync(_api.InboundPort, _certs));
+    }
+}

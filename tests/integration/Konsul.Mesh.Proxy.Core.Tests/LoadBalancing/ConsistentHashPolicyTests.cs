@@ -1,0 +1,71 @@
+using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Proxy.Core.LoadBalancing;
+
+namespace Konsul.Mesh.Proxy.Core.Tests.LoadBalancing;
+
+public sealed class ConsistentHashPolicyTests
+{
+    private const int Keys = 20_000;
+
+    public static TheoryData<BalancingAlgorithm> Algorithms() => new(BalancingAlgorithm.RingHash, BalancingAlgorithm.Maglev);
+
+    [Theory]
+    [MemberData(nameof(Algorithms))]
+    public void Pick_OnTwoProxies_SendsAKeyToTheSameInstance(BalancingAlgorithm algorithm)
+    {
+        var (first, second) = (Of(algorithm, 10), Of(algorithm, 10));
+
+        Assert.All(Enumerable.Range(0, 1000), key => Assert.Equal(first.Pick(Key(key)), second.Pick(Key(key))));
+    }
+
+    [Theory]
+    [MemberData(nameof(Algorithms))]
+    public void Pick_AfterOneMoreInstanceOfTen_MovesAboutAnEleventhOfTheKeys(BalancingAlgorithm algorithm)
+    {
+        var (before, after) = (Of(algorithm, 10), Of(algorithm, 11));
+
+        var moved = Enumerable.Range(0, Keys).Count(key => before.Names[before.Pick(Key(key))] != after.Names[after.Pick(Key(key))]);
+
+        Assert.InRange(moved, Keys / 11 * 0.6, Keys / 11 * 1.6);
+    }
+
+    [Theory]
+    [MemberData(nameof(Algorithms))]
+    public void Pick_WhileAnInstanceIsOut_MovesOnlyItsKeysAndToAllOthers(BalancingAlgorithm algorithm)
+    {
+        var cluster = Of(algorithm, 5);
+        var before = Enumerable.Range(0, Keys).Select(key => cluster.Pick(Key(key))).ToList();
+        cluster.Loads[2].Add(ExclusionReason.Ejected);
+
+        var after = Enumerable.Range(0, Keys).Select(key => cluster.Pick(Key(key))).ToList();
+
+        var heirs = new int[5];
+        foreach (var (then, now) in before.Zip(after))
+        {
+            Assert.True(then == now || then == 2);
+            heirs[now] += then == 2 ? 1 : 0;
+        }
+
+        Assert.All([heirs[0], heirs[1], heirs[3], heirs[4]], h => Assert.InRange(h, Keys / 20 * 0.5, Keys / 20 * 1.5));
+    }
+
+    [Theory]
+    [MemberData(nameof(Algorithms))]
+    public void Pick_WithABound_NeverLoadsAnInstancePastIt(BalancingAlgorithm algorithm)
+    {
+        var cluster = Of(algorithm, 4, balancePercent: 150);
+
+        for (var i = 0; i < 400; i++)
+        {
+            // One key that is far too popular.
+            cluster.Loads[cluster.Pick(Key(7))].Begin(cluster.Now);
+        }
+
+        Assert.All(cluster.Loads, l => Assert.InRange(l.Pending, 0, 151));
+    }
+
+    private static ulong Key(int number) => StableHash.Of($"user-{number}");
+
+    private static Trial Of(BalancingAlgorithm algorithm, int count, int balancePercent = 0) =>
+        new(new Balancing { Algorithm = algorithm, HashBalancePercent = balancePercent }, [.. Enumerable.Repeat(1, count)]);
+}

@@ -1,0 +1,48 @@
+using Konsul.Mesh.Proxy.Core.Resilience;
+
+namespace Konsul.Mesh.Proxy.Core.Tests.Resilience;
+
+public sealed class AdaptiveConcurrencyLimitTests
+{
+    /// <summary>Timestamps are microseconds.</summary>
+    private const long Frequency = 1_000_000;
+
+    private readonly AdaptiveConcurrencyLimit _limit = new(Frequency, new SeededRandom(1));
+    private long _now = 1;
+
+    [Fact]
+    public void Current_AgainstAServiceThatQueues_SettlesNearWhatItBears()
+    {
+        const int Capacity = 40;
+
+        var limits = Run(seconds: 30, Capacity);
+
+        // What is beyond the capacity waits; the buffer of a quarter and the square root are the price of looking for more.
+        Assert.InRange(limits.Skip(limits.Count / 2).Average(), Capacity, Capacity * 2);
+    }
+
+    [Fact]
+    public void Current_WhenTheServiceBearsLess_Follows()
+    {
+        Run(seconds: 20, capacity: 100);
+
+        var limits = Run(seconds: 20, capacity: 10);
+
+        Assert.InRange(limits.Skip(limits.Count / 2).Average(), 10, 25);
+    }
+
+    /// <summary>As many requests as allowed are always under way; each takes 10 ms, and longer by as much as there are too many.</summary>
+    private List<int> Run(int seconds, int capacity)
+    {
+        var limits = new List<int>();
+        for (var end = _now + (seconds * Frequency); _now < end;)
+        {
+            var latency = 10_000 * Math.Max(capacity, _limit.Current) / capacity;
+            _now += latency / _limit.Current;
+            _limit.Add(latency, _now);
+            limits.Add(_limit.Current);
+        }
+
+        return limits;
+    }
+}

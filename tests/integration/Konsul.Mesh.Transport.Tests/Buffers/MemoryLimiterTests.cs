@@ -1,0 +1,78 @@
+using Konsul.Mesh.Transport.Buffers;
+
+namespace Konsul.Mesh.Transport.Tests.Buffers;
+
+public sealed class MemoryLimiterTests : IProcessMemory
+{
+    private readonly BlockPool _pool = new();
+    private long _inUse;
+    private long _garbage;
+
+    [Fact]
+    public void Admits_InABurstBetweenTwoSweeps_RefusesSoonAfterTheBound()
+    {
+        var bound = new MemoryLimiter(1000, this, _pool);
+
+        while (bound.Admits() && _inUse < 10_000)
+        {
+            _inUse++;
+        }
+
+        Assert.InRange(_inUse, 1000, 1000 + MemoryLimiter.CheckEvery);
+    }
+
+    [Fact]
+    public void Sweep_WhenGarbageAloneIsAboveTheBound_DoesNotRefuseForEver()
+    {
+        var bound = new MemoryLimiter(1000, this, _pool);
+        _garbage = 2000;
+        Sweep(bound, 1);
+        Assert.False(bound.Admits());
+
+        Sweep(bound, MemoryLimiter.TrimEveryAbove);
+
+        Assert.True(bound.Admits());
+    }
+
+    [Fact]
+    public void Sweep_AfterAPeak_GivesBackAllButWhatIsStillNeeded()
+    {
+        var bound = new MemoryLimiter(long.MaxValue, this, _pool);
+        _garbage = 1;
+        UseBlocks(200);
+        Sweep(bound, MemoryLimiter.TrimEvery);
+        Assert.Equal((200, 1), (_pool.Kept, _garbage));
+
+        UseBlocks(3);
+        Sweep(bound, MemoryLimiter.TrimEvery);
+
+        Assert.Equal((3, 0, 0), (_pool.Kept, _pool.Lent, _garbage));
+    }
+
+    [Fact]
+    public void Sweep_AfterManyIdleConnectionsHaveGone_GivesBackOnce()
+    {
+        var bound = new MemoryLimiter(long.MaxValue, this, _pool);
+        bound.Sweep(connections: 5000);
+        foreach (var left in new[] { 0, 1 })
+        {
+            _garbage = 1;
+            Sweep(bound, MemoryLimiter.TrimEvery);
+            Assert.Equal(left, _garbage);
+        }
+    }
+
+    long IProcessMemory.PrivateBytes() => _inUse + _garbage;
+
+    void IProcessMemory.ReleaseUnused() => _garbage = 0;
+
+    private static void Sweep(MemoryLimiter bound, int times)
+    {
+        for (var i = 0; i < times; i++)
+        {
+            bound.Sweep(connections: 0);
+        }
+    }
+
+    private void UseBlocks(int atOnce) => Enumerable.Range(0, atOnce).Select(_ => _pool.Rent(BlockPool.BulkBlock)).ToList().ForEach(b => b.Dispose());
+}

@@ -1,0 +1,102 @@
+using System.Net.Security;
+using System.Net.Sockets;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using Konsul.Mesh.Transport.Streams;
+using Konsul.Mesh.Transport.Tests.Sockets;
+
+namespace Konsul.Mesh.Transport.Tests.Streams;
+
+public sealed class TlsStreamTests
+{
+    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(30);
+
+    public static TheoryData<string> Kinds => SocketTransportTests.Kinds;
+
+    [Theory]
+    [MemberData(nameof(Kinds))]
+    public async Task Shutdown_WhileSomebodyWaitsForBytes_LetsHimReadOn(string kind)
+    {
+        await using var pair = await Pair.OpenAsync(kind);
+        var (own, peer) = await HandshakeAsync(pair);
+        var buffer = new byte[10];
+        var reading = own.ReadAsync(buffer).AsTask();
+
+        await own.ShutdownAsync().WaitAsync(Limit);
+
+        Assert.Equal(0, await peer.ReadAsync(new byte[1]).AsTask().WaitAsync(Limit));
+        await peer.WriteAsync("late"u8.ToArray());
+        Assert.Equal(4, await reading.WaitAsync(Limit));
+        await peer.ShutdownAsync();
+        Assert.Equal(0, await own.ReadAsync(buffer).AsTask().WaitAsync(Limit));
+    }
+
+    [Theory]
+    [MemberData(nameof(Kinds))]
+    public async Task Read_ThatIsGivenUp_LosesNothing(string kind)
+    {
+        await using var pair = await Pair.OpenAsync(kind);
+        var (own, peer) = await HandshakeAsync(pair);
+        using var end = new CancellationTokenSource();
+        var reading = own.ReadAsync(new byte[10], end.Token).AsTask();
+
+        await end.CancelAsync();
+
+        Assert.Equal(end.Token, (await Assert.ThrowsAnyAsync<OperationCanceledException>(() => reading)).CancellationToken);
+        await peer.WriteAsync("later"u8.ToArray());
+        Assert.Equal(5, await own.ReadAsync(new byte[10]).AsTask().WaitAsync(Limit));
+    }
+
+    /// <summary>"malloc_consolidate(): invalid chunk size": OpenSSL was called by two threads for one connection.</summary>
+    [Theory]
+    [MemberData(nameof(Kinds))]
+    public async Task Shutdown_WhileBytesAreRead_DoesNotDestroyMemory(string kind)
+    {
+        const int Records = 2000;
+        for (var i = 0; i < 20; i++)
+        {
+            await using var pair = await Pair.OpenAsync(kind);
+            var (own, peer) = await HandshakeAsync(pair);
+            var isReading = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            var writing = Task.Run(async () =>
+            {
+                for (var record = 0; record < Records; record++)
+                {
+                    await peer.WriteAsync(new byte[100]);
+                }
+
+                await peer.ShutdownAsync();
+            });
+            var reading = Task.Run(async () =>
+            {
+                var total = 0;
+                while (await own.ReadAsync(new byte[64]) is var count and > 0)
+                {
+                    total += count;
+                    isReading.TrySetResult();
+                }
+
+                return total;
+            });
+
+            await isReading.Task.WaitAsync(Limit);
+            await own.ShutdownAsync().WaitAsync(Limit);
+
+            await writing.WaitAsync(Limit);
+            Assert.Equal(Records * 100, await reading.WaitAsync(Limit));
+        }
+    }
+
+    private static async Task<(TlsStream Own, SslStream Peer)> HandshakeAsync(Pair pair)
+    {
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        var request = new CertificateRequest("CN=test", key, HashAlgorithmName.SHA256);
+        using var certificate = request.CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddDays(1));
+        var own = new TlsStream(pair.Own);
+        var peer = new SslStream(new NetworkStream(pair.Peer), leaveInnerStreamOpen: false);
+        await Task.WhenAll(
+            own.AuthenticateAsServerAsync(new SslServerAuthenticationOptions { ServerCertificate = certificate }),
+            peer.AuthenticateAsClientAsync(new SslClientAuthenticationOptions { TargetHost = "test", RemoteCertificateValidationCallback = (_, _, _, _) => true }));
+        return (own, peer);
+    }
+}
