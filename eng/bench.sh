@@ -4,7 +4,7 @@
 #   cluster: KILLS=50 SIGNALS="KILL TERM" KEYS=1000000 VALUE_BYTES=1000 PARTS="comparison failover followers transfer state"
 #   control: INSTANCES=10000 WATCHERS=10000 CHANGES=10 PARTS="catalog watchers dns"
 #   sidecar: INSTANCES=10000 CONNECTIONS=10000 CHANGES=10 PARTS="latency stream fairness footprint tcp storm faults restarts attacks idle limits leases redis endpoints upstreams"
-#   restore: KEYS=1000000 VALUE_BYTES=1000 BEFORE=folder (another build, measured in turns with this one)
+#   restore: KEYS=1000000 VALUE_BYTES=1000 BEFORE=folder (another build, run alternately with this one)
 #   KONSUL_BIN=folder   measures programs built elsewhere instead of building dist/bin
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -24,18 +24,18 @@ if [ ${#missing[@]} -gt 0 ]; then
   if [ "$(id -u)" -eq 0 ] && command -v apt-get >/dev/null 2>&1; then
     echo "installing: ${missing[*]}"
     export DEBIAN_FRONTEND=noninteractive
-    # Services that packages start on installation are not wanted here.
+    # Keep the packages from starting their services.
     if [ ! -e /usr/sbin/policy-rc.d ]; then
       trap 'rm -f /usr/sbin/policy-rc.d' EXIT
       printf '#!/bin/sh\nexit 101\n' >/usr/sbin/policy-rc.d && chmod +x /usr/sbin/policy-rc.d
     fi
     apt-get update -qq >/dev/null || true
-    for name in "${missing[@]}"; do # one by one: a package that a release lacks must not keep the others out
-      apt-get install -y -qq --no-install-recommends "$name" >/dev/null 2>&1 || echo "could not be installed: $name"
+    for name in "${missing[@]}"; do # one at a time, so that an unavailable package does not block the rest
+      apt-get install -y -qq --no-install-recommends "$name" >/dev/null 2>&1 || echo "could not install $name"
     done
     [ -z "$(trap -p EXIT)" ] || { rm -f /usr/sbin/policy-rc.d; trap - EXIT; }
   else
-    echo "missing, the pairs that need them are skipped: ${missing[*]}"
+    echo "not installed, so their benchmarks are skipped: ${missing[*]}"
   fi
 fi
 
@@ -43,5 +43,5 @@ if [ -z "${KONSUL_BIN:-}" ] && { [ -z "${PAIRS:-}" ] || [[ "$PAIRS" == *konsul* 
   eng/dist.sh
 fi
 dotnet build bench/Konsul.Mesh.Bench -c Release -v q -nologo -clp:"NoSummary;ErrorsOnly"
-# exec: the signals of the terminal reach the program that has something to stop.
+# exec, so that Ctrl-C reaches the benchmark, which stops its child processes.
 exec dotnet artifacts/bin/Konsul.Mesh.Bench/release/Konsul.Mesh.Bench.dll "$@"

@@ -32,8 +32,10 @@ fi
 
 install_tools
 [ -n "${NO_BUILD:-}" ] || eng/dist.sh
+echo "tools and programs ready at $SECONDS s"
 dir=$(mktemp -d)
 trap 'eng/k8s/cluster.sh down "$dir"' EXIT
 eng/k8s/cluster.sh up "$dir"
 eng/k8s/images.sh "$dir" >/dev/null
+echo "images loaded at $SECONDS s"
 eng/k8s/cluster.sh run "$dir" eng/k8s/scenario.sh

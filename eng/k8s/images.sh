@@ -30,9 +30,9 @@ copy_linked "$work/base/root" "${libraries[@]}"
 printf 'FROM scratch\nCOPY root/ /\n' >"$work/base/Dockerfile"
 cluster run buildah bud -q --pull-never -t "$(awk '/^FROM /{base = $2} END{print base}' Dockerfile.proxy)" "$work/base"
 
-build Dockerfile.controlplane konsul-server dist/bin/.
-if [ -e dist/bin/konsul-proxy.dll ]; then proxy=dist/bin/.; else proxy=dist/bin/konsul-proxy; fi
-build Dockerfile.proxy konsul-proxy "$proxy"
+build Dockerfile.controlplane konsul-server dist/bin/{konsul-server,konsulctl} &
+server=$!
+build Dockerfile.proxy konsul-proxy dist/bin/konsul-proxy
 
 # This machine's nginx and busybox stand in for the samples' image.
 root=$work/nginx nginx=$(command -v nginx)
@@ -52,4 +52,5 @@ http {
 END
 cluster image "$(image_of nginx)" "$root" \
   "{\"Entrypoint\": [\"$nginx\", \"-e\", \"stderr\"], \"Env\": [\"PATH=/bin\"], \"User\": \"101\", \"StopSignal\": \"SIGQUIT\"}"
+wait $server
 rm -r "$work"

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Sourced: finds or installs what the local cluster needs.
+# Sourced: finds or installs the Kubernetes tools.
 
 # Prints why this machine cannot run pods; nothing when it can.
 why_no_pods() {
@@ -14,22 +14,39 @@ why_no_pods() {
   fi
 }
 
-install_tools() {
-  local prefix=${XDG_CACHE_HOME:-$HOME/.cache}/konsul-mesh/kubernetes-1.34 entry missing=()
-  PATH=$prefix/bin:$PATH:/usr/sbin
+# NAME PROGRAM PACKAGE...: puts PROGRAM on PATH, installing the conda-forge packages into the user's cache if needed.
+conda_tool() {
+  local prefix=${XDG_CACHE_HOME:-$HOME/.cache}/konsul-mesh/$1
+  PATH=$prefix/bin:$PATH
+  mkdir -p "${prefix%/*}"
+  (
+    flock 9 2>/dev/null || true # suites may run side by side
+    ! command -v "$2" >/dev/null || exit 0
+    command -v micromamba >/dev/null || { echo "$2 is missing: install micromamba, or put ${*:3} on PATH" >&2; exit 1; }
+    echo "installing ${*:3} into $prefix"
+    micromamba create -y -q -p "$prefix" -c conda-forge "${@:3}"
+  ) 9>"$prefix.lock"
+}
+
+install_kubernetes() { conda_tool kubernetes-1.34 kube-apiserver kubernetes-{server,node,client}=1.34 etcd coredns; }
+
+install_node_packages() {
+  local entry missing=()
   for entry in containerd runc buildah jq openssl nft=nftables ip=iproute2 nginx=nginx-light \
     "${CNI_PATH:-/usr/lib/cni}/bridge=containernetworking-plugins"; do
     command -v "${entry%=*}" >/dev/null || missing+=("${entry#*=}")
   done
   if ! command -v busybox >/dev/null || ldd "$(command -v busybox)" >/dev/null 2>&1; then missing+=(busybox-static); fi
-  if [ ${#missing[@]} -gt 0 ]; then
-    echo "installing: ${missing[*]}"
-    apt-get update -qq
-    DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${missing[@]}" >/dev/null
-  fi
-  if ! command -v kube-apiserver >/dev/null; then
-    command -v micromamba >/dev/null || { echo "install micromamba, or put Kubernetes 1.34, etcd and CoreDNS on PATH" >&2; return 1; }
-    echo "installing Kubernetes into $prefix"
-    micromamba create -y -q -p "$prefix" -c conda-forge kubernetes-{server,node,client}=1.34 etcd coredns
-  fi
+  [ ${#missing[@]} -gt 0 ] || return 0
+  echo "installing: ${missing[*]}"
+  apt-get update -qq
+  DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends -o DPkg::Lock::Timeout=300 "${missing[@]}" >/dev/null
+}
+
+# Everything the local cluster needs.
+install_tools() {
+  PATH=$PATH:/usr/sbin
+  install_node_packages &
+  install_kubernetes
+  wait $!
 }

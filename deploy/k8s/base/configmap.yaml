@@ -17,7 +17,7 @@ data:
     dns_addr: 0.0.0.0:8600
     raft_addr: 0.0.0.0:7000
     leaf_ttl: 72h
-    # Nothing may talk to anything until an intention allows it.
+    # Traffic is denied until an intention allows it.
     default_intention_policy: deny
     log_level: info
     log_format: json

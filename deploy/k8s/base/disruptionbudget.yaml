@@ -1,4 +1,4 @@
-# A majority stays: nodes are drained one server at a time.
+# Keeps quorum: node drains evict one server at a time.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

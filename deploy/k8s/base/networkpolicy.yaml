@@ -1,4 +1,4 @@
-# The plain HTTP API and Raft are for this namespace; what proxies use is for namespaces that take part in the mesh; names are for all.
+# HTTP and Raft are open to this namespace, gRPC to mesh namespaces, DNS to all.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

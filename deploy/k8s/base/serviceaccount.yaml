@@ -8,5 +8,5 @@ metadata:
     app.kubernetes.io/part-of: konsul-mesh
     app.kubernetes.io/version: "0.1.0"
     app.kubernetes.io/managed-by: kustomize
-# It asks nothing of the Kubernetes API.
+# The server does not use the Kubernetes API.
 automountServiceAccountToken: false

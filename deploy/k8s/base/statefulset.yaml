@@ -9,13 +9,13 @@ metadata:
     app.kubernetes.io/version: "0.1.0"
     app.kubernetes.io/managed-by: kustomize
   annotations:
-    # Made by hand before the first start and never kept in a repository; the README here and docs/operations/security.md say how.
+    # Create these before the first start (deploy/k8s/README.md) and keep them out of version control.
     konsul.io/expects-secrets: konsul-kek,konsul-join
 spec:
-  # Three or five; each number also stands in --bootstrap-expect, and each server's name in --retry-join.
+  # Three or five. Change --bootstrap-expect and --retry-join with it.
   replicas: 3
   serviceName: konsul-server-peers
-  # No server is ready before a majority is there, so the first must not be waited for before the second starts. Updates still go one by one.
+  # No server is ready without a quorum, so all must start together. Updates still roll one pod at a time.
   podManagementPolicy: Parallel
   selector:
     matchLabels:
@@ -32,7 +32,7 @@ spec:
     spec:
       serviceAccountName: konsul-server
       automountServiceAccountToken: false
-      # On SIGTERM a server hands leadership over, ends its requests (--drain-timeout) and closes its log.
+      # On SIGTERM a server transfers leadership, drains requests (--drain-timeout) and closes its log.
       terminationGracePeriodSeconds: 45
       topologySpreadConstraints:
         - maxSkew: 1
@@ -66,7 +66,7 @@ spec:
                   fieldPath: metadata.name
             - name: KONSUL_CA_KEK_FILE
               value: /var/run/konsul/kek/kek
-            # What servers prove to each other until each has a certificate of the mesh.
+            # Authenticates servers to each other until they have mesh certificates.
             - name: KONSUL_JOIN_TOKEN
               valueFrom:
                 secretKeyRef:
@@ -104,7 +104,7 @@ spec:
             timeoutSeconds: 2
           lifecycle:
             preStop:
-              # Until every node knows that the services lead here no more; a connection that comes after SIGTERM is refused.
+              # Lets endpoint removal reach every node; new connections are refused after SIGTERM.
               sleep:
                 seconds: 5
           terminationMessagePolicy: FallbackToLogsOnError

@@ -62,7 +62,7 @@ spec:
     spec:
       serviceAccountName: api
       automountServiceAccountToken: false
-      # At least: time for peers to turn away (the sleep of preStop) + --drain-timeout + 5.
+      # At least the preStop sleep + --drain-timeout + 5.
       terminationGracePeriodSeconds: 45
       securityContext:
         runAsNonRoot: true
@@ -144,7 +144,7 @@ spec:
           lifecycle:
             preStop:
               exec:
-                # Callers turn away before the app gets its signal. Upstreams stay open until the app has exited.
+                # Drains inbound traffic before the app gets its signal. Upstreams stay open until the app has exited.
                 command:
                   - /bin/sh
                   - -c

@@ -1,4 +1,4 @@
-# Into a pod only by way of its sidecar (and to web's own port); the admin port is for metrics, since it takes orders without asking who gives them.
+# Ingress only through the sidecar and to web's own port. The admin port is unauthenticated, so only metrics scrapers may reach it.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

@@ -25,7 +25,7 @@ data:
     server {
         listen 8080;
         location = /healthz { return 200 "ok\n"; }
-        # web knows nothing of the mesh: api is a port of its own machine.
+        # The sidecar's upstream listener for api.
         location / { proxy_pass http://127.0.0.1:9001; }
     }
 ---
@@ -63,7 +63,7 @@ spec:
     spec:
       serviceAccountName: web
       automountServiceAccountToken: false
-      # At least: time for peers to turn away (the sleep of preStop) + --drain-timeout + 5.
+      # At least the preStop sleep + --drain-timeout + 5.
       terminationGracePeriodSeconds: 45
       securityContext:
         runAsNonRoot: true
@@ -146,7 +146,7 @@ spec:
           lifecycle:
             preStop:
               exec:
-                # Callers turn away before the app gets its signal. Upstreams stay open until the app has exited.
+                # Drains inbound traffic before the app gets its signal. Upstreams stay open until the app has exited.
                 command:
                   - /bin/sh
                   - -c
@@ -195,7 +195,7 @@ spec:
             medium: Memory
             sizeLimit: 16Mi
 ---
-# A way in from outside the mesh.
+# Entry point from outside the mesh.
 apiVersion: v1
 kind: Service
 metadata:

@@ -1,4 +1,4 @@
-# One server, for trying out: no other to wait for, and so no join token.
+# One server for development; it needs no join token.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

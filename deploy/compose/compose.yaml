@@ -1,0 +1,80 @@
+# A small mesh for one Linux host: web calls api over mTLS. Traffic is denied until an intention allows it.
+#   docker compose up -d
+#   docker compose exec server /opt/konsul/konsulctl intention create --allow web api
+#   curl localhost:8080          # Prometheus: localhost:9090
+# The programs are mounted from the folder that KONSUL_PROGRAMS names in .env. ACLs are off, so only the two ports above are published.
+name: konsul-mesh
+
+x-konsul: &konsul
+  image: mcr.microsoft.com/dotnet/runtime-deps:10.0-noble-chiseled
+  user: "1654:1654"
+  read_only: true
+  cap_drop: [ALL]
+  security_opt: ["no-new-privileges:true"]
+  restart: unless-stopped
+  stop_grace_period: 40s
+  tmpfs: [/tmp]
+
+x-programs: &programs ${KONSUL_PROGRAMS:?set it to the folder with konsul-server}:/opt/konsul:ro
+
+x-sidecar: &sidecar
+  <<: *konsul
+  entrypoint: [/opt/konsul/konsul-proxy, sidecar]
+  environment:
+    KONSUL_SERVER: server:8503
+    KONSUL_REDIS: redis:6379
+    KONSUL_PROTOCOL: http
+    KONSUL_INBOUND_ADDR: 0.0.0.0:21000
+    KONSUL_ADMIN_ADDR: 0.0.0.0:9090
+  volumes: [*programs]
+  depends_on: [server, redis]
+
+services:
+  server:
+    <<: *konsul
+    hostname: server
+    entrypoint: [/opt/konsul/konsul-server]
+    command: [--data-dir=/home/app/data]
+    # In the image /home/app belongs to user 1654, and a new volume takes over its owner.
+    volumes: [*programs, "server-data:/home/app"]
+
+  # Shares rate limits between the sidecars.
+  redis:
+    image: redis:7.4-alpine
+    command: [redis-server, --save, "", --protected-mode, "no"]
+    restart: unless-stopped
+
+  # Each app joins its sidecar's network namespace, as in a pod.
+  web-sidecar:
+    <<: *sidecar
+    hostname: web
+    command: [--service=web, --service-port=8080, "--upstream=api:9191"]
+    ports: ["127.0.0.1:8080:8080"]
+
+  web:
+    image: nginxinc/nginx-unprivileged:1.27.3-alpine
+    network_mode: service:web-sidecar
+    volumes: ["./web.conf:/etc/nginx/conf.d/default.conf:ro"]
+    restart: unless-stopped
+
+  api-sidecar:
+    <<: *sidecar
+    hostname: api
+    command: [--service=api, --service-port=8080]
+
+  api:
+    image: nginxinc/nginx-unprivileged:1.27.3-alpine
+    network_mode: service:api-sidecar
+    volumes: ["./api.conf:/etc/nginx/conf.d/default.conf:ro"]
+    restart: unless-stopped
+
+  prometheus:
+    image: prom/prometheus:v3.5.0
+    command: [--config.file=/etc/prometheus/prometheus.yml, --storage.tsdb.path=/prometheus]
+    volumes: ["./prometheus.yml:/etc/prometheus/prometheus.yml:ro", "prometheus-data:/prometheus"]
+    ports: ["127.0.0.1:9090:9090"]
+    restart: unless-stopped
+
+volumes:
+  server-data:
+  prometheus-data:

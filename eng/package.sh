@@ -1,0 +1,21 @@
+#!/usr/bin/env bash
+# make package: writes dist/konsul-mesh-VERSION-OS-ARCH.tar.gz and dist/SHA256SUMS. NO_BUILD=1 packs dist/bin as it is.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+[ -n "${NO_BUILD:-}" ] || eng/dist.sh
+[ -x dist/bin/konsulctl ] || { echo "package: dist/bin is missing; run make dist" >&2; exit 1; }
+
+read -r _ version _ < <(dist/bin/konsulctl --version)
+name=konsul-mesh-$version-$(uname -s | tr '[:upper:]' '[:lower:]')-$(uname -m | sed 's/x86_64/amd64/; s/aarch64/arm64/')
+stage=$(mktemp -d)
+trap 'rm -rf "$stage"' EXIT
+mkdir "$stage/$name"
+cp -R dist/bin deploy/{systemd,compose,README.md} CHANGELOG.md "$stage/$name/"
+echo 'KONSUL_PROGRAMS=../bin' >"$stage/$name/compose/.env"
+chmod -R u=rwX,go=rX "$stage/$name"
+
+rm -f dist/konsul-mesh-*.tar.gz dist/SHA256SUMS
+tar -C "$stage" --owner 0 --group 0 --numeric-owner -czf "dist/$name.tar.gz" "$name"
+cd dist
+if command -v sha256sum >/dev/null; then sha256sum "$name.tar.gz"; else shasum -a 256 "$name.tar.gz"; fi >SHA256SUMS
+echo "Wrote dist/$name.tar.gz and dist/SHA256SUMS"

@@ -1,0 +1,144 @@
+#!/usr/bin/env bash
+# make test-package: uses the release tarball, make install and a fresh clone as a user would. NO_BUILD=1 uses dist/bin as it is.
+#   eng/test-package.sh [CHECK...]   runs only the named checks
+set -uo pipefail
+cd "$(dirname "$0")/.." || exit
+PATH=$PATH:/usr/sbin
+# shellcheck source=eng/k8s/tools.sh
+. eng/k8s/tools.sh
+eng/package.sh || { echo "0 passed, 1 failed"; exit 1; }
+unset MAKEFLAGS MAKELEVEL NO_BUILD KONSUL_BIN
+
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+chmod 755 "$work"
+mkdir -m 777 "$work/home"
+release=$work/release
+mkdir "$release" && tar -C "$release" --strip-components 1 -xf dist/konsul-mesh-*.tar.gz
+commit=$([ ! -e .git ] || git rev-parse HEAD | cut -c 1-12)
+
+# A non-root user with no SDK, no passwd entry, no home and nowhere to extract files to.
+user=(env -i PATH=/usr/bin:/bin DOTNET_ROOT=/nonexistent DOTNET_BUNDLE_EXTRACT_BASE_DIR=/dev/null/none)
+[ "$(id -u)" != 0 ] || user=(setpriv --reuid 61234 --regid 61234 --clear-groups "${user[@]}")
+
+skip() { echo "$*"; exit 77; }
+need() { for tool; do command -v "$tool" >/dev/null || skip "$tool is not installed"; done; }
+contains() { [[ $2 == *"$1"* ]] || { echo "expected \"$1\" in: $2"; return 1; }; }
+eventually() {
+  local end=$((SECONDS + 60))
+  until "$@" >"$work/attempt" 2>&1; do
+    [ $SECONDS -lt $end ] || { echo "timed out: $*"; cat "$work/attempt"; return 1; }
+    sleep 0.3
+  done
+}
+
+checksums() { cd dist; sha256sum --check --strict SHA256SUMS; }
+
+each_program_alone() {
+  for program in konsul-server konsul-proxy konsulctl; do
+    install -D "$release/bin/$program" "$work/alone/$program"
+    contains "$program" "$("${user[@]}" "$work/alone/$program" --help)"
+    contains "${commit:+(commit $commit)}" "$("${user[@]}" "$work/alone/$program" --version)"
+    rm "$work/alone/$program"
+  done
+}
+
+# UNIT INSTANCE VARIABLE=VALUE...: runs the unit's ExecStart line, with its directories below $work and free ports.
+start_unit() {
+  local command environment
+  read -ra environment < <(sed -n 's/^Environment=//p' "$release/systemd/$1")
+  read -ra command < <(sed -n "s|%i|$2|g; s|%E|$work|g; s|%[St]|$work/home|g; s|^ExecStart=/usr/local|$release|p" "$release/systemd/$1")
+  "${user[@]}" "${environment[@]}" KONSUL_PORTS_FILE="$work/home/$2.json" "${@:3}" "${command[@]}" &
+  eventually test -s "$work/home/$2.json"
+}
+port() { jq -e ".$2" "$work/home/$1.json"; }
+web_gets() { contains "$1" "$(curl -si --noproxy '*' -m 5 "http://127.0.0.1:$upstream/")"; }
+
+main_job() {
+  need python3 jq curl
+  trap 'jobs -p | xargs -r kill -KILL 2>/dev/null' EXIT
+  python3 -uc 'import http.server as h, socket
+class App(h.BaseHTTPRequestHandler):
+    def do_GET(self):
+        self.send_response(200)
+        self.send_header("Caller", self.headers["x-forwarded-client-cert"])
+        self.end_headers()
+app = h.ThreadingHTTPServer(("127.0.0.1", 0), App)
+free = socket.create_server(("127.0.0.1", 0)).getsockname()[1]
+print(app.server_port, free)
+app.serve_forever()' >"$work/app" &
+  eventually grep -q . "$work/app"
+  read -r app upstream <"$work/app"
+  install -D -m 644 -t "$work/konsul" "$release"/systemd/*.yaml
+  sed "s/8080/$app/; s/9191/$upstream/" "$release/systemd/sidecar-web.yaml" >"$work/konsul/sidecar-web.yaml"
+  printf 'service: api\nservice_port: %s\nprotocol: http\n' "$app" >"$work/konsul/sidecar-api.yaml"
+  chmod -R a+rX "$work/konsul"
+
+  start_unit konsul-server.service server KONSUL_{HTTP,GRPC,DNS,RAFT}_ADDR=127.0.0.1:0
+  pids=($!)
+  for service in api web; do
+    start_unit konsul-sidecar@.service $service KONSUL_{ADMIN,AGENT,INBOUND,OUTBOUND}_ADDR=127.0.0.1:0 \
+      KONSUL_SERVER="127.0.0.1:$(port server grpc)"
+    pids=($! "${pids[@]}")
+  done
+  ctl=("${user[@]}" KONSUL_ADDRESS="127.0.0.1:$(port server http)" "$release/bin/konsulctl")
+  "${ctl[@]}" intention create --allow '*' api
+  eventually web_gets /svc/web # api's sidecar took this identity from the client certificate
+  "${ctl[@]}" intention create --deny web api
+  eventually web_gets ' 403 '
+  for pid in "${pids[@]}"; do kill "$pid"; wait "$pid"; done
+}
+
+make_install() {
+  make install NO_BUILD=1 PREFIX=/opt/konsul DESTDIR="$work/staged"
+  grep '^ExecStart=/opt/konsul/bin/konsul-server ' "$work/staged/opt/konsul/lib/systemd/system/konsul-server.service"
+  cmp dist/bin/konsul-proxy "$work/staged/opt/konsul/bin/konsul-proxy"
+  # The checkout may be unreadable for that user.
+  mkdir "$work/source"
+  cp -R --parents Makefile eng/install.sh deploy/systemd dist/bin "$work/source/"
+  chmod -R a+rX "$work/source"
+  "${user[@]}" make -C "$work/source" install NO_BUILD=1 PREFIX="$work/home/my apps"
+  "${user[@]}" "$work/home/my apps/bin/konsulctl" --version
+  contains 'cannot write' "$("${user[@]}" make -C "$work/source" install PREFIX=/dev/null/x 2>&1)"
+  contains 'absolute path' "$(make install PREFIX=relative 2>&1)"
+}
+
+systemd_units() {
+  need systemd-analyze
+  make install NO_BUILD=1 PREFIX="$work/with space"
+  cd "$work/with space/lib/systemd/system"
+  report=$(systemd-analyze verify --man=no ./konsul-server.service ./konsul-sidecar@web.service 2>&1) || { echo "$report"; return 1; }
+  if grep konsul <<<"$report"; then return 1; fi # unknown keys are only warnings
+}
+
+compose() {
+  need jq promtool
+  conda_tool compose docker-compose docker-compose || skip "docker-compose is not installed"
+  promtool check config "$release/compose/prometheus.yml"
+  docker-compose -f "$release/compose/compose.yaml" config --format json >"$work/compose.json"
+  need ip nginx redis-server prometheus curl
+  unshare --net --mount --pid --fork true || skip "the files are valid; running them needs root and namespaces"
+  unshare --net --mount --pid --fork --kill-child --mount-proc eng/test-compose.sh "$work/compose.json" "$work/compose"
+}
+
+demo_in_a_clone() {
+  [ -n "$commit" ] || skip "not a git checkout"
+  git clone -q "file://$PWD" "$work/clone"
+  cd "$work/clone"
+  make demo ONCE=1
+  contains "(commit $commit)" "$(artifacts/programs/konsul-server --version)"
+}
+
+passed=0 failed=0 skipped=0
+[ $# -gt 0 ] || set -- checksums each_program_alone main_job make_install systemd_units compose demo_in_a_clone
+for check; do
+  began=$SECONDS
+  (set -e; "$check") >"$work/log" 2>&1
+  case $? in
+    0) echo "ok   $check ($((SECONDS - began)) s)"; passed=$((passed + 1)) ;;
+    77) echo "SKIP $check: $(tail -n 1 "$work/log")"; skipped=$((skipped + 1)) ;;
+    *) tail -n 60 "$work/log"; echo "failed: $check"; failed=$((failed + 1)) ;;
+  esac
+done
+echo "$passed passed, $failed failed, $skipped skipped"
+[ $failed = 0 ]
