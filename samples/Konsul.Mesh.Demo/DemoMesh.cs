@@ -45,8 +45,8 @@ internal sealed class DemoMesh : IAsyncDisposable
                 "web reaches api through the mesh",
                 async () =>
                 {
-                    using var answer = await demo.Web.GetAsync("/", cancellation);
-                    return answer.IsSuccessStatusCode ? null : $"{(int)answer.StatusCode} {await answer.Content.ReadAsStringAsync(cancellation)}";
+                    using var response = await demo.Web.GetAsync("/", cancellation);
+                    return response.IsSuccessStatusCode ? null : $"{(int)response.StatusCode} {await response.Content.ReadAsStringAsync(cancellation)}";
                 },
                 cancellation: cancellation);
             return demo;

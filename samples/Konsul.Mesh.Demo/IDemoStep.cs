@@ -1,12 +1,12 @@
 namespace Konsul.Mesh.Demo;
 
-/// <summary>One claim that the demo proves.</summary>
+/// <summary>One step of the demo.</summary>
 internal interface IDemoStep
 {
-    /// <summary>The claim, as a sentence without a full stop.</summary>
-    string Claim { get; }
+    /// <summary>What the step checks.</summary>
+    string Title { get; }
 
-    /// <summary>Proves it and returns the evidence, a line each.</summary>
-    /// <exception cref="StepFailedException">The claim did not hold.</exception>
-    Task<IReadOnlyList<string>> ProveAsync(DemoMesh mesh, CancellationToken cancellation);
+    /// <summary>Runs the check and returns the lines to print.</summary>
+    /// <exception cref="StepFailedException">The check failed.</exception>
+    Task<IReadOnlyList<string>> RunAsync(DemoMesh mesh, CancellationToken cancellation);
 }

@@ -1,7 +1,7 @@
 using Konsul.Mesh.Demo;
 using Konsul.Mesh.Demo.Steps;
 
-// Proves the main job on real programs, step by step. --once: exit 0 when every step held, 1 at the first that did not.
+// Starts a small mesh and checks it step by step. --once: exit 0 if every step passes, 1 at the first failure.
 var once = args.Contains("--once");
 using var interrupt = new CancellationTokenSource();
 using var onInterrupt = System.Runtime.InteropServices.PosixSignalRegistration.Create(
@@ -11,19 +11,19 @@ using var onTerminate = System.Runtime.InteropServices.PosixSignalRegistration.C
 
 IDemoStep[] steps =
 [
-    new BothInstancesAnswer(),
-    new PeersSpeakMutualTls(),
-    new StrangersAreRefused(),
-    new IntentionsCutOff(),
-    new InstancesComeAndGo(),
-    new TcpWorksToo(),
-    new ControlPlaneMayDie(),
-    new MetricsAgree(),
+    new LoadBalancingStep(),
+    new MutualTlsStep(),
+    new UntrustedClientsStep(),
+    new IntentionsStep(),
+    new ServiceDiscoveryStep(),
+    new TcpServiceStep(),
+    new ControlPlaneOutageStep(),
+    new MetricsStep(),
 ];
 
 try
 {
-    Console.WriteLine("starting konsul-server --dev, two api, one web, and a sidecar for each ...");
+    Console.WriteLine("Starting konsul-server --dev, two api instances and one web, each with a sidecar");
     await using var mesh = await DemoMesh.StartAsync(interrupt.Token);
     Console.WriteLine($"  web        {mesh.Web.BaseAddress}");
     Console.WriteLine($"  HTTP API   {mesh.Server.Http.BaseAddress}v1/catalog/services");
@@ -34,17 +34,17 @@ try
 
     for (var i = 0; i < steps.Length; i++)
     {
-        Console.WriteLine($"\n{i + 1}/{steps.Length}  {steps[i].Claim}");
-        foreach (var line in await steps[i].ProveAsync(mesh, interrupt.Token))
+        Console.WriteLine($"\n{i + 1}/{steps.Length}  {steps[i].Title}");
+        foreach (var line in await steps[i].RunAsync(mesh, interrupt.Token))
         {
             Console.WriteLine($"     {line}");
         }
     }
 
-    Console.WriteLine($"\nall {steps.Length} steps held");
+    Console.WriteLine($"\nAll {steps.Length} steps passed.");
     if (!once)
     {
-        Console.WriteLine("the mesh keeps running; Ctrl-C ends it");
+        Console.WriteLine("The mesh is still running. Press Ctrl-C to stop it.");
         await Task.Delay(Timeout.Infinite, interrupt.Token);
     }
 
@@ -52,12 +52,12 @@ try
 }
 catch (Exception) when (interrupt.IsCancellationRequested)
 {
-    // The signal may have ended the mesh's programs as well, under a step that asked them.
-    Console.WriteLine("stopped");
+    // The signal may have ended the mesh's programs as well, in the middle of a step.
+    Console.WriteLine("Stopped.");
     return once ? 1 : 0;
 }
 catch (Exception e)
 {
-    Console.WriteLine($"     DID NOT HOLD: {e.Message}");
+    Console.WriteLine($"     FAILED: {e.Message}");
     return 1;
 }

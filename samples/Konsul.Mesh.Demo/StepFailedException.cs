@@ -1,6 +1,6 @@
 namespace Konsul.Mesh.Demo;
 
-/// <summary>A claim of the demo did not hold; the message says what was seen instead.</summary>
+/// <summary>A step failed; the message says what was observed.</summary>
 internal sealed class StepFailedException(string message) : Exception(message)
 {
     public static void Unless(bool holds, string seen)

@@ -7,14 +7,14 @@ using System.Text;
 
 namespace Konsul.Mesh.Demo;
 
-/// <summary>Dials a sidecar's inbound port from outside the mesh and says what came of it.</summary>
+/// <summary>Connects to a sidecar's inbound port from outside the mesh and reports the outcome.</summary>
 internal static class TlsProbe
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
     /// <param name="port">The inbound port of a sidecar.</param>
     /// <param name="certificate">What to present; null presents nothing.</param>
-    /// <returns>The negotiated protocol, the peer's certificate, and whether it let us speak.</returns>
+    /// <returns>The negotiated protocol, the peer's certificate, and whether it responded.</returns>
     public static async Task<(string Protocol, X509Certificate2? Peer, bool Accepted, string Outcome)> DialAsync(int port, X509Certificate2? certificate)
     {
         using var deadline = new CancellationTokenSource(Timeout);
@@ -39,11 +39,11 @@ internal static class TlsProbe
             var peer = tls.RemoteCertificate is null ? null : X509CertificateLoader.LoadCertificate(tls.RemoteCertificate.GetRawCertData());
             return read > 0
                 ? (Name(tls.SslProtocol), peer, true, Encoding.ASCII.GetString(buffer, 0, read).Split("\r\n")[0])
-                : (Name(tls.SslProtocol), peer, false, "closed without a byte");
+                : (Name(tls.SslProtocol), peer, false, "connection closed without a response");
         }
         catch (Exception e) when (e is IOException or AuthenticationException)
         {
-            return ("none", null, false, "closed in the handshake");
+            return ("none", null, false, "TLS handshake failed");
         }
     }
 
@@ -56,10 +56,10 @@ internal static class TlsProbe
         try
         {
             await tcp.GetStream().WriteAsync(Request, deadline.Token);
-            using var answer = new MemoryStream();
-            await tcp.GetStream().CopyToAsync(answer, deadline.Token);
-            var text = Encoding.Latin1.GetString(answer.ToArray());
-            return (text.StartsWith("HTTP/", StringComparison.Ordinal), answer.Length == 0 ? "closed without a byte" : "closed after a TLS alert");
+            using var response = new MemoryStream();
+            await tcp.GetStream().CopyToAsync(response, deadline.Token);
+            var text = Encoding.Latin1.GetString(response.ToArray());
+            return (text.StartsWith("HTTP/", StringComparison.Ordinal), response.Length == 0 ? "connection closed without a response" : "connection closed with a TLS alert");
         }
         catch (IOException)
         {
@@ -67,7 +67,7 @@ internal static class TlsProbe
         }
     }
 
-    /// <summary>A certificate that claims the same SPIFFE id but is signed by nobody the mesh knows.</summary>
+    /// <summary>A self-signed certificate with the given SPIFFE ID.</summary>
     public static X509Certificate2 Foreign(string spiffeId)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);

@@ -3,31 +3,31 @@ using System.Text.Json;
 
 namespace Konsul.Mesh.Demo;
 
-/// <summary>Steady traffic browser → web → api, until told to stop: who answered, and what failed.</summary>
+/// <summary>Steady traffic browser → web → api, until disposed; counts responses by instance, and failures.</summary>
 internal sealed class Traffic : IAsyncDisposable
 {
     private const int Callers = 4;
     private readonly CancellationTokenSource _stop = new();
-    private readonly ConcurrentDictionary<string, int> _answers = new();
+    private readonly ConcurrentDictionary<string, int> _responses = new();
     private readonly ConcurrentQueue<string> _failures = new();
     private readonly Task[] _callers;
 
     public Traffic(HttpClient web) => _callers = [.. Enumerable.Range(0, Callers).Select(_ => CallAsync(web))];
 
-    /// <summary>Requests answered, by instance of api.</summary>
-    public IReadOnlyDictionary<string, int> Answers => _answers;
+    /// <summary>Responses by api instance.</summary>
+    public IReadOnlyDictionary<string, int> Responses => _responses;
 
-    public int Total => _answers.Values.Sum();
+    public int Total => _responses.Values.Sum();
 
     public IReadOnlyCollection<string> Failures => _failures;
 
     public static async Task<string> InstanceAsync(HttpClient web, CancellationToken cancellation)
     {
-        using var answer = await web.GetAsync("/", cancellation);
-        var text = await answer.Content.ReadAsStringAsync(cancellation);
-        return answer.IsSuccessStatusCode
+        using var response = await web.GetAsync("/", cancellation);
+        var text = await response.Content.ReadAsStringAsync(cancellation);
+        return response.IsSuccessStatusCode
             ? JsonDocument.Parse(text).RootElement.GetProperty("instance").GetString()!
-            : throw new HttpRequestException($"{(int)answer.StatusCode} {text}");
+            : throw new HttpRequestException($"{(int)response.StatusCode} {text}");
     }
 
     public void ThrowOnFailures() =>
@@ -48,7 +48,7 @@ internal sealed class Traffic : IAsyncDisposable
             {
                 // A request that was begun is always waited for: cancelling it would look like a failure.
                 var instance = await InstanceAsync(web, CancellationToken.None);
-                _answers.AddOrUpdate(instance, 1, (_, count) => count + 1);
+                _responses.AddOrUpdate(instance, 1, (_, count) => count + 1);
             }
             catch (Exception e) when (e is HttpRequestException or TaskCanceledException)
             {

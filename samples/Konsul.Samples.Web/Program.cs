@@ -8,10 +8,10 @@ using var api = new HttpClient { BaseAddress = new Uri(builder.Configuration["ap
 
 app.MapGet("/{**path}", async (HttpContext context, string? path, CancellationToken cancellation) =>
 {
-    HttpResponseMessage answer;
+    HttpResponseMessage response;
     try
     {
-        answer = await api.GetAsync("/" + path, HttpCompletionOption.ResponseHeadersRead, cancellation);
+        response = await api.GetAsync("/" + path, HttpCompletionOption.ResponseHeadersRead, cancellation);
     }
     catch (HttpRequestException e)
     {
@@ -20,11 +20,11 @@ app.MapGet("/{**path}", async (HttpContext context, string? path, CancellationTo
         return;
     }
 
-    using (answer)
+    using (response)
     {
-        context.Response.StatusCode = (int)answer.StatusCode;
-        context.Response.ContentType = answer.Content.Headers.ContentType?.ToString();
-        await using var body = await answer.Content.ReadAsStreamAsync(cancellation);
+        context.Response.StatusCode = (int)response.StatusCode;
+        context.Response.ContentType = response.Content.Headers.ContentType?.ToString();
+        await using var body = await response.Content.ReadAsStreamAsync(cancellation);
         var buffer = new byte[4096];
         try
         {
@@ -36,7 +36,7 @@ app.MapGet("/{**path}", async (HttpContext context, string? path, CancellationTo
         }
         catch (Exception e) when (e is HttpRequestException or IOException)
         {
-            // The connection to api was cut half-way: so is ours, or the caller would take half an answer for a whole one.
+            // The connection to api broke mid-response: abort ours too, or the caller would take a truncated response for a complete one.
             context.Abort();
         }
     }

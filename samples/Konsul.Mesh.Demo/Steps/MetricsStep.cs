@@ -4,13 +4,13 @@ using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.Demo.Steps;
 
-internal sealed class MetricsAgree : IDemoStep
+internal sealed class MetricsStep : IDemoStep
 {
     private const int Requests = 100;
 
-    public string Claim => "the metrics of both sides tell the same story";
+    public string Title => "Metrics: client and server sidecars count the same requests";
 
-    public async Task<IReadOnlyList<string>> ProveAsync(DemoMesh mesh, CancellationToken cancellation)
+    public async Task<IReadOnlyList<string>> RunAsync(DemoMesh mesh, CancellationToken cancellation)
     {
         var before = await CountBothAsync(mesh, cancellation);
         for (var i = 0; i < Requests; i++)

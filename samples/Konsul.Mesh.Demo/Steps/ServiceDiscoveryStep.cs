@@ -3,11 +3,11 @@ using Konsul.Mesh.TestKit;
 
 namespace Konsul.Mesh.Demo.Steps;
 
-internal sealed class InstancesComeAndGo : IDemoStep
+internal sealed class ServiceDiscoveryStep : IDemoStep
 {
-    public string Claim => "a new api gets traffic as soon as it is ready, a deregistered one loses it, and no request fails";
+    public string Title => "Service discovery: instances are added and removed without a failed request";
 
-    public async Task<IReadOnlyList<string>> ProveAsync(DemoMesh mesh, CancellationToken cancellation)
+    public async Task<IReadOnlyList<string>> RunAsync(DemoMesh mesh, CancellationToken cancellation)
     {
         var traffic = new Traffic(mesh.Web);
         TimeSpan first, last;
@@ -16,7 +16,7 @@ internal sealed class InstancesComeAndGo : IDemoStep
             await mesh.StartApiAsync("api-3");
             first = await Eventually.HoldsAsync(
                 "api-3 gets traffic",
-                () => Task.FromResult(traffic.Answers.ContainsKey("api-3") ? null : string.Join(", ", traffic.Answers.Keys)),
+                () => Task.FromResult(traffic.Responses.ContainsKey("api-3") ? null : string.Join(", ", traffic.Responses.Keys)),
                 TimeSpan.FromSeconds(10),
                 cancellation);
 
@@ -42,7 +42,7 @@ internal sealed class InstancesComeAndGo : IDemoStep
             $"{instance} gets no more traffic",
             () =>
             {
-                var now = traffic.Answers.GetValueOrDefault(instance);
+                var now = traffic.Responses.GetValueOrDefault(instance);
                 if (now != count)
                 {
                     (count, since) = (now, clock.Elapsed);

@@ -3,18 +3,21 @@ using Konsul.Mesh.TestKit;
 
 namespace Konsul.Mesh.Demo.Steps;
 
-internal sealed class IntentionsCutOff : IDemoStep
+internal sealed class IntentionsStep : IDemoStep
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(1);
 
-    public string Claim => "a deny intention cuts web off in under a second, on open connections too, and allow restores it";
+    public string Title => "Intentions: deny blocks web within a second, open streams included; allow restores it";
 
-    public async Task<IReadOnlyList<string>> ProveAsync(DemoMesh mesh, CancellationToken cancellation)
+    public async Task<IReadOnlyList<string>> RunAsync(DemoMesh mesh, CancellationToken cancellation)
     {
-        // A response that never ends by itself is under way when the intention changes.
+        // The first write is not timed: a plain build compiles that code path on first use.
+        await mesh.Server.SetIntentionAsync("web", "api", "allow");
+
+        // An endless response is in flight when the intention changes.
         using var stream = await mesh.Web.GetAsync("/stream", HttpCompletionOption.ResponseHeadersRead, cancellation);
         await using var body = await stream.Content.ReadAsStreamAsync(cancellation);
-        StepFailedException.Unless(await body.ReadAsync(new byte[64], cancellation) > 0, "the stream did not begin");
+        StepFailedException.Unless(await body.ReadAsync(new byte[64], cancellation) > 0, "the stream did not start");
 
         var clock = Stopwatch.StartNew();
         var streamCut = EndOfAsync(body, clock, cancellation);
@@ -22,8 +25,8 @@ internal sealed class IntentionsCutOff : IDemoStep
         await UntilAsync(mesh, succeeds: false, cancellation);
         var refused = clock.Elapsed;
         var cut = await streamCut.WaitAsync(TimeSpan.FromSeconds(10), cancellation);
-        StepFailedException.Unless(refused < Limit, $"requests were refused only after {refused.TotalMilliseconds:0} ms");
-        StepFailedException.Unless(cut < Limit, $"the open stream was cut only after {cut.TotalMilliseconds:0} ms");
+        StepFailedException.Unless(refused < Limit, $"requests were denied only after {refused.TotalMilliseconds:0} ms");
+        StepFailedException.Unless(cut < Limit, $"the open stream was closed only after {cut.TotalMilliseconds:0} ms");
 
         clock.Restart();
         await mesh.Server.SetIntentionAsync("web", "api", "allow");
@@ -31,18 +34,18 @@ internal sealed class IntentionsCutOff : IDemoStep
         var restored = clock.Elapsed;
         return
         [
-            $"deny: new requests refused after {refused.TotalMilliseconds:0} ms, the open stream cut after {cut.TotalMilliseconds:0} ms",
-            $"allow: served again after {restored.TotalMilliseconds:0} ms",
+            $"deny: new requests denied after {refused.TotalMilliseconds:0} ms, open stream closed after {cut.TotalMilliseconds:0} ms",
+            $"allow: requests succeed after {restored.TotalMilliseconds:0} ms",
         ];
     }
 
     private static Task UntilAsync(DemoMesh mesh, bool succeeds, CancellationToken cancellation) =>
         Eventually.HoldsAsync(
-            succeeds ? "web reaches api again" : "web is refused",
+            succeeds ? "web reaches api again" : "web is denied",
             async () =>
             {
-                using var answer = await mesh.Web.GetAsync("/", cancellation);
-                return answer.IsSuccessStatusCode == succeeds ? null : $"{(int)answer.StatusCode}";
+                using var response = await mesh.Web.GetAsync("/", cancellation);
+                return response.IsSuccessStatusCode == succeeds ? null : $"{(int)response.StatusCode}";
             },
             TimeSpan.FromSeconds(10),
             cancellation);
@@ -58,7 +61,7 @@ internal sealed class IntentionsCutOff : IDemoStep
         }
         catch (IOException)
         {
-            // Cut short, as it should be.
+            // Expected: the stream was reset.
         }
 
         return clock.Elapsed;

@@ -4,15 +4,15 @@ using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.Demo.Steps;
 
-internal sealed class TcpWorksToo : IDemoStep
+internal sealed class TcpServiceStep : IDemoStep
 {
-    public string Claim => "a TCP service works through the mesh: redis-cli talks to web's sidecar, redis answers";
+    public string Title => "TCP: redis-cli reaches Redis through the mesh";
 
-    public async Task<IReadOnlyList<string>> ProveAsync(DemoMesh mesh, CancellationToken cancellation)
+    public async Task<IReadOnlyList<string>> RunAsync(DemoMesh mesh, CancellationToken cancellation)
     {
         if (await FindOrInstallAsync() is not { } redis)
         {
-            return ["skipped: redis-server is not installed and could not be installed here"];
+            return ["skipped: redis-server is not installed"];
         }
 
         var port = FreePorts.Next();
@@ -21,7 +21,7 @@ internal sealed class TcpWorksToo : IDemoStep
         await mesh.AddSidecarAsync("redis", "redis", port, "--protocol", "tcp");
 
         await Eventually.HoldsAsync(
-            "redis answers PING through the mesh",
+            "Redis responds to PING through the mesh",
             async () =>
             {
                 var pong = await CliAsync(redis.Cli, mesh, "PING");
