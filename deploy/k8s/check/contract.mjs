@@ -23,7 +23,7 @@ export const drainDefaults = { 'konsul-server': '10s', 'konsul-proxy': '30s' };
 
 export const verbs = { 'konsul-server': [], 'konsul-proxy': ['sidecar', 'gateway'] };
 
-/** HTTP paths on which the programs answer probes. */
+/** HTTP paths that serve probes. */
 export const probes = { 'konsul-server': ['/health/live', '/health/ready'], 'konsul-proxy': ['/healthz', '/ready'] };
 
 export const annotations = ['konsul.io/mesh-enabled', 'konsul.io/mtls-mode', 'konsul.io/inject', 'konsul.io/inject-agent', 'konsul.io/expects-secrets'];

@@ -1,6 +1,5 @@
 // Whatever one object names in another must be there: config maps, secrets, service accounts, services, selectors, ports, volumes.
-import { name } from './types.mjs';
-import { workloads } from './workloads.mjs';
+import { name, workloads } from './workloads.mjs';
 
 export function checkReferences(objects) {
   const has = (kind, namespace, wanted) => objects.some((o) => o.kind === kind && o.metadata.name === wanted && (o.metadata.namespace ?? '') === (namespace ?? ''));
@@ -65,7 +64,7 @@ function probePorts(container) {
   const ports = new Set((container.ports ?? []).flatMap((p) => [p.name, p.containerPort]));
   return ['startupProbe', 'livenessProbe', 'readinessProbe'].flatMap((probe) => {
     const port = (container[probe]?.httpGet ?? container[probe]?.tcpSocket ?? container[probe]?.grpc)?.port;
-    return port === undefined || ports.has(port) ? [] : [`${probe} asks port ${port}, which it does not declare`];
+    return port === undefined || ports.has(port) ? [] : [`${probe} uses port ${port}, which it does not declare`];
   });
 }
 

@@ -1,8 +1,7 @@
 // Rules of this project on top of Kubernetes' own: options that exist, Pod Security "restricted", time to drain, labels, pinned images.
 import { parse } from 'yaml';
 import { annotations, drainDefaults, environmentName, options, probes, programOf, verbs } from './contract.mjs';
-import { name } from './types.mjs';
-import { argument, isSidecar, workloads } from './workloads.mjs';
+import { argument, isSidecar, name, workloads } from './workloads.mjs';
 
 const labels = ['name', 'component', 'part-of', 'version', 'managed-by'].map((label) => `app.kubernetes.io/${label}`);
 const margin = 5;
@@ -18,7 +17,7 @@ function checkLabels(object) {
   const own = Object.keys({ ...object.metadata?.labels, ...object.metadata?.annotations, ...object.spec?.template?.metadata?.annotations });
   return [
     ...labels.filter((label) => !object.metadata?.labels?.[label]).map((label) => `${name(object)}: label ${label} is missing`),
-    ...own.filter((key) => key.startsWith('konsul.io/') && !annotations.includes(key)).map((key) => `${name(object)}: ${key} is no label or annotation that we know`),
+    ...own.filter((key) => key.startsWith('konsul.io/') && !annotations.includes(key)).map((key) => `${name(object)}: ${key} is not a known label or annotation`),
   ];
 }
 
@@ -78,7 +77,7 @@ function checkOptions(container) {
     ...flags(container).filter((option) => !known.includes(option)).map((option) => `${program} has no option --${option}`),
     ...bare.filter((verb) => !verbs[program].includes(verb)).map((verb) => `${program} has no verb ${verb}`),
     ...variables(container).filter((v) => !known.some((option) => environmentName(option) === v)).map((v) => `${program} reads no ${v}`),
-    ...paths.filter((path) => !probes[program].includes(path)).map((path) => `${program} answers no probe on ${path}`),
+    ...paths.filter((path) => !probes[program].includes(path)).map((path) => `${program} has no probe endpoint ${path}`),
     ...portProblems(container),
   ];
 }
@@ -118,7 +117,7 @@ function checkConfiguration(pod, container, objects) {
   const declared = (container.ports ?? []).map((p) => p.containerPort);
   return Object.entries(settings).flatMap(([key, value]) => {
     const option = key.replaceAll('_', '-');
-    return !options[program].includes(option) ? [`configuration key ${key} is no option of ${program}`]
+    return !options[program].includes(option) ? [`configuration key ${key} is not an option of ${program}`]
       : option.endsWith('-addr') && !declared.includes(Number(String(value).split(':').at(-1))) ? [`${key} ${value} is not among its ports`]
       : [];
   });

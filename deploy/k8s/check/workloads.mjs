@@ -1,5 +1,6 @@
 // Pod templates, wherever a kind keeps them.
-import { name } from './types.mjs';
+
+export const name = (object) => `${object.kind}/${object.metadata.name}`;
 
 /** [{ object, at, template, spec, containers }], init containers included in containers. */
 export function workloads(objects) {
