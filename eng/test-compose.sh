@@ -59,4 +59,4 @@ name=server
 nsenter --net=/run/netns/server "$(field '.volumes[0].source')/konsulctl" intention create --allow web api
 await /svc/web web-sidecar:8080
 await '"3"]' prometheus:9090/api/v1/query -d 'query=sum(up)'
-await '"2"]' prometheus:9090/api/v1/query -d 'query=sum(konsul_proxy_redis_up)'
+await '"2"]' prometheus:9090/api/v1/query -d 'query=sum(konsul_proxy_redis_up_ratio)'
