@@ -15,7 +15,7 @@ konsulctl() { system exec konsul-server-0 -- konsulctl "$@"; }
 within() {
   local end=$((SECONDS + $1)) output
   until output=$("${@:2}" 2>&1); do
-    [ $SECONDS -lt $end ] || { printf 'not within %s s: %s\n%s\n' "$1" "${*:2}" "$output" >&2; return 1; }
+    [ $SECONDS -lt $end ] || { printf 'timed out after %s s: %s\n%s\n' "$1" "${*:2}" "$output" >&2; return 1; }
     sleep 0.5
   done
 }
@@ -51,7 +51,7 @@ catalog_equals_pods() {
   diff <(echo "$running") <(api catalog/nodes | jq -r '.[] | select(.Node | startswith("konsul-server-") | not) | "\(.Node) \(.Address)"' | sort)
 }
 
-served_since() { [ "$(requests | wc -l)" -ge $(($1 + 20)) ] && [ "$(requests | tail -n 20 | grep -c '^hello from api')" = 20 ]; }
+served_since() { requests | awk -v least=$(($1 + 20)) '{ok = /^hello from api/ ? ok + 1 : 0} END {exit !(NR >= least && ok >= 20)}'; }
 web_responds() { sample exec deploy/web -c app -- sh -c 'wget -q -O - http://127.0.0.1:8080/ 2>&1; true' | grep "$1"; }
 rolled_out() { sample rollout status "deployment/$1" --timeout 180s; }
 
