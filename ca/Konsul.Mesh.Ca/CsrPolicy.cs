@@ -26,7 +26,7 @@ internal static class CsrPolicy
         key = null;
         if (der.Length > MaxSize)
         {
-            reason = $"The request has {der.Length} bytes; at most {MaxSize} are read.";
+            reason = $"The CSR is {der.Length} bytes long; the limit is {MaxSize}.";
             return SigningRefusal.TooLarge;
         }
 
@@ -34,19 +34,19 @@ internal static class CsrPolicy
         var request = TryLoad(der, CertificateRequestLoadOptions.SkipSignatureValidation | CertificateRequestLoadOptions.UnsafeLoadCertificateExtensions);
         if (request is null)
         {
-            reason = "This is not a certificate request in DER (PKCS#10).";
+            reason = "The CSR is not valid DER-encoded PKCS#10.";
             return SigningRefusal.Malformed;
         }
 
         if (!IsAllowed(request.PublicKey))
         {
-            reason = $"The key must be on P-256 or P-384, or be RSA of {MinRsaBits} to {MaxRsaBits} bits.";
+            reason = $"The CSR's key must be EC P-256, EC P-384 or RSA of {MinRsaBits} to {MaxRsaBits} bits.";
             return SigningRefusal.KeyNotAllowed;
         }
 
         if (TryLoad(der, CertificateRequestLoadOptions.Default) is not { } proven)
         {
-            reason = "The request is not signed by the key that it holds.";
+            reason = "The CSR's signature does not match its public key.";
             return SigningRefusal.BadSignature;
         }
 
@@ -61,19 +61,19 @@ internal static class CsrPolicy
         var uris = ImmutableArray<string>.Empty;
         if (names.Count > 1 || (names.Count == 1 && !SubjectAlternativeNames.TryReadUris(names[0].RawData, out uris)))
         {
-            reason = "The subject alternative names of the request are not well-formed.";
+            reason = "The CSR's subject alternative names are malformed.";
             return SigningRefusal.Malformed;
         }
 
         if (uris.Length > 1)
         {
-            reason = $"The request asks for {uris.Length} URIs; at most one is allowed.";
+            reason = $"The CSR has {uris.Length} URI SANs; at most one is allowed.";
             return SigningRefusal.SeveralIds;
         }
 
         if (uris is [var uri] && !(SpiffeId.TryParse(uri, out var asked) && asked.Equals(id)))
         {
-            reason = $"The request asks for another id than the caller's, which is {id}.";
+            reason = $"The CSR's URI SAN does not match the caller's identity, {id}.";
             return SigningRefusal.OtherId;
         }
 

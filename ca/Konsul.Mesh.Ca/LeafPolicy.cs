@@ -17,7 +17,9 @@ public sealed record LeafPolicy
     public TimeSpan Lifetime
     {
         get => _lifetime;
-        init => _lifetime = value >= MinLifetime ? value : throw new ArgumentOutOfRangeException(nameof(Lifetime), value, $"A leaf lives at least {MinLifetime}.");
+        init => _lifetime = value >= MinLifetime
+            ? value
+            : throw new ArgumentOutOfRangeException(nameof(Lifetime), value, $"The leaf lifetime must be at least {MinLifetime}.");
     }
 
     /// <summary>Names by which plain TLS clients reach the workload, such as its SNI; ASCII.</summary>

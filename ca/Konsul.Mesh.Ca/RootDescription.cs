@@ -3,10 +3,10 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Konsul.Mesh.Ca;
 
-/// <summary>What an API tells about a root certificate. Hex is lower case with colons, as in Consul's answers.</summary>
+/// <summary>The fields of a root certificate that the API shows. Hex is lower case with colons, as in Consul's responses.</summary>
 public sealed record RootDescription
 {
-    /// <summary>SHA-1 fingerprint of the certificate: a name for it, not a protection.</summary>
+    /// <summary>SHA-1 fingerprint of the certificate: an identifier, not a security measure.</summary>
     public required string Id { get; init; }
 
     public required string Name { get; init; }
@@ -23,10 +23,7 @@ public sealed record RootDescription
     /// <summary>PEM, ends with a line feed.</summary>
     public required string Pem { get; init; }
 
-    /// <summary>"ec" or "rsa".</summary>
-    public required string KeyType { get; init; }
-
-    public required int KeyBits { get; init; }
+    public required KeySpec Key { get; init; }
 
     /// <exception cref="CryptographicException">Not a certificate.</exception>
     public static RootDescription FromDer(ReadOnlySpan<byte> der)
@@ -43,8 +40,7 @@ public sealed record RootDescription
             NotBefore = certificate.NotBefore.ToUniversalTime(),
             NotAfter = certificate.NotAfter.ToUniversalTime(),
             Pem = CertificateText.Pem(der),
-            KeyType = rsa is null ? "ec" : "rsa",
-            KeyBits = rsa?.KeySize ?? ec?.KeySize ?? 0,
+            Key = rsa is null ? new KeySpec(KeySpec.Ec, ec?.KeySize ?? 0) : new KeySpec(KeySpec.Rsa, rsa.KeySize),
         };
     }
 }

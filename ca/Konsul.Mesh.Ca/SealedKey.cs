@@ -38,7 +38,7 @@ public static class SealedKey
         CheckKey(keyEncryptionKey);
         if (envelope.Length is <= HeaderSize or > HeaderSize + MaxSecretSize || envelope[0] != Version)
         {
-            throw new CryptographicException("This is not a sealed key of a known version.");
+            throw new CryptographicException("The sealed key has an unknown format version.");
         }
 
         var secret = GC.AllocateUninitializedArray<byte>(envelope.Length - HeaderSize, pinned: true);
@@ -52,7 +52,7 @@ public static class SealedKey
         catch (CryptographicException e)
         {
             CryptographicOperations.ZeroMemory(secret);
-            throw new CryptographicException("The sealed key is damaged, or was sealed under another key-encryption key.", e);
+            throw new CryptographicException("The sealed key is damaged, or was encrypted with a different key-encryption key.", e);
         }
     }
 

@@ -16,8 +16,8 @@ public sealed record RotationFacts
     /// <summary>Roots that signed once and are still trusted.</summary>
     public ImmutableArray<RotationRoot> Retired { get; init; } = [];
 
-    /// <summary>Whether every server and every connected proxy has said that it trusts the pending root; looked at only while there is one.</summary>
-    public bool EverybodyHasIt { get; init; }
+    /// <summary>Whether all servers and connected proxies have acknowledged the trust bundle with the pending root.</summary>
+    public bool Acknowledged { get; init; }
 
     public RotationStage Stage => Pending is not null ? RotationStage.Publishing : Retired.IsEmpty ? RotationStage.Idle : RotationStage.Retiring;
 }

@@ -16,7 +16,7 @@ public static class RotationPlanner
     {
         if (facts.Retired.FirstOrDefault(r => r.TrustedUntil <= facts.Now) is { } lapsed)
         {
-            return new RotationStep(RotationAction.Remove, lapsed.Id, "every leaf that it signed has lapsed");
+            return new RotationStep(RotationAction.Remove, lapsed.Id, "all of its leaves have expired");
         }
 
         return facts.Pending is { } pending ? Activation(facts, pending) : Renewal(facts, policy);
@@ -24,14 +24,14 @@ public static class RotationPlanner
 
     private static RotationStep Activation(RotationFacts facts, PendingRoot pending)
     {
-        if (facts.EverybodyHasIt && facts.Now >= pending.PublishedAt + Settle)
+        if (facts.Acknowledged && facts.Now >= pending.PublishedAt + Settle)
         {
-            return new RotationStep(RotationAction.Activate, pending.Id, "every server and every connected proxy trusts it");
+            return new RotationStep(RotationAction.Activate, pending.Id, "all servers and connected proxies have acknowledged it");
         }
 
         return facts.Now >= pending.WaitUntil
-            ? new RotationStep(RotationAction.Activate, pending.Id, "the time to take it is over; who has not, goes by the cross-signed certificate")
-            : new RotationStep(RotationAction.Wait, pending.Id, "somebody does not trust the next root yet", NextRemoval(facts, pending.WaitUntil));
+            ? new RotationStep(RotationAction.Activate, pending.Id, "--ca-publish-wait has elapsed")
+            : new RotationStep(RotationAction.Wait, pending.Id, "waiting for acknowledgements", NextRemoval(facts, pending.WaitUntil));
     }
 
     private static RotationStep Renewal(RotationFacts facts, RotationPolicy policy)

@@ -26,14 +26,19 @@ public sealed record RotationPolicy
     }
 
     /// <summary>
-    /// When the next root is made by itself: with a fifth of the life left, earlier where a publication and two lives of a leaf do not fit into
-    /// that, but never in the first half.
+    /// When automatic rotation starts: with a fifth of the lifetime left, or earlier if publishing and two leaf lifetimes need longer, but
+    /// never in the first half. Replacing an intermediate CA takes the mesh out of its organisation's PKI, so that waits as long as is safe.
     /// </summary>
-    public DateTimeOffset RenewAt(RotationRoot active)
+    public DateTimeOffset RenewAt(RotationRoot active) => Before(active, active.IsIntermediate ? 0 : ShareLeft);
+
+    /// <summary>From when the operator is reminded to renew an imported intermediate CA: always before <see cref="RenewAt"/>.</summary>
+    public DateTimeOffset WarnAt(RotationRoot active) => RenewAt(active) - ((active.NotAfter - active.NotBefore) * ShareLeft);
+
+    private DateTimeOffset Before(RotationRoot active, double share)
     {
         var life = active.NotAfter - active.NotBefore;
         var needed = PublishWait + (2 * LeafLifetime) + Skew;
-        var left = life * ShareLeft > needed ? life * ShareLeft : needed;
+        var left = life * share > needed ? life * share : needed;
         return active.NotAfter - (left < life / 2 ? left : life / 2);
     }
 }

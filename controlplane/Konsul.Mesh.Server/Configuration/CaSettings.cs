@@ -21,9 +21,8 @@ internal sealed record CaSettings
     /// <summary>0: what suits the processors.</summary>
     public int CsrMaxConcurrent { get; init; }
 
-    public string KeyType { get; init; } = "ec";
-
-    public int KeyBits { get; init; } = CertificateAuthority.DefaultKeyBits;
+    /// <summary>The key of generated roots.</summary>
+    public KeySpec Key { get; init; } = KeySpec.Default;
 
     public TimeSpan PublishWait { get; init; } = RotationPolicy.DefaultPublishWait;
 
@@ -35,8 +34,9 @@ internal sealed record CaSettings
         RootTtl = config.RootCertTtl ?? RootTtl,
         CsrMaxPerSecond = config.CsrMaxPerSecond ?? CsrMaxPerSecond,
         CsrMaxConcurrent = config.CsrMaxConcurrent ?? CsrMaxConcurrent,
-        KeyType = config.PrivateKeyType ?? KeyType,
-        KeyBits = config.PrivateKeyBits ?? KeyBits,
+        Key = (config.PrivateKeyType is { } type ? KeySpec.DefaultFor(type) : Key) is var key && config.PrivateKeyBits is { } bits
+            ? key with { Bits = bits }
+            : key,
     };
 
     /// <summary>The times of a rotation away from a root.</summary>

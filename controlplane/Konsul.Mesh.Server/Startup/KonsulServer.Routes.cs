@@ -38,7 +38,7 @@ internal sealed partial class KonsulServer
     private ApiMiddleware BuildApi(
         ServerParts parts, ServerIdentity identity, ReplicatedState state, IAclResolver acl, LeafIssuer issuer, TtlRouter ttl, ClusterHost host,
         DiscoveryService discovery,
-        DeadlineService ends, DatacenterLinks links, AuthorityHolder authority, CaEndpoints ca)
+        DeadlineService ends, DatacenterLinks links, CaManager authority, CaEndpoints ca)
     {
         _leave = new GracefulLeave(state, parts.Drain, _settings.DrainTimeout, parts.Time, parts.Logging.Factory.CreateLogger<GracefulLeave>());
         var settings = new ApiSettings(identity.Datacenter) { Tokens = _tokens, Remote = links };

@@ -169,7 +169,7 @@ internal sealed partial class KonsulServer : IAsyncDisposable
         Own(new StateMetrics(state, parts.Mesh.Log));
 
         CaSettings Certificates() => _settings.Ca.With(state.View.Ca?.Config);
-        var authority = Own(new AuthorityHolder(state, _settings.KekFile, loggers.CreateLogger<AuthorityHolder>()));
+        var authority = Own(new CaManager(state, _settings.KekFile, loggers.CreateLogger<CaManager>()));
         var limiter = new IssueLimiter(_settings.Ca.CsrMaxPerSecond, Environment.ProcessorCount * 2, parts.Time);
         var issuer = new LeafIssuer(
             authority, identity.Datacenter, Certificates, limiter, parts.Mesh.Ca, parts.Time, loggers.CreateLogger<LeafIssuer>());
@@ -190,9 +190,10 @@ internal sealed partial class KonsulServer : IAsyncDisposable
                 DefaultAllow = _settings.DefaultIntention == IntentionAction.Allow,
             },
             parts.Time, loggers, links.Services);
-        var spread = new TrustSpread(state, authority, discovery, c => CallPeersAsync(PeerCallKind.GetTrustReport, default, c));
-        var roots = new RootMaker(state, authority, _settings.KekFile, links.Primary, parts.Time, loggers.CreateLogger<RootMaker>());
-        Own(new CertificateObservation(state, certificate, parts.Mesh.Ca, parts.Time));
+        var spread = new BundlePropagation(state, authority, discovery, c => CallPeersAsync(PeerCallKind.GetTrustReport, default, c));
+        var roots = new RootPublisher(
+            state, authority, spread, _settings.KekFile, links.Primary, parts.Time, loggers.CreateLogger<RootPublisher>());
+        Own(new CaStateMetrics(state, certificate, parts.Mesh.Ca, parts.Time));
         var deadlines = _deadlines = new DeadlineService(state, parts.Time, loggers.CreateLogger<DeadlineService>());
         var ttl = new TtlRouter(
             state, node => node == state.NodeName ? _checks?.Ttl : _orphans?.TtlOf(node), (body, c) => CallPeersAsync(PeerCallKind.UpdateTtl, body, c));
@@ -254,14 +255,15 @@ internal sealed partial class KonsulServer : IAsyncDisposable
             state, new ServerNodes(identity.IsServers), _workloads, () => others.Alive(AutopilotPlan.DeadAfter),
             node => new HealthCheckService(state, node, CheckReach.FromElsewhere, parts.Time, parts.Random, loggers),
             AutopilotPlan.DeadAfter, parts.Time, loggers.CreateLogger<OrphanCheckRunner>()));
-        var rotation = Own(new RootRotation(state, authority, roots, spread, Certificates, parts.Time, loggers.CreateLogger<RootRotation>()));
+        var rotation = Own(new RootRotation(
+            state, authority, roots, spread, Certificates, () => links.Directory.Others.Any(), parts.Time, loggers.CreateLogger<RootRotation>()));
         var connected = new ConnectedSidecars(discovery, _heartbeats, others, parts.Time, loggers.CreateLogger<ConnectedSidecars>());
         var liveness = Own(new LivenessMonitor(
             state, new ServerNodes(identity.IsServers), _workloads, () => others.Alive(LivenessMonitor.DeadAfter), connected.AskAsync,
             LivenessMonitor.DeadAfter, new CheckReporter(state, loggers.CreateLogger<CheckReporter>()), parts.Time,
             loggers.CreateLogger<LivenessMonitor>()));
-        var bootstrap = new AuthorityBootstrap(
-            state, _settings.KekFile, Certificates, links.Primary, membership.IsAlone, membership.AskForKeyAsync, parts.Time, loggers.CreateLogger<AuthorityBootstrap>());
+        var bootstrap = new CaBootstrap(
+            state, _settings.KekFile, Certificates, links.Primary, membership.IsAlone, membership.AskForKeyAsync, parts.Time, loggers.CreateLogger<CaBootstrap>());
         var token = new InitialToken(state, aclSettings, parts.Time, loggers.CreateLogger<InitialToken>());
         await log.WhileItWorksAsync(
             async stop =>

@@ -13,17 +13,17 @@ internal static partial class CaCommands
     {
         if (ca.Rotation is not null)
         {
-            return ApplyResult.Fail(ApplyFailure.Conflict, $"A rotation is under way: root {ca.Rotation.RootId} waits for its activation.");
+            return ApplyResult.Fail(ApplyFailure.Conflict, $"A rotation is in progress: root {ca.Rotation.RootId} is waiting for activation.");
         }
 
         if (ca.Roots.Length >= MaxRoots)
         {
-            return ApplyResult.Fail(ApplyFailure.Conflict, $"There are {ca.Roots.Length} trusted roots already; wait until an old one is removed.");
+            return ApplyResult.Fail(ApplyFailure.Conflict, $"{ca.Roots.Length} roots are already trusted; wait until one is removed.");
         }
 
         if (command.Root.Active || command.Root.RotatedOutAt is not null)
         {
-            return ApplyResult.Fail(ApplyFailure.Invalid, "A root that is published does not sign yet.");
+            return ApplyResult.Fail(ApplyFailure.Invalid, "A published root must not be active or retired.");
         }
 
         var rotation = new CaRotation
@@ -49,12 +49,12 @@ internal static partial class CaCommands
     {
         if (ca.Roots.FirstOrDefault(r => r.Id == command.RootId) is not { } old)
         {
-            return ApplyResult.Fail(ApplyFailure.NotFound, $"There is no root {command.RootId}.");
+            return ApplyResult.Fail(ApplyFailure.NotFound, $"Root {command.RootId} not found.");
         }
 
         if (old.Active || old.TrustedUntil is not { } until || command.At < until)
         {
-            return ApplyResult.Fail(ApplyFailure.Invalid, $"Leaves of root {command.RootId} may still be valid: it stays.");
+            return ApplyResult.Fail(ApplyFailure.Invalid, $"Cannot remove root {command.RootId}: its leaves may still be valid.");
         }
 
         var left = ca.Roots.Where(r => r.Id != old.Id).Select(r => r.CrossSigned?.IssuerId == old.Id ? r with { CrossSigned = null } : r);
@@ -66,7 +66,7 @@ internal static partial class CaCommands
         var (old, config) = (ca.Config, command.Config);
         if (config.LeafCertTtl <= TimeSpan.Zero || config.RootCertTtl <= TimeSpan.Zero || config.CsrMaxPerSecond < 0 || config.CsrMaxConcurrent < 0)
         {
-            return ApplyResult.Fail(ApplyFailure.Invalid, "Lives must be above 0, limits not below.");
+            return ApplyResult.Fail(ApplyFailure.Invalid, "TTLs must be positive and limits must not be negative.");
         }
 
         config = config with { CreateIndex = old?.CreateIndex ?? draft.Index, ModifyIndex = draft.Index };
@@ -79,7 +79,7 @@ internal static partial class CaCommands
     private static ApplyResult With(StateDraft draft, ulong cas, Func<CaTable, ApplyResult> change) => draft.Ca switch
     {
         null => ApplyResult.Fail(ApplyFailure.NotFound, "The CA is not initialised."),
-        { } ca when ca.Revision != cas => ApplyResult.Fail(ApplyFailure.Conflict, $"The CA has changed since: its index is {ca.Revision}, not {cas}."),
+        { } ca when ca.Revision != cas => ApplyResult.Fail(ApplyFailure.Conflict, $"The CA was modified: its index is {ca.Revision}, not {cas}."),
         { } ca => change(ca),
     };
 
@@ -99,7 +99,7 @@ internal static partial class CaCommands
         : root.Active ? root with { Active = false, RotatedOutAt = command.At, TrustedUntil = command.OldTrustedUntil }
         : root;
 
-    private static ApplyResult NotPending(string id) => ApplyResult.Fail(ApplyFailure.Conflict, $"Root {id} does not wait for its activation.");
+    private static ApplyResult NotPending(string id) => ApplyResult.Fail(ApplyFailure.Conflict, $"Root {id} is not waiting for activation.");
 
     private static TimeSpan Longest(TimeSpan? one, TimeSpan two, TimeSpan? three) =>
         TimeSpan.FromTicks(Math.Max(Math.Max(one?.Ticks ?? 0, two.Ticks), three?.Ticks ?? 0));

@@ -27,7 +27,7 @@ internal static partial class CaCommands
         }
 
         return ca.Index != command.Cas
-            ? ApplyResult.Fail(ApplyFailure.Conflict, $"The roots have changed since: their index is {ca.Index}, not {command.Cas}.")
+            ? ApplyResult.Fail(ApplyFailure.Conflict, $"The roots were modified: their index is {ca.Index}, not {command.Cas}.")
             : Put(draft, ca, command.Roots, command.Roots.Any(r => r.Id == ca.Rotation?.RootId) ? ca.Rotation : null);
     }
 
@@ -40,7 +40,7 @@ internal static partial class CaCommands
 
         if (roots.Any(r => r.Id.Length == 0 || r.Certificate.IsEmpty) || roots.DistinctBy(r => r.Id).Count() != roots.Length)
         {
-            return ApplyResult.Fail(ApplyFailure.Invalid, "Every root needs a certificate and an id of its own.");
+            return ApplyResult.Fail(ApplyFailure.Invalid, "Every root needs a certificate and a unique id.");
         }
 
         var olds = draft.Ca?.Roots ?? [];

@@ -13,7 +13,7 @@ public sealed record CaConfig
     /// <summary>Certificates that one server signs at once at most; 0: what suits its processors.</summary>
     public int? CsrMaxConcurrent { get; init; }
 
-    /// <summary>Of roots made from now on: "ec".</summary>
+    /// <summary>The key type of generated roots: "ec" or "rsa".</summary>
     public string? PrivateKeyType { get; init; }
 
     public int? PrivateKeyBits { get; init; }

@@ -21,7 +21,7 @@ internal static class SvidProfile
     {
         if (Single(extensions, BasicConstraintsOid) is X509BasicConstraintsExtension { CertificateAuthority: true })
         {
-            return SvidResult.Refuse(SvidRefusal.IsAuthority, "The certificate is a CA's; a workload's has cA=false.");
+            return SvidResult.Refuse(SvidRefusal.IsAuthority, "The certificate is a CA certificate; a leaf must have cA=false.");
         }
 
         var keyUsage = (Single(extensions, KeyUsageOid) as X509KeyUsageExtension)?.KeyUsages ?? X509KeyUsageFlags.None;
@@ -49,15 +49,15 @@ internal static class SvidProfile
 
         if (!SubjectAlternativeNames.TryReadUris(names.RawData, out var uris))
         {
-            return SvidResult.Refuse(SvidRefusal.Malformed, "The subject alternative names are not well-formed.");
+            return SvidResult.Refuse(SvidRefusal.Malformed, "The subject alternative names are malformed.");
         }
 
         return uris switch
         {
-            [] => SvidResult.Refuse(SvidRefusal.NoUriName, "The certificate has no URI among its names."),
+            [] => SvidResult.Refuse(SvidRefusal.NoUriName, "The certificate has no URI SAN."),
             [var uri] when SpiffeId.TryParse(uri, out var id) => SvidResult.Accept(id),
-            [var uri] => SvidResult.Refuse(SvidRefusal.BadId, $"\"{uri}\" is not a workload's SPIFFE id."),
-            _ => SvidResult.Refuse(SvidRefusal.SeveralUriNames, $"The certificate has {uris.Length} URIs; exactly one is allowed."),
+            [var uri] => SvidResult.Refuse(SvidRefusal.BadId, $"\"{uri}\" is not a valid SPIFFE ID."),
+            _ => SvidResult.Refuse(SvidRefusal.SeveralUriNames, $"The certificate has {uris.Length} URI SANs; exactly one is allowed."),
         };
     }
 

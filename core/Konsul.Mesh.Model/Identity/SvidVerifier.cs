@@ -101,16 +101,16 @@ public sealed class SvidVerifier
     {
         if (id.TrustDomain != _bundle.TrustDomain)
         {
-            return SvidResult.Refuse(SvidRefusal.ForeignTrustDomain, $"The peer is {id}, which is not of trust domain {_bundle.TrustDomain}.");
+            return SvidResult.Refuse(SvidRefusal.ForeignTrustDomain, $"The peer is {id}, which is outside trust domain {_bundle.TrustDomain}.");
         }
 
         if (now < From(leaf))
         {
-            return SvidResult.Refuse(SvidRefusal.NotYetValid, $"The certificate of {id} is valid only from {From(leaf):u}; now is {now.UtcDateTime:u}.");
+            return SvidResult.Refuse(SvidRefusal.NotYetValid, $"The certificate of {id} is not valid before {From(leaf):u}; the current time is {now.UtcDateTime:u}.");
         }
 
         return now > Until(leaf)
-            ? SvidResult.Refuse(SvidRefusal.Expired, $"The certificate of {id} expired at {Until(leaf):u}; now is {now.UtcDateTime:u}.")
+            ? SvidResult.Refuse(SvidRefusal.Expired, $"The certificate of {id} expired at {Until(leaf):u}; the current time is {now.UtcDateTime:u}.")
             : null;
     }
 
@@ -121,7 +121,7 @@ public sealed class SvidVerifier
         if (others?.Count > MaxOtherCertificates)
         {
             return SvidResult.Refuse(
-                SvidRefusal.TooManyCertificates, $"The peer sent {others.Count} certificates beside its own; at most {MaxOtherCertificates} are read.");
+                SvidRefusal.TooManyCertificates, $"The peer sent {others.Count} intermediate certificates; the limit is {MaxOtherCertificates}.");
         }
 
         using var chain = new X509Chain();
@@ -153,7 +153,7 @@ public sealed class SvidVerifier
         var bound = certificates.Skip(1).Select(AuthorityName.DatacenterOf).FirstOrDefault(d => d is not null);
         if (bound is not null && id.Datacenter is { } there && there != bound)
         {
-            return SvidResult.Refuse(SvidRefusal.OtherDatacenter, $"The peer is {id}, but its authority vouches for datacenter {bound} only.");
+            return SvidResult.Refuse(SvidRefusal.OtherDatacenter, $"The peer is {id}, but its CA may only issue for datacenter {bound}.");
         }
 
         proof = new Proof(id, bound, certificates.Max(From), certificates.Min(Until));

@@ -42,7 +42,7 @@ public sealed class CertificateAuthorityTests : IDisposable
     {
         var description = RootDescription.FromDer(_ca.Root.Certificate.Span);
 
-        Assert.Equal(("Konsul CA Root Cert", "ec", 256), (description.Name, description.KeyType, description.KeyBits));
+        Assert.Equal(("Konsul CA Root Cert", "ec", 256), (description.Name, description.Key.Type, description.Key.Bits));
         Assert.Equal(_ca.Root.KeyId, description.SigningKeyId);
         Assert.Matches("^([0-9a-f]{2}:){19}[0-9a-f]{2}$", description.Id);
         Assert.Matches("^([0-9a-f]{2}:){19}[0-9a-f]{2}$", description.SigningKeyId);

@@ -3,7 +3,9 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Konsul.Mesh.Ca.Import;
 using Konsul.Mesh.Model.Identity;
+using Konsul.Mesh.TestKit;
 
 namespace Konsul.Mesh.Ca.Tests;
 
@@ -20,7 +22,7 @@ public sealed class CrossSigningTests : IDisposable
     public CrossSigningTests()
     {
         _old = CertificateAuthority.Open(CertificateAuthority.CreateRoot(Cluster, _kek, Start), _kek);
-        var made = CertificateAuthority.CreateRoot(Cluster, _kek, Start.AddDays(1), keyBits: 384);
+        var made = CertificateAuthority.CreateRoot(Cluster, _kek, Start.AddDays(1), keySpec: new KeySpec("ec", 384));
         _new = CertificateAuthority.Open(made with { CrossSigned = _old.CrossSign(made.Certificate, Start.AddDays(1)) }, _kek);
         _web = SpiffeId.ForService(_old.TrustDomain, "default", "dc1", "web");
     }
@@ -125,7 +127,7 @@ public sealed class CrossSigningTests : IDisposable
     [Theory]
     [InlineData("other key", "PrivateKey is not the key")]
     [InlineData("no pem", "RootCert is not a certificate")]
-    [InlineData("no key", "PrivateKey is not an EC key")]
+    [InlineData("no key", "PrivateKey is not a private key")]
     [InlineData("expired", "must be valid now")]
     [InlineData("other domain", "exactly one URI")]
     public void Import_WrongPair_SaysWhy(string fault, string expected)
@@ -135,7 +137,7 @@ public sealed class CrossSigningTests : IDisposable
         var pem = fault == "no pem" ? "x" : certificate;
         var keyPem = fault switch { "other key" => other.ExportPkcs8PrivateKeyPem(), "no key" => "-----BEGIN X", _ => key };
 
-        var e = Assert.Throws<FormatException>(() => ImportedRoot.Read(Cluster, pem, keyPem, _kek, fault == "expired" ? Now.AddYears(20) : Now));
+        var e = Assert.Throws<FormatException>(() => CaImport.Read(Cluster, pem, keyPem, "", _kek, fault == "expired" ? Now.AddYears(20) : Now));
 
         Assert.Contains(expected, e.Message, StringComparison.Ordinal);
     }
@@ -144,7 +146,7 @@ public sealed class CrossSigningTests : IDisposable
     public void Import_GoodPair_SignsAndIsCrossSigned()
     {
         var (certificate, key) = Own($"spiffe://{_old.TrustDomain}");
-        var root = ImportedRoot.Read(Cluster, certificate, key, _kek, Now);
+        var root = CaImport.Read(Cluster, certificate, key, "", _kek, Now);
 
         using var authority = CertificateAuthority.Open(root with { CrossSigned = _old.CrossSign(root.Certificate, Now) }, _kek);
         var (leaf, others) = Leaf(authority);
@@ -165,7 +167,7 @@ public sealed class CrossSigningTests : IDisposable
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(true, false, 0, critical: true));
         request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign, critical: true));
         request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, critical: false));
-        request.CertificateExtensions.Add(SubjectAlternativeNameWriter.Write(uri, [], [], critical: false));
+        request.CertificateExtensions.Add(new X509Extension(SubjectAlternativeNames.Oid, CertFactory.Names([(6, uri)]), critical: false));
         using var certificate = request.CreateSelfSigned(Start, Start.AddYears(10));
         return (certificate.ExportCertificatePem(), key.ExportPkcs8PrivateKeyPem());
     }

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Net;
 using System.Security.Cryptography;
 using Konsul.Mesh.TestKit;
@@ -16,8 +15,8 @@ public sealed class OpenSslTests : IDisposable
     {
         var (root, leaf) = await WriteAsync(_certs);
 
-        Assert.Contains("OK", await OpenSslAsync("verify", "-x509_strict", "-purpose", "sslserver", "-CAfile", root, leaf), StringComparison.Ordinal);
-        Assert.Contains("OK", await OpenSslAsync("verify", "-x509_strict", "-purpose", "sslclient", "-CAfile", root, leaf), StringComparison.Ordinal);
+        Assert.Contains("OK", await OpenSsl.RunAsync("verify", "-x509_strict", "-purpose", "sslserver", "-CAfile", root, leaf), StringComparison.Ordinal);
+        Assert.Contains("OK", await OpenSsl.RunAsync("verify", "-x509_strict", "-purpose", "sslclient", "-CAfile", root, leaf), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -27,7 +26,7 @@ public sealed class OpenSslTests : IDisposable
         var (_, leaf) = await WriteAsync(_certs);
         var (root, _) = await WriteAsync(impostor);
 
-        Assert.Contains("verification failed", await OpenSslAsync("verify", "-CAfile", root, leaf), StringComparison.Ordinal);
+        Assert.Contains("verification failed", await OpenSsl.RunAsync("verify", "-CAfile", root, leaf), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -35,7 +34,7 @@ public sealed class OpenSslTests : IDisposable
     {
         var (_, leaf) = await WriteAsync(_certs);
 
-        var text = await OpenSslAsync("x509", "-noout", "-text", "-in", leaf);
+        var text = await OpenSsl.RunAsync("x509", "-noout", "-text", "-in", leaf);
 
         Assert.Contains("X509v3 Subject Alternative Name: critical", text, StringComparison.Ordinal);
         Assert.Contains($"URI:{_certs.Id("web")}, DNS:web.local, IP Address:127.0.0.1", text, StringComparison.Ordinal);
@@ -52,7 +51,7 @@ public sealed class OpenSslTests : IDisposable
     {
         var (root, _) = await WriteAsync(_certs);
 
-        var text = await OpenSslAsync("x509", "-noout", "-text", "-in", root);
+        var text = await OpenSsl.RunAsync("x509", "-noout", "-text", "-in", root);
 
         Assert.Contains($"URI:spiffe://{_certs.TrustDomain}\n", text, StringComparison.Ordinal);
         Assert.Contains("X509v3 Key Usage: critical\n                Certificate Sign, CRL Sign\n", text, StringComparison.Ordinal);
@@ -65,7 +64,7 @@ public sealed class OpenSslTests : IDisposable
     public async Task Sign_RequestMadeByOpenSsl_NeedsANamedCurve(string encoding, SigningRefusal refusal)
     {
         var (key, csr) = (Path.Combine(_directory, "key.pem"), Path.Combine(_directory, "csr.der"));
-        await OpenSslAsync(
+        await OpenSsl.RunAsync(
             "req", "-new", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-pkeyopt", $"ec_param_enc:{encoding}", "-nodes",
             "-subj", "/CN=web", "-addext", $"subjectAltName=URI:{_certs.Id("web")}", "-outform", "DER", "-keyout", key, "-out", csr);
 
@@ -89,14 +88,5 @@ public sealed class OpenSslTests : IDisposable
         await File.WriteAllTextAsync(root, RootDescription.FromDer(certs.Authority.Root.Certificate.Span).Pem);
         await File.WriteAllTextAsync(leaf, issued.ToPem());
         return (root, leaf);
-    }
-
-    private static async Task<string> OpenSslAsync(params string[] arguments)
-    {
-        var start = new ProcessStartInfo("openssl", arguments) { RedirectStandardOutput = true, RedirectStandardError = true };
-        using var process = Process.Start(start)!;
-        var (output, error) = (process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync());
-        await process.WaitForExitAsync().WaitAsync(Eventually.DefaultTimeout);
-        return await output + await error;
     }
 }

@@ -388,6 +388,7 @@ public sealed class VerbTests : IAsyncLifetime
     [InlineData("ca")]
     [InlineData("ca roots")]
     [InlineData("ca rotate")]
+    [InlineData("ca import")]
     [InlineData("raft")]
     [InlineData("raft transfer-leader")]
     [InlineData("raft remove-peer")]

@@ -7,38 +7,55 @@ namespace Konsul.Mesh.Cli.Commands.Ca;
 
 internal static class CaRotateCommand
 {
-    private const string Path = "/v1/connect/ca/rotation";
+    private static readonly Option<bool> Abort = new("--abort") { Description = "Abort a rotation whose root is not active yet" };
 
-    private static readonly Option<bool> Abort = new("--abort") { Description = "Call off a rotation whose root does not sign yet" };
-
-    private static readonly Option<bool> Force = new("--force-without-cross-signing")
+    private static readonly Option<string?> KeyType = new("--key-type")
     {
-        Description = "Go on if the present root cannot vouch for the next one: who has not taken it when it begins to sign is cut off",
+        Description = "Key type of this and later roots: ec or rsa [default: unchanged]",
+    };
+
+    private static readonly Option<int?> KeyBits = new("--key-bits")
+    {
+        Description = "Key size: 256 or 384 for ec; 2048, 3072 or 4096 for rsa [default: the smallest for --key-type]",
     };
 
     public static Command Create(CliEnvironment environment) =>
-        new Command("rotate", "Replace the root that signs by a new one") { Abort, Force }.Runs(environment, RunAsync);
+        new Command("rotate", "Replace the active root with a newly generated one") { KeyType, KeyBits, Abort, CaApi.Force }
+            .Runs(environment, RunAsync);
 
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
-        var (abort, force) = (run.Value(Abort), run.Value(Force));
-        if (abort && force)
+        var key = new JsonObject();
+        if (run.Value(KeyType) is { } type)
         {
-            throw new CliException(CliExit.Usage, "--abort and --force-without-cross-signing exclude each other");
+            key["PrivateKeyType"] = type;
         }
 
-        var response = abort
-            ? await run.Api.DeleteAsync(Path, run.Cancellation)
-            : await run.Api.PutAsync(Path, new JsonObject { ["ForceWithoutCrossSigning"] = force }, run.Cancellation);
-        var answer = response.Object();
-        var id = answer.Text("RootID");
-        return new CommandResult
+        if (run.Value(KeyBits) is { } bits)
         {
-            Data = answer,
-            Names = [id],
-            Message = abort
-                ? $"Called off: root {id} never signed anything."
-                : $"Root {id} is published; it signs when all servers and connected proxies trust it. Watch it with: konsulctl ca status",
-        };
+            key["PrivateKeyBits"] = bits;
+        }
+
+        if (run.Value(Abort))
+        {
+            return key.Count == 0 && !run.Value(CaApi.Force)
+                ? await AbortAsync(run)
+                : throw new CliException(CliExit.Usage, "--abort cannot be combined with --force-without-cross-signing or key options");
+        }
+
+        // A change of the key settings starts the rotation by itself.
+        if (key.Count > 0 && await CaApi.ConfigureAsync(run, key) is { } published)
+        {
+            return CaApi.Published(published);
+        }
+
+        var body = new JsonObject { ["ForceWithoutCrossSigning"] = run.Value(CaApi.Force) };
+        return CaApi.Published((await run.Api.PutAsync(CaApi.RotationPath, body, run.Cancellation)).Object().Text("RootID"));
+    }
+
+    private static async Task<CommandResult> AbortAsync(Invocation run)
+    {
+        var id = (await run.Api.DeleteAsync(CaApi.RotationPath, run.Cancellation)).Object().Text("RootID");
+        return CaApi.Result(id, $"Aborted the rotation to root {id}.");
     }
 }

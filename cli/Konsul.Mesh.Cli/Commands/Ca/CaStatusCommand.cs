@@ -7,25 +7,27 @@ namespace Konsul.Mesh.Cli.Commands.Ca;
 internal static class CaStatusCommand
 {
     public static Command Create(CliEnvironment environment) =>
-        new Command("status", "Show which root signs and how far a change of the root has come").Runs(environment, RunAsync);
+        new Command("status", "Show the active root and the progress of a rotation").Runs(environment, RunAsync);
 
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
-        var answer = (await run.Api.GetAsync("/v1/connect/ca/rotation", run.Cancellation)).Object();
-        var stage = answer.Text("Stage");
-        List<string[]> rows = [[answer.Text("ActiveRootID"), "signs", answer.Text("ActiveNotAfter"), $"rotated by itself at {answer.Text("RotatesAt")}"]];
-        if (answer.Member("Publishing") is { } next)
+        var status = await CaApi.GetRotationAsync(run);
+        var next = status.IsTrue("ActiveIsIntermediate")
+            ? $"imported intermediate; import its successor before {status.Text("RotatesAt")}"
+            : $"automatic rotation at {status.Text("RotatesAt")}";
+        List<string[]> rows = [[status.Text("ActiveRootID"), "signs", status.Text("ActiveNotAfter"), next]];
+        if (status.Member("Publishing") is { } pending)
         {
-            var behind = $"not taken yet by {next.Text("ServersBehind")} servers and {next.Text("ProxiesBehind")} proxies";
-            rows.Add([next.Text("RootID"), "published", "", $"{behind}; signs at {next.Text("WaitUntil")} at the latest"]);
+            var behind = $"waiting for {pending.Text("ServersBehind")} servers and {pending.Text("ProxiesBehind")} proxies";
+            rows.Add([pending.Text("RootID"), "published", "", $"{behind}; active by {pending.Text("WaitUntil")}"]);
         }
 
-        rows.AddRange(answer.Items("Retiring").Select(r => new[] { r.Text("RootID"), "retiring", "", $"trusted until {r.Text("TrustedUntil")}" }));
+        rows.AddRange(status.Items("Retiring").Select(r => new[] { r.Text("RootID"), "retiring", "", $"trusted until {r.Text("TrustedUntil")}" }));
         return new CommandResult
         {
-            Data = answer,
+            Data = status,
             Table = TableView.Of(["ROOT", "STATE", "EXPIRES", "NEXT"], rows),
-            Names = [stage],
+            Names = [status.Text("Stage")],
         };
     }
 }

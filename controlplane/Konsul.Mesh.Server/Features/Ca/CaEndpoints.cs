@@ -1,4 +1,5 @@
 using Konsul.Mesh.Ca;
+using Konsul.Mesh.Ca.Import;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Errors;
@@ -10,11 +11,10 @@ using Konsul.Mesh.State.Commands;
 namespace Konsul.Mesh.Server.Features.Ca;
 
 /// <summary>
-/// <c>/v1/connect/ca/configuration</c> as Consul has it, and <c>/v1/connect/ca/rotation</c>: how far a change of the root has come (GET), begin
-/// one (PUT), call it off before its root signs (DELETE).
+/// Consul's <c>/v1/connect/ca/configuration</c>, and <c>/v1/connect/ca/rotation</c> to inspect (GET), start (PUT) or abort (DELETE) a rotation.
 /// </summary>
 internal sealed class CaEndpoints(
-    ReplicatedState state, RootMaker roots, TrustSpread spread, CaSettings options, TimeProvider time) : IEndpoints
+    ReplicatedState state, RootPublisher roots, BundlePropagation propagation, CaSettings options, TimeProvider time) : IEndpoints
 {
     private const string Provider = "consul";
     private static readonly TimeSpan ShortestLeaf = TimeSpan.FromHours(1);
@@ -26,7 +26,7 @@ internal sealed class CaEndpoints(
             .Get(RouteRule.Read(AclResource.Operator), ConfigurationAsync).Put(RouteRule.Write(AclResource.Operator), ConfigureAsync),
         new ApiRoute("/v1/connect/ca/rotation")
             .Get(RouteRule.Read(AclResource.Operator), RotationAsync).Put(RouteRule.Write(AclResource.Operator), RotateAsync)
-            .Delete(RouteRule.Write(AclResource.Operator), AbandonAsync),
+            .Delete(RouteRule.Write(AclResource.Operator), AbortAsync),
     ];
 
     private CaSettings Settings => options.With(state.View.Ca?.Config);
@@ -41,50 +41,59 @@ internal sealed class CaEndpoints(
         await context.JsonAsync(w => RotationResponse.WriteConfiguration(w, Settings, ca)).ConfigureAwait(false);
     }
 
-    /// <summary>The root first: when that is refused, nothing has changed.</summary>
+    /// <summary>Publishes the root first, so that a rejected root leaves the configuration unchanged.</summary>
     private async Task ConfigureAsync(ApiContext context)
     {
         var body = await context.DecodeAsync(CaConfigRequest.Shape).ConfigureAwait(false);
         await state.BarrierAsync(context.Aborted).ConfigureAwait(false);
         var (ca, before) = (Ca, Settings);
-        var wanted = Checked(body, ca);
-        if (Changes(body, ca, before, wanted))
+        var config = body.Replace(ca.Config);
+        var wanted = options.With(config);
+        Validate(body, wanted);
+        var imported = NewImport(body, ca);
+        if (imported is not null || (body.RootCert.Length == 0 && ChangesKey(body.Config, ca, before, wanted)))
         {
-            var imported = body.RootCert.Length > 0 ? (body.RootCert, body.PrivateKey) : ((string, string)?)null;
             var reason = imported is null ? "the key of the configuration changed" : "the configuration brought a root";
             await roots.PublishAsync(wanted, reason, body.ForceWithoutCrossSigning, imported, context.Aborted).ConfigureAwait(false);
         }
 
         await state.ProposeAsync(
-            new SetCaConfig { Config = body.Config, LeafCertTtlBefore = before.LeafTtl, Cas = Ca.Revision }, context.Aborted).ConfigureAwait(false);
+            new SetCaConfig { Config = config, LeafCertTtlBefore = before.LeafTtl, Cas = Ca.Revision }, context.Aborted).ConfigureAwait(false);
         await context.EmptyAsync().ConfigureAwait(false);
     }
 
-    private CaSettings Checked(CaConfigRequest body, CaTable ca)
+    private static void Validate(CaConfigRequest body, CaSettings wanted)
     {
         if (body.Provider is not ("" or Provider))
-            throw ApiException.BadRequest($"Provider must be \"{Provider}\": it is the only one there is");
+            throw ApiException.BadRequest($"Provider must be \"{Provider}\"; no other provider is supported");
         if (body.RootCert.Length > 0 != body.PrivateKey.Length > 0)
-            throw ApiException.BadRequest("RootCert and PrivateKey belong together");
+            throw ApiException.BadRequest("RootCert and PrivateKey must be set together");
+        if (body.PrivateKeyPassword.Length > 0 && body.PrivateKey.Length == 0)
+            throw ApiException.BadRequest("PrivateKeyPassword requires PrivateKey");
         if (body.Config.LeafCertTtl < ShortestLeaf)
             throw ApiException.BadRequest($"LeafCertTTL must be at least {ShortestLeaf.TotalHours}h");
-
-        // What the configuration so far says is replaced as a whole.
-        var wanted = options.With(body.Config);
-        if (!CertificateAuthority.CanHaveKey(wanted.KeyType, wanted.KeyBits))
-            throw ApiException.BadRequest("PrivateKeyType and PrivateKeyBits must be \"ec\" and 256 or 384");
-        return wanted.RootTtl >= CaSettings.LeavesInARoot * wanted.LeafTtl
-            ? wanted
-            : throw ApiException.BadRequest($"RootCertTTL must be at least {CaSettings.LeavesInARoot} times LeafCertTTL");
+        if (!wanted.Key.IsSupported)
+            throw ApiException.BadRequest($"PrivateKeyType and PrivateKeyBits must be {KeySpec.Supported}");
+        if (wanted.RootTtl < CaSettings.LeavesInARoot * wanted.LeafTtl)
+            throw ApiException.BadRequest($"RootCertTTL must be at least {CaSettings.LeavesInARoot} times LeafCertTTL");
     }
 
-    /// <summary>A configuration that is read and written back begins nothing, also where the root in use came from elsewhere.</summary>
-    private static bool Changes(CaConfigRequest body, CaTable ca, CaSettings before, CaSettings wanted)
+    /// <summary>The CA that the request brings; null if it brings none, or the active one again.</summary>
+    private SealedRoot? NewImport(CaConfigRequest body, CaTable ca)
     {
         var active = RootDescription.FromDer(ca.Active.Certificate.Span);
-        return body.RootCert.Length > 0
-            ? body.RootCert.Trim() != active.Pem.Trim()
-            : body.Config.PrivateKeyBits is not null && wanted.KeyBits != before.KeyBits && wanted.KeyBits != active.KeyBits;
+        if (body.RootCert.Length == 0 || body.RootCert.Trim() == active.Pem.Trim())
+            return null;
+        var imported = roots.Import(ca, body);
+        return CaImport.IsSame(imported, CaManager.Sealed(ca)) ? null : imported;
+    }
+
+    /// <summary>Reading the configuration and writing it back starts no rotation, even if an imported root has another kind of key.</summary>
+    private static bool ChangesKey(CaConfig requested, CaTable ca, CaSettings before, CaSettings wanted)
+    {
+        var active = RootDescription.FromDer(ca.Active.Certificate.Span).Key;
+        var asked = requested.PrivateKeyBits is not null || (requested.PrivateKeyType ?? active.Type) != active.Type;
+        return asked && wanted.Key != before.Key && wanted.Key != active;
     }
 
     private async Task RotationAsync(ApiContext context)
@@ -92,7 +101,7 @@ internal sealed class CaEndpoints(
         if (context.Read.Consistency != "stale")
             await state.BarrierAsync(context.Aborted).ConfigureAwait(false);
         var ca = Ca;
-        var missing = ca.Rotation is null ? (0, 0) : await spread.MissingAsync(ca.Index, context.Aborted).ConfigureAwait(false);
+        var missing = ca.Rotation is null ? (0, 0) : await propagation.MissingAsync(ca.Index, context.Aborted).ConfigureAwait(false);
         var facts = _rotation.Facts(ca, time.GetUtcNow());
         await context.JsonAsync(w => RotationResponse.WriteRotation(w, ca, facts, Settings.PolicyFor(ca.Active), missing)).ConfigureAwait(false);
     }
@@ -102,16 +111,16 @@ internal sealed class CaEndpoints(
         var body = (await context.BodyAsync().ConfigureAwait(false)) is { IsEmpty: false } given ? RotationRequest.Shape.Decode(given.Span) : new RotationRequest();
         await state.BarrierAsync(context.Aborted).ConfigureAwait(false);
         var id = await roots.PublishAsync(Settings, "an operator asked for it", body.ForceWithoutCrossSigning, null, context.Aborted).ConfigureAwait(false);
-        await AnswerAsync(context, id).ConfigureAwait(false);
+        await RespondAsync(context, id).ConfigureAwait(false);
     }
 
-    private async Task AbandonAsync(ApiContext context)
+    private async Task AbortAsync(ApiContext context)
     {
         await state.BarrierAsync(context.Aborted).ConfigureAwait(false);
-        await AnswerAsync(context, await roots.AbandonAsync(context.Aborted).ConfigureAwait(false)).ConfigureAwait(false);
+        await RespondAsync(context, await roots.AbortAsync(context.Aborted).ConfigureAwait(false)).ConfigureAwait(false);
     }
 
-    private static Task AnswerAsync(ApiContext context, string rootId) => context.JsonAsync(w =>
+    private static Task RespondAsync(ApiContext context, string rootId) => context.JsonAsync(w =>
     {
         w.WriteStartObject();
         w.WriteString("RootID", rootId);

@@ -51,15 +51,18 @@ internal static class CaResponse
         writer.WriteTime("NotBefore", description.NotBefore);
         writer.WriteTime("NotAfter", description.NotAfter);
         writer.WriteString("RootCert", description.Pem);
+        var intermediates = SealedRoot.ChainOf(root.SealedKey);
         if (root.CrossSigned is { } cross)
-            writer.WriteStrings("IntermediateCerts", [RootDescription.FromDer(cross.Certificate.Span).Pem]);
+            intermediates = intermediates.Add(cross.Certificate);
+        if (!intermediates.IsEmpty)
+            writer.WriteStrings("IntermediateCerts", [.. intermediates.Select(der => RootDescription.FromDer(der.Span).Pem)]);
         else
             writer.WriteNull("IntermediateCerts");
         writer.WriteBoolean("Active", root.Active);
         if (root.RotatedOutAt is { } rotatedOut)
             writer.WriteTime("RotatedOutAt", rotatedOut);
-        writer.WriteString("PrivateKeyType", description.KeyType);
-        writer.WriteNumber("PrivateKeyBits", description.KeyBits);
+        writer.WriteString("PrivateKeyType", description.Key.Type);
+        writer.WriteNumber("PrivateKeyBits", description.Key.Bits);
         writer.WriteIndexes(root.CreateIndex, root.ModifyIndex);
         writer.WriteEndObject();
     }

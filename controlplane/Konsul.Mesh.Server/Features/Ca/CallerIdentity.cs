@@ -26,28 +26,28 @@ internal sealed class CallerIdentity(ReplicatedState state, ServerCertificate ce
     /// <param name="node">And where.</param>
     /// <param name="outside">Set by a terminating gateway that speaks for this service.</param>
     /// <exception cref="RpcException">INVALID_ARGUMENT, NOT_FOUND or PERMISSION_DENIED with a sentence.</exception>
-    public ProvenCaller Authorize(ServerCallContext context, string proxyId, string node, string outside = "")
+    public AuthorizedCaller Authorize(ServerCallContext context, string proxyId, string node, string outside = "")
     {
         if (Names.CheckId(proxyId) is { } wrong)
             throw Refusal(StatusCode.InvalidArgument, $"proxy_id {wrong}");
         var service = outside.Length == 0 ? ServiceOf(proxyId, node) : Outside(proxyId, node, outside);
         var token = context.RequestHeaders.GetValue(TokenKey);
         if (!acl.Enabled || (string.IsNullOrEmpty(token) && HoldsLeafOf(context, service)))
-            return new ProvenCaller(service, RequestAccess.Unchecked);
+            return new AuthorizedCaller(service, RequestAccess.Unchecked);
         return Asking(() =>
         {
             var access = RequestAccess.Of(acl, token);
             access.Require(AclResource.Service, AclAccess.Write, service);
-            return new ProvenCaller(service, access);
+            return new AuthorizedCaller(service, access);
         });
     }
 
     /// <summary>Asks once more, for a caller who stays. Its instances are filtered by the result.</summary>
     /// <exception cref="RpcException">PERMISSION_DENIED: the token is gone or allows less, or the proxy stands for another service by now.</exception>
-    public AclFilter Renew(ProvenCaller caller, string proxyId, string node)
+    public AclFilter Renew(AuthorizedCaller caller, string proxyId, string node)
     {
         if (state.View.Catalog.Instance(node, proxyId) is { } instance && ServiceOf(instance) != caller.Service)
-            throw Refusal(StatusCode.PermissionDenied, $"\"{proxyId}\" no longer stands for \"{caller.Service}\"");
+            throw Refusal(StatusCode.PermissionDenied, $"\"{proxyId}\" is no longer registered as a proxy for \"{caller.Service}\"");
         return Asking(() =>
         {
             caller.Access.Renew();
@@ -67,8 +67,8 @@ internal sealed class CallerIdentity(ReplicatedState state, ServerCertificate ce
     private string ServiceOf(string proxyId, string node)
     {
         var instance = state.View.Catalog.Instance(node, proxyId) ??
-            throw Refusal(StatusCode.NotFound, $"There is no registration \"{proxyId}\" on node \"{node}\"");
-        return ServiceOf(instance) ?? throw Refusal(StatusCode.InvalidArgument, $"\"{proxyId}\" is neither a proxy nor a service that speaks mTLS itself");
+            throw Refusal(StatusCode.NotFound, $"Service instance \"{proxyId}\" is not registered on node \"{node}\"");
+        return ServiceOf(instance) ?? throw Refusal(StatusCode.InvalidArgument, $"\"{proxyId}\" is neither a proxy nor a Connect-native service");
     }
 
     /// <summary>Whom a gateway speaks for is its config entry's to say, as whom a sidecar speaks for is its registration's.</summary>
@@ -78,7 +78,7 @@ internal sealed class CallerIdentity(ReplicatedState state, ServerCertificate ce
         return state.View.Catalog.Instance(node, proxyId) is { Kind: ServiceKind.TerminatingGateway }
             && GatewayLink.Of(state.View, gateway).Any(l => l.Outside is not null && l.Service == service)
                 ? service
-                : throw Refusal(StatusCode.PermissionDenied, $"\"{proxyId}\" is no terminating gateway whose config entry leads to that service");
+                : throw Refusal(StatusCode.PermissionDenied, $"\"{proxyId}\" is not a terminating gateway linked to that service");
     }
 
     private static string? ServiceOf(ServiceInstance instance) => instance switch

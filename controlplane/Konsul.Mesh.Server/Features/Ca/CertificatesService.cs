@@ -25,7 +25,7 @@ internal sealed class CertificatesService(LeafIssuer issuer, CallerIdentity call
         }
 
         var result = issuer.TrySign(request.Csr.Memory, issuer.IdOf(service), requester, callers.IngressOf(request.ProxyId, node)) ??
-            throw new RpcException(new Status(StatusCode.ResourceExhausted, "Too many certificates are being signed; try again later."));
+            throw new RpcException(new Status(StatusCode.ResourceExhausted, "CSR rate limit exceeded; try again later."));
         if (result.Certificate is not { } issued)
             throw new RpcException(new Status(StatusOf(result.Refusal), result.Reason));
 

@@ -18,11 +18,11 @@ internal static class KeyEncryptionKey
         try
         {
             var key = Convert.FromBase64String(File.ReadAllText(path).Trim());
-            return key.Length == Size ? key : throw Bad(path, $"it holds {key.Length} bytes, not {Size}");
+            return key.Length == Size ? key : throw Bad(path, $"expected {Size} bytes, got {key.Length}");
         }
         catch (FormatException)
         {
-            throw Bad(path, "it is not base64");
+            throw Bad(path, "not valid base64");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -68,5 +68,5 @@ internal static class KeyEncryptionKey
     }
 
     private static StartupException Bad(string path, string why) =>
-        new(ExitCode.BadFile, $"the key-encryption key of the CA cannot be taken from {path}: {why}");
+        new(ExitCode.BadFile, $"cannot load the CA key-encryption key from {path}: {why}");
 }

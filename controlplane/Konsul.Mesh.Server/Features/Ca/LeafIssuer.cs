@@ -11,7 +11,7 @@ namespace Konsul.Mesh.Server.Features.Ca;
 
 /// <summary>Every leaf that leaves this server is signed here: limited, counted and logged with its serial number and for whom.</summary>
 internal sealed class LeafIssuer(
-    AuthorityHolder holder, string datacenter, Func<CaSettings> settings, IssueLimiter limiter, CaMetrics metrics, TimeProvider time, ILogger<LeafIssuer> log)
+    CaManager holder, string datacenter, Func<CaSettings> settings, IssueLimiter limiter, CaMetrics metrics, TimeProvider time, ILogger<LeafIssuer> log)
 {
     private const string Limited = "limited";
 
@@ -27,7 +27,7 @@ internal sealed class LeafIssuer(
 
     public TimeSpan Lifetime => settings().LeafTtl;
 
-    /// <summary>See <see cref="AuthorityHolder.SignerChanged"/>.</summary>
+    /// <summary>See <see cref="CaManager.SignerChanged"/>.</summary>
     public event Action? SignerChanged
     {
         add => holder.SignerChanged += value;
@@ -67,7 +67,7 @@ internal sealed class LeafIssuer(
     public void Refused(string reason, string requester, string why)
     {
         metrics.Rejected(reason).Increment();
-        log.LogWarning("Refused a certificate to {Requester}: {Reason}", requester, why);
+        log.LogWarning("Rejected a certificate request from {Requester}: {Reason}", requester, why);
     }
 
     private IDisposable? Enter()
@@ -81,7 +81,7 @@ internal sealed class LeafIssuer(
 
     private SigningResult? RefuseByLimit(SpiffeId id, string requester)
     {
-        Refused(Limited, requester, $"too many requests at once; {id} may try again");
+        Refused(Limited, requester, $"CSR rate or concurrency limit exceeded for {id}");
         return null;
     }
 

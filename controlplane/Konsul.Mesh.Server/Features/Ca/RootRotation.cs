@@ -1,3 +1,4 @@
+using Konsul.Mesh.Ca;
 using Konsul.Mesh.Ca.Rotation;
 using Konsul.Mesh.Raft.Host;
 using Konsul.Mesh.Server.Configuration;
@@ -11,29 +12,36 @@ using Microsoft.Extensions.Logging;
 namespace Konsul.Mesh.Server.Features.Ca;
 
 /// <summary>
-/// While this server leads, it carries rotations of the root from stage to stage. Keeps nothing: every step follows from the state, and is a
-/// compare-and-set, so that the next leader goes on and a deposed one does no harm. A new leader begins within a second, not at once: clients come first.
+/// On the leader, advances root rotations and starts automatic ones. Every step follows from the replicated state and is a compare-and-set,
+/// so a new leader continues within a second and a deposed one changes nothing.
 /// </summary>
 internal sealed class RootRotation : IAsyncDisposable
 {
-    private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan WarningInterval = TimeSpan.FromHours(1);
 
     private readonly CancellationTokenSource _stopping = new();
     private readonly RotationState _facts = new();
     private readonly ReplicatedState _state;
-    private readonly AuthorityHolder _authority;
-    private readonly RootMaker _roots;
-    private readonly TrustSpread _spread;
+    private readonly CaManager _authority;
+    private readonly RootPublisher _roots;
+    private readonly BundlePropagation _propagation;
     private readonly Func<CaSettings> _settings;
+    private readonly Func<bool> _isFederated;
     private readonly TimeProvider _time;
     private readonly ILogger _log;
+    private DateTimeOffset _nextWarning;
     private Task _loop = Task.CompletedTask;
     private TaskCompletionSource _woken = NewSignal();
 
+    /// <param name="isFederated">Whether other datacenters are known.</param>
     public RootRotation(
-        ReplicatedState state, AuthorityHolder authority, RootMaker roots, TrustSpread spread, Func<CaSettings> settings, TimeProvider time,
-        ILogger<RootRotation> log) =>
-        (_state, _authority, _roots, _spread, _settings, _time, _log) = (state, authority, roots, spread, settings, time, log);
+        ReplicatedState state, CaManager authority, RootPublisher roots, BundlePropagation propagation, Func<CaSettings> settings,
+        Func<bool> isFederated, TimeProvider time, ILogger<RootRotation> log)
+    {
+        (_state, _authority, _roots, _propagation) = (state, authority, roots, propagation);
+        (_settings, _isFederated, _time, _log) = (settings, isFederated, time, log);
+    }
 
     public void Start()
     {
@@ -65,29 +73,31 @@ internal sealed class RootRotation : IAsyncDisposable
             try
             {
                 if (_state.Log.Status.Role == LogRole.Leader && _authority.IsOpen && _state.View.Ca is { } ca)
-                    await LookAsync(ca).ConfigureAwait(false);
-                await woken.Task.WaitAsync(LookEvery, _time, _stopping.Token).ConfigureAwait(false);
+                    await AdvanceAsync(ca).ConfigureAwait(false);
+                await woken.Task.WaitAsync(CheckInterval, _time, _stopping.Token).ConfigureAwait(false);
                 Volatile.Write(ref _woken, NewSignal());
             }
             catch (Exception e) when (e is TimeoutException or OperationCanceledException || _stopping.IsCancellationRequested)
             {
-                // The next look, or the end.
+                // Time for the next check, or shutting down.
             }
             catch (Exception e)
             {
-                // One look that fails must not be the last one. Most often somebody else was faster, or leads now.
-                _log.Log(e is ApiException ? LogLevel.Information : LogLevel.Error, e is ApiException ? null : e, "A step of the root's rotation is to be tried again: {Reason}", e.Message);
-                await Task.Delay(LookEvery, _time, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                // Usually another server won the compare-and-set or is the leader now.
+                var (level, error) = e is ApiException ? (LogLevel.Information, null) : (LogLevel.Error, e);
+                _log.Log(level, error, "CA rotation step failed and will be retried: {Reason}", e.Message);
+                await Task.Delay(CheckInterval, _time, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
     }
 
-    private async Task LookAsync(CaTable ca)
+    private async Task AdvanceAsync(CaTable ca)
     {
-        var everybody = ca.Rotation is not null && await _spread.MissingAsync(ca.Index, _stopping.Token).ConfigureAwait(false) is (0, 0);
+        var acknowledged = await IsAcknowledgedAsync(ca).ConfigureAwait(false);
         var settings = _settings();
         var policy = settings.PolicyFor(ca.Active);
-        var facts = _facts.Facts(ca, _time.GetUtcNow(), everybody);
+        var facts = _facts.Facts(ca, _time.GetUtcNow(), acknowledged);
+        WarnOfExpiry(facts, policy);
         var step = RotationPlanner.Next(facts, policy);
         switch (step.Action)
         {
@@ -99,12 +109,32 @@ internal sealed class RootRotation : IAsyncDisposable
                 await _state.ProposeAsync(
                     new ActivateRoot { RootId = step.RootId, At = facts.Now, OldTrustedUntil = until, Cas = ca.Revision }, _stopping.Token).ConfigureAwait(false);
                 _log.LogInformation(
-                    "Root {RootId} signs from now on: {Reason}; root {OldId} is trusted until {Until:u}", step.RootId, step.Reason, ca.Active.Id, until);
+                    "Activated CA root {RootId} ({Reason}); root {OldId} is trusted until {Until:u}",
+                    step.RootId, step.Reason, ca.Active.Id, until);
                 break;
             case RotationAction.Remove:
                 await _state.ProposeAsync(new RemoveRoot { RootId = step.RootId, At = facts.Now, Cas = ca.Revision }, _stopping.Token).ConfigureAwait(false);
-                _log.LogInformation("Root {RootId} is trusted no more: {Reason}", step.RootId, step.Reason);
+                _log.LogInformation("Removed CA root {RootId} from the trust bundle: {Reason}", step.RootId, step.Reason);
                 break;
         }
+    }
+
+    /// <summary>
+    /// Other datacenters poll for roots and do not acknowledge them. The leaves of an imported intermediate carry no cross-signed certificate
+    /// to bridge that delay, so in a federation it waits for the whole publication period.
+    /// </summary>
+    private async Task<bool> IsAcknowledgedAsync(CaTable ca) =>
+        ca.Rotation is { } rotation
+        && !(_isFederated() && ca.Roots.Any(r => r.Id == rotation.RootId && !SealedRoot.ChainOf(r.SealedKey).IsEmpty))
+        && await _propagation.MissingAsync(ca.Index, _stopping.Token).ConfigureAwait(false) is (0, 0);
+
+    private void WarnOfExpiry(RotationFacts facts, RotationPolicy policy)
+    {
+        if (!facts.Active.IsIntermediate || facts.Pending is not null || facts.Now < policy.WarnAt(facts.Active) || facts.Now < _nextWarning)
+            return;
+        _nextWarning = facts.Now + WarningInterval;
+        _log.LogWarning(
+            "The imported CA expires at {NotAfter:u}. Import its successor before {Until:u}, or a generated root will replace it",
+            facts.Active.NotAfter, policy.RenewAt(facts.Active));
     }
 }

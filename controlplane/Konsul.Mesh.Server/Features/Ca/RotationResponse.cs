@@ -18,8 +18,8 @@ internal static class RotationResponse
         writer.WriteDuration("RootCertTTL", settings.RootTtl);
         writer.WriteNumber("CSRMaxPerSecond", settings.CsrMaxPerSecond);
         writer.WriteNumber("CSRMaxConcurrent", settings.CsrMaxConcurrent);
-        writer.WriteString("PrivateKeyType", settings.KeyType);
-        writer.WriteNumber("PrivateKeyBits", settings.KeyBits);
+        writer.WriteString("PrivateKeyType", settings.Key.Type);
+        writer.WriteNumber("PrivateKeyBits", settings.Key.Bits);
         writer.WriteEndObject();
         writer.WriteNull("State");
         writer.WriteBoolean("ForceWithoutCrossSigning", false);
@@ -38,6 +38,8 @@ internal static class RotationResponse
         });
         writer.WriteString("ActiveRootID", facts.Active.Id);
         writer.WriteTime("ActiveNotAfter", facts.Active.NotAfter);
+        if (facts.Active.IsIntermediate)
+            writer.WriteBoolean("ActiveIsIntermediate", true);
         writer.WriteTime("RotatesAt", policy.RenewAt(facts.Active));
         if (ca.Rotation is { } rotation)
         {

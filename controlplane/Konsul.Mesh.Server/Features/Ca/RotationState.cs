@@ -14,8 +14,8 @@ internal sealed class RotationState
 
     /// <param name="ca">The newest.</param>
     /// <param name="now">The clock.</param>
-    /// <param name="everybodyHasIt">See <see cref="RotationFacts.EverybodyHasIt"/>.</param>
-    public RotationFacts Facts(CaTable ca, DateTimeOffset now, bool everybodyHasIt = false)
+    /// <param name="acknowledged">See <see cref="RotationFacts.Acknowledged"/>.</param>
+    public RotationFacts Facts(CaTable ca, DateTimeOffset now, bool acknowledged = false)
     {
         var table = _last;
         if (!ReferenceEquals(table?.Of, ca))
@@ -26,13 +26,16 @@ internal sealed class RotationState
             Active = table!.Roots[ca.Active.Id],
             Pending = ca.Rotation is { } rotation ? new PendingRoot(rotation.RootId, rotation.StartedAt, rotation.WaitUntil) : null,
             Retired = [.. ca.Roots.Where(r => !r.Active && r.Datacenter is null && r.Id != ca.Rotation?.RootId).Select(r => table!.Roots[r.Id])],
-            EverybodyHasIt = everybodyHasIt,
+            Acknowledged = acknowledged,
         };
     }
 
     private static RotationRoot Read(CaRoot root)
     {
         var description = RootDescription.FromDer(root.Certificate.Span);
-        return new RotationRoot(root.Id, description.NotBefore, description.NotAfter, root.TrustedUntil);
+        return new RotationRoot(root.Id, description.NotBefore, description.NotAfter, root.TrustedUntil)
+        {
+            IsIntermediate = !SealedRoot.ChainOf(root.SealedKey).IsEmpty,
+        };
     }
 }

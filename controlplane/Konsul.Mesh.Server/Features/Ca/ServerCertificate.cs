@@ -107,7 +107,7 @@ internal sealed class ServerCertificate : IDisposable
         }
         catch (CryptographicException e)
         {
-            _log.LogError("The server's own certificate could not be renewed: {Reason}", e.Message);
+            _log.LogError("Failed to renew the server's gRPC certificate: {Reason}", e.Message);
             _renewal.Change(RetryAfter, Timeout.InfiniteTimeSpan);
         }
     }
@@ -119,7 +119,7 @@ internal sealed class ServerCertificate : IDisposable
         {
             using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
             var issued = _issuer.SignOwn(key, _policy with { Lifetime = _issuer.Lifetime });
-            Volatile.Write(ref _current, OwnLeaf.Context(issued, key));
+            Volatile.Write(ref _current, ServerLeaf.Context(issued, key));
             var after = RenewalSchedule.RenewAt(issued.NotBefore, issued.NotAfter, _random) - _time.GetUtcNow();
             _renewal.Change(after > TimeSpan.Zero ? after : TimeSpan.Zero, Timeout.InfiniteTimeSpan);
         }

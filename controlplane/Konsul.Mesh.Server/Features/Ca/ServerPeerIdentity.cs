@@ -17,7 +17,7 @@ internal sealed class ServerPeerIdentity : IPeerIdentity, IDisposable
 {
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(30);
     private readonly LeafIssuer _issuer;
-    private readonly AuthorityHolder _authority;
+    private readonly CaManager _authority;
     private readonly IRandom _random;
     private readonly TimeProvider _time;
     private readonly ILogger _log;
@@ -26,7 +26,7 @@ internal sealed class ServerPeerIdentity : IPeerIdentity, IDisposable
     private volatile SslStreamCertificateContext? _current;
     private ulong _node;
 
-    public ServerPeerIdentity(LeafIssuer issuer, AuthorityHolder authority, IRandom random, TimeProvider time, ILogger<ServerPeerIdentity> log)
+    public ServerPeerIdentity(LeafIssuer issuer, CaManager authority, IRandom random, TimeProvider time, ILogger<ServerPeerIdentity> log)
     {
         (_issuer, _authority, _random, _time, _log) = (issuer, authority, random, time, log);
         _renewal = time.CreateTimer(static state => ((ServerPeerIdentity)state!).Renew(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
@@ -47,7 +47,7 @@ internal sealed class ServerPeerIdentity : IPeerIdentity, IDisposable
         nodeId = 0;
         if (!_authority.IsOpen)
         {
-            reason = "This server knows no roots yet.";
+            reason = "This server has no trust bundle yet.";
             return false;
         }
 
@@ -58,13 +58,13 @@ internal sealed class ServerPeerIdentity : IPeerIdentity, IDisposable
             return false;
         if (result.BoundTo is { } datacenter && datacenter != _issuer.Datacenter)
         {
-            reason = $"{result.Id} is of datacenter {datacenter}.";
+            reason = $"{result.Id} belongs to datacenter {datacenter}.";
             return false;
         }
 
         if (ServerName.TryReadPath(result.Id.Path, out nodeId))
             return true;
-        reason = $"{result.Id} is no server.";
+        reason = $"{result.Id} is not a server identity.";
         return false;
     }
 
@@ -82,7 +82,7 @@ internal sealed class ServerPeerIdentity : IPeerIdentity, IDisposable
         }
         catch (CryptographicException e)
         {
-            _log.LogError("The certificate towards other servers could not be renewed: {Reason}", e.Message);
+            _log.LogError("Failed to renew the server's Raft peer certificate: {Reason}", e.Message);
             _renewal.Change(RetryAfter, Timeout.InfiniteTimeSpan);
         }
     }
@@ -95,7 +95,7 @@ internal sealed class ServerPeerIdentity : IPeerIdentity, IDisposable
             using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
             var id = SpiffeId.Parse($"spiffe://{_authority.Authority.TrustDomain}{ServerName.PathOf(_node)}");
             var issued = _issuer.SignOwn(key, id, LeafPolicy.Default with { Lifetime = _issuer.Lifetime });
-            _current = OwnLeaf.Context(issued, key);
+            _current = ServerLeaf.Context(issued, key);
             var after = RenewalSchedule.RenewAt(issued.NotBefore, issued.NotAfter, _random) - _time.GetUtcNow();
             _renewal.Change(after > TimeSpan.Zero ? after : TimeSpan.Zero, Timeout.InfiniteTimeSpan);
         }

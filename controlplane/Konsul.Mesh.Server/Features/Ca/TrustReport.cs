@@ -2,11 +2,12 @@ using System.Text.Json;
 
 namespace Konsul.Mesh.Server.Features.Ca;
 
-/// <summary>How far one server and its proxies have taken the roots.</summary>
-/// <param name=nameof(Index)>Of the roots that are in force on the server.</param>
-/// <param name=nameof(Proxies)>Proxies that are connected to it.</param>
-/// <param name=nameof(Behind)>Of these, how many have not accepted the roots of its state.</param>
-internal sealed record TrustReport(ulong Index, int Proxies, int Behind)
+/// <summary>What one server reports to the others about its CA state. Property names are the JSON field names.</summary>
+/// <param name="Index">The index of the roots in use on the server.</param>
+/// <param name="Proxies">The number of proxies connected to it.</param>
+/// <param name="Behind">How many of them have not acknowledged its trust bundle.</param>
+/// <param name="ExtendedCa">Whether it can sign with RSA keys and imported intermediates. Servers that cannot omit the field.</param>
+internal sealed record TrustReport(ulong Index, int Proxies, int Behind, bool ExtendedCa)
 {
     public byte[] ToJson()
     {
@@ -17,20 +18,25 @@ internal sealed record TrustReport(ulong Index, int Proxies, int Behind)
             writer.WriteNumber(nameof(Index), Index);
             writer.WriteNumber(nameof(Proxies), Proxies);
             writer.WriteNumber(nameof(Behind), Behind);
+            writer.WriteBoolean(nameof(ExtendedCa), ExtendedCa);
             writer.WriteEndObject();
         }
 
         return json.ToArray();
     }
 
-    /// <summary>Null when it is none.</summary>
+    /// <summary>Null for malformed input.</summary>
     public static TrustReport? TryRead(ReadOnlyMemory<byte> json)
     {
         try
         {
             using var document = JsonDocument.Parse(json);
             var root = document.RootElement;
-            return new TrustReport(root.GetProperty(nameof(Index)).GetUInt64(), root.GetProperty(nameof(Proxies)).GetInt32(), root.GetProperty(nameof(Behind)).GetInt32());
+            return new TrustReport(
+                root.GetProperty(nameof(Index)).GetUInt64(),
+                root.GetProperty(nameof(Proxies)).GetInt32(),
+                root.GetProperty(nameof(Behind)).GetInt32(),
+                root.TryGetProperty(nameof(ExtendedCa), out var extended) && extended.GetBoolean());
         }
         catch (Exception e) when (e is JsonException or KeyNotFoundException or InvalidOperationException or FormatException)
         {

@@ -19,7 +19,7 @@ namespace Konsul.Mesh.Server.Features.Federation;
 
 /// <summary><c>/v1/internal/federation/*</c>: what servers of different datacenters ask each other.</summary>
 internal sealed class FederationEndpoints(
-    ReplicatedState state, BlockingQueries queries, AuthorityHolder authority, DatacenterProber greeter, TrustProof proof, Func<DnsServer?> names, ServerIdentity identity, TimeProvider time,
+    ReplicatedState state, BlockingQueries queries, CaManager authority, DatacenterProber greeter, TrustProof proof, Func<DnsServer?> names, ServerIdentity identity, TimeProvider time,
     ILogger<FederationEndpoints> log) : IEndpoints
 {
     /// <summary>How old a question can be, and how far apart the clocks of two datacenters.</summary>

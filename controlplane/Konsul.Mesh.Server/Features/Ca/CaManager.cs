@@ -11,17 +11,17 @@ using Microsoft.Extensions.Logging;
 namespace Konsul.Mesh.Server.Features.Ca;
 
 /// <summary>
-/// The CA as this server's state has it: the root that signs, opened, and all that are trusted. It is in the replicated state, so a server has
-/// none before it has that; from <see cref="Open"/> on it follows every change of the roots.
+/// Holds the active signing CA and the trust bundle. Both come from the replicated state, so neither exists before <see cref="Open"/>;
+/// afterwards they follow every change of the roots.
 /// </summary>
-internal sealed class AuthorityHolder(ReplicatedState state, string kekFile, ILogger<AuthorityHolder> log) : IDisposable
+internal sealed class CaManager(ReplicatedState state, string kekFile, ILogger<CaManager> log) : IDisposable
 {
     private readonly Lock _following = new();
     private volatile Opened? _opened;
 
     private sealed record Opened(CertificateAuthority Signer, TrustBundle Bundle, ulong Index);
 
-    /// <summary>The root that signs is another, or what ships with its leaves is. Raised on a pool thread.</summary>
+    /// <summary>The active root or its cross-signed certificate changed. Raised on a pool thread.</summary>
     public event Action? SignerChanged;
 
     public bool IsOpen => _opened is not null;
@@ -29,7 +29,7 @@ internal sealed class AuthorityHolder(ReplicatedState state, string kekFile, ILo
     /// <exception cref="ApiException">Not open yet.</exception>
     public CertificateAuthority Authority => Now.Signer;
 
-    /// <summary>Whom to believe, the root that signs first.</summary>
+    /// <summary>The trusted roots, the active one first.</summary>
     /// <exception cref="ApiException">Not open yet.</exception>
     public TrustBundle Bundle => Now.Bundle;
 
@@ -61,7 +61,7 @@ internal sealed class AuthorityHolder(ReplicatedState state, string kekFile, ILo
 
     private static TrustBundle BundleOf(CaTable ca) => new(TrustDomain.ForCluster(ca.ClusterId), [.. ca.Roots.Select(r => r.Certificate)]);
 
-    /// <summary>On the log's loop: only leaves word.</summary>
+    /// <summary>Runs on the log's apply loop, so it only queues the work.</summary>
     private void OnChanged(StateChange change)
     {
         if (change.Restored || change.Topics.Contains(Topic.CaRoots))
@@ -75,12 +75,12 @@ internal sealed class AuthorityHolder(ReplicatedState state, string kekFile, ILo
             if (_opened is not { } before || state.View.Ca is not { } ca || (ca.Index == before.Index && TrustDomain.ForCluster(ca.ClusterId) == before.Bundle.TrustDomain))
                 return;
 
-            // An authority that is replaced is left to the collector: a signature by it may be under way.
+            // The replaced CA is left to the GC, because it may still be signing.
             var signer = SignsLike(before.Signer.Root, ca) ? before.Signer : TryOpen(ca) ?? before.Signer;
             _opened = new Opened(signer, BundleOf(ca), ca.Index);
             if (ReferenceEquals(signer, before.Signer))
                 return;
-            log.LogInformation("Certificates are signed by root {RootId} now", ca.Active.Id);
+            log.LogInformation("Signing certificates with CA root {RootId}", ca.Active.Id);
         }
 
         SignerChanged?.Invoke();
@@ -100,7 +100,7 @@ internal sealed class AuthorityHolder(ReplicatedState state, string kekFile, ILo
         }
         catch (Exception e) when (e is CryptographicException or StartupException)
         {
-            log.LogCritical("The key of root {RootId} cannot be opened, this server goes on signing with the old one: {Reason}", ca.Active.Id, e.Message);
+            log.LogCritical("Cannot decrypt the key of CA root {RootId}; still signing with the previous root: {Reason}", ca.Active.Id, e.Message);
             return null;
         }
         finally

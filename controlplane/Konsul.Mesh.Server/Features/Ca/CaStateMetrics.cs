@@ -3,13 +3,13 @@ using Konsul.Mesh.Telemetry.Families;
 
 namespace Konsul.Mesh.Server.Features.Ca;
 
-/// <summary>Shows the stage of a rotation and the life of this server's certificate on the metrics page, for as long as it lives.</summary>
-internal sealed class CertificateObservation : IDisposable
+/// <summary>Exports the rotation stage and the remaining lifetime of this server's certificate until disposed.</summary>
+internal sealed class CaStateMetrics : IDisposable
 {
     private readonly RotationState _rotation = new();
     private readonly IDisposable[] _observed;
 
-    public CertificateObservation(ReplicatedState state, ServerCertificate certificate, CaMetrics metrics, TimeProvider time) => _observed =
+    public CaStateMetrics(ReplicatedState state, ServerCertificate certificate, CaMetrics metrics, TimeProvider time) => _observed =
     [
         metrics.ObserveLeafExpiry(() => certificate.RemainingLife),
         .. metrics.ObserveRotation(() => state.View.Ca is { } ca ? ((int)_rotation.Facts(ca, time.GetUtcNow()).Stage, ca.Roots.Length) : (0, 0)),

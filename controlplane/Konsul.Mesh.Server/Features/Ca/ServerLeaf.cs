@@ -5,8 +5,8 @@ using Konsul.Mesh.Ca;
 
 namespace Konsul.Mesh.Server.Features.Ca;
 
-/// <summary>A leaf that this server shows itself, with what ships with it.</summary>
-internal static class OwnLeaf
+/// <summary>Builds the TLS context for one of the server's own leaves and its intermediates.</summary>
+internal static class ServerLeaf
 {
     public static SslStreamCertificateContext Context(IssuedCertificate issued, ECDsa key)
     {

@@ -14,10 +14,10 @@ using Microsoft.Extensions.Logging;
 namespace Konsul.Mesh.Server.Features.Ca;
 
 /// <summary>
-/// Opens the CA that is in the state, or, on the leader, makes it: once for the life of the cluster. The key that it is sealed under is not in
-/// the state; a server that does not have it asks the others. That of a secondary datacenter is of the primary's trust domain and certified by it.
+/// Opens the CA from the replicated state or, on the leader of a new cluster, creates it. A server without the key-encryption key fetches it
+/// from its peers. The root of a secondary datacenter joins the primary's trust domain and is cross-signed by it.
 /// </summary>
-internal sealed class AuthorityBootstrap(
+internal sealed class CaBootstrap(
     ReplicatedState state, string kekFile, Func<CaSettings> settings, IPrimaryCa? primary, Func<bool> isAlone, Func<CancellationToken, Task<byte[]?>> askOthers,
     TimeProvider time, ILogger log)
 {
@@ -25,14 +25,14 @@ internal sealed class AuthorityBootstrap(
     private string _told = "";
 
     /// <exception cref="StartupException">The CA's key cannot be opened with the given key-encryption key (65).</exception>
-    public async Task OpenAsync(AuthorityHolder holder, CancellationToken cancellationToken)
+    public async Task OpenAsync(CaManager holder, CancellationToken cancellationToken)
     {
         await WaitForCaAsync(cancellationToken).ConfigureAwait(false);
         var ca = state.View.Ca!;
         var kek = File.Exists(kekFile) ? KeyEncryptionKey.Load(kekFile) : await FetchAsync(cancellationToken).ConfigureAwait(false);
         try
         {
-            holder.Open(CertificateAuthority.Open(AuthorityHolder.Sealed(ca), kek), ca);
+            holder.Open(CertificateAuthority.Open(CaManager.Sealed(ca), kek), ca);
         }
         catch (CryptographicException e)
         {
@@ -44,7 +44,7 @@ internal sealed class AuthorityBootstrap(
                 return;
             }
 
-            throw new StartupException(ExitCode.BadFile, $"the CA's key cannot be opened with the key-encryption key of {kekFile}: {e.Message}", e);
+            throw new StartupException(ExitCode.BadFile, $"cannot decrypt the CA key with the key-encryption key in {kekFile}: {e.Message}", e);
         }
         finally
         {
@@ -56,7 +56,7 @@ internal sealed class AuthorityBootstrap(
     {
         try
         {
-            return CertificateAuthority.Open(AuthorityHolder.Sealed(ca), kek);
+            return CertificateAuthority.Open(CaManager.Sealed(ca), kek);
         }
         catch (CryptographicException)
         {
@@ -91,7 +91,7 @@ internal sealed class AuthorityBootstrap(
             if (isAlone())
                 throw NoKey();
             if (!said)
-                log.LogWarning("The key that the CA is sealed under is not in {File}; asking the other servers for it", kekFile);
+                log.LogWarning("CA key-encryption key {File} not found; requesting it from the other servers", kekFile);
             said = true;
             await Task.Delay(AskEvery, time, cancellationToken).ConfigureAwait(false);
         }
@@ -100,7 +100,7 @@ internal sealed class AuthorityBootstrap(
     /// <summary>Nobody can be asked: alone, or on an etcd, where servers need the CA to authenticate each other.</summary>
     private StartupException NoKey() => new(
         ExitCode.BadFile,
-        $"the CA's key is sealed under a key-encryption key that is not in {kekFile}: copy there the file of the server that made the CA, or name it with --ca-kek-file");
+        $"CA key-encryption key {kekFile} not found: copy it from the server that created the CA, or set --ca-kek-file");
 
     private async Task<bool> TryCreateAsync(CancellationToken cancellationToken)
     {
@@ -113,7 +113,7 @@ internal sealed class AuthorityBootstrap(
         {
             // The leadership went to another server, which makes it; or the primary datacenter does not answer yet.
             if (primary is not null && _told != e.Message)
-                log.LogWarning("There is no CA yet: {Reason}", e.Message);
+                log.LogWarning("Cannot initialize the CA yet: {Reason}", e.Message);
             _told = e.Message;
             return false;
         }
@@ -145,7 +145,7 @@ internal sealed class AuthorityBootstrap(
             },
             cancellationToken).ConfigureAwait(false);
         if (result.Success)
-            log.LogInformation("Made the CA of trust domain {TrustDomain}, root {RootId}", made.TrustDomain, root.Id);
+            log.LogInformation("Initialized the CA for trust domain {TrustDomain} with root {RootId}", made.TrustDomain, root.Id);
         else if (result.Failure != ApplyFailure.Conflict)
             throw new InvalidOperationException(result.Reason);
     }

@@ -1,0 +1,23 @@
+using System.Security.Cryptography.X509Certificates;
+using Org.BouncyCastle.Asn1.X509;
+
+namespace Konsul.Mesh.Ca;
+
+/// <summary>What identifies a CA in path building. Certificates that share all three are interchangeable as the issuer of a leaf.</summary>
+internal sealed class CaSubject(X500DistinguishedName name, SubjectPublicKeyInfo publicKey, byte[] keyId)
+{
+    public X509Name Name { get; } = X509Name.GetInstance(name.RawData);
+
+    public SubjectPublicKeyInfo PublicKey => publicKey;
+
+    public byte[] KeyId => keyId;
+
+    public static CaSubject Of(X509Certificate2 certificate)
+    {
+        var key = SubjectPublicKeyInfo.GetInstance(certificate.PublicKey.ExportSubjectPublicKeyInfo());
+        var keyId = certificate.Extensions.OfType<X509SubjectKeyIdentifierExtension>().FirstOrDefault()?.SubjectKeyIdentifierBytes;
+        return new CaSubject(certificate.SubjectName, key, keyId?.ToArray() ?? CertificateProfiles.KeyIdOf(key));
+    }
+
+    public bool HasNameAndKeyIdOf(CaSubject other) => Name.Equals(other.Name) && KeyId.AsSpan().SequenceEqual(other.KeyId);
+}

@@ -1,0 +1,41 @@
+using Konsul.Mesh.Discovery;
+using Konsul.Mesh.Server.Replication;
+
+namespace Konsul.Mesh.Server.Features.Ca;
+
+/// <summary>Asks the servers which trust bundle they and their proxies have, and which kinds of CA they support.</summary>
+/// <param name="state">This server's state.</param>
+/// <param name="authority">The roots in use on this server.</param>
+/// <param name="discovery">The proxies connected to this server.</param>
+/// <param name="askOthers">Returns the <see cref="TrustReport"/> of every other server that responds.</param>
+internal sealed class BundlePropagation(
+    ReplicatedState state,
+    CaManager authority,
+    DiscoveryService discovery,
+    Func<CancellationToken, Task<IReadOnlyList<ReadOnlyMemory<byte>>>> askOthers)
+{
+    public TrustReport Own()
+    {
+        var (connected, behind) = discovery.TrustBundleHolders();
+        return new TrustReport(authority.Index, connected, behind, ExtendedCa: true);
+    }
+
+    /// <summary>How many servers and connected proxies lack the roots of this index. Unreachable servers count as lacking them.</summary>
+    public async Task<(int Servers, int Proxies)> MissingAsync(ulong index, CancellationToken cancellationToken)
+    {
+        var reports = await CollectAsync(cancellationToken).ConfigureAwait(false);
+        return (ServersOtherThan(reports.Count(r => r.Index >= index)), reports.Sum(r => r.Index >= index ? r.Behind : r.Proxies));
+    }
+
+    /// <summary>How many servers do not confirm <see cref="TrustReport.ExtendedCa"/>, including unreachable ones.</summary>
+    public async Task<int> ServersWithoutExtendedCaAsync(CancellationToken cancellationToken)
+    {
+        var reports = await CollectAsync(cancellationToken).ConfigureAwait(false);
+        return Math.Max(ServersOtherThan(reports.Count(r => r.ExtendedCa)), reports.Count(r => !r.ExtendedCa));
+    }
+
+    private int ServersOtherThan(int count) => Math.Max(Math.Max(state.View.Cluster.Servers.Count(), 1) - count, 0);
+
+    private async Task<List<TrustReport>> CollectAsync(CancellationToken cancellationToken) =>
+        [Own(), .. (await askOthers(cancellationToken).ConfigureAwait(false)).Select(TrustReport.TryRead).OfType<TrustReport>()];
+}

@@ -1,0 +1,148 @@
+using System.Security.Cryptography;
+using Konsul.Mesh.Ca;
+using Konsul.Mesh.Ca.Import;
+using Konsul.Mesh.Hosting.Lifecycle;
+using Konsul.Mesh.Server.Configuration;
+using Konsul.Mesh.Server.Errors;
+using Konsul.Mesh.Server.Replication;
+using Konsul.Mesh.State.Authority;
+using Konsul.Mesh.State.Commands;
+using Microsoft.Extensions.Logging;
+
+namespace Konsul.Mesh.Server.Features.Ca;
+
+/// <summary>
+/// Starts and aborts rotations: generates or imports the next root, has it cross-signed (in a secondary datacenter, by the primary) and
+/// adds it to the trust bundle. Any server may do this; the log's compare-and-set picks the winner.
+/// </summary>
+internal sealed class RootPublisher(
+    ReplicatedState state,
+    CaManager authority,
+    BundlePropagation propagation,
+    string kekFile,
+    IPrimaryCa? primary,
+    TimeProvider time,
+    ILogger<RootPublisher> log)
+{
+    /// <summary>Validates an operator's CA and seals its key. Changes no state.</summary>
+    /// <exception cref="ApiException">400 if it is unusable.</exception>
+    public SealedRoot Import(CaTable ca, CaConfigRequest request)
+    {
+        var root = WithKek(kek =>
+            CaImport.Read(ca.ClusterId, request.RootCert, request.PrivateKey, request.PrivateKeyPassword, kek, time.GetUtcNow()));
+        return primary is null || root.Chain.IsEmpty
+            ? root
+            : throw ApiException.BadRequest($"An intermediate CA can only be imported in the primary datacenter, {primary.Primary}");
+    }
+
+    /// <summary>Starts a rotation and returns the id of the published root.</summary>
+    /// <param name="settings">Lifetime and key of a generated root.</param>
+    /// <param name="reason">Stored with the rotation and logged.</param>
+    /// <param name="force">Continue if the next root cannot be cross-signed.</param>
+    /// <param name="imported">The result of <see cref="Import"/>; null to generate a root.</param>
+    /// <param name="cancellationToken">Stops waiting; the rotation may have started.</param>
+    /// <exception cref="ApiException">409 if a rotation is in progress or a server cannot use the root, 500 without a leader.</exception>
+    public async Task<string> PublishAsync(
+        CaSettings settings, string reason, bool force, SealedRoot? imported, CancellationToken cancellationToken)
+    {
+        var ca = state.View.Ca ?? throw ApiException.Failed("The CA is not ready yet");
+        if (ca.Rotation is { } other)
+            throw new ApiException(409, $"A rotation is in progress: root {other.RootId} is waiting for activation");
+        var now = time.GetUtcNow();
+        var next = imported
+            ?? WithKek(kek => CertificateAuthority.CreateRoot(ca.ClusterId, kek, now, settings.RootTtl, settings.Key, primary?.Datacenter));
+        var description = RootDescription.FromDer(next.Certificate.Span);
+        if (ca.Roots.Any(r => r.Id == description.Id))
+            throw new ApiException(409, $"Root {description.Id} is already trusted");
+        if (NeedsUpgradedServers(next) && !NeedsUpgradedServers(CaManager.Sealed(ca)))
+            await RequireUpgradedServersAsync(cancellationToken).ConfigureAwait(false);
+        var root = new CaRoot
+        {
+            Id = description.Id,
+            Name = description.Name,
+            Certificate = next.Certificate,
+            SealedKey = next.Key,
+            Active = false,
+            CrossSigned = await CrossSignAsync(ca, next, force, now, cancellationToken).ConfigureAwait(false),
+
+            // Read again: generating an RSA key can take longer than the minimum publication time, which counts from here.
+            CreatedAt = time.GetUtcNow(),
+        };
+        var publish = new PublishRoot { Root = root, WaitUntil = root.CreatedAt + settings.PublishWait, Reason = reason, Cas = ca.Revision };
+        await state.ProposeAsync(publish, cancellationToken).ConfigureAwait(false);
+        log.LogInformation("Published CA root {RootId} ({Reason}); it becomes active by {Until:u}", root.Id, reason, publish.WaitUntil);
+        return root.Id;
+    }
+
+    /// <summary>Aborts the pending rotation and returns the id of the root that it had published.</summary>
+    /// <exception cref="ApiException">409 if none is pending.</exception>
+    public async Task<string> AbortAsync(CancellationToken cancellationToken)
+    {
+        if (state.View.Ca is not { Rotation: { } rotation } ca)
+            throw new ApiException(409, "No rotation is waiting for activation");
+        await state.ProposeAsync(new AbandonRoot { RootId = rotation.RootId, Cas = ca.Revision }, cancellationToken).ConfigureAwait(false);
+        log.LogInformation("Aborted the rotation to CA root {RootId}", rotation.RootId);
+        return rotation.RootId;
+    }
+
+    /// <summary>A server without <see cref="TrustReport.ExtendedCa"/> cannot open such a key and would drop out of the cluster.</summary>
+    private static bool NeedsUpgradedServers(SealedRoot root) =>
+        !root.Chain.IsEmpty || RootDescription.FromDer(root.Certificate.Span).Key.Type == KeySpec.Rsa;
+
+    private async Task RequireUpgradedServersAsync(CancellationToken cancellationToken)
+    {
+        if (await propagation.ServersWithoutExtendedCaAsync(cancellationToken).ConfigureAwait(false) is > 0 and var count)
+        {
+            throw new ApiException(
+                409, $"An RSA or intermediate CA needs support on every server, but {count} of them are unreachable or not upgraded yet");
+        }
+    }
+
+    private SealedRoot WithKek(Func<byte[], SealedRoot> seal)
+    {
+        var kek = Array.Empty<byte>();
+        try
+        {
+            kek = KeyEncryptionKey.Load(kekFile);
+            return seal(kek);
+        }
+        catch (FormatException e)
+        {
+            throw ApiException.BadRequest(e.Message);
+        }
+        catch (StartupException e)
+        {
+            throw ApiException.Failed(e.Message);
+        }
+        finally
+        {
+            CryptographicOperations.ZeroMemory(kek);
+        }
+    }
+
+    private async Task<CrossSignature?> CrossSignAsync(
+        CaTable ca, SealedRoot next, bool force, DateTimeOffset now, CancellationToken cancellationToken)
+    {
+        try
+        {
+            if (primary is not null)
+                return await primary.CrossSignAsync(next.Certificate, cancellationToken).ConfigureAwait(false);
+            var signer = authority.Authority;
+            if (!signer.Root.Certificate.Span.SequenceEqual(ca.Active.Certificate.Span))
+                throw new CryptographicException("This server has not loaded the active root yet.");
+            return signer.IsRenewedBy(next.Certificate) ? null : new CrossSignature(ca.Active.Id, signer.CrossSign(next.Certificate, now));
+        }
+        catch (Exception e) when (!force && e is CryptographicException or ApiException)
+        {
+            throw new ApiException(
+                409,
+                $"Cannot cross-sign the new root: {e.Message} Set ForceWithoutCrossSigning to rotate anyway; "
+                + "peers that lack the new root at its activation will then fail their handshakes.");
+        }
+        catch (Exception e) when (e is CryptographicException or ApiException)
+        {
+            log.LogWarning("Rotating the CA root without cross-signing: {Reason}", e.Message);
+            return null;
+        }
+    }
+}
