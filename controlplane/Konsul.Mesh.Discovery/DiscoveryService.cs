@@ -86,7 +86,7 @@ public sealed class DiscoveryService : Wire.V1.Discovery.DiscoveryBase, IAsyncDi
         }
         catch (OperationCanceledException) when (_stopping.IsCancellationRequested)
         {
-            throw new RpcException(new Status(StatusCode.Unavailable, "The server is stopping."));
+            throw new RpcException(new Status(StatusCode.Unavailable, "The server is shutting down."));
         }
         finally
         {

@@ -40,7 +40,7 @@ public sealed class DnsServer : IAsyncDisposable
         DnsOptions options, Func<StateView?> view, IDnsSources sources, DnsMetrics metrics, IRandom random, TimeProvider time, ILogger<DnsServer> logger)
     {
         var handler = new DnsHandler(options, view, sources, metrics, random, time);
-        var rate = new ResponseRate(options.ResponsesPerSecond, time);
+        var rate = new ResponseRateLimiter(options.ResponsesPerSecond, time);
         for (var attempt = 1; ; attempt++)
         {
             try
@@ -74,7 +74,7 @@ public sealed class DnsServer : IAsyncDisposable
     }
 
     /// <summary>TCP first: its port is nobody else's then, which UDP sockets that share theirs could not tell.</summary>
-    private static DnsServer Open(DnsOptions options, DnsHandler handler, ResponseRate rate, DnsMetrics metrics, TimeProvider time, ILogger logger)
+    private static DnsServer Open(DnsOptions options, DnsHandler handler, ResponseRateLimiter rate, DnsMetrics metrics, TimeProvider time, ILogger logger)
     {
         var tcp = StreamListener.Open(options.Listen, handler, options, metrics, time, logger);
         DatagramService udp;

@@ -40,7 +40,7 @@ public sealed partial class EtcdLog
         var first = _replica.Next;
         var commands = proposals.ConvertAll(p => p.Command);
         var value = BatchCodec.Encode(_writer, ++_sequence, first, commands, _replica.Chain);
-        var batch = BatchCodec.Decode(value, "a batch of this server");
+        var batch = BatchCodec.Decode(value, "(local batch)");
         var inFlight = _inFlight = new InFlight(batch, proposals, _time.GetTimestamp());
         var lastBatch = _replica.LastBatch;
         Beside(
@@ -156,7 +156,8 @@ public sealed partial class EtcdLog
         foreach (var proposal in ended.Proposals)
         {
             Release(proposal.Command.Length);
-            proposal.Fail(new TimeoutException("This server had to catch up by a snapshot; whether the command was appended is not known."));
+            proposal.Fail(new TimeoutException(
+                "This server fell behind and restored a snapshot; the write may or may not have taken effect."));
         }
     }
 
@@ -189,7 +190,7 @@ public sealed partial class EtcdLog
     {
         if (!_diskFull)
         {
-            _logger.LogError("Writes are refused until there is space: {Reason}", refused.Reason);
+            _logger.LogError("Rejecting writes until space is freed: {Reason}", refused.Reason);
         }
 
         _diskFull = true;

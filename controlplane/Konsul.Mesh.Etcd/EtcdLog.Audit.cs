@@ -25,12 +25,12 @@ public sealed partial class EtcdLog : IAuditedLog
         var all = new RangeRequest { Key = _keys.Servers, RangeEnd = LogKeys.After(_keys.Servers), KeysOnly = true };
         try
         {
-            var found = (await _client.RangeAsync(all, cancellationToken, _options.AnswerTimeout).ConfigureAwait(false)).Kvs;
+            var found = (await _client.RangeAsync(all, cancellationToken, _options.ResponseTimeout).ConfigureAwait(false)).Kvs;
             return found.Select(kv => NameOf(kv, _keys.Servers)).ToHashSet(StringComparer.Ordinal);
         }
         catch (RpcException e) when (!cancellationToken.IsCancellationRequested)
         {
-            throw new TimeoutException($"etcd has not answered: {CallFaults.Text(e)}", e);
+            throw new TimeoutException($"etcd did not respond: {CallFaults.Text(e)}", e);
         }
     }
 
@@ -64,7 +64,7 @@ public sealed partial class EtcdLog : IAuditedLog
         }
         catch (RpcException e) when (!cancellationToken.IsCancellationRequested)
         {
-            _logger.LogDebug("The states of the servers are not compared this time: {Reason}", CallFaults.Text(e));
+            _logger.LogDebug("Skipping this round of state digest comparison: {Reason}", CallFaults.Text(e));
             return [];
         }
     }

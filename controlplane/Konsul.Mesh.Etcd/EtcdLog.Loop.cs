@@ -48,7 +48,7 @@ public sealed partial class EtcdLog
     }
 
     private static LogStoppedException Stopped(Exception e) =>
-        e as LogStoppedException ?? new LogStoppedException($"The log has stopped and the process must be started again: {e.Message}", e);
+        e as LogStoppedException ?? new LogStoppedException($"The etcd log stopped; restart the server: {e.Message}", e);
 
     /// <summary>Closing, and everybody has an answer: the command's, or that there is none in time.</summary>
     private bool IsDone => _closing && _waiting.Count == 0 && _inFlight?.Proposals.TrueForAll(p => p.Task.IsCompleted) is not false;
@@ -91,7 +91,7 @@ public sealed partial class EtcdLog
     /// <summary>Nobody waits for an etcd that does not answer for longer than the options say.</summary>
     private void Sweep()
     {
-        var late = (long? since) => since is { } then && _time.GetElapsedTime(then) > _options.AnswerTimeout;
+        var late = (long? since) => since is { } then && _time.GetElapsedTime(then) > _options.ResponseTimeout;
         _waiting.RemoveAll(p =>
         {
             if (!late(p.Since))
@@ -100,12 +100,12 @@ public sealed partial class EtcdLog
             }
 
             Release(p.Command.Length);
-            p.Fail(new ProposalRefusedException(ProposalRefusal.Unavailable, $"{NoAnswer}; the command was not appended."));
+            p.Fail(new ProposalRefusedException(ProposalRefusal.Unavailable, $"{NoResponse}; the write was not applied."));
             return true;
         });
         foreach (var proposal in _inFlight?.Proposals.Where(p => late(p.Since)) ?? [])
         {
-            proposal.Fail(new TimeoutException($"{NoAnswer}; whether the command was appended is not known."));
+            proposal.Fail(new TimeoutException($"{NoResponse}; the write may or may not take effect."));
         }
 
         _barriers.RemoveAll(b => Fail(b, late(b.Since)));
@@ -114,14 +114,14 @@ public sealed partial class EtcdLog
         {
             if (isLate)
             {
-                barrier.Fail(new TimeoutException($"{NoAnswer}; what is applied here may be old."));
+                barrier.Fail(new TimeoutException($"{NoResponse}; the local state may be stale."));
             }
 
             return isLate;
         }
     }
 
-    private string NoAnswer => $"etcd has not answered for {_options.AnswerTimeout.TotalSeconds:0.#} s";
+    private string NoResponse => $"etcd has not responded for {_options.ResponseTimeout.TotalSeconds:0.#} s";
 
     private void AnnounceLeadership() => LeadershipChanged?.Invoke(Status);
 
@@ -145,7 +145,7 @@ public sealed partial class EtcdLog
             }
             catch (LogStoppedException e)
             {
-                _logger.LogDebug("After the stop: {Message}", e.Message);
+                _logger.LogDebug("Error during shutdown: {Message}", e.Message);
             }
         }
 

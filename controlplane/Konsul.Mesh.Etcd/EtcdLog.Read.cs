@@ -43,7 +43,7 @@ public sealed partial class EtcdLog
             }
             catch (InvalidDataException e)
             {
-                _logger.LogWarning("{File} is thrown away, the log is read from etcd instead: {Reason}", path, e.Message);
+                _logger.LogWarning("Discarding {File} and reading the log from etcd instead: {Reason}", path, e.Message);
                 File.Delete(path);
             }
         }
@@ -74,16 +74,16 @@ public sealed partial class EtcdLog
         {
             throw new EtcdException(
                 EtcdFailure.Damaged,
-                $"The log in etcd ends before entry {_replica.LastBatch}, which this server has applied: etcd was restored from a backup."
-                    + $" To go on with it, remove {_local.Folder} of every server.");
+                $"The log in etcd ends before entry {_replica.LastBatch}, which this server has applied: etcd was restored from a "
+                + $"backup. To continue from the backup, delete {_local.Folder} on every server.");
         }
 
         if (_store.Decode(found[0]) is var batch && batch.First == _replica.LastBatch && batch.Chain != _replica.Chain)
         {
             throw new EtcdException(
                 EtcdFailure.Damaged,
-                $"Entry {batch.First} in etcd is not the one this server has applied: etcd was restored from a backup and written since."
-                    + $" To go on with it, remove {_local.Folder} of this server.");
+                $"Entry {batch.First} in etcd differs from the one this server applied: etcd was restored from a backup and written to "
+                + $"since. To continue from the backup, delete {_local.Folder} on this server.");
         }
     }
 
@@ -117,7 +117,8 @@ public sealed partial class EtcdLog
         if (answer.Header.Revision < _revision)
         {
             throw new LogStoppedException(
-                $"etcd went back from revision {_revision} to {answer.Header.Revision}: it was restored from a backup, or another etcd answers.");
+                $"The etcd revision went back from {_revision} to {answer.Header.Revision}: etcd was restored from a backup, or this "
+                + $"is a different etcd cluster.");
         }
 
         _revision = answer.Header.Revision;
@@ -141,7 +142,8 @@ public sealed partial class EtcdLog
 
         if (_replica.Next <= highest)
         {
-            throw new LogStoppedException($"etcd no longer holds entry {_replica.Next}, although entry {highest} was there: its keys were deleted.");
+            throw new LogStoppedException(
+                $"Entry {_replica.Next} is missing from etcd, although the log reached entry {highest}: its keys were deleted.");
         }
 
         _reading = false;
@@ -153,7 +155,8 @@ public sealed partial class EtcdLog
     private void Install(ulong oldest)
     {
         var applied = _replica.Applied;
-        _logger.LogInformation("Entries {From} to {To} are no longer in etcd, the snapshot stored there is taken", applied + 1, oldest - 1);
+        _logger.LogInformation(
+            "Entries {From} to {To} were compacted in etcd; restoring the snapshot stored there", applied + 1, oldest - 1);
         Beside(() => Task.Run(() => FetchSnapshotAsync(applied, oldest, _stop.Token)), Installed);
     }
 
@@ -175,8 +178,9 @@ public sealed partial class EtcdLog
             if (await _exchange.FindAsync(stop).ConfigureAwait(false) is not var (stored, revision) || stored.Index <= applied || stored.Index + 1 < oldest)
             {
                 throw new LogStoppedException(
-                    $"Entries {applied + 1} to {oldest - 1} were removed from etcd and no snapshot there holds them (it may be larger than etcd is given)."
-                        + $" Stop this server, copy snap-*.snap from the same directory of a server that works into {_local.Folder}, and start again.");
+                    $"Entries {applied + 1} to {oldest - 1} were removed from etcd and no snapshot in etcd covers them (it may exceed "
+                    + $"the size limit). Stop this server, copy snap-*.snap from the same directory of a healthy server into "
+                    + $"{_local.Folder}, and restart.");
             }
 
             try
@@ -185,7 +189,7 @@ public sealed partial class EtcdLog
             }
             catch (InvalidDataException e) when (i < FetchTries)
             {
-                _logger.LogWarning("The snapshot at entry {Index} in etcd is not usable, trying again: {Reason}", stored.Index, e.Message);
+                _logger.LogWarning("Cannot use the snapshot at entry {Index} in etcd, retrying: {Reason}", stored.Index, e.Message);
             }
         }
     }
@@ -204,7 +208,7 @@ public sealed partial class EtcdLog
             }
             catch (RpcException e) when (!stop.IsCancellationRequested)
             {
-                _logger.LogWarning("The watch of etcd ended, the log is read again: {Reason}", CallFaults.Text(e));
+                _logger.LogWarning("The etcd watch ended; rereading the log: {Reason}", CallFaults.Text(e));
             }
             catch (Exception) when (stop.IsCancellationRequested)
             {
@@ -236,7 +240,8 @@ public sealed partial class EtcdLog
         if (answer.Canceled)
         {
             // Not the endpoint's fault, so it is not left for this: the history is compacted, or the user may not read.
-            throw new RpcException(new Status(StatusCode.OutOfRange, $"etcd cancelled it: {answer.CancelReason} (compacted: {answer.CompactRevision})"));
+            throw new RpcException(new Status(StatusCode.OutOfRange,
+                $"etcd canceled the watch: {answer.CancelReason} (compact revision {answer.CompactRevision})"));
         }
 
         if (answer.WatchId == LeaderWatch && answer.Events.Count > 0)

@@ -48,7 +48,7 @@ public sealed partial class EtcdLog
         catch (Exception e) when (!stop.IsCancellationRequested)
         {
             // The log still holds everything; the next attempt comes after as many entries again.
-            _logger.LogError("The snapshot at entry {Index} was not taken: {Reason}", index, e.Message);
+            _logger.LogError("Failed to take a snapshot at entry {Index}: {Reason}", index, e.Message);
             error = e;
         }
 
@@ -79,7 +79,8 @@ public sealed partial class EtcdLog
             else
             {
                 _logger.LogWarning(
-                    "The snapshot has {Bytes} bytes, more than etcd is given ({Limit}): a new server needs a copy of another one's snapshot file",
+                    "The snapshot is too large to store in etcd ({Bytes} bytes, limit {Limit}); a new server needs a copy of another "
+                    + "server's snapshot file",
                     snapshot.Bytes,
                     _options.MaxStoredSnapshotBytes);
             }
@@ -89,7 +90,9 @@ public sealed partial class EtcdLog
         }
         catch (RpcException e) when (!stop.IsCancellationRequested)
         {
-            _logger.LogWarning("etcd did not take the snapshot at entry {Index}, the log there stays as it is: {Reason}", snapshot.Index, CallFaults.Text(e));
+            _logger.LogWarning(
+                "Failed to store the snapshot at entry {Index} in etcd; the log is not compacted: {Reason}",
+                snapshot.Index, CallFaults.Text(e));
         }
 
         await _cleaner.RefreshAsync(_store, stop).ConfigureAwait(false);

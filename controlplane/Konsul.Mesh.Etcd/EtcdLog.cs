@@ -89,7 +89,7 @@ public sealed partial class EtcdLog : IReplicatedLog
         var started = false;
         try
         {
-            await new LogFounding(client, new LogKeys(options.Prefix), options, local, time, logger).RunAsync(cancellationToken).ConfigureAwait(false);
+            await new LogBootstrap(client, new LogKeys(options.Prefix), options, local, time, logger).RunAsync(cancellationToken).ConfigureAwait(false);
             log = new EtcdLog(options, machine, client, local, time, logger);
             log.RestoreLocal();
             await log.CheckHistoryAsync(cancellationToken).ConfigureAwait(false);
@@ -125,7 +125,8 @@ public sealed partial class EtcdLog : IReplicatedLog
 
         if (command.Length > _options.MaxProposalBytes)
         {
-            return Refuse(ProposalRefusal.TooLarge, $"The command has {command.Length} bytes, the limit is {_options.MaxProposalBytes}.");
+            return Refuse(ProposalRefusal.TooLarge,
+                $"The command is too large: {command.Length} bytes, the limit is {_options.MaxProposalBytes}.");
         }
 
         var waiting = Interlocked.Increment(ref _queued);
@@ -135,7 +136,7 @@ public sealed partial class EtcdLog : IReplicatedLog
             Release(command.Length);
             return Refuse(
                 ProposalRefusal.Overloaded,
-                $"Overloaded: {waiting - 1} commands with {bytes - command.Length} bytes wait to be written. Try again later.");
+                $"Overloaded: {waiting - 1} commands ({bytes - command.Length} bytes) are waiting to be written. Try again later.");
         }
 
         var proposal = new Proposal(command.ToArray(), _time.GetTimestamp());

@@ -22,7 +22,7 @@ public sealed record EtcdLogOptions
     public TimeSpan LeaseTtl { get; init; } = TimeSpan.FromSeconds(5);
 
     /// <summary>How long a proposal or a read barrier waits for an etcd that does not answer.</summary>
-    public TimeSpan AnswerTimeout { get; init; } = TimeSpan.FromSeconds(10);
+    public TimeSpan ResponseTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>How long the start waits for etcd.</summary>
     public TimeSpan StartTimeout { get; init; } = TimeSpan.FromSeconds(30);

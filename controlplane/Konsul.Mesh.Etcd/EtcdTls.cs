@@ -18,7 +18,7 @@ public sealed record EtcdTls(X509Certificate2Collection? TrustedRoots, X509Certi
         {
             var found = new X509Certificate2Collection();
             found.ImportFromPemFile(roots);
-            return found.Count > 0 ? found : throw new CryptographicException("there is no certificate in it");
+            return found.Count > 0 ? found : throw new CryptographicException("the file contains no certificate");
         });
         return new EtcdTls(trusted, certificate is null ? null : Read(certificate, () => X509Certificate2.CreateFromPemFile(certificate, key)));
     }
@@ -31,7 +31,7 @@ public sealed record EtcdTls(X509Certificate2Collection? TrustedRoots, X509Certi
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException or ArgumentException)
         {
-            throw new EtcdException(EtcdFailure.Denied, $"{file} cannot be used for TLS with etcd: {e.Message}", e);
+            throw new EtcdException(EtcdFailure.Denied, $"Cannot load {file} for etcd TLS: {e.Message}", e);
         }
     }
 }

@@ -58,7 +58,8 @@ internal sealed class LogKeys(string prefix)
         return name.Length == _batches.Length + 16
             && ulong.TryParse(name.AsSpan(_batches.Length), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var index)
             ? index
-            : throw new EtcdException(EtcdFailure.Damaged, $"etcd holds the key {name}, which is no entry of the log: something else writes under {prefix}.");
+            : throw new EtcdException(EtcdFailure.Damaged,
+                $"The etcd key {name} is not a log entry: another application writes under {prefix}.");
     }
 
     private static ByteString Key(string name) => ByteString.CopyFromUtf8(name);

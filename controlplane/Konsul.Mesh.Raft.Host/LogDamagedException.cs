@@ -4,7 +4,7 @@ namespace Konsul.Mesh.Raft.Host;
 public sealed class LogDamagedException : Exception
 {
     public LogDamagedException(string file, long offset, string what, Exception? inner = null)
-        : base($"{file} is damaged at byte {offset}: {what}", inner) => (File, Offset) = (file, offset);
+        : base($"{file} is corrupt at byte {offset}: {what}", inner) => (File, Offset) = (file, offset);
 
     public string File { get; }
 

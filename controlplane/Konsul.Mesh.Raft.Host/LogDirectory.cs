@@ -43,7 +43,7 @@ internal sealed record LogDirectory(ILogFileSystem Files, string Path, LogIdenti
         }
         catch (IOException e)
         {
-            throw new IOException($"{path} is held by another process, or cannot be locked: {e.Message}", e);
+            throw new IOException($"Cannot lock {path}; another process may be using it: {e.Message}", e);
         }
     }
 

@@ -4,7 +4,7 @@ namespace Konsul.Mesh.Raft.Host;
 public sealed class LogVersionException : Exception
 {
     public LogVersionException(string file, long offset, string what)
-        : base($"{file} cannot be read at byte {offset}: {what}") => (File, Offset) = (file, offset);
+        : base($"Cannot read {file} at byte {offset}: {what}") => (File, Offset) = (file, offset);
 
     public string File { get; }
 

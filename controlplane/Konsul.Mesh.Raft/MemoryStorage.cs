@@ -68,7 +68,7 @@ public sealed class MemoryStorage : ILogStorage
 
         if (entries[0].Index > LastIndex + 1)
         {
-            throw new ArgumentException($"Entry {entries[0].Index} would leave a gap behind {LastIndex}.", nameof(entries));
+            throw new ArgumentException($"Entry {entries[0].Index} would leave a gap after index {LastIndex}.", nameof(entries));
         }
 
         _entries.RemoveRange(At(entries[0].Index), (int)(LastIndex + 1 - entries[0].Index));
@@ -97,7 +97,7 @@ public sealed class MemoryStorage : ILogStorage
     {
         if (index <= Snapshot.Index || TryGetTerm(index, out var term) != LogRead.Ok)
         {
-            throw new ArgumentOutOfRangeException(nameof(index), index, $"The log runs from {FirstIndex} to {LastIndex}.");
+            throw new ArgumentOutOfRangeException(nameof(index), index, $"The log holds entries {FirstIndex} to {LastIndex}.");
         }
 
         return Snapshot = new Snapshot(index, term, members);
@@ -109,7 +109,7 @@ public sealed class MemoryStorage : ILogStorage
     {
         if (index <= _before.Index || TryGetTerm(index, out var term) != LogRead.Ok)
         {
-            throw new ArgumentOutOfRangeException(nameof(index), index, $"The log runs from {FirstIndex} to {LastIndex}.");
+            throw new ArgumentOutOfRangeException(nameof(index), index, $"The log holds entries {FirstIndex} to {LastIndex}.");
         }
 
         _entries.RemoveRange(0, (int)(index - _before.Index));

@@ -4,7 +4,7 @@ namespace Konsul.Mesh.Raft;
 public sealed class RaftInvariantException : Exception
 {
     public RaftInvariantException()
-        : this("A rule of consensus was broken.")
+        : this("A Raft invariant was violated.")
     {
     }
 

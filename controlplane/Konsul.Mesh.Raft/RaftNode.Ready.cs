@@ -34,7 +34,7 @@ public sealed partial class RaftNode
     {
         if (_isReadyOut)
         {
-            throw new InvalidOperationException("Advance first.");
+            throw new InvalidOperationException("Call Advance before taking the next Ready.");
         }
 
         _invariants.Check();
@@ -65,7 +65,8 @@ public sealed partial class RaftNode
     {
         if (_options.AsyncStorageWrites)
         {
-            throw new InvalidOperationException("Deliver the responses of the storage messages instead.");
+            throw new InvalidOperationException(
+                "Advance is not used with asynchronous storage writes; deliver the storage responses instead.");
         }
 
         _isReadyOut = false;

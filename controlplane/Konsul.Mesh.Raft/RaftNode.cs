@@ -43,7 +43,7 @@ public sealed partial class RaftNode
     public StepResult Step(Message message)
     {
         ArgumentNullException.ThrowIfNull(message);
-        var check = MessageCheck.Judge(message, _options, _core.Term, _core.Tracker);
+        var check = MessageCheck.Validate(message, _options, _core.Term, _core.Tracker);
         return check.IsOk ? _core.Step(message) : check;
     }
 
@@ -52,7 +52,7 @@ public sealed partial class RaftNode
     {
         if (data.IsEmpty)
         {
-            return StepResult.Malformed("A proposal without bytes.");
+            return StepResult.Malformed("The proposal has no data.");
         }
 
         return _options.MaxProposalBytes > 0 && data.Length > _options.MaxProposalBytes
@@ -69,7 +69,7 @@ public sealed partial class RaftNode
         {
             if (data.Length == 0)
             {
-                return StepResult.Malformed("A proposal without bytes.");
+                return StepResult.Malformed("The proposal has no data.");
             }
 
             if (_options.MaxProposalBytes > 0 && data.Length > _options.MaxProposalBytes)
@@ -81,7 +81,7 @@ public sealed partial class RaftNode
         }
 
         return entries.Count == 0
-            ? StepResult.Malformed("No proposal.")
+            ? StepResult.Malformed("There are no entries to propose.")
             : _core.Step(new Message { Type = MessageType.Prop, From = Id, Entries = entries.MoveToImmutable() });
     }
 

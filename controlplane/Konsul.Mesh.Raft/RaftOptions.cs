@@ -77,15 +77,16 @@ public sealed record RaftOptions
     /// <exception cref="ArgumentException">Names the setting that is impossible.</exception>
     internal void Validate()
     {
-        Require(Id is not (0 or LocalTarget.Append or LocalTarget.Apply), nameof(Id), "is none that a node can have");
+        Require(Id is not (0 or LocalTarget.Append or LocalTarget.Apply), nameof(Id), "is not a valid node ID");
         Require(HeartbeatTicks > 0, nameof(HeartbeatTicks), "must be positive");
-        Require(ElectionTicks > HeartbeatTicks, nameof(ElectionTicks), "must be more than the heartbeat's");
+        Require(ElectionTicks > HeartbeatTicks, nameof(ElectionTicks), "must be greater than HeartbeatTicks");
         Require(ElectionTicks <= int.MaxValue / 4, nameof(ElectionTicks), "is too large");
         Require(MaxInflightMessages > 0, nameof(MaxInflightMessages), "must be positive");
-        Require(MaxInflightBytes == 0 || MaxInflightBytes >= MaxSizePerMessage, nameof(MaxInflightBytes), "must hold one message");
+        Require(MaxInflightBytes == 0 || MaxInflightBytes >= MaxSizePerMessage, nameof(MaxInflightBytes),
+            "must be at least MaxSizePerMessage");
         Require(MaxPendingReads > 0, nameof(MaxPendingReads), "must be positive");
         Require(MaxProposalBytes >= 0, nameof(MaxProposalBytes), "must not be negative");
-        Require(ReadMode == ReadMode.Quorum || CheckQuorum, nameof(ReadMode), "by lease needs CheckQuorum");
+        Require(ReadMode == ReadMode.Quorum || CheckQuorum, nameof(ReadMode), "requires CheckQuorum for lease reads");
         Require(LeaseTicks >= 0 && LeaseTicks < ElectionTicks, nameof(LeaseTicks), "must be less than the election timeout");
     }
 

@@ -10,9 +10,5 @@ public readonly record struct StepResult(StepOutcome Outcome, ulong Leader = 0, 
 
     public bool IsOk => Outcome == StepOutcome.Ok;
 
-    /// <summary>A proposal that will not be in the log.</summary>
-    public bool IsDropped => Outcome is StepOutcome.NoLeader or StepOutcome.NotLeader or StepOutcome.TransferInProgress
-        or StepOutcome.Removed or StepOutcome.Overloaded or StepOutcome.TooLarge;
-
     internal static StepResult Malformed(string reason) => new(StepOutcome.Malformed, Reason: reason);
 }

@@ -25,7 +25,7 @@ public sealed record ApplyResult
     public bool Changed { get; init; }
 
     /// <summary>The ports of sidecars registered with port 0, in the order of the command.</summary>
-    public ImmutableArray<AllottedPort> Ports { get; init; } = [];
+    public ImmutableArray<AssignedPort> Ports { get; init; } = [];
 
     /// <summary>The id of the intention written.</summary>
     public string IntentionId { get; init; } = "";

@@ -15,7 +15,7 @@ public sealed class StateDigest
     /// <summary>Of the way it is computed. Only digests of the same one can be compared, and only of programs that write rows alike.</summary>
     public const int Version = 2;
 
-    private readonly RowForm _form = new();
+    private readonly RowEncoder _form = new();
     private UInt128 _rows;
 
     internal StateDigest()
@@ -26,7 +26,7 @@ public sealed class StateDigest
     public static UInt128 Of(StateView view)
     {
         ArgumentNullException.ThrowIfNull(view);
-        var form = new RowForm();
+        var form = new RowEncoder();
         Span<byte> rows = stackalloc byte[16];
         BinaryPrimitives.WriteUInt128LittleEndian(rows, view.RowDigest);
         form.Numbers(BinaryPrimitives.ReadUInt64LittleEndian(rows), BinaryPrimitives.ReadUInt64LittleEndian(rows[8..]));
@@ -113,7 +113,7 @@ public sealed class StateDigest
     }
 
     private void Count<TKey, TValue>(
-        SnapshotTable table, PersistentMap<TKey, TValue> before, PersistentMap<TKey, TValue> after, Action<RowForm, TKey, TValue> write)
+        SnapshotTable table, PersistentMap<TKey, TValue> before, PersistentMap<TKey, TValue> after, Action<RowEncoder, TKey, TValue> write)
     {
         MapDifference.Visit(
             before, after, (this, table, write),
@@ -121,18 +121,18 @@ public sealed class StateDigest
             static (s, key, row) => s.Item1._rows += s.Item1.Row(s.table, s.write, key, row));
     }
 
-    private UInt128 Past(string key, KvPast[] kept)
+    private UInt128 Past(string key, KvHistoryEntry[] kept)
     {
         UInt128 sum = 0;
         foreach (var past in kept)
         {
-            sum += past.Digest ??= Row(SnapshotTable.KvPast, static (form, k, row) => form.KvPast(k, row), key, past);
+            sum += past.Digest ??= Row(SnapshotTable.KvHistoryEntry, static (form, k, row) => form.KvHistoryEntry(k, row), key, past);
         }
 
         return sum;
     }
 
-    private UInt128 Row<TKey, TValue>(SnapshotTable table, Action<RowForm, TKey, TValue> write, TKey key, TValue row)
+    private UInt128 Row<TKey, TValue>(SnapshotTable table, Action<RowEncoder, TKey, TValue> write, TKey key, TValue row)
     {
         _form.Clear();
         _form.Numbers((ulong)table);

@@ -92,7 +92,7 @@ public sealed class StateStore
     public static ApplyResult Read(StateView view, Transaction transaction) =>
         transaction.Operations.All(o => o.IsRead)
             ? TransactionCommands.Apply(new StateDraft(view, view.Index - view.IndexOffset), transaction)
-            : throw new ArgumentException("The transaction writes.", nameof(transaction));
+            : throw new ArgumentException("The transaction is not read-only.", nameof(transaction));
 
     private void Publish(StateView before, StateView after, IReadOnlyCollection<Topic> topics, bool restored)
     {
@@ -158,13 +158,13 @@ public sealed class StateStore
         AssignVirtualAddresses c => CatalogCommands.Apply(draft, c),
         AssignManualAddresses c => CatalogCommands.Apply(draft, c),
         Batch c => Apply(draft, c),
-        _ => throw new UnknownCommandException($"There is no rule for {command.GetType().Name}."),
+        _ => throw new UnknownCommandException($"No handler for command {command.GetType().Name}."),
     };
 
     private static ApplyResult Apply(StateDraft draft, Batch batch)
     {
         var last = new ApplyResult();
-        var ports = new List<AllottedPort>();
+        var ports = new List<AssignedPort>();
         for (var i = 0; i < batch.Commands.Length; i++)
         {
             last = Apply(draft, batch.Commands[i]);
@@ -175,7 +175,7 @@ public sealed class StateStore
 
             if (!last.CasHeld)
             {
-                var lost = ApplyResult.Fail(ApplyFailure.Conflict, "The entry is no longer what the CAS index says.");
+                var lost = ApplyResult.Fail(ApplyFailure.Conflict, "The CAS index does not match the entry's current index.");
                 return lost with { CasHeld = false, FailedCommand = i };
             }
 

@@ -182,7 +182,8 @@ internal sealed class ProxyStream(StreamContext context, ProxyNode proxy, ProxyS
             {
                 context.Meter.Nacked(nacked.Type);
                 context.Log.LogWarning(
-                    "{Proxy} refused a configuration of type {Type}: {Error}", proxy.ProxyId, ResourceKinds.Label(nacked.Type), nacked.LastNackError);
+                    "{Proxy} rejected a {Type} configuration update: {Error}",
+                    proxy.ProxyId, ResourceKinds.Label(nacked.Type), nacked.LastNackError);
             }
         }
 

@@ -25,12 +25,12 @@ internal sealed class SubscriberSession
         nacked = null;
         if (Array.Find(_types, t => t.Type == request.Type) is not { } type)
         {
-            return $"Resources of type {(int)request.Type} are not known.";
+            return $"Unknown resource type {(int)request.Type}.";
         }
 
         if (!type.Subscribe(request))
         {
-            return $"More than {TypeSubscription.MaxNames} names of type {ResourceKinds.Label(request.Type)}.";
+            return $"A subscription is limited to {TypeSubscription.MaxNames} names of type {ResourceKinds.Label(request.Type)}.";
         }
 
         if (request.Nonce.Length > 0 && type.Answer(request.Nonce, request.Error?.Message) && request.Error is not null)

@@ -12,7 +12,7 @@ internal static class ChainTranslator
 
     public static UpstreamChain Translate(IConfigEntrySet entries, UpstreamTarget target, TrustDomain domain)
     {
-        var asked = new AskedEntries(entries);
+        var asked = new TrackedEntries(entries);
         var protocol = target.Protocol != ServiceProtocol.Auto ? target.Protocol : Parse(asked.Defaults(target.Service)?.Protocol);
         var common = Parse(asked.DeclaredProtocolOf(target.Service));
         var own = new ClusterTarget

@@ -86,7 +86,7 @@ internal static class EndpointsTranslator
             return null;
         }
 
-        var place = PlaceTranslator.Of(view, instance);
+        var place = LocalityTranslator.Of(view, instance);
         return new Endpoint($"{instance.Node}/{(destination.Length > 0 ? destination : instance.Id)}", address, instance.Port, Math.Min(weight, EndpointsMapping.MaxWeight))
         {
             Region = place.Region,

@@ -41,14 +41,14 @@ internal static class IngressTranslator
             topics.Add(Topic.Services);
         }
 
-        var reached = new ReachedServices(gateway.Name);
+        var reached = new ReachableServices(gateway.Name);
         var links = GatewayLink.Of(view, gateway.Name).ToLookup(l => l.Port);
         var side = new Gateway
         {
             Address = ListenerTranslator.BindAddress(gateway, gateway.Proxy!),
             Normalization = (view.Config.Find(MeshConfig.KindWord, MeshConfig.KindWord) as MeshConfig)?.Http?.Incoming?.RequestNormalization,
             Names = IngressNames.Of(entry, options.Datacenter),
-            Place = PlaceTranslator.OfGateway(view, gateway),
+            Place = LocalityTranslator.OfGateway(view, gateway),
             AccessLogs = view.Config.ProxyDefaults()?.AccessLogs,
             TokenProviders = [.. entry.TokenProviders().Distinct().Order(StringComparer.Ordinal).Select(n => view.Config.Find(JwtProvider.KindWord, n)).OfType<JwtProvider>()],
             Ingress = [.. entry.Listeners.Select(listener => Port(listener, Hosts(listener)))],

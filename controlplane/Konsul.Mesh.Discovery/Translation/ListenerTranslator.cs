@@ -18,7 +18,7 @@ internal static class ListenerTranslator
         var localPort = proxy.LocalServicePort > 0
             ? proxy.LocalServicePort
             : view.Catalog.Instance(sidecar.Node, proxy.DestinationServiceId)?.Port ?? 0;
-        var place = PlaceTranslator.Of(view, sidecar);
+        var place = LocalityTranslator.Of(view, sidecar);
         return sidecar.Port == 0 || (localPort == 0 && !proxy.IsOnSocket)
             ? null
             : new InboundListener

@@ -65,7 +65,7 @@ public static class ProxyTranslator
             Add(limits);
         }
 
-        var reached = new ReachedServices(service);
+        var reached = new ReachableServices(service);
         foreach (var upstream in proxy.Upstreams.Where(UpstreamTarget.IsUsable))
         {
             var target = UpstreamTarget.Of(upstream, options.Datacenter);

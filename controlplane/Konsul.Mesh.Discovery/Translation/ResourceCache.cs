@@ -31,13 +31,9 @@ public sealed class ResourceCache
     private readonly ConcurrentDictionary<(ResourceType Type, string Name), Entry> _entries = new();
     private readonly ConcurrentDictionary<UpstreamTarget, UpstreamChain> _chains = new();
     private readonly ConcurrentDictionary<string, ((ulong, ServiceSubset, bool) Stamp, IReadOnlyList<EncodedResource> Resources)> _endpoints = new(StringComparer.Ordinal);
-    private readonly ConcurrentDictionary<string, (ulong Stamp, ServiceSpread Spread)> _spreads = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, (ulong Stamp, ServiceDistribution Spread)> _spreads = new(StringComparer.Ordinal);
 
     private volatile EndpointMemo _memo = new();
-    private long _serialised;
-
-    /// <summary>How many resources were serialised so far.</summary>
-    public long Serialised => Interlocked.Read(ref _serialised);
 
     /// <summary>After a restore indexes may mean something else.</summary>
     public void Clear()
@@ -50,7 +46,7 @@ public sealed class ResourceCache
     }
 
     /// <summary>Counted once for all instances of the service, each of which asks.</summary>
-    internal ServiceSpread Spread(StateView view, string service)
+    internal ServiceDistribution Spread(StateView view, string service)
     {
         var stamp = EndpointsTranslator.Stamp(view, service);
         if (_spreads.TryGetValue(service, out var known) && known.Stamp == stamp)
@@ -63,7 +59,7 @@ public sealed class ResourceCache
             _spreads.Clear();
         }
 
-        var spread = new ServiceSpread(EndpointsTranslator.Translate(view, service, memo: _memo).Select(e => (e.Region, e.Zone)));
+        var spread = new ServiceDistribution(EndpointsTranslator.Translate(view, service, memo: _memo).Select(e => (e.Region, e.Zone)));
         _spreads[service] = (stamp, spread);
         return spread;
     }
@@ -157,7 +153,6 @@ public sealed class ResourceCache
             return entry.Resource;
         }
 
-        Interlocked.Increment(ref _serialised);
         var made = new EncodedResource(type, name, make());
         var resource = entry?.Resource.Version == made.Version ? entry.Resource : made;
         if (_entries.Count >= MaxEntries)

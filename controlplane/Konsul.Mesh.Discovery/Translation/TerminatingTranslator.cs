@@ -39,7 +39,7 @@ internal static class TerminatingTranslator
         {
             Address = ListenerTranslator.BindAddress(gateway, gateway.Proxy!),
             Port = gateway.Port,
-            Place = PlaceTranslator.OfGateway(view, gateway),
+            Place = LocalityTranslator.OfGateway(view, gateway),
             AccessLogs = view.Config.ProxyDefaults()?.AccessLogs,
             Outside = [.. links.Select(l => NameOf(l.Service, options))],
             Normalization = (view.Config.Find(MeshConfig.KindWord, MeshConfig.KindWord) as MeshConfig)?.Http?.Incoming?.RequestNormalization,

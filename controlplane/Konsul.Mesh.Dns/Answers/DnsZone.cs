@@ -9,7 +9,7 @@ internal sealed class DnsZone
     public DnsZone(string name)
     {
         Text = name.TrimEnd('.').ToLowerInvariant();
-        Name = DomainName.FromText(Text) ?? throw new ArgumentException($"\"{name}\" is not a domain name.", nameof(name));
+        Name = DomainName.FromText(Text) ?? throw new ArgumentException($"\"{name}\" is not a valid domain name.", nameof(name));
     }
 
     public string Text { get; }

@@ -23,8 +23,8 @@ internal sealed class Recursor(DnsOptions options, DnsMetrics metrics, IRandom r
     /// <summary>One that was silent is asked last for so long.</summary>
     private static readonly TimeSpan Shunned = TimeSpan.FromSeconds(10);
 
-    private readonly BoundedCache<KeptReply> _kept = new(options.RecursorCacheEntries);
-    private readonly ConcurrentDictionary<string, Task<KeptReply?>> _asking = new(StringComparer.Ordinal);
+    private readonly BoundedCache<CachedReply> _kept = new(options.RecursorCacheEntries);
+    private readonly ConcurrentDictionary<string, Task<CachedReply?>> _asking = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<IPEndPoint, long> _silent = new();
     private int _count;
 
@@ -34,7 +34,7 @@ internal sealed class Recursor(DnsOptions options, DnsMetrics metrics, IRandom r
     public int Asking => _asking.Count;
 
     /// <param name="question">Name in lower case, type, class.</param>
-    public KeptReply? Kept(ReadOnlySpan<byte> question)
+    public CachedReply? Kept(ReadOnlySpan<byte> question)
     {
         if (!_kept.TryGet(question, out var kept) || Age(kept) >= kept.Reply.Ttl)
         {
@@ -46,20 +46,20 @@ internal sealed class Recursor(DnsOptions options, DnsMetrics metrics, IRandom r
         return kept;
     }
 
-    public TimeSpan Age(KeptReply kept) => time.GetElapsedTime(kept.At);
+    public TimeSpan Age(CachedReply kept) => time.GetElapsedTime(kept.At);
 
     /// <returns>Null when no recursor has an answer.</returns>
     /// <param name="question">Name in lower case, type, class.</param>
     /// <param name="source">Who asks: a recursor that asks what it was asked goes in a circle.</param>
     /// <param name="ask">Whom to ask instead of the recursors.</param>
-    public Task<KeptReply?> AskAsync(byte[] question, IPAddress? source, Func<Task<KeptReply?>>? ask = null)
+    public Task<CachedReply?> AskAsync(byte[] question, IPAddress? source, Func<Task<CachedReply?>>? ask = null)
     {
         var key = Convert.ToHexString(question);
         if (_asking.TryGetValue(key, out var asking))
             return source is not null && !IPAddress.IsLoopback(source) && options.Recursors.Any(r => r.Address.Equals(source)) ? Nothing : asking;
         if (Volatile.Read(ref _count) >= MostAtOnce)
             return Nothing;
-        var own = new TaskCompletionSource<KeptReply?>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var own = new TaskCompletionSource<CachedReply?>(TaskCreationOptions.RunContinuationsAsynchronously);
         var shared = _asking.GetOrAdd(key, own.Task);
         if (shared == own.Task)
         {
@@ -70,11 +70,11 @@ internal sealed class Recursor(DnsOptions options, DnsMetrics metrics, IRandom r
         return shared;
     }
 
-    private static Task<KeptReply?> Nothing { get; } = Task.FromResult<KeptReply?>(null);
+    private static Task<CachedReply?> Nothing { get; } = Task.FromResult<CachedReply?>(null);
 
-    private async Task CompleteAsync(TaskCompletionSource<KeptReply?> own, string key, byte[] question, Func<Task<KeptReply?>>? ask)
+    private async Task CompleteAsync(TaskCompletionSource<CachedReply?> own, string key, byte[] question, Func<Task<CachedReply?>>? ask)
     {
-        KeptReply? kept = null;
+        CachedReply? kept = null;
         try
         {
             kept = await (ask?.Invoke() ?? AskAllAsync(question)).ConfigureAwait(false);
@@ -89,7 +89,7 @@ internal sealed class Recursor(DnsOptions options, DnsMetrics metrics, IRandom r
         }
     }
 
-    private async Task<KeptReply?> AskAllAsync(byte[] question)
+    private async Task<CachedReply?> AskAllAsync(byte[] question)
     {
         foreach (var server in InTurn())
         {
@@ -103,7 +103,7 @@ internal sealed class Recursor(DnsOptions options, DnsMetrics metrics, IRandom r
                 var knows = reply.Code is ResponseCode.NoError or ResponseCode.NameError;
                 metrics.Asked(server.ToString(), knows ? "answered" : "refused").Increment();
                 if (knows)
-                    return new KeptReply(reply, time.GetTimestamp());
+                    return new CachedReply(reply, time.GetTimestamp());
             }
             catch (Exception e) when (e is SocketException or IOException or OperationCanceledException)
             {

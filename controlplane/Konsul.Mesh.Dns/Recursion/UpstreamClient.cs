@@ -81,7 +81,8 @@ internal static class UpstreamClient
             await stream.ReadExactlyAsync(buffer.AsMemory(0, 2), cancellation).ConfigureAwait(false);
             var length = BinaryPrimitives.ReadUInt16BigEndian(buffer);
             await stream.ReadExactlyAsync(buffer.AsMemory(0, length), cancellation).ConfigureAwait(false);
-            return UpstreamReply.Read(buffer.AsSpan(0, length), id, question) ?? throw new IOException("The answer is not one to the question.");
+            return UpstreamReply.Read(buffer.AsSpan(0, length), id, question) ?? throw new IOException(
+                "The DNS response does not match the query.");
         }
         finally
         {

@@ -21,7 +21,7 @@ internal sealed class DatagramListener : IAsyncDisposable
     private readonly Socket _socket;
     private readonly Func<IPAddress, DatagramListener?>? _addressed;
     private readonly DnsHandler _handler;
-    private readonly ResponseRate _rate;
+    private readonly ResponseRateLimiter _rate;
     private readonly DnsMetrics _metrics;
     private readonly ILogger _logger;
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -31,7 +31,7 @@ internal sealed class DatagramListener : IAsyncDisposable
     private uint _limited;
 
     private DatagramListener(
-        Socket socket, Func<IPAddress, DatagramListener?>? addressed, DnsHandler handler, ResponseRate rate, DnsOptions options, DnsMetrics metrics,
+        Socket socket, Func<IPAddress, DatagramListener?>? addressed, DnsHandler handler, ResponseRateLimiter rate, DnsOptions options, DnsMetrics metrics,
         ILogger logger)
     {
         (_socket, _addressed, _handler, _rate, _metrics, _logger) = (socket, addressed, handler, rate, metrics, logger);
@@ -48,7 +48,7 @@ internal sealed class DatagramListener : IAsyncDisposable
     /// <param name="logger">For what should not happen.</param>
     /// <exception cref="SocketException">The address cannot be bound.</exception>
     public static DatagramListener Open(
-        IPEndPoint listen, bool shared, Func<IPAddress, DatagramListener?>? addressed, DnsHandler handler, ResponseRate rate, DnsOptions options, DnsMetrics metrics, ILogger logger)
+        IPEndPoint listen, bool shared, Func<IPAddress, DatagramListener?>? addressed, DnsHandler handler, ResponseRateLimiter rate, DnsOptions options, DnsMetrics metrics, ILogger logger)
     {
         var socket = new Socket(listen.AddressFamily, SocketType.Dgram, ProtocolType.Udp);
         try
@@ -109,7 +109,7 @@ internal sealed class DatagramListener : IAsyncDisposable
             catch (Exception e)
             {
                 _metrics.Dropped("failure").Increment();
-                _logger.LogError(e, "A DNS query could not be answered");
+                _logger.LogError(e, "Failed to handle a DNS query");
             }
         }
 
@@ -177,7 +177,7 @@ internal sealed class DatagramListener : IAsyncDisposable
         catch (Exception e)
         {
             _metrics.Dropped("failure").Increment();
-            _logger.LogError(e, "A DNS query could not be answered");
+            _logger.LogError(e, "Failed to handle a DNS query");
         }
         finally
         {

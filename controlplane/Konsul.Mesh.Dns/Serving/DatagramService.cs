@@ -15,7 +15,7 @@ internal sealed class DatagramService : IAsyncDisposable
     private const int MostAddresses = 32;
 
     private readonly DnsHandler _handler;
-    private readonly ResponseRate _rate;
+    private readonly ResponseRateLimiter _rate;
     private readonly DnsOptions _options;
     private readonly DnsMetrics _metrics;
     private readonly ILogger _logger;
@@ -25,14 +25,14 @@ internal sealed class DatagramService : IAsyncDisposable
     private readonly int _port;
     private bool _closed;
 
-    private DatagramService(int port, DnsHandler handler, ResponseRate rate, DnsOptions options, DnsMetrics metrics, ILogger logger) =>
+    private DatagramService(int port, DnsHandler handler, ResponseRateLimiter rate, DnsOptions options, DnsMetrics metrics, ILogger logger) =>
         (_port, _handler, _rate, _options, _metrics, _logger) = (port, handler, rate, options, metrics, logger);
 
     /// <summary>Whether sockets can share a port, each getting some of the clients.</summary>
     private static bool Shares => OperatingSystem.IsLinux();
 
     /// <exception cref="SocketException">The address cannot be bound.</exception>
-    public static DatagramService Open(IPEndPoint listen, DnsHandler handler, ResponseRate rate, DnsOptions options, DnsMetrics metrics, ILogger logger)
+    public static DatagramService Open(IPEndPoint listen, DnsHandler handler, ResponseRateLimiter rate, DnsOptions options, DnsMetrics metrics, ILogger logger)
     {
         var service = new DatagramService(listen.Port, handler, rate, options, metrics, logger);
         service._listeners.AddRange(service.Bind(listen.Address));

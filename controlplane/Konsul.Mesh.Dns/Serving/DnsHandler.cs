@@ -21,7 +21,7 @@ internal sealed class DnsHandler
     private readonly DnsOptions _options;
     private readonly Func<StateView?> _view;
     private readonly IDnsSources _sources;
-    private readonly Answerer _answerer;
+    private readonly QueryResolver _answerer;
     private readonly Recursor _recursor;
     private readonly IRandom _random;
     private readonly TimeProvider _time;
@@ -32,7 +32,7 @@ internal sealed class DnsHandler
     public DnsHandler(DnsOptions options, Func<StateView?> view, IDnsSources sources, DnsMetrics metrics, IRandom random, TimeProvider time)
     {
         (_options, _view, _metrics, _random, _time) = (options, view, metrics, random, time);
-        (_sources, _answerer) = (sources, new Answerer(options, sources));
+        (_sources, _answerer) = (sources, new QueryResolver(options, sources));
         _recursor = new Recursor(options, metrics, random, time);
         _counters = new QueryCounters(metrics);
     }
@@ -89,7 +89,7 @@ internal sealed class DnsHandler
     public async Task<int> ResolveAsync(byte[] packet, bool udp, IPAddress? source, Memory<byte> output)
     {
         var (question, chased, datacenter) = Wanted(packet);
-        var ask = datacenter is null ? (Func<Task<KeptReply?>>?)null : () => AskAsync(datacenter, question!);
+        var ask = datacenter is null ? (Func<Task<CachedReply?>>?)null : () => AskAsync(datacenter, question!);
         var reply = question is null ? null : _recursor.Kept(question) ?? await _recursor.AskAsync(question, source, ask).ConfigureAwait(false);
         return Finish(packet, udp, reply, chased, output.Span);
     }
@@ -122,7 +122,7 @@ internal sealed class DnsHandler
             return writer.WriteEmpty(query, ResponseCode.Refused, truncated: false, output);
         Span<byte> question = stackalloc byte[DomainName.MaxLength + 4];
         return _recursor.Kept(Question(query, question)) is { } kept
-            ? Relay.Write(query, kept.Reply, _recursor.Age(kept), udp, writer, _options.MaxUdpSize, output)
+            ? ReplyForwarder.Write(query, kept.Reply, _recursor.Age(kept), udp, writer, _options.MaxUdpSize, output)
             : Elsewhere;
     }
 
@@ -162,15 +162,15 @@ internal sealed class DnsHandler
         return ([.. chased.Outside!, 0, (byte)type, 0, (byte)HeaderFlags.Internet], chased, null);
     }
 
-    private async Task<KeptReply?> AskAsync(string datacenter, byte[] question)
+    private async Task<CachedReply?> AskAsync(string datacenter, byte[] question)
     {
         var id = (ushort)_random.Next(ushort.MaxValue + 1);
         using var deadline = new CancellationTokenSource(_options.RecursorTimeout, _time);
         var reply = await _sources.AskAsync(datacenter, UpstreamClient.Query(id, question).AsMemory(2), deadline.Token).ConfigureAwait(false);
-        return reply is not null && UpstreamReply.Read(reply, id, question) is { } read ? new KeptReply(read, _time.GetTimestamp()) : null;
+        return reply is not null && UpstreamReply.Read(reply, id, question) is { } read ? new CachedReply(read, _time.GetTimestamp()) : null;
     }
 
-    private int Finish(ReadOnlySpan<byte> packet, bool udp, KeptReply? kept, AnswerRecord? chased, Span<byte> output)
+    private int Finish(ReadOnlySpan<byte> packet, bool udp, CachedReply? kept, AnswerRecord? chased, Span<byte> output)
     {
         Span<byte> name = stackalloc byte[DomainName.MaxLength];
         if (QueryReader.Read(packet, name, out var query) != QueryFault.None || _view() is not { } view)
@@ -180,7 +180,7 @@ internal sealed class DnsHandler
         if (chased is not null)
         {
             // Without an answer from outside the name alone is better than nothing: the client may know whom to ask.
-            var record = kept is null ? chased : chased.LeadingTo(Relay.Addresses(kept.Reply, _recursor.Age(kept)));
+            var record = kept is null ? chased : chased.LeadingTo(ReplyForwarder.Addresses(kept.Reply, _recursor.Age(kept)));
             var zone = Prepare(view, query.Name, query.Type)?.Answer.Zone;
             length = writer.Write(query, new Answer { Zone = zone, Records = [record] }, (uint)view.Index, udp, output);
         }
@@ -190,7 +190,7 @@ internal sealed class DnsHandler
         }
         else if (kept is not null)
         {
-            length = Relay.Write(query, kept.Reply, _recursor.Age(kept), udp, writer, _options.MaxUdpSize, output);
+            length = ReplyForwarder.Write(query, kept.Reply, _recursor.Age(kept), udp, writer, _options.MaxUdpSize, output);
         }
         else
         {

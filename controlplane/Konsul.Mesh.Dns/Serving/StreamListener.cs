@@ -91,7 +91,7 @@ internal sealed class StreamListener : IAsyncDisposable
             catch (SocketException e)
             {
                 // Out of descriptors, as a rule: give connections time to end.
-                _logger.LogWarning("A DNS connection could not be accepted: {Reason}", e.Message);
+                _logger.LogWarning("Failed to accept a DNS connection: {Reason}", e.Message);
                 await Task.Delay(TimeSpan.FromMilliseconds(100), _time, CancellationToken.None).ConfigureAwait(false);
             }
         }

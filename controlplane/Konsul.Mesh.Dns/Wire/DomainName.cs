@@ -120,8 +120,6 @@ internal static class DomainName
         return name;
     }
 
-    public static string ToText(ReadOnlySpan<byte> name) => Labels(name) is { } labels ? string.Join('.', labels) : "?";
-
     /// <summary>Whether a name is <paramref name="zone"/> or lies below it; both in lower case.</summary>
     public static bool IsWithin(ReadOnlySpan<byte> name, ReadOnlySpan<byte> zone)
     {

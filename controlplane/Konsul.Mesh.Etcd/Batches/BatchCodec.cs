@@ -44,7 +44,7 @@ internal static class BatchCodec
         var bytes = value.Span;
         if (bytes.Length < Overhead(0) || BinaryPrimitives.ReadUInt32LittleEndian(bytes) != Magic)
         {
-            throw Damaged(key, "it does not start like one, or was written by a newer program");
+            throw Damaged(key, "unrecognized header, or written by a newer version");
         }
 
         var count = BinaryPrimitives.ReadUInt32LittleEndian(bytes[36..]);
@@ -60,7 +60,7 @@ internal static class BatchCodec
         {
             if (end - at < LengthSize || BinaryPrimitives.ReadUInt32LittleEndian(bytes[at..]) is var length && length > (uint)(end - at - LengthSize))
             {
-                throw Damaged(key, $"command {i} goes beyond its end");
+                throw Damaged(key, $"command {i} is truncated");
             }
 
             commands[i] = value.Slice(at + LengthSize, (int)length);
@@ -75,7 +75,7 @@ internal static class BatchCodec
                 commands,
                 BinaryPrimitives.ReadUInt64LittleEndian(bytes[end..]),
                 value)
-            : throw Damaged(key, $"{end - at} bytes follow its last command");
+            : throw Damaged(key, $"{end - at} trailing bytes after the last command");
     }
 
     /// <summary>Whether the value was made after the batch with <paramref name="chainBefore"/> and is as it was made.</summary>
@@ -95,5 +95,5 @@ internal static class BatchCodec
     }
 
     private static EtcdException Damaged(string key, string why) =>
-        new(EtcdFailure.Damaged, $"The value of etcd's key {key} is no batch of commands: {why}.");
+        new(EtcdFailure.Damaged, $"The etcd key {key} does not hold a valid command batch: {why}.");
 }

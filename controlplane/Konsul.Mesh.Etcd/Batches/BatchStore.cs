@@ -66,7 +66,7 @@ internal sealed class BatchStore(EtcdClient client, LogKeys keys, TimeProvider t
                 }
 
                 inDoubt |= CallFaults.Of(e) == CallFault.Unavailable;
-                logger.LogWarning("Entry {Index} is not confirmed by etcd yet, trying again: {Reason}", index, CallFaults.Text(e));
+                logger.LogWarning("etcd has not confirmed entry {Index}, retrying: {Reason}", index, CallFaults.Text(e));
                 await Task.Delay(pause, time, stop).ConfigureAwait(false);
             }
         }
@@ -89,7 +89,8 @@ internal sealed class BatchStore(EtcdClient client, LogKeys keys, TimeProvider t
         var batch = BatchCodec.Decode(found.Value.Memory, LogKeys.Text(found.Key));
         return batch.First == index
             ? batch
-            : throw new EtcdException(EtcdFailure.Damaged, $"The batch under etcd's key {LogKeys.Text(found.Key)} says that it is entry {batch.First}.");
+            : throw new EtcdException(EtcdFailure.Damaged,
+                $"The batch under etcd key {LogKeys.Text(found.Key)} has the wrong index {batch.First}.");
     }
 
     private async Task<RangeResponse> ReadAsync(RangeRequest request, CancellationToken stop)
@@ -103,7 +104,8 @@ internal sealed class BatchStore(EtcdClient client, LogKeys keys, TimeProvider t
             }
             catch (RpcException e) when (!stop.IsCancellationRequested)
             {
-                logger.Log(warned ? LogLevel.Debug : LogLevel.Warning, "The log in etcd cannot be read, trying again: {Reason}", CallFaults.Text(e));
+                logger.Log(warned ? LogLevel.Debug : LogLevel.Warning,
+                    "Failed to read the log from etcd, retrying: {Reason}", CallFaults.Text(e));
                 warned = true;
                 await Task.Delay(pause, time, stop).ConfigureAwait(false);
             }
@@ -118,10 +120,11 @@ internal sealed class BatchStore(EtcdClient client, LogKeys keys, TimeProvider t
     private static AppendOutcome.Refused? Refusal(RpcException e) => CallFaults.Of(e) switch
     {
         CallFault.NoSpace => new(
-            ProposalRefusal.DiskFull, "etcd's space quota is used up: compact and defragment it, or raise the quota, then disarm its NOSPACE alarm."),
-        CallFault.TooLarge => new(ProposalRefusal.TooLarge, $"etcd refuses the request as too large: {CallFaults.Text(e)}"),
-        CallFault.Busy => new(ProposalRefusal.Overloaded, "etcd has too many requests. Try again later."),
-        CallFault.Denied => new(ProposalRefusal.Unavailable, $"etcd does not let this server write: {CallFaults.Text(e)}"),
+            ProposalRefusal.DiskFull,
+                "etcd's space quota is exceeded: compact and defragment etcd, or raise the quota, then disarm the NOSPACE alarm."),
+        CallFault.TooLarge => new(ProposalRefusal.TooLarge, $"etcd rejected the request as too large: {CallFaults.Text(e)}"),
+        CallFault.Busy => new(ProposalRefusal.Overloaded, "etcd is overloaded (too many requests). Try again later."),
+        CallFault.Denied => new(ProposalRefusal.Unavailable, $"etcd denied the write: {CallFaults.Text(e)}"),
         _ => null,
     };
 

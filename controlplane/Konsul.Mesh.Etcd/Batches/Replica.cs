@@ -40,7 +40,8 @@ internal sealed class Replica(IReplicatedStateMachine machine, CheckpointLog che
         {
             throw new EtcdException(
                 EtcdFailure.Damaged,
-                $"Entry {batch.First} in etcd does not continue what this server has applied: it is damaged, or etcd was restored from a backup.");
+                $"Entry {batch.First} in etcd does not follow the entries this server has applied: it is corrupt, or etcd was restored "
+                + $"from a backup.");
         }
 
         var results = new object?[batch.Commands.Count];
@@ -54,7 +55,7 @@ internal sealed class Replica(IReplicatedStateMachine machine, CheckpointLog che
             }
             catch (Exception e) when (e is not OutOfMemoryException)
             {
-                throw new LogStoppedException($"Entry {index} cannot be applied: {e.Message}", e);
+                throw new LogStoppedException($"Cannot apply entry {index}: {e.Message}", e);
             }
         }
 
@@ -81,7 +82,7 @@ internal sealed class Replica(IReplicatedStateMachine machine, CheckpointLog che
         if (snapshot.ReadAtLeast(place, PlaceSize, throwOnEndOfStream: false) < PlaceSize
             || BinaryPrimitives.ReadUInt32LittleEndian(place) != Magic || BinaryPrimitives.ReadUInt32LittleEndian(place[4..]) != Version)
         {
-            throw new InvalidDataException("it does not start like a snapshot of this version");
+            throw new InvalidDataException("unrecognized snapshot header or version");
         }
 
         try
@@ -91,7 +92,7 @@ internal sealed class Replica(IReplicatedStateMachine machine, CheckpointLog che
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            throw new InvalidDataException($"the state machine refuses it: {e.Message}", e);
+            throw new InvalidDataException($"the state machine rejected it: {e.Message}", e);
         }
 
         Applied = BinaryPrimitives.ReadUInt64LittleEndian(place[8..]);

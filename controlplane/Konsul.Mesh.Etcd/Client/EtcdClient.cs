@@ -24,7 +24,7 @@ internal sealed class EtcdClient : IDisposable
         _endpoints = options.Endpoints.Select(e => new Endpoint(e, options)).ToArray();
         if (_endpoints.Length == 0)
         {
-            throw new ArgumentException("There is no endpoint.", nameof(options));
+            throw new ArgumentException("At least one etcd endpoint is required.", nameof(options));
         }
     }
 
@@ -68,7 +68,7 @@ internal sealed class EtcdClient : IDisposable
             await call.RequestStream.WriteAsync(new LeaseKeepAliveRequest { ID = lease }, stop).ConfigureAwait(false);
             if (!await call.ResponseStream.MoveNext(stop).ConfigureAwait(false))
             {
-                throw new RpcException(new Status(StatusCode.Unavailable, "The stream ended without an answer."));
+                throw new RpcException(new Status(StatusCode.Unavailable, "The stream ended without a response."));
             }
 
             Check(endpoint, call.ResponseStream.Current.Header);
@@ -81,7 +81,7 @@ internal sealed class EtcdClient : IDisposable
         }
         catch (InvalidOperationException e) when (!stop.IsCancellationRequested)
         {
-            throw new RpcException(new Status(StatusCode.Unavailable, "The stream ended before the request.", e));
+            throw new RpcException(new Status(StatusCode.Unavailable, "The stream ended before the request was sent.", e));
         }
     }
 
@@ -112,7 +112,7 @@ internal sealed class EtcdClient : IDisposable
         }
         catch (InvalidOperationException e) when (!stop.IsCancellationRequested)
         {
-            throw new RpcException(new Status(StatusCode.Unavailable, "The stream ended before the request.", e));
+            throw new RpcException(new Status(StatusCode.Unavailable, "The stream ended before the request was sent.", e));
         }
     }
 
@@ -180,7 +180,7 @@ internal sealed class EtcdClient : IDisposable
         }
         catch (RpcException e) when (e.Status.Detail.Contains("authentication is not enabled", StringComparison.Ordinal))
         {
-            _logger.LogWarning("A user of etcd is given, but etcd has no authentication enabled: it lets everybody in");
+            _logger.LogWarning("An etcd user is configured, but etcd has authentication disabled and accepts any client");
             Volatile.Write(ref _token, "");
         }
         finally
@@ -213,13 +213,13 @@ internal sealed class EtcdClient : IDisposable
         var known = Interlocked.CompareExchange(ref _clusterId, id, 0);
         if (id == 0)
         {
-            throw new RpcException(new Status(StatusCode.Unimplemented, "The answer has no header of etcd."));
+            throw new RpcException(new Status(StatusCode.Unimplemented, "The response has no etcd header."));
         }
 
         if (known != 0 && known != id)
         {
             throw new RpcException(new Status(
-                StatusCode.Unavailable, $"{endpoint.Address} is of etcd cluster {id:x}, the endpoint asked first of {known:x}."));
+                StatusCode.Unavailable, $"{endpoint.Address} belongs to etcd cluster {id:x}, expected {known:x}."));
         }
     }
 
@@ -242,7 +242,8 @@ internal sealed class EtcdClient : IDisposable
         var at = Array.IndexOf(_endpoints, endpoint);
         if (Interlocked.CompareExchange(ref _current, (at + 1) % _endpoints.Length, at) == at)
         {
-            _logger.LogWarning("etcd at {Address} does not serve, the next endpoint is tried: {Reason}", endpoint.Address, CallFaults.Text(e));
+            _logger.LogWarning(
+                "etcd at {Address} is unavailable, trying the next endpoint: {Reason}", endpoint.Address, CallFaults.Text(e));
         }
     }
 }

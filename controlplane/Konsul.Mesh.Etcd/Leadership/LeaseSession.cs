@@ -61,7 +61,8 @@ internal sealed class LeaseSession(EtcdClient client, LogKeys keys, string node,
             }
             catch (RpcException e) when (!stop.IsCancellationRequested)
             {
-                logger.Log(warned ? LogLevel.Debug : LogLevel.Warning, "No lease in etcd, so no leadership here: {Reason}", CallFaults.Text(e));
+                logger.Log(warned ? LogLevel.Debug : LogLevel.Warning,
+                    "Cannot obtain an etcd lease, so this server cannot become leader: {Reason}", CallFaults.Text(e));
                 warned = true;
             }
             catch (Exception) when (stop.IsCancellationRequested)
@@ -91,7 +92,7 @@ internal sealed class LeaseSession(EtcdClient client, LogKeys keys, string node,
             await CampaignAsync(stop).ConfigureAwait(false);
             if (!await WokenBeforeRenewalAsync(stop).ConfigureAwait(false) && !await RenewAsync(stop).ConfigureAwait(false))
             {
-                logger.LogWarning("The lease in etcd is lost");
+                logger.LogWarning("Lost the etcd lease");
                 return;
             }
         }
@@ -256,7 +257,7 @@ internal sealed class LeaseSession(EtcdClient client, LogKeys keys, string node,
         }
         catch (RpcException e)
         {
-            logger.LogDebug("The lease was not given back, it ends by itself: {Reason}", CallFaults.Text(e));
+            logger.LogDebug("Failed to revoke the etcd lease; it will expire: {Reason}", CallFaults.Text(e));
         }
     }
 

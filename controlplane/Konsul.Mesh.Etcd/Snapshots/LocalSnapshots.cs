@@ -23,7 +23,7 @@ internal sealed class LocalSnapshots : IDisposable
         _directory = directory;
         if (OperatingSystem.IsWindows())
         {
-            throw new PlatformNotSupportedException("The log needs a POSIX system.");
+            throw new PlatformNotSupportedException("The etcd log requires a POSIX system.");
         }
 
         // Snapshots hold secrets (KV values, sealed keys): nobody else's to read.
@@ -35,7 +35,7 @@ internal sealed class LocalSnapshots : IDisposable
         }
         catch (IOException e)
         {
-            throw new IOException($"{path} is held by another process, or cannot be locked: {e.Message}", e);
+            throw new IOException($"Cannot lock {path}; another process may be using it: {e.Message}", e);
         }
 
         Array.ForEach(Directory.GetFiles(directory, "*" + Temporary), File.Delete);
@@ -73,7 +73,7 @@ internal sealed class LocalSnapshots : IDisposable
         var length = file.Length - SHA256.HashSizeInBytes;
         if (length < 0)
         {
-            throw new InvalidDataException("it is cut");
+            throw new InvalidDataException("the file is truncated");
         }
 
         byte[] digest;
@@ -87,7 +87,7 @@ internal sealed class LocalSnapshots : IDisposable
         file.ReadExactly(expected);
         return digest.AsSpan().SequenceEqual(expected)
             ? new LocalSnapshot(path, index, length, Convert.ToHexStringLower(digest))
-            : throw new InvalidDataException("its checksum does not match");
+            : throw new InvalidDataException("checksum mismatch");
     }
 
     /// <summary>Durable and alone when it returns: older ones are removed.</summary>

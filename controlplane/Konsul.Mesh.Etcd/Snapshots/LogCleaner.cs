@@ -68,7 +68,8 @@ internal sealed class LogCleaner(EtcdClient client, LogKeys keys, EtcdLogOptions
         catch (RpcException e) when (!stop.IsCancellationRequested)
         {
             logger.Log(
-                _warned ? LogLevel.Debug : LogLevel.Warning, "etcd was not compacted; its own auto-compaction can do it: {Reason}", CallFaults.Text(e));
+                _warned ? LogLevel.Debug : LogLevel.Warning,
+                    "Failed to compact etcd; consider enabling its auto-compaction: {Reason}", CallFaults.Text(e));
             _warned = true;
         }
     }

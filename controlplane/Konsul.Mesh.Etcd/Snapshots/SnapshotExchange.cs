@@ -63,7 +63,7 @@ internal sealed class SnapshotExchange(EtcdClient client, LogKeys keys, TimeProv
             var expected = (int)Math.Min(StoredSnapshot.ChunkSize, stored.Bytes - (i * (long)StoredSnapshot.ChunkSize));
             if (answer.Kvs is not [var found] || found.Value.Length != expected)
             {
-                throw new InvalidDataException($"chunk {i} of {stored.Chunks} is missing or of another size");
+                throw new InvalidDataException($"chunk {i} of {stored.Chunks} is missing or has the wrong size");
             }
 
             hash.AppendData(found.Value.Span);
@@ -72,7 +72,7 @@ internal sealed class SnapshotExchange(EtcdClient client, LogKeys keys, TimeProv
 
         if (Convert.ToHexStringLower(hash.GetHashAndReset()) != stored.Hash)
         {
-            throw new InvalidDataException("its checksum does not match");
+            throw new InvalidDataException("checksum mismatch");
         }
     }
 
@@ -84,7 +84,7 @@ internal sealed class SnapshotExchange(EtcdClient client, LogKeys keys, TimeProv
         }
         catch (Grpc.Core.RpcException e) when (CallFaults.Of(e) == CallFault.Compacted)
         {
-            throw new InvalidDataException("it was replaced while it was read", e);
+            throw new InvalidDataException("the snapshot was replaced while it was being read", e);
         }
     }
 

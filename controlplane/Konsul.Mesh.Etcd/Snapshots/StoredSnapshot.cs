@@ -27,6 +27,6 @@ internal sealed record StoredSnapshot(ulong Index, long Bytes, string Hash)
             && long.TryParse(bytes, NumberStyles.None, CultureInfo.InvariantCulture, out var b)
             && b <= int.MaxValue * (long)ChunkSize
             ? new StoredSnapshot(i, b, hash)
-            : throw new EtcdException(EtcdFailure.Damaged, $"The value of etcd's key {key} describes no snapshot that this program knows.");
+            : throw new EtcdException(EtcdFailure.Damaged, $"The etcd key {key} does not hold valid snapshot metadata.");
     }
 }

@@ -10,19 +10,19 @@ internal static class BootstrapPolicy
     /// <param name="expect">Its <see cref="ClusterOptions.BootstrapExpect"/>.</param>
     /// <param name="peers">The other servers that responded.</param>
     /// <param name="isComplete">Each join address led to a different server, and this server is among them.</param>
-    public static ImmutableArray<ulong> Propose(ulong self, int expect, IReadOnlyDictionary<ulong, FormationView> peers, bool isComplete)
+    public static ImmutableArray<ulong> Propose(ulong self, int expect, IReadOnlyDictionary<ulong, BootstrapView> peers, bool isComplete)
     {
         List<ulong> alike = [self, .. peers.Where(p => p.Value.Expect == expect).Select(p => p.Key)];
         return expect switch
         {
-            ClusterOptions.EveryJoinAddress when isComplete => FormationView.CircleOf(alike, peers.Count + 1),
-            > 0 => FormationView.CircleOf(alike, expect),
+            ClusterOptions.EveryJoinAddress when isComplete => BootstrapView.CircleOf(alike, peers.Count + 1),
+            > 0 => BootstrapView.CircleOf(alike, expect),
             _ => [],
         };
     }
 
     /// <summary>Every proposed voter proposes the same, and no other server is about to create a cluster of its own.</summary>
-    public static bool IsAgreed(ulong self, ImmutableArray<ulong> voters, IReadOnlyDictionary<ulong, FormationView> peers) =>
+    public static bool IsAgreed(ulong self, ImmutableArray<ulong> voters, IReadOnlyDictionary<ulong, BootstrapView> peers) =>
         voters.Contains(self)
         && peers.All(p => voters.Contains(p.Key) ? p.Value.Circle.SequenceEqual(voters) : !p.Value.Circle.Contains(p.Key));
 }

@@ -29,11 +29,11 @@ public sealed partial class ClusterNode : IConsensus
         try
         {
             var answer = await _transport.CallAsync(leader, (ushort)CallKind.Status, default, StatusTimeout, cancellationToken).ConfigureAwait(false);
-            return JsonSerializer.Deserialize(answer.Span, FormationJson.Default.ConsensusStatus) ?? Log.Consensus;
+            return JsonSerializer.Deserialize(answer.Span, BootstrapJson.Default.ConsensusStatus) ?? Log.Consensus;
         }
         catch (Exception e) when (e is PeerCallException or JsonException)
         {
-            throw new ConsensusRefusedException($"The leader does not tell: {e.Message}");
+            throw new ConsensusRefusedException($"The request to the leader failed: {e.Message}");
         }
     }
 
@@ -115,7 +115,8 @@ public sealed partial class ClusterNode : IConsensus
         await Log.TransferLeadershipAsync(0, cancellationToken).ConfigureAwait(false);
         try
         {
-            await OnLeaderAsync(kind, arguments, static () => throw new ConsensusRefusedException("Leadership came back; try again."), cancellationToken).ConfigureAwait(false);
+            await OnLeaderAsync(kind, arguments, static () => throw new ConsensusRefusedException(
+                "Leadership changed during the request; try again."), cancellationToken).ConfigureAwait(false);
         }
         catch (ConsensusRefusedException)
         {
@@ -168,12 +169,12 @@ public sealed partial class ClusterNode : IConsensus
     {
         switch ((CallKind)call.Kind)
         {
-            case CallKind.Formation:
+            case CallKind.Bootstrap:
                 return (_log is null
-                    ? _formation?.Own ?? new FormationView()
-                    : (_founding ?? new FormationView()) with { AskerHasEntered = _host.HasEntered(call.From.NodeId) }).Encode();
+                    ? _bootstrap?.Own ?? new BootstrapView()
+                    : (_bootstrapView ?? new BootstrapView()) with { AskerHasEntered = _host.HasEntered(call.From.NodeId) }).Encode();
             case CallKind.Status when _log is { } log:
-                return JsonSerializer.SerializeToUtf8Bytes(log.Consensus, FormationJson.Default.ConsensusStatus);
+                return JsonSerializer.SerializeToUtf8Bytes(log.Consensus, BootstrapJson.Default.ConsensusStatus);
             case CallKind.Forward when _log is { } log:
                 return await log.OnForwardAsync(call.Body, cancellationToken).ConfigureAwait(false);
             case CallKind.Checkpoints when _log is { } log:
@@ -193,7 +194,8 @@ public sealed partial class ClusterNode : IConsensus
             default:
                 return call.Kind >= FirstHostKind
                     ? await _host.OnCallAsync(call.From, call.Kind, call.Body, cancellationToken).ConfigureAwait(false)
-                    : throw new PeerCallException(PeerCallError.Unavailable, "This server belongs to no cluster yet, or does not know what is asked.");
+                    : throw new PeerCallException(PeerCallError.Unavailable,
+                        "This server has not joined a cluster yet, or does not support the request.");
         }
     }
 
@@ -222,11 +224,11 @@ public sealed partial class ClusterNode : IConsensus
     {
         try
         {
-            var addresses = JsonSerializer.Deserialize(body.Span, FormationJson.Default.ServerAddresses)
-                ?? throw new PeerCallException(PeerCallError.Failed, "The server does not say who it is.");
+            var addresses = JsonSerializer.Deserialize(body.Span, BootstrapJson.Default.ServerAddresses)
+                ?? throw new PeerCallException(PeerCallError.Failed, "The join request does not identify the server.");
             if (!PeerAddress.TryParse(addresses.Raft, out var address))
             {
-                throw new PeerCallException(PeerCallError.Failed, $"\"{addresses.Raft}\" is no address.");
+                throw new PeerCallException(PeerCallError.Failed, $"Invalid Raft address \"{addresses.Raft}\".");
             }
 
             await _host.AdmitAsync(node, addresses, cancellationToken).ConfigureAwait(false);
@@ -235,7 +237,7 @@ public sealed partial class ClusterNode : IConsensus
         }
         catch (JsonException e)
         {
-            throw new PeerCallException(PeerCallError.Failed, $"The server does not say who it is: {e.Message}");
+            throw new PeerCallException(PeerCallError.Failed, $"Malformed join request: {e.Message}");
         }
         catch (ConsensusRefusedException e)
         {
@@ -256,7 +258,7 @@ public sealed partial class ClusterNode : IConsensus
 
     private static ulong Argument(PeerCall call, int at, int of) => call.Body.Length == 8 * of
         ? BinaryPrimitives.ReadUInt64LittleEndian(call.Body.Span[(8 * at)..])
-        : throw new PeerCallException(PeerCallError.Failed, "The call does not name the servers that it is about.");
+        : throw new PeerCallException(PeerCallError.Failed, "Malformed request: the server IDs are missing.");
 
     private static async Task RefusableAsync(Task change)
     {
@@ -274,7 +276,7 @@ public sealed partial class ClusterNode : IConsensus
     {
         public ulong CurrentTerm => node._log?.Status.Term ?? 0;
 
-        public PeerRefusal Judge(PeerHello peer)
+        public PeerRefusal Admit(PeerHello peer)
         {
             if (node._host.IsRemoved(peer.NodeId))
             {
@@ -318,7 +320,7 @@ public sealed partial class ClusterNode : IConsensus
 
             if (node._log is null || call.Body.Length < 8)
             {
-                throw new PeerCallException(PeerCallError.Unavailable, "This server belongs to no cluster yet.");
+                throw new PeerCallException(PeerCallError.Unavailable, "This server has not joined a cluster yet.");
             }
 
             await node.AdmitAsync(BitConverter.ToUInt64(call.Body.Span), call.Body[8..], cancellationToken).ConfigureAwait(false);

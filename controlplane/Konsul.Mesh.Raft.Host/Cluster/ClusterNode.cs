@@ -24,13 +24,13 @@ public sealed partial class ClusterNode : IAsyncDisposable
     private readonly CancellationTokenSource _stopping = new();
     private readonly AddressBook _book;
     private readonly Lock _updatingPeers = new();
-    private readonly string _foundingFile;
+    private readonly string _bootstrapFile;
 
     /// <summary>At the start; empty for a server that looks for one.</summary>
     private readonly Guid _cluster;
     private PeerTransport _transport = null!;
-    private Formation? _formation;
-    private FormationView? _founding;
+    private ClusterBootstrap? _bootstrap;
+    private BootstrapView? _bootstrapView;
     private RaftStorage? _storage;
     private ConsensusLog? _log;
     private Task _asking = Task.CompletedTask;
@@ -44,8 +44,8 @@ public sealed partial class ClusterNode : IAsyncDisposable
         NodeId = identity?.NodeId ?? ServerIdFile.LoadOrDraw(folder + ".id");
         _cluster = identity is null ? Guid.Empty : Guid.Parse(identity.ClusterId);
         _book = new AddressBook(folder + ".peers");
-        _foundingFile = folder + ".founding";
-        _founding = FoundingFile.Load(_foundingFile);
+        _bootstrapFile = folder + ".founding";
+        _bootstrapView = BootstrapFile.Load(_bootstrapFile);
         Addresses = options.Addresses;
     }
 
@@ -57,7 +57,7 @@ public sealed partial class ClusterNode : IAsyncDisposable
     public int Port => _transport.LocalEndPoint.Port;
 
     /// <exception cref="InvalidOperationException">There is no cluster yet.</exception>
-    public ConsensusLog Log => _log ?? throw new InvalidOperationException("This server belongs to no cluster yet.");
+    public ConsensusLog Log => _log ?? throw new InvalidOperationException("This server has not joined a cluster yet.");
 
     /// <summary>Null until it is open.</summary>
     public RecoveryTimes? Recovery { get; private set; }
@@ -84,12 +84,12 @@ public sealed partial class ClusterNode : IAsyncDisposable
         {
             // Handshakes add only new addresses; those saved by an earlier start need their links too.
             UpdatePeers();
-            _formation = new Formation(_options with { Addresses = Addresses }, _transport, NodeId, _time, _logger);
-            _founding = await _formation.RunAsync(cancellationToken).ConfigureAwait(false);
-            FoundingFile.Save(_foundingFile, _founding);
-            identity = new RaftIdentity(_founding.ClusterId.ToString("D"), NodeId);
-            RaftStorage.Initialize(storage, identity, new ConfState { Voters = _founding.Founders }, _time);
-            _logger.LogInformation("This server {Node:x16} belongs to cluster {Cluster}", NodeId, identity.ClusterId);
+            _bootstrap = new ClusterBootstrap(_options with { Addresses = Addresses }, _transport, NodeId, _time, _logger);
+            _bootstrapView = await _bootstrap.RunAsync(cancellationToken).ConfigureAwait(false);
+            BootstrapFile.Save(_bootstrapFile, _bootstrapView);
+            identity = new RaftIdentity(_bootstrapView.ClusterId.ToString("D"), NodeId);
+            RaftStorage.Initialize(storage, identity, new ConfState { Voters = _bootstrapView.Founders }, _time);
+            _logger.LogInformation("Server {Node:x16} is a member of cluster {Cluster}", NodeId, identity.ClusterId);
         }
         else
         {
@@ -103,7 +103,7 @@ public sealed partial class ClusterNode : IAsyncDisposable
             _storage = RaftStorage.Open(storage, _time, _logger);
             var (read, entries) = (_time.GetTimestamp(), _storage.LastIndex - _storage.FirstIndex + 1);
             var (bytes, index) = (_storage.SnapshotBytes, _storage.Snapshot.Index);
-            _log = ConsensusLog.Start(_options.Log, _storage, machine, new TransportLink(_transport), ChanceSource.System(), _time, _logger);
+            _log = ConsensusLog.Start(_options.Log, _storage, machine, new TransportLink(_transport), RandomSource.System(), _time, _logger);
             Recovery = new RecoveryTimes(_time.GetElapsedTime(started, read), entries, _time.GetElapsedTime(read), bytes, index);
         }, cancellationToken).ConfigureAwait(false);
         UpdatePeers();
@@ -111,14 +111,14 @@ public sealed partial class ClusterNode : IAsyncDisposable
         if (_storage!.Members.Voters is not [var only] || only != NodeId)
         {
             // Who stands alone leads at once and needs no rehearsal.
-            _ = Task.Run(RehearseAsync, CancellationToken.None);
+            _ = Task.Run(WarmUpAsync, CancellationToken.None);
         }
     }
 
-    private Task RehearseAsync()
+    private Task WarmUpAsync()
     {
-        Rehearsal.Run(_time);
-        return Log.RehearseForwardAsync();
+        JitWarmup.Run(_time);
+        return Log.WarmUpForwardingAsync();
     }
 
     /// <summary>Asks another server; its host answers. Kinds from 100 on are the host's.</summary>
@@ -198,7 +198,8 @@ public sealed partial class ClusterNode : IAsyncDisposable
     }
 
     private string TwinAt(PeerAddress address) =>
-        $"At {address} another process runs with the same node id {ServerId.Format(NodeId)}: its data was copied to here, or it was not stopped";
+        $"Duplicate node ID {ServerId.Format(NodeId)}: another server at {address} uses it. The data directory was copied, or the "
+        + $"previous process is still running";
 
     private async Task<bool> IsTwinAsync(PeerAddress address, CancellationToken cancellationToken)
     {

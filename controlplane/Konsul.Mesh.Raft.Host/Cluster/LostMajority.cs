@@ -55,13 +55,13 @@ public sealed class LostMajority : IDisposable
     {
         if (RaftStorage.ReadIdentity(directory) is null)
         {
-            throw new ConsensusRefusedException($"{directory} holds no log: this server has never belonged to a cluster");
+            throw new ConsensusRefusedException($"{directory} contains no Raft log: this server has never joined a cluster");
         }
 
         var lost = new LostMajority(
             RaftStorage.Open(new RaftStorageOptions { Directory = directory }, time, logger), new AddressBook(directory + ".peers").All, time);
-        var why = !AllOf(lost._members).Contains(lost.Self) ? "this server was taken out of its cluster: its data are not the cluster's any more"
-            : lost.Others.Count == 0 ? "this server is the only one of its cluster already: start it"
+        var why = !AllOf(lost._members).Contains(lost.Self) ? "this server was removed from its cluster, so its data is out of date"
+            : lost.Others.Count == 0 ? "this server is already the only member of its cluster; start it normally"
             : null;
         if (why is null)
         {
@@ -137,7 +137,8 @@ public sealed class LostMajority : IDisposable
             {
                 _members = ConfChange.TryDecode(entry.Type, entry.Data, out var change)
                     ? _node.ApplyConfChange(change, entry.Index)
-                    : throw new LogStoppedException($"Entry {entry.Index} has a form that this program does not know: it was written by a newer one.");
+                    : throw new LogStoppedException(
+                        $"Entry {entry.Index} has an unsupported format: a newer version wrote it. Upgrade this server.");
             }
         }
     }

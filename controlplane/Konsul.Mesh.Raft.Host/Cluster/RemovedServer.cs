@@ -4,5 +4,7 @@ namespace Konsul.Mesh.Raft.Host.Cluster;
 internal static class RemovedServer
 {
     public static LogStoppedException Stopped(ulong node, Exception? inner = null) => new(
-        $"Server {ServerId.Format(node)} was removed from the cluster. To have it back as a new server, remove its data directory and start it again.", inner);
+        $"Server {ServerId.Format(node)} was removed from the cluster. To rejoin as a new server, delete its data directory and restart "
+        + $"it.",
+        inner);
 }

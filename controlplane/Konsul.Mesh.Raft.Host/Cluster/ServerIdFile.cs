@@ -12,7 +12,7 @@ internal static class ServerIdFile
         {
             return ServerId.TryParse(File.ReadAllText(path).Trim(), out var id)
                 ? id
-                : throw new LogDamagedException(path, 0, "it does not hold a server's id of 16 hexadecimal digits");
+                : throw new LogDamagedException(path, 0, "expected a server ID of 16 hexadecimal digits");
         }
 
         ulong drawn;

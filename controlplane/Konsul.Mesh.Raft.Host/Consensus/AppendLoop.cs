@@ -163,7 +163,7 @@ internal sealed class AppendLoop
     private void Install(Snapshot snapshot, HardState? state)
     {
         var staged = _host.TakeReceived(snapshot)
-            ?? throw new LogStoppedException($"Consensus took a snapshot at {snapshot.Index} that was not received.");
+            ?? throw new LogStoppedException($"Raft accepted a snapshot at index {snapshot.Index} that was never received.");
         WhileDiskIsFull(() => _storage.CommitSnapshot(staged, _rules.HasFlag(HostRules.SnapshotWithHardState) ? state : null));
         _host.RestoreState();
         _storage.DropObsolete();
@@ -200,7 +200,7 @@ internal sealed class AppendLoop
                 if (_diskFull)
                 {
                     _diskFull = false;
-                    _logger.LogInformation("The disk has space again");
+                    _logger.LogInformation("Disk space is available again; accepting writes");
                     _host.DiskFull(false);
                 }
 
@@ -211,13 +211,13 @@ internal sealed class AppendLoop
                 if (!_diskFull)
                 {
                     _diskFull = true;
-                    _logger.LogError("The disk is full, writes are refused until there is space: {Message}", e.Message);
+                    _logger.LogError("The disk is full; rejecting writes until space is freed: {Message}", e.Message);
                     _host.DiskFull(true);
                 }
 
                 if (!_host.Pause(DiskFullPause))
                 {
-                    throw new LogStoppedException("The log is closed while its disk is full.", e);
+                    throw new LogStoppedException("The Raft log was closed while the disk was full.", e);
                 }
             }
         }

@@ -101,7 +101,9 @@ internal sealed class ApplyLoop
         {
             if (!ConfChange.TryDecode(entry.Type, entry.Data, out var change))
             {
-                throw new LogStoppedException($"Entry {entry.Index} changes the members in a form that this program does not know: a newer one wrote it.");
+                throw new LogStoppedException(
+                    $"Entry {entry.Index} is a configuration change in an unsupported format: a newer version wrote it. Upgrade this "
+                    + $"server.");
             }
 
             Members = _host.ApplyConfChange(change, entry.Index);

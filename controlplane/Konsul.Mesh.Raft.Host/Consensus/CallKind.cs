@@ -6,8 +6,8 @@ internal enum CallKind : ushort
     /// <summary>Append commands, in one term: see <see cref="ForwardCodec"/>.</summary>
     Forward = 1,
 
-    /// <summary>How far is the founding of the cluster.</summary>
-    Formation = 2,
+    /// <summary>Queries a server's cluster bootstrap status.</summary>
+    Bootstrap = 2,
 
     /// <summary>Let this server in.</summary>
     Join = 3,

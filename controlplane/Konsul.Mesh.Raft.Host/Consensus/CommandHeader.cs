@@ -30,7 +30,7 @@ internal readonly record struct CommandHeader(ulong Origin, ulong Number)
     {
         if (!IsKnown(entry))
         {
-            throw new LogStoppedException($"Entry {index} has a form that this program does not know: it was written by a newer one.");
+            throw new LogStoppedException($"Entry {index} has an unsupported format: a newer version wrote it. Upgrade this server.");
         }
 
         return new CommandHeader(BinaryPrimitives.ReadUInt64LittleEndian(entry[1..]), BinaryPrimitives.ReadUInt64LittleEndian(entry[9..]));

@@ -77,7 +77,7 @@ public sealed partial class ConsensusLog
         }
         catch (Exception e)
         {
-            Stop(e as LogStoppedException ?? new LogStoppedException($"The log has stopped and the process must be started again: {e.Message}", e));
+            Stop(e as LogStoppedException ?? new LogStoppedException($"The Raft log stopped; restart the server: {e.Message}", e));
         }
 
         if (Interlocked.Decrement(ref _running) == 0)

@@ -114,8 +114,8 @@ public sealed partial class ConsensusLog
         return answered.Task.WaitAsync(cancellationToken);
     }
 
-    /// <summary>Sends nothing on to every other member, and takes nothing from one: for practice, as in <see cref="Rehearsal"/>. Of no term, it changes nothing.</summary>
-    internal async Task RehearseForwardAsync()
+    /// <summary>Sends nothing on to every other member, and takes nothing from one: for practice, as in <see cref="JitWarmup"/>. Of no term, it changes nothing.</summary>
+    internal async Task WarmUpForwardingAsync()
     {
         try
         {
@@ -207,7 +207,7 @@ public sealed partial class ConsensusLog
         }
         catch (TimeoutException)
         {
-            throw new ConsensusRefusedException("It was not agreed on in time; it may still happen.");
+            throw new ConsensusRefusedException("Timed out waiting for the change to commit; it may still take effect.");
         }
     }
 

@@ -93,12 +93,12 @@ public sealed partial class ConsensusLog
         catch (Exception e) when (e is DiskFullException or IOException)
         {
             // The log still holds everything; the next attempt comes after as many entries again.
-            _logger.LogError("No snapshot was taken: {Message}", e.Message);
+            _logger.LogError("Failed to take a snapshot: {Message}", e.Message);
             Array.ForEach(waiters, w => w.TrySetException(e));
         }
         catch (Exception e)
         {
-            var ended = _closing.IsCancellationRequested ? Ended() : new LogStoppedException($"A snapshot failed: {e.Message}", e);
+            var ended = _closing.IsCancellationRequested ? Ended() : new LogStoppedException($"Failed to take a snapshot: {e.Message}", e);
             Array.ForEach(waiters, w => w.TrySetException(ended));
             Stop(ended);
         }

@@ -31,27 +31,27 @@ public sealed partial class ConsensusLog : IReplicatedLog
     private LogStoppedException? _failure;
 
     private ConsensusLog(
-        ConsensusLogOptions options, RaftStorage storage, IReplicatedStateMachine machine, IPeerLink peers, ChanceSource chance, TimeProvider time, ILogger logger)
+        ConsensusLogOptions options, RaftStorage storage, IReplicatedStateMachine machine, IPeerLink peers, RandomSource random, TimeProvider time, ILogger logger)
     {
         (_options, _storage, _machine, _peers, _time, _logger) = (options, storage, machine, peers, time, logger);
         _recorder = new LeadershipRecorder(options.Metrics, time);
         (_runner, _waiters) = (options.Runner, new ReadWaiters(options.Rules));
-        _proposals = new ProposalTable(chance.Origin, options.MaxQueued, options.MaxQueuedBytes);
+        _proposals = new ProposalTable(random.Origin, options.MaxQueued, options.MaxQueuedBytes);
         var node = new RaftNode(options.Tune(new RaftOptions
         {
             Id = storage.Identity.NodeId,
             Storage = storage,
-            Jitter = chance.Jitter,
+            Jitter = random.Jitter,
             Applied = storage.Snapshot.Index,
             AsyncStorageWrites = true,
             ForwardProposals = false,
-            ReadEpoch = chance.ReadEpoch,
+            ReadEpoch = random.ReadEpoch,
 
             // The header before a command is ours, not the caller's.
             MaxProposalBytes = options.MaxProposalBytes + CommandHeader.Size,
             Trace = new LoggedTrace(logger),
         }));
-        _driver = new NodeDriver(node, new Effects(this), _proposals, _waiters, options.Timing, chance.Jitter, options.Rules);
+        _driver = new NodeDriver(node, new Effects(this), _proposals, _waiters, options.Timing, random.Jitter, options.Rules);
         _append = new AppendLoop(storage, new AppendSide(this), logger, options.Rules);
         _apply = new ApplyLoop(machine, _proposals, _waiters, new ApplySide(this), storage.Snapshot, options.Rules);
         _status = MakeStatus();
@@ -95,7 +95,7 @@ public sealed partial class ConsensusLog : IReplicatedLog
     /// <summary>Recovers what is durable and starts. The storage is owned from here on.</summary>
     /// <exception cref="LogDamagedException">The newest snapshot is not as it was written.</exception>
     internal static ConsensusLog Start(
-        ConsensusLogOptions options, RaftStorage storage, IReplicatedStateMachine machine, IPeerLink peers, ChanceSource chance, TimeProvider time, ILogger logger)
+        ConsensusLogOptions options, RaftStorage storage, IReplicatedStateMachine machine, IPeerLink peers, RandomSource random, TimeProvider time, ILogger logger)
     {
         try
         {
@@ -108,7 +108,7 @@ public sealed partial class ConsensusLog : IReplicatedLog
                 }
             }
 
-            var log = new ConsensusLog(options, storage, machine, peers, chance, time, logger);
+            var log = new ConsensusLog(options, storage, machine, peers, random, time, logger);
             log.StartLoops();
             return log;
         }
@@ -129,7 +129,7 @@ public sealed partial class ConsensusLog : IReplicatedLog
         if (command.Length > _options.MaxProposalBytes)
         {
             return ValueTask.FromException<Committed>(new ProposalRefusedException(
-                ProposalRefusal.TooLarge, $"The command has {command.Length} bytes, the limit is {_options.MaxProposalBytes}."));
+                ProposalRefusal.TooLarge, $"The command is too large: {command.Length} bytes, the limit is {_options.MaxProposalBytes}."));
         }
 
         if (_diskFull && Volatile.Read(ref _status).Role == LogRole.Leader)
@@ -179,7 +179,7 @@ public sealed partial class ConsensusLog : IReplicatedLog
     }
 
     private static ProposalRefusedException DiskIsFull() =>
-        new(ProposalRefusal.DiskFull, "The disk of the log is full.");
+        new(ProposalRefusal.DiskFull, "The disk that holds the Raft log is full.");
 
     private bool Post(Action work) => _mailbox.Post(work);
 

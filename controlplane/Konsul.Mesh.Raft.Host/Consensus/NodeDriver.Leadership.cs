@@ -22,7 +22,7 @@ internal sealed partial class NodeDriver
     {
         if (!IsLeader)
         {
-            done.TrySetException(new ConsensusRefusedException("This server does not lead."));
+            done.TrySetException(new ConsensusRefusedException("This server is not the leader."));
             return;
         }
 
@@ -36,18 +36,19 @@ internal sealed partial class NodeDriver
         if (candidates.Count == 0)
         {
             done.TrySetException(new ConsensusRefusedException(
-                target == 0 ? "There is no other voter to lead." : $"{target:x16} is not another voter of this cluster."));
+                target == 0
+                    ? "There is no other voter to transfer leadership to." : $"{target:x16} is not another voter of this cluster."));
             return;
         }
 
         var result = _node.TransferLeader(candidates[0]);
         if (!result.IsOk)
         {
-            done.TrySetException(new ConsensusRefusedException($"The transfer was refused: {result.Outcome}."));
+            done.TrySetException(new ConsensusRefusedException($"The leadership transfer was rejected: {result.Outcome}."));
             return;
         }
 
-        _transfer?.TrySetException(new ConsensusRefusedException("Another transfer has begun."));
+        _transfer?.TrySetException(new ConsensusRefusedException("The leadership transfer was superseded by another."));
         (_transfer, _transferTicks) = (done, _timing.TransferTicks);
     }
 
@@ -56,7 +57,7 @@ internal sealed partial class NodeDriver
     {
         if (!IsLeader)
         {
-            done.TrySetException(new ConsensusRefusedException("This server does not lead."));
+            done.TrySetException(new ConsensusRefusedException("This server is not the leader."));
             return;
         }
 
@@ -82,7 +83,7 @@ internal sealed partial class NodeDriver
             return;
         }
 
-        FailSent(new TimeoutException("The disk of the log became full before the outcome was known, the write may or may not happen"));
+        FailSent(new TimeoutException("The disk filled up before the write was committed; the write may or may not take effect"));
         _proposals.FailAll(e);
         _waiting.Clear();
         if (Successors().FirstOrDefault() is var successor and not 0)
@@ -132,7 +133,7 @@ internal sealed partial class NodeDriver
             }
             else if (_ticks - waiter.Since >= _timing.ChangeTicks)
             {
-                waiter.Done.TrySetException(new ConsensusRefusedException($"The change of members was refused: {reason}."));
+                waiter.Done.TrySetException(new ConsensusRefusedException($"The membership change was rejected: {reason}."));
                 _changes.Remove(waiter);
             }
         }
@@ -149,9 +150,9 @@ internal sealed partial class NodeDriver
 
         var rest = _members.Voters.Union(waiter.Change.Steps.Where(s => s.Type == ConfChangeType.AddVoter).Select(s => s.NodeId)).Except(leaving).ToList();
         var inContact = rest.Count(id => id == _node.Id || IsInContact(id));
-        return _ticks - waiter.Since < _timing.ContactTicks ? "it was not seen yet whether the rest is in contact"
+        return _ticks - waiter.Since < _timing.ContactTicks ? "the leader has not yet confirmed that the remaining voters are reachable"
             : inContact > rest.Count / 2 ? null
-            : $"only {inContact} of the {rest.Count} voters that would be left are in contact";
+            : $"only {inContact} of the {rest.Count} remaining voters are reachable";
     }
 
     /// <summary>That the members have changed is durable here: who asked for it may rely on it.</summary>
@@ -168,7 +169,8 @@ internal sealed partial class NodeDriver
     {
         if (_role == RaftRole.Leader)
         {
-            _changes.ForEach(c => c.Done.TrySetException(new ConsensusRefusedException("This server lost its leadership; the change may or may not happen.")));
+            _changes.ForEach(c => c.Done.TrySetException(new ConsensusRefusedException(
+                "Leadership was lost; the change may or may not take effect.")));
             _changes.Clear();
         }
 
@@ -190,7 +192,7 @@ internal sealed partial class NodeDriver
     {
         if (_transfer is not null && --_transferTicks <= 0)
         {
-            _transfer.TrySetException(new ConsensusRefusedException("The other server did not take over in time."));
+            _transfer.TrySetException(new ConsensusRefusedException("The leadership transfer timed out."));
             _transfer = null;
         }
 
@@ -218,7 +220,8 @@ internal sealed partial class NodeDriver
     private void GiveUp()
     {
         var failure = new ProposalRefusedException(ProposalRefusal.NoLeader, "No cluster leader");
-        FailSent(!_rules.HasFlag(HostRules.LostIsUnknown) ? failure : new TimeoutException("No cluster leader: the leader was lost before the outcome was known, the write may or may not happen"));
+        FailSent(!_rules.HasFlag(HostRules.LostIsUnknown) ? failure : new TimeoutException(
+            "No cluster leader: leadership was lost before the write was committed; the write may or may not take effect"));
         _proposals.FailAll(failure);
         _waiting.Clear();
         _unsure.Clear();

@@ -86,7 +86,7 @@ internal sealed partial class NodeDriver
             return;
         }
 
-        FailSent(new TimeoutException("The outcome is not known: this server was too far behind and took a snapshot"));
+        FailSent(new TimeoutException("This server fell behind and installed a snapshot; the write may or may not have taken effect"));
         _appliedTerm = Math.Max(_appliedTerm, term);
     }
 

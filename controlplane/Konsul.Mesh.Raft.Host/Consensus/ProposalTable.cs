@@ -37,7 +37,8 @@ internal sealed class ProposalTable(ulong origin, int maxCount, long maxBytes)
             if (_pending.Count >= maxCount || _bytes + command.Length > maxBytes)
             {
                 throw new ProposalRefusedException(
-                    ProposalRefusal.Overloaded, $"Overloaded: {_pending.Count} commands with {_bytes} bytes wait to be written. Try again later.");
+                    ProposalRefusal.Overloaded,
+                        $"Overloaded: {_pending.Count} commands ({_bytes} bytes) are waiting to be written. Try again later.");
             }
 
             var number = ++_last;

@@ -26,13 +26,14 @@ public sealed class RaftMetrics : IDisposable
     {
         _meter = new Meter(name);
         _commit = _meter.CreateHistogram(
-            "konsul.raft.commit.duration", "s", "Time from the leader's append of entries to their commit by a majority.", tags: null, Times);
-        _fsync = _meter.CreateHistogram("konsul.raft.fsync.duration", "s", "Time to make one batch of the log durable.", tags: null, Times);
+            "konsul.raft.commit.duration", "s", "Time from the leader appending entries to their commit.", tags: null, Times);
+        _fsync = _meter.CreateHistogram("konsul.raft.fsync.duration", "s",
+            "Time to write and sync one batch of log entries.", tags: null, Times);
         _snapshot = _meter.CreateHistogram(
-            "konsul.raft.snapshot.duration", "s", "Time to write a snapshot of the own state, or to restore the state from one.", tags: null, LongTimes);
-        _elections = _meter.CreateCounter<long>("konsul.raft.elections", "{election}", "Times this server began to ask for votes.");
-        _leaderChanges = _meter.CreateCounter<long>("konsul.raft.leader.changes", "{change}", "Times this server got to know a new leader.");
-        _forwarded = _meter.CreateCounter<long>("konsul.raft.forwarded", "{command}", "Commands sent on to the leader, by what became of the sending.");
+            "konsul.raft.snapshot.duration", "s", "Time to write or restore a state snapshot.", tags: null, LongTimes);
+        _elections = _meter.CreateCounter<long>("konsul.raft.elections", "{election}", "Elections started by this server.");
+        _leaderChanges = _meter.CreateCounter<long>("konsul.raft.leader.changes", "{change}", "Leader changes seen by this server.");
+        _forwarded = _meter.CreateCounter<long>("konsul.raft.forwarded", "{command}", "Commands forwarded to the leader, by outcome.");
 
         // Counters that have not counted yet are shown as 0, so that a rate of them has a beginning.
         _elections.Add(0);

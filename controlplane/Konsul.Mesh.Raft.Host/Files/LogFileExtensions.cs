@@ -15,7 +15,7 @@ internal static class LogFileExtensions
             var written = file.Write(offset, bytes);
             if (written <= 0)
             {
-                throw new IOException($"The disk took none of {bytes.Length} bytes.");
+                throw new IOException($"A write of {bytes.Length} bytes made no progress.");
             }
 
             offset += written;

@@ -11,7 +11,7 @@ internal sealed class PosixFileSystem : ILogFileSystem
 
         if (OperatingSystem.IsWindows())
         {
-            throw new PlatformNotSupportedException("The log needs a POSIX system.");
+            throw new PlatformNotSupportedException("The Raft log requires a POSIX system.");
         }
 
         // The log holds secrets (KV values, sealed keys): nobody else's to read.

@@ -70,23 +70,23 @@ internal sealed record FileHeader(
     {
         if (bytes.Length < Size)
         {
-            throw new LogDamagedException(file, bytes.Length, $"it ends inside its header of {Size} bytes.");
+            throw new LogDamagedException(file, bytes.Length, $"the file ends within its {Size}-byte header.");
         }
 
         if (!bytes[..8].SequenceEqual(magic))
         {
             throw new LogDamagedException(
-                file, 0, $"it should start with {Convert.ToHexString(magic)} but starts with {Convert.ToHexString(bytes[..8])}.");
+                file, 0, $"expected magic number {Convert.ToHexString(magic)}, found {Convert.ToHexString(bytes[..8])}.");
         }
 
         if (BinaryPrimitives.ReadUInt32LittleEndian(bytes[CrcAt..]) != Checksum.Crc32C(bytes[..CrcAt]))
         {
-            throw new LogDamagedException(file, 0, "the header's checksum does not match.");
+            throw new LogDamagedException(file, 0, "header checksum mismatch.");
         }
 
         if (BinaryPrimitives.ReadUInt32LittleEndian(bytes[8..]) is var version and not Version)
         {
-            throw new LogVersionException(file, 8, $"it has format version {version}, expected {Version}.");
+            throw new LogVersionException(file, 8, $"unsupported format version {version}, expected {Version}.");
         }
 
         var rest = bytes[Fixed..];

@@ -14,7 +14,7 @@ public interface IPeerHandler
     /// is asked twice, first without its addresses: it tells them to whom it may talk to. Also asked again for open connections, see
     /// <see cref="PeerTransport.Recheck"/>.</summary>
     /// <returns><see cref="PeerRefusal.None"/> to admit it.</returns>
-    PeerRefusal Judge(PeerHello peer);
+    PeerRefusal Admit(PeerHello peer);
 
     /// <summary>A message of the node that its <c>From</c> names. The stream it came from waits for the returned task (back-pressure), in order.</summary>
     ValueTask OnMessageAsync(Message message, CancellationToken cancellationToken);

@@ -23,12 +23,14 @@ public sealed class PeerMetrics : IDisposable
     {
         _sent = _meter.CreateCounter<long>("konsul.raft.peer.sent", "{message}", "Messages written to a peer.");
         _sentBytes = _meter.CreateCounter<long>("konsul.raft.peer.sent.bytes", "By", "Bytes of messages written to a peer, before TLS.");
-        _writes = _meter.CreateCounter<long>("konsul.raft.peer.writes", "{write}", "Writes to a peer; each carries all messages that waited.");
+        _writes = _meter.CreateCounter<long>("konsul.raft.peer.writes", "{write}", "Batched writes to a peer.");
         _received = _meter.CreateCounter<long>("konsul.raft.peer.received", "{message}", "Messages received from a peer.");
-        _dropped = _meter.CreateCounter<long>("konsul.raft.peer.dropped", "{message}", "Messages dropped: no connection, or a full queue.");
-        _refused = _meter.CreateCounter<long>("konsul.raft.peer.refused", "{connection}", "Hello exchanges that were refused, by either end.");
-        _faults = _meter.CreateCounter<long>("konsul.raft.peer.faults", "{connection}", "Connections ended because a peer broke the protocol.");
-        _connections = _meter.CreateUpDownCounter<long>("konsul.raft.peer.connections", "{connection}", "Open connections after the hello exchange.");
+        _dropped = _meter.CreateCounter<long>("konsul.raft.peer.dropped", "{message}",
+            "Messages dropped because the peer was disconnected or its queue was full.");
+        _refused = _meter.CreateCounter<long>("konsul.raft.peer.refused", "{connection}", "Peer handshakes rejected by either side.");
+        _faults = _meter.CreateCounter<long>("konsul.raft.peer.faults", "{connection}",
+            "Connections closed because of a peer protocol error.");
+        _connections = _meter.CreateUpDownCounter<long>("konsul.raft.peer.connections", "{connection}", "Established peer connections.");
         _snapshotBytes = _meter.CreateCounter<long>("konsul.raft.peer.snapshot.bytes", "By", "Bytes of snapshots sent to a peer.");
     }
 

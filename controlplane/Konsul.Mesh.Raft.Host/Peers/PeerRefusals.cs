@@ -5,19 +5,19 @@ internal static class PeerRefusals
 {
     public static string Text(PeerRefusal refusal) => refusal switch
     {
-        PeerRefusal.WrongCluster => "the cluster ids differ.",
-        PeerRefusal.DuplicateNodeId => "both servers have the same node id.",
-        PeerRefusal.Self => "the address is this server's own.",
+        PeerRefusal.WrongCluster => "the cluster IDs differ.",
+        PeerRefusal.DuplicateNodeId => "both servers have the same node ID.",
+        PeerRefusal.Self => "the address points to this server itself.",
         PeerRefusal.TokenMismatch => "the join tokens differ.",
-        PeerRefusal.TokenRequired => "first contact needs a join token on both ends, save between loopback addresses.",
-        PeerRefusal.UnknownVersion => "the versions share no protocol.",
+        PeerRefusal.TokenRequired => "both servers need a join token, unless they connect over loopback.",
+        PeerRefusal.UnknownVersion => "no common protocol version.",
         PeerRefusal.NodeRemoved => "the node was removed from the cluster.",
         PeerRefusal.CertificateRejected => "the certificate is not valid in this mesh.",
         PeerRefusal.NodeIdMismatch => "the certificate names another node.",
-        PeerRefusal.UnexpectedNode => "another node answers at this address.",
-        PeerRefusal.TooManyPeers => "there are too many servers already.",
-        PeerRefusal.UnknownClass => "the kind of stream is not known.",
+        PeerRefusal.UnexpectedNode => "a different node is listening at this address.",
+        PeerRefusal.TooManyPeers => "the server limit has been reached.",
+        PeerRefusal.UnknownClass => "unknown stream type.",
         PeerRefusal.NotAdmitted => "the node is not admitted.",
-        _ => $"refusal {(byte)refusal}, which this version does not know.",
+        _ => $"unknown rejection code {(byte)refusal}.",
     };
 }

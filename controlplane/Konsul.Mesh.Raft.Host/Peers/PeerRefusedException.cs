@@ -4,7 +4,7 @@ namespace Konsul.Mesh.Raft.Host.Peers;
 public sealed class PeerRefusedException : IOException
 {
     public PeerRefusedException(PeerRefusal refusal, bool byPeer, string? detail = null, bool isProven = false)
-        : base((byPeer ? "The peer refuses: " : "") + PeerRefusals.Text(refusal) + (detail is null ? "" : " " + detail)) =>
+        : base((byPeer ? "Rejected by the peer: " : "") + PeerRefusals.Text(refusal) + (detail is null ? "" : " " + detail)) =>
         (Refusal, ByPeer, IsProven) = (refusal, byPeer, isProven);
 
     public PeerRefusal Refusal { get; }

@@ -32,7 +32,7 @@ public sealed partial class PeerTransport
             catch (IOException e) when (!stopping.IsCancellationRequested)
             {
                 // Out of file descriptors, most likely: the next try would fail as fast.
-                _parts.Logger.LogError("The port for other servers: {Reason}", e.Message);
+                _parts.Logger.LogError("Failed to accept a Raft connection: {Reason}", e.Message);
                 await Task.Delay(AcceptPause, _parts.Time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
             catch (Exception e) when (PeerErrors.IsConnectionEnd(e))
@@ -58,7 +58,7 @@ public sealed partial class PeerTransport
         catch (Exception e)
         {
             // Nobody awaits this task. What gets here is an error of our own, and it has ended this connection only.
-            _parts.Logger.LogError(e, "A connection from {Remote} ended by an unexpected error", connection.RemoteEndPoint);
+            _parts.Logger.LogError(e, "Raft connection from {Remote} failed unexpectedly", connection.RemoteEndPoint);
         }
         finally
         {
@@ -83,16 +83,16 @@ public sealed partial class PeerTransport
 
             // Every server has its own address in the list of all.
             var level = e.Refusal != PeerRefusal.Self && _log.Allows(e.Refusal) ? LogLevel.Warning : LogLevel.Debug;
-            _parts.Logger.Log(level, "No contact with the server at {Remote}: {Reason}", connection.RemoteEndPoint, e.Message);
+            _parts.Logger.Log(level, "Raft handshake with {Remote} was rejected: {Reason}", connection.RemoteEndPoint, e.Message);
         }
         catch (PeerProtocolException e)
         {
             _parts.Metrics.Faulted(e.Fault);
-            _parts.Logger.LogDebug("{Remote} is no server of ours: {Reason}", connection.RemoteEndPoint, e.Message);
+            _parts.Logger.LogDebug("Rejected a Raft connection from {Remote}: {Reason}", connection.RemoteEndPoint, e.Message);
         }
         catch (Exception e) when (PeerErrors.IsConnectionEnd(e))
         {
-            _parts.Logger.LogDebug("{Remote} did not get through the handshake: {Reason}", connection.RemoteEndPoint, e.Message);
+            _parts.Logger.LogDebug("Raft handshake with {Remote} failed: {Reason}", connection.RemoteEndPoint, e.Message);
         }
 
         return null;
@@ -115,11 +115,13 @@ public sealed partial class PeerTransport
         {
             _parts.Metrics.Faulted(e.Fault);
             var level = _log.Allows(e.Fault) ? LogLevel.Error : LogLevel.Debug;
-            _parts.Logger.Log(level, "The {Stream} stream of server {Node:x16} is ended, {Fault}: {Reason}", peer.Class, peer.NodeId, e.Fault, e.Message);
+            _parts.Logger.Log(level,
+                "Closed the {Stream} stream from server {Node:x16} after a protocol error ({Fault}): {Reason}",
+                peer.Class, peer.NodeId, e.Fault, e.Message);
         }
         catch (Exception e) when (PeerErrors.IsConnectionEnd(e))
         {
-            _parts.Logger.LogDebug("The {Stream} stream of server {Node:x16} ended: {Reason}", peer.Class, peer.NodeId, e.Message);
+            _parts.Logger.LogDebug("The {Stream} stream from server {Node:x16} closed: {Reason}", peer.Class, peer.NodeId, e.Message);
         }
         finally
         {

@@ -25,7 +25,7 @@ public sealed partial class PeerTransport : IAsyncDisposable
     private readonly PeerHandshake _handshake;
     private readonly PeerContext _context;
     private readonly LogLimiter _log;
-    private readonly HandshakeGate _gate;
+    private readonly HandshakeLimiter _gate;
     private readonly InboundSessions _inbound;
     private readonly TransferReceiver _transfers;
     private readonly IPeerListener _listener;
@@ -39,9 +39,9 @@ public sealed partial class PeerTransport : IAsyncDisposable
     {
         (_options, _self, _parts) = (options, self, parts);
         _log = new LogLimiter(LogEvery, parts.Time);
-        _gate = new HandshakeGate(options.MaxHandshakes);
+        _gate = new HandshakeLimiter(options.MaxHandshakes);
         _inbound = new InboundSessions(options.MaxPeers);
-        _handshake = new PeerHandshake(options, () => _self, parts.Identity, Judge, parts.Time, parts.Logger);
+        _handshake = new PeerHandshake(options, () => _self, parts.Identity, Admit, parts.Time, parts.Logger);
         var dialer = new PeerDialer(parts.Network, _handshake, parts.Handler, parts.Metrics, options.HandshakeTimeout, parts.Time);
         _context = new PeerContext(
             options, () => _self, parts.Handler, parts.Source, parts.Sink, dialer, new MessageCodec(options.Messages), parts.Metrics, parts.Jitter, parts.Time, parts.Logger);
@@ -70,7 +70,8 @@ public sealed partial class PeerTransport : IAsyncDisposable
     {
         CheckFacts(self);
         var before = _self.ClusterId;
-        _self = self.NodeId == _self.NodeId ? self : throw new ArgumentException("A running server keeps its node id.", nameof(self));
+        _self = self.NodeId == _self.NodeId ? self : throw new ArgumentException(
+            "The node ID of a running server cannot change.", nameof(self));
         if (self.ClusterId != before)
         {
             Recheck();
@@ -136,7 +137,7 @@ public sealed partial class PeerTransport : IAsyncDisposable
         ulong node, ushort kind, ReadOnlyMemory<byte> body, TimeSpan timeout, CancellationToken cancellationToken = default) =>
         _links.TryGetValue(node, out var link)
             ? await link.Calls.CallAsync(kind, body, timeout, cancellationToken).ConfigureAwait(false)
-            : throw new PeerCallException(PeerCallError.Unreachable, $"The address of server {node:x16} is not known.");
+            : throw new PeerCallException(PeerCallError.Unreachable, $"No known address for server {node:x16}.");
 
     /// <summary>Finds out who is at an address, with all proofs of a real connection.</summary>
     /// <exception cref="IOException">Nobody, or nobody who gets through the handshake; a <see cref="PeerRefusedException"/> says why not.</exception>
@@ -176,15 +177,15 @@ public sealed partial class PeerTransport : IAsyncDisposable
         _stopping.Dispose();
     }
 
-    private PeerRefusal Judge(PeerHello peer, PeerRole self) =>
-        self == PeerRole.Listener && !_inbound.HasRoomFor(peer.NodeId) ? PeerRefusal.TooManyPeers : _parts.Handler.Judge(peer);
+    private PeerRefusal Admit(PeerHello peer, PeerRole self) =>
+        self == PeerRole.Listener && !_inbound.HasRoomFor(peer.NodeId) ? PeerRefusal.TooManyPeers : _parts.Handler.Admit(peer);
 
     private static void CheckFacts(PeerFacts self)
     {
         ArgumentNullException.ThrowIfNull(self);
         if (!MessageRules.IsNodeId(self.NodeId))
         {
-            throw new ArgumentException($"{self.NodeId:x16} cannot be a node's id.", nameof(self));
+            throw new ArgumentException($"{self.NodeId:x16} is not a valid node ID.", nameof(self));
         }
 
         Welcome.Encode([], self);

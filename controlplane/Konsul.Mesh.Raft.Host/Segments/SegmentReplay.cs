@@ -100,23 +100,24 @@ internal sealed class SegmentReplay
             return false;
         }
 
-        JudgeTail(image, scan);
+        CheckTail(image, scan);
         return true;
     }
 
-    private void JudgeTail(SegmentImage image, SegmentScan scan)
+    private void CheckTail(SegmentImage image, SegmentScan scan)
     {
         if (scan.Sealed)
         {
             throw new LogDamagedException(
-                image.Path, scan.End, $"it is sealed, so {SegmentFile.NameOf(image.Header.Sequence + 1)} must follow, but that file is missing.");
+                image.Path, scan.End,
+                    $"the segment is sealed, but the next segment {SegmentFile.NameOf(image.Header.Sequence + 1)} is missing.");
         }
 
         if (scan.Problem is { } problem)
         {
-            if (TailVerdict.WhyDamaged(image, scan) is { } why)
+            if (TornWriteDetector.WhyDamaged(image, scan) is { } why)
             {
-                throw new LogDamagedException(image.Path, problem.Offset, $"{problem.What} This is no torn tail: {why}.");
+                throw new LogDamagedException(image.Path, problem.Offset, $"{problem.What} This is not a torn write: {why}.");
             }
 
             Torn = new TornTail(image.Path, scan.End, image.Bytes.Length - scan.End, problem.What);
@@ -131,7 +132,7 @@ internal sealed class SegmentReplay
         }
 
         logger.LogWarning(
-            "{File} ends in a torn batch at byte {Offset} ({What}); it was never acknowledged and is cut, a copy is kept as .broken",
+            "{File} ends in a torn write at byte {Offset} ({What}); truncating the unacknowledged batch and keeping a copy as .broken",
             torn.File,
             torn.Offset,
             torn.What);
@@ -156,7 +157,8 @@ internal sealed class SegmentReplay
         var header = image.Header;
         if (!SegmentFile.TryParse(Path.GetFileName(image.Path), out var named) || named != header.Sequence)
         {
-            throw new LogDamagedException(image.Path, SequenceAt, $"it is segment {header.Sequence}: files were swapped or renamed.");
+            throw new LogDamagedException(image.Path, SequenceAt,
+                $"the header says segment {header.Sequence}: files were swapped or renamed.");
         }
 
         if (_segments.Count == 0)
@@ -166,13 +168,16 @@ internal sealed class SegmentReplay
 
         if (header.Index != Position.LastIndex + 1)
         {
-            throw new LogDamagedException(image.Path, IndexAt, $"it starts at entry {header.Index}, expected entry {Position.LastIndex + 1}.");
+            throw new LogDamagedException(image.Path, IndexAt,
+                $"the segment starts at entry {header.Index}, expected entry {Position.LastIndex + 1}.");
         }
 
         if (header.PreviousHash != Position.Hash || header.FirstBatch != Position.NextBatch)
         {
             throw new LogDamagedException(
-                image.Path, HashAt, $"it continues {header.PreviousHash:x16}, expected {Position.Hash:x16}: it is from another history.");
+                image.Path, HashAt,
+                    $"the previous-segment hash is {header.PreviousHash:x16}, expected {Position.Hash:x16}: the segment belongs to a "
+                    + $"different log.");
         }
     }
 
@@ -180,12 +185,14 @@ internal sealed class SegmentReplay
     {
         if (scan.Problem is { } problem)
         {
-            throw new LogDamagedException(image.Path, problem.Offset, $"{problem.What} This is no torn tail: {Path.GetFileName(next)} follows.");
+            throw new LogDamagedException(image.Path, problem.Offset,
+                $"{problem.What} This is not a torn write: {Path.GetFileName(next)} follows.");
         }
 
         if (!scan.Sealed)
         {
-            throw new LogDamagedException(image.Path, scan.End, $"it ends without a seal, although {Path.GetFileName(next)} follows: its end is missing.");
+            throw new LogDamagedException(image.Path, scan.End,
+                $"the segment is truncated: it is not sealed, but {Path.GetFileName(next)} follows.");
         }
     }
 }

@@ -32,7 +32,7 @@ internal sealed class SegmentScan
         {
             if (scan.Sealed)
             {
-                scan.Problem = (scan.End, "there are bytes behind the seal.");
+                scan.Problem = (scan.End, "unexpected data after the seal.");
             }
             else if (scan.ReadBatch())
             {
@@ -57,30 +57,31 @@ internal sealed class SegmentScan
         {
             if (!RecordHeader.TryRead(bytes.AsSpan(at), salt, out var header, out var nextHash))
             {
-                return Fail(at, "no record of this segment starts here, or its header's checksum does not match.");
+                return Fail(at, "invalid record header or header checksum mismatch.");
             }
 
             if (header.Batch != position.NextBatch || header.PreviousHash != position.Hash)
             {
-                return Fail(at, $"a record of batch {header.Batch} follows, expected batch {position.NextBatch} continuing {position.Hash:x16}.");
+                return Fail(at,
+                    $"found a record of batch {header.Batch}, expected batch {position.NextBatch} with previous hash {position.Hash:x16}.");
             }
 
             var body = at + RecordHeader.Size;
             if (header.BodyLength > bytes.Length - body)
             {
-                return Fail(at, $"a record of {header.BodyLength} bytes reaches beyond the last byte that is not zero.");
+                return Fail(at, $"a record of {header.BodyLength} bytes extends past the written data.");
             }
 
             var stored = bytes.AsSpan(body, header.BodyLength);
             var padding = bytes.AsSpan(body + header.BodyLength, RecordHeader.Align(header.BodyLength) - header.BodyLength);
             if (Checksum.Crc32C(stored) != header.BodyCrc || padding.ContainsAnyExcept((byte)0))
             {
-                return Fail(body, $"the checksum of the {header.Type} record {header.Index} does not match.");
+                return Fail(body, $"checksum mismatch in {header.Type} record {header.Index}.");
             }
 
             if (header.WhyUnknown is { } unknown)
             {
-                throw new LogVersionException(_image.Path, at, $"it holds {unknown}, which this program does not know: a newer one wrote it.");
+                throw new LogVersionException(_image.Path, at, $"unsupported {unknown}: a newer version wrote it. Upgrade this server.");
             }
 
             var last = position.LastIndex;
@@ -97,7 +98,7 @@ internal sealed class SegmentScan
                     break;
                 case RecordType.BatchEnd
                     when stored.Length != BatchWriter.MarkerBody || (BinaryPrimitives.ReadUInt32LittleEndian(stored) ^ (uint)salt) != records:
-                    return Fail(at, $"the end marker does not count the {records} records of batch {header.Batch}.");
+                    return Fail(at, $"the end marker of batch {header.Batch} does not match its {records} records.");
                 case RecordType.BatchEnd:
                     End = body + RecordHeader.Align(header.BodyLength);
                     Sealed = sealing;

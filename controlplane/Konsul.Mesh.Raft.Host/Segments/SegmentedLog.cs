@@ -223,7 +223,7 @@ internal sealed class SegmentedLog : IDisposable
         }
         catch (IOException e)
         {
-            throw new IOException($"What was written may not be durable: {e.Message}", e);
+            throw new IOException($"Written data may not be durable: {e.Message}", e);
         }
 
         directory.OnSync?.Invoke(directory.Time.GetElapsedTime(started));

@@ -66,7 +66,7 @@ internal static class SnapshotFile
         var header = FileHeader.Read(bytes.AsSpan(0, read), FileHeader.SnapshotMagic, directory.Identity, path);
         if (header.Index != expectedIndex)
         {
-            throw new LogDamagedException(path, 32, $"it holds the state at index {header.Index}, its name says {expectedIndex}.");
+            throw new LogDamagedException(path, 32, $"the snapshot is at index {header.Index}, but its file name says {expectedIndex}.");
         }
 
         var length = file.Length - FileHeader.Size - FooterSize;
@@ -76,11 +76,11 @@ internal static class SnapshotFile
             || BinaryPrimitives.ReadUInt32LittleEndian(footer.AsSpan(40)) != FooterMagic || BinaryPrimitives.ReadInt64LittleEndian(footer) != length)
         {
             throw new LogDamagedException(
-                path, Math.Max(0, file.Length - FooterSize), "it does not end in a footer that matches its length: it is cut or extended.");
+                path, Math.Max(0, file.Length - FooterSize), "the footer is missing or does not match the file length.");
         }
 
         var (members, stateStart) = ReadMembers(file, length)
-            ?? throw new LogDamagedException(path, FileHeader.Size, "its content does not start with a configuration.");
+            ?? throw new LogDamagedException(path, FileHeader.Size, "the snapshot does not start with a Raft configuration.");
         var meta = new Snapshot(header.Index, header.Term, members);
         return (new SavedSnapshot(meta, length, Convert.ToHexStringLower(footer.AsSpan(8, 32))), stateStart);
     }
@@ -91,7 +91,7 @@ internal static class SnapshotFile
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         if (AddContent(hash, file, saved.Length) < saved.Length || Convert.ToHexStringLower(hash.GetHashAndReset()) != saved.Sha256)
         {
-            throw new LogDamagedException(path, FileHeader.Size, $"the hash of the {saved.Length} bytes from here does not match.");
+            throw new LogDamagedException(path, FileHeader.Size, $"hash mismatch in the {saved.Length} bytes of content.");
         }
     }
 

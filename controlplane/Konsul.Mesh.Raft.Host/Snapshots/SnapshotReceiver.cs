@@ -51,12 +51,14 @@ public sealed class SnapshotReceiver : IDisposable
         if (bytes.Length is 0 or > MaxChunk || bytes.Length > _offered.Length - Offset)
         {
             throw Refuse(
-                SnapshotRefusal.BadChunk, $"A chunk of {bytes.Length} bytes at {offset}: allowed are 1 to {Math.Min(MaxChunk, _offered.Length - Offset)}.");
+                SnapshotRefusal.BadChunk,
+                    $"Invalid chunk size {bytes.Length} at offset {offset}: expected 1 to "
+                    + $"{Math.Min(MaxChunk, _offered.Length - Offset)} bytes.");
         }
 
         if (~Checksum.Crc32C(bytes) != crc)
         {
-            throw Refuse(SnapshotRefusal.BadChecksum, $"The checksum of the chunk at byte {offset} does not match.");
+            throw Refuse(SnapshotRefusal.BadChecksum, $"Checksum mismatch in the chunk at byte {offset}.");
         }
 
         try
@@ -65,7 +67,7 @@ public sealed class SnapshotReceiver : IDisposable
         }
         catch (IOException e) when (e.IsDiskFull())
         {
-            throw new DiskFullException($"There is no space for the snapshot at {_offered.Meta.Index} that is being received: {e.Message}", e);
+            throw new DiskFullException($"No disk space to receive the snapshot at index {_offered.Meta.Index}: {e.Message}", e);
         }
 
         _hash.AppendData(bytes);
@@ -81,20 +83,21 @@ public sealed class SnapshotReceiver : IDisposable
         ObjectDisposedException.ThrowIf(_disposed, this);
         if (!IsFull)
         {
-            throw Refuse(SnapshotRefusal.Incomplete, $"{Offset} of {_offered.Length} bytes are here.");
+            throw Refuse(SnapshotRefusal.Incomplete, $"The snapshot is incomplete: received {Offset} of {_offered.Length} bytes.");
         }
 
         var hash = _hash.GetCurrentHash();
         if (Convert.ToHexStringLower(hash) != _offered.Sha256)
         {
             Restart();
-            throw Refuse(SnapshotRefusal.WrongHash, $"What was received has the hash {Convert.ToHexStringLower(hash)}, offered was {_offered.Sha256}.");
+            throw Refuse(SnapshotRefusal.WrongHash,
+                $"The received snapshot has hash {Convert.ToHexStringLower(hash)}, expected {_offered.Sha256}.");
         }
 
         if (SnapshotFile.ReadMembers(_file, _offered.Length) is not { } found || found.Members != _offered.Meta.Members)
         {
             Restart();
-            throw Refuse(SnapshotRefusal.WrongHash, "What was received holds another configuration than the offer.");
+            throw Refuse(SnapshotRefusal.WrongHash, "The received snapshot's configuration differs from the offered one.");
         }
 
         try
@@ -103,7 +106,7 @@ public sealed class SnapshotReceiver : IDisposable
         }
         catch (IOException e) when (e.IsDiskFull())
         {
-            throw new DiskFullException($"There is no space for the end of the snapshot at {_offered.Meta.Index}: {e.Message}", e);
+            throw new DiskFullException($"No disk space to finish the snapshot at index {_offered.Meta.Index}: {e.Message}", e);
         }
 
         _file.Sync();

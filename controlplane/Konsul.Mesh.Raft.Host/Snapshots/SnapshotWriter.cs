@@ -87,5 +87,5 @@ public sealed class SnapshotWriter : IDisposable
         }
     }
 
-    private DiskFullException Full(IOException e) => new($"There is no space for the snapshot at {_meta.Index}: {e.Message}", e);
+    private DiskFullException Full(IOException e) => new($"No disk space for the snapshot at index {_meta.Index}: {e.Message}", e);
 }

@@ -28,7 +28,7 @@ internal static class IdentityFile
         var (cluster, node) = FileHeader.Read(bytes.AsSpan(0, read), FileHeader.IdentityMagic, path).Identity;
         return ulong.TryParse(node, NumberStyles.None, CultureInfo.InvariantCulture, out var nodeId)
             ? new RaftIdentity(cluster, nodeId)
-            : throw new LogDamagedException(path, 0, $"\"{node}\" is no node id.");
+            : throw new LogDamagedException(path, 0, $"\"{node}\" is not a valid node ID.");
     }
 
     public static LogIdentity ToLog(RaftIdentity identity) => new(identity.ClusterId, identity.NodeId.ToString(CultureInfo.InvariantCulture));
@@ -40,7 +40,7 @@ internal static class IdentityFile
         RemoveInterrupted(directory);
         using (var log = SegmentedLog.CreateNew(directory))
         {
-            log.Append([], [LogBase.Founding(founders).ToRecord(reset: false), HardStateRecord.Of(default)]);
+            log.Append([], [LogBase.Initial(founders).ToRecord(reset: false), HardStateRecord.Of(default)]);
         }
 
         var temporary = directory.FileOf(Name + LogDirectory.TemporarySuffix);
@@ -91,5 +91,5 @@ internal static class IdentityFile
     private static bool SnapshotLike(string name) => name.EndsWith(".snap", StringComparison.Ordinal);
 
     private static LogDamagedException Lost(LogDirectory directory, string name) =>
-        new(directory.FileOf(Name), 0, $"it is missing, although {name} shows that this directory was in use.");
+        new(directory.FileOf(Name), 0, $"the file is missing, but {name} shows that this directory was in use.");
 }

@@ -8,7 +8,7 @@ namespace Konsul.Mesh.Raft.Host.Storage;
 /// Where the log begins; the last record of it counts, and lies with a hard state in its first segment or a later one. {first segment:u64,
 /// boundary index:u64, boundary term:u64, then the current and the previous snapshot as {index:u64, term:u64, length:u64, SHA-256:32, configuration}}.
 /// </summary>
-/// <param name="Current">The snapshot that the log continues; index 0 with the founding configuration before the first one.</param>
+/// <param name="Current">The snapshot that the log continues; index 0 with the bootstrap configuration before the first one.</param>
 /// <param name="Previous">The one before it, kept in case the file of the current one is found bad.</param>
 /// <param name="FirstSegment">Older segments are not needed any more. One that is missing from here on was lost.</param>
 /// <param name="Boundary">The entry before the first one that can be read.</param>
@@ -18,7 +18,7 @@ internal sealed record LogBase(SavedSnapshot Current, SavedSnapshot Previous, ul
     private const int Fixed = 24;
     private const int PerSnapshot = 56;
 
-    public static LogBase Founding(ConfState founders) =>
+    public static LogBase Initial(ConfState founders) =>
         new(SavedSnapshot.None with { Meta = Snapshot.None with { Members = founders } }, SavedSnapshot.None, 1, 0, 0);
 
     public LogRecord ToRecord(bool reset) =>

@@ -96,7 +96,8 @@ public sealed partial class RaftStorage
             if (first > last + 1 || first < FirstIndex || newLast < current.Commit || entries[^1].Term > next.Term)
             {
                 throw Broken(
-                    $"entries {first} to {newLast} of term {entries[^1].Term} do not go with a log from {FirstIndex} to {last}, {current} and {next}");
+                    $"entries {first} to {newLast} of term {entries[^1].Term} are inconsistent with log range {FirstIndex} to {last}, "
+                    + $"{current} and {next}");
             }
 
             if (TryGetTerm(first - 1, out var before) != LogRead.Ok || before > entries[0].Term)
@@ -109,7 +110,8 @@ public sealed partial class RaftStorage
                 TryGetTerm(index, out var held);
                 if (held != entries[(int)(index - first)].Term)
                 {
-                    throw Broken($"entry {index} of term {entries[(int)(index - first)].Term} would take the place of a committed one of term {held}");
+                    throw Broken(
+                        $"entry {index} of term {entries[(int)(index - first)].Term} would overwrite a committed entry of term {held}");
                 }
             }
 
@@ -140,7 +142,7 @@ public sealed partial class RaftStorage
         }
         catch (IOException e) when (e.IsDiskFull())
         {
-            throw new DiskFullException($"The disk of {_directory.Path} is full, nothing was written: {e.Message}", e);
+            throw new DiskFullException($"The disk that holds {_directory.Path} is full; nothing was written: {e.Message}", e);
         }
         catch (Exception e)
         {
@@ -152,10 +154,10 @@ public sealed partial class RaftStorage
     {
         if (!_options.Rules.HasFlag(HostRules.StopOnDiskError))
         {
-            return new DiskFullException($"Tried again: {e.Message}", e);
+            return new DiskFullException($"Retry failed: {e.Message}", e);
         }
 
-        var failure = new LogStoppedException($"The storage in {_directory.Path} has stopped and the process must be started again: {e.Message}", e);
+        var failure = new LogStoppedException($"Raft storage in {_directory.Path} stopped; restart the server: {e.Message}", e);
         if (Interlocked.CompareExchange(ref _failure, failure, null) is { } earlier)
         {
             return earlier;
@@ -190,5 +192,5 @@ public sealed partial class RaftStorage
         });
     }
 
-    private static InvalidOperationException Broken(string what) => new($"Nothing was written, the batch would break the log: {what}.");
+    private static InvalidOperationException Broken(string what) => new($"Rejected a batch that would corrupt the log: {what}.");
 }

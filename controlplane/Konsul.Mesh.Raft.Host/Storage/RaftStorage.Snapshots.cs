@@ -27,10 +27,11 @@ public sealed partial class RaftStorage
         ThrowIfStopped();
         if (meta.IsEmpty || meta.Index > HardState.Commit || (TryGetTerm(meta.Index, out var term) == LogRead.Ok && term != meta.Term))
         {
-            throw new InvalidOperationException($"There is no committed entry {meta.Term}/{meta.Index} to take a snapshot at, {HardState}.");
+            throw new InvalidOperationException(
+                $"Cannot take a snapshot at {meta.Term}/{meta.Index}: the entry is not committed ({HardState}).");
         }
 
-        Claim(ref _writing, "A snapshot is being written already.");
+        Claim(ref _writing, "A snapshot is already being written.");
         return GuardedClaim(() => new SnapshotWriter(_watched, meta, () => Volatile.Write(ref _writing, 0)), ref _writing);
     }
 
@@ -45,26 +46,28 @@ public sealed partial class RaftStorage
         var (meta, length, hash) = offer.Snapshot;
         if (offer.ClusterId != Identity.ClusterId)
         {
-            throw Refuse(SnapshotRefusal.OtherCluster, $"The snapshot is of cluster \"{offer.ClusterId}\", this is \"{Identity.ClusterId}\".");
+            throw Refuse(SnapshotRefusal.OtherCluster,
+                $"The snapshot belongs to cluster \"{offer.ClusterId}\", not \"{Identity.ClusterId}\".");
         }
 
         if (meta.IsEmpty || meta.Index > long.MaxValue || meta.Term == 0 || length < 4 || hash.Length != 64 || hash.AsSpan().ContainsAnyExcept(HexDigits))
         {
             throw Refuse(
-                SnapshotRefusal.Malformed, $"No snapshot has index {meta.Index}, term {meta.Term}, {length} bytes and a hash of {hash.Length} digits.");
+                SnapshotRefusal.Malformed,
+                    $"Invalid snapshot metadata: index {meta.Index}, term {meta.Term}, {length} bytes, hash of {hash.Length} digits.");
         }
 
         if (length > _options.MaxSnapshotBytes)
         {
-            throw Refuse(SnapshotRefusal.TooLarge, $"The snapshot has {length} bytes, the limit is {_options.MaxSnapshotBytes}.");
+            throw Refuse(SnapshotRefusal.TooLarge, $"The snapshot is too large: {length} bytes, the limit is {_options.MaxSnapshotBytes}.");
         }
 
         if (meta.Index <= Snapshot.Index)
         {
-            throw Refuse(SnapshotRefusal.Stale, $"The snapshot is at {meta.Index}, this node has one at {Snapshot.Index}.");
+            throw Refuse(SnapshotRefusal.Stale, $"The snapshot at index {meta.Index} is not newer than the local one at {Snapshot.Index}.");
         }
 
-        Claim(ref _receiving, "A snapshot is being received already.");
+        Claim(ref _receiving, "A snapshot is already being received.");
         return GuardedClaim(() => SnapshotReceiver.Open(_watched, offer.Snapshot, () => Volatile.Write(ref _receiving, 0)), ref _receiving);
     }
 
@@ -94,12 +97,12 @@ public sealed partial class RaftStorage
         var reset = TryGetTerm(meta.Index, out var held) != LogRead.Ok || held != meta.Term;
         if (reset && meta.Index <= current.Commit)
         {
-            throw Broken($"the snapshot at {meta.Term}/{meta.Index} contradicts the committed entry of term {held} there");
+            throw Broken($"the snapshot at {meta.Term}/{meta.Index} conflicts with a committed entry of term {held}");
         }
 
         if (meta.Term > next.Term)
         {
-            throw Broken($"{next} does not go with a snapshot of term {meta.Term}");
+            throw Broken($"{next} is inconsistent with a snapshot of term {meta.Term}");
         }
 
         Check([], current with { Commit = 0 }, next with { Commit = 0 });

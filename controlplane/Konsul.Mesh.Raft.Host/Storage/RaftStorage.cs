@@ -169,7 +169,7 @@ public sealed partial class RaftStorage : ILogStorage, IDisposable
         }
         catch (Exception e) when (e is LogStoppedException or DiskFullException)
         {
-            _logger.LogWarning("The newest commit index could not be written, which loses nothing: {Message}", e.Message);
+            _logger.LogWarning("Failed to persist the latest commit index (no data is lost): {Message}", e.Message);
         }
 
         _failure ??= new LogStoppedException("The storage is closed.");
@@ -187,7 +187,8 @@ public sealed partial class RaftStorage : ILogStorage, IDisposable
         using var held = directory.Lock();
         if (IdentityFile.Read(files, directory.Path) is { } existing)
         {
-            throw new InvalidOperationException($"{directory.Path} belongs to {existing} for ever, it cannot be made one of {identity}.");
+            throw new InvalidOperationException(
+                $"{directory.Path} already belongs to {existing} and cannot be initialized for {identity}.");
         }
 
         IdentityFile.Write(directory, founders);
@@ -216,7 +217,7 @@ public sealed partial class RaftStorage : ILogStorage, IDisposable
         onSync?.Invoke(took);
         if (took > SlowSync)
         {
-            logger.LogWarning("Making a batch durable took {Milliseconds:F0} ms: the disk is slow", took.TotalMilliseconds);
+            logger.LogWarning("Slow disk: syncing the Raft log took {Milliseconds:F0} ms", took.TotalMilliseconds);
         }
     }
 

@@ -34,7 +34,8 @@ internal sealed class SegmentReaders(LogDirectory directory) : IDisposable
         if (!RecordHeader.TryRead(bytes, slot.Segment.Salt, out var header, out _) || header.Type != RecordType.Entry || header.Index != index
             || header.Term != slot.Term || header.BodyLength != slot.Length || header.BodyCrc != Checksum.Crc32C(body.Span))
         {
-            throw new LogDamagedException(slot.Segment.Path, slot.Offset, $"entry {index} of term {slot.Term} is not there any more as it was written.");
+            throw new LogDamagedException(slot.Segment.Path, slot.Offset,
+                $"entry {index} of term {slot.Term} changed on disk after it was written.");
         }
 
         BatchWriter.Mask(body.Span, slot.Segment.Salt);

@@ -31,12 +31,12 @@ internal sealed class SnapshotCheck
         var name = SnapshotFile.NameOf(named.Meta.Index);
         if (!_directory.Files.List(_directory.Path).Contains(name, StringComparer.Ordinal))
         {
-            return new LogDamagedException(_directory.FileOf(name), 0, "the log begins with this snapshot, but the file is missing.");
+            return new LogDamagedException(_directory.FileOf(name), 0, "the log starts from this snapshot, but the file is missing.");
         }
 
         var (found, damage) = _early is not null && named.Meta.Index == _newest ? _early.GetAwaiter().GetResult() : Read(named.Meta.Index);
         return damage is not null || found == named ? damage : new LogDamagedException(
-            _directory.FileOf(name), 0, $"it holds {found?.Sha256}, the log begins with {named.Sha256}: it is another one.");
+            _directory.FileOf(name), 0, $"the snapshot has hash {found?.Sha256}, but the log expects {named.Sha256}.");
     }
 
     private (SavedSnapshot? Found, LogDamagedException? Damage) Read(ulong index)

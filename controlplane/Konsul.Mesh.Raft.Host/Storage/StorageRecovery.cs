@@ -17,7 +17,7 @@ internal static class StorageRecovery
         if (run.Paths.Count == 0)
         {
             throw new LogDamagedException(
-                directory.FileOf(SegmentFile.NameOf(1)), 0, "there is an identity but no segment of the log: files are missing.");
+                directory.FileOf(SegmentFile.NameOf(1)), 0, "the identity file exists, but the log segments are missing.");
         }
 
         var check = SnapshotCheck.OfNewest(directory);
@@ -27,7 +27,7 @@ internal static class StorageRecovery
         var (usable, damage) = ChooseSnapshot(directory, based, check);
         if (damage is not null)
         {
-            logger.LogWarning("{Message} The one before it is used, and the log from there on.", damage.Message);
+            logger.LogWarning("{Message} Falling back to the previous snapshot and replaying the log from there.", damage.Message);
         }
 
         directory.RemoveUnfinished();

@@ -37,7 +37,8 @@ internal sealed class StorageReplay(long memoryBytes) : IRecordSink
                 if (found.Term < HardState.Term || found.Commit < HardState.Commit
                     || (found.Term == HardState.Term && HardState.Vote != 0 && found.Vote != HardState.Vote))
                 {
-                    throw new LogDamagedException(image.Path, offset, $"{found} follows {HardState}: neither term nor commit ever falls, nor does a vote change.");
+                    throw new LogDamagedException(image.Path, offset,
+                        $"{found} follows {HardState}: the term or commit index decreased, or the vote changed.");
                 }
 
                 HardState = found;
@@ -57,25 +58,28 @@ internal sealed class StorageReplay(long memoryBytes) : IRecordSink
     public LogBase Finish(SegmentReplay replay)
     {
         var (oldest, newest) = (replay.Segments[0], replay.Segments[^1]);
-        var found = Base ?? throw new LogDamagedException(newest.Path, FileHeader.Size, "no segment says where the log begins.");
+        var found = Base ?? throw new LogDamagedException(newest.Path, FileHeader.Size, "no segment contains the log's base record.");
         if (oldest.Sequence > found.FirstSegment)
         {
             throw new LogDamagedException(
-                oldest.Path, 0, $"the log begins in {SegmentFile.NameOf(found.FirstSegment)}, but this is the oldest segment: files are missing.");
+                oldest.Path, 0,
+                    $"the log starts in {SegmentFile.NameOf(found.FirstSegment)}, but this is the oldest segment: files are missing.");
         }
 
         var (first, last, snapshot) = (Entries.FirstIndex, Entries.LastIndex, found.Current.Meta);
         if (first > found.Boundary + 1 || last < found.Boundary || found.Boundary > snapshot.Index || last < snapshot.Index)
         {
             throw new LogDamagedException(
-                oldest.Path, 0, $"entries {first} to {last} do not go with a log that begins behind {found.Boundary} and a snapshot at {snapshot.Index}.");
+                oldest.Path, 0,
+                    $"entries {first} to {last} are inconsistent with a log that starts after {found.Boundary} and a snapshot at "
+                    + $"{snapshot.Index}.");
         }
 
         Entries.DropThrough(found.Boundary, found.BoundaryTerm);
         if (HardState.Commit > last || HardState.Commit < snapshot.Index)
         {
             throw new LogDamagedException(
-                newest.Path, FileHeader.Size, $"{HardState} does not go with entries up to {last} and a snapshot at {snapshot.Index}.");
+                newest.Path, FileHeader.Size, $"{HardState} is inconsistent with last index {last} and a snapshot at {snapshot.Index}.");
         }
 
         return found;
@@ -94,5 +98,5 @@ internal sealed class StorageReplay(long memoryBytes) : IRecordSink
     }
 
     private static LogDamagedException Malformed(SegmentImage image, long offset, string what) =>
-        new(image.Path, offset, $"the body of this {what} record is none.");
+        new(image.Path, offset, $"malformed {what} record.");
 }

@@ -67,7 +67,7 @@ internal sealed partial class RaftCore
     private void DrawElectionTimeout()
     {
         var draw = _options.Jitter.Next(_options.ElectionTicks);
-        Require(draw >= 0 && draw < _options.ElectionTicks, "The jitter drew outside its limit.");
+        Require(draw >= 0 && draw < _options.ElectionTicks, "The jitter source returned a value out of range.");
         _electionTimeout = _options.ElectionTicks + draw;
     }
 

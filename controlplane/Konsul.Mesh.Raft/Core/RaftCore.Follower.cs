@@ -101,7 +101,7 @@ internal sealed partial class RaftCore
         if (_options.ReadMode == ReadMode.Lease)
         {
             _trace.Error("ignoring MsgForgetLeader due to ReadOnlyLeaseBased");
-            return new StepResult(StepOutcome.Refused, Reason: "Somebody may hold a lease that a vote would break.");
+            return new StepResult(StepOutcome.Refused, Reason: "The leader cannot be forgotten while lease reads are enabled.");
         }
 
         if (Leader != 0)

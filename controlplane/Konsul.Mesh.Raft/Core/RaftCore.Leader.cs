@@ -102,7 +102,7 @@ internal sealed partial class RaftCore
 
             if (!ConfChange.TryDecode(entries[i].Type, entries[i].Data, out var change))
             {
-                return StepResult.Malformed("The configuration change cannot be read.");
+                return StepResult.Malformed("Cannot decode the configuration change.");
             }
 
             if (WhyNot(change) is { } reason)

@@ -34,7 +34,7 @@ internal sealed partial class RaftCore
     {
         if (message.Index > Log.LastIndex)
         {
-            return StepResult.Malformed("The answer acknowledges an entry that this leader does not have.");
+            return StepResult.Malformed("The response acknowledges an entry beyond the leader's log.");
         }
 
         if (!Has(RaftRules.MatchNeverDecreases))

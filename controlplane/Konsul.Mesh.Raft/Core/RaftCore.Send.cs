@@ -20,11 +20,11 @@ internal sealed partial class RaftCore
         message = message with { From = message.From == 0 ? Id : message.From };
         if (message.Type.IsVoting())
         {
-            Require(message.Term != 0, "A message of an election has a term.");
+            Require(message.Term != 0, "Vote messages must carry a term.");
         }
         else if (message.Type is not (MessageType.Prop or MessageType.ReadIndex))
         {
-            Require(message.Term == 0, "The term of a message is set when it is sent.");
+            Require(message.Term == 0, "The term must not be set before the message is sent.");
             message = message with { Term = Term };
         }
 
@@ -34,7 +34,7 @@ internal sealed partial class RaftCore
             return;
         }
 
-        Require(message.To != Id, "Only promises are sent to this node itself.");
+        Require(message.To != Id, "Only append and vote responses may be addressed to the local node.");
         Messages.Add(message);
     }
 
@@ -43,7 +43,7 @@ internal sealed partial class RaftCore
     /// <summary>Sends what the follower lacks, as much as fits into one message, or a snapshot when the log does not reach back.</summary>
     private bool TrySendAppend(ulong to, bool evenIfEmpty)
     {
-        var progress = _tracker.Find(to) ?? throw new RaftInvariantException("Entries were to be sent to somebody who is no member.");
+        var progress = _tracker.Find(to) ?? throw new RaftInvariantException("Cannot send entries to a node that is not a member.");
         if (progress.IsPaused)
         {
             return false;

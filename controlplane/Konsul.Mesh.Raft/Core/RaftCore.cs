@@ -158,10 +158,10 @@ internal sealed partial class RaftCore
 
     private void BecomeLeader()
     {
-        Require(Role == RaftRole.Candidate, "Only a candidate becomes the leader.");
+        Require(Role == RaftRole.Candidate, "Only a candidate can become leader.");
         Reset(Term);
         (Leader, Role) = (Id, RaftRole.Leader);
-        var self = _tracker.Find(Id) ?? throw new RaftInvariantException("A node that is no member was elected.");
+        var self = _tracker.Find(Id) ?? throw new RaftInvariantException("The elected node is not a member.");
         self.BecomeReplicate();
         self.RecentActive = true;
 

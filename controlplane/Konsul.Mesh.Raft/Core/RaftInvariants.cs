@@ -32,7 +32,7 @@ internal sealed class RaftInvariants(RaftCore core)
         var log = core.Log;
         Require(log.Applied >= _applied, "the applied index decreased");
         Require(log.Applied <= log.Applying && log.Applying <= log.Committed && log.Committed <= log.LastIndex, "applied, applying, committed, last");
-        Require(log.Unstable.Snapshot is not null || log.FirstIndex <= log.Applied + 1, "the log does not reach back to what is applied");
+        Require(log.Unstable.Snapshot is not null || log.FirstIndex <= log.Applied + 1, "the log was compacted past the applied index");
     }
 
     private void CheckMembers(bool sameLeadership)
@@ -45,11 +45,11 @@ internal sealed class RaftInvariants(RaftCore core)
         for (var i = 0; i < core.Tracker.Progress.Count; i++)
         {
             var (id, progress) = (core.Tracker.Progress.GetKeyAtIndex(i), core.Tracker.Progress.GetValueAtIndex(i));
-            Require(progress.Match < progress.Next, "match is not before next");
-            Require(progress.Match <= core.Log.LastIndex, "match is behind the end of the log");
-            Require(!_matches.TryGetValue(id, out var before) || progress.Match >= before, "match decreased within a term");
-            Require(progress.Inflights.Count <= progress.Inflights.MaxMessages, "the window is overfull");
-            Require(!progress.IsLearner || !core.Tracker.IsVoter(id), "somebody is voter and learner at once");
+            Require(progress.Match < progress.Next, "the match index is not below the next index");
+            Require(progress.Match <= core.Log.LastIndex, "the match index is beyond the end of the log");
+            Require(!_matches.TryGetValue(id, out var before) || progress.Match >= before, "the match index decreased within a term");
+            Require(progress.Inflights.Count <= progress.Inflights.MaxMessages, "too many messages are in flight");
+            Require(!progress.IsLearner || !core.Tracker.IsVoter(id), "a node is both a voter and a learner");
         }
 
         _matches.Clear();
@@ -63,7 +63,7 @@ internal sealed class RaftInvariants(RaftCore core)
             Require(
                 message.Type != MessageType.Heartbeat || message.Term != core.Term || core.Tracker.Find(message.To) is not { } progress
                     || message.Commit <= progress.Match,
-                "a heartbeat commits more than its receiver is known to hold");
+                "a heartbeat's commit index exceeds the follower's match index");
         }
     }
 

@@ -22,7 +22,7 @@ internal sealed partial class RaftLog
         if (HasNextCommitted(allowUnstable)
             && TryRead(Applying + 1, MaxAppliable(allowUnstable) + 1, _maxApplyingBytes - _applyingBytes, into) != LogRead.Ok)
         {
-            throw new RaftInvariantException($"The log was compacted behind what is applied ({Applied}).");
+            throw new RaftInvariantException($"The log was compacted past the applied index ({Applied}).");
         }
     }
 
@@ -31,7 +31,7 @@ internal sealed partial class RaftLog
     {
         if (index > Committed)
         {
-            throw new RaftInvariantException($"Entry {index} was handed out, but only {Committed} are committed.");
+            throw new RaftInvariantException($"Entry {index} is being applied, but the commit index is {Committed}.");
         }
 
         Applying = index;
@@ -63,7 +63,7 @@ internal sealed partial class RaftLog
             page.Clear();
             if (TryRead(low, Committed + 1, _maxApplyingBytes, page) != LogRead.Ok)
             {
-                throw new RaftInvariantException($"The log was compacted behind what is applied ({Applied}).");
+                throw new RaftInvariantException($"The log was compacted past the applied index ({Applied}).");
             }
 
             if (page.Exists(entry => entry.Type != EntryType.Normal))

@@ -17,7 +17,7 @@ internal sealed partial class RaftLog
         (_storage, _trace, _maxApplyingBytes) = (storage, trace, maxApplyingBytes);
         if (storage.FirstIndex == 0 || storage.LastIndex + 1 < storage.FirstIndex)
         {
-            throw new RaftInvariantException($"The stored log runs from {storage.FirstIndex} to {storage.LastIndex}.");
+            throw new RaftInvariantException($"The stored log has an invalid range: {storage.FirstIndex} to {storage.LastIndex}.");
         }
 
         Unstable = new UnstableLog(storage.LastIndex + 1, trace);
@@ -97,7 +97,7 @@ internal sealed partial class RaftLog
         var conflict = FindConflict(entries);
         if (conflict != 0 && conflict <= Committed)
         {
-            throw new RaftInvariantException($"Entry {conflict} of the leader contradicts one that is committed (up to {Committed}).");
+            throw new RaftInvariantException($"The leader's entry {conflict} conflicts with a committed entry (commit index {Committed}).");
         }
 
         if (conflict != 0)
@@ -115,7 +115,7 @@ internal sealed partial class RaftLog
         {
             if (entries[0].Index <= Committed)
             {
-                throw new RaftInvariantException($"Entry {entries[0].Index} would replace a committed one (up to {Committed}).");
+                throw new RaftInvariantException($"Entry {entries[0].Index} would overwrite a committed entry (commit index {Committed}).");
             }
 
             Unstable.TruncateAndAppend(entries);
@@ -156,7 +156,7 @@ internal sealed partial class RaftLog
         if (index > LastIndex)
         {
             throw new RaftInvariantException(
-                $"The leader knows entry {index} to be here, but the log ends at {LastIndex}: it was damaged, truncated or lost.");
+                $"The leader's commit index {index} is beyond the last local entry {LastIndex}: the log was corrupted, truncated or lost.");
         }
 
         Committed = index;

@@ -125,7 +125,7 @@ internal sealed class UnstableLog(ulong offset, RaftTracer trace)
         var end = Offset + (ulong)_entries.Count;
         if (from > end)
         {
-            throw new RaftInvariantException($"Entry {from} would leave a gap behind {end - 1}.");
+            throw new RaftInvariantException($"Entry {from} would leave a gap after index {end - 1}.");
         }
 
         if (from <= Offset && from != end)

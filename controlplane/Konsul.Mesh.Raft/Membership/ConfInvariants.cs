@@ -9,22 +9,23 @@ internal static class ConfInvariants
         var members = conf.Members;
         foreach (var id in members.Voters.Concat(members.VotersOutgoing).Concat(members.Learners).Concat(members.LearnersNext))
         {
-            Require(conf.Progress.ContainsKey(id), id, "is a member, but nothing is known of it");
+            Require(conf.Progress.ContainsKey(id), id, "is a member but has no progress record");
         }
 
         foreach (var id in members.LearnersNext)
         {
-            Require(members.VotersOutgoing.Contains(id), id, "waits to become a learner, but is no outgoing voter");
-            Require(!conf.Progress[id].IsLearner, id, "waits to become a learner, but is one already");
+            Require(members.VotersOutgoing.Contains(id), id, "is a pending learner but not an outgoing voter");
+            Require(!conf.Progress[id].IsLearner, id, "is a pending learner but already a learner");
         }
 
         foreach (var id in members.Learners)
         {
-            Require(!members.Voters.Contains(id) && !members.VotersOutgoing.Contains(id), id, "is voter and learner at once");
-            Require(conf.Progress[id].IsLearner, id, "is a learner, but not followed as one");
+            Require(!members.Voters.Contains(id) && !members.VotersOutgoing.Contains(id), id, "is both a voter and a learner");
+            Require(conf.Progress[id].IsLearner, id, "is a learner but is not tracked as one");
         }
 
-        Require(members.IsJoint || (members.LearnersNext.IsEmpty && !members.AutoLeave), 0, "a configuration that is not joint has remains of one");
+        Require(members.IsJoint || (members.LearnersNext.IsEmpty && !members.AutoLeave), 0,
+            "has joint-consensus state in a non-joint configuration");
     }
 
     /// <summary>Whether changes could have led to it; what comes from elsewhere is judged before it is used.</summary>

@@ -34,14 +34,14 @@ internal static class ConfRestorer
         }
 
         var restored = new ConfTransition(fresh.Members, fresh.Progress);
-        return IsSame(stored, restored.Members) ? restored : throw new RaftInvariantException("The stored configuration contradicts itself.");
+        return IsSame(stored, restored.Members) ? restored : throw new RaftInvariantException("The stored configuration is inconsistent.");
     }
 
     private static void Run(ProgressTracker tracker, ulong lastIndex, ConfChange change)
     {
         if (!new ConfChanger(tracker, lastIndex).TryApply(change, out var after, out var refusal))
         {
-            throw new RaftInvariantException($"The stored configuration is impossible: {refusal}.");
+            throw new RaftInvariantException($"The stored configuration is invalid: {refusal}.");
         }
 
         tracker.Replace(after.Members, after.Progress);

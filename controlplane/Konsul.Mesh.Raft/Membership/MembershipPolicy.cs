@@ -14,7 +14,7 @@ public static class MembershipPolicy
         ArgumentNullException.ThrowIfNull(change);
         if (!status.IsLeader)
         {
-            return "only the leader can judge a change of members";
+            return "only the leader can change the membership";
         }
 
         if (change.LeavesJoint)
@@ -24,12 +24,12 @@ public static class MembershipPolicy
 
         if (status.Members.IsJoint)
         {
-            return "another change is under way";
+            return "another membership change is in progress";
         }
 
         if (change.Transition == ConfChangeTransition.JointExplicit)
         {
-            return "a joint configuration must leave itself";
+            return "a joint configuration must use automatic transition";
         }
 
         return change.Steps.Select(step => WhyNot(status, step)).FirstOrDefault(reason => reason is not null) ?? WhyNotSurvivors(status, change);
@@ -64,11 +64,11 @@ public static class MembershipPolicy
 
         if (voters.Count == 0)
         {
-            return "no voter would be left";
+            return "no voter would remain";
         }
 
         var caughtUp = voters.Count(id => IsCaughtUp(status, id));
-        return caughtUp > voters.Count / 2 ? null : $"only {caughtUp} of the {voters.Count} voters that would be left have caught up";
+        return caughtUp > voters.Count / 2 ? null : $"only {caughtUp} of the {voters.Count} remaining voters have caught up";
     }
 
     private static bool IsCaughtUp(RaftStatus status, ulong id) =>

@@ -76,7 +76,7 @@ internal sealed class Progress
         }
         else
         {
-            throw new RaftInvariantException("Entries were sent to a follower that waits for a snapshot.");
+            throw new RaftInvariantException("Cannot send entries to a follower that is waiting for a snapshot.");
         }
     }
 

@@ -11,8 +11,6 @@ internal sealed class ProgressTracker(int maxInflightMessages, ulong maxInflight
 
     public SortedList<ulong, Progress> Progress { get; private set; } = [];
 
-    public bool IsSingleton => Members.Voters.Length == 1 && !Members.IsJoint;
-
     public Progress? Find(ulong id) => Progress.TryGetValue(id, out var progress) ? progress : null;
 
     public bool IsVoter(ulong id) => Members.Voters.Contains(id) || Members.VotersOutgoing.Contains(id);

@@ -140,12 +140,12 @@ internal static class AclCommands
         var old = rows.GetValueOrDefault(command.Record.Id);
         if (command.Record.Id.Length == 0 || (command.IsNew && old is not null))
         {
-            return ApplyResult.Fail(ApplyFailure.Invalid, $"the id \"{command.Record.Id}\" is empty or in use");
+            return ApplyResult.Fail(ApplyFailure.Invalid, $"the ID \"{command.Record.Id}\" is empty or already in use");
         }
 
         if (!command.IsNew && old is null)
         {
-            return ApplyResult.Fail(ApplyFailure.NotFound, $"there is nothing with the id \"{command.Record.Id}\"");
+            return ApplyResult.Fail(ApplyFailure.NotFound, $"ID \"{command.Record.Id}\" not found");
         }
 
         var record = Stamped(command.Record, old?.CreateIndex ?? draft.Index, draft.Index);

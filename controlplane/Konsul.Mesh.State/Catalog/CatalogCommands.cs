@@ -25,7 +25,7 @@ internal static class CatalogCommands
         {
             return ApplyResult.Fail(
                 ApplyFailure.Exhausted,
-                $"No sidecar port is left on the node \"{node}\": {SidecarPorts.First}-{SidecarPorts.Last} are all in use.");
+                $"No free sidecar port on node \"{node}\": {SidecarPorts.First}-{SidecarPorts.Last} are all in use.");
         }
 
         var writer = new CatalogWriter(draft);
@@ -78,7 +78,7 @@ internal static class CatalogCommands
         {
             if (!Enum.IsDefined(update.Status))
             {
-                return ApplyResult.Fail(ApplyFailure.Invalid, $"{(int)update.Status} is no status of a check.");
+                return ApplyResult.Fail(ApplyFailure.Invalid, $"Invalid check status {(int)update.Status}.");
             }
 
             if (draft.Catalog.Checks.TryGetValue(new(update.Node, update.CheckId), out var check))
@@ -151,7 +151,7 @@ internal static class CatalogCommands
             {
                 return ApplyResult.Fail(
                     ApplyFailure.NotFound,
-                    $"The check \"{check.CheckId}\" is for the service \"{check.ServiceId}\", which is not on the node \"{node}\".");
+                    $"The check \"{check.CheckId}\" refers to service \"{check.ServiceId}\", which is not registered on node \"{node}\".");
             }
 
             var old = draft.Catalog.Checks.GetValueOrDefault(new(node, check.CheckId));
@@ -166,19 +166,19 @@ internal static class CatalogCommands
         var node = command.Node.Name;
         if (Names.CheckId(node) is { } badNode)
         {
-            return $"The node's name {badNode}.";
+            return $"The node name {badNode}.";
         }
 
         foreach (var service in command.Services)
         {
             if ((Names.CheckId(service.Id) ?? Names.CheckId(service.Name)) is { } bad)
             {
-                return $"The id and the name of a service {bad}.";
+                return $"The service ID and name {bad}.";
             }
 
             if (service.Node != node)
             {
-                return $"The service \"{service.Id}\" is for the node \"{service.Node}\", not \"{node}\".";
+                return $"The service \"{service.Id}\" belongs to node \"{service.Node}\", not \"{node}\".";
             }
 
             if (service.Port is < 0 or > 65535)
@@ -191,18 +191,18 @@ internal static class CatalogCommands
         {
             if (Names.CheckId(check.CheckId) is { } bad)
             {
-                return $"The id of a check {bad}.";
+                return $"The check ID {bad}.";
             }
 
             if (check.Node != node || !Enum.IsDefined(check.Status))
             {
-                return $"The check \"{check.CheckId}\" is for the node \"{check.Node}\" with the status {(int)check.Status};"
-                    + $" expected \"{node}\" and 0 to 2.";
+                return $"The check \"{check.CheckId}\" has node \"{check.Node}\" and status {(int)check.Status}; expected node \"{node}\" "
+                    + $"and a status from 0 to 2.";
             }
         }
 
         return command.Services.DistinctBy(s => s.Id, StringComparer.Ordinal).Count() == command.Services.Length
             ? null
-            : "Two of the services have the same id.";
+            : "Two services have the same ID.";
     }
 }

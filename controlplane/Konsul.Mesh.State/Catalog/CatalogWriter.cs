@@ -223,7 +223,7 @@ internal sealed class CatalogWriter(StateDraft draft)
         draft.Topics.Add(Topic.Service(instance.Name));
         if (instance.Kind == ServiceKind.TerminatingGateway)
         {
-            OutsideTopics.Touch(draft, draft.Config.Entries.GetValueOrDefault(new(TerminatingGateway.KindWord, instance.Name)));
+            TerminatingGatewayTopics.Touch(draft, draft.Config.Entries.GetValueOrDefault(new(TerminatingGateway.KindWord, instance.Name)));
         }
 
         if (Destination(instance) is not { } destination)

@@ -13,7 +13,7 @@ public static class SidecarPorts
     public const int Last = 21255;
 
     /// <returns>The services with their ports, and those allotted; null when the range is used up.</returns>
-    internal static (ImmutableArray<ServiceInstance> Services, ImmutableArray<AllottedPort> Ports)? Allot(
+    internal static (ImmutableArray<ServiceInstance> Services, ImmutableArray<AssignedPort> Ports)? Allot(
         CatalogTables tables, string node, ImmutableArray<ServiceInstance> services)
     {
         if (!services.Any(WantsPort))
@@ -24,7 +24,7 @@ public static class SidecarPorts
         var replaced = services.Select(s => s.Id).ToHashSet(StringComparer.Ordinal);
         var taken = new CatalogView(tables).InstancesOn(node).Where(i => !replaced.Contains(i.Id)).Concat(services).Select(i => i.Port).ToHashSet();
         var result = services.ToBuilder();
-        var ports = ImmutableArray.CreateBuilder<AllottedPort>();
+        var ports = ImmutableArray.CreateBuilder<AssignedPort>();
 
         // Those that have one keep it before new ones are given out.
         foreach (var keeps in new[] { true, false })
@@ -51,7 +51,7 @@ public static class SidecarPorts
         {
             if (WantsPort(services[i]))
             {
-                ports.Add(new AllottedPort(node, result[i].Id, result[i].Port));
+                ports.Add(new AssignedPort(node, result[i].Id, result[i].Port));
             }
         }
 

@@ -17,12 +17,13 @@ internal static class ClusterCommands
         var server = command.Server;
         if (server.Id.Length == 0 || server.Name.Length == 0 || server.RaftAddress.Length == 0)
         {
-            return ApplyResult.Fail(ApplyFailure.Invalid, "A server needs an id, a name and a raft address.");
+            return ApplyResult.Fail(ApplyFailure.Invalid, "A server requires an ID, a name and a Raft address.");
         }
 
         if (draft.Cluster.Removed.ContainsKey(server.Id))
         {
-            return ApplyResult.Fail(ApplyFailure.Conflict, $"Server {server.Id} was removed from the cluster; it needs an empty data directory to come back as a new one.");
+            return ApplyResult.Fail(ApplyFailure.Conflict,
+                $"Server {server.Id} was removed from the cluster; it needs an empty data directory to rejoin as a new server.");
         }
 
         if (draft.Cluster.Servers.GetValueOrDefault(server.Id) == server)
@@ -58,7 +59,8 @@ internal static class ClusterCommands
 
         if (config.LastContactThreshold <= TimeSpan.Zero || config.ServerStabilizationTime < TimeSpan.Zero)
         {
-            return ApplyResult.Fail(ApplyFailure.Invalid, "LastContactThreshold must be above 0, ServerStabilizationTime not below.");
+            return ApplyResult.Fail(ApplyFailure.Invalid,
+                "LastContactThreshold must be positive and ServerStabilizationTime must not be negative.");
         }
 
         config = config with { CreateIndex = old.CreateIndex == 0 ? draft.Index : old.CreateIndex, ModifyIndex = draft.Index };
@@ -77,12 +79,13 @@ internal static class ClusterCommands
         }
         else if (!staged.TryGetValue(StagedPiece.KeyOf(command.Number - 1), out var before) || before.Upload != command.Upload)
         {
-            return ApplyResult.Fail(ApplyFailure.Conflict, $"Piece {command.Number} does not follow what is there: another restore has begun.");
+            return ApplyResult.Fail(ApplyFailure.Conflict,
+                $"Snapshot chunk {command.Number} is out of sequence: another restore has started.");
         }
 
         if (command.Upload.Length == 0 || staged.Sum(p => (long)p.Value.Bytes.Length) + command.Bytes.Length > MaxStaged)
         {
-            return ApplyResult.Fail(ApplyFailure.Invalid, "The piece has no upload, or the snapshot is too large.");
+            return ApplyResult.Fail(ApplyFailure.Invalid, "The snapshot chunk has no upload ID, or the snapshot is too large.");
         }
 
         var piece = new StagedPiece(command.Upload, command.Number, command.Bytes);
@@ -97,7 +100,7 @@ internal static class ClusterCommands
         var pieces = draft.Cluster.Staged.Select(p => p.Value).ToList();
         if (pieces.Count != command.Pieces || pieces.Exists(p => p.Upload != command.Upload))
         {
-            return ApplyResult.Fail(ApplyFailure.Conflict, "The pieces of this restore are not all there: another one has begun.");
+            return ApplyResult.Fail(ApplyFailure.Conflict, "Snapshot chunks are missing: another restore has started.");
         }
 
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);

@@ -17,7 +17,7 @@ internal sealed class MapBuilder<TKey, TValue>(IComparer<TKey> order)
     {
         if (_filled > 0 && order.Compare(_keys[_filled - 1], key) >= 0)
         {
-            throw new ArgumentException($"The keys at {_count - 1} and {_count} do not ascend.", nameof(key));
+            throw new ArgumentException($"The keys at {_count - 1} and {_count} are not in ascending order.", nameof(key));
         }
 
         if (_filled == _keys.Length)

@@ -74,14 +74,15 @@ public static class CommandCodec
     {
         if (bytes.Length < HeaderSize || bytes[0] != Magic)
         {
-            throw new MalformedCommandException("The entry does not start like a command.");
+            throw new MalformedCommandException("The log entry has no valid command header.");
         }
 
         var kind = (CommandKind)bytes[1];
         if (bytes[2] != Version || !Enum.IsDefined(kind))
         {
             throw new UnknownCommandException(
-                $"The log holds a command of kind {bytes[1]}, version {bytes[2]}, which this program does not know: it was written by a newer one.");
+                $"The log contains an unsupported command (kind {bytes[1]}, version {bytes[2]}): a newer version wrote it. Upgrade "
+                + $"this server.");
         }
 
         var body = bytes[HeaderSize..];
@@ -186,13 +187,14 @@ public static class CommandCodec
             var length = body.Length < 4 ? -1 : BinaryPrimitives.ReadInt32LittleEndian(body);
             if (length < 0 || length > body.Length - 4 || commands.Count == Batch.MaxCommands)
             {
-                throw new MalformedCommandException($"Command {commands.Count} of the batch has no valid length, or it is one too many.");
+                throw new MalformedCommandException(
+                    $"Command {commands.Count} of the batch has an invalid length, or the batch has too many commands.");
             }
 
             var bytes = body.Slice(4, length);
             if (length > 1 && bytes[1] == (byte)CommandKind.Batch)
             {
-                throw new MalformedCommandException("Batches do not nest.");
+                throw new MalformedCommandException("Batches cannot be nested.");
             }
 
             commands.Add(Decode(bytes));

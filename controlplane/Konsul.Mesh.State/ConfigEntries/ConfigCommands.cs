@@ -65,7 +65,7 @@ internal static class ConfigCommands
         {
             draft.Config = draft.Config.With(old, null);
             Touch(draft, old.Kind, old.Name);
-            OutsideTopics.Touch(draft, old);
+            TerminatingGatewayTopics.Touch(draft, old);
         }
 
         return Judge(draft, command.Kind, command.Name);
@@ -143,8 +143,8 @@ internal static class ConfigCommands
     {
         draft.Config = draft.Config.With(old, entry);
         Touch(draft, entry.Kind, entry.Name);
-        OutsideTopics.Touch(draft, old);
-        OutsideTopics.Touch(draft, entry);
+        TerminatingGatewayTopics.Touch(draft, old);
+        TerminatingGatewayTopics.Touch(draft, entry);
     }
 
     private static void Touch(StateDraft draft, string kind, string name)

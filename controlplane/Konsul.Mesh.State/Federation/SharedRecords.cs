@@ -79,7 +79,7 @@ public static class SharedRecords
         SetAcl<AclPolicy> c => new DeleteAcl { Kind = AclKind.Policy, Id = c.Record.Id },
         SetAcl<AclRole> c => new DeleteAcl { Kind = AclKind.Role, Id = c.Record.Id },
         SetAcl<AclToken> c => new DeleteAcl { Kind = AclKind.Token, Id = c.Record.Id },
-        _ => throw new MalformedCommandException($"{command.GetType().Name} writes nothing that datacenters share."),
+        _ => throw new MalformedCommandException($"{command.GetType().Name} is not replicated between datacenters."),
     };
 
     private static string Form(Command command) => Encoding.UTF8.GetString(CommandCodec.Encode(command is SetConfigEntry c ? c with { Ids = [], At = default } : command));

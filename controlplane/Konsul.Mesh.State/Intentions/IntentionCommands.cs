@@ -103,16 +103,16 @@ internal static class IntentionCommands
     {
         if (intention.Id.Length == 0)
         {
-            return "The intention has no id.";
+            return "The intention has no ID.";
         }
 
         if (!Enum.IsDefined(intention.Action))
         {
-            return $"{(int)intention.Action} is no action of an intention.";
+            return $"Invalid intention action {(int)intention.Action}.";
         }
 
-        return Bad(intention.SourceName) is { } source ? $"The source's name {source}."
-            : Bad(intention.DestinationName) is { } destination ? $"The destination's name {destination}."
+        return Bad(intention.SourceName) is { } source ? $"The source name {source}."
+            : Bad(intention.DestinationName) is { } destination ? $"The destination name {destination}."
             : null;
     }
 

@@ -32,7 +32,7 @@ internal static class KvCommands
             return Lost;
         }
 
-        writer.Put(command.Key, command.Value, command.Flags, KvHold.Of(old?.Hold?.LockIndex ?? 0, old?.Session ?? "", command.Ttl));
+        writer.Put(command.Key, command.Value, command.Flags, KvLockAndTtl.Of(old?.Hold?.LockIndex ?? 0, old?.Session ?? "", command.Ttl));
         return new ApplyResult();
     }
 
@@ -63,7 +63,7 @@ internal static class KvCommands
         }
 
         var lockIndex = (old?.Hold?.LockIndex ?? 0) + (held == command.Session ? 0UL : 1);
-        writer.Put(command.Key, command.Value, command.Flags, KvHold.Of(lockIndex, command.Session, old?.Hold?.Ttl ?? default));
+        writer.Put(command.Key, command.Value, command.Flags, KvLockAndTtl.Of(lockIndex, command.Session, old?.Hold?.Ttl ?? default));
         return new ApplyResult();
     }
 
@@ -85,7 +85,7 @@ internal static class KvCommands
             return Lost;
         }
 
-        writer.Put(command.Key, command.Value, command.Flags, KvHold.Of(hold.LockIndex, "", hold.Ttl));
+        writer.Put(command.Key, command.Value, command.Flags, KvLockAndTtl.Of(hold.LockIndex, "", hold.Ttl));
         return new ApplyResult();
     }
 
@@ -100,10 +100,10 @@ internal static class KvCommands
 
         if (Array.Find(draft.Kv.History.Of(command.Key).ToArray(), p => p.Version == command.Version) is not { } past)
         {
-            return ApplyResult.Fail(ApplyFailure.NotFound, $"Version {command.Version} of the key is not kept");
+            return ApplyResult.Fail(ApplyFailure.NotFound, $"Version {command.Version} of the key is not in its history");
         }
 
-        writer.Put(command.Key, past.Value, past.Flags, KvHold.Of(now?.Hold?.LockIndex ?? 0, now?.Session ?? "", TimeSpan.Zero));
+        writer.Put(command.Key, past.Value, past.Flags, KvLockAndTtl.Of(now?.Hold?.LockIndex ?? 0, now?.Session ?? "", TimeSpan.Zero));
         return new ApplyResult();
     }
 
@@ -118,7 +118,7 @@ internal static class KvCommands
         {
             return command.Cas is null
                 ? DeleteTree(draft, command.Key)
-                : ApplyResult.Fail(ApplyFailure.Invalid, "A recursive delete takes no CAS index.");
+                : ApplyResult.Fail(ApplyFailure.Invalid, "A recursive delete cannot be combined with a CAS index.");
         }
 
         var writer = new KvWriter(draft);
@@ -134,7 +134,7 @@ internal static class KvCommands
     /// <summary>Null for a key that may be written.</summary>
     internal static string? Wrong(string key) =>
         string.IsNullOrEmpty(key) ? "The key must not be empty."
-        : !NamespacedKey.IsWhole(key) ? "The key starts with a character that is kept for namespaces."
+        : !NamespacedKey.IsWhole(key) ? "The key starts with a character reserved for namespaces."
         : NamespacedKey.HeadLength(key) == key.Length ? "The key must not be empty."
         : null;
 
@@ -165,7 +165,7 @@ internal static class KvCommands
         }
 
         var kv = doomed.Count > KvTables.MaxTombstones ? draft.Kv with { ReapedIndex = draft.Index } : draft.Kv;
-        kv = doomed.Take(KvTables.MaxTombstones).Aggregate(kv, (tables, entry) => KvGraves.Bury(tables, entry.Key, draft.Index));
+        kv = doomed.Take(KvTables.MaxTombstones).Aggregate(kv, (tables, entry) => KvTombstones.Bury(tables, entry.Key, draft.Index));
         draft.Kv = kv with { Entries = entries, Index = draft.Index };
         draft.Topics.UnionWith(doomed.Select(e => Topic.KvKey(e.Key)));
         return new ApplyResult();

@@ -18,7 +18,7 @@ internal sealed record KvHistory
     public static KvHistory Empty { get; } = new();
 
     /// <summary>By key, the oldest first; nobody changes the arrays.</summary>
-    public PersistentMap<string, KvPast[]> Rows { get; private init; } = PersistentMap<string, KvPast[]>.Empty(StringComparer.Ordinal);
+    public PersistentMap<string, KvHistoryEntry[]> Rows { get; private init; } = PersistentMap<string, KvHistoryEntry[]>.Empty(StringComparer.Ordinal);
 
     public long Bytes { get; private init; }
 
@@ -27,9 +27,9 @@ internal sealed record KvHistory
 
     /// <param name="rows">In order of key and version.</param>
     /// <param name="hand">See <see cref="Hand"/>.</param>
-    public static KvHistory From(IEnumerable<KeyValuePair<string, KvPast>> rows, string hand)
+    public static KvHistory From(IEnumerable<KeyValuePair<string, KvHistoryEntry>> rows, string hand)
     {
-        var (byKey, bytes) = (new List<KeyValuePair<string, KvPast[]>>(), 0L);
+        var (byKey, bytes) = (new List<KeyValuePair<string, KvHistoryEntry[]>>(), 0L);
         foreach (var (key, past) in rows)
         {
             bytes += Size(key, past);
@@ -43,24 +43,24 @@ internal sealed record KvHistory
             }
         }
 
-        return new KvHistory { Rows = PersistentMap<string, KvPast[]>.FromSorted(StringComparer.Ordinal, byKey), Bytes = bytes, Hand = hand };
+        return new KvHistory { Rows = PersistentMap<string, KvHistoryEntry[]>.FromSorted(StringComparer.Ordinal, byKey), Bytes = bytes, Hand = hand };
     }
 
     /// <summary>The kept values of a key, the oldest first.</summary>
-    public ReadOnlySpan<KvPast> Of(string key) => Rows.GetValueOrDefault(key);
+    public ReadOnlySpan<KvHistoryEntry> Of(string key) => Rows.GetValueOrDefault(key);
 
     /// <summary>The newest version that is kept; 0 when none is.</summary>
     public ulong Last(string key) => !Rows.IsEmpty && Of(key) is [.., var last] ? last.Version : 0;
 
     public KvHistory Add(string key, KvRow row, ulong replaced)
     {
-        var past = new KvPast(row.Version, row.Value, row.Flags, row.ModifyIndex, replaced);
+        var past = new KvHistoryEntry(row.Version, row.Value, row.Flags, row.ModifyIndex, replaced);
         if (Size(key, past) > MaxKeyBytes)
         {
             return this;
         }
 
-        KvPast[] kept = [.. Of(key), past];
+        KvHistoryEntry[] kept = [.. Of(key), past];
         var (before, bytes, first) = (kept.Sum(p => Size(key, p)) - Size(key, past), kept.Sum(p => Size(key, p)), 0);
         for (; kept.Length - first > MaxVersions || bytes > MaxKeyBytes; first++)
         {
@@ -87,5 +87,5 @@ internal sealed record KvHistory
         };
     }
 
-    private static long Size(string key, KvPast past) => past.Value.Length + (2L * key.Length) + RowBytes;
+    private static long Size(string key, KvHistoryEntry past) => past.Value.Length + (2L * key.Length) + RowBytes;
 }

@@ -7,14 +7,14 @@ namespace Konsul.Mesh.State.Kv;
 /// <param name="modifyIndex">Its last change.</param>
 /// <param name="version">Counts the values, from 1.</param>
 /// <param name="hold">Null for a key that has neither lock nor life.</param>
-internal sealed class KvRow(byte[] value, ulong flags, ulong createIndex, ulong modifyIndex, ulong version = 1, KvHold? hold = null)
+internal sealed class KvRow(byte[] value, ulong flags, ulong createIndex, ulong modifyIndex, ulong version = 1, KvLockAndTtl? hold = null)
 {
     public readonly byte[] Value = value;
     public readonly ulong Flags = flags;
     public readonly ulong CreateIndex = createIndex;
     public readonly ulong ModifyIndex = modifyIndex;
     public readonly ulong Version = version;
-    public readonly KvHold? Hold = hold;
+    public readonly KvLockAndTtl? Hold = hold;
 
     /// <summary>Whether the first form of a snapshot's record holds all of it.</summary>
     public bool IsPlain => Version == 1 && Hold is null;

@@ -22,9 +22,6 @@ public sealed class KvView
     /// <summary>The table's index: the last change of any key.</summary>
     public ulong Index => Math.Max(_tables.Index, 1);
 
-    /// <summary>What the former values that are kept take, bytes.</summary>
-    public long HistoryBytes => _tables.History.Bytes;
-
     public KvEntry? Get(string key) => _tables.Entries.TryGetValue(key, out var row) ? ToEntry(key, row) : null;
 
     public IEnumerable<KvEntry> List(string prefix) => Under(_tables.Entries, prefix).Select(e => ToEntry(e.Key, e.Value));

@@ -17,7 +17,7 @@ internal sealed class KvWriter(StateDraft draft)
     public KvRow? Find(string key) => Tables.Entries.TryGetValue(key, out var row) ? row : null;
 
     /// <summary>Writing what is already there changes nothing, unless a life begins anew.</summary>
-    public KvRow Put(string key, ReadOnlyMemory<byte> value, ulong flags, KvHold? hold)
+    public KvRow Put(string key, ReadOnlyMemory<byte> value, ulong flags, KvLockAndTtl? hold)
     {
         var old = Find(key);
         var sameValue = old is not null && old.Flags == flags && value.Span.SequenceEqual(old.Value);
@@ -34,7 +34,7 @@ internal sealed class KvWriter(StateDraft draft)
             Remember(key, old);
         }
 
-        Tables = KvGraves.Unbury(Tables, key) with { Entries = Tables.Entries.Set(key, row), Index = draft.Index };
+        Tables = KvTombstones.Unbury(Tables, key) with { Entries = Tables.Entries.Set(key, row), Index = draft.Index };
         Follow(key, old?.Hold, hold);
         draft.Topics.Add(Topic.KvKey(key));
         return row;
@@ -45,7 +45,7 @@ internal sealed class KvWriter(StateDraft draft)
     {
         if (Find(key) is { } row)
         {
-            Put(key, row.Value, row.Flags, KvHold.Of(row.Hold?.LockIndex ?? 0, "", row.Hold?.Ttl ?? default));
+            Put(key, row.Value, row.Flags, KvLockAndTtl.Of(row.Hold?.LockIndex ?? 0, "", row.Hold?.Ttl ?? default));
         }
     }
 
@@ -58,7 +58,7 @@ internal sealed class KvWriter(StateDraft draft)
         }
 
         Remember(key, row);
-        Tables = KvGraves.Bury(Tables, key, draft.Index) with { Entries = Tables.Entries.Remove(key), Index = draft.Index };
+        Tables = KvTombstones.Bury(Tables, key, draft.Index) with { Entries = Tables.Entries.Remove(key), Index = draft.Index };
         Follow(key, row.Hold, null);
         draft.Topics.Add(Topic.KvKey(key));
     }
@@ -87,7 +87,7 @@ internal sealed class KvWriter(StateDraft draft)
         }
     }
 
-    private void Follow(string key, KvHold? old, KvHold? now)
+    private void Follow(string key, KvLockAndTtl? old, KvLockAndTtl? now)
     {
         var (before, after) = (old?.Session ?? "", now?.Session ?? "");
         if (before != after)

@@ -11,7 +11,7 @@ internal static class NetworkCommands
     {
         if (command.Event is not { Id.Length: > 0, Name.Length: > 0 } fired)
         {
-            return ApplyResult.Fail(ApplyFailure.Invalid, "An event needs an id and a name.");
+            return ApplyResult.Fail(ApplyFailure.Invalid, "An event requires an ID and a name.");
         }
 
         var events = draft.Network.Events;
@@ -69,8 +69,9 @@ internal static class NetworkCommands
     }
 
     private static string? Reason(NetworkCoordinate c) =>
-        c.Vector.IsDefault || c.Vector.Length != NetworkCoordinate.Dimensions ? $"has not {NetworkCoordinate.Dimensions} dimensions"
-        : !c.Vector.All(double.IsFinite) || !double.IsFinite(c.Error) || !double.IsFinite(c.Adjustment) || !double.IsFinite(c.Height) ? "holds a number that is not finite"
+        c.Vector.IsDefault || c.Vector.Length != NetworkCoordinate.Dimensions ? $"must have {NetworkCoordinate.Dimensions} dimensions"
+        : !c.Vector.All(double.IsFinite) || !double.IsFinite(c.Error) || !double.IsFinite(c.Adjustment) || !double.IsFinite(c.Height)
+            ? "contains a non-finite number"
         : c.Height < 0 || c.Error < 0 ? "has a negative height or error"
         : null;
 }

@@ -13,7 +13,7 @@ internal static class QueryCommands
         var wanted = command.Query;
         if (wanted.Id.Length == 0)
         {
-            return ApplyResult.Fail(ApplyFailure.Invalid, "The query has no id.");
+            return ApplyResult.Fail(ApplyFailure.Invalid, "The query has no ID.");
         }
 
         if (wanted.Session.Length > 0 && !draft.Sessions.Sessions.ContainsKey(wanted.Session))

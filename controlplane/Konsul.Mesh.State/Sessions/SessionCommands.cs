@@ -14,12 +14,12 @@ internal static class SessionCommands
         var key = SessionTables.KeyOf(session);
         if (session.Id.Length == 0 || !NamespacedKey.IsWhole(key) || !Enum.IsDefined(session.Behavior) || session.Ttl < TimeSpan.Zero)
         {
-            return ApplyResult.Fail(ApplyFailure.Invalid, "The session has no id, an unknown behavior or a negative TTL.");
+            return ApplyResult.Fail(ApplyFailure.Invalid, "The session has no ID, an unknown behavior or a negative TTL.");
         }
 
         if (draft.Sessions.Sessions.ContainsKey(key))
         {
-            return ApplyResult.Fail(ApplyFailure.Conflict, $"There is a session {session.Id} already.");
+            return ApplyResult.Fail(ApplyFailure.Conflict, $"Session {session.Id} already exists.");
         }
 
         if (!draft.Catalog.Nodes.ContainsKey(session.Node))

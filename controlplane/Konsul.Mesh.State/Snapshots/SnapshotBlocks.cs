@@ -17,25 +17,26 @@ internal sealed class SnapshotBlocks(Stream source)
     {
         if (!into.Fill(source, SnapshotFormat.HeaderSize))
         {
-            throw new SnapshotDamagedException(0, "it ends inside the header that starts here.");
+            throw new SnapshotDamagedException(0, "the header is truncated.");
         }
 
         ReadOnlySpan<byte> header = into.Bytes.AsSpan(0, SnapshotFormat.HeaderSize);
         into.End = SnapshotFormat.HeaderSize;
         if (!header[..8].SequenceEqual(SnapshotFormat.Magic))
         {
-            throw new SnapshotDamagedException(0, "it does not start like a snapshot.");
+            throw new SnapshotDamagedException(0, "this is not a snapshot (wrong magic number).");
         }
 
         if (BinaryPrimitives.ReadUInt32LittleEndian(header[24..]) != SnapshotFormat.Crc(header[..24]))
         {
-            throw new SnapshotDamagedException(0, "the header's checksum does not match.");
+            throw new SnapshotDamagedException(0, "header checksum mismatch.");
         }
 
         _version = BinaryPrimitives.ReadUInt32LittleEndian(header[8..]);
         return _version is SnapshotFormat.Version or SnapshotFormat.SecondVersion or SnapshotFormat.FirstVersion
             ? BinaryPrimitives.ReadUInt64LittleEndian(header[16..])
-            : throw new SnapshotDamagedException(8, $"it has version {_version}, this program reads up to {SnapshotFormat.Version}.");
+            : throw new SnapshotDamagedException(8,
+                $"unsupported format version {_version}; this server reads up to version {SnapshotFormat.Version}.");
     }
 
     /// <summary>Reads the block behind <paramref name="before"/>, which is left as it is.</summary>
@@ -53,7 +54,7 @@ internal sealed class SnapshotBlocks(Stream source)
     private bool Verify(SnapshotBlock block)
     {
         var at = block.End;
-        if (!Has(block, SnapshotFormat.RecordHeaderSize, "a record's header"))
+        if (!Has(block, SnapshotFormat.RecordHeaderSize, "a record header"))
         {
             return false;
         }
@@ -61,7 +62,7 @@ internal sealed class SnapshotBlocks(Stream source)
         var (table, length) = (block.TableAt(at), block.LengthAt(at));
         if (length is < 0 or > SnapshotFormat.MaxPayload || !Enum.IsDefined(table))
         {
-            throw new SnapshotDamagedException(block.Offset + at, $"a record of table {(byte)table} and length {length} cannot be.");
+            throw new SnapshotDamagedException(block.Offset + at, $"invalid record: table {(byte)table}, length {length}.");
         }
 
         if (!Has(block, SnapshotFormat.RecordHeaderSize + length, $"a record of {table}"))
@@ -73,7 +74,7 @@ internal sealed class SnapshotBlocks(Stream source)
         ReadOnlySpan<byte> payload = block.Bytes.AsSpan(at + SnapshotFormat.RecordHeaderSize, length);
         if (SnapshotFormat.Crc(payload, SnapshotFormat.Crc(header[..5])) != BinaryPrimitives.ReadUInt32LittleEndian(header[5..]))
         {
-            throw new SnapshotDamagedException(block.Offset + at, $"the checksum of a record of {table} does not match.");
+            throw new SnapshotDamagedException(block.Offset + at, $"checksum mismatch in a record of {table}.");
         }
 
         if (table == SnapshotTable.End)
@@ -98,7 +99,7 @@ internal sealed class SnapshotBlocks(Stream source)
         }
 
         return block.End == 0
-            ? block.Fill(source, size) ? true : throw new SnapshotDamagedException(block.Offset, $"it ends inside {what} that starts here.")
+            ? block.Fill(source, size) ? true : throw new SnapshotDamagedException(block.Offset, $"{what} is truncated.")
             : false;
     }
 
@@ -121,19 +122,19 @@ internal sealed class SnapshotBlocks(Stream source)
             var count = i < tables ? BinaryPrimitives.ReadUInt64LittleEndian(payload[(8 * i)..]) : 0;
             if (count != _counts[i])
             {
-                throw new SnapshotDamagedException(start, $"{count} records of {(SnapshotTable)(i + 1)} were written, {_counts[i]} are there.");
+                throw new SnapshotDamagedException(start, $"expected {count} records of {(SnapshotTable)(i + 1)}, found {_counts[i]}.");
             }
         }
 
         if (BinaryPrimitives.ReadUInt32LittleEndian(payload[(8 * tables)..]) != _crc)
         {
-            throw new SnapshotDamagedException(start, "the checksum over all records does not match.");
+            throw new SnapshotDamagedException(start, "the overall checksum does not match.");
         }
 
         var end = block.End + SnapshotFormat.RecordHeaderSize + payload.Length;
         if (block.Filled > end || source.ReadByte() >= 0)
         {
-            throw new SnapshotDamagedException(block.Offset + end, "there are bytes behind the end.");
+            throw new SnapshotDamagedException(block.Offset + end, "unexpected data after the end record.");
         }
     }
 }

@@ -4,7 +4,7 @@ namespace Konsul.Mesh.State.Snapshots;
 public sealed class SnapshotDamagedException : Exception
 {
     public SnapshotDamagedException(long offset, string what)
-        : base($"The snapshot is damaged at byte {offset}: {what}") => Offset = offset;
+        : base($"The snapshot is corrupt at byte {offset}: {what}") => Offset = offset;
 
     public long Offset { get; }
 }

@@ -45,7 +45,7 @@ internal sealed class SnapshotReader
     private readonly List<StagedPiece> _staged = [];
     private readonly ulong[] _indexes = new ulong[10];
     private readonly List<KeyValuePair<string, bool>> _removed = [];
-    private readonly List<KeyValuePair<string, KvPast>> _past = [];
+    private readonly List<KeyValuePair<string, KvHistoryEntry>> _past = [];
     private readonly List<Deadline> _deadlines = [];
     private readonly List<Session> _sessions = [];
     private readonly List<KeyValuePair<string, KvRow>> _held = [];
@@ -126,7 +126,7 @@ internal sealed class SnapshotReader
             }
             catch (Exception e) when (e is JsonException or ArgumentException or InvalidOperationException or FormatException)
             {
-                throw new SnapshotDamagedException(block.Offset + at, $"a record of {table} does not parse: {e.Message}");
+                throw new SnapshotDamagedException(block.Offset + at, $"cannot parse a record of {table}: {e.Message}");
             }
 
             at += SnapshotFormat.RecordHeaderSize + length;
@@ -166,13 +166,13 @@ internal sealed class SnapshotReader
             case SnapshotTable.HeldKv:
                 var (held, session) = (TakeString(ref payload), TakeString(ref payload));
                 var (f, c, m, v) = (TakeNumber(ref payload), TakeNumber(ref payload), TakeNumber(ref payload), TakeNumber(ref payload));
-                var hold = KvHold.Of(TakeNumber(ref payload), session, TimeSpan.FromTicks((long)TakeNumber(ref payload)));
+                var hold = KvLockAndTtl.Of(TakeNumber(ref payload), session, TimeSpan.FromTicks((long)TakeNumber(ref payload)));
                 _held.Add(new(held, new KvRow(payload.ToArray(), f, c, m, v, hold)));
                 break;
-            case SnapshotTable.KvPast:
+            case SnapshotTable.KvHistoryEntry:
                 var was = TakeString(ref payload);
                 var (pv, pf, pm, pr) = (TakeNumber(ref payload), TakeNumber(ref payload), TakeNumber(ref payload), TakeNumber(ref payload));
-                _past.Add(new(was, new KvPast(pv, payload.ToArray(), pf, pm, pr)));
+                _past.Add(new(was, new KvHistoryEntry(pv, payload.ToArray(), pf, pm, pr)));
                 break;
             case SnapshotTable.Deadlines:
                 var due = TakeString(ref payload);
@@ -339,7 +339,7 @@ internal sealed class SnapshotReader
     }
 
     private static PersistentMap<string, KvRow> Add(PersistentMap<string, KvRow> entries, KeyValuePair<string, KvRow> held) =>
-        entries.ContainsKey(held.Key) ? throw new ArgumentException($"The key {held.Key} comes twice.") : entries.Set(held.Key, held.Value);
+        entries.ContainsKey(held.Key) ? throw new ArgumentException($"Duplicate key {held.Key}.") : entries.Set(held.Key, held.Value);
 
     private static PersistentMap<string, T> Map<T>(List<T> records)
         where T : AclRecord => Map(records.ConvertAll(r => new KeyValuePair<string, T>(r.Id, r)));

@@ -27,7 +27,7 @@ internal enum SnapshotTable : byte
 
     /// <summary>Entries that are not <see cref="KvRow.IsPlain"/>.</summary>
     HeldKv = 30,
-    KvPast = 31,
+    KvHistoryEntry = 31,
     Deadlines = 32,
     Sessions = 33,
     SessionsIndex = 34,

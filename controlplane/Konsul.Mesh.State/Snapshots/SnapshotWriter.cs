@@ -8,7 +8,7 @@ internal sealed class SnapshotWriter
 {
     private readonly Stream _destination;
     private readonly ulong[] _counts = new ulong[SnapshotFormat.Tables];
-    private readonly RowForm _row = new();
+    private readonly RowEncoder _row = new();
     private uint _crc = uint.MaxValue;
 
     private SnapshotWriter(Stream destination) => _destination = destination;
@@ -97,8 +97,8 @@ internal sealed class SnapshotWriter
         {
             foreach (var past in kept)
             {
-                _row.KvPast(key, past);
-                Flush(SnapshotTable.KvPast);
+                _row.KvHistoryEntry(key, past);
+                Flush(SnapshotTable.KvHistoryEntry);
             }
         }
 

@@ -53,7 +53,7 @@ internal sealed class CatalogOperations(StateDraft draft, TxnOutcome outcome)
             ($"service \"{service.Id}\" on node \"{service.Node}\"", draft.Catalog.Instances.GetValueOrDefault(new(service.Node, service.Id))?.ModifyIndex),
         { Subject: TxnSubject.Check, Check: { } check } =>
             ($"check \"{check.CheckId}\" on node \"{check.Node}\"", draft.Catalog.Checks.GetValueOrDefault(new(check.Node, check.CheckId))?.ModifyIndex),
-        _ => throw new ArgumentException("An operation is about nothing."),
+        _ => throw new ArgumentException("The operation has no node, service or check."),
     };
 
     /// <summary>A node may be named by its id alone.</summary>

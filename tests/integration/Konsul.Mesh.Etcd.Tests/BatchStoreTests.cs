@@ -90,7 +90,7 @@ public sealed class BatchStoreTests : IAsyncLifetime
         link.Swallow();
 
         var appending = new BatchStore(client, new LogKeys("/konsul/dc1/"), TimeProvider.System, log).AppendAsync(2, 1, new byte[1600 * 1024], _ => { }, CancellationToken.None);
-        await Eventually.HoldsAsync("the first answer is missed", () => Task.FromResult(log.Have("is not confirmed by etcd yet")));
+        await Eventually.HoldsAsync("the first answer is missed", () => Task.FromResult(log.Have("etcd has not confirmed entry")));
         link.Mend();
 
         Assert.Equal(ProposalRefusal.TooLarge, Assert.IsType<AppendOutcome.Refused>(await appending).Refusal);

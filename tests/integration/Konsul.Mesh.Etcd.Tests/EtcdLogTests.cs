@@ -134,7 +134,7 @@ public sealed class EtcdLogTests
     public async Task Etcd_Silent_ProposalsAndBarriersFailInTimeAndGoOnAfter()
     {
         await using var etcd = await EtcdProcess.StartAsync();
-        await using var a = await Node.OpenAsync("a", etcd, o => o with { AnswerTimeout = TimeSpan.FromSeconds(1) });
+        await using var a = await Node.OpenAsync("a", etcd, o => o with { ResponseTimeout = TimeSpan.FromSeconds(1) });
 
         etcd.Freeze();
         var sent = 0;
@@ -198,7 +198,7 @@ public sealed class EtcdLogTests
         await Assert.ThrowsAsync<LogStoppedException>(() => a.ProposeAsync("rule"));
 
         var stopped = await Assert.ThrowsAsync<LogStoppedException>(() => a.Log.Completion);
-        Assert.Contains("Entry 2 cannot be applied: no rule", stopped.Message, StringComparison.Ordinal);
+        Assert.Contains("Cannot apply entry 2: no rule", stopped.Message, StringComparison.Ordinal);
         Assert.Equal(LogRole.Stopped, a.Log.Status.Role);
         await Assert.ThrowsAsync<LogStoppedException>(() => a.ProposeAsync("more"));
     }
@@ -220,7 +220,7 @@ public sealed class EtcdLogTests
     public async Task DisposeAsync_EtcdSilent_EndsAndTellsThatTheOutcomeIsNotKnown()
     {
         await using var etcd = await EtcdProcess.StartAsync();
-        await using var a = await Node.OpenAsync("a", etcd, o => o with { AnswerTimeout = TimeSpan.FromSeconds(1) });
+        await using var a = await Node.OpenAsync("a", etcd, o => o with { ResponseTimeout = TimeSpan.FromSeconds(1) });
 
         etcd.Freeze();
         var proposing = a.ProposeAsync("doubtful");

@@ -33,7 +33,7 @@ public sealed class LeadershipTests
 
         // With such a lease only giving it back makes room in time.
         await a.Log.DisposeAsync();
-        if (a.Lines.Have("The lease was not given back"))
+        if (a.Lines.Have("Failed to revoke the etcd lease"))
         {
             // Held up for too long: an operator does it.
             var leases = (await EtcdCtl.RunAsync(etcd, "lease", "list")).Split('\n', StringSplitOptions.RemoveEmptyEntries);

@@ -49,7 +49,7 @@ public sealed class OperationsTests
 
         link.Swallow();
         var open = a.ProposeAsync("in doubt");
-        await Eventually.HoldsAsync("its outcome is open", () => Task.FromResult(a.Lines.Have("is not confirmed by etcd yet")));
+        await Eventually.HoldsAsync("its outcome is open", () => Task.FromResult(a.Lines.Have("etcd has not confirmed entry")));
         link.Mend();
         await Eventually.HoldsAsync("others are refused", async () =>
             await Record.ExceptionAsync(() => a.ProposeAsync("another")) is ProposalRefusedException { Refusal: ProposalRefusal.DiskFull });

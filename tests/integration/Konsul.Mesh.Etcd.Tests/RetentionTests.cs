@@ -170,7 +170,7 @@ public sealed class RetentionTests
 
         var refused = await Assert.ThrowsAsync<LogStoppedException>(b.OpenAsync);
 
-        Assert.Contains("were removed from etcd and no snapshot there holds them", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("were removed from etcd and no snapshot in etcd covers them", refused.Message, StringComparison.Ordinal);
 
         // What it says to do.
         File.Copy(Directory.GetFiles(a.Options.Directory, "*.snap").Single(), Path.Combine(b.Options.Directory, $"snap-{a.Log.Status.SnapshotIndex:D20}.snap"));

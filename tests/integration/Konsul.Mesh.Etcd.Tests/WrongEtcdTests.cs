@@ -59,7 +59,7 @@ public sealed class WrongEtcdTests
                 await node.Log.DisposeAsync();
             }
 
-            return refused is EtcdException { Failure: EtcdFailure.WrongCluster } && refused.Message.Contains("two different etcd clusters", StringComparison.Ordinal)
+            return refused is EtcdException { Failure: EtcdFailure.WrongCluster } && refused.Message.Contains("belong to different etcd clusters", StringComparison.Ordinal)
                 ? null
                 : $"{refused}";
         });
@@ -76,7 +76,7 @@ public sealed class WrongEtcdTests
 
         node.Options = node.Options with { Connection = node.Options.Connection with { Endpoints = [two.Address] } };
 
-        await RefusesAsync(node, EtcdFailure.WrongCluster, "it is another etcd");
+        await RefusesAsync(node, EtcdFailure.WrongCluster, "this is a different etcd cluster");
     }
 
     [Fact]
@@ -89,7 +89,7 @@ public sealed class WrongEtcdTests
 
         node.Options = node.Options with { Connection = node.Options.Connection with { Endpoints = [empty.Address] } };
 
-        await RefusesAsync(node, EtcdFailure.WrongCluster, "it has lost its data");
+        await RefusesAsync(node, EtcdFailure.WrongCluster, "it lost its data");
         Assert.Empty(await EtcdCtl.KeysAsync(empty, "/"));
     }
 
@@ -101,12 +101,12 @@ public sealed class WrongEtcdTests
         await using var node = new Node("b", etcd.Address);
         node.Options = node.Options with { ClusterId = "dc2" };
 
-        await RefusesAsync(node, EtcdFailure.WrongCluster, "is of \"dc1\", this server is of \"dc2\"");
+        await RefusesAsync(node, EtcdFailure.WrongCluster, "belongs to \"dc1\", but this server belongs to \"dc2\"");
     }
 
     [Theory]
-    [InlineData("/konsul/dc1/cluster", "of a log that this program knows")]
-    [InlineData("/konsul/dc1/other", "that are of no log, such as /konsul/dc1/other")]
+    [InlineData("/konsul/dc1/cluster", "has an unrecognized value")]
+    [InlineData("/konsul/dc1/other", "unrelated keys under /konsul/dc1/, such as /konsul/dc1/other")]
     public async Task OpenAsync_SomebodyElsesKeysUnderThePrefix_Refuses(string key, string because)
     {
         await using var etcd = await EtcdProcess.StartAsync();
@@ -142,12 +142,12 @@ public sealed class WrongEtcdTests
         await Assert.ThrowsAsync<LogStoppedException>(() => a.ProposeAsync("two"));
 
         var stopped = await Assert.ThrowsAsync<LogStoppedException>(() => a.Log.Completion);
-        Assert.Contains("no longer holds entry 2", stopped.Message, StringComparison.Ordinal);
+        Assert.Contains("Entry 2 is missing from etcd", stopped.Message, StringComparison.Ordinal);
     }
 
     [Theory]
-    [InlineData("0000000000000002", "garbage", "is no batch of commands")]
-    [InlineData("2", "x", "is no entry of the log")]
+    [InlineData("0000000000000002", "garbage", "does not hold a valid command batch")]
+    [InlineData("2", "x", "is not a log entry")]
     public async Task Log_ForeignValueAppears_StopsByName(string name, string value, string because)
     {
         await using var etcd = await EtcdProcess.StartAsync();
@@ -169,7 +169,7 @@ public sealed class WrongEtcdTests
 
         var refused = await Assert.ThrowsAsync<IOException>(b.OpenAsync);
 
-        Assert.Contains("is held by another process", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("another process may be using it", refused.Message, StringComparison.Ordinal);
     }
 
     private static async Task RefusesAsync(Node node, EtcdFailure failure, string because)

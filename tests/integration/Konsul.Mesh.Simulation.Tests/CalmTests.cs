@@ -14,7 +14,7 @@ public sealed class CalmTests
         var results = Run(FocusedPlans.Transfers);
 
         Assert.All(results, r => Assert.InRange(r.LongestWrite.TotalMilliseconds, 0.1, 40));
-        Assert.True(Count(results, Happening.LeadershipTransferred) > 5 * Seeds);
+        Assert.True(Count(results, EventKind.LeadershipTransferred) > 5 * Seeds);
     }
 
     [Fact]
@@ -23,8 +23,8 @@ public sealed class CalmTests
         var results = Run(FocusedPlans.LossyLinks);
 
         // The first leader is no change.
-        Assert.InRange(Count(results, Happening.Elected) - Seeds, 0, 2 * Seeds);
-        Assert.True(Count(results, Happening.MessageDropped) > 100 * Seeds);
+        Assert.InRange(Count(results, EventKind.Elected) - Seeds, 0, 2 * Seeds);
+        Assert.True(Count(results, EventKind.MessageDropped) > 100 * Seeds);
     }
 
     private static List<SimulationResult> Run(FaultPlan plan)
@@ -38,5 +38,5 @@ public sealed class CalmTests
         return results;
     }
 
-    private static long Count(List<SimulationResult> results, Happening what) => results.Sum(r => r.Counts[(int)what]);
+    private static long Count(List<SimulationResult> results, EventKind what) => results.Sum(r => r.Counts[(int)what]);
 }

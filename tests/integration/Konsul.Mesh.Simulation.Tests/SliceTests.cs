@@ -11,14 +11,14 @@ public sealed class SliceTests
     private const int Seeds = 700;
 
     /// <summary>What is rare by nature; everything else must happen in the slice at least <see cref="Often"/> times.</summary>
-    private static readonly Dictionary<Happening, int> AtLeast = new()
+    private static readonly Dictionary<EventKind, int> AtLeast = new()
     {
-        [Happening.OlderSnapshotUsed] = 0,
-        [Happening.RecoveryFailed] = 1,
-        [Happening.MemberReplaced] = 2,
-        [Happening.DamageFound] = 2,
-        [Happening.Wiped] = 2,
-        [Happening.BitFlipped] = 3,
+        [EventKind.OlderSnapshotUsed] = 0,
+        [EventKind.RecoveryFailed] = 1,
+        [EventKind.MemberReplaced] = 2,
+        [EventKind.DamageFound] = 2,
+        [EventKind.Wiped] = 2,
+        [EventKind.BitFlipped] = 3,
     };
 
     private const int Often = 5;
@@ -31,7 +31,7 @@ public sealed class SliceTests
             results[i] = Simulator.Run(new SimulationOptions { Seed = (ulong)i + 1 }));
 
         Assert.True(results.All(r => r.IsOk), Describe(results.Where(r => !r.IsOk)));
-        var missing = Enum.GetValues<Happening>()
+        var missing = Enum.GetValues<EventKind>()
             .Select(h => (What: h.ToString(), Count: results.Sum(r => r.Counts[(int)h]), Least: AtLeast.GetValueOrDefault(h, Often)))
             .Concat(Travelling.Select(t => (What: t.ToString(), Count: results.Sum(r => r.Messages[(int)t]), Least: Often)))
             .Where(c => c.Count < c.Least)

@@ -12,7 +12,7 @@ namespace Konsul.Mesh.Simulation;
 internal sealed class SimulationProgram(TextWriter output, TimeProvider time)
 {
     private readonly Lock _lock = new();
-    private readonly long[] _counts = new long[Enum.GetValues<Happening>().Length];
+    private readonly long[] _counts = new long[Enum.GetValues<EventKind>().Length];
     private readonly long[] _messages = new long[32];
     private long _steps;
     private int _failed;
@@ -192,7 +192,7 @@ internal sealed class SimulationProgram(TextWriter output, TimeProvider time)
 
     private void WriteCounts()
     {
-        var counts = Enum.GetValues<Happening>().Select(h => $"{h} {_counts[(int)h]}");
+        var counts = Enum.GetValues<EventKind>().Select(h => $"{h} {_counts[(int)h]}");
         var messages = Enum.GetValues<MessageType>().Where(m => _messages[(int)m] > 0).Select(m => $"{m} {_messages[(int)m]}");
         output.WriteLine($"happened: {string.Join(", ", counts)}");
         output.WriteLine($"arrived: {string.Join(", ", messages)}");

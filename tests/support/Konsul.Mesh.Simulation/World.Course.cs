@@ -22,7 +22,7 @@ internal sealed partial class World
     {
         for (var i = 0; i < Plan.Servers; i++)
         {
-            StartSoon(NewServer(), Dice.Time(0, 50 * Scheduler.Millisecond));
+            StartSoon(NewServer(), Random.Time(0, 50 * Scheduler.Millisecond));
         }
 
         for (var i = 0; i < Plan.Clients; i++)
@@ -80,7 +80,7 @@ internal sealed partial class World
             RunUntilTime(Scheduler.Now + (20 * Scheduler.Millisecond));
         }
 
-        Trace.Note(Happening.Converged, 0, Checker.NewestCommit);
+        Trace.Note(EventKind.Converged, 0, Checker.NewestCommit);
         Checker.Final([.. Members(Leader()!)!]);
     }
 

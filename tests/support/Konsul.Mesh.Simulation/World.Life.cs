@@ -24,7 +24,7 @@ internal sealed partial class World
     }
 
     /// <summary>The process of a server ends at once, at whatever it is. A power cut also takes what was not synced.</summary>
-    public void Crash(ServerRun run, bool powerCut, Happening why)
+    public void Crash(ServerRun run, bool powerCut, EventKind why)
     {
         if (run.IsDead)
         {
@@ -35,7 +35,7 @@ internal sealed partial class World
         Checker.Ended(run);
         var server = run.Server;
         (run.IsDead, server.Run) = (true, null);
-        server.Disk = powerCut ? run.Disk.AfterPowerCut(new Random((int)(Dice.Next64() & int.MaxValue))) : run.Disk.AfterKill();
+        server.Disk = powerCut ? run.Disk.AfterPowerCut(new System.Random((int)(Random.Next64() & int.MaxValue))) : run.Disk.AfterKill();
         foreach (var call in run.Calls.ToList())
         {
             call.Client.GiveUp(call);
@@ -45,12 +45,12 @@ internal sealed partial class World
         foreach (var other in Servers.Where(s => s != server))
         {
             // The kernel closes the connections of a process; nobody tells of a machine without power.
-            Network.Break(server.Id, other.Id, isNoticed: !powerCut && Dice.Chance(0.8));
+            Network.Break(server.Id, other.Id, isNoticed: !powerCut && Random.Chance(0.8));
         }
 
         if (!server.IsRetired)
         {
-            StartSoon(server, Dice.Time(10 * Scheduler.Millisecond, 1500 * Scheduler.Millisecond));
+            StartSoon(server, Random.Time(10 * Scheduler.Millisecond, 1500 * Scheduler.Millisecond));
         }
     }
 
@@ -60,11 +60,11 @@ internal sealed partial class World
         run.Log.Close();
         if (run.Turns.Finish())
         {
-            Trace.Note(Happening.Closed, run.Id);
+            Trace.Note(EventKind.Closed, run.Id);
             LookAtCalls(run);
         }
 
-        Crash(run, powerCut: false, Happening.Killed);
+        Crash(run, powerCut: false, EventKind.Killed);
     }
 
     private void Start(Server server)
@@ -94,32 +94,32 @@ internal sealed partial class World
         }
 
         run.IsUp = true;
-        Trace.Note(Happening.ServerStarted, server.Id, run.Storage.LastIndex, run.Storage.Snapshot.Index);
+        Trace.Note(EventKind.ServerStarted, server.Id, run.Storage.LastIndex, run.Storage.Snapshot.Index);
         Checker.Started(run);
         AfterTurn(run, LogLoop.Owner);
     }
 
     private void Prepare(ServerRun run)
     {
-        if (HasFaults && Plan.CrashInOperationEvery > 0 && Dice.Chance(0.15))
+        if (HasFaults && Plan.CrashInOperationEvery > 0 && Random.Chance(0.15))
         {
-            (run.CrashIn, run.CrashIsPowerCut) = (Dice.Next(8), Dice.Chance(0.5));
+            (run.CrashIn, run.CrashIsPowerCut) = (Random.Next(8), Random.Chance(0.5));
         }
 
-        if (HasFaults && Plan.DiskErrorEvery > 0 && Dice.Chance(0.1))
+        if (HasFaults && Plan.DiskErrorEvery > 0 && Random.Chance(0.1))
         {
-            run.ErrorIn = Dice.Next(4);
+            run.ErrorIn = Random.Next(4);
         }
 
         run.Disk.Capacity = long.MaxValue;
-        run.Disk.MaxWrite = Plan.ShortWrites && HasFaults ? Dice.Between(1, 700) : int.MaxValue;
+        run.Disk.MaxWrite = Plan.ShortWrites && HasFaults ? Random.Between(1, 700) : int.MaxValue;
         run.Disk.OnOperation = operation => Operate(run, operation);
         run.Disk.OnRead = _ => Read(run);
     }
 
     private void Open(ServerRun run)
     {
-        var salts = Dice.Fork();
+        var salts = Random.Fork();
         var storage = new RaftStorageOptions
         {
             Directory = Folder,
@@ -137,21 +137,21 @@ internal sealed partial class World
         run.Storage = RaftStorage.Open(storage, run.Clock, NullLogger.Instance, run.Disk);
         if (run.Storage.Repair.TornBytes > 0)
         {
-            Trace.Note(Happening.TornTailCut, run.Id, (ulong)run.Storage.Repair.TornBytes);
+            Trace.Note(EventKind.TornTailCut, run.Id, (ulong)run.Storage.Repair.TornBytes);
         }
 
         if (run.Storage.Repair.BadSnapshot > 0)
         {
-            Trace.Note(Happening.OlderSnapshotUsed, run.Id, run.Storage.Repair.BadSnapshot);
+            Trace.Note(EventKind.OlderSnapshotUsed, run.Id, run.Storage.Repair.BadSnapshot);
         }
 
-        var chance = Dice.Fork();
+        var chance = Random.Fork();
         run.Log = ConsensusLog.Start(
             new ConsensusLogOptions { Storage = storage, Snapshots = new SnapshotSchedule { Entries = Plan.SnapshotEvery, Growth = 0 }, Runner = run.Turns, Tune = Tune },
             run.Storage,
             run.Machine,
             new ServerLink(this, run),
-            new ChanceSource(new DiceJitter(chance), chance.Next64(), (run.Server.Runs << 16) | (uint)run.Id),
+            new RandomSource(new RandomJitter(chance), chance.Next64(), (run.Server.Runs << 16) | (uint)run.Id),
             run.Clock,
             NullLogger.Instance);
     }
@@ -174,8 +174,8 @@ internal sealed partial class World
         var server = run.Server;
         if (e is LogDamagedException && server.IsFlipped)
         {
-            Trace.Note(Happening.DamageFound, server.Id);
-            Trace.Note(Happening.Wiped, server.Id);
+            Trace.Note(EventKind.DamageFound, server.Id);
+            Trace.Note(EventKind.Wiped, server.Id);
             (run.IsDead, server.Run, server.IsLost) = (true, null, true);
             return;
         }
@@ -185,7 +185,7 @@ internal sealed partial class World
             throw Fail("recovery", $"server {run.Id} does not start: {e}");
         }
 
-        Crash(run, powerCut: false, Happening.RecoveryFailed);
+        Crash(run, powerCut: false, EventKind.RecoveryFailed);
     }
 
     /// <summary>Before every operation that changes a disk.</summary>
@@ -198,25 +198,25 @@ internal sealed partial class World
 
         if (run.CrashIn >= 0 && run.CrashIn-- == 0)
         {
-            Crash(run, run.CrashIsPowerCut, Happening.CrashInDiskOperation);
+            Crash(run, run.CrashIsPowerCut, EventKind.CrashInDiskOperation);
             throw new SimulatedCrashException();
         }
 
         if (run.ErrorIn >= 0 && run.ErrorIn-- == 0)
         {
-            Trace.Note(Happening.DiskError, run.Id);
+            Trace.Note(EventKind.DiskError, run.Id);
             run.HasDiskFailed = true;
             throw new IOException("Input/output error", 5);
         }
 
         if (Plan.ShortWrites && operation == "write")
         {
-            Trace.Note(Happening.ShortWrites, run.Id);
+            Trace.Note(EventKind.ShortWrites, run.Id);
         }
 
-        if (run.IsUp && run.Turns.IsOnDisk && HasFaults && Plan.SlowOperation > 0 && Scheduler.Depth < 4 && Dice.Chance(Plan.SlowOperation))
+        if (run.IsUp && run.Turns.IsOnDisk && HasFaults && Plan.SlowOperation > 0 && Scheduler.Depth < 4 && Random.Chance(Plan.SlowOperation))
         {
-            run.Turns.Linger(Dice.Time(100, 20 * Scheduler.Millisecond));
+            run.Turns.Linger(Random.Time(100, 20 * Scheduler.Millisecond));
         }
     }
 
@@ -229,14 +229,14 @@ internal sealed partial class World
 
         if (!IsLooking && run.ReadErrorIn >= 0 && run.ReadErrorIn-- == 0)
         {
-            Trace.Note(Happening.ReadError, run.Id);
+            Trace.Note(EventKind.ReadError, run.Id);
             run.HasDiskFailed = true;
             throw new IOException("Input/output error", 5);
         }
     }
 
-    private sealed class DiceJitter(Dice dice) : IJitter
+    private sealed class RandomJitter(SeededRandom random) : IJitter
     {
-        public int Next(int limit) => dice.Next(limit);
+        public int Next(int limit) => random.Next(limit);
     }
 }

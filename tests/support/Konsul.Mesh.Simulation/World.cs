@@ -19,9 +19,9 @@ internal sealed partial class World
     public World(SimulationOptions options)
     {
         Options = options;
-        Dice = new Dice(options.Seed);
-        Plan = options.Plan ?? FaultPlan.Draw(Dice.Fork());
-        Scheduler = new Scheduler(Dice.Fork(), options.MaxSteps);
+        Random = new SeededRandom(options.Seed);
+        Plan = options.Plan ?? FaultPlan.Draw(Random.Fork());
+        Scheduler = new Scheduler(Random.Fork(), options.MaxSteps);
         Trace = new Trace(Scheduler, options.FullTrace);
         Checker = new Checker(this);
         Network = new Network(this);
@@ -32,7 +32,7 @@ internal sealed partial class World
 
     public SimulationOptions Options { get; }
 
-    public Dice Dice { get; }
+    public SeededRandom Random { get; }
 
     public FaultPlan Plan { get; }
 
@@ -75,7 +75,7 @@ internal sealed partial class World
 
     public Server NewServer()
     {
-        var rate = 1 + (Plan.Drift * (Dice.Next(201) - 100) / 100);
+        var rate = 1 + (Plan.Drift * (Random.Next(201) - 100) / 100);
         var server = new Server((ulong)Servers.Count + 1, rate);
         Servers.Add(server);
         return server;
@@ -123,6 +123,6 @@ internal sealed partial class World
 
         // What waits is told before the process ends.
         LookAtCalls(run);
-        Crash(run, powerCut: false, Happening.ServerStopped);
+        Crash(run, powerCut: false, EventKind.ServerStopped);
     }
 }

@@ -15,7 +15,7 @@ internal sealed class StorageSink(Func<RaftStorage?> storage, Func<ConsensusLog>
     {
         _receiver?.Dispose();
         _receiver = null;
-        var target = storage() ?? throw new IOException("This server has no log yet.");
+        var target = storage() ?? throw new IOException("This server has no Raft log yet.");
         _nothingIsNew = offer.Snapshot.Index <= target.Snapshot.Index && target.Rules.HasFlag(HostRules.AnswerStaleSnapshot);
         if (_nothingIsNew)
         {
@@ -27,7 +27,7 @@ internal sealed class StorageSink(Func<RaftStorage?> storage, Func<ConsensusLog>
         if (log().HasReceived)
         {
             // Its file would be taken for a leftover of another offer.
-            throw new IOException("The snapshot before this one is still being taken over.");
+            throw new IOException("The previous snapshot is still being installed.");
         }
 
         var saved = new SavedSnapshot(offer.Snapshot, offer.Length, Convert.ToHexStringLower(offer.Hash.Span));
@@ -55,5 +55,5 @@ internal sealed class StorageSink(Func<RaftStorage?> storage, Func<ConsensusLog>
         return ValueTask.CompletedTask;
     }
 
-    private SnapshotReceiver Receiver => _receiver ?? throw new IOException("No snapshot is on its way.");
+    private SnapshotReceiver Receiver => _receiver ?? throw new IOException("No snapshot transfer is in progress.");
 }

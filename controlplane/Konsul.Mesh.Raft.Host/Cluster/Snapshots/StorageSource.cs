@@ -20,7 +20,7 @@ internal sealed class StorageSource(Func<RaftStorage?> storage) : ISnapshotSourc
         if (reader.Saved.Meta.Index != offer.Snapshot.Index)
         {
             reader.Dispose();
-            throw new IOException($"The snapshot at {offer.Snapshot.Index} is gone, a newer one took its place.");
+            throw new IOException($"The snapshot at index {offer.Snapshot.Index} was replaced by a newer one.");
         }
 
         return ValueTask.FromResult<Stream>(new ContentStream(reader, offset));

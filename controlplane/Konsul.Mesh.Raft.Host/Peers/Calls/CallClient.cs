@@ -19,7 +19,8 @@ internal sealed class CallClient(PeerContext context, ulong node, PeerAddress ad
     {
         if (body.Length > context.Options.MaxCallBytes)
         {
-            throw new PeerCallException(PeerCallError.TooLarge, $"The call has {body.Length} bytes; at most {context.Options.MaxCallBytes} are allowed.");
+            throw new PeerCallException(PeerCallError.TooLarge,
+                $"The RPC request is too large: {body.Length} bytes, the limit is {context.Options.MaxCallBytes}.");
         }
 
         var started = context.Time.GetTimestamp();
@@ -34,8 +35,9 @@ internal sealed class CallClient(PeerContext context, ulong node, PeerAddress ad
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
             throw connection is null
-                ? new PeerCallException(PeerCallError.Unreachable, $"Server {node:x16} at {address} was not reached within {timeout.TotalSeconds:0.###} s.")
-                : new PeerCallException(PeerCallError.Timeout, $"Server {node:x16} did not answer within {timeout.TotalSeconds:0.###} s.");
+                ? new PeerCallException(PeerCallError.Unreachable,
+                    $"Connecting to server {node:x16} at {address} timed out after {timeout.TotalSeconds:0.###} s.")
+                : new PeerCallException(PeerCallError.Timeout, $"Server {node:x16} did not respond within {timeout.TotalSeconds:0.###} s.");
         }
     }
 
@@ -102,7 +104,7 @@ internal sealed class CallClient(PeerContext context, ulong node, PeerAddress ad
             lock (_lock)
             {
                 (_failedAt, _pause) = (context.Time.GetTimestamp(), _backoff.Next());
-                _failure = $"Server {node:x16} at {address} cannot be called: {e.Message}";
+                _failure = $"RPC to server {node:x16} at {address} failed: {e.Message}";
                 throw new PeerCallException(PeerCallError.Unreachable, _failure, e);
             }
         }

@@ -29,14 +29,15 @@ internal sealed class CallConnection(PeerContext context, PeerSession session) :
     public async Task RunAsync(CancellationToken stopping)
     {
         using var stop = stopping.Register(session.Close);
-        var reason = "The peer has closed the connection.";
+        var reason = "The peer closed the connection.";
         try
         {
             while (await session.Reader.ReadAsync(context.Options.MaxCallBytes + CallFrames.ResponseHeader, CancellationToken.None).ConfigureAwait(false))
             {
                 if (session.Reader.Kind != FrameKind.CallResponse)
                 {
-                    throw new PeerProtocolException(PeerFault.UnknownFrame, $"A frame of kind {(byte)session.Reader.Kind} came where answers do.");
+                    throw new PeerProtocolException(PeerFault.UnknownFrame,
+                        $"Expected an RPC response, got frame type {(byte)session.Reader.Kind}.");
                 }
 
                 var (id, error, body) = CallFrames.ReadResponse(session.Reader.Body);
@@ -70,7 +71,8 @@ internal sealed class CallConnection(PeerContext context, PeerSession session) :
             catch (Exception e) when (e is not PeerCallException && PeerErrors.IsConnectionEnd(e))
             {
                 session.Abort();
-                throw new PeerCallException(PeerCallError.ConnectionLost, $"The connection ended while the call was sent: {e.Message}", e);
+                throw new PeerCallException(PeerCallError.ConnectionLost,
+                    $"The connection closed while sending the request: {e.Message}", e);
             }
             finally
             {
@@ -103,7 +105,7 @@ internal sealed class CallConnection(PeerContext context, PeerSession session) :
     {
         if (Ended)
         {
-            throw new PeerCallException(PeerCallError.Unreachable, "The connection has just ended; the call was not sent.");
+            throw new PeerCallException(PeerCallError.Unreachable, "The connection closed before the request was sent.");
         }
     }
 
@@ -114,7 +116,7 @@ internal sealed class CallConnection(PeerContext context, PeerSession session) :
             CheckOpen();
             if (_pending.Count >= context.Options.MaxPendingCalls)
             {
-                throw new PeerCallException(PeerCallError.Busy, $"{_pending.Count} calls wait for an answer of this server.");
+                throw new PeerCallException(PeerCallError.Busy, $"Too many pending RPCs to this server ({_pending.Count}).");
             }
 
             _pending.Add(++_lastId, answer);
@@ -153,7 +155,8 @@ internal sealed class CallConnection(PeerContext context, PeerSession session) :
 
         foreach (var answer in open)
         {
-            answer.TrySetException(new PeerCallException(PeerCallError.ConnectionLost, $"The connection ended before the answer: {reason}"));
+            answer.TrySetException(new PeerCallException(PeerCallError.ConnectionLost,
+                $"The connection closed before the response arrived: {reason}"));
         }
     }
 }

@@ -60,6 +60,6 @@ internal static class CallFrames
         var said = string.Concat(Encoding.UTF8.GetString(text.AsSpan(0, Math.Min(text.Length, MaxTextBytes))).Where(c => !char.IsControl(c)));
         return Enum.IsDefined(error)
             ? new PeerCallException(error, said)
-            : new PeerCallException(PeerCallError.Failed, $"Error {(byte)error}, which this version does not know: {said}");
+            : new PeerCallException(PeerCallError.Failed, $"Unknown RPC error code {(byte)error}: {said}");
     }
 }

@@ -28,7 +28,8 @@ internal sealed class CallServer(PeerContext context, PeerSession session) : IDi
             {
                 if (session.Reader.Kind != FrameKind.CallRequest)
                 {
-                    throw new PeerProtocolException(PeerFault.UnknownFrame, $"A frame of kind {(byte)session.Reader.Kind} came where calls do.");
+                    throw new PeerProtocolException(PeerFault.UnknownFrame,
+                        $"Expected an RPC request, got frame type {(byte)session.Reader.Kind}.");
                 }
 
                 var (id, kind, left, body) = CallFrames.ReadRequest(session.Reader.Body);
@@ -41,7 +42,8 @@ internal sealed class CallServer(PeerContext context, PeerSession session) : IDi
                 else
                 {
                     Interlocked.Add(ref _bytes, -body.Length);
-                    await AnswerAsync(id, PeerCallError.Busy, CallFrames.Text("Too many calls of this server run.")).ConfigureAwait(false);
+                    await AnswerAsync(id, PeerCallError.Busy, CallFrames.Text(
+                        "Too many concurrent RPCs from this server.")).ConfigureAwait(false);
                 }
             }
         }
@@ -88,7 +90,8 @@ internal sealed class CallServer(PeerContext context, PeerSession session) : IDi
             var answer = await context.Handler.OnCallAsync(call, either.Token).ConfigureAwait(false);
             return answer.Length <= context.Options.MaxCallBytes
                 ? (0, answer)
-                : (PeerCallError.TooLarge, CallFrames.Text($"The answer has {answer.Length} bytes; at most {context.Options.MaxCallBytes} are allowed."));
+                : (PeerCallError.TooLarge, CallFrames.Text(
+                    $"The RPC response is too large: {answer.Length} bytes, the limit is {context.Options.MaxCallBytes}."));
         }
         catch (PeerCallException e)
         {
@@ -96,13 +99,13 @@ internal sealed class CallServer(PeerContext context, PeerSession session) : IDi
         }
         catch (OperationCanceledException) when (either.IsCancellationRequested)
         {
-            return (PeerCallError.Timeout, CallFrames.Text("Not done in time."));
+            return (PeerCallError.Timeout, CallFrames.Text("The RPC timed out."));
         }
         catch (Exception e)
         {
             // Whatever the host throws is the host's to explain in its own log; the peer learns that it failed.
-            context.Logger.LogError(e, "A call of kind {Kind} from server {Node:x16} failed", call.Kind, call.From.NodeId);
-            return (PeerCallError.Failed, CallFrames.Text("The other server failed to carry it out; its log says why."));
+            context.Logger.LogError(e, "RPC {Kind} from server {Node:x16} failed", call.Kind, call.From.NodeId);
+            return (PeerCallError.Failed, CallFrames.Text("Internal error on the remote server; see its log."));
         }
     }
 

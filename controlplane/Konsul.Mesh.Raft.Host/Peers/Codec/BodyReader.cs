@@ -47,9 +47,9 @@ internal ref struct BodyReader(ReadOnlySequence<byte> body)
     {
         if (_bytes.Remaining != 0)
         {
-            throw new PeerProtocolException(PeerFault.Malformed, $"{_bytes.Remaining} bytes follow what a frame should hold.");
+            throw new PeerProtocolException(PeerFault.Malformed, $"The frame has {_bytes.Remaining} trailing bytes.");
         }
     }
 
-    private static PeerProtocolException TooShort() => new(PeerFault.Malformed, "A frame is shorter than what it should hold.");
+    private static PeerProtocolException TooShort() => new(PeerFault.Malformed, "The frame is truncated.");
 }

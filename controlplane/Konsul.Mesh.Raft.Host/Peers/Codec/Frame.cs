@@ -48,23 +48,23 @@ internal static class Frame
         from.Slice(0, HeaderSize).CopyTo(header);
         if (BinaryPrimitives.ReadUInt32LittleEndian(header[12..]) != Checksum.Crc32C(header[..12]))
         {
-            throw new PeerProtocolException(PeerFault.BadChecksum, "The checksum of a frame's header does not fit: this is not a frame.");
+            throw new PeerProtocolException(PeerFault.BadChecksum, "Frame header checksum mismatch.");
         }
 
         if (header[4] != Version)
         {
-            throw new PeerProtocolException(PeerFault.UnknownFrameVersion, $"Frame version {header[4]} is not known here; {Version} is.");
+            throw new PeerProtocolException(PeerFault.UnknownFrameVersion, $"Unsupported frame version {header[4]}, expected {Version}.");
         }
 
         if (header[6] != 0 || header[7] != 0)
         {
-            throw new PeerProtocolException(PeerFault.Malformed, "Reserved bytes of a frame's header are not zero.");
+            throw new PeerProtocolException(PeerFault.Malformed, "Reserved bytes in the frame header are not zero.");
         }
 
         var length = BinaryPrimitives.ReadUInt32LittleEndian(header);
         if (length > (uint)maxBody)
         {
-            throw new PeerProtocolException(PeerFault.FrameTooLarge, $"A frame has {length} bytes; at most {maxBody} are allowed here.");
+            throw new PeerProtocolException(PeerFault.FrameTooLarge, $"The frame is too large: {length} bytes, the limit is {maxBody}.");
         }
 
         if (from.Length < HeaderSize + length)
@@ -75,7 +75,7 @@ internal static class Frame
         body = from.Slice(HeaderSize, length);
         if (BinaryPrimitives.ReadUInt32LittleEndian(header[8..]) != Crc(body))
         {
-            throw new PeerProtocolException(PeerFault.BadChecksum, "The checksum of a frame's body does not fit.");
+            throw new PeerProtocolException(PeerFault.BadChecksum, "Frame body checksum mismatch.");
         }
 
         kind = (FrameKind)header[5];

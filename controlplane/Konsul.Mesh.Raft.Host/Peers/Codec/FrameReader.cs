@@ -49,12 +49,12 @@ internal sealed class FrameReader(Stream stream)
     {
         if (!await ReadAsync(maxBody, cancellationToken).ConfigureAwait(false))
         {
-            throw new PeerProtocolException(PeerFault.CutOff, $"The stream ended where a frame of kind {kind} was due.");
+            throw new PeerProtocolException(PeerFault.CutOff, $"The stream ended while waiting for a {kind} frame.");
         }
 
         if (Kind != kind)
         {
-            throw new PeerProtocolException(PeerFault.UnknownFrame, $"A frame of kind {(byte)Kind} came where {kind} was due.");
+            throw new PeerProtocolException(PeerFault.UnknownFrame, $"Expected a {kind} frame, got frame type {(byte)Kind}.");
         }
     }
 

@@ -47,7 +47,8 @@ internal sealed class MessageCodec(MessageLimits limits)
         MessageRules.Check(message, limits, ownTerm: message.Term);
         if (size > limits.MaxFrameBytes)
         {
-            throw new PeerProtocolException(PeerFault.FrameTooLarge, $"A {message.Type} takes {size} bytes; at most {limits.MaxFrameBytes} are allowed.");
+            throw new PeerProtocolException(PeerFault.FrameTooLarge,
+                $"The {message.Type} message is too large: {size} bytes, the limit is {limits.MaxFrameBytes}.");
         }
 
         var frame = Frame.Begin(to, size);
@@ -113,7 +114,7 @@ internal sealed class MessageCodec(MessageLimits limits)
 
         message = kind == FrameKind.Message
             ? DecodeBody(body, ownTerm)
-            : throw new PeerProtocolException(PeerFault.UnknownFrame, $"A frame of kind {(byte)kind} came where messages do.");
+            : throw new PeerProtocolException(PeerFault.UnknownFrame, $"Expected a Raft message, got frame type {(byte)kind}.");
         return true;
     }
 
@@ -124,14 +125,14 @@ internal sealed class MessageCodec(MessageLimits limits)
         var type = (MessageType)reader.U8();
         if (!MessageRules.Travels(type))
         {
-            throw new PeerProtocolException(PeerFault.UnknownMessageType, $"Message type {(byte)type} is not one that travels between servers of this version.");
+            throw new PeerProtocolException(PeerFault.UnknownMessageType, $"Unsupported message type {(byte)type}.");
         }
 
         var reject = ReadBool(ref reader);
         var fields = (MessageFields)reader.U16();
         if ((fields & ~MessageFields.All) != 0)
         {
-            throw new PeerProtocolException(PeerFault.Malformed, $"A {type} names fields that are not known here: 0x{(ushort)fields:x}.");
+            throw new PeerProtocolException(PeerFault.Malformed, $"The {type} message has unknown fields: 0x{(ushort)fields:x}.");
         }
 
         var message = new Message
@@ -176,7 +177,7 @@ internal sealed class MessageCodec(MessageLimits limits)
     {
         0 => false,
         1 => true,
-        var other => throw new PeerProtocolException(PeerFault.Malformed, $"A yes or no has the value {other}."),
+        var other => throw new PeerProtocolException(PeerFault.Malformed, $"Invalid boolean value {other}."),
     };
 
     private static ulong ReadField(ref BodyReader reader, MessageFields fields, MessageFields field)
@@ -187,7 +188,7 @@ internal sealed class MessageCodec(MessageLimits limits)
         }
 
         var value = reader.U64();
-        return value != 0 ? value : throw new PeerProtocolException(PeerFault.Malformed, $"The field {field} is named and zero.");
+        return value != 0 ? value : throw new PeerProtocolException(PeerFault.Malformed, $"Field {field} is marked present but is zero.");
     }
 
     private Snapshot ReadSnapshot(ref BodyReader reader)
@@ -208,7 +209,8 @@ internal sealed class MessageCodec(MessageLimits limits)
         var count = reader.U16();
         if (count > limits.MaxMembers || count * 8L > reader.Remaining)
         {
-            throw new PeerProtocolException(PeerFault.TooManyMembers, $"A configuration names {count} members; at most {limits.MaxMembers} are allowed.");
+            throw new PeerProtocolException(PeerFault.TooManyMembers,
+                $"The configuration has {count} members, the limit is {limits.MaxMembers}.");
         }
 
         var ids = ImmutableArray.CreateBuilder<ulong>(count);
@@ -227,7 +229,8 @@ internal sealed class MessageCodec(MessageLimits limits)
         if (count == 0 || count > limits.MaxEntries || count * (long)EntryHeaderSize > reader.Remaining)
         {
             throw new PeerProtocolException(
-                PeerFault.TooManyEntries, $"A message says it has {count} entries in {reader.Remaining} bytes; it may have 1 to {limits.MaxEntries}.");
+                PeerFault.TooManyEntries,
+                    $"The message declares {count} entries in {reader.Remaining} bytes; expected 1 to {limits.MaxEntries} entries.");
         }
 
         var data = new byte[reader.Remaining - (count * EntryHeaderSize)];
@@ -238,7 +241,8 @@ internal sealed class MessageCodec(MessageLimits limits)
             var (term, index, type, length) = (reader.U64(), reader.U64(), (EntryType)reader.U8(), reader.U32());
             if (length > data.Length - used)
             {
-                throw new PeerProtocolException(PeerFault.Malformed, $"Entry {index} says it has {length} bytes; {data.Length - used} are left.");
+                throw new PeerProtocolException(PeerFault.Malformed,
+                    $"Entry {index} declares {length} bytes, but only {data.Length - used} remain.");
             }
 
             reader.CopyTo(data.AsSpan(used, (int)length));

@@ -23,17 +23,20 @@ internal static class MessageRules
     {
         if (!Travels(message.Type))
         {
-            throw new PeerProtocolException(PeerFault.UnknownMessageType, $"A {message.Type} never leaves its node.");
+            throw new PeerProtocolException(PeerFault.UnknownMessageType,
+                $"{message.Type} is a local message type and cannot be sent to a peer.");
         }
 
         if (!IsNodeId(message.From) || !IsNodeId(message.To))
         {
-            throw new PeerProtocolException(PeerFault.BadId, $"A {message.Type} goes from {message.From:x} to {message.To:x}; one of them is no node.");
+            throw new PeerProtocolException(PeerFault.BadId,
+                $"The {message.Type} message from {message.From:x} to {message.To:x} has an invalid node ID.");
         }
 
         if (message.Vote != 0 || !message.Responses.IsEmpty)
         {
-            throw new PeerProtocolException(PeerFault.Malformed, $"A {message.Type} carries what only the node's own storage is told.");
+            throw new PeerProtocolException(PeerFault.Malformed,
+                $"The {message.Type} message has fields reserved for local storage messages.");
         }
 
         CheckTerms(message, limits, ownTerm);
@@ -47,22 +50,24 @@ internal static class MessageRules
             or MessageType.Snap or MessageType.TimeoutNow;
         if (needsTerm && message.Term == 0)
         {
-            throw new PeerProtocolException(PeerFault.BadTerm, $"A {message.Type} has no term.");
+            throw new PeerProtocolException(PeerFault.BadTerm, $"The {message.Type} message has no term.");
         }
 
         if (message.Term > ownTerm && message.Term - ownTerm > limits.MaxTermJump)
         {
-            throw new PeerProtocolException(PeerFault.TermJump, $"A {message.Type} of term {message.Term} is too far ahead of ours, which is {ownTerm}.");
+            throw new PeerProtocolException(PeerFault.TermJump,
+                $"The {message.Type} message has term {message.Term}, too far ahead of the local term {ownTerm}.");
         }
 
         if (message.Term > MaxNumber || (message.Term != 0 && message.LogTerm > message.Term) || message.LogTerm > MaxNumber)
         {
-            throw new PeerProtocolException(PeerFault.BadTerm, $"A {message.Type} of term {message.Term} cannot speak of term {message.LogTerm}.");
+            throw new PeerProtocolException(PeerFault.BadTerm,
+                $"The {message.Type} message has term {message.Term} but a higher log term {message.LogTerm}.");
         }
 
         if (message.Index > MaxNumber || message.Commit > MaxNumber || message.RejectHint > MaxNumber)
         {
-            throw new PeerProtocolException(PeerFault.Malformed, $"A {message.Type} has an index that no log reaches.");
+            throw new PeerProtocolException(PeerFault.Malformed, $"The {message.Type} message has an index out of range.");
         }
     }
 
@@ -70,12 +75,13 @@ internal static class MessageRules
     {
         if (message.Entries.Length > limits.MaxEntries)
         {
-            throw new PeerProtocolException(PeerFault.TooManyEntries, $"A {message.Type} has {message.Entries.Length} entries; at most {limits.MaxEntries} are allowed.");
+            throw new PeerProtocolException(PeerFault.TooManyEntries,
+                $"The {message.Type} message has {message.Entries.Length} entries, the limit is {limits.MaxEntries}.");
         }
 
         if (!message.Entries.IsEmpty && message.Type is not (MessageType.App or MessageType.Prop or MessageType.ReadIndex or MessageType.ReadIndexResp))
         {
-            throw new PeerProtocolException(PeerFault.Malformed, $"A {message.Type} carries entries.");
+            throw new PeerProtocolException(PeerFault.Malformed, $"The {message.Type} message must not carry entries.");
         }
 
         // Checked again here, on arrival: a packing error on the other side corrupted followers of another implementation (logcabin #160).
@@ -85,12 +91,13 @@ internal static class MessageRules
         {
             if (entry.Type > EntryType.ConfChangeV2)
             {
-                throw new PeerProtocolException(PeerFault.UnknownEntryType, $"Entry {entry.Index} is of type {(byte)entry.Type}, which this version does not know.");
+                throw new PeerProtocolException(PeerFault.UnknownEntryType, $"Entry {entry.Index} has unknown type {(byte)entry.Type}.");
             }
 
             if (entry.Index != (inLog ? index + 1 : 0))
             {
-                throw new PeerProtocolException(PeerFault.EntryGap, inLog ? $"Entry {entry.Index} follows entry {index}." : $"A {message.Type} names an index, {entry.Index}.");
+                throw new PeerProtocolException(PeerFault.EntryGap, inLog ? $"Entry {entry.Index} follows entry {index}."
+                    : $"An entry of a {message.Type} message must not have an index, got {entry.Index}.");
             }
 
             if (inLog ? entry.Term < term || entry.Term > message.Term || entry.Term == 0 : entry.Term != 0)
@@ -110,7 +117,8 @@ internal static class MessageRules
         var snapshot = message.Snapshot is { IsEmpty: false } some ? some : null;
         if ((snapshot is null) != (message.Type != MessageType.Snap))
         {
-            throw new PeerProtocolException(PeerFault.Malformed, $"A {message.Type} has {(snapshot is null ? "no" : "a")} snapshot.");
+            throw new PeerProtocolException(PeerFault.Malformed,
+                $"The {message.Type} message has {(snapshot is null ? "no" : "a")} snapshot.");
         }
 
         if (snapshot is null)
@@ -120,7 +128,8 @@ internal static class MessageRules
 
         if (snapshot.Term == 0 || snapshot.Term > message.Term || snapshot.Index > MaxNumber)
         {
-            throw new PeerProtocolException(PeerFault.BadTerm, $"A snapshot of term {snapshot.Term} and index {snapshot.Index} came in term {message.Term}.");
+            throw new PeerProtocolException(PeerFault.BadTerm,
+                $"The snapshot at term {snapshot.Term}, index {snapshot.Index} is invalid in a message of term {message.Term}.");
         }
 
         var members = snapshot.Members;
@@ -131,7 +140,7 @@ internal static class MessageRules
         if (members.Voters.IsEmpty || members.Learners.Any(id => members.Voters.Contains(id) || members.VotersOutgoing.Contains(id))
             || members.LearnersNext.Any(id => !members.VotersOutgoing.Contains(id)))
         {
-            throw new PeerProtocolException(PeerFault.Malformed, "The members of a snapshot contradict each other.");
+            throw new PeerProtocolException(PeerFault.Malformed, "The snapshot's configuration is inconsistent.");
         }
     }
 
@@ -139,14 +148,15 @@ internal static class MessageRules
     {
         if (ids.Length > limits.MaxMembers)
         {
-            throw new PeerProtocolException(PeerFault.TooManyMembers, $"A configuration names {ids.Length} members; at most {limits.MaxMembers} are allowed.");
+            throw new PeerProtocolException(PeerFault.TooManyMembers,
+                $"The configuration has {ids.Length} members, the limit is {limits.MaxMembers}.");
         }
 
         for (var at = 0; at < ids.Length; at++)
         {
             if (!IsNodeId(ids[at]) || (at > 0 && ids[at] <= ids[at - 1]))
             {
-                throw new PeerProtocolException(PeerFault.BadId, $"Member {ids[at]:x} is no node's id, or not in order.");
+                throw new PeerProtocolException(PeerFault.BadId, $"Member ID {ids[at]:x} is invalid or out of order.");
             }
         }
     }

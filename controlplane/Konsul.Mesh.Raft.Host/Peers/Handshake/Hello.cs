@@ -57,7 +57,7 @@ internal sealed record Hello
         var (version, oldest, stream, flags) = (reader.U16(), reader.U16(), (StreamClass)reader.U8(), (HelloFlags)reader.U8());
         if (reader.U16() != 0)
         {
-            throw new PeerProtocolException(PeerFault.Malformed, "Reserved bytes of a hello are not zero.");
+            throw new PeerProtocolException(PeerFault.Malformed, "Reserved bytes in the hello message are not zero.");
         }
 
         var hello = new Hello
@@ -73,6 +73,6 @@ internal sealed record Hello
         };
         return MessageRules.IsNodeId(hello.NodeId)
             ? hello
-            : throw new PeerProtocolException(PeerFault.BadId, $"A hello is from {hello.NodeId:x}, which is no node's id.");
+            : throw new PeerProtocolException(PeerFault.BadId, $"The hello message has an invalid node ID {hello.NodeId:x}.");
     }
 }

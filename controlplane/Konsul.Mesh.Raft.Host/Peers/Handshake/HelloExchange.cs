@@ -109,7 +109,8 @@ internal sealed class HelloExchange(
         };
         if (refusal != PeerRefusal.None)
         {
-            throw new PeerRefusedException(refusal, byPeer: false, $"It says it is node {theirs.NodeId:x16} of cluster {theirs.ClusterId}.");
+            throw new PeerRefusedException(refusal, byPeer: false,
+                $"The peer identifies as node {theirs.NodeId:x16} of cluster {theirs.ClusterId}.");
         }
     }
 
@@ -147,7 +148,7 @@ internal sealed class HelloExchange(
         var fits = proof == PeerProof.Token ? TokenProof.Fits(mac, Token!, prover, Transcript()) : mac.Length == 0;
         if (!fits)
         {
-            throw new PeerRefusedException(PeerRefusal.TokenMismatch, byPeer: false, "The proof does not fit.");
+            throw new PeerRefusedException(PeerRefusal.TokenMismatch, byPeer: false, "Token verification failed.");
         }
     }
 
@@ -162,8 +163,9 @@ internal sealed class HelloExchange(
 
     private PeerHello Admit(PeerHello peer)
     {
-        var refusal = owner.Judge(peer, role);
-        return refusal == PeerRefusal.None ? peer : throw new PeerRefusedException(refusal, byPeer: false, $"It is node {peer.NodeId:x16}.");
+        var refusal = owner.Admit(peer, role);
+        return refusal == PeerRefusal.None ? peer : throw new PeerRefusedException(refusal, byPeer: false,
+            $"The peer is node {peer.NodeId:x16}.");
     }
 
     private Hello Take(out byte[] bytes)
@@ -186,7 +188,8 @@ internal sealed class HelloExchange(
         if (!arrived || reader.Kind != kind)
         {
             throw new PeerProtocolException(
-                arrived ? PeerFault.UnknownFrame : PeerFault.CutOff, $"The hello exchange ended where a frame of kind {kind} was due.");
+                arrived ? PeerFault.UnknownFrame : PeerFault.CutOff,
+                    $"The connection closed during the handshake while waiting for a {kind} frame.");
         }
     }
 
@@ -204,7 +207,7 @@ internal sealed class HelloExchange(
         }
         catch (Exception e) when (PeerErrors.IsConnectionEnd(e))
         {
-            owner.Logger.LogDebug("A refusal did not reach the peer: {Reason}", e.Message);
+            owner.Logger.LogDebug("Failed to send the rejection to the peer: {Reason}", e.Message);
         }
     }
 }

@@ -27,7 +27,8 @@ internal sealed class LimitedStream(Stream inner, int limit) : Stream
         var read = await inner.ReadAsync(buffer, cancellationToken).ConfigureAwait(false);
         return Interlocked.Add(ref _left, -read) >= 0
             ? read
-            : throw new PeerProtocolException(PeerFault.TooMuchBeforeProof, $"The peer sent more than {limit} bytes before it had proven itself.");
+            : throw new PeerProtocolException(PeerFault.TooMuchBeforeProof,
+                $"The peer sent more than {limit} bytes before authenticating.");
     }
 
     public override Task<int> ReadAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
@@ -41,9 +42,11 @@ internal sealed class LimitedStream(Stream inner, int limit) : Stream
 
     public override Task FlushAsync(CancellationToken cancellationToken) => inner.FlushAsync(cancellationToken);
 
-    public override int Read(byte[] buffer, int offset, int count) => throw new NotSupportedException("Only asynchronous reads.");
+    public override int Read(byte[] buffer, int offset, int count) => throw new NotSupportedException(
+        "Only asynchronous reads are supported.");
 
-    public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException("Only asynchronous writes.");
+    public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException(
+        "Only asynchronous writes are supported.");
 
     public override void Flush()
     {

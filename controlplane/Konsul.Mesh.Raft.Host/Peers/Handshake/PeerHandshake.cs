@@ -67,14 +67,17 @@ internal sealed class PeerHandshake(
                 var refusal = JudgeAgain(session, out var reason);
                 if (refusal != PeerRefusal.None && _open.ContainsKey(session))
                 {
-                    logger.LogWarning("The {Stream} connection with server {Node:x16} is closed: {Reason}", session.Peer.Class, session.Peer.NodeId, reason);
+                    logger.LogWarning(
+                        "Closing the {Stream} connection with server {Node:x16}: {Reason}",
+                        session.Peer.Class, session.Peer.NodeId, reason);
                     session.Retire();
                 }
             }
             catch (Exception e)
             {
                 // The host's. Who cannot be judged is not let in; this runs on a timer, where it would end the process.
-                logger.LogError(e, "The {Stream} connection with server {Node:x16} could not be judged and is closed", session.Peer.Class, session.Peer.NodeId);
+                logger.LogError(e,
+                    "Closing the {Stream} connection with server {Node:x16}: revalidation failed", session.Peer.Class, session.Peer.NodeId);
                 session.Retire();
             }
         }
@@ -138,7 +141,8 @@ internal sealed class PeerHandshake(
 
             return named == nodeId
                 ? null
-                : new PeerRefusedException(PeerRefusal.NodeIdMismatch, byPeer: false, $"It names {named:x16}; the hello is from {nodeId:x16}.");
+                : new PeerRefusedException(PeerRefusal.NodeIdMismatch, byPeer: false,
+                    $"The certificate is for node {named:x16}, but the peer identifies as {nodeId:x16}.");
         }
         catch (CryptographicException e)
         {
@@ -147,13 +151,13 @@ internal sealed class PeerHandshake(
         }
     }
 
-    public PeerRefusal Judge(PeerHello peer, PeerRole ownRole) => judge(peer, ownRole);
+    public PeerRefusal Admit(PeerHello peer, PeerRole ownRole) => judge(peer, ownRole);
 
     public void WarnOnce()
     {
         if (Interlocked.Exchange(ref _warned, 1) == 0)
         {
-            logger.LogWarning("Servers on this machine are let in without any proof: there is no join token, and the connection stays on the loopback address.");
+            logger.LogWarning("No join token is set: servers that connect over loopback are admitted without authentication.");
         }
     }
 

@@ -40,10 +40,10 @@ internal static class PeerTls
 
             if (tls.NegotiatedApplicationProtocol != Protocol || tls.SslProtocol != SslProtocols.Tls13)
             {
-                throw new AuthenticationException("The peer does not speak the protocol of servers.");
+                throw new AuthenticationException("The peer did not negotiate the Raft protocol (ALPN).");
             }
 
-            return seen ?? throw new AuthenticationException("The peer showed no certificate.");
+            return seen ?? throw new AuthenticationException("The peer presented no certificate.");
         }
         catch
         {

@@ -46,6 +46,6 @@ internal static class Welcome
         var bytes = reader.Bytes(reader.U8());
         return bytes.All(b => b is > 0x20 and < 0x7f)
             ? Encoding.ASCII.GetString(bytes)
-            : throw new PeerProtocolException(PeerFault.Malformed, "An address has characters that no address has.");
+            : throw new PeerProtocolException(PeerFault.Malformed, "The advertised address contains invalid characters.");
     }
 }

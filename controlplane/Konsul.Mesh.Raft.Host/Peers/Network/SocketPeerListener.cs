@@ -21,7 +21,7 @@ internal sealed class SocketPeerListener(Socket socket) : IPeerListener
             }
             catch (SocketException e)
             {
-                throw new IOException($"No connection can be accepted: {e.Message}", e);
+                throw new IOException($"Failed to accept a connection: {e.Message}", e);
             }
 
             if (!_descriptors.Admits(accepted.SafeHandle))

@@ -24,7 +24,7 @@ public sealed class SocketPeerNetwork : IPeerNetwork
         }
         catch (SocketException e)
         {
-            throw new IOException($"{address} cannot be reached: {e.Message}", e);
+            throw new IOException($"Cannot connect to {address}: {e.Message}", e);
         }
 
         static void Configure(Socket socket)
@@ -52,7 +52,7 @@ public sealed class SocketPeerNetwork : IPeerNetwork
         catch (SocketException e)
         {
             socket.Dispose();
-            throw new IOException($"{address} cannot be listened on: {e.Message}", e);
+            throw new IOException($"Cannot listen on {address}: {e.Message}", e);
         }
     }
 

@@ -32,7 +32,7 @@ internal static class MessageReceiver
         }
         catch (Exception e) when (PeerErrors.IsConnectionEnd(e))
         {
-            context.Logger.LogDebug("Server {Node:x16} did not hear our goodbye: {Reason}", session.Peer.NodeId, e.Message);
+            context.Logger.LogDebug("Failed to notify server {Node:x16} of shutdown: {Reason}", session.Peer.NodeId, e.Message);
         }
     }
 
@@ -51,14 +51,15 @@ internal static class MessageReceiver
 
             if (session.Reader.Kind != FrameKind.Message)
             {
-                throw new PeerProtocolException(PeerFault.UnknownFrame, $"A frame of kind {(byte)session.Reader.Kind} came where messages do.");
+                throw new PeerProtocolException(PeerFault.UnknownFrame,
+                    $"Expected a Raft message, got frame type {(byte)session.Reader.Kind}.");
             }
 
             var message = context.Codec.DecodeBody(session.Reader.Body, context.Handler.CurrentTerm);
             CheckEnds(message, peer.NodeId, context.Self().NodeId);
             if (message.Type == MessageType.Snap)
             {
-                throw new PeerProtocolException(PeerFault.Malformed, "A snapshot came without its bytes.");
+                throw new PeerProtocolException(PeerFault.Malformed, "A snapshot message arrived outside a snapshot transfer.");
             }
 
             context.Metrics.Received(peer.NodeId, peer.Class);
@@ -70,12 +71,14 @@ internal static class MessageReceiver
     {
         if (message.From != from)
         {
-            throw new PeerProtocolException(PeerFault.WrongSender, $"Server {from:x16} sent a {message.Type} in the name of {message.From:x16}.");
+            throw new PeerProtocolException(PeerFault.WrongSender,
+                $"Server {from:x16} sent a {message.Type} message with sender ID {message.From:x16}.");
         }
 
         if (message.To != to)
         {
-            throw new PeerProtocolException(PeerFault.WrongReceiver, $"Server {from:x16} sent a {message.Type} for {message.To:x16}.");
+            throw new PeerProtocolException(PeerFault.WrongReceiver,
+                $"Server {from:x16} sent a {message.Type} message addressed to {message.To:x16}.");
         }
     }
 }

@@ -69,7 +69,7 @@ internal sealed class MessageSender(PeerContext context, ulong node, PeerAddress
             catch (Exception e)
             {
                 // The host's, from a callback. It must not cost us the stream for good.
-                context.Logger.LogError(e, "The {Stream} stream to server {Node:x16} ended by an unexpected error", stream, node);
+                context.Logger.LogError(e, "The {Stream} stream to server {Node:x16} failed unexpectedly", stream, node);
             }
 
             if (stopping.IsCancellationRequested)
@@ -144,7 +144,7 @@ internal sealed class MessageSender(PeerContext context, ulong node, PeerAddress
         catch (OperationCanceledException) when (session.Retired.IsCancellationRequested)
         {
             await MessageReceiver.SayGoodbyeAsync(context, session).ConfigureAwait(false);
-            return "It is closed from here.";
+            return "The connection was closed locally.";
         }
         catch (Exception e) when (PeerErrors.IsConnectionEnd(e))
         {
@@ -175,7 +175,7 @@ internal sealed class MessageSender(PeerContext context, ulong node, PeerAddress
         catch (PeerProtocolException e)
         {
             // Our own core would have to be wrong; the peer would end the stream for it.
-            context.Logger.LogError("A message to {Node} cannot be sent: {Reason}", node, e.Message);
+            context.Logger.LogError("Failed to send a message to {Node}: {Reason}", node, e.Message);
             context.Metrics.Dropped(node, stream);
             ReportUnreachable();
             return false;
@@ -189,16 +189,16 @@ internal sealed class MessageSender(PeerContext context, ulong node, PeerAddress
         {
             if (!await session.Reader.ReadAsync(0, CancellationToken.None).ConfigureAwait(false))
             {
-                return "The peer has closed the connection.";
+                return "The peer closed the connection.";
             }
 
             if (session.Reader.Kind != FrameKind.Goodbye)
             {
-                return "The peer sent something where it has nothing to say.";
+                return "The peer sent unexpected data on a one-way stream.";
             }
 
             session.NoteGoodbye();
-            return "The peer has said goodbye.";
+            return "The peer is shutting down.";
         }
         catch (Exception e) when (PeerErrors.IsConnectionEnd(e))
         {
@@ -250,6 +250,6 @@ internal sealed class MessageSender(PeerContext context, ulong node, PeerAddress
     {
         var level = reason == _lastFailure ? LogLevel.Debug : LogLevel.Warning;
         _lastFailure = reason;
-        context.Logger.Log(level, "No {Stream} stream to server {Node:x16} at {Address}: {Reason}", stream, node, address, reason);
+        context.Logger.Log(level, "The {Stream} stream to server {Node:x16} at {Address} is down: {Reason}", stream, node, address, reason);
     }
 }

@@ -22,7 +22,7 @@ internal sealed class PeerDialer(IPeerNetwork network, PeerHandshake handshake, 
         }
         catch (OperationCanceledException) when (deadline.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
         {
-            throw new IOException($"{address} did not answer within {timeout.TotalSeconds:0.###} s.");
+            throw new IOException($"Connecting to {address} timed out after {timeout.TotalSeconds:0.###} s.");
         }
         catch (PeerRefusedException e)
         {
@@ -36,7 +36,7 @@ internal sealed class PeerDialer(IPeerNetwork network, PeerHandshake handshake, 
         }
         catch (Exception e) when (e is not (IOException or OperationCanceledException) && PeerErrors.IsConnectionEnd(e))
         {
-            throw new IOException($"{address} does not get through the handshake: {e.Message}", e);
+            throw new IOException($"Handshake with {address} failed: {e.Message}", e);
         }
     }
 }

@@ -115,7 +115,7 @@ internal sealed class PeerLink : IAsyncDisposable
         catch (Exception e)
         {
             // The host's, from a callback. The next transfer waits for this task, so it must not fail.
-            _context.Logger.LogError(e, "The end of a snapshot for server {Node:x16} could not be reported", _node);
+            _context.Logger.LogError(e, "Failed to report the snapshot transfer result for server {Node:x16}", _node);
         }
         finally
         {
@@ -136,7 +136,7 @@ internal sealed class PeerLink : IAsyncDisposable
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {
-            _context.Logger.LogError(e, "Sending a snapshot to server {Node:x16} failed by an unexpected error", _node);
+            _context.Logger.LogError(e, "Sending a snapshot to server {Node:x16} failed unexpectedly", _node);
             return false;
         }
     }

@@ -83,7 +83,8 @@ internal sealed class TransferReceiver(PeerContext context) : IDisposable
         MessageReceiver.CheckEnds(message, session.Peer.NodeId, context.Self().NodeId);
         return message.Type == MessageType.Snap && length > 0
             ? (new SnapshotOffer(message.Snapshot!, length, hash), message)
-            : throw new PeerProtocolException(PeerFault.Malformed, $"A transfer of {length} bytes begins with a {message.Type}.");
+            : throw new PeerProtocolException(PeerFault.Malformed,
+                $"Invalid snapshot transfer: {length} bytes, message type {message.Type}.");
     }
 
     private async Task ReceiveAsync(PeerSession session, SnapshotOffer offer, FrameWriter writer, CancellationToken cancellationToken)
@@ -92,7 +93,8 @@ internal sealed class TransferReceiver(PeerContext context) : IDisposable
         {
             if (offer.Length > context.Options.MaxSnapshotBytes)
             {
-                throw new SinkFailedException(new IOException($"It has {offer.Length} bytes; at most {context.Options.MaxSnapshotBytes} are taken."));
+                throw new SinkFailedException(new IOException(
+                    $"The snapshot is too large: {offer.Length} bytes, the limit is {context.Options.MaxSnapshotBytes}."));
             }
 
             var offset = await ToSinkAsync(() => context.Sink.BeginAsync(session.Peer.NodeId, offer, cancellationToken)).ConfigureAwait(false);
@@ -113,7 +115,8 @@ internal sealed class TransferReceiver(PeerContext context) : IDisposable
         }
         catch (SinkFailedException e)
         {
-            context.Logger.LogError(e.InnerException, "Snapshot {Index} of server {Node:x16} was not taken", offer.Snapshot.Index, session.Peer.NodeId);
+            context.Logger.LogError(e.InnerException,
+                "Failed to receive snapshot {Index} from server {Node:x16}", offer.Snapshot.Index, session.Peer.NodeId);
             await GiveUpAsync(session.Reader, writer, cancellationToken).ConfigureAwait(false);
             throw;
         }
@@ -138,12 +141,13 @@ internal sealed class TransferReceiver(PeerContext context) : IDisposable
         var (offset, crc, bytes) = TransferFrames.ReadChunk(reader.Body);
         if (offset != expected || bytes.Length == 0 || bytes.Length > offer.Length - offset)
         {
-            throw new PeerProtocolException(PeerFault.Malformed, $"A chunk has {bytes.Length} bytes from {offset}; {expected} of {offer.Length} are here.");
+            throw new PeerProtocolException(PeerFault.Malformed,
+                $"Unexpected chunk of {bytes.Length} bytes at offset {offset}; received {expected} of {offer.Length} bytes so far.");
         }
 
         if (Checksum.Crc32C(bytes) != crc)
         {
-            throw new PeerProtocolException(PeerFault.BadChecksum, $"The checksum of the chunk at {offset} does not fit.");
+            throw new PeerProtocolException(PeerFault.BadChecksum, $"Checksum mismatch in the chunk at offset {offset}.");
         }
 
         await ToSinkAsync(async () =>

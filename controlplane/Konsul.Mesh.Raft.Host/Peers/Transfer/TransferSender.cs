@@ -13,7 +13,7 @@ namespace Konsul.Mesh.Raft.Host.Peers.Transfer;
 internal sealed class TransferSender(PeerContext context, ulong node, PeerAddress address, Message message) : IDisposable
 {
     private readonly CancellationTokenSource _patience = new(context.Options.SnapshotProgressTimeout, context.Time);
-    private readonly Pace _pace = new(context.Options.SnapshotBytesPerSecond, context.Time);
+    private readonly TransferThrottle _pace = new(context.Options.SnapshotBytesPerSecond, context.Time);
     private readonly ReconnectBackoff _backoff = context.NewBackoff();
 
     /// <summary>What the receiver held at most; more is progress.</summary>
@@ -40,7 +40,7 @@ internal sealed class TransferSender(PeerContext context, ulong node, PeerAddres
         catch (OperationCanceledException) when (!stopping.IsCancellationRequested)
         {
             context.Logger.LogWarning(
-                "Snapshot {Index} for server {Node:x16}: no progress for {Timeout}, given up",
+                "Aborted sending snapshot {Index} to server {Node:x16}: no progress for {Timeout}",
                 message.Snapshot!.Index,
                 node,
                 context.Options.SnapshotProgressTimeout);
@@ -48,7 +48,8 @@ internal sealed class TransferSender(PeerContext context, ulong node, PeerAddres
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            context.Logger.LogError("Snapshot {Index} for server {Node:x16} cannot be read: {Reason}", message.Snapshot!.Index, node, e.Message);
+            context.Logger.LogError(
+                "Cannot read snapshot {Index} to send to server {Node:x16}: {Reason}", message.Snapshot!.Index, node, e.Message);
             return false;
         }
     }
@@ -65,7 +66,7 @@ internal sealed class TransferSender(PeerContext context, ulong node, PeerAddres
         }
         catch (IOException e)
         {
-            context.Logger.LogDebug("No snapshot stream to server {Node:x16}: {Reason}", node, e.Message);
+            context.Logger.LogDebug("Cannot open a snapshot stream to server {Node:x16}: {Reason}", node, e.Message);
             return null;
         }
 
@@ -81,7 +82,7 @@ internal sealed class TransferSender(PeerContext context, ulong node, PeerAddres
             catch (Exception e) when (e is not SourceFailedException && PeerErrors.IsConnectionEnd(e))
             {
                 cancellationToken.ThrowIfCancellationRequested();
-                context.Logger.LogInformation("The snapshot stream to server {Node:x16} ended: {Reason}", node, e.Message);
+                context.Logger.LogInformation("The snapshot stream to server {Node:x16} closed: {Reason}", node, e.Message);
                 return null;
             }
             finally
@@ -132,7 +133,7 @@ internal sealed class TransferSender(PeerContext context, ulong node, PeerAddres
         }
 
         return await ReadAnswerAsync(reader, FrameKind.TransferDone, offer, cancellationToken).ConfigureAwait(false)
-            ?? throw new PeerProtocolException(PeerFault.Malformed, "A transfer ended without a result.");
+            ?? throw new PeerProtocolException(PeerFault.Malformed, "The snapshot transfer ended without a result.");
     }
 
     /// <returns>The result, when the receiver has one already; else null, and the expected frame is there.</returns>
@@ -140,26 +141,27 @@ internal sealed class TransferSender(PeerContext context, ulong node, PeerAddres
     {
         if (!await reader.ReadAsync(TransferFrames.MaxAnswer, cancellationToken).ConfigureAwait(false))
         {
-            throw new PeerProtocolException(PeerFault.CutOff, "The receiver has closed the stream.");
+            throw new PeerProtocolException(PeerFault.CutOff, "The receiver closed the stream.");
         }
 
         if (reader.Kind == FrameKind.TransferDone)
         {
             var result = TransferFrames.ReadDone(reader.Body);
             return result == TransferResult.Completed && kind != FrameKind.TransferDone
-                ? throw new PeerProtocolException(PeerFault.Malformed, "A receiver says it is done before it has everything.")
+                ? throw new PeerProtocolException(PeerFault.Malformed, "The receiver reported success before the transfer was complete.")
                 : result;
         }
 
         if (reader.Kind != kind)
         {
-            throw new PeerProtocolException(PeerFault.UnknownFrame, $"A frame of kind {(byte)reader.Kind} came where {kind} was due.");
+            throw new PeerProtocolException(PeerFault.UnknownFrame, $"Expected a {kind} frame, got frame type {(byte)reader.Kind}.");
         }
 
         var held = TransferFrames.ReadOffset(reader.Body);
         if (held < 0 || held > offer.Length)
         {
-            throw new PeerProtocolException(PeerFault.Malformed, $"A receiver says it holds {held} bytes of {offer.Length}.");
+            throw new PeerProtocolException(PeerFault.Malformed,
+                $"The receiver reported an invalid offset {held} in a snapshot of {offer.Length} bytes.");
         }
 
         if (held > _held)

@@ -21,7 +21,7 @@ internal sealed class Node : IAsyncDisposable
         Directory = _folder.File("log"),
         LeaseTtl = TimeSpan.FromMinutes(2),
         StartTimeout = TimeSpan.FromMinutes(1),
-        AnswerTimeout = TimeSpan.FromMinutes(1),
+        ResponseTimeout = TimeSpan.FromMinutes(1),
         CheckEvery = TimeSpan.FromMinutes(5),
     };
 

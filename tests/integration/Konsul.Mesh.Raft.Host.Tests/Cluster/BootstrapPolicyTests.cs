@@ -20,11 +20,11 @@ public sealed class BootstrapPolicyTests
     public void Propose_ForServer9_NamesTheVoters(int expect, bool isComplete, string voters, params int[] peers) => Assert.Equal(
         voters,
         string.Join(' ', BootstrapPolicy.Propose(
-            9, expect, peers.Index().ToDictionary(p => (ulong)p.Index + 1, p => new FormationView { Expect = p.Item }), isComplete)));
+            9, expect, peers.Index().ToDictionary(p => (ulong)p.Index + 1, p => new BootstrapView { Expect = p.Item }), isComplete)));
 
     [Theory]
     [InlineData(1, true)]
     [InlineData(2, false)]
     public void IsAgreed_OnlyIfThePeerIsNotAboutToBootstrapItself(ulong peersChoice, bool expected) => Assert.Equal(
-        expected, BootstrapPolicy.IsAgreed(1, [1], new Dictionary<ulong, FormationView> { [2] = new() { Expect = 1, Circle = [peersChoice] } }));
+        expected, BootstrapPolicy.IsAgreed(1, [1], new Dictionary<ulong, BootstrapView> { [2] = new() { Expect = 1, Circle = [peersChoice] } }));
 }

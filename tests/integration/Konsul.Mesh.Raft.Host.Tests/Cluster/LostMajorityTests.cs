@@ -42,7 +42,7 @@ public sealed class LostMajorityTests : IDisposable
             lost.StandAlone(id => new[] { (byte)id });
         }
 
-        Assert.Contains("only one", Refusal(), StringComparison.Ordinal);
+        Assert.Contains("already the only member", Refusal(), StringComparison.Ordinal);
         using var storage = Open();
         Assert.True(storage.LastIndex > last);
         Assert.Equal(new HardState(6, 1, storage.LastIndex), storage.HardState);
@@ -53,11 +53,11 @@ public sealed class LostMajorityTests : IDisposable
     {
         Make([1, 2, 3], [ConfChange.Of(ConfChangeType.Remove, 1)]);
 
-        Assert.Contains("taken out", Refusal(), StringComparison.Ordinal);
+        Assert.Contains("was removed from its cluster", Refusal(), StringComparison.Ordinal);
     }
 
     [Fact]
-    public void Open_NoLog_IsRefused() => Assert.Contains("never belonged", Refusal(), StringComparison.Ordinal);
+    public void Open_NoLog_IsRefused() => Assert.Contains("never joined a cluster", Refusal(), StringComparison.Ordinal);
 
     [Fact]
     public void Open_ServerRuns_IsRefused()

@@ -269,7 +269,7 @@ public sealed class ConsensusLogTests
         {
             await cluster.LeadsAsync(leader);
             var refused = await Assert.ThrowsAsync<ConsensusRefusedException>(() => leader.Log.RemoveAsync(others[1].Id));
-            return refused.Message.Contains("only 1 of the 2 voters that would be left", StringComparison.Ordinal) ? null : refused.Message;
+            return refused.Message.Contains("only 1 of the 2 remaining voters", StringComparison.Ordinal) ? null : refused.Message;
         });
 
         await TestCluster.ProposeAsync(leader, "after");
@@ -298,7 +298,7 @@ public sealed class ConsensusLogTests
         Assert.Equal(["two of us", "alone", "still alone"], staying.Machine.Commands);
         await Eventually.HoldsAsync("it is the only member", () => Task.FromResult(staying.Log.Consensus.Members is [{ IsVoter: true, IsLeader: true }]));
         var last = await Assert.ThrowsAsync<ConsensusRefusedException>(() => staying.Log.RemoveAsync(staying.Id));
-        Assert.Contains("no voter would be left", last.Message, StringComparison.Ordinal);
+        Assert.Contains("no voter would remain", last.Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -17,7 +17,7 @@ public sealed class DiskFailureTests
         var storage = StorageFixture.Open(disk);
         await using var log = ConsensusLog.Start(
             new ConsensusLogOptions { Storage = StorageFixture.Options },
-            storage, new RecordingMachine(), new NoPeers(), ChanceSource.System(), TimeProvider.System, NullLogger.Instance);
+            storage, new RecordingMachine(), new NoPeers(), RandomSource.System(), TimeProvider.System, NullLogger.Instance);
         var (offer, _) = StorageFixture.Foreign(10, 2, "state");
         disk.OnOperation = _ => throw new IOException("Input/output error", 5);
 

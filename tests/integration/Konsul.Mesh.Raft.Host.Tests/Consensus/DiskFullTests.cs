@@ -24,7 +24,7 @@ public sealed class DiskFullTests
 
         await Eventually.HoldsAsync("the disk is seen to have space", () => Task.FromResult(!server.Log.Status.DiskFull));
         await TestCluster.ProposeAsync(server, "after");
-        Assert.Contains("may or may not happen", unknown.Message, StringComparison.Ordinal);
+        Assert.Contains("may or may not take effect", unknown.Message, StringComparison.Ordinal);
         Assert.Equal(ProposalRefusal.DiskFull, refused.Refusal);
         Assert.Equal(["before", "under way", "after"], server.Machine.Commands);
     }

@@ -39,7 +39,7 @@ internal sealed class TestServer(ulong id, string directory, ConfState founders,
         _storage = RaftStorage.Open(options, TimeProvider.System, NullLogger.Instance, Files);
         Log = ConsensusLog.Start(
             new ConsensusLogOptions { Storage = options, Snapshots = new SnapshotSchedule { Entries = snapshotEvery, Growth = 0 }, Metrics = Metrics, Timing = Timing },
-            _storage, Machine, network.LinkOf(id), ChanceSource.System(), TimeProvider.System, NullLogger.Instance);
+            _storage, Machine, network.LinkOf(id), RandomSource.System(), TimeProvider.System, NullLogger.Instance);
         network.Join(this);
     }
 

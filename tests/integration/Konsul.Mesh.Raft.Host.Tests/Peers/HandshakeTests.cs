@@ -82,8 +82,8 @@ public sealed class HandshakeTests
         Assert.Equal(PeerProof.Loopback, (await one.Transport.HelloAsync(two.Address)).Proof);
         await one.Transport.HelloAsync(two.Address);
 
-        Assert.Equal(1, one.Log.Count(LogLevel.Warning, "without any proof"));
-        await two.HoldsAsync("it has warned once", n => n.Log.Count(LogLevel.Warning, "without any proof") == 1);
+        Assert.Equal(1, one.Log.Count(LogLevel.Warning, "without authentication"));
+        await two.HoldsAsync("it has warned once", n => n.Log.Count(LogLevel.Warning, "without authentication") == 1);
     }
 
     /// <summary>Only 127.0.0.1 was taken for loopback, so servers with an address each never found each other.</summary>
@@ -133,7 +133,7 @@ public sealed class HandshakeTests
         await one.HoldsAsync("and refused", n =>
         {
             n.Send(two, PeerNode.Heartbeat(7));
-            return n.Log.Count(LogLevel.Warning, "the cluster ids differ") > 0;
+            return n.Log.Count(LogLevel.Warning, "the cluster IDs differ") > 0;
         });
         Assert.Single(two.Handler.Messages);
     }
@@ -209,7 +209,7 @@ public sealed class HandshakeTests
 
         one.Transport.SetPeers(new Dictionary<ulong, PeerAddress> { [3] = two.Address });
 
-        await two.HoldsAsync("the other end hears why", n => n.Log.Count(LogLevel.Warning, "another node answers") > 0);
+        await two.HoldsAsync("the other end hears why", n => n.Log.Count(LogLevel.Warning, "a different node is listening") > 0);
     }
 
     [Theory]
@@ -316,7 +316,7 @@ public sealed class HandshakeTests
         two.Transport.Recheck();
 
         await one.HoldsAsync("the stream is closed", n => n.Handler.Unreachable > 0);
-        await two.HoldsAsync("and it does not come back", n => n.Log.Count(LogLevel.Warning, "No contact") > 0);
+        await two.HoldsAsync("and it does not come back", n => n.Log.Count(LogLevel.Warning, "was rejected") > 0);
         Assert.Empty(two.Handler.Lost);
     }
 

@@ -169,7 +169,7 @@ public sealed class HostilePeerTests
 
         await OpenSslAsync(target.Address, null, options);
 
-        await target.HoldsAsync("the connection is gone", n => n.Transport.Handshakes == 0 && n.Log.Count(LogLevel.Debug, "did not get through") > 0);
+        await target.HoldsAsync("the connection is gone", n => n.Transport.Handshakes == 0 && n.Log.Count(LogLevel.Debug, "Raft handshake with") > 0);
     }
 
     [Fact]

@@ -26,7 +26,7 @@ internal sealed class RecordingHandler : IPeerHandler
 
     public Func<PeerCall, CancellationToken, Task<ReadOnlyMemory<byte>>> Answer { get; set; } = (call, _) => Task.FromResult(call.Body);
 
-    public PeerRefusal Judge(PeerHello peer) => Judgement(peer);
+    public PeerRefusal Admit(PeerHello peer) => Judgement(peer);
 
     public async ValueTask OnMessageAsync(Message message, CancellationToken cancellationToken)
     {

@@ -320,7 +320,7 @@ public sealed class TransferTests
     public async Task Pace_AheadOfTheRate_WaitsUntilTheBytesAreDue()
     {
         var time = new ManualTimeProvider();
-        var pace = new Pace(1000, time);
+        var pace = new TransferThrottle(1000, time);
 
         var wait = pace.WaitAsync(500, CancellationToken.None);
         Assert.False(wait.IsCompleted);
@@ -331,7 +331,7 @@ public sealed class TransferTests
 
         time.Advance(TimeSpan.FromSeconds(10));
         Assert.True(pace.WaitAsync(5000, CancellationToken.None).IsCompleted);
-        Assert.True(new Pace(0, time).WaitAsync(int.MaxValue, CancellationToken.None).IsCompleted);
+        Assert.True(new TransferThrottle(0, time).WaitAsync(int.MaxValue, CancellationToken.None).IsCompleted);
     }
 
     private static PeerTransportOptions Small(PeerTransportOptions options) => options with { SnapshotChunkBytes = Chunk };

@@ -107,7 +107,7 @@ public sealed class IdentityTests
         var disk = NewDisk();
         disk.Delete($"{Root}/{LogFixture.Wal(1)}");
 
-        Assert.Contains("files are missing", Assert.Throws<LogDamagedException>(() => Open(disk)).Message, StringComparison.Ordinal);
+        Assert.Contains("the log segments are missing", Assert.Throws<LogDamagedException>(() => Open(disk)).Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -131,6 +131,6 @@ public sealed class IdentityTests
         var disk = NewDisk();
         using var storage = Open(disk);
 
-        Assert.Contains("held by another process", Assert.Throws<IOException>(() => Open(disk)).Message, StringComparison.Ordinal);
+        Assert.Contains("another process may be using it", Assert.Throws<IOException>(() => Open(disk)).Message, StringComparison.Ordinal);
     }
 }

@@ -201,7 +201,7 @@ public sealed class RaftStorageTests
 
         var e = Assert.Throws<LogDamagedException>(() => storage.Entries());
 
-        Assert.Contains("is not there any more as it was written", e.Message, StringComparison.Ordinal);
+        Assert.Contains("changed on disk after it was written", e.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -216,7 +216,7 @@ public sealed class RaftStorageTests
         storage.Append([E(1, 2)]);
 
         Assert.Equal([TimeSpan.FromSeconds(1.5), TimeSpan.Zero], syncs);
-        Assert.Equal(["Making a batch durable took 1500 ms: the disk is slow"], log.Lines);
+        Assert.Equal(["Slow disk: syncing the Raft log took 1500 ms"], log.Lines);
     }
 
     [Fact]

@@ -41,7 +41,7 @@ public sealed class StorageDamageTests
                     }
                     catch (LogDamagedException e)
                     {
-                        Assert.Contains(" is damaged at byte ", e.Message, StringComparison.Ordinal);
+                        Assert.Contains(" is corrupt at byte ", e.Message, StringComparison.Ordinal);
                         refused++;
                     }
                 }
@@ -81,7 +81,7 @@ public sealed class StorageDamageTests
 
         var e = Assert.Throws<LogDamagedException>(() => StorageFixture.Open(_disk, Small));
 
-        Assert.Contains($"the log begins in {oldest}, but this is the oldest segment", e.Message, StringComparison.Ordinal);
+        Assert.Contains($"the log starts in {oldest}, but this is the oldest segment", e.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -183,7 +183,7 @@ public sealed class StorageDamageTests
 
         var e = Assert.Throws<LogVersionException>(() => StorageFixture.Open(_disk, Small));
 
-        Assert.Contains($"it holds {named}, which this program does not know", e.Message, StringComparison.Ordinal);
+        Assert.Contains($"unsupported {named}: a newer version wrote it", e.Message, StringComparison.Ordinal);
         Assert.Equal((Wal(1), changes), (Path.GetFileName(e.File), _disk.Changes));
     }
 

@@ -198,7 +198,7 @@ public sealed class StorageFaultTests
 
         var data = disk[LogFixture.Wal(1)].Data;
         data[Array.FindLastIndex(data, b => b != 0) - 90] ^= 1;
-        Assert.Contains("no torn tail", Assert.Throws<LogDamagedException>(() => Open(disk)).Message, StringComparison.Ordinal);
+        Assert.Contains("not a torn write", Assert.Throws<LogDamagedException>(() => Open(disk)).Message, StringComparison.Ordinal);
         data[Array.FindLastIndex(data, b => b != 0) - 90] ^= 1;
         using var again = Open(disk);
         Assert.Equal("1/1 1/2", again.Text());

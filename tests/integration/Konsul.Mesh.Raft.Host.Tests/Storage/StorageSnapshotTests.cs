@@ -212,7 +212,7 @@ public sealed class StorageSnapshotTests
 
         _disk[SnapshotFile.NameOf(20)].Data = other[SnapshotFile.NameOf(20)].Data;
 
-        Assert.Contains("it is another one", Assert.Throws<LogDamagedException>(() => Open(_disk)).Message, StringComparison.Ordinal);
+        Assert.Contains("but the log expects", Assert.Throws<LogDamagedException>(() => Open(_disk)).Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -224,7 +224,7 @@ public sealed class StorageSnapshotTests
 
         var e = Assert.Throws<InvalidOperationException>(() => storage.CommitSnapshot(storage.Receive(offer, content)));
 
-        Assert.Contains("contradicts the committed entry", e.Message, StringComparison.Ordinal);
+        Assert.Contains("conflicts with a committed entry", e.Message, StringComparison.Ordinal);
         Assert.Equal((0UL, 20UL), (storage.Snapshot.Index, storage.LastIndex));
     }
 

@@ -38,7 +38,7 @@ internal sealed partial class Checker
 
         if (replaced)
         {
-            world.Trace.Note(Happening.EntriesReplaced, run.Id, last);
+            world.Trace.Note(EventKind.EntriesReplaced, run.Id, last);
         }
 
         for (var gone = last + 1; gone <= seen.StoredLast; gone++)

@@ -36,7 +36,7 @@ internal sealed partial class Checker
 
     public void Restored(ServerRun run, ulong index, ulong hash)
     {
-        world.Trace.Note(Happening.SnapshotRestored, run.Id, index);
+        world.Trace.Note(EventKind.SnapshotRestored, run.Id, index);
         Require(
             index == 0 || (_applied.TryGetValue(index, out var state) && state.Hash == hash),
             "I16", $"the state that {run.Id} restores for {index} is {hash:x}, nobody had that");

@@ -54,7 +54,7 @@ internal sealed partial class Checker(World world)
         Require(core.Log.Committed <= core.Log.LastIndex, "I8", $"{run.Id} commits {core.Log.Committed} of {core.Log.LastIndex}");
         if (seen.LeadingTerm != 0 && (!isLeader || core.Term != seen.LeadingTerm))
         {
-            world.Trace.Note(Happening.Deposed, run.Id, seen.LeadingTerm);
+            world.Trace.Note(EventKind.Deposed, run.Id, seen.LeadingTerm);
             seen.LeadingTerm = 0;
         }
 
@@ -91,7 +91,7 @@ internal sealed partial class Checker(World world)
 
     private void NoteMembers(ServerRun run, ConfState members)
     {
-        world.Trace.Note(members.IsJoint ? Happening.JointEntered : Happening.MembersChanged, run.Id, (ulong)members.Voters.Length, (ulong)members.Learners.Length);
+        world.Trace.Note(members.IsJoint ? EventKind.JointEntered : EventKind.MembersChanged, run.Id, (ulong)members.Voters.Length, (ulong)members.Learners.Length);
         foreach (var voter in members.Voters)
         {
             Require(!members.Learners.Contains(voter), "I12", $"{voter} is voter and learner on {run.Id}");
@@ -107,7 +107,7 @@ internal sealed partial class Checker(World world)
     {
         var core = run.Log.Driver.Node.Core;
         var term = core.Term;
-        world.Trace.Note(Happening.Elected, run.Id, term);
+        world.Trace.Note(EventKind.Elected, run.Id, term);
         Require(_leaders.TryAdd(term, run) || _leaders[term] == run, "I1", $"{run.Id} and {_leaders[term].Id} lead term {term}");
         Require(
             run.Storage.HardState is var state && (state.Term > term || (state.Term == term && state.Vote == run.Id)),

@@ -66,8 +66,8 @@ internal sealed class FakeDisk : ILogFileSystem
         }
     }
 
-    /// <summary>What a power cut leaves. Each unsynced sector and name is there or not by the dice; without dice, nothing unsynced is.</summary>
-    public FakeDisk AfterPowerCut(Random? dice)
+    /// <summary>What a power cut leaves. Each unsynced sector and name is there or not by the random; without random, nothing unsynced is.</summary>
+    public FakeDisk AfterPowerCut(Random? random)
     {
         lock (_lock)
         {
@@ -75,10 +75,10 @@ internal sealed class FakeDisk : ILogFileSystem
             foreach (var name in _names.Keys.Union(_durableNames.Keys).Order(StringComparer.Ordinal))
             {
                 // Creations, renames and deletions may reach the disk in any order.
-                var names = dice is not null && dice.Next(2) == 0 ? _names : _durableNames;
+                var names = random is not null && random.Next(2) == 0 ? _names : _durableNames;
                 if (names.TryGetValue(name, out var file))
                 {
-                    after._names[name] = file.AfterPowerCut(after, dice);
+                    after._names[name] = file.AfterPowerCut(after, random);
                 }
             }
 

@@ -105,12 +105,12 @@ internal sealed class FakeFile(FakeDisk disk, byte[] data) : ILogFile
     /// <summary>The end of a process changes nothing: what it wrote is there, what it did not sync is still not durable.</summary>
     public FakeFile AfterKill(FakeDisk after) => new(after, [.. Data]) { _durable = [.. _durable], _lost = _lost, IsDirty = IsDirty };
 
-    public FakeFile AfterPowerCut(FakeDisk after, Random? dice)
+    public FakeFile AfterPowerCut(FakeDisk after, Random? random)
     {
-        var content = new byte[dice is not null && dice.Next(2) == 0 ? Data.Length : _durable.Length];
+        var content = new byte[random is not null && random.Next(2) == 0 ? Data.Length : _durable.Length];
         for (var at = 0; at < content.Length; at += Sector)
         {
-            var source = dice is not null && dice.Next(2) == 0 ? Data : _durable;
+            var source = random is not null && random.Next(2) == 0 ? Data : _durable;
             var size = Math.Clamp(source.Length - at, 0, Math.Min(Sector, content.Length - at));
             if (size > 0)
             {

@@ -2,9 +2,9 @@ namespace Konsul.Mesh.Simulation.Engine;
 
 /// <summary>
 /// Everything that happens in a simulated world, one event after the other in virtual time; what is due at the same moment comes in an order
-/// that the dice give. An event may wait in its middle for others: they run inside of it.
+/// that the random give. An event may wait in its middle for others: they run inside of it.
 /// </summary>
-internal sealed class Scheduler(Dice dice, long maxSteps)
+internal sealed class Scheduler(SeededRandom random, long maxSteps)
 {
     /// <summary>Of virtual time, which is counted as in TimeSpan.</summary>
     public const long Millisecond = TimeSpan.TicksPerMillisecond;
@@ -25,7 +25,7 @@ internal sealed class Scheduler(Dice dice, long maxSteps)
     public ViolationException? Failure { get; set; }
 
     public void At(long time, Action work) =>
-        _events.Enqueue(work, (Math.Max(time, Now), (dice.Next64() & 0xFFFFFFFF00000000) | ++_count));
+        _events.Enqueue(work, (Math.Max(time, Now), (random.Next64() & 0xFFFFFFFF00000000) | ++_count));
 
     public void After(long delay, Action work) => At(Now + delay, work);
 

@@ -7,7 +7,7 @@ internal sealed class Trace(Scheduler scheduler, TextWriter? full)
 {
     private const int Kept = 120;
     private readonly Record[] _ring = new Record[Kept];
-    private readonly long[] _counts = new long[Enum.GetValues<Happening>().Length];
+    private readonly long[] _counts = new long[Enum.GetValues<EventKind>().Length];
     private readonly long[] _messages = new long[32];
     private long _next;
 
@@ -21,7 +21,7 @@ internal sealed class Trace(Scheduler scheduler, TextWriter? full)
 
     public void Arrived(MessageType type) => _messages[(int)type]++;
 
-    public void Note(Happening what, ulong server, ulong a = 0, ulong b = 0, object? detail = null)
+    public void Note(EventKind what, ulong server, ulong a = 0, ulong b = 0, object? detail = null)
     {
         _counts[(int)what]++;
         Mix((ulong)scheduler.Now);
@@ -45,7 +45,7 @@ internal sealed class Trace(Scheduler scheduler, TextWriter? full)
 
     private void Mix(ulong value) => Hash = ulong.RotateLeft(Hash ^ value, 23) * 0x9E3779B97F4A7C15;
 
-    private readonly record struct Record(long Step, long Time, Happening What, ulong Server, ulong A, ulong B, object? Detail)
+    private readonly record struct Record(long Step, long Time, EventKind What, ulong Server, ulong A, ulong B, object? Detail)
     {
         public override string ToString()
         {

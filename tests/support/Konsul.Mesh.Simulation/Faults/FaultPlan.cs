@@ -94,44 +94,44 @@ internal sealed record FaultPlan
 
     public int TransferEvery { get; init; }
 
-    public static FaultPlan Draw(Dice dice)
+    public static FaultPlan Draw(SeededRandom random)
     {
-        if (dice.Chance(0.03))
+        if (random.Chance(0.03))
         {
-            return new FaultPlan { Servers = dice.Between(1, 5) };
+            return new FaultPlan { Servers = random.Between(1, 5) };
         }
 
-        double Maybe(double part, double most) => dice.Chance(part) ? most * dice.Between(1, 100) / 100 : 0;
-        int Every(double part, int low, int high) => dice.Chance(part) ? dice.Between(low, high) : 0;
+        double Maybe(double part, double most) => random.Chance(part) ? most * random.Between(1, 100) / 100 : 0;
+        int Every(double part, int low, int high) => random.Chance(part) ? random.Between(low, high) : 0;
         return new FaultPlan
         {
-            Servers = dice.Of([1, 2, 3, 3, 3, 3, 3, 4, 5, 5]),
-            FaultMilliseconds = dice.Between(2000, 8000),
-            Clients = dice.Between(1, 5),
-            Keys = dice.Between(1, 4),
-            OperationsPerClient = dice.Between(10, 60),
-            ThinkMilliseconds = dice.Between(1, 120),
-            ElectionTicks = dice.Of([10, 20, 40]),
-            HeartbeatTicks = dice.Of([2, 3, 5]),
-            SegmentBytes = dice.Of([2048, 4096, 16384, 65536]),
-            TrailingEntries = dice.Of([0, 1, 5, 20]),
-            MemoryBytes = dice.Of([0, 100, 1000, 65536]),
-            SnapshotEvery = dice.Of([3, 8, 20, 60, 1000]),
-            ChunkBytes = dice.Of([40, 150, 4096]),
-            TightWindows = dice.Chance(0.4),
-            MaxDelayMicroseconds = dice.Of([300, 1000, 5000, 20000]),
-            MaxSyncMicroseconds = dice.Of([300, 2000, 10000]),
+            Servers = random.Of([1, 2, 3, 3, 3, 3, 3, 4, 5, 5]),
+            FaultMilliseconds = random.Between(2000, 8000),
+            Clients = random.Between(1, 5),
+            Keys = random.Between(1, 4),
+            OperationsPerClient = random.Between(10, 60),
+            ThinkMilliseconds = random.Between(1, 120),
+            ElectionTicks = random.Of([10, 20, 40]),
+            HeartbeatTicks = random.Of([2, 3, 5]),
+            SegmentBytes = random.Of([2048, 4096, 16384, 65536]),
+            TrailingEntries = random.Of([0, 1, 5, 20]),
+            MemoryBytes = random.Of([0, 100, 1000, 65536]),
+            SnapshotEvery = random.Of([3, 8, 20, 60, 1000]),
+            ChunkBytes = random.Of([40, 150, 4096]),
+            TightWindows = random.Chance(0.4),
+            MaxDelayMicroseconds = random.Of([300, 1000, 5000, 20000]),
+            MaxSyncMicroseconds = random.Of([300, 2000, 10000]),
             Drop = Maybe(0.35, 0.15),
             Duplicate = Maybe(0.35, 0.15),
             DelaySpike = Maybe(0.3, 0.05),
             Corrupt = Maybe(0.3, 0.02),
-            Reorder = dice.Chance(0.4),
+            Reorder = random.Chance(0.4),
             ForwardLoss = Maybe(0.4, 0.3),
             SlowOperation = Maybe(0.4, 0.2),
             DiskStall = Maybe(0.25, 0.02),
             ApplyStall = Maybe(0.25, 0.02),
             Drift = Maybe(0.4, 0.15),
-            ShortWrites = dice.Chance(0.2),
+            ShortWrites = random.Chance(0.2),
             PartitionEvery = Every(0.35, 400, 2500),
             OneWayEvery = Every(0.3, 400, 2500),
             FlapEvery = Every(0.3, 200, 1500),

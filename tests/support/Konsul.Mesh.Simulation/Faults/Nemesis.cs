@@ -8,7 +8,7 @@ namespace Konsul.Mesh.Simulation.Faults;
 /// <summary>Brings the troubles of the plan, each kind at its own times.</summary>
 internal sealed class Nemesis(World world)
 {
-    private readonly Dice _dice = world.Dice;
+    private readonly SeededRandom _random = world.Random;
 
     public void Start()
     {
@@ -16,12 +16,12 @@ internal sealed class Nemesis(World world)
         Repeat(plan.PartitionEvery, Partition);
         Repeat(plan.OneWayEvery, CutOneWay);
         Repeat(plan.FlapEvery, Flap);
-        Repeat(plan.KillEvery, () => OnRunning(run => world.Crash(run, powerCut: false, Happening.Killed)));
+        Repeat(plan.KillEvery, () => OnRunning(run => world.Crash(run, powerCut: false, EventKind.Killed)));
         Repeat(plan.PowerCutEvery, CutPower);
         Repeat(plan.CloseEvery, () => OnRunning(world.Close));
         Repeat(plan.CrashInOperationEvery, () => OnRunning(ArmCrash));
-        Repeat(plan.DiskErrorEvery, () => OnRunning(run => run.ErrorIn = _dice.Next(6)));
-        Repeat(plan.ReadErrorEvery, () => OnRunning(run => run.ReadErrorIn = _dice.Next(3)));
+        Repeat(plan.DiskErrorEvery, () => OnRunning(run => run.ErrorIn = _random.Next(6)));
+        Repeat(plan.ReadErrorEvery, () => OnRunning(run => run.ReadErrorIn = _random.Next(3)));
         Repeat(plan.DiskFullEvery, () => OnRunning(FillDisk));
         Repeat(plan.FlipEvery, FlipBit);
         Repeat(plan.PauseEvery, () => OnRunning(Pause));
@@ -48,7 +48,7 @@ internal sealed class Nemesis(World world)
         });
     }
 
-    private long Time(int milliseconds) => _dice.Time(1, 3 * milliseconds * Scheduler.Millisecond);
+    private long Time(int milliseconds) => _random.Time(1, 3 * milliseconds * Scheduler.Millisecond);
 
     private void Later(long time, Action work) => world.Scheduler.After(time, () =>
     {
@@ -63,16 +63,16 @@ internal sealed class Nemesis(World world)
         var running = world.Running.ToList();
         if (running.Count > 0)
         {
-            trouble(_dice.Of(running));
+            trouble(_random.Of(running));
         }
     }
 
     private void Partition()
     {
         world.Network.Heal();
-        var side = world.Servers.Where(_ => _dice.Chance(0.5)).Select(s => s.Id).ToHashSet();
-        var isNoticed = _dice.Chance(0.3);
-        world.Trace.Note(Happening.Partitioned, 0, (ulong)side.Count, (ulong)world.Servers.Count);
+        var side = world.Servers.Where(_ => _random.Chance(0.5)).Select(s => s.Id).ToHashSet();
+        var isNoticed = _random.Chance(0.3);
+        world.Trace.Note(EventKind.Partitioned, 0, (ulong)side.Count, (ulong)world.Servers.Count);
         foreach (var a in side)
         {
             foreach (var b in world.Servers.Where(s => !side.Contains(s.Id)))
@@ -86,33 +86,33 @@ internal sealed class Nemesis(World world)
             }
         }
 
-        Later(_dice.Time(50 * Scheduler.Millisecond, 3 * Scheduler.Second), Heal);
+        Later(_random.Time(50 * Scheduler.Millisecond, 3 * Scheduler.Second), Heal);
     }
 
     private void CutOneWay()
     {
-        var (from, to) = (_dice.Of(world.Servers).Id, _dice.Of(world.Servers).Id);
+        var (from, to) = (_random.Of(world.Servers).Id, _random.Of(world.Servers).Id);
         if (from != to)
         {
-            world.Trace.Note(Happening.OneWayPartitioned, from, to);
+            world.Trace.Note(EventKind.OneWayPartitioned, from, to);
             world.Network.Cut(from, to);
-            Later(_dice.Time(50 * Scheduler.Millisecond, 3 * Scheduler.Second), Heal);
+            Later(_random.Time(50 * Scheduler.Millisecond, 3 * Scheduler.Second), Heal);
         }
     }
 
     private void Heal()
     {
-        world.Trace.Note(Happening.Healed, 0);
+        world.Trace.Note(EventKind.Healed, 0);
         world.Network.Heal();
     }
 
     /// <summary>The connections between two servers end, with what was on its way.</summary>
     private void Flap()
     {
-        var (a, b) = (_dice.Of(world.Servers).Id, _dice.Of(world.Servers).Id);
+        var (a, b) = (_random.Of(world.Servers).Id, _random.Of(world.Servers).Id);
         if (a != b)
         {
-            world.Trace.Note(Happening.LinkFlapped, a, b);
+            world.Trace.Note(EventKind.LinkFlapped, a, b);
             world.Network.Break(a, b, isNoticed: true);
         }
     }
@@ -120,46 +120,46 @@ internal sealed class Nemesis(World world)
     private void CutPower()
     {
         // One supply may feed them all.
-        if (_dice.Chance(0.2))
+        if (_random.Chance(0.2))
         {
-            world.Running.ToList().ForEach(run => world.Crash(run, powerCut: true, Happening.PowerCut));
+            world.Running.ToList().ForEach(run => world.Crash(run, powerCut: true, EventKind.PowerCut));
         }
         else
         {
-            OnRunning(run => world.Crash(run, powerCut: true, Happening.PowerCut));
+            OnRunning(run => world.Crash(run, powerCut: true, EventKind.PowerCut));
         }
     }
 
-    private void ArmCrash(ServerRun run) => (run.CrashIn, run.CrashIsPowerCut) = (_dice.Next(12), _dice.Chance(0.6));
+    private void ArmCrash(ServerRun run) => (run.CrashIn, run.CrashIsPowerCut) = (_random.Next(12), _random.Chance(0.6));
 
     private void FillDisk(ServerRun run)
     {
-        world.Trace.Note(Happening.DiskFull, run.Id);
+        world.Trace.Note(EventKind.DiskFull, run.Id);
         run.HasBeenFull = true;
-        run.Disk.Capacity = run.Disk.Used + _dice.Next(3000);
+        run.Disk.Capacity = run.Disk.Used + _random.Next(3000);
         var full = run.Disk;
-        world.Scheduler.After(_dice.Time(100 * Scheduler.Millisecond, 3 * Scheduler.Second), () => full.Capacity = long.MaxValue);
+        world.Scheduler.After(_random.Time(100 * Scheduler.Millisecond, 3 * Scheduler.Second), () => full.Capacity = long.MaxValue);
     }
 
     private void Pause(ServerRun run)
     {
-        world.Trace.Note(Happening.Paused, run.Id);
-        run.PausedUntil = world.Scheduler.Now + _dice.Time(20 * Scheduler.Millisecond, 2 * Scheduler.Second);
+        world.Trace.Note(EventKind.Paused, run.Id);
+        run.PausedUntil = world.Scheduler.Now + _random.Time(20 * Scheduler.Millisecond, 2 * Scheduler.Second);
         world.Scheduler.At(run.PausedUntil, run.Turns.Wake);
     }
 
     private void Stall() => OnRunning(run =>
     {
-        var until = world.Scheduler.Now + _dice.Time(20 * Scheduler.Millisecond, 1500 * Scheduler.Millisecond);
-        if (_dice.Chance(world.Plan.DiskStall * 20))
+        var until = world.Scheduler.Now + _random.Time(20 * Scheduler.Millisecond, 1500 * Scheduler.Millisecond);
+        if (_random.Chance(world.Plan.DiskStall * 20))
         {
-            world.Trace.Note(Happening.DiskStall, run.Id);
+            world.Trace.Note(EventKind.DiskStall, run.Id);
             run.DiskStalledUntil = until;
         }
 
-        if (_dice.Chance(world.Plan.ApplyStall * 20))
+        if (_random.Chance(world.Plan.ApplyStall * 20))
         {
-            world.Trace.Note(Happening.ApplyStall, run.Id);
+            world.Trace.Note(EventKind.ApplyStall, run.Id);
             run.ApplyStalledUntil = until;
         }
     });
@@ -181,13 +181,13 @@ internal sealed class Nemesis(World world)
             return;
         }
 
-        var file = server.Disk[_dice.Of(names)];
+        var file = server.Disk[_random.Of(names)];
         if (file.Length > 0)
         {
-            var at = _dice.Next((int)file.Length);
-            file.Flip(at, _dice.Next(8));
+            var at = _random.Next((int)file.Length);
+            file.Flip(at, _random.Next(8));
             server.IsFlipped = true;
-            world.Trace.Note(Happening.BitFlipped, server.Id, (ulong)at);
+            world.Trace.Note(EventKind.BitFlipped, server.Id, (ulong)at);
         }
     }
 }

@@ -12,7 +12,7 @@ namespace Konsul.Mesh.Simulation.Faults;
 internal sealed class Operator(World world)
 {
     private const int MostServers = 9;
-    private readonly Dice _dice = world.Dice;
+    private readonly SeededRandom _random = world.Random;
 
     /// <summary>A change that nobody knows the end of: it may yet happen, so nothing more may be lost.</summary>
     private bool _isUnsure;
@@ -36,7 +36,7 @@ internal sealed class Operator(World world)
     {
         if (milliseconds > 0)
         {
-            world.Scheduler.After(_dice.Time(1, 3 * milliseconds * Scheduler.Millisecond), () =>
+            world.Scheduler.After(_random.Time(1, 3 * milliseconds * Scheduler.Millisecond), () =>
             {
                 if (world.HasFaults)
                 {
@@ -48,7 +48,7 @@ internal sealed class Operator(World world)
     }
 
     /// <summary>A lost server is taken out, also when all troubles have ended, and another one comes in.</summary>
-    private void Repair() => world.Scheduler.After(_dice.Time(50 * Scheduler.Millisecond, 600 * Scheduler.Millisecond), () =>
+    private void Repair() => world.Scheduler.After(_random.Time(50 * Scheduler.Millisecond, 600 * Scheduler.Millisecond), () =>
     {
         if (Leader() is { } leader && _change is null)
         {
@@ -60,11 +60,11 @@ internal sealed class Operator(World world)
             }
             else if (lost is not null)
             {
-                Propose(leader, ConfChange.Of(ConfChangeType.Remove, lost.Id), m => !Has(m, lost.Id), Happening.MemberRemoved, () => { });
+                Propose(leader, ConfChange.Of(ConfChangeType.Remove, lost.Id), m => !Has(m, lost.Id), EventKind.MemberRemoved, () => { });
             }
             else if (members.Learners.Length > 0)
             {
-                Promote(leader, members.Learners[_dice.Next(members.Learners.Length)]);
+                Promote(leader, members.Learners[_random.Next(members.Learners.Length)]);
             }
             else if (members.Voters.Length < world.Plan.Servers && world.Servers.Exists(s => s.IsLost))
             {
@@ -86,19 +86,19 @@ internal sealed class Operator(World world)
 
         var members = leader.Log.Driver.Members;
         var voters = members.Voters;
-        switch (_dice.Next(5))
+        switch (_random.Next(5))
         {
             case 0 or 1 when world.Servers.Count < MostServers && voters.Length + members.Learners.Length < 6:
                 Add(leader);
                 break;
             case 2 when members.Learners.Length > 0:
-                Promote(leader, members.Learners[_dice.Next(members.Learners.Length)]);
+                Promote(leader, members.Learners[_random.Next(members.Learners.Length)]);
                 break;
-            case 3 when voters.Length > 2 || (voters.Length > 1 && _dice.Chance(0.3)):
-                Remove(leader, voters[_dice.Next(voters.Length)]);
+            case 3 when voters.Length > 2 || (voters.Length > 1 && _random.Chance(0.3)):
+                Remove(leader, voters[_random.Next(voters.Length)]);
                 break;
             case 4 when members.Learners.Length > 0 && voters.Length > 1:
-                Replace(leader, voters[_dice.Next(voters.Length)], members.Learners[0]);
+                Replace(leader, voters[_random.Next(voters.Length)], members.Learners[0]);
                 break;
         }
     }
@@ -107,19 +107,19 @@ internal sealed class Operator(World world)
     {
         var server = world.NewServer();
         world.StartSoon(server, Scheduler.Millisecond);
-        Propose(leader, ConfChange.Of(ConfChangeType.AddLearner, server.Id), m => Has(m, server.Id), Happening.LearnerAdded, () => { });
+        Propose(leader, ConfChange.Of(ConfChangeType.AddLearner, server.Id), m => Has(m, server.Id), EventKind.LearnerAdded, () => { });
     }
 
     private void Promote(ServerRun leader, ulong id) =>
-        Propose(leader, ConfChange.Of(ConfChangeType.AddVoter, id), m => m.Voters.Contains(id), Happening.LearnerPromoted, () => { });
+        Propose(leader, ConfChange.Of(ConfChangeType.AddVoter, id), m => m.Voters.Contains(id), EventKind.LearnerPromoted, () => { });
 
     private void Remove(ServerRun leader, ulong id) =>
-        Propose(leader, ConfChange.Of(ConfChangeType.Remove, id), m => !Has(m, id), Happening.MemberRemoved, () => Retire(leader, id));
+        Propose(leader, ConfChange.Of(ConfChangeType.Remove, id), m => !Has(m, id), EventKind.MemberRemoved, () => Retire(leader, id));
 
     private void Replace(ServerRun leader, ulong old, ulong next)
     {
         var change = new ConfChange { Steps = [new(ConfChangeType.AddVoter, next), new(ConfChangeType.Remove, old)] };
-        Propose(leader, change, m => !m.IsJoint && !Has(m, old) && m.Voters.Contains(next), Happening.MemberReplaced, () => Retire(leader, old));
+        Propose(leader, change, m => !m.IsJoint && !Has(m, old) && m.Voters.Contains(next), EventKind.MemberReplaced, () => Retire(leader, old));
     }
 
     /// <summary>
@@ -128,7 +128,7 @@ internal sealed class Operator(World world)
     /// </summary>
     private void Retire(ServerRun leader, ulong id)
     {
-        if (_dice.Chance(0.6))
+        if (_random.Chance(0.6))
         {
             RetireOnceKnown(id, leader.Log.Consensus.ConfigurationIndex, world.Scheduler.Now + (2 * Scheduler.Second));
         }
@@ -156,21 +156,21 @@ internal sealed class Operator(World world)
         server.IsRetired = true;
         if (server.Run is { } run)
         {
-            world.Crash(run, powerCut: false, Happening.Killed);
+            world.Crash(run, powerCut: false, EventKind.Killed);
         }
 
-        if (_dice.Chance(0.4))
+        if (_random.Chance(0.4))
         {
-            world.Scheduler.After(_dice.Time(0, 2 * Scheduler.Second), () =>
+            world.Scheduler.After(_random.Time(0, 2 * Scheduler.Second), () =>
             {
-                world.Trace.Note(Happening.RemovedServerReturned, id);
+                world.Trace.Note(EventKind.RemovedServerReturned, id);
                 server.IsRetired = false;
                 world.StartSoon(server, 1);
             });
         }
     }
 
-    private void Propose(ServerRun leader, ConfChange change, Predicate<ConfState> reached, Happening done, Action after)
+    private void Propose(ServerRun leader, ConfChange change, Predicate<ConfState> reached, EventKind done, Action after)
     {
         var ended = _change = new TaskCompletionSource();
         leader.Log.OnOwner(driver =>
@@ -187,7 +187,7 @@ internal sealed class Operator(World world)
         Watch(leader, ended, done, after, world.Scheduler.Now + (2 * Scheduler.Second));
     }
 
-    private void Watch(ServerRun leader, TaskCompletionSource ended, Happening done, Action after, long until) => world.Scheduler.After(5 * Scheduler.Millisecond, () =>
+    private void Watch(ServerRun leader, TaskCompletionSource ended, EventKind done, Action after, long until) => world.Scheduler.After(5 * Scheduler.Millisecond, () =>
     {
         if (!ended.Task.IsCompleted && !leader.IsDead && world.Scheduler.Now < until)
         {
@@ -205,7 +205,7 @@ internal sealed class Operator(World world)
 
         _ = ended.Task.Exception;
         _isUnsure |= !ended.Task.IsCanceled;
-        world.Trace.Note(Happening.ChangeRefused, leader.Id);
+        world.Trace.Note(EventKind.ChangeRefused, leader.Id);
     });
 
     private void Transfer()
@@ -216,13 +216,13 @@ internal sealed class Operator(World world)
         }
 
         var voters = leader.Log.Driver.Members.Voters;
-        var target = _dice.Chance(0.3) ? 0 : voters[_dice.Next(voters.Length)];
+        var target = _random.Chance(0.3) ? 0 : voters[_random.Next(voters.Length)];
         var done = new TaskCompletionSource();
         leader.Log.OnOwner(driver => driver.Transfer(target, done));
         leader.Turns.Wake();
         world.Scheduler.After(Scheduler.Second, () =>
         {
-            world.Trace.Note(done.Task.IsCompletedSuccessfully ? Happening.LeadershipTransferred : Happening.TransferOfLeadershipRefused, leader.Id, target);
+            world.Trace.Note(done.Task.IsCompletedSuccessfully ? EventKind.LeadershipTransferred : EventKind.TransferOfLeadershipRefused, leader.Id, target);
             _ = done.Task.Exception;
         });
     }

@@ -33,7 +33,7 @@ internal sealed class TurnRunner(World world, ServerRun run) : ILoopRunner
     {
         if (!task.IsCompleted)
         {
-            world.Trace.Note(Happening.WaitedInside, run.Id);
+            world.Trace.Note(EventKind.WaitedInside, run.Id);
             Inside(() => task.IsCompleted || closing.IsCancellationRequested);
         }
 
@@ -102,7 +102,7 @@ internal sealed class TurnRunner(World world, ServerRun run) : ILoopRunner
         if (_work.Count > 0 && !_workPlanned)
         {
             _workPlanned = true;
-            world.Scheduler.After(world.Dice.Time(0, 2 * Scheduler.Millisecond), DoWork);
+            world.Scheduler.After(world.Random.Time(0, 2 * Scheduler.Millisecond), DoWork);
         }
     }
 
@@ -112,9 +112,9 @@ internal sealed class TurnRunner(World world, ServerRun run) : ILoopRunner
         var now = world.Scheduler.Now;
         var (delay, until) = loop switch
         {
-            LogLoop.Owner => (world.Dice.Time(0, 500), 0),
-            LogLoop.Append => (world.Dice.Time(10, world.Plan.MaxSyncMicroseconds * 10), run.DiskStalledUntil),
-            _ => (world.Dice.Time(0, 2000), run.ApplyStalledUntil),
+            LogLoop.Owner => (world.Random.Time(0, 500), 0),
+            LogLoop.Append => (world.Random.Time(10, world.Plan.MaxSyncMicroseconds * 10), run.DiskStalledUntil),
+            _ => (world.Random.Time(0, 2000), run.ApplyStalledUntil),
         };
         world.Scheduler.At(Math.Max(now + delay, Math.Max(until, run.PausedUntil)), () =>
         {
@@ -164,7 +164,7 @@ internal sealed class TurnRunner(World world, ServerRun run) : ILoopRunner
             return;
         }
 
-        world.Trace.Note(Happening.OwnerTurn + (int)loop, run.Id);
+        world.Trace.Note(EventKind.OwnerTurn + (int)loop, run.Id);
         if (!Busy((int)loop, () => turn(false)))
         {
             _turns[(int)loop] = null;
@@ -189,7 +189,7 @@ internal sealed class TurnRunner(World world, ServerRun run) : ILoopRunner
         }
 
         var work = _work.Dequeue();
-        world.Trace.Note(Happening.SnapshotTaken, run.Id);
+        world.Trace.Note(EventKind.SnapshotTaken, run.Id);
         Busy(SnapshotWriter, () =>
         {
             work();

@@ -20,7 +20,7 @@ internal sealed class Client(World world, int number)
     /// <summary>What it did; of what is not in it, it is certain that it did not happen.</summary>
     public List<Operation<KeyValueInput, KeyValueOutput>> History { get; } = [];
 
-    public void Think() => world.Scheduler.After(world.Dice.Time(0, 2 * world.Plan.ThinkMilliseconds * Scheduler.Millisecond), Act);
+    public void Think() => world.Scheduler.After(world.Random.Time(0, 2 * world.Plan.ThinkMilliseconds * Scheduler.Millisecond), Act);
 
     public void Stop() => _left = 0;
 
@@ -72,15 +72,15 @@ internal sealed class Client(World world, int number)
         }
 
         _left--;
-        Begin(world.Dice.Of(running));
+        Begin(world.Random.Of(running));
     }
 
     private void Begin(ServerRun run)
     {
-        var key = "k" + world.Dice.Next(world.Plan.Keys).ToString(CultureInfo.InvariantCulture);
+        var key = "k" + world.Random.Next(world.Plan.Keys).ToString(CultureInfo.InvariantCulture);
         var write = world.NextNumber();
         var value = write.ToString(CultureInfo.InvariantCulture);
-        var input = world.Dice.Next(10) switch
+        var input = world.Random.Next(10) switch
         {
             < 4 => KeyValueInput.Get(key),
             < 6 => KeyValueInput.Put(key, value),
@@ -104,7 +104,7 @@ internal sealed class Client(World world, int number)
         {
             if (!call.IsOver)
             {
-                world.Trace.Note(Happening.WriteTimedOut, run.Id, call.Number);
+                world.Trace.Note(EventKind.WriteTimedOut, run.Id, call.Number);
                 run.Calls.Remove(call);
                 GiveUp(call);
             }
@@ -117,7 +117,7 @@ internal sealed class Client(World world, int number)
         if (!read.IsCompletedSuccessfully)
         {
             _ = read.Exception;
-            world.Trace.Note(Happening.ReadFailed, run.Id);
+            world.Trace.Note(EventKind.ReadFailed, run.Id);
             return;
         }
 
@@ -125,7 +125,7 @@ internal sealed class Client(World world, int number)
         world.Checker.ReadAnswered(call.AtLeast, index, run);
         var value = run.Machine.Get(call.Input.Key);
         _lastSeen[call.Input.Key] = value;
-        world.Trace.Note(run.Log.Driver.IsLeader ? Happening.ReadAnswered : Happening.ReadAtFollower, run.Id, index, run.Machine.Hash);
+        world.Trace.Note(run.Log.Driver.IsLeader ? EventKind.ReadAnswered : EventKind.ReadAtFollower, run.Id, index, run.Machine.Hash);
         History.Add(new(number, call.Input, call.Step, KeyValueOutput.Got(value), world.Scheduler.Steps));
     }
 
@@ -137,7 +137,7 @@ internal sealed class Client(World world, int number)
             world.Checker.Acknowledged(call.Number, committed);
             world.LongestWrite = Math.Max(world.LongestWrite, world.Scheduler.Now - call.Began);
             var swapped = (bool)committed.Result!;
-            world.Trace.Note(swapped ? Happening.WriteAcknowledged : Happening.SwapDiffered, run.Id, committed.Index, call.Number);
+            world.Trace.Note(swapped ? EventKind.WriteAcknowledged : EventKind.SwapDiffered, run.Id, committed.Index, call.Number);
             var output = call.Input.Action == KeyValueAction.CompareAndSet ? KeyValueOutput.CompareAndSet(swapped) : KeyValueOutput.Done;
             History.Add(new(number, call.Input, call.Step, output, world.Scheduler.Steps));
             return;
@@ -146,7 +146,7 @@ internal sealed class Client(World world, int number)
         var failure = write.Exception!.InnerException!;
         if (failure is ProposalRefusedException { Refusal: ProposalRefusal.NoLeader or ProposalRefusal.Overloaded or ProposalRefusal.TooLarge })
         {
-            world.Trace.Note(Happening.WriteRefused, run.Id, call.Number);
+            world.Trace.Note(EventKind.WriteRefused, run.Id, call.Number);
             world.Checker.Refused(call.Number, failure.Message);
             return;
         }
@@ -163,7 +163,7 @@ internal sealed class Client(World world, int number)
     {
         if (call.Number != 0)
         {
-            world.Trace.Note(Happening.WriteUnknown, 0, call.Number);
+            world.Trace.Note(EventKind.WriteUnknown, 0, call.Number);
             History.Add(new(number, call.Input, call.Step));
         }
     }

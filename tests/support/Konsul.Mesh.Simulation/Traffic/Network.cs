@@ -24,7 +24,7 @@ internal sealed class Network(World world)
     public void Heal() => _cut.Clear();
 
     /// <summary>A time on the way.</summary>
-    public long Delay() => world.Dice.Time(200, (world.Plan.MaxDelayMicroseconds * 10) + 200);
+    public long Delay() => world.Random.Time(200, (world.Plan.MaxDelayMicroseconds * 10) + 200);
 
     public void Send(ServerRun from, Message message)
     {
@@ -37,11 +37,11 @@ internal sealed class Network(World world)
 
         var bytes = new ArrayBufferWriter<byte>();
         _codec.Encode(message, bytes);
-        world.Trace.Note(Happening.MessageSent, from.Id, message.To, (ulong)message.Type, message);
+        world.Trace.Note(EventKind.MessageSent, from.Id, message.To, (ulong)message.Type, message);
         var copies = Roll(world.Plan.Duplicate) ? 2 : 1;
         if (copies == 2)
         {
-            world.Trace.Note(Happening.MessageDuplicated, from.Id, message.To);
+            world.Trace.Note(EventKind.MessageDuplicated, from.Id, message.To);
         }
 
         for (var i = 0; i < copies; i++)
@@ -67,7 +67,7 @@ internal sealed class Network(World world)
     {
         if (world.RunOf(at) is { } run && run.Log.OnOwner(_ => { }))
         {
-            world.Trace.Note(Happening.ConnectionLostReported, at, other);
+            world.Trace.Note(EventKind.ConnectionLostReported, at, other);
             run.Log.OnConnectionLost(other);
             run.Turns.Wake();
         }
@@ -85,14 +85,14 @@ internal sealed class Network(World world)
         var at = world.Scheduler.Now + Delay();
         if (Roll(world.Plan.DelaySpike))
         {
-            world.Trace.Note(Happening.MessageDelayed, from.Id, message.To);
-            at += world.Dice.Time(0, 800 * Scheduler.Millisecond);
+            world.Trace.Note(EventKind.MessageDelayed, from.Id, message.To);
+            at += world.Random.Time(0, 800 * Scheduler.Millisecond);
         }
 
         if (Roll(world.Plan.Corrupt))
         {
-            world.Trace.Note(Happening.MessageCorrupted, from.Id, message.To);
-            var bit = world.Dice.Next(bytes.Length * 8);
+            world.Trace.Note(EventKind.MessageCorrupted, from.Id, message.To);
+            var bit = world.Random.Next(bytes.Length * 8);
             bytes[bit / 8] ^= (byte)(1 << (bit % 8));
             world.Scheduler.At(at, () => ArriveSpoilt(link, bytes));
             return;
@@ -105,7 +105,7 @@ internal sealed class Network(World world)
         }
         else if (at < last)
         {
-            world.Trace.Note(Happening.MessageReordered, from.Id, message.To);
+            world.Trace.Note(EventKind.MessageReordered, from.Id, message.To);
         }
 
         _lastArrival[link] = Math.Max(at, last);
@@ -115,8 +115,8 @@ internal sealed class Network(World world)
 
     private void Lose(ServerRun from, Message message)
     {
-        world.Trace.Note(Happening.MessageDropped, from.Id, message.To, (ulong)message.Type);
-        if (world.Dice.Chance(0.3))
+        world.Trace.Note(EventKind.MessageDropped, from.Id, message.To, (ulong)message.Type);
+        if (world.Random.Chance(0.3))
         {
             Report(from, message.To);
         }
@@ -126,7 +126,7 @@ internal sealed class Network(World world)
     {
         if (!from.IsDead)
         {
-            world.Trace.Note(Happening.UnreachableReported, from.Id, to);
+            world.Trace.Note(EventKind.UnreachableReported, from.Id, to);
             from.Log.OnUnreachable(to);
             from.Turns.Wake();
         }
@@ -136,8 +136,8 @@ internal sealed class Network(World world)
     {
         if (world.RunOf(link.To) is not { } run || IsCut(link.From, link.To) || connection != ConnectionOf(link.From, link.To))
         {
-            world.Trace.Note(Happening.MessageDropped, link.From, link.To, (ulong)sent.Type);
-            if (world.RunOf(link.From) is { } sender && world.Dice.Chance(0.3))
+            world.Trace.Note(EventKind.MessageDropped, link.From, link.To, (ulong)sent.Type);
+            if (world.RunOf(link.From) is { } sender && world.Random.Chance(0.3))
             {
                 Report(sender, link.To);
             }
@@ -146,7 +146,7 @@ internal sealed class Network(World world)
         }
 
         var received = Decode(bytes, run);
-        world.Trace.Note(Happening.MessageDelivered, link.To, link.From, (ulong)received.Type, received);
+        world.Trace.Note(EventKind.MessageDelivered, link.To, link.From, (ulong)received.Type, received);
         world.Trace.Arrived(received.Type);
         run.Log.OnMessage(received);
         run.Turns.Wake();
@@ -186,5 +186,5 @@ internal sealed class Network(World world)
 
     private int ConnectionOf(ulong from, ulong to) => _connections.GetValueOrDefault((from, to));
 
-    private bool Roll(double chance) => HasFaults && chance > 0 && world.Dice.Chance(chance);
+    private bool Roll(double chance) => HasFaults && chance > 0 && world.Random.Chance(chance);
 }

@@ -15,11 +15,11 @@ internal sealed class ServerLink(World world, ServerRun run) : IPeerLink
     {
         var done = new TaskCompletionSource<ReadOnlyMemory<byte>>();
         cancellationToken.Register(() => done.TrySetCanceled(cancellationToken));
-        world.Trace.Note(Happening.ForwardSent, run.Id, node, (ulong)body.Length);
+        world.Trace.Note(EventKind.ForwardSent, run.Id, node, (ulong)body.Length);
         if (world.RunOf(node) is null || world.Network.IsCut(run.Id, node))
         {
             // Half of the time nothing tells.
-            if (world.Dice.Chance(0.5))
+            if (world.Random.Chance(0.5))
             {
                 After(() => done.TrySetException(new PeerCallException(PeerCallError.Unreachable, "There is no way to it.")));
             }
@@ -35,7 +35,7 @@ internal sealed class ServerLink(World world, ServerRun run) : IPeerLink
     {
         if (world.RunOf(node) is not { } target || IsLost(run.Id, node))
         {
-            world.Trace.Note(Happening.ForwardLost, run.Id, node);
+            world.Trace.Note(EventKind.ForwardLost, run.Id, node);
             Break(done);
             return;
         }
@@ -56,22 +56,22 @@ internal sealed class ServerLink(World world, ServerRun run) : IPeerLink
     {
         if (IsLost(node, run.Id))
         {
-            world.Trace.Note(Happening.ForwardAnswerLost, run.Id, node);
+            world.Trace.Note(EventKind.ForwardAnswerLost, run.Id, node);
             Break(done);
             return;
         }
 
-        world.Trace.Note(Happening.ForwardAnswered, run.Id, node, (ulong)outcome);
+        world.Trace.Note(EventKind.ForwardAnswered, run.Id, node, (ulong)outcome);
         Finish(() => done.TrySetResult(new[] { (byte)outcome }));
     }
 
     private bool IsLost(ulong from, ulong to) =>
-        world.Network.IsCut(from, to) || (world.Network.HasFaults && world.Dice.Chance(world.Plan.ForwardLoss));
+        world.Network.IsCut(from, to) || (world.Network.HasFaults && world.Random.Chance(world.Plan.ForwardLoss));
 
     /// <summary>The caller learns that the connection broke, or only its own time limit ends the call.</summary>
     private void Break(TaskCompletionSource<ReadOnlyMemory<byte>> done)
     {
-        if (world.Dice.Chance(0.7))
+        if (world.Random.Chance(0.7))
         {
             After(() => done.TrySetException(new PeerCallException(PeerCallError.ConnectionLost, "The answer was lost.")));
         }

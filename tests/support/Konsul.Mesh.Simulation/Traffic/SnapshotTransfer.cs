@@ -34,7 +34,7 @@ internal sealed class SnapshotTransfer(World world, ServerRun from, Message mess
             return;
         }
 
-        world.Trace.Note(Happening.TransferBegun, from.Id, message.To, _offer.Snapshot.Index);
+        world.Trace.Note(EventKind.TransferBegun, from.Id, message.To, _offer.Snapshot.Index);
         After(Offer);
     }
 
@@ -65,7 +65,7 @@ internal sealed class SnapshotTransfer(World world, ServerRun from, Message mess
 
         if (_offset > 0)
         {
-            world.Trace.Note(Happening.TransferResumed, to.Id, from.Id, (ulong)_offset);
+            world.Trace.Note(EventKind.TransferResumed, to.Id, from.Id, (ulong)_offset);
         }
 
         Progress();
@@ -85,7 +85,7 @@ internal sealed class SnapshotTransfer(World world, ServerRun from, Message mess
             return;
         }
 
-        if (!IsOpen() || (world.Network.HasFaults && world.Dice.Chance(world.Plan.Drop + world.Plan.Corrupt)))
+        if (!IsOpen() || (world.Network.HasFaults && world.Random.Chance(world.Plan.Drop + world.Plan.Corrupt)))
         {
             TryAgain();
             return;
@@ -113,7 +113,7 @@ internal sealed class SnapshotTransfer(World world, ServerRun from, Message mess
         if (OnSink(() => to.Sink.WriteAsync(_offset, chunk, Checksum.Crc32C(chunk), CancellationToken.None).AsTask().GetAwaiter().GetResult()))
         {
             _offset += chunk.Length;
-            world.Trace.Note(Happening.TransferChunk, to.Id, from.Id, (ulong)_offset);
+            world.Trace.Note(EventKind.TransferChunk, to.Id, from.Id, (ulong)_offset);
             Progress();
             After(NextChunk);
         }
@@ -127,7 +127,7 @@ internal sealed class SnapshotTransfer(World world, ServerRun from, Message mess
         }
 
         to.Incoming = null;
-        world.Trace.Note(Happening.TransferCompleted, to.Id, from.Id, _offer.Snapshot.Index);
+        world.Trace.Note(EventKind.TransferCompleted, to.Id, from.Id, _offer.Snapshot.Index);
         world.Trace.Arrived(MessageType.Snap);
         to.Log.OnMessage(message with { Snapshot = _offer.Snapshot });
         to.Turns.Wake();
@@ -174,14 +174,14 @@ internal sealed class SnapshotTransfer(World world, ServerRun from, Message mess
             return;
         }
 
-        world.Scheduler.After(world.Dice.Time(Scheduler.Millisecond, 50 * Scheduler.Millisecond), Offer);
+        world.Scheduler.After(world.Random.Time(Scheduler.Millisecond, 50 * Scheduler.Millisecond), Offer);
     }
 
     private void End(bool succeeded)
     {
         if (!from.IsDead)
         {
-            world.Trace.Note(succeeded ? Happening.MessageDelivered : Happening.TransferFailed, from.Id, message.To);
+            world.Trace.Note(succeeded ? EventKind.MessageDelivered : EventKind.TransferFailed, from.Id, message.To);
             from.Log.OnSnapshotStatus(message.To, succeeded);
             from.Turns.Wake();
         }

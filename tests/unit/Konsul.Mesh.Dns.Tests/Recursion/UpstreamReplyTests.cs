@@ -52,6 +52,6 @@ public sealed class UpstreamReplyTests
             return true;
         var copy = new byte[read.Message.Length];
         read.CopyTo(copy, TimeSpan.FromSeconds(5));
-        return Relay.Addresses(read, TimeSpan.Zero).Length <= 8;
+        return ReplyForwarder.Addresses(read, TimeSpan.Zero).Length <= 8;
     }).QuickCheckThrowOnFailure();
 }

@@ -9,7 +9,7 @@ public sealed class DomainNameTests
     [Theory]
     [InlineData("a.b")]
     [InlineData("a.b.")]
-    public void FromText_Name_ComesBack(string text) => Assert.Equal("a.b", DomainName.ToText(DomainName.FromText(text)));
+    public void FromText_Name_ComesBack(string text) => Assert.Equal("a.b", string.Join('.', DomainName.Labels(DomainName.FromText(text))!));
 
     [Theory]
     [InlineData("")]
@@ -66,6 +66,6 @@ public sealed class DomainNameTests
     {
         byte[] message = [1, (byte)'a', 0, 1, (byte)'b', 0xC0, 0, 1, (byte)'c', 0xC0, 3];
 
-        Assert.Equal("c.b.a", DomainName.ToText(DomainName.Expand(message, 7)));
+        Assert.Equal("c.b.a", string.Join('.', DomainName.Labels(DomainName.Expand(message, 7))!));
     }
 }

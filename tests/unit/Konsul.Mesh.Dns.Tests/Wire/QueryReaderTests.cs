@@ -15,7 +15,7 @@ public sealed class QueryReaderTests
         var fault = QueryReader.Read(packet, name, out var query);
 
         Assert.Equal(QueryFault.None, fault);
-        Assert.Equal("api.service.konsul", DomainName.ToText(query.Name));
+        Assert.Equal("api.service.konsul", string.Join('.', DomainName.Labels(query.Name)!));
         Assert.Equal((7, RecordType.Srv, 1, true, 1232, true), (query.Id, query.Type, query.Class, query.HasEdns, query.UdpSize, query.RecursionDesired));
         Assert.True(query.Question.SequenceEqual(packet.AsSpan(12, query.Question.Length)));
         Assert.Equal((byte)'A', query.Question[1]);

@@ -13,7 +13,7 @@ public sealed class MembershipPolicyTests
     [InlineData(ConfChangeType.AddVoter, 5, "5 has not caught up")]
     [InlineData(ConfChangeType.Remove, 9, "9 is not a member")]
     [InlineData(ConfChangeType.Remove, 3, null)]
-    [InlineData(ConfChangeType.Remove, 2, "only 1 of the 2 voters that would be left have caught up")]
+    [InlineData(ConfChangeType.Remove, 2, "only 1 of the 2 remaining voters have caught up")]
     public void WhyNot_OneStep_JudgesIt(ConfChangeType type, ulong id, string? reason)
     {
         var cluster = new TestCluster(3, learners: 2).Elect(1).TickAll(2).Isolate(3, 5).Propose(1, "x").Settle();
@@ -27,7 +27,7 @@ public sealed class MembershipPolicyTests
         var cluster = new TestCluster(3).Elect(1);
 
         Assert.Equal(
-            "only the leader can judge a change of members",
+            "only the leader can change the membership",
             MembershipPolicy.WhyNot(cluster[2].Status, ConfChange.Of(ConfChangeType.Remove, 3)));
     }
 
@@ -39,7 +39,7 @@ public sealed class MembershipPolicyTests
 
         Assert.Null(MembershipPolicy.WhyNot(cluster[1].Status, change));
         Assert.Equal(
-            "a joint configuration must leave itself",
+            "a joint configuration must use automatic transition",
             MembershipPolicy.WhyNot(cluster[1].Status, change with { Transition = ConfChangeTransition.JointExplicit }));
     }
 
@@ -50,6 +50,6 @@ public sealed class MembershipPolicyTests
         var cluster = new TestCluster(3).Elect(1).TickAll(2).Isolate(3).Propose(1, "x").Settle();
         var change = new ConfChange { Steps = [new(ConfChangeType.Remove, 1), new(ConfChangeType.Remove, 2)] };
 
-        Assert.Equal("only 0 of the 1 voters that would be left have caught up", MembershipPolicy.WhyNot(cluster[1].Status, change));
+        Assert.Equal("only 0 of the 1 remaining voters have caught up", MembershipPolicy.WhyNot(cluster[1].Status, change));
     }
 }

@@ -22,7 +22,7 @@ public sealed class RegisterTests
             Checks = [Check("node-up"), Check("api-tcp", "api", status: CheckStatus.Warning)],
         });
 
-        Assert.Equal([new AllottedPort("n1", "api-sidecar-proxy", 21000)], result.Ports);
+        Assert.Equal([new AssignedPort("n1", "api-sidecar-proxy", 21000)], result.Ports);
         Assert.Equal("10.0.0.1", Catalog.Node("n1")!.Address);
         Assert.Equal("api", Assert.Single(Catalog.Instances("api")).Id);
         Assert.Equal(21000, Assert.Single(Catalog.ConnectInstances("api")).Port);
@@ -126,10 +126,10 @@ public sealed class RegisterTests
     public static TheoryData<string, Register> Contradictions => new()
     {
         { "node", new Register { Node = NodeOf(""), Services = [] } },
-        { "for the node \"n2\"", new Register { Node = NodeOf(), Services = [Service("api", node: "n2")] } },
-        { "same id", new Register { Node = NodeOf(), Services = [Service("api"), Service("api")] } },
+        { "belongs to node \"n2\"", new Register { Node = NodeOf(), Services = [Service("api", node: "n2")] } },
+        { "same ID", new Register { Node = NodeOf(), Services = [Service("api"), Service("api")] } },
         { "port 65536", new Register { Node = NodeOf(), Services = [Service("api", port: 65536)] } },
-        { "name of a service", new Register { Node = NodeOf(), Services = [Service("a\0b")] } },
+        { "service ID and name", new Register { Node = NodeOf(), Services = [Service("a\0b")] } },
         { "status 9", new Register { Node = NodeOf(), Checks = [Check("c", status: (CheckStatus)9)] } },
     };
 
@@ -169,7 +169,7 @@ public sealed class RegisterTests
         var result = _fixture.Try(new Register { Node = NodeOf(), Services = [Service("app"), Sidecar("app")] });
 
         Assert.Equal(ApplyFailure.Exhausted, result.Failure);
-        Assert.Equal("No sidecar port is left on the node \"n1\": 21000-21255 are all in use.", result.Reason);
+        Assert.Equal("No free sidecar port on node \"n1\": 21000-21255 are all in use.", result.Reason);
         Assert.Null(Catalog.Instance("n1", "app"));
     }
 }

@@ -33,7 +33,7 @@ public sealed class KvHistoryTests
         _fixture.Do(new KvRollback { Key = "a", Version = 1 });
 
         Assert.Equal([(3UL, "one"), (2, "two"), (1, "one")], Of("a"));
-        Assert.Equal("Version 9 of the key is not kept", _fixture.Try(new KvRollback { Key = "a", Version = 9 }).Reason);
+        Assert.Equal("Version 9 of the key is not in its history", _fixture.Try(new KvRollback { Key = "a", Version = 9 }).Reason);
         Assert.False(_fixture.Do(new KvRollback { Key = "a", Version = 3 }).Changed);
     }
 
@@ -65,7 +65,7 @@ public sealed class KvHistoryTests
         }
 
         Assert.Equal(4, Of("big").Count());
-        Assert.Equal(Kv.Tables.History.Rows.Sum(r => r.Value.Sum(p => p.Value.Length + (2 * r.Key.Length) + 128)), Kv.HistoryBytes);
+        Assert.Equal(Kv.Tables.History.Rows.Sum(r => r.Value.Sum(p => p.Value.Length + (2 * r.Key.Length) + 128)), Kv.Tables.History.Bytes);
     }
 
     [Fact]
@@ -80,7 +80,7 @@ public sealed class KvHistoryTests
             }
         }
 
-        Assert.InRange(Kv.HistoryBytes, KvHistory.MaxBytes - 1_000_000, KvHistory.MaxBytes);
+        Assert.InRange(Kv.Tables.History.Bytes, KvHistory.MaxBytes - 1_000_000, KvHistory.MaxBytes);
         Assert.Single(Of("k0000"));
         Assert.Equal(2, Of($"k{keys + 4:d4}").Count());
     }

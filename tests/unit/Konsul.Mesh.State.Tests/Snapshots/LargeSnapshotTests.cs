@@ -126,7 +126,7 @@ public sealed class LargeSnapshotTests
 
     private static byte[] Key(string key)
     {
-        var form = new RowForm();
+        var form = new RowEncoder();
         form.Kv(key, new KvRow(Encoding.UTF8.GetBytes("value"), 0, 1, 1));
         return form.Written.ToArray();
     }

@@ -188,7 +188,7 @@ public sealed class SnapshotTests
         source.Do(new KvSet { Key = "b", Value = new byte[] { 2 }, Ttl = TimeSpan.FromSeconds(3) });
         restored.Restore(Written(source.View));
         Assert.Equal(source.View.Deadlines, restored.View.Deadlines);
-        Assert.Equal(source.View.Kv.HistoryBytes, restored.View.Kv.HistoryBytes);
+        Assert.Equal(source.View.Kv.Tables.History.Bytes, restored.View.Kv.Tables.History.Bytes);
 
         var critical = CommandCodec.Encode(new UpdateChecks { Updates = [new CheckUpdate { Node = "n1", CheckId = "c", Status = CheckStatus.Critical }] });
         restored.Apply(source.Index + 1, critical);

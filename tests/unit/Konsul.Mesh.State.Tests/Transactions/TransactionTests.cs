@@ -68,12 +68,12 @@ public sealed class TransactionTests
         { Key(TxnVerb.Unlock, "a", session: "s"), "lock isn't held" },
         { Key(TxnVerb.Lock, "delayed", session: "s"), "lock delay" },
         { Key(TxnVerb.Set, ""), "must not be empty" },
-        { Key(TxnVerb.GetTree, "\0x"), "kept for namespaces" },
+        { Key(TxnVerb.GetTree, "\0x"), "reserved for namespaces" },
         { Key((TxnVerb)99, "a"), "unknown KV verb" },
         { new TxnOperation { Subject = TxnSubject.Node, Verb = TxnVerb.Get, Node = NodeOf("n9") }, "node \"n9\" doesn't exist" },
         { new TxnOperation { Subject = TxnSubject.Node, Verb = TxnVerb.Cas, Node = NodeOf(), Index = 1 }, "failed to set node \"n1\", index is stale" },
         { new TxnOperation { Subject = TxnSubject.Service, Verb = TxnVerb.Set, Service = Service("api", node: "n9") }, "is not registered" },
-        { new TxnOperation { Subject = TxnSubject.Check, Verb = TxnVerb.Set, Check = Check("c", "ghost") }, "is not on the node" },
+        { new TxnOperation { Subject = TxnSubject.Check, Verb = TxnVerb.Set, Check = Check("c", "ghost") }, "is not registered on node" },
         { new TxnOperation { Subject = TxnSubject.Service, Verb = TxnVerb.Lock, Service = Service("api") }, "unknown Service verb" },
     };
 

@@ -189,7 +189,8 @@ internal sealed partial class InteractionSuite : ICorpusSuite
         StepOutcome.Ok or StepOutcome.Refused => null,
         StepOutcome.UnknownPeer => "raft: cannot step as peer not found",
         StepOutcome.LocalMessage => "raft: cannot step raft local message",
-        _ when result.IsDropped => "raft proposal dropped",
+        StepOutcome.NoLeader or StepOutcome.NotLeader or StepOutcome.TransferInProgress
+            or StepOutcome.Removed or StepOutcome.Overloaded or StepOutcome.TooLarge => "raft proposal dropped",
         _ => $"{result.Outcome}: {result.Reason}",
     };
 }

@@ -8,8 +8,8 @@ using Konsul.Mesh.State.Kv;
 
 namespace Konsul.Mesh.State.Snapshots;
 
-/// <summary>The bytes of one row, as snapshots hold them and as the digest counts them. Not thread-safe; the buffer is used again.</summary>
-internal sealed class RowForm
+/// <summary>Encodes one row for snapshots and the state digest. Not thread-safe: the buffer is reused.</summary>
+internal sealed class RowEncoder
 {
     private readonly ArrayBufferWriter<byte> _bytes = new();
 
@@ -44,7 +44,7 @@ internal sealed class RowForm
         _bytes.Write(row.Value);
     }
 
-    public void KvPast(string key, KvPast past)
+    public void KvHistoryEntry(string key, KvHistoryEntry past)
     {
         Text(key);
         Numbers(past.Version, past.Flags, past.ModifyIndex, past.ReplacedIndex);

@@ -8,8 +8,8 @@ using Konsul.Mesh.State;
 
 namespace Konsul.Mesh.Dns.Answers;
 
-/// <summary>What the state says about a name. Pure but for tables that it keeps of the last state; any number of threads may ask.</summary>
-internal sealed class Answerer
+/// <summary>Resolves a DNS name against the state. Thread-safe, and pure apart from indexes cached for the latest state.</summary>
+internal sealed class QueryResolver
 {
     private readonly DnsOptions _options;
     private readonly IDnsSources _sources;
@@ -18,7 +18,7 @@ internal sealed class Answerer
     private readonly CatalogNames _names = new();
     private readonly EndpointRecords _endpoints;
 
-    public Answerer(DnsOptions options, IDnsSources sources)
+    public QueryResolver(DnsOptions options, IDnsSources sources)
     {
         (_options, _sources) = (options, sources);
         _zones = [.. options.Zones.Select(z => new DnsZone(z))];

@@ -8,11 +8,11 @@ using Konsul.Mesh.State.Commands;
 namespace Konsul.Mesh.Dns.Tests.Answers;
 
 /// <summary>Names and answers against one state, as Consul's documentation and spec section 2.9 have them.</summary>
-public sealed class AnswererTests
+public sealed class QueryResolverTests
 {
     private readonly DnsFixture _dns = new(o => o with { ServiceTtl = ImmutableDictionary.CreateRange([new KeyValuePair<string, TimeSpan>("api", TimeSpan.FromSeconds(5))]) });
 
-    public AnswererTests()
+    public QueryResolverTests()
     {
         _dns.Node("n1", "10.0.0.1", ImmutableSortedDictionary.CreateRange([new KeyValuePair<string, string>("os", "linux"), new("rfc1035-note", "hello")]));
         _dns.Node("n2", "10.0.0.2");

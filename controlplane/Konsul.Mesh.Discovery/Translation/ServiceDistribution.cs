@@ -2,12 +2,12 @@ using Konsul.Mesh.Model.Snapshots;
 
 namespace Konsul.Mesh.Discovery.Translation;
 
-/// <summary>How many instances a service has, and where they run.</summary>
-internal sealed class ServiceSpread
+/// <summary>The number of instances of a service and their localities.</summary>
+internal sealed class ServiceDistribution
 {
     private readonly Dictionary<(string Region, string? Zone), int> _counts = [];
 
-    public ServiceSpread(IEnumerable<(string Region, string Zone)> instances)
+    public ServiceDistribution(IEnumerable<(string Region, string Zone)> instances)
     {
         foreach (var (region, zone) in instances)
         {

@@ -5,10 +5,10 @@ using Konsul.Mesh.Raft.Host.Peers.Codec;
 namespace Konsul.Mesh.Raft.Host.Consensus;
 
 /// <summary>
-/// Plays elections, writes, reads and handovers among three nodes in memory, so that their code is compiled before this server leads for the first
-/// time: clients would wait for the compiler just when they wait for a leader.
+/// Runs elections, writes, reads and leadership transfers on three in-memory nodes, so that this code is JIT-compiled before the first real
+/// failover.
 /// </summary>
-internal sealed class Rehearsal
+internal sealed class JitWarmup
 {
     private const int Rounds = 20;
     private static readonly ConfState Members = new() { Voters = [1, 2, 3] };
@@ -17,14 +17,14 @@ internal sealed class Rehearsal
     private readonly MessageCodec _codec = new(MessageLimits.Default);
     private int _written;
 
-    private Rehearsal(RaftMetrics metrics, TimeProvider time) =>
+    private JitWarmup(RaftMetrics metrics, TimeProvider time) =>
         _actors.AddRange(Members.Voters.Select(id => new Actor(this, id, new LeadershipRecorder(metrics, time))));
 
     /// <returns>How many writes came to their end, of those that were begun.</returns>
     public static (int Written, int Begun) Run(TimeProvider time)
     {
-        using var metrics = new RaftMetrics("Konsul.Mesh.Raft.Rehearsal");
-        return new Rehearsal(metrics, time).Play();
+        using var metrics = new RaftMetrics("Konsul.Mesh.Raft.JitWarmup");
+        return new JitWarmup(metrics, time).Play();
     }
 
     private (int Written, int Begun) Play()
@@ -66,13 +66,13 @@ internal sealed class Rehearsal
 
     private sealed class Actor : INodeEffects
     {
-        private readonly Rehearsal _stage;
+        private readonly JitWarmup _stage;
         private readonly MemoryStorage _storage = new();
         private readonly LeadershipRecorder _recorder;
         private readonly ProposalTable _proposals;
         private readonly ReadWaiters _waiters = new(HostRules.All);
 
-        public Actor(Rehearsal stage, ulong id, LeadershipRecorder recorder)
+        public Actor(JitWarmup stage, ulong id, LeadershipRecorder recorder)
         {
             (_stage, Id, _recorder) = (stage, id, recorder);
             _storage.ApplySnapshot(new Snapshot(1, 1, Members));

@@ -4,12 +4,12 @@ using Konsul.Mesh.Raft.Host.Format;
 namespace Konsul.Mesh.Raft.Host.Segments;
 
 /// <summary>
-/// Is a bad batch at the end of the last segment one that was being written when the power went (never acknowledged: cut it), or one that was
-/// whole and has been damaged since (acknowledged: refuse)? Torn, if no record of a later batch lies behind it (batch n + 1 is written only
-/// after n is durable) and it is visibly incomplete: it does not end in the segment's trailer, or a whole 512-byte sector of it is zero,
-/// which no written batch has (see <see cref="BatchWriter"/>). The sector rule is etcd's.
+/// Tells a torn write at the end of the last segment (never acknowledged, safe to truncate) from corruption of an acknowledged batch
+/// (fatal). A batch is torn if no later batch follows it (batch n + 1 is written only after n is durable) and it is visibly incomplete: it
+/// lacks the segment's trailer, or a whole 512-byte sector is zero, which no written batch contains (see <see cref="BatchWriter"/>). The
+/// sector rule is etcd's.
 /// </summary>
-internal static class TailVerdict
+internal static class TornWriteDetector
 {
     private const int Sector = 512;
 
@@ -21,12 +21,12 @@ internal static class TailVerdict
         {
             if (RecordHeader.TryRead(image.Bytes.AsSpan(at), image.Header.Salt, out var header, out _) && header.Batch > scan.Position.NextBatch)
             {
-                return $"batch {header.Batch}, which was written after this one was durable, follows at byte {at}";
+                return $"the later batch {header.Batch} follows at byte {at}";
             }
         }
 
         return EndsInTrailer(image) && !HasZeroSector(image.Bytes, scan.End)
-            ? "the batch was written to its end, so it may have been acknowledged"
+            ? "the batch was written completely, so it may have been acknowledged"
             : null;
     }
 

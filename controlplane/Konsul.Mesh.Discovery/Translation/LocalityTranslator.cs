@@ -4,12 +4,14 @@ using Konsul.Mesh.State;
 
 namespace Konsul.Mesh.Discovery.Translation;
 
-/// <summary>Where an instance runs: the locality of its registration, else the metadata "region" and "zone" there, else those of its node; empty when neither says so.</summary>
-internal static class PlaceTranslator
+/// <summary>
+/// An instance's locality: from its registration, else its "region" and "zone" metadata, else its node's; empty if none is set.
+/// </summary>
+internal static class LocalityTranslator
 {
     /// <summary>Of one of the gateways of a name.</summary>
     public static Place OfGateway(StateView view, ServiceInstance gateway) =>
-        new ServiceSpread(view.Catalog.Instances(gateway.Name).Select(i => Of(view, i))).Around(Of(view, gateway));
+        new ServiceDistribution(view.Catalog.Instances(gateway.Name).Select(i => Of(view, i))).Around(Of(view, gateway));
 
     public static (string Region, string Zone) Of(StateView view, ServiceInstance instance)
     {

@@ -1,14 +1,14 @@
 namespace Konsul.Mesh.Simulation.Engine;
 
-/// <summary>Chance from a seed: xoshiro256**, the same on every machine and runtime.</summary>
-internal sealed class Dice
+/// <summary>A seeded xoshiro256** generator that gives the same sequence on every machine and runtime.</summary>
+internal sealed class SeededRandom
 {
     private ulong _a;
     private ulong _b;
     private ulong _c;
     private ulong _d;
 
-    public Dice(ulong seed)
+    public SeededRandom(ulong seed)
     {
         // SplitMix64 spreads the seed, as the authors of xoshiro advise.
         (_a, _b, _c, _d) = (Spread(ref seed), Spread(ref seed), Spread(ref seed), Spread(ref seed));
@@ -45,8 +45,8 @@ internal sealed class Dice
 
     public T Of<T>(IReadOnlyList<T> items) => items[Next(items.Count)];
 
-    /// <summary>Independent dice whose throws do not change these.</summary>
-    public Dice Fork() => new(Next64());
+    /// <summary>Independent random whose throws do not change these.</summary>
+    public SeededRandom Fork() => new(Next64());
 
     private static ulong Spread(ref ulong state)
     {

@@ -2,8 +2,8 @@ using Konsul.Mesh.State.Catalog;
 
 namespace Konsul.Mesh.Dns.Answers;
 
-/// <summary>Something computed from the nodes and instances of the catalog, once per change of them. Any number of threads may ask.</summary>
-internal sealed class Derived<T>(Func<CatalogView, T> compute)
+/// <summary>A value computed from the catalog's nodes and instances, recomputed once per change. Thread-safe.</summary>
+internal sealed class CatalogMemo<T>(Func<CatalogView, T> compute)
     where T : class
 {
     private sealed record Computed(ulong Nodes, ulong Services, ulong Offset, T Value);

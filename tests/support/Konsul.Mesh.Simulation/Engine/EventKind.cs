@@ -1,7 +1,7 @@
 namespace Konsul.Mesh.Simulation.Engine;
 
-/// <summary>What can happen in a simulated world: for the trace, and counted to show that everything was reached.</summary>
-internal enum Happening
+/// <summary>The kinds of simulation events. They are traced, and counted to show coverage.</summary>
+internal enum EventKind
 {
     OwnerTurn,
     AppendTurn,

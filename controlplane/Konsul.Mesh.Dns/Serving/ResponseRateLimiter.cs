@@ -5,10 +5,10 @@ using System.Net.Sockets;
 namespace Konsul.Mesh.Dns.Serving;
 
 /// <summary>
-/// Bounds the answers per second to one source, so that forged packets cannot turn this server against whom they name. A table of fixed size:
-/// sources that fall on one place take it from each other, which only ever allows more.
+/// Response rate limiting (RRL) per source address, against reflection attacks. The table has a fixed size; colliding sources evict each
+/// other, which can only allow more responses.
 /// </summary>
-internal sealed class ResponseRate(int perSecond, TimeProvider time)
+internal sealed class ResponseRateLimiter(int perSecond, TimeProvider time)
 {
     private const int Places = 1 << 14;
     private const int Locks = 64;

@@ -1,7 +1,7 @@
 namespace Konsul.Mesh.State.Kv;
 
-/// <summary>A value that was replaced or deleted.</summary>
-internal sealed class KvPast(ulong version, byte[] value, ulong flags, ulong modifyIndex, ulong replacedIndex)
+/// <summary>A previous value of a key that was overwritten or deleted.</summary>
+internal sealed class KvHistoryEntry(ulong version, byte[] value, ulong flags, ulong modifyIndex, ulong replacedIndex)
 {
     public readonly ulong Version = version;
     public readonly byte[] Value = value;

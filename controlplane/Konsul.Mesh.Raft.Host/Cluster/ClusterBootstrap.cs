@@ -9,27 +9,27 @@ using Microsoft.Extensions.Logging;
 namespace Konsul.Mesh.Raft.Host.Cluster;
 
 /// <summary>
-/// How a server without a cluster gets into one: it asks those it was told of. If one belongs to a cluster, it joins that. If none does, and as
-/// many as expected see each other and name the same circle, they found one; all come to the same id and founders without a word more.
+/// Gets a server without a Raft log into a cluster. It polls the join addresses and joins an existing cluster if it finds one. Otherwise,
+/// once the expected number of servers propose the same voter set, each bootstraps with it and derives the same cluster ID.
 /// </summary>
-internal sealed class Formation(ClusterOptions options, PeerTransport transport, ulong self, TimeProvider time, ILogger logger)
+internal sealed class ClusterBootstrap(ClusterOptions options, PeerTransport transport, ulong self, TimeProvider time, ILogger logger)
 {
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>How long a server that may bootstrap alone first looks for a cluster among peers that do not respond.</summary>
     private static readonly TimeSpan SearchTime = TimeSpan.FromSeconds(3);
-    private volatile FormationView _own = new() { Expect = options.BootstrapExpect };
+    private volatile BootstrapView _own = new() { Expect = options.BootstrapExpect };
     private readonly ConcurrentDictionary<string, bool> _said = new();
     private readonly long _started = time.GetTimestamp();
 
     /// <summary>What this server answers to others who ask.</summary>
-    public FormationView Own => _own;
+    public BootstrapView Own => _own;
 
-    public async Task<FormationView> RunAsync(CancellationToken cancellationToken)
+    public async Task<BootstrapView> RunAsync(CancellationToken cancellationToken)
     {
         if (options is { BootstrapExpect: 1, Join.IsEmpty: true })
         {
-            return Founded([self]);
+            return Bootstrapped([self]);
         }
 
         if (options is { BootstrapExpect: ClusterOptions.JoinOnly, Join.IsEmpty: true })
@@ -49,12 +49,12 @@ internal sealed class Formation(ClusterOptions options, PeerTransport transport,
         }
     }
 
-    private async Task<FormationView?> TryAsync(CancellationToken cancellationToken)
+    private async Task<BootstrapView?> TryAsync(CancellationToken cancellationToken)
     {
         var addresses = await JoinAddresses.ResolveAsync(options.Join, cancellationToken).ConfigureAwait(false);
         var responses = await Task.WhenAll(addresses.Select(a => AskAsync(a, cancellationToken))).ConfigureAwait(false);
         var servers = responses.OfType<Peer>().DistinctBy(p => p.Node).ToList();
-        var seen = new Dictionary<ulong, FormationView>();
+        var seen = new Dictionary<ulong, BootstrapView>();
         foreach (var (node, _, view) in servers)
         {
             if (view is null)
@@ -67,10 +67,11 @@ internal sealed class Formation(ClusterOptions options, PeerTransport transport,
                 if (view.AskerHasEntered)
                 {
                     throw new LogStoppedException(
-                        $"Server {ServerId.Format(self)} is in the cluster already, and its log is gone: it needs the data it had, or, as a new server, an empty data directory.");
+                        $"Server {ServerId.Format(self)} is already a cluster member, but its Raft log is missing. Restore its data "
+                        + $"directory, or empty the directory to join as a new server.");
                 }
 
-                var cluster = view.Founders.Contains(self) ? Founded(view.Founders) : await JoinAsync(node, view, cancellationToken).ConfigureAwait(false);
+                var cluster = view.Founders.Contains(self) ? Bootstrapped(view.Founders) : await JoinAsync(node, view, cancellationToken).ConfigureAwait(false);
                 if (cluster is not null)
                 {
                     return cluster;
@@ -90,20 +91,21 @@ internal sealed class Formation(ClusterOptions options, PeerTransport transport,
         var (before, circle) = (_own.Circle, BootstrapPolicy.Propose(self, options.BootstrapExpect, seen, isComplete));
         _own = _own with { Circle = circle };
         Say(options.BootstrapExpect > 0
-            ? $"Waiting for {options.BootstrapExpect} servers to found a cluster; {seen.Values.Count(v => v.Expect == options.BootstrapExpect) + 1} are here"
+            ? $"Waiting for {options.BootstrapExpect} servers to bootstrap the cluster; found "
+                + $"{seen.Values.Count(v => v.Expect == options.BootstrapExpect) + 1}"
             : "Waiting for a cluster to join. To create one, set --bootstrap-expect on all servers or --raft-bootstrap on one");
 
         // A lone founder announces itself for one round first, so that of two such servers at least one sees the other.
         var mayFound = circle.Length > 1 || (before.SequenceEqual(circle) && (isComplete || time.GetElapsedTime(_started) >= SearchTime));
-        return mayFound && BootstrapPolicy.IsAgreed(self, circle, seen) ? Founded(circle) : null;
+        return mayFound && BootstrapPolicy.IsAgreed(self, circle, seen) ? Bootstrapped(circle) : null;
     }
 
     /// <summary>A single host name says nothing about the number of servers: more records may still appear.</summary>
     private bool NamesExactly(int servers) => options.Join.Distinct().Count() == servers
         && (servers > 1 || options.Join[0].Host == "localhost" || IPAddress.TryParse(options.Join[0].Host, out _));
 
-    private FormationView Founded(System.Collections.Immutable.ImmutableArray<ulong> founders) =>
-        new() { ClusterId = FormationView.ClusterOf(founders), Founders = founders, Expect = options.BootstrapExpect };
+    private BootstrapView Bootstrapped(System.Collections.Immutable.ImmutableArray<ulong> founders) =>
+        new() { ClusterId = BootstrapView.ClusterOf(founders), Founders = founders, Expect = options.BootstrapExpect };
 
     private async Task<Peer?> AskAsync(PeerAddress address, CancellationToken cancellationToken)
     {
@@ -114,8 +116,8 @@ internal sealed class Formation(ClusterOptions options, PeerTransport transport,
             var hello = await transport.HelloAsync(address, cancellationToken).ConfigureAwait(false);
             peer = new Peer(hello.NodeId, hello.Facts.ClusterId != Guid.Empty, null);
             var answer = await transport.CallAsync(
-                hello.NodeId, (ushort)CallKind.Formation, ReadOnlyMemory<byte>.Empty, CallTimeout, cancellationToken).ConfigureAwait(false);
-            return peer with { View = FormationView.Decode(answer.Span) };
+                hello.NodeId, (ushort)CallKind.Bootstrap, ReadOnlyMemory<byte>.Empty, CallTimeout, cancellationToken).ConfigureAwait(false);
+            return peer with { View = BootstrapView.Decode(answer.Span) };
         }
         catch (PeerRefusedException e) when (e.Refusal == PeerRefusal.Self)
         {
@@ -127,26 +129,26 @@ internal sealed class Formation(ClusterOptions options, PeerTransport transport,
         }
         catch (Exception e) when (e is IOException or JsonException or TimeoutException)
         {
-            Say($"{address} does not answer yet: {e.Message}");
+            Say($"Cannot reach {address}, retrying: {e.Message}");
             return peer;
         }
     }
 
-    private async Task<FormationView?> JoinAsync(ulong node, FormationView cluster, CancellationToken cancellationToken)
+    private async Task<BootstrapView?> JoinAsync(ulong node, BootstrapView cluster, CancellationToken cancellationToken)
     {
         try
         {
-            var me = JsonSerializer.SerializeToUtf8Bytes(options.Addresses, FormationJson.Default.ServerAddresses);
+            var me = JsonSerializer.SerializeToUtf8Bytes(options.Addresses, BootstrapJson.Default.ServerAddresses);
             await transport.CallAsync(node, (ushort)CallKind.Join, me, CallTimeout, cancellationToken).ConfigureAwait(false);
             return cluster;
         }
         catch (PeerCallException e) when (e.Error == PeerCallError.Failed)
         {
-            throw new LogStoppedException($"The cluster does not let this server in: {e.Message}", e);
+            throw new LogStoppedException($"The cluster rejected the join request: {e.Message}", e);
         }
         catch (IOException e)
         {
-            Say($"The cluster does not let this server in yet: {e.Message}");
+            Say($"Failed to join the cluster, retrying: {e.Message}");
             return null;
         }
     }
@@ -160,5 +162,5 @@ internal sealed class Formation(ClusterOptions options, PeerTransport transport,
         }
     }
 
-    private sealed record Peer(ulong Node, bool HasCluster, FormationView? View);
+    private sealed record Peer(ulong Node, bool HasCluster, BootstrapView? View);
 }

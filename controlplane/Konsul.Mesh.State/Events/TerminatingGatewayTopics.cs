@@ -2,8 +2,8 @@ using Konsul.Mesh.Model.ConfigEntries;
 
 namespace Konsul.Mesh.State.Events;
 
-/// <summary>Who asks what accepts mTLS for a service outside of the mesh must hear of the gateways that stand for it.</summary>
-internal static class OutsideTopics
+/// <summary>Notifies the watchers of an external service's Connect endpoints when its terminating gateways change.</summary>
+internal static class TerminatingGatewayTopics
 {
     /// <param name="draft">The change.</param>
     /// <param name="gateway">A terminating gateway's entry as it was or will be; anything else touches nothing.</param>

@@ -1,7 +1,7 @@
 namespace Konsul.Mesh.State.Kv;
 
-/// <summary>The graves of deleted keys; of too many the oldest is given up.</summary>
-internal static class KvGraves
+/// <summary>Tombstones of deleted keys. At the limit the oldest is dropped.</summary>
+internal static class KvTombstones
 {
     public static KvTables Bury(KvTables kv, string key, ulong index)
     {

@@ -1,10 +1,10 @@
 namespace Konsul.Mesh.Raft.Host.Peers.Handshake;
 
 /// <summary>
-/// Bounds the connections that have not proven themselves. When it is full, the oldest one goes: a good peer is through in milliseconds, so what
-/// is old is slow or hostile, and no number of silent connections keeps a good one out.
+/// Limits concurrent unauthenticated connections. At the limit the oldest is closed: a real peer finishes its handshake in milliseconds, so
+/// idle connections cannot lock it out.
 /// </summary>
-internal sealed class HandshakeGate(int capacity)
+internal sealed class HandshakeLimiter(int capacity)
 {
     private readonly Lock _lock = new();
     private readonly LinkedList<CancellationTokenSource> _inside = [];
@@ -49,7 +49,7 @@ internal sealed class HandshakeGate(int capacity)
         return new Place(this, place);
     }
 
-    private sealed class Place(HandshakeGate gate, LinkedListNode<CancellationTokenSource> node) : IDisposable
+    private sealed class Place(HandshakeLimiter gate, LinkedListNode<CancellationTokenSource> node) : IDisposable
     {
         public void Dispose()
         {

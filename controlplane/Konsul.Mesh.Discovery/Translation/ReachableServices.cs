@@ -9,9 +9,9 @@ using Konsul.Mesh.State.Events;
 
 namespace Konsul.Mesh.Discovery.Translation;
 
-/// <summary>All that one proxy's requests may reach by the chains of its upstreams.</summary>
+/// <summary>The services a proxy can reach through the discovery chains of its upstreams.</summary>
 /// <param name="caller">The service that the proxy stands for.</param>
-internal sealed class ReachedServices(string caller)
+internal sealed class ReachableServices(string caller)
 {
     private readonly Dictionary<string, ClusterTarget> _clusters = new(StringComparer.Ordinal);
     private readonly List<RouteTable> _tables = [];

@@ -4,8 +4,8 @@ using Konsul.Mesh.Dns.Wire;
 
 namespace Konsul.Mesh.Dns.Recursion;
 
-/// <summary>Passes on what an upstream server answered, as far as the client can take it.</summary>
-internal static class Relay
+/// <summary>Writes an upstream server's response for a client, truncated to the size the client accepts.</summary>
+internal static class ReplyForwarder
 {
     private const int OptLength = 11;
 

@@ -5,8 +5,8 @@ using System.Text.Json.Serialization;
 
 namespace Konsul.Mesh.Raft.Host.Cluster;
 
-/// <summary>What one server says of how far the founding of the cluster is.</summary>
-internal sealed record FormationView
+/// <summary>A server's bootstrap status. Sent to peers and stored as JSON, so the property names are a wire format.</summary>
+internal sealed record BootstrapView
 {
     /// <summary><see cref="Guid.Empty"/> while it belongs to no cluster.</summary>
     public Guid ClusterId { get; init; }
@@ -38,14 +38,14 @@ internal sealed record FormationView
         return new Guid(SHA256.HashData(System.Text.Encoding.ASCII.GetBytes(text)).AsSpan(0, 16));
     }
 
-    public byte[] Encode() => JsonSerializer.SerializeToUtf8Bytes(this, FormationJson.Default.FormationView);
+    public byte[] Encode() => JsonSerializer.SerializeToUtf8Bytes(this, BootstrapJson.Default.BootstrapView);
 
     /// <exception cref="JsonException">Not such a view.</exception>
-    public static FormationView Decode(ReadOnlySpan<byte> bytes) =>
-        JsonSerializer.Deserialize(bytes, FormationJson.Default.FormationView) ?? throw new JsonException("null");
+    public static BootstrapView Decode(ReadOnlySpan<byte> bytes) =>
+        JsonSerializer.Deserialize(bytes, BootstrapJson.Default.BootstrapView) ?? throw new JsonException("null");
 }
 
-[JsonSerializable(typeof(FormationView))]
+[JsonSerializable(typeof(BootstrapView))]
 [JsonSerializable(typeof(ServerAddresses))]
 [JsonSerializable(typeof(ConsensusStatus))]
-internal sealed partial class FormationJson : JsonSerializerContext;
+internal sealed partial class BootstrapJson : JsonSerializerContext;

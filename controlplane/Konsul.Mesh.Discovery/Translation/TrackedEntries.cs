@@ -4,8 +4,8 @@ using Konsul.Mesh.State.Events;
 
 namespace Konsul.Mesh.Discovery.Translation;
 
-/// <summary>Entries that remember what was asked of them: what was made from the answers depends on that and on nothing else.</summary>
-internal sealed class AskedEntries(IConfigEntrySet entries) : IConfigEntrySet
+/// <summary>A config entry set that records its lookups, so that a cached result is invalidated only by the entries it read.</summary>
+internal sealed class TrackedEntries(IConfigEntrySet entries) : IConfigEntrySet
 {
     private readonly Dictionary<(string Kind, string Name), ConfigEntry?> _asked = [];
 
@@ -24,7 +24,8 @@ internal sealed class AskedEntries(IConfigEntrySet entries) : IConfigEntrySet
         return found;
     }
 
-    public IEnumerable<ConfigEntry> OfKind(string kind) => throw new NotSupportedException("A chain asks for entries by their names.");
+    public IEnumerable<ConfigEntry> OfKind(string kind) => throw new NotSupportedException(
+        "Config entries can only be looked up by name here.");
 
     /// <summary>Whether a later set would answer the same.</summary>
     public bool HoldIn(IConfigEntrySet later) => _asked.All(a => ReferenceEquals(later.Find(a.Key.Kind, a.Key.Name), a.Value));

@@ -1,9 +1,9 @@
 namespace Konsul.Mesh.Raft.Host.Peers.Transfer;
 
-/// <summary>Holds a sender to a rate: after each chunk it waits until the bytes so far are due.</summary>
+/// <summary>Limits the rate of a snapshot transfer by delaying after each chunk.</summary>
 /// <param name="bytesPerSecond">0 for no limit.</param>
 /// <param name="time">The clock.</param>
-internal sealed class Pace(long bytesPerSecond, TimeProvider time)
+internal sealed class TransferThrottle(long bytesPerSecond, TimeProvider time)
 {
     private readonly long _started = time.GetTimestamp();
     private long _sent;

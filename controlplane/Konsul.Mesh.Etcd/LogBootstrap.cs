@@ -9,10 +9,10 @@ using Microsoft.Extensions.Logging;
 namespace Konsul.Mesh.Etcd;
 
 /// <summary>
-/// The start: is it etcd, one etcd, does it let us in, and whose log is under the prefix. The first server of all makes the log: the key
-/// <c>cluster</c> with a random id, and an empty first batch that everything continues.
+/// Checks at startup that the endpoints are one etcd cluster, that access is granted, and that the log under the prefix is ours. The first
+/// server creates the log: the <c>cluster</c> key with a random ID, and an empty first batch.
 /// </summary>
-internal sealed class LogFounding(EtcdClient client, LogKeys keys, EtcdLogOptions options, LocalSnapshots local, TimeProvider time, ILogger logger)
+internal sealed class LogBootstrap(EtcdClient client, LogKeys keys, EtcdLogOptions options, LocalSnapshots local, TimeProvider time, ILogger logger)
 {
     private const string Version = "1";
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(250);
@@ -44,8 +44,9 @@ internal sealed class LogFounding(EtcdClient client, LogKeys keys, EtcdLogOption
                 {
                     CallFault.Denied => throw Denied(e),
                     CallFault.NoSpace => throw new EtcdException(
-                        EtcdFailure.Unreachable, "etcd's space quota is used up, so the log cannot be made there: free space and disarm its NOSPACE alarm."),
-                    _ => $"etcd does not answer: {CallFaults.Text(e)}",
+                        EtcdFailure.Unreachable,
+                            "Cannot create the log: etcd's space quota is exceeded. Free space and disarm the NOSPACE alarm."),
+                    _ => $"etcd is not responding: {CallFaults.Text(e)}",
                 };
             }
 
@@ -72,7 +73,7 @@ internal sealed class LogFounding(EtcdClient client, LogKeys keys, EtcdLogOption
                 var id = status.Header?.ClusterId ?? 0;
                 if (id == 0 || status.Version.Length == 0)
                 {
-                    reasons.Add($"{endpoint.Address} answers, but not as etcd");
+                    reasons.Add($"{endpoint.Address} responded, but is not an etcd server");
                     continue;
                 }
 
@@ -80,7 +81,8 @@ internal sealed class LogFounding(EtcdClient client, LogKeys keys, EtcdLogOption
                 if (id != first.Value.Id)
                 {
                     throw new EtcdException(
-                        EtcdFailure.WrongCluster, $"The endpoints {first.Value.Endpoint.Address} and {endpoint.Address} are of two different etcd clusters.");
+                        EtcdFailure.WrongCluster,
+                            $"The endpoints {first.Value.Endpoint.Address} and {endpoint.Address} belong to different etcd clusters.");
                 }
             }
             catch (RpcException e) when (!stop.IsCancellationRequested)
@@ -96,10 +98,10 @@ internal sealed class LogFounding(EtcdClient client, LogKeys keys, EtcdLogOption
 
         if (first is null)
         {
-            throw new EtcdException(EtcdFailure.Unreachable, $"No endpoint of etcd answers. {string.Join("; ", reasons)}");
+            throw new EtcdException(EtcdFailure.Unreachable, $"No etcd endpoint is reachable. {string.Join("; ", reasons)}");
         }
 
-        reasons.ForEach(r => logger.LogWarning("An endpoint of etcd does not answer, others do: {Reason}", r));
+        reasons.ForEach(r => logger.LogWarning("An etcd endpoint is unreachable; using the others: {Reason}", r));
     }
 
     /// <returns>The log's id; null when there is no log yet.</returns>
@@ -112,8 +114,8 @@ internal sealed class LogFounding(EtcdClient client, LogKeys keys, EtcdLogOption
             {
                 throw new EtcdException(
                     EtcdFailure.WrongCluster,
-                    $"etcd holds no log under {keys.Prefix}, but {local.Folder} is of log {known}: it is another etcd, or it has lost its data."
-                        + " To begin anew, remove that directory.");
+                    $"etcd has no log under {keys.Prefix}, but {local.Folder} belongs to log {known}: this is a different etcd "
+                    + $"cluster, or it lost its data. To start over, delete that directory.");
             }
 
             return null;
@@ -122,19 +124,23 @@ internal sealed class LogFounding(EtcdClient client, LogKeys keys, EtcdLogOption
         if (found.Value.Length > 512 || found.Value.ToStringUtf8().Split(' ') is not [Version, { Length: 32 } id, var owner])
         {
             throw new EtcdException(
-                EtcdFailure.WrongCluster, $"etcd's key {LogKeys.Text(keys.Cluster)} is not of a log that this program knows: something else uses the prefix.");
+                EtcdFailure.WrongCluster,
+                    $"The etcd key {LogKeys.Text(keys.Cluster)} has an unrecognized value: another application uses the prefix.");
         }
 
         if (owner != options.ClusterId)
         {
             throw new EtcdException(
-                EtcdFailure.WrongCluster, $"The log under {keys.Prefix} in etcd is of \"{owner}\", this server is of \"{options.ClusterId}\".");
+                EtcdFailure.WrongCluster,
+                    $"The log under {keys.Prefix} in etcd belongs to \"{owner}\", but this server belongs to \"{options.ClusterId}\".");
         }
 
         if (known is not null && known != id)
         {
             throw new EtcdException(
-                EtcdFailure.WrongCluster, $"The log under {keys.Prefix} in etcd is {id}, but {local.Folder} is of log {known}: it is another etcd.");
+                EtcdFailure.WrongCluster,
+                    $"The log under {keys.Prefix} in etcd is {id}, but {local.Folder} belongs to log {known}: this is a different etcd "
+                    + $"cluster.");
         }
 
         return id;
@@ -146,7 +152,8 @@ internal sealed class LogFounding(EtcdClient client, LogKeys keys, EtcdLogOption
         if ((await client.RangeAsync(all, stop).ConfigureAwait(false)).Kvs is [var stranger] && await FindAsync(stop).ConfigureAwait(false) is null)
         {
             throw new EtcdException(
-                EtcdFailure.WrongCluster, $"etcd has keys under {keys.Prefix} that are of no log, such as {LogKeys.Text(stranger.Key)}: choose another prefix.");
+                EtcdFailure.WrongCluster,
+                    $"etcd has unrelated keys under {keys.Prefix}, such as {LogKeys.Text(stranger.Key)}: choose another prefix.");
         }
 
         var id = Guid.NewGuid();
@@ -157,14 +164,16 @@ internal sealed class LogFounding(EtcdClient client, LogKeys keys, EtcdLogOption
         var answer = await client.TxnAsync(found, stop).ConfigureAwait(false);
         if (answer.Succeeded)
         {
-            logger.LogInformation("Made a new log under {Prefix} in etcd", keys.Prefix);
+            logger.LogInformation("Created a new log under {Prefix} in etcd", keys.Prefix);
         }
 
-        return await FindAsync(stop).ConfigureAwait(false) ?? throw new RpcException(new Status(StatusCode.Unavailable, "The log was made and is gone."));
+        return await FindAsync(stop).ConfigureAwait(false) ?? throw new RpcException(new Status(StatusCode.Unavailable,
+            "The log was deleted right after it was created."));
     }
 
     private static RequestOp Put(ByteString key, ByteString value) => new() { RequestPut = new PutRequest { Key = key, Value = value } };
 
     private static EtcdException Denied(RpcException e) =>
-        new(EtcdFailure.Denied, $"etcd does not let this server in: {CallFaults.Text(e)}. It needs a user who may read and write under the prefix.", e);
+        new(EtcdFailure.Denied,
+            $"etcd denied access: {CallFaults.Text(e)}. Use an etcd user with read and write permission on the prefix.", e);
 }
