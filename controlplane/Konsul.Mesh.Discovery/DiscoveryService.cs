@@ -57,11 +57,11 @@ public sealed class DiscoveryService : Wire.V1.Discovery.DiscoveryBase, IAsyncDi
 
     public override Task StreamDeltas(
         IAsyncStreamReader<DeltaRequest> requestStream, IServerStreamWriter<DeltaResponse> responseStream, ServerCallContext context) =>
-        ServeAsync(requestStream, responseStream, context, ProxySight.Unlimited);
+        ServeAsync(requestStream, responseStream, context, EndpointVisibility.Unlimited);
 
     /// <summary>The same for a caller who may not know everything.</summary>
     public async Task ServeAsync(
-        IAsyncStreamReader<DeltaRequest> requestStream, IServerStreamWriter<DeltaResponse> responseStream, ServerCallContext context, ProxySight sight)
+        IAsyncStreamReader<DeltaRequest> requestStream, IServerStreamWriter<DeltaResponse> responseStream, ServerCallContext context, EndpointVisibility sight)
     {
         using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken, _stopping.Token);
         if (!await requestStream.MoveNext(cancellation.Token))

@@ -17,7 +17,7 @@ namespace Konsul.Mesh.Discovery.Streams;
 /// The loop of one stream. It alone touches the session and writes; requests come through a bounded queue, changes through a watch.
 /// A proxy that reads slowly holds up nobody else: it gets one response per type at a time, computed from the newest state.
 /// </summary>
-internal sealed class ProxyStream(StreamContext context, ProxyNode proxy, ProxySight sight, IServerStreamWriter<DeltaResponse> writer)
+internal sealed class ProxyStream(StreamContext context, ProxyNode proxy, EndpointVisibility sight, IServerStreamWriter<DeltaResponse> writer)
 {
     private const int QueuedRequests = 32;
 

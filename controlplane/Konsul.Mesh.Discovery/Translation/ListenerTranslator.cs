@@ -44,7 +44,8 @@ internal static class ListenerTranslator
     /// <summary>Config.bind_address as in Consul, else the announced address, else any.</summary>
     internal static string BindAddress(ServiceInstance sidecar, ProxyRegistration proxy)
     {
-        if (RegisteredConfig.Find(proxy, "bind_address") is { ValueKind: JsonValueKind.String } address && address.GetString() is { Length: > 0 } text)
+        var address = ProxyConfigMap.Registered(proxy).LastOrDefault(s => s.Key == "bind_address").Value;
+        if (address.ValueKind == JsonValueKind.String && address.GetString() is { Length: > 0 } text)
         {
             return text;
         }

@@ -91,7 +91,7 @@ public static class ProxyTranslator
             }
 
             Add(new EncodedResource(ResourceType.Listener, ResourceNames.Inbound, ListenerMapping.ToWire(
-                AppRules.Apply(inbound with { Normalization = normalization, Capture = capture }, view.Config, service, proxy), service)));
+                InboundSettings.Apply(inbound with { Normalization = normalization, Capture = capture }, view.Config, service, proxy), service)));
         }
 
         foreach (var resource in reached.Encode(view, domain, options, cache, sees, remote))

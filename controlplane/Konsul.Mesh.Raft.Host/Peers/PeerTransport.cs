@@ -148,7 +148,7 @@ public sealed partial class PeerTransport : IAsyncDisposable
         return session.Peer;
     }
 
-    /// <summary>Judges all open connections again: call it when a node was removed or trust has changed. The transport does it by itself every
+    /// <summary>Revalidates all open connections: call it when a node was removed or trust has changed. The transport does it by itself every
     /// <see cref="PeerTransportOptions.RecheckEvery"/>.</summary>
     public void Recheck() => _handshake.Recheck();
 

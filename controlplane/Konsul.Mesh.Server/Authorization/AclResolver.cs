@@ -49,7 +49,7 @@ internal sealed class AclResolver(ReplicatedState state, AclSettings settings, s
         catch (FormatException e)
         {
             // Rules are read before they are stored, so a newer program wrote them. They may deny something.
-            log.LogError("A policy cannot be read, so its tokens are refused everything: {Reason}", e.Message);
+            log.LogError("Cannot parse an ACL policy; denying all requests from tokens that use it: {Reason}", e.Message);
             return FixedAuthorizer.DenyAll;
         }
     }

@@ -15,28 +15,31 @@ internal static class DnsSettings
     /// <summary>Those that stand in the server's schema.</summary>
     public static OptionSpec[] Options { get; } =
     [
-        OptionSpec.Listen("dns-addr", "DNS over UDP and TCP (default 0.0.0.0:8600, with --dev 127.0.0.1:8600)"),
-        OptionSpec.Choice("dns-enabled", "Whether DNS is served", "true", "true", "false"),
-        OptionSpec.List("dns-domain", "Zones that DNS answers for; reverse names point into the first", "konsul,consul"),
-        OptionSpec.Secret("dns-token", "Token that DNS reads with while ACLs are on; without it DNS tells what everybody may read"),
-        OptionSpec.Duration("dns-node-ttl", "TTL of addresses of nodes", "0s"),
-        OptionSpec.List("dns-service-ttl", "TTL by service: NAME=TTL, PREFIX*=TTL or *=TTL; without a match 0s") with { Check = TtlRefusal },
-        OptionSpec.Flag("dns-only-passing", "Leaves out instances with a warning, too"),
-        OptionSpec.Flag("dns-enable-truncate", "Sets TC when a UDP answer was cut"),
-        OptionSpec.Choice("dns-node-meta-txt", "Adds a node's meta as TXT to answers with its address", "true", "true", "false"),
-        OptionSpec.Integer("dns-udp-answer-limit", "Most answers for a service over UDP without EDNS; never more than 8", 3, 1),
-        OptionSpec.Integer("dns-a-record-limit", "Most addresses in any answer; 0: no limit", 0),
-        OptionSpec.Integer("dns-udp-max-size", "Longest UDP answer in bytes, whatever a client offers", 4096, 512, 65_000),
-        OptionSpec.List("dns-recursors", "Servers that are asked for names outside the zones: IP or IP:PORT") with { Check = RecursorRefusal },
-        OptionSpec.Duration("dns-recursor-timeout", "Time for one recursor to answer", "2s"),
-        OptionSpec.Choice("dns-recursor-strategy", "Order in which recursors are asked", "sequential", "sequential", "random"),
-        OptionSpec.Integer("dns-recursor-cache", "Answers of recursors that are kept at most", 10_000, 1, 1_000_000),
-        OptionSpec.Duration("dns-soa-refresh", "Refresh time in the zones' SOA", "1h"),
-        OptionSpec.Duration("dns-soa-retry", "Retry time in the zones' SOA", "10m"),
-        OptionSpec.Duration("dns-soa-expire", "Expire time in the zones' SOA", "24h"),
-        OptionSpec.Duration("dns-soa-min-ttl", "How long clients may remember that a name does not exist", "0s"),
-        OptionSpec.Integer("dns-max-connections", "TCP connections at once", 1024, 1),
-        OptionSpec.Integer("dns-responses-per-second", "UDP answers per second to one source; 0: no limit", 0),
+        OptionSpec.Listen("dns-addr", "DNS listen address, UDP and TCP (default 0.0.0.0:8600, with --dev 127.0.0.1:8600)"),
+        OptionSpec.Choice("dns-enabled", "Enable the DNS server", "true", "true", "false"),
+        OptionSpec.List("dns-domain", "DNS domains to serve; PTR records point into the first", "konsul,consul"),
+        OptionSpec.Secret("dns-token", "ACL token for DNS queries (default: the permissions of a request without a token)"),
+        OptionSpec.Duration("dns-node-ttl", "TTL of node lookups", "0s"),
+        OptionSpec.List("dns-service-ttl",
+            "TTL of service lookups: NAME=TTL, PREFIX*=TTL or *=TTL (0s if none matches)") with { Check = TtlRefusal },
+        OptionSpec.Flag("dns-only-passing", "Also exclude instances whose checks are in the warning state"),
+        OptionSpec.Flag("dns-enable-truncate", "Set the TC bit on truncated UDP responses"),
+        OptionSpec.Choice("dns-node-meta-txt", "Include node metadata as TXT records in node lookups", "true", "true", "false"),
+        OptionSpec.Integer("dns-udp-answer-limit", "Maximum records in a service response over UDP without EDNS (capped at 8)", 3, 1),
+        OptionSpec.Integer("dns-a-record-limit", "Maximum A and AAAA records in a response; 0: no limit", 0),
+        OptionSpec.Integer("dns-udp-max-size",
+            "Maximum UDP response size in bytes, regardless of the client's EDNS buffer size", 4096, 512, 65_000),
+        OptionSpec.List("dns-recursors",
+            "Upstream DNS servers for names outside --dns-domain: IP or IP:PORT") with { Check = RecursorRefusal },
+        OptionSpec.Duration("dns-recursor-timeout", "Timeout for a query to one recursor", "2s"),
+        OptionSpec.Choice("dns-recursor-strategy", "Order in which recursors are queried", "sequential", "sequential", "random"),
+        OptionSpec.Integer("dns-recursor-cache", "Maximum number of cached recursor responses", 10_000, 1, 1_000_000),
+        OptionSpec.Duration("dns-soa-refresh", "SOA refresh interval", "1h"),
+        OptionSpec.Duration("dns-soa-retry", "SOA retry interval", "10m"),
+        OptionSpec.Duration("dns-soa-expire", "SOA expire time", "24h"),
+        OptionSpec.Duration("dns-soa-min-ttl", "SOA minimum TTL, used for negative caching", "0s"),
+        OptionSpec.Integer("dns-max-connections", "Maximum concurrent DNS TCP connections", 1024, 1),
+        OptionSpec.Integer("dns-responses-per-second", "Maximum UDP responses per second per source address; 0: no limit", 0),
     ];
 
     /// <summary>Null: DNS is off.</summary>
@@ -49,10 +52,10 @@ internal static class DnsSettings
         var listen = (given ?? new HostPort(defaultHost, Port)).ToEndPoint();
         var recursors = values.List("dns-recursors").Select(r => Recursor(r)!).ToImmutableArray();
         if (recursors.FirstOrDefault(r => IsSelf(r, listen)) is { } self)
-            throw Usage($"--dns-recursors names this server itself: {self}");
+            throw Usage($"--dns-recursors must not include this server's own address: {self}");
         var zones = values.List("dns-domain").Select(z => z.TrimEnd('.').ToLowerInvariant()).Distinct(StringComparer.Ordinal).ToImmutableArray();
         if (zones.IsEmpty || zones.FirstOrDefault(z => !DnsOptions.IsZone(z)) is not null)
-            throw Usage($"--dns-domain must name domains, not \"{values.Text("dns-domain")}\"");
+            throw Usage($"--dns-domain must be a list of valid domain names, not \"{values.Text("dns-domain")}\"");
         return new DnsOptions
         {
             Listen = listen,

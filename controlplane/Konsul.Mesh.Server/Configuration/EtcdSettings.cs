@@ -21,22 +21,22 @@ internal sealed record EtcdSettings(EtcdConnectionOptions Connection, string Pre
     {
         if (values.Text("log") != "etcd")
         {
-            return Names.FirstOrDefault(values.IsSet) is { } stray ? throw Usage($"--{stray} needs --log etcd") : null;
+            return Names.FirstOrDefault(values.IsSet) is { } stray ? throw Usage($"--{stray} requires --log etcd") : null;
         }
 
         var addresses = values.List("etcd-endpoints");
         if (addresses.Count == 0)
-            throw Usage("--log etcd needs --etcd-endpoints");
+            throw Usage("--log etcd requires --etcd-endpoints");
         var (user, passwordFile) = (values.TextOrNull("etcd-user"), values.TextOrNull("etcd-password-file"));
         if (user is null != passwordFile is null)
-            throw Usage("--etcd-user and --etcd-password-file belong together");
+            throw Usage("--etcd-user and --etcd-password-file must be set together");
         var (certificate, key) = (values.TextOrNull("etcd-cert"), values.TextOrNull("etcd-key"));
         if (certificate is null != key is null)
-            throw Usage("--etcd-cert and --etcd-key belong together");
+            throw Usage("--etcd-cert and --etcd-key must be set together");
         var roots = values.TextOrNull("etcd-ca-cert");
         var endpoints = addresses.Select(a => Endpoint(a, secure: roots is not null || certificate is not null)).ToList();
         if ((roots is not null || certificate is not null) && endpoints.Exists(e => e.Scheme != Uri.UriSchemeHttps))
-            throw Usage("--etcd-ca-cert and --etcd-cert need https endpoints");
+            throw Usage("--etcd-ca-cert and --etcd-cert require https endpoints");
         try
         {
             var tls = EtcdTls.Load(roots, certificate, key);
@@ -75,11 +75,11 @@ internal sealed record EtcdSettings(EtcdConnectionOptions Connection, string Pre
             using var reader = File.OpenText(file);
             var text = new char[LongestPassword];
             var password = new string(text, 0, reader.ReadBlock(text)).TrimEnd('\r', '\n');
-            return password.Length > 0 ? password : throw new StartupException(ExitCode.BadFile, $"{file} is empty, it should hold etcd's password");
+            return password.Length > 0 ? password : throw new StartupException(ExitCode.BadFile, $"the etcd password file {file} is empty");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new StartupException(ExitCode.BadFile, $"cannot read etcd's password: {e.Message.TrimEnd('.')}", e);
+            throw new StartupException(ExitCode.BadFile, $"cannot read the etcd password file: {e.Message.TrimEnd('.')}", e);
         }
     }
 

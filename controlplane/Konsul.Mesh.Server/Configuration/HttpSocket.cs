@@ -38,6 +38,6 @@ internal static class HttpSocket
             return;
         }
 
-        throw new StartupException(ExitCode.Unavailable, $"cannot listen on {path}: another program does");
+        throw new StartupException(ExitCode.Unavailable, $"cannot listen on {path}: the socket is in use by another process");
     }
 }

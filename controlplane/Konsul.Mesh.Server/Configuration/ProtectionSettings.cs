@@ -12,17 +12,24 @@ internal static class ProtectionSettings
     public static OptionSpec[] Options { get; } =
     [
         OptionSpec.Integer(
-            "max-connections", "Open connections per HTTP or gRPC listener; more are closed", ProtectionOptions.DefaultMaxConnections, 1),
-        OptionSpec.Integer("http-max-conns-per-client", "Open connections of one address to the HTTP port, one more gets a 429; 0: no limit", 200),
-        OptionSpec.Choice("request-limits", "What happens to requests beyond the rates: nothing, told in log and metrics, refused", "disabled", "disabled", "permissive", "enforcing"),
-        OptionSpec.Integer("read-rate", "Reads per second that this server answers; 0: no limit", 0),
-        OptionSpec.Integer("write-rate", "Writes per second that this server takes; 0: no limit", 0),
-        OptionSpec.List("allow-write-http-from", "Networks that writes may come from, such as 10.0.0.0/8 (default: any)") with { Check = NetworkRefusal },
-        OptionSpec.List("block-endpoints", "Starts of paths that are not served, such as /v1/agent") with
+            "max-connections",
+                "Maximum open connections per HTTP or gRPC listener; excess connections are closed",
+                ProtectionOptions.DefaultMaxConnections, 1),
+        OptionSpec.Integer("http-max-conns-per-client",
+            "Maximum HTTP connections per client IP address; excess connections get a 429; 0: no limit", 200),
+        OptionSpec.Choice("request-limits",
+            "Mode of --read-rate and --write-rate: permissive only logs and counts excess requests, enforcing rejects them",
+            "disabled", "disabled", "permissive", "enforcing"),
+        OptionSpec.Integer("read-rate", "Maximum read requests per second on this server; 0: no limit", 0),
+        OptionSpec.Integer("write-rate", "Maximum write requests per second on this server; 0: no limit", 0),
+        OptionSpec.List("allow-write-http-from",
+            "CIDR ranges allowed to make HTTP write requests, such as 10.0.0.0/8 (default: any)") with { Check = NetworkRefusal },
+        OptionSpec.List("block-endpoints", "HTTP API path prefixes to block, such as /v1/agent") with
         {
             Check = text => text.StartsWith('/') ? null : $"must begin with a slash, not \"{text}\"",
         },
-        OptionSpec.List("response-headers", "Headers of every answer, \"NAME: VALUE\"; what follows a comma belongs to the value, unless it is another header"),
+        OptionSpec.List("response-headers",
+            "Headers to add to every HTTP response, \"NAME: VALUE\"; a comma is part of the value unless another header follows"),
     ];
 
     /// <exception cref="StartupException">Usage (64).</exception>
@@ -40,7 +47,8 @@ internal static class ProtectionSettings
 
     private static IPNetwork? Network(string text) => IPNetwork.TryParse(text, out var network) ? network : null;
 
-    private static string? NetworkRefusal(string text) => Network(text) is null ? $"must be a network such as 10.0.0.0/8, not \"{text}\"" : null;
+    private static string? NetworkRefusal(string text) => Network(text) is null
+        ? $"must be a CIDR range such as 10.0.0.0/8, not \"{text}\"" : null;
 
     private static ImmutableArray<KeyValuePair<string, string>> Headers(IEnumerable<string> parts)
     {
@@ -57,7 +65,7 @@ internal static class ProtectionSettings
         }
 
         return headers.Find(h => h.Value.Any(c => c is < ' ' or > '~')) is { Key: { } name }
-            ? throw new StartupException(ExitCode.Usage, $"--response-headers: the value of {name} has characters that no header may have")
+            ? throw new StartupException(ExitCode.Usage, $"--response-headers: the value of {name} contains invalid characters")
             : [.. headers];
     }
 

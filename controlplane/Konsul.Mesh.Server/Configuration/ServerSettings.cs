@@ -114,14 +114,14 @@ internal sealed record ServerSettings
         var dns = DnsSettings.From(values, host, datacenter, node);
         var (expect, join) = (BootstrapSettings.Expect(values), JoinAddresses(values));
         if (etcd is not null && (expect > 1 || !join.IsEmpty))
-            throw Usage("--bootstrap-expect and --retry-join have no place with --log etcd: etcd joins the servers");
+            throw Usage("--bootstrap-expect and --retry-join cannot be used with --log etcd: servers find each other through etcd");
         if (expect > 1 && join.IsEmpty)
-            throw Usage($"--bootstrap-expect {expect} needs --retry-join: the addresses of the other servers");
+            throw Usage($"--bootstrap-expect {expect} requires --retry-join with the addresses of the other servers");
         var wan = values.List("retry-join-wan").Select(text => HostPort.TryParse(text, out var address) ? address : default).ToImmutableArray();
         if (primary != datacenter && wan.IsEmpty)
-            throw Usage($"--primary-datacenter {primary} needs --retry-join-wan: the gRPC addresses of its servers");
+            throw Usage($"--primary-datacenter {primary} requires --retry-join-wan with the gRPC addresses of its servers");
         if (!dev && values.TextOrNull("data-dir") is null)
-            throw Usage("--data-dir is required (or --dev, to try it out with temporary data)");
+            throw Usage("--data-dir is required (or use --dev for a temporary data directory)");
 
         // Made last, when nothing can be refused any more.
         var temporary = values.TextOrNull("data-dir") is null ? Directory.CreateTempSubdirectory("konsul-server-").FullName : null;
@@ -180,7 +180,7 @@ internal sealed record ServerSettings
     private static string? AdvertiseAddress(OptionValues values) => values.TextOrNull("advertise-addr") is not { } text ? null
         : IPAddress.TryParse(text, out var address) && !AdvertisedAddress.IsWildcard(address) ? address.ToString()
         : address is null && Uri.CheckHostName(text) == UriHostNameType.Dns ? text
-        : throw Usage($"--advertise-addr: \"{text}\" is not an IP address or a host name that others can connect to");
+        : throw Usage($"--advertise-addr: \"{text}\" is not a routable IP address or a host name");
 
     private static UnixFileMode SocketMode(string octal) => octal.Length is 3 or 4 && octal.All(c => c is >= '0' and <= '7') && Convert.ToInt32(octal, 8) is <= 0x1ff and var mode
         ? (UnixFileMode)mode

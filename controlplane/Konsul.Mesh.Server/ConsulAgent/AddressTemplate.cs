@@ -14,7 +14,7 @@ internal static partial class AddressTemplate
 
     /// <exception cref="StartupException">Usage (64): this machine has no such address.</exception>
     public static string Fill(string text) => Template().Replace(text, match => Find(match.Groups["what"].Value, match.Groups["name"].Value)?.ToString()
-        ?? throw new StartupException(ExitCode.Usage, $"{match.Value}: this machine has no such address"));
+        ?? throw new StartupException(ExitCode.Usage, $"{match.Value}: no matching address on this host"));
 
     private static IPAddress? Find(string what, string name) => NetworkInterface.GetAllNetworkInterfaces()
         .Where(i => i.OperationalStatus != OperationalStatus.Down && (name.Length == 0 || i.Name == name))

@@ -16,10 +16,10 @@ internal static class AgentCommand
     private const string Help = """
         Usage: konsul-server agent [options]
 
-          Takes the options of Consul's agent: -dev, -server, -bootstrap, -bootstrap-expect, -node, -datacenter, -bind, -advertise, -client,
+          Accepts the flags of `consul agent`: -dev, -server, -bootstrap, -bootstrap-expect, -node, -datacenter, -bind, -advertise, -client,
           -data-dir, -http-port, -dns-port, -grpc-tls-port, -server-port, -retry-join, -config-file, -config-dir, -hcl, -log-level, -log-file,
-          -pid-file, -node-meta, -enable-script-checks and the like, and its configuration files in JSON or HCL. Options without an
-          effect here are named at the start. The options of konsul-server itself: konsul-server --help
+          -pid-file, -node-meta, -enable-script-checks and others, and its JSON or HCL configuration files. Unsupported options
+          are listed at startup and ignored. For the native options, run konsul-server --help.
 
         """;
 
@@ -35,7 +35,7 @@ internal static class AgentCommand
             }
 
             if (start.Ignored.Count > 0)
-                environment.WriteErrorLine($"konsul-server agent: without effect here: {string.Join(", ", start.Ignored)}");
+                environment.WriteErrorLine($"konsul-server agent: ignoring unsupported options: {string.Join(", ", start.Ignored)}");
             var again = environment with { Arguments = start.Options, ReadArguments = () => (start = AgentStart.Read(arguments)!).Options };
             return await RunAsync(again, start.LogFile, () => start.Declared).ConfigureAwait(false);
         }
@@ -46,7 +46,7 @@ internal static class AgentCommand
         }
     }
 
-    private static async Task<int> RunAsync(ProcessEnvironment environment, string? logFile, Func<DeclaredModel> declared)
+    private static async Task<int> RunAsync(ProcessEnvironment environment, string? logFile, Func<StaticDefinitions> declared)
     {
         if (logFile is null)
             return await ServerProgram.RunAsync(environment, declared).ConfigureAwait(false);

@@ -30,7 +30,7 @@ internal sealed class AgentConfig(JsonObject root)
         null => null,
         JsonValue value when value.TryGetValue<int>(out var number) => number,
         JsonValue value when value.TryGetValue<long>(out var number) && number is >= int.MinValue and <= int.MaxValue => (int)number,
-        _ => throw Wrong(path, "a whole number"),
+        _ => throw Wrong(path, "an integer"),
     };
 
     public double? Real(string path) => Find(path) switch
@@ -92,5 +92,5 @@ internal sealed class AgentConfig(JsonObject root)
         return at;
     }
 
-    private static StartupException Wrong(string path, string wanted) => new(ExitCode.Usage, $"config key {path} wants {wanted}");
+    private static StartupException Wrong(string path, string wanted) => new(ExitCode.Usage, $"config key {path} must be {wanted}");
 }

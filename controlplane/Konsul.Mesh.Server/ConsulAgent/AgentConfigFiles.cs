@@ -64,7 +64,7 @@ internal static class AgentConfigFiles
         {
             return new FileInfo(file).Length <= MaxBytes
                 ? File.ReadAllText(file)
-                : throw new StartupException(ExitCode.BadFile, $"{file} has more than {MaxBytes} bytes");
+                : throw new StartupException(ExitCode.BadFile, $"{file} is larger than {MaxBytes} bytes");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -81,7 +81,8 @@ internal static class AgentConfigFiles
         {
             if (!isJson)
                 return HclParser.Parse(text, Put);
-            return JsonNode.Parse(text, documentOptions: Lenient) as JsonObject ?? throw new FormatException("it is no object");
+            return JsonNode.Parse(text, documentOptions: Lenient) as JsonObject ?? throw new FormatException(
+                "the top-level value must be an object");
         }
         catch (Exception e) when (e is FormatException or JsonException or ArgumentException)
         {

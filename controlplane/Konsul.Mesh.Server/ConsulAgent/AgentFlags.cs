@@ -125,7 +125,7 @@ internal static class AgentFlags
             Kind.List => new JsonArray(JsonValue.Create(value)),
             Kind.Pair => value.IndexOf(':', StringComparison.Ordinal) is > 0 and var colon
                 ? new JsonObject { [value[..colon]] = value[(colon + 1)..] }
-                : throw Usage($"invalid value \"{Shown(value)}\" for flag -{flag}: want key:value"),
+                : throw Usage($"invalid value \"{Shown(value)}\" for flag -{flag}: expected key:value"),
             _ => JsonValue.Create(value),
         };
         var dot = key.IndexOf('.', StringComparison.Ordinal);

@@ -9,7 +9,7 @@ namespace Konsul.Mesh.Server.ConsulAgent;
 /// <param name="Ignored">Keys without an effect here.</param>
 /// <param name="Declared">Services and checks.</param>
 /// <param name="LogFile">Null: standard error.</param>
-internal sealed record AgentStart(IReadOnlyList<string> Options, IReadOnlyList<string> Ignored, DeclaredModel Declared, string? LogFile)
+internal sealed record AgentStart(IReadOnlyList<string> Options, IReadOnlyList<string> Ignored, StaticDefinitions Declared, string? LogFile)
 {
     /// <returns>Null when only help is wanted.</returns>
     /// <exception cref="StartupException">What is wrong, in one sentence.</exception>

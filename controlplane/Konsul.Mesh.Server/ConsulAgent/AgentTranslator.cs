@@ -52,7 +52,7 @@ internal sealed class AgentTranslator
         if (unused.Find(k => !WithoutEffect.Contains(k.Split('.')[0]) && !IsPartOfKnown(k)) is { } key)
         {
             throw Usage(IsAboutTls(key)
-                ? $"config key {key} is refused because it would have no effect: servers and proxies have certificates of the built-in CA, see --join-token"
+                ? $"config key {key} is not supported: servers and proxies use certificates from the built-in CA (see --join-token)"
                 : $"invalid config key {Json.JsonValues.Shown(key)}");
         }
 
@@ -69,7 +69,7 @@ internal sealed class AgentTranslator
         var dev = _config.Flag("dev") ?? false;
         var server = (_config.Flag("server") ?? false) || dev;
         if (!server)
-            throw Usage("konsul-server is a server: say -server (or -dev); the agent on other nodes is another program");
+            throw Usage("client agent mode is not supported: pass -server or -dev");
         Set("dev", dev);
         Set("node-id", _config.Text("node_name"));
         Set("data-dir", _config.Text("data_dir"));
@@ -93,7 +93,7 @@ internal sealed class AgentTranslator
     {
         var client = Address("client_addr", _config.Text("client_addr")) ?? "127.0.0.1";
         var bind = Address("bind_addr", _config.Text("bind_addr")) ?? (dev ? "127.0.0.1" : "0.0.0.0");
-        Http(Port("ports.http", DefaultHttp) is > 0 and var http ? http : throw Usage("ports.http: the HTTP API cannot be switched off here"));
+        Http(Port("ports.http", DefaultHttp) is > 0 and var http ? http : throw Usage("ports.http: the HTTP API cannot be disabled"));
 
         // One port for all gRPC, always with TLS; proxies need it, so "off" means any free one.
         var (tls, plain) = (_config.Number("ports.grpc_tls"), _config.Number("ports.grpc"));
@@ -129,7 +129,7 @@ internal sealed class AgentTranslator
         var serf = _config.Number("ports.serf_lan") ?? DefaultSerf;
         var join = _config.List("retry_join").Concat(_config.List("start_join")).Select(a => Joined(a, serf, Port("ports.server", DefaultServer))).ToList();
         if (!dev && !bootstrap && expect is null && join.Count == 0)
-            throw Usage("a server needs -bootstrap, -bootstrap-expect or -retry-join: alone it would wait for ever");
+            throw Usage("a server requires -bootstrap, -bootstrap-expect or -retry-join to form a cluster");
         if (bootstrap && expect > 1)
             throw Usage("'bootstrap_expect > 0' and 'bootstrap = true' are mutually exclusive");
         if (expect is > 1)
@@ -217,7 +217,7 @@ internal sealed class AgentTranslator
     {
         -1 => -1,
         >= 0 and <= 65535 and var port => port,
-        var wrong => throw Usage($"{path}: {wrong} is not a port"),
+        var wrong => throw Usage($"{path}: {wrong} is not a valid port"),
     };
 
     private static string? Advertised(string? text) =>

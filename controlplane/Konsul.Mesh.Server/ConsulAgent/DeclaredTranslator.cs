@@ -14,7 +14,7 @@ namespace Konsul.Mesh.Server.ConsulAgent;
 internal static class DeclaredTranslator
 {
     /// <exception cref="StartupException">Usage (64), with the name of the service or check.</exception>
-    public static DeclaredModel Translate(AgentConfig config)
+    public static StaticDefinitions Translate(AgentConfig config)
     {
         var (anyones, ours) = (config.Flag("enable_script_checks") ?? false, config.Flag("enable_local_script_checks") ?? false);
         var services = ImmutableArray.CreateBuilder<ServiceInstance>();
@@ -31,7 +31,7 @@ internal static class DeclaredTranslator
 
         foreach (var item in config.Objects("checks"))
             Named("check", item, () => Add([CheckTranslator.Alone(CheckRequest.Shape.Decode(Bytes(item)), node: "")]));
-        return new DeclaredModel(services.ToImmutable(), checks.ToImmutable());
+        return new StaticDefinitions(services.ToImmutable(), checks.ToImmutable());
 
         void Add(ImmutableArray<HealthCheck> made)
         {

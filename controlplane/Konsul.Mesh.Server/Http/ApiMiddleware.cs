@@ -84,8 +84,8 @@ internal sealed class ApiMiddleware
         }
         catch (Exception e)
         {
-            _log.LogError(e, "A request to {Path} failed", route.Pattern);
-            await RefuseAsync(http, StatusCodes.Status500InternalServerError, "Internal error; the server's log has the reason").ConfigureAwait(false);
+            _log.LogError(e, "Request to {Path} failed", route.Pattern);
+            await RefuseAsync(http, StatusCodes.Status500InternalServerError, "Internal error; see the server log").ConfigureAwait(false);
         }
         finally
         {
@@ -111,7 +111,8 @@ internal sealed class ApiMiddleware
 
         var (rule, handler) = context.Route.Methods[method];
         if (rule.Kind == RouteRuleKind.Server)
-            context.Peer = _settings.Remote?.ServerOf(context.Http) ?? throw new ApiException(StatusCodes.Status403Forbidden, "Only servers of the mesh may ask this");
+            context.Peer = _settings.Remote?.ServerOf(context.Http) ?? throw new ApiException(StatusCodes.Status403Forbidden,
+                "Only mesh servers may call this endpoint");
         var isChecked = rule.Kind is not (RouteRuleKind.Open or RouteRuleKind.Server);
         var token = !isChecked ? null : PresentedToken.Of(context) ?? _settings.Tokens.Default;
         if (!_entered.IsCompleted && (!HttpMethods.IsGet(method) || (_acl.Enabled && token is not null)))
@@ -141,7 +142,7 @@ internal sealed class ApiMiddleware
     {
         http.Response.Headers["X-Consul-Default-ACL-Policy"] = _acl.AllowsByDefault ? "allow" : "deny";
         if (RequestTarget.Decode(target.Path, plusIsSpace: false, printable: true) is null)
-            throw ApiException.BadRequest("Invalid URL path: a percent escape is broken or a character is not printable");
+            throw ApiException.BadRequest("Invalid URL path: malformed percent-encoding or non-printable character");
 
         var clean = target.CleanPath();
         if (!_router.TryMatch(clean, out var found, out var rest))
@@ -196,7 +197,8 @@ internal sealed class ApiMiddleware
         if (name.Length == 0 || NamespacedKey.IsDefault(name) || (name == "*" && !route.Namespaced))
             return "";
         if (!route.Namespaced)
-            throw ApiException.BadRequest("Invalid query parameter: \"ns\" - Namespaces other than \"default\" do not exist here");
+            throw ApiException.BadRequest(
+                "Invalid query parameter: \"ns\" - Namespaces other than \"default\" are not supported by this endpoint");
         return Names.CheckName(name) is { } wrong
             ? throw ApiException.BadRequest($"Invalid namespace: \"{JsonValues.Shown(name)}\" {wrong}")
             : name;
@@ -205,7 +207,7 @@ internal sealed class ApiMiddleware
     private static void RefuseOther(QueryParameters query, string name, string what)
     {
         if (query.Value(name) is not ("" or "default" or "*"))
-            throw ApiException.BadRequest($"Invalid query parameter: \"{name}\" - {what} other than \"default\" do not exist here");
+            throw ApiException.BadRequest($"Invalid query parameter: \"{name}\" - {what} other than \"default\" are not supported");
     }
 
     private static async Task RefuseAsync(HttpContext http, int status, string text)

@@ -42,7 +42,7 @@ internal static class FilteredResponse
     public static void RefuseFilter(ApiContext context)
     {
         if (context.Query.Value("filter").Length > 0)
-            throw ApiException.BadRequest("Invalid query parameter: \"filter\" - this answer cannot be filtered here");
+            throw ApiException.BadRequest("Invalid query parameter: \"filter\" - this endpoint does not support filtering");
     }
 
     /// <summary>The items that the request's filter takes; all where there is none.</summary>

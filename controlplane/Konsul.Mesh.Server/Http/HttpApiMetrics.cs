@@ -13,10 +13,11 @@ internal sealed class HttpApiMetrics
 
     public HttpApiMetrics(MetricRegistry registry)
     {
-        _requests = registry.Counter("konsul.http.requests", "{request}", "Requests answered by the HTTP API.", "route", "method", "status");
+        _requests = registry.Counter("konsul.http.requests", "{request}", "HTTP API requests served.", "route", "method", "status");
         _duration = registry.Histogram(
-            "konsul.http.request.duration", "s", "Time to answer a request that did not wait for a change.", Buckets.ShortDurations, "route");
-        _blocking = registry.Gauge("konsul.http.blocking", "{request}", "Blocking queries that wait for a change.").With();
+            "konsul.http.request.duration", "s",
+                "Duration of HTTP API requests, excluding blocking queries that waited.", Buckets.ShortDurations, "route");
+        _blocking = registry.Gauge("konsul.http.blocking", "{request}", "Blocking queries currently waiting.").With();
     }
 
     /// <param name="took">Null for a query that waited: its length says nothing about the server.</param>

@@ -24,7 +24,7 @@ internal sealed class QueryParameters
             var name = RequestTarget.Decode(equals < 0 ? pair : pair[..equals], plusIsSpace: true, printable: false);
             var value = equals < 0 ? "" : RequestTarget.Decode(pair[(equals + 1)..], plusIsSpace: true, printable: false);
             if (name is null || value is null)
-                throw ApiException.BadRequest("Invalid query string: a percent escape is broken or not UTF-8");
+                throw ApiException.BadRequest("Invalid query string: malformed percent-encoding or invalid UTF-8");
             parameters._pairs.Add(new(name, value));
         }
 

@@ -84,7 +84,7 @@ internal sealed class JsonShape<T>(Func<T> create)
                 throw new DecodeException("EOF");
             var value = read(ref reader, "");
             if (reader.Read())
-                throw new DecodeException("there is more after its end");
+                throw new DecodeException("unexpected data after the JSON value");
             return value;
         }
         catch (JsonException e)
@@ -119,7 +119,7 @@ internal sealed class JsonShape<T>(Func<T> create)
 
             var full = Join(path, field.Name);
             if (!seen.Add(field))
-                throw new DecodeException($"field \"{full}\" is given twice");
+                throw new DecodeException($"field \"{full}\" is specified more than once");
             if (reader.TokenType != JsonTokenType.Null)
                 field.Read(ref reader, target, full);
         }

@@ -28,25 +28,27 @@ internal static class JsonValues
     public static int Int(ref Utf8JsonReader reader, string path) =>
         reader.TokenType == JsonTokenType.Number && reader.TryGetInt32(out var value)
             ? value
-            : throw Wrong(ref reader, path, "a whole number");
+            : throw Wrong(ref reader, path, "an integer");
 
     public static ulong UInt64(ref Utf8JsonReader reader, string path) =>
         reader.TokenType == JsonTokenType.Number && reader.TryGetUInt64(out var value)
             ? value
-            : throw Wrong(ref reader, path, "a whole number that is not negative");
+            : throw Wrong(ref reader, path, "a non-negative integer");
 
     /// <summary>A port: 0 (none) to 65535.</summary>
     public static int Port(ref Utf8JsonReader reader, string path)
     {
         var port = Int(ref reader, path);
-        return port is >= 0 and <= 65535 ? port : throw new DecodeException($"field \"{path}\": {port} is not a port (0 to 65535)");
+        return port is >= 0 and <= 65535 ? port : throw new DecodeException(
+            $"field \"{path}\" must be a port between 0 and 65535, got {port}");
     }
 
     /// <summary>A count that is not negative and not absurd.</summary>
     public static int Count(ref Utf8JsonReader reader, string path)
     {
         var count = Int(ref reader, path);
-        return count is >= 0 and <= 1_000_000 ? count : throw new DecodeException($"field \"{path}\": {count} is not between 0 and 1000000");
+        return count is >= 0 and <= 1_000_000 ? count : throw new DecodeException(
+            $"field \"{path}\" must be between 0 and 1000000, got {count}");
     }
 
     public static TimeSpan Duration(ref Utf8JsonReader reader, string path)
@@ -62,12 +64,13 @@ internal static class JsonValues
             _ => false,
         };
         if (!good && reader.TokenType == JsonTokenType.String)
-            throw new DecodeException($"field \"{path}\": invalid duration \"{Shown(reader.GetString()!)}\", wants one such as \"10s\" or nanoseconds");
+            throw new DecodeException(
+                $"field \"{path}\": invalid duration \"{Shown(reader.GetString()!)}\", expected a string such as \"10s\" or nanoseconds");
         if (!good)
             throw Wrong(ref reader, path, "a duration such as \"10s\" or nanoseconds");
         return value >= TimeSpan.Zero && value <= TimeSpan.FromDays(36500)
             ? value
-            : throw new DecodeException($"field \"{path}\": a duration must lie between 0 and 100 years");
+            : throw new DecodeException($"field \"{path}\" must be a duration between 0 and 100 years");
     }
 
     public static byte[] Bytes(ref Utf8JsonReader reader, string path) =>
@@ -118,12 +121,12 @@ internal static class JsonValues
         {
             JsonTokenType.String => $"the string \"{Shown(reader.GetString()!)}\"",
             JsonTokenType.Number => $"the number {Shown(Encoding.ASCII.GetString(reader.ValueSpan))}",
-            JsonTokenType.True or JsonTokenType.False => "a truth value",
+            JsonTokenType.True or JsonTokenType.False => "a boolean",
             JsonTokenType.StartArray => "a list",
             JsonTokenType.StartObject => "an object",
             _ => "null",
         };
-        return new DecodeException(path.Length == 0 ? $"want {wanted}, got {got}" : $"field \"{path}\" wants {wanted}, got {got}");
+        return new DecodeException(path.Length == 0 ? $"expected {wanted}, got {got}" : $"field \"{path}\" must be {wanted}, got {got}");
     }
 
     /// <summary>A peer's text as it may stand in an answer or a log: short, without control characters.</summary>

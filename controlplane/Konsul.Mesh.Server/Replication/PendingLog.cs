@@ -26,5 +26,6 @@ internal sealed class PendingLog : IReplicatedLog
 
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
-    private static ProposalRefusedException NotYet() => new(ProposalRefusal.NoLeader, "This server belongs to no cluster yet, or still reads its data.");
+    private static ProposalRefusedException NotYet() => new(ProposalRefusal.NoLeader,
+        "This server has not joined a cluster yet, or is still loading its data.");
 }

@@ -85,7 +85,7 @@ internal sealed class ReplicatedState(StateStore store, string nodeName, LogMetr
         catch (LogStoppedException)
         {
             metrics.Refused("stopped").Increment();
-            throw ApiException.Failed($"{NoLeader}: the log of this server has stopped, the write may or may not happen");
+            throw ApiException.Failed($"{NoLeader}: this server's log has stopped; the write may or may not take effect");
         }
     }
 

@@ -26,7 +26,7 @@ internal sealed class StateAudit : IAsyncDisposable
     private readonly ILogger _logger;
     private readonly IDisposable _observed;
     private Task _loop = Task.CompletedTask;
-    private volatile DivergenceVerdict _verdict = DivergenceVerdict.Unknown;
+    private volatile DivergenceResult _verdict = DivergenceResult.Unknown;
 
     /// <param name="log">Whose state.</param>
     /// <param name="dataDirectory">Where a fence is left for the next start.</param>
@@ -72,7 +72,7 @@ internal sealed class StateAudit : IAsyncDisposable
             catch (Exception e)
             {
                 // One look that fails must not be the last one.
-                _logger.LogError(e, "The states of the servers could not be compared");
+                _logger.LogError(e, "Failed to compare state digests with the other servers");
             }
 
             await Task.Delay(_every, _time, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -83,7 +83,7 @@ internal sealed class StateAudit : IAsyncDisposable
     {
         var own = await _log.ReportAsync(_stopping.Token).ConfigureAwait(false);
         var others = await _log.ExchangeAsync(own, _stopping.Token).ConfigureAwait(false);
-        var verdict = DivergenceJudge.Judge([own, .. others], own.Form, _log.Voters);
+        var verdict = DivergenceDetector.Compare([own, .. others], own.Form, _log.Voters);
         Tell(verdict);
         _verdict = Remembered(verdict);
         if (verdict.Diverged.Contains(own.Server))
@@ -91,16 +91,19 @@ internal sealed class StateAudit : IAsyncDisposable
     }
 
     /// <summary>One that was found wrong and says nothing any more is still wrong, until it is seen to be right or belongs no more.</summary>
-    private DivergenceVerdict Remembered(DivergenceVerdict verdict) =>
+    private DivergenceResult Remembered(DivergenceResult verdict) =>
         verdict with { Diverged = [.. _verdict.Diverged.Where(_log.IsMember).Except(verdict.Equal).Union(verdict.Diverged)] };
 
-    private void Tell(DivergenceVerdict verdict)
+    private void Tell(DivergenceResult verdict)
     {
         var before = _verdict;
         foreach (var server in verdict.Diverged.Except(before.Diverged))
-            _logger.LogCritical("The state of server {Server} differs from the majority's at entry {Index} or before: it is wrong", server, verdict.Agreed);
+            _logger.LogCritical(
+                "The state of server {Server} diverged from the majority at or before entry {Index}", server, verdict.Agreed);
         if (!verdict.Disputed.IsEmpty && !verdict.Disputed.SetEquals(before.Disputed))
-            _logger.LogCritical("The states of servers {Servers} differ at the same entry, and no majority tells which is right", string.Join(", ", verdict.Disputed));
+            _logger.LogCritical(
+                "Servers {Servers} have different states at the same entry, and no majority agrees on one",
+                string.Join(", ", verdict.Disputed));
     }
 
     /// <summary>Clients get nothing from here any more. The other servers must see the difference for themselves, to raise the alarm, so they get the
@@ -109,15 +112,16 @@ internal sealed class StateAudit : IAsyncDisposable
     {
         _withdraw();
         await Task.Delay(1.5 * _every, _time, _stopping.Token).ConfigureAwait(false);
-        var reason = $"Server {server} is fenced: its state differs from the majority's at entry {index} or before, so it serves nothing any more."
-            + $" Remove {_dataDirectory} and start it again; it then joins as a new server with the majority's state.";
+        var reason =
+            $"Server {server} is fenced and has stopped serving: its state diverged from the majority at or before entry {index}. "
+            + $"Delete {_dataDirectory} and restart it to rejoin as a new server.";
         try
         {
             FenceFile.Write(_dataDirectory, reason);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            _logger.LogError("That could not be written down for the next start: {Reason}", e.Message);
+            _logger.LogError("Failed to write the fence file: {Reason}", e.Message);
         }
 
         _log.Fence(reason);

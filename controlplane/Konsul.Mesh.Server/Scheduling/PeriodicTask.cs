@@ -49,8 +49,8 @@ internal sealed class PeriodicTask(string what, Func<CancellationToken, Task> ro
             return;
         _told = e.Message;
         if (e is ApiException or DecodeException or HttpRequestException or IOException or InvalidDataException or OperationCanceledException)
-            log.LogWarning("{What}, it is tried again: {Reason}", what, e.Message);
+            log.LogWarning("{What}, retrying: {Reason}", what, e.Message);
         else
-            log.LogError(e, "{What}, it is tried again", what);
+            log.LogError(e, "{What}, retrying", what);
     }
 }

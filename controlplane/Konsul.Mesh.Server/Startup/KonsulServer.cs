@@ -162,7 +162,7 @@ internal sealed partial class KonsulServer : IAsyncDisposable
     private async Task BuildAsync(ServerParts parts, Action<KonsulServer> bound, CancellationToken cancellationToken)
     {
         var started = parts.Time.GetTimestamp();
-        var ready = parts.Readiness.Add("state", "the log is being read");
+        var ready = parts.Readiness.Add("state", "loading the log");
         var loggers = parts.Logging.Factory;
         var identity = ServerIdentity.Of(_settings);
         var state = new ReplicatedState(_store, identity.NodeName, parts.Mesh.Log, parts.Time);
@@ -241,10 +241,10 @@ internal sealed partial class KonsulServer : IAsyncDisposable
             log.Audited!, _settings.DataDirectory, Withdraw, log.Node is null ? StateAudit.EveryInEtcd : StateAudit.Every, parts.Mesh.Log, parts.Time,
             loggers.CreateLogger<StateAudit>()));
         var membership = _membership = Own(new Membership(state, log.Node, log.Etcd, () => audit.Distrusted, parts.Time, loggers.CreateLogger<Membership>()));
-        Own(parts.Mesh.Log.ObserveAutopilot(() => membership.Judged is { } health ? (health.IsHealthy, health.FailureTolerance) : null));
+        Own(parts.Mesh.Log.ObserveAutopilot(() => membership.LastHealth is { } health ? (health.IsHealthy, health.FailureTolerance) : null));
         void Withdraw()
         {
-            ready.NotMet("it differs from the other servers'");
+            ready.NotMet("state diverged from the other servers");
             state.Detach();
         }
 
@@ -253,7 +253,7 @@ internal sealed partial class KonsulServer : IAsyncDisposable
             : new EtcdPeers(state, log.Etcd!, (request, c) => links.Client.SendToAsync(identity.Datacenter, request, c), parts.Time);
         var care = _orphans = Own(new OrphanCheckRunner(
             state, new ServerNodes(identity.IsServers), _workloads, () => others.Alive(AutopilotPlan.DeadAfter),
-            node => new HealthCheckService(state, node, CheckReach.FromElsewhere, parts.Time, parts.Random, loggers),
+            node => new HealthCheckService(state, node, RemoteCheckPolicy.CanRun, parts.Time, parts.Random, loggers),
             AutopilotPlan.DeadAfter, parts.Time, loggers.CreateLogger<OrphanCheckRunner>()));
         var rotation = Own(new RootRotation(
             state, authority, roots, spread, Certificates, () => links.Directory.Others.Any(), parts.Time, loggers.CreateLogger<RootRotation>()));

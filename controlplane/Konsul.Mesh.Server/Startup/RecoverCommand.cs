@@ -19,8 +19,10 @@ internal static class RecoverCommand
     private const string Yes = "yes";
 
     private static OptionSchema Schema { get; } = ServerOptions
-        .Of("konsul-server recover", "Makes this stopped server the only one of its cluster, when the majority is lost for good. Give it the server's options.")
-        .Add(OptionSpec.Flag(Yes, "Do it; without this flag it is only told what would be done"));
+        .Of("konsul-server recover",
+            "Recover from a permanent loss of quorum by making this stopped server the only member of its cluster. Pass the server's "
+            + "usual options.")
+        .Add(OptionSpec.Flag(Yes, "Perform the recovery; without this flag, only print the plan"));
 
     public static Task<int> RunAsync(ProcessEnvironment environment) => ProgramRunner.RunAsync(
         Schema, environment with { Arguments = [.. environment.Arguments.Skip(1)] }, ServerSettings.From, RunAsync);
@@ -28,25 +30,27 @@ internal static class RecoverCommand
     private static async Task<int> RunAsync(ProgramContext context, ServerSettings settings)
     {
         if (settings.Etcd is not null)
-            throw new StartupException(ExitCode.Usage, "with --log etcd it is etcd that must be recovered");
+            throw new StartupException(ExitCode.Usage, "recover does not apply to --log etcd: recover the etcd cluster instead");
         var log = context.Logging.Factory.CreateLogger("Konsul.Mesh.Recovery");
         try
         {
-            using var lost = LostMajority.Open(ServerLog.RaftFolderIn(settings.DataDirectory), context.Time, log);
-            if (await lost.AnsweringAsync(settings.RetryJoin, CancellationToken.None).ConfigureAwait(false) is [_, ..] answering)
-                throw new StartupException(ExitCode.Unavailable, $"something answers at {string.Join(", ", answering)}: " +
-                    "a server of this cluster that lives, or a new one, must be stopped first; if a majority lives, nothing is to be recovered");
+            using var lost = QuorumRecovery.Open(ServerLog.RaftFolderIn(settings.DataDirectory), context.Time, log);
+            if (await lost.FindReachableAsync(settings.RetryJoin, CancellationToken.None).ConfigureAwait(false) is [_, ..] reachable)
+                throw new StartupException(ExitCode.Unavailable,
+                    $"a server is still listening at {string.Join(", ", reachable)}: stop all other servers first. If a majority is "
+                    + $"still running, no recovery is needed");
 
             var plan = Describe(lost);
             if (!context.Values.Flag(Yes))
             {
-                context.Environment.WriteOut($"{plan}\nNothing was changed. Again with --{Yes} to do it.\n");
+                context.Environment.WriteOut($"{plan}\nNothing was changed. Run again with --{Yes} to recover.\n");
                 return ExitCode.Ok;
             }
 
-            lost.StandAlone(id => CommandCodec.Encode(new RemoveServer { Id = ServerId.Format(id) }));
-            log.LogWarning("Recovered from a lost majority. {Plan}", plan.ReplaceLineEndings(" "));
-            context.Environment.WriteOut($"{plan}\nDone. Start this server, then new ones with empty data directories that join it.\n");
+            lost.ForceSingleMember(id => CommandCodec.Encode(new RemoveServer { Id = ServerId.Format(id) }));
+            log.LogWarning("Recovered from quorum loss. {Plan}", plan.ReplaceLineEndings(" "));
+            context.Environment.WriteOut(
+                $"{plan}\nRecovery complete. Start this server, then join new servers with empty data directories.\n");
             return ExitCode.Ok;
         }
         catch (Exception e) when (e is ConsensusRefusedException or LogDamagedException or LogVersionException or LogStoppedException)
@@ -55,17 +59,18 @@ internal static class RecoverCommand
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new StartupException(ExitCode.Unavailable, $"cannot open the data directory {settings.DataDirectory}, is the server stopped? {e.Message.TrimEnd('.')}", e);
+            throw new StartupException(ExitCode.Unavailable,
+                $"cannot open the data directory {settings.DataDirectory} (is the server still running?): {e.Message.TrimEnd('.')}", e);
         }
     }
 
-    private static string Describe(LostMajority lost)
+    private static string Describe(QuorumRecovery lost)
     {
-        var others = lost.Others.Select(o => $"{ServerId.Format(o.Id)} ({(o.Address is { } address ? $"last at {address}" : "address not known, not asked")})");
+        var others = lost.Others.Select(o => $"{ServerId.Format(o.Id)} ({(o.Address is { } address ? $"last seen at {address}" : "address unknown, not probed")})");
         return string.Create(CultureInfo.InvariantCulture, $"""
-            Server {ServerId.Format(lost.Self)}, whose log ends at term {lost.LastTerm}, entry {lost.LastIndex}, becomes the only one of its cluster.
-            Taken out for ever: {string.Join(", ", others)}.
-            What only those had is lost. If several servers are left, recover the one whose log ends at the highest term, and there at the highest entry.
+            Server {ServerId.Format(lost.Self)} (last log entry: term {lost.LastTerm}, index {lost.LastIndex}) becomes the only member.
+            Permanently removed: {string.Join(", ", others)}.
+            Writes that only those servers had are lost. If several servers remain, recover the one with the highest term, then index.
             """);
     }
 }

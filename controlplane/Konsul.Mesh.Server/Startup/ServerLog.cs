@@ -162,7 +162,7 @@ internal sealed class ServerLog : IAsyncDisposable
         }
         catch (IOException e) when (e.InnerException is System.Net.Sockets.SocketException)
         {
-            throw new StartupException(ExitCode.Unavailable, $"cannot listen for other servers: {e.Message.TrimEnd('.')}", e);
+            throw new StartupException(ExitCode.Unavailable, $"cannot listen on the Raft address: {e.Message.TrimEnd('.')}", e);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

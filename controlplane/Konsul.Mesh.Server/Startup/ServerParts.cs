@@ -16,9 +16,9 @@ internal sealed record ServerParts(
     public Func<string?> Reload { get; init; } = static () => null;
 
     /// <summary>What the configuration files register, as they were read last.</summary>
-    public Func<DeclaredModel> Declared { get; init; } = static () => DeclaredModel.Empty;
+    public Func<StaticDefinitions> Declared { get; init; } = static () => StaticDefinitions.Empty;
 
-    public static ServerParts Of(ProgramContext context, Func<DeclaredModel> declared) =>
+    public static ServerParts Of(ProgramContext context, Func<StaticDefinitions> declared) =>
         new(context.Time, context.Metrics, context.Mesh, context.Logging, context.Readiness, context.Drain, SystemRandom.Instance)
         { Reload = () => context.Reload(null), Declared = declared };
 }

@@ -11,10 +11,10 @@ internal static class ServerProgram
 {
     /// <param name="environment">The process's.</param>
     /// <param name="declared">What its configuration files register, as they were read last; null: nothing.</param>
-    public static Task<int> RunAsync(ProcessEnvironment environment, Func<DeclaredModel>? declared = null) => ProgramRunner.RunAsync(
-        ServerOptions.Schema, environment, ServerSettings.From, (context, settings) => RunAsync(context, settings, declared ?? (static () => DeclaredModel.Empty)));
+    public static Task<int> RunAsync(ProcessEnvironment environment, Func<StaticDefinitions>? declared = null) => ProgramRunner.RunAsync(
+        ServerOptions.Schema, environment, ServerSettings.From, (context, settings) => RunAsync(context, settings, declared ?? (static () => StaticDefinitions.Empty)));
 
-    private static async Task<int> RunAsync(ProgramContext context, ServerSettings settings, Func<DeclaredModel> declared)
+    private static async Task<int> RunAsync(ProgramContext context, ServerSettings settings, Func<StaticDefinitions> declared)
     {
         try
         {
@@ -27,7 +27,7 @@ internal static class ServerProgram
         }
     }
 
-    private static async Task<int> ServeAsync(ProgramContext context, ServerSettings settings, Func<DeclaredModel> declared)
+    private static async Task<int> ServeAsync(ProgramContext context, ServerSettings settings, Func<StaticDefinitions> declared)
     {
         var log = context.Logging.Factory.CreateLogger("Konsul.Mesh.Server");
         foreach (var warning in BootstrapSettings.Warnings(context.Values))
@@ -44,7 +44,7 @@ internal static class ServerProgram
             var ended = await Task.WhenAny(context.WhenDrainingAsync(), server.Failed).ConfigureAwait(false);
             if (ended == server.Failed && server.Failed.Exception is { } failure)
             {
-                log.LogCritical(failure.InnerException, "The log cannot go on; this server ends");
+                log.LogCritical(failure.InnerException, "The replicated log failed; shutting down");
 
                 // Nobody shall wait here for what cannot come any more, nor be served from what may be wrong.
                 context.Drain.Force();
@@ -60,14 +60,14 @@ internal static class ServerProgram
         {
             bound = server;
             log.LogInformation("Version {Version}, node {Node}, datacenter {Datacenter}", ServerOptions.ProgramVersion, settings.NodeName, settings.Datacenter);
-            log.LogInformation("HTTP API listens on {Address}", settings.Http with { Port = server.HttpPort });
-            log.LogInformation("gRPC over TLS listens on {Address}", settings.Grpc with { Port = server.GrpcPort });
+            log.LogInformation("HTTP API listening on {Address}", settings.Http with { Port = server.HttpPort });
+            log.LogInformation("gRPC (TLS) listening on {Address}", settings.Grpc with { Port = server.GrpcPort });
             if (settings.Etcd is null)
-                log.LogInformation("Raft listens on {Address}", settings.Raft with { Port = server.RaftPort });
+                log.LogInformation("Raft listening on {Address}", settings.Raft with { Port = server.RaftPort });
             if (settings.EtcdAddress is { } etcd)
-                log.LogInformation("etcd's gRPC API listens on {Address}", etcd with { Port = server.EtcdPort });
+                log.LogInformation("etcd gRPC API listening on {Address}", etcd with { Port = server.EtcdPort });
             if (server.Dns is { } dns)
-                log.LogInformation("DNS listens on {Address}, UDP and TCP", dns);
+                log.LogInformation("DNS listening on {Address} (UDP and TCP)", dns);
             context.Ports.Add("http", server.HttpPort);
             context.Ports.Add("grpc", server.GrpcPort);
             if (server.EtcdPort != 0)

@@ -16,15 +16,15 @@ internal sealed record StartReport(TimeProvider Time, long Started, long Listeni
         if (recovery is not null)
         {
             logger.LogInformation(
-                "Ready after {Total:F2} s: ports taken {Ports:F2} s, {Entries} log entries read and snapshot verified {Reading:F2} s,"
-                    + " {Megabytes} MB restored from it {Restoring:F2} s, {Applied} entries applied and the cluster entered {Entering:F2} s",
+                "Ready after {Total:F2} s: bind ports {Ports:F2} s, read {Entries} log entries and verify snapshot {Reading:F2} s, "
+                + "restore {Megabytes} MB snapshot {Restoring:F2} s, apply {Applied} entries and join cluster {Entering:F2} s",
                 total.TotalSeconds, before.TotalSeconds, recovery.Entries, recovery.Reading.TotalSeconds, recovery.SnapshotBytes / 1_000_000,
                 recovery.Restoring.TotalSeconds, applied - recovery.SnapshotIndex, after.TotalSeconds);
         }
         else
         {
             logger.LogInformation(
-                "Ready after {Total:F2} s: ports taken {Ports:F2} s, log opened {Opening:F2} s, the cluster entered {Entering:F2} s",
+                "Ready after {Total:F2} s: bind ports {Ports:F2} s, open log {Opening:F2} s, join cluster {Entering:F2} s",
                 total.TotalSeconds, before.TotalSeconds, Time.GetElapsedTime(Listening, Opened).TotalSeconds, after.TotalSeconds);
         }
     }

@@ -38,7 +38,7 @@ internal static class ConfigCommands
             Store(draft, old, entry);
         }
 
-        return Judge(draft, wanted.Kind, wanted.Name);
+        return Validate(draft, wanted.Kind, wanted.Name);
     }
 
     public static ApplyResult Apply(StateDraft draft, DeleteConfigEntry command)
@@ -68,7 +68,7 @@ internal static class ConfigCommands
             TerminatingGatewayTopics.Touch(draft, old);
         }
 
-        return Judge(draft, command.Kind, command.Name);
+        return Validate(draft, command.Kind, command.Name);
     }
 
     /// <summary>
@@ -89,7 +89,7 @@ internal static class ConfigCommands
     private static ConfigView View(StateDraft draft) => new(draft.Config, new IntentionView(draft.Intentions));
 
     /// <summary>Whether the entries keep their common rules after a change of this one.</summary>
-    public static ApplyResult Judge(StateDraft draft, string kind, string name) => ConfigGraph.Problem(View(draft), kind, name) is { } problem
+    public static ApplyResult Validate(StateDraft draft, string kind, string name) => ConfigGraph.Problem(View(draft), kind, name) is { } problem
         ? ApplyResult.Fail(ApplyFailure.Invalid, problem)
         : new ApplyResult();
 

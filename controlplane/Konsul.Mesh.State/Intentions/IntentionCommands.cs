@@ -60,7 +60,7 @@ internal static class IntentionCommands
         Touch(draft, intention);
         return (intention.Permissions.IsEmpty
             ? new ApplyResult()
-            : ConfigCommands.Judge(draft, ServiceIntentions.KindWord, intention.DestinationName)) with
+            : ConfigCommands.Validate(draft, ServiceIntentions.KindWord, intention.DestinationName)) with
         { IntentionId = intention.Id };
     }
 

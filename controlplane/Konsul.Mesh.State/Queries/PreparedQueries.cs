@@ -19,7 +19,7 @@ public static class PreparedQueries
     /// <param name="random">Shuffles, so that askers spread over the instances.</param>
     /// <returns>Null when no query answers for the name.</returns>
     /// <exception cref="FormatException">The template cannot be filled for this name.</exception>
-    public static QueryAnswer? Resolve(StateView view, string idOrName, QueryAsked asked, IRandom random)
+    public static QueryResult? Resolve(StateView view, string idOrName, QueryRequest asked, IRandom random)
     {
         if (view.Queries.ByIdOrName(idOrName) is not { } stored)
         {
@@ -41,7 +41,7 @@ public static class PreparedQueries
         var elsewhere = failover is null || found.Count > 0 ? 0
             : failover.Targets.Length > 0 ? failover.Targets.Length
             : failover.Datacenters.Distinct(StringComparer.OrdinalIgnoreCase).Count(dc => !string.Equals(dc, asked.Datacenter, StringComparison.OrdinalIgnoreCase));
-        return new QueryAnswer
+        return new QueryResult
         {
             Query = query,
             Instances = [.. asked.Limit > 0 ? found.Take(asked.Limit) : found],
@@ -87,7 +87,7 @@ public static class PreparedQueries
         return filled.ToImmutable();
     }
 
-    private static List<QueryInstance> Find(CatalogView catalog, QueryService service, QueryAsked asked)
+    private static List<QueryInstance> Find(CatalogView catalog, QueryService service, QueryRequest asked)
     {
         var found = new List<QueryInstance>();
         var instances = asked.Connect || service.Connect ? catalog.ConnectInstances(service.Service) : catalog.Instances(service.Service);
@@ -115,7 +115,7 @@ public static class PreparedQueries
     private static bool HasAll(ImmutableSortedDictionary<string, string> meta, ImmutableSortedDictionary<string, string> wanted) =>
         wanted.All(w => meta.TryGetValue(w.Key, out var value) && value == w.Value);
 
-    private static string Nearest(QueryService service, QueryAsked asked)
+    private static string Nearest(QueryService service, QueryRequest asked)
     {
         var near = asked.Near.Length > 0 ? asked.Near : service.Near;
         return near == "_agent" ? asked.OwnNode : near;

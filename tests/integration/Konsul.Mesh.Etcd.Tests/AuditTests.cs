@@ -25,7 +25,7 @@ public sealed class AuditTests
 
         await Eventually.HoldsAsync("all see which one differs", async () =>
         {
-            var verdicts = new List<DivergenceVerdict>();
+            var verdicts = new List<DivergenceResult>();
             foreach (var node in nodes)
             {
                 verdicts.Add(await VerdictAsync(node.Log));
@@ -56,9 +56,9 @@ public sealed class AuditTests
         Assert.Equal(one.Checkpoints, other.Checkpoints);
     }
 
-    private static async Task<DivergenceVerdict> VerdictAsync(EtcdLog log)
+    private static async Task<DivergenceResult> VerdictAsync(EtcdLog log)
     {
         var own = await log.ReportAsync(default);
-        return DivergenceJudge.Judge([own, .. await log.ExchangeAsync(own, default)], own.Form, log.Voters);
+        return DivergenceDetector.Compare([own, .. await log.ExchangeAsync(own, default)], own.Form, log.Voters);
     }
 }

@@ -57,14 +57,14 @@ internal sealed class PeerHandshake(
     public Task<PeerSession> AcceptAsync(IPeerConnection connection, CancellationToken cancellationToken) =>
         RunAsync(connection, PeerRole.Listener, e => e.AcceptAsync(cancellationToken), cancellationToken);
 
-    /// <summary>Judges all open connections again and closes those that would not be let in now.</summary>
+    /// <summary>Revalidates all open connections and closes those that would not be let in now.</summary>
     public void Recheck()
     {
         foreach (var session in _open.Keys)
         {
             try
             {
-                var refusal = JudgeAgain(session, out var reason);
+                var refusal = Revalidate(session, out var reason);
                 if (refusal != PeerRefusal.None && _open.ContainsKey(session))
                 {
                     logger.LogWarning(
@@ -83,7 +83,7 @@ internal sealed class PeerHandshake(
         }
     }
 
-    private PeerRefusal JudgeAgain(PeerSession session, out string reason)
+    private PeerRefusal Revalidate(PeerSession session, out string reason)
     {
         var certificate = session.Peer.Proof == PeerProof.Certificate
             ? CheckCertificate(session.Certificates, session.PeerRole, session.Peer.NodeId)

@@ -55,7 +55,7 @@ internal sealed class AclEndpoints(
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw ApiException.Failed($"{ResetFile} in the data directory cannot be read and removed: {e.Message}");
+            throw ApiException.Failed($"Cannot read and remove {ResetFile} in the data directory: {e.Message}");
         }
     }
 

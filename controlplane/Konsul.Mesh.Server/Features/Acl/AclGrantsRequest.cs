@@ -64,7 +64,7 @@ internal sealed class AclGrantsRequest
         if (template.TakesName)
             CheckName(templated.Name);
         else if (templated.Name.Length > 0)
-            throw ApiException.BadRequest($"{template.Name} takes no name");
+            throw ApiException.BadRequest($"{template.Name} does not take a name");
         return template;
     }
 

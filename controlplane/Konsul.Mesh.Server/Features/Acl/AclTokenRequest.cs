@@ -38,6 +38,6 @@ internal sealed class AclTokenRequest
 
     private static DateTimeOffset? Time(string text, string path) =>
         !DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time)
-            ? throw new DecodeException($"field \"{path}\" wants a time such as \"2030-01-02T15:04:05Z\"")
+            ? throw new DecodeException($"field \"{path}\" must be an RFC 3339 time such as \"2030-01-02T15:04:05Z\"")
             : time.Year > 1 ? time : null;
 }

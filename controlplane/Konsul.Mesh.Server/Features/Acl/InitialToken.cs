@@ -21,7 +21,7 @@ internal sealed class InitialToken(ReplicatedState state, AclSettings settings, 
             await state.TryProposeAsync(new SetAcl<AclToken> { Record = token, IsNew = true }, cancellationToken).ConfigureAwait(false);
 
         // Another server may have been faster with the same secret; its token serves as well.
-        log.LogInformation("The initial management token is that of accessor {Accessor}", state.View.Acl.TokenBySecret(secret)?.Id);
+        log.LogInformation("The initial management token has accessor ID {Accessor}", state.View.Acl.TokenBySecret(secret)?.Id);
     }
 
     public static AclToken Management(string id, string secret, string description, DateTimeOffset now) => new()

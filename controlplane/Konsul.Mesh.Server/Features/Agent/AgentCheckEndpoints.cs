@@ -41,7 +41,7 @@ internal sealed class AgentCheckEndpoints(ReplicatedState state, AgentScope scop
         var body = await context.DecodeAsync(CheckRequest.Shape).ConfigureAwait(false);
         var check = CheckTranslator.Alone(body, state.NodeName);
         if (check.CheckId == OwnRegistration.SerfHealth)
-            throw ApiException.BadRequest($"Invalid check: CheckID \"{check.CheckId}\" is the server's own");
+            throw ApiException.BadRequest($"Invalid check: CheckID \"{check.CheckId}\" is reserved for the server");
         CheckTranslator.RefuseScripts([check], runScripts);
         var node = state.OwnNode;
         if (check.ServiceId.Length > 0)
@@ -49,7 +49,7 @@ internal sealed class AgentCheckEndpoints(ReplicatedState state, AgentScope scop
             var service = scope.Service(context, check.ServiceId)
                 ?? throw ApiException.NotFound($"ServiceID \"{JsonValues.Shown(check.ServiceId)}\" does not exist");
             (check, node) = (check with { Node = service.Node }, state.View.Catalog.Node(service.Node) ?? node);
-            if (check.Node != state.NodeName && !CheckReach.FromElsewhere(check, node))
+            if (check.Node != state.NodeName && !RemoteCheckPolicy.CanRun(check, node))
                 throw ApiException.BadRequest("Invalid check: a server cannot run a script or reach a loopback address on another node");
         }
 

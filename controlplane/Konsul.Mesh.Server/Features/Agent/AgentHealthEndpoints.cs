@@ -34,21 +34,21 @@ internal sealed class AgentHealthEndpoints(ReplicatedState state, AgentScope sco
         if (scope.Service(context, id) is not { } service)
             return AnswerAsync(context, 404, $"ServiceId {JsonValues.Shown(id)} not found", w => Write(w, new Verdict(Critical, null, [])));
         context.Access.Require(AclResource.Service, AclAccess.Read, service.Name);
-        var verdict = Judge(service);
+        var verdict = Evaluate(service);
         return AnswerAsync(context, CodeOf(verdict.Word), verdict.Word, w => Write(w, verdict));
     }
 
     private Task ByNameAsync(ApiContext context)
     {
         var name = context.Parameter;
-        var verdicts = scope.Services(context).Where(s => s.Name == name).Select(Judge).ToList();
+        var verdicts = scope.Services(context).Where(s => s.Name == name).Select(Evaluate).ToList();
         if (verdicts.Count == 0)
             return AnswerAsync(context, 404, $"ServiceName {JsonValues.Shown(name)} not found", static w => w.WriteList(Array.Empty<Verdict>(), (_, _) => { }));
         var word = verdicts.Select(v => v.Word).MaxBy(CodeAndMaintenance)!;
         return AnswerAsync(context, CodeOf(word), word, w => w.WriteList(verdicts, Write));
     }
 
-    private Verdict Judge(ServiceInstance service)
+    private Verdict Evaluate(ServiceInstance service)
     {
         var checks = state.View.Catalog.ChecksOf(service.Node, service.Id).Where(c => c.CheckId != OwnRegistration.SerfHealth).ToList();
         var word = checks.Exists(c => MaintenanceCheck.Is(c.CheckId)) ? Maintenance

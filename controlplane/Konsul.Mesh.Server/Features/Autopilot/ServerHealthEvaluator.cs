@@ -12,18 +12,18 @@ internal sealed class ServerHealthEvaluator(Func<ImmutableSortedSet<string>> dis
     private readonly Lock _lock = new();
     private readonly Dictionary<string, (bool Healthy, DateTimeOffset Since, long At)> _verdicts = [];
 
-    public ClusterHealth Judge(ConsensusStatus consensus, ClusterView cluster)
+    public ClusterHealth Evaluate(ConsensusStatus consensus, ClusterView cluster)
     {
         var leader = consensus.Members.FirstOrDefault(m => m.IsLeader);
-        return Judge(consensus.Members.Select(m => (ServerId.Format(m.Id), m, IsHealthy(m, leader, cluster.Autopilot))), cluster);
+        return Evaluate(consensus.Members.Select(m => (ServerId.Format(m.Id), m, IsHealthy(m, leader, cluster.Autopilot))), cluster);
     }
 
     /// <summary>Servers whose log is in etcd: none votes, each is healthy that is there while somebody leads.</summary>
     /// <param name="leader">The id of the server that leads; empty without one.</param>
     /// <param name="present">The ids of those whose lease lives.</param>
     /// <param name="cluster">Who has ever come and was not taken out.</param>
-    public ClusterHealth Judge(string leader, IReadOnlySet<string> present, ClusterView cluster) =>
-        Judge(
+    public ClusterHealth Evaluate(string leader, IReadOnlySet<string> present, ClusterView cluster) =>
+        Evaluate(
             cluster.Servers.Select(s =>
             {
                 var isThere = present.Contains(s.Id);
@@ -31,7 +31,7 @@ internal sealed class ServerHealthEvaluator(Func<ImmutableSortedSet<string>> dis
             }),
             cluster);
 
-    private ClusterHealth Judge(IEnumerable<(string Id, MemberStatus Status, bool IsHealthy)> members, ClusterView cluster)
+    private ClusterHealth Evaluate(IEnumerable<(string Id, MemberStatus Status, bool IsHealthy)> members, ClusterView cluster)
     {
         var (now, wrong) = (time.GetUtcNow(), distrusted());
         lock (_lock)

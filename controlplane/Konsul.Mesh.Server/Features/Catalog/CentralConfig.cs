@@ -1,6 +1,6 @@
-using System.Collections.Immutable;
 using System.Text;
 using System.Text.Json;
+using Konsul.Mesh.Discovery.Translation;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Model.ConfigEntries;
@@ -10,13 +10,12 @@ using Konsul.Mesh.State.Events;
 namespace Konsul.Mesh.Server.Features.Catalog;
 
 /// <summary>
-/// <c>?merge-central-config</c>: what a sidecar or gateway runs with. Its registration says it; where that says nothing the entry about its service does,
-/// and at last the one about all. What entries say about single upstreams is in the discovery chain.
+/// <c>?merge-central-config</c>: fills in what a proxy's registration leaves unset from service-defaults, then from proxy-defaults.
+/// Upstream settings are not merged; they are in the discovery chain.
 /// </summary>
 internal static class CentralConfig
 {
     private const string Flag = "merge-central-config";
-    private static readonly JsonElement Nothing = JsonElement.Parse("{}");
 
     /// <summary>A change of none of these changes what is merged.</summary>
     public static IReadOnlyList<Topic> Topics { get; } = [Topic.ConfigEntries(ServiceDefaults.KindWord), Topic.ConfigEntries(ProxyDefaults.KindWord)];
@@ -41,7 +40,7 @@ internal static class CentralConfig
             Proxy = proxy with
             {
                 Mode = new[] { proxy.Mode, own?.Mode, common?.Mode }.FirstOrDefault(m => m is { Length: > 0 }) ?? "",
-                ConfigJson = Config(proxy.ConfigJson, own, common),
+                ConfigJson = Config(proxy, own, common),
                 Kept = kept,
             },
         };
@@ -54,41 +53,22 @@ internal static class CentralConfig
         }
     }
 
-    private static string Config(string registered, ServiceDefaults? own, ProxyDefaults? common)
+    private static string Config(ProxyRegistration proxy, ServiceDefaults? own, ProxyDefaults? common)
     {
-        var values = new SortedDictionary<string, Action<Utf8JsonWriter>>(StringComparer.Ordinal);
-        foreach (var (name, value) in common?.Config ?? ImmutableSortedDictionary<string, JsonElement>.Empty)
-            values[name] = value.WriteTo;
-        SetText("protocol", own?.Protocol);
-        SetText("balance_inbound_connections", own?.BalanceInboundConnections);
-        SetNumber("max_inbound_connections", own?.MaxInboundConnections);
-        SetNumber("local_connect_timeout_ms", own?.LocalConnectTimeoutMs);
-        SetNumber("local_request_timeout_ms", own?.LocalRequestTimeoutMs);
-        foreach (var member in (registered.Length > 0 ? JsonElement.Parse(registered) : Nothing).EnumerateObject())
-            values[member.Name] = member.Value.WriteTo;
+        var values = new SortedDictionary<string, JsonElement>(StringComparer.Ordinal);
+        foreach (var (name, value) in ProxyConfigMap.Layered(proxy, own, common))
+            values[name] = value;
         return values.Count == 0 ? "" : Text(w =>
         {
             w.WriteStartObject();
-            foreach (var (name, write) in values)
+            foreach (var (name, value) in values)
             {
                 w.WritePropertyName(name);
-                write(w);
+                value.WriteTo(w);
             }
 
             w.WriteEndObject();
         });
-
-        void SetText(string name, string? value)
-        {
-            if (value is { Length: > 0 })
-                values[name] = w => w.WriteStringValue(value);
-        }
-
-        void SetNumber(string name, int? value)
-        {
-            if (value is > 0 and var number)
-                values[name] = w => w.WriteNumberValue(number);
-        }
     }
 
     private static string Text(Action<Utf8JsonWriter> write)

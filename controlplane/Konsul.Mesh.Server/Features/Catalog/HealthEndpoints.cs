@@ -61,7 +61,7 @@ internal sealed class HealthEndpoints(BlockingQueries queries, ResponseCache ans
         var (word, filter) = (context.Parameter, InstanceFilter.Parse(context.Query));
         var status = CheckRequest.ParseStatus(word);
         if (status is null && word != "any")
-            throw ApiException.BadRequest($"Invalid check state \"{JsonValues.Shown(word)}\": want any, passing, warning or critical");
+            throw ApiException.BadRequest($"Invalid check state \"{JsonValues.Shown(word)}\": expected any, passing, warning or critical");
         return ChecksAsync(context, Topic.Checks, view => new BlockingResult<List<HealthCheck>>(
             view.Catalog.ChecksIndex, [.. Wanted(context, view, filter, view.Catalog.AllChecks.Where(c => context.Sees.Check(c) && (status is null || c.Status == status)))]));
     }

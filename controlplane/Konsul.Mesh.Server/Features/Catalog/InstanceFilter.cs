@@ -20,7 +20,7 @@ internal sealed record InstanceFilter(ImmutableArray<string> Tags, ImmutableArra
         {
             var colon = pair.IndexOf(':', StringComparison.Ordinal);
             if (colon <= 0)
-                throw ApiException.BadRequest($"Invalid node-meta \"{JsonValues.Shown(pair)}\": want key:value");
+                throw ApiException.BadRequest($"Invalid node-meta \"{JsonValues.Shown(pair)}\": expected key:value");
             meta.Add(new(pair[..colon], pair[(colon + 1)..]));
         }
 

@@ -17,7 +17,9 @@ internal sealed class ManualAddressEndpoints(ReplicatedState state, string versi
     {
         var command = (await context.DecodeAsync(ManualAddressesRequest.Shape).ConfigureAwait(false)).ToCommand();
         if (state.View.Cluster.Servers.FirstOrDefault(s => s.Version != version) is { } other)
-            throw ApiException.Failed($"Server {other.Name} runs {other.Version}, which may not know this: upgrade all servers first, or take it out");
+            throw ApiException.Failed(
+                $"Server {other.Name} runs version {other.Version}, which may not support this operation: upgrade all servers first, "
+                + $"or remove it");
         var found = VirtualServices.AddressOf(state.View, command.Service) is not null;
         var result = found ? await state.ProposeAsync(command, context.Aborted).ConfigureAwait(false) : null;
         await context.JsonAsync(w =>

@@ -32,7 +32,8 @@ internal sealed class ClusterHost(
         HasEntered(node)
             ? throw new PeerCallException(
                 PeerCallError.Failed,
-                $"server {ServerId.Format(node)} is in the cluster already: it needs the data it had, or, as a new server, an empty data directory")
+                $"server {ServerId.Format(node)} is already a cluster member: restore its data directory, or empty the directory to "
+                + $"join as a new server")
             : WriteAsync(new RegisterServer { Server = Describe(node, addresses, "") }, cancellationToken);
 
     public Task ForgetAsync(ulong node, CancellationToken cancellationToken) =>
@@ -58,7 +59,8 @@ internal sealed class ClusterHost(
                 throw new PeerCallException(PeerCallError.Unavailable, "This server has no key-encryption key yet."),
             PeerCallKind.GetKeyEncryptionKey => KeyEncryptionKey.Load(kekFile),
             PeerCallKind.RenewSession => SessionRenewal.OnCall(deadlines, body),
-            _ => Report(kind, body) ?? throw new PeerCallException(PeerCallError.UnknownKind, "This server does not know what is asked."),
+            _ => Report(kind, body) ?? throw new PeerCallException(PeerCallError.UnknownKind,
+                "This server does not support the requested RPC."),
         };
         return ValueTask.FromResult(answer);
     }

@@ -44,7 +44,7 @@ internal sealed class GracefulLeave(ReplicatedState state, Drain drain, TimeSpan
     /// time; what fails in the end is logged: the process ends all the same.</summary>
     public async Task LeaveAsync(ClusterNode node, CancellationToken forced)
     {
-        var refusal = "there was no time left";
+        var refusal = "timed out";
         try
         {
             while (true)
@@ -52,7 +52,7 @@ internal sealed class GracefulLeave(ReplicatedState state, Drain drain, TimeSpan
                 try
                 {
                     await node.LeaveAsync(forced).ConfigureAwait(false);
-                    log.LogInformation("This server has left the cluster; its data is of no use any more");
+                    log.LogInformation("This server has left the cluster; its data directory can be deleted");
                     return;
                 }
                 catch (ConsensusRefusedException e)
@@ -65,7 +65,8 @@ internal sealed class GracefulLeave(ReplicatedState state, Drain drain, TimeSpan
         }
         catch (Exception e) when (e is LogStoppedException or OperationCanceledException)
         {
-            log.LogWarning("This server ends but is still a member of the cluster, take it out by \"konsulctl raft remove-peer\": {Reason}", refusal);
+            log.LogWarning(
+                "Shutting down without leaving the cluster; remove this server with \"konsulctl raft remove-peer\": {Reason}", refusal);
         }
     }
 
@@ -78,8 +79,8 @@ internal sealed class GracefulLeave(ReplicatedState state, Drain drain, TimeSpan
             var status = await consensus.AskLeaderAsync(cancellationToken).ConfigureAwait(false);
             var rest = status.Members.Where(m => m.IsVoter && m.Id != consensus.Consensus.Self).ToList();
             var there = rest.Count(m => m.IsLeader || m.SinceContact < InContact);
-            return rest.Count == 0 ? "no other server has a vote"
-                : there <= rest.Count / 2 ? $"only {there} of the {rest.Count} voters that would be left are in contact"
+            return rest.Count == 0 ? "there is no other voter"
+                : there <= rest.Count / 2 ? $"only {there} of the {rest.Count} remaining voters are reachable"
                 : null;
         }
         catch (ConsensusRefusedException e)

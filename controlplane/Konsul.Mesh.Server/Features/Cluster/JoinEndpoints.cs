@@ -28,7 +28,9 @@ internal sealed class JoinEndpoints(ReplicatedState state, MemberList members) :
         var known = members.All().SelectMany(m => (string[])[m.Name, m.Address, $"{m.Address}:{m.Port}"]).Contains(address, StringComparer.OrdinalIgnoreCase);
         return known
             ? context.EmptyAsync()
-            : throw ApiException.Failed($"Failed to join {JsonValues.Shown(address)}: no server of this cluster is there; a server joins a cluster by its own --retry-join");
+            : throw ApiException.Failed(
+                $"Failed to join {JsonValues.Shown(address)}: it is not a server of this cluster. To add a server, start it with "
+                + $"--retry-join");
     }
 
     /// <summary>A node that is alive stays: in Consul it would refute it. One that is dead goes, with what was registered on it; a server also loses its

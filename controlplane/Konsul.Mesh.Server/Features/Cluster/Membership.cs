@@ -30,11 +30,11 @@ internal sealed class Membership : IAsyncDisposable
     private readonly ReplicatedState _state;
     private readonly ClusterNode? _node;
     private readonly EtcdLog? _etcd;
-    private readonly ServerHealthEvaluator _judge;
+    private readonly ServerHealthEvaluator _evaluator;
     private readonly TimeProvider _time;
     private readonly ILogger _log;
     private Task _loop = Task.CompletedTask;
-    private volatile ClusterHealth? _judged;
+    private volatile ClusterHealth? _lastHealth;
 
     /// <param name="state">With its log attached.</param>
     /// <param name="node">Null when the log is in etcd.</param>
@@ -45,13 +45,13 @@ internal sealed class Membership : IAsyncDisposable
     public Membership(ReplicatedState state, ClusterNode? node, EtcdLog? etcd, Func<ImmutableSortedSet<string>> distrusted, TimeProvider time, ILogger log)
     {
         (_state, _node, _etcd, _time, _log) = (state, node, etcd, time, log);
-        _judge = new ServerHealthEvaluator(distrusted, time);
+        _evaluator = new ServerHealthEvaluator(distrusted, time);
         state.Changed += OnChanged;
         Follow();
     }
 
     /// <summary>The verdict of the last look; null while this server does not lead.</summary>
-    public ClusterHealth? Judged => _judged;
+    public ClusterHealth? LastHealth => _lastHealth;
 
     public bool IsAlone() => _node is null || !_node.Consensus.Members.Any(m => m.Id != _node.NodeId);
 
@@ -115,12 +115,12 @@ internal sealed class Membership : IAsyncDisposable
         try
         {
             return _node is null
-                ? await JudgeOnEtcdAsync(cancellationToken).ConfigureAwait(false)
-                : _judge.Judge(await _node.AskLeaderAsync(cancellationToken).ConfigureAwait(false), _state.View.Cluster);
+                ? await EvaluateOnEtcdAsync(cancellationToken).ConfigureAwait(false)
+                : _evaluator.Evaluate(await _node.AskLeaderAsync(cancellationToken).ConfigureAwait(false), _state.View.Cluster);
         }
         catch (ConsensusRefusedException)
         {
-            return _judge.Judge(_node!.Consensus, _state.View.Cluster);
+            return _evaluator.Evaluate(_node!.Consensus, _state.View.Cluster);
         }
     }
 
@@ -129,14 +129,14 @@ internal sealed class Membership : IAsyncDisposable
     {
         if (_state.View.Cluster.Server(id) is null)
             throw ApiException.Failed($"id \"{JsonValues.Shown(id)}\" was not found among the servers");
-        if ((await JudgeOnEtcdAsync(cancellationToken).ConfigureAwait(false)).Servers.Any(s => s.Id == id && s.SinceContact is not null))
-            throw ApiException.Failed($"Server {id} runs: a server whose log is in etcd is taken out by stopping it");
+        if ((await EvaluateOnEtcdAsync(cancellationToken).ConfigureAwait(false)).Servers.Any(s => s.Id == id && s.SinceContact is not null))
+            throw ApiException.Failed($"Server {id} is still running: with --log etcd, remove a server by stopping it");
         await _state.ProposeAsync(new RemoveServer { Id = id, MayReturn = true }, cancellationToken).ConfigureAwait(false);
     }
 
     /// <exception cref="ApiException">etcd does not answer.</exception>
-    private async Task<ClusterHealth> JudgeOnEtcdAsync(CancellationToken cancellationToken) =>
-        _judge.Judge(_state.Log.Status.Leader, await PresentAsync(cancellationToken).ConfigureAwait(false), _state.View.Cluster);
+    private async Task<ClusterHealth> EvaluateOnEtcdAsync(CancellationToken cancellationToken) =>
+        _evaluator.Evaluate(_state.Log.Status.Leader, await PresentAsync(cancellationToken).ConfigureAwait(false), _state.View.Cluster);
 
     /// <summary>The servers on an etcd that are there.</summary>
     /// <exception cref="ApiException">etcd does not answer.</exception>
@@ -191,7 +191,7 @@ internal sealed class Membership : IAsyncDisposable
                 if (cluster.Consensus.Leader == cluster.NodeId)
                     await LookAfterAsync(cluster).ConfigureAwait(false);
                 else
-                    _judged = null;
+                    _lastHealth = null;
             }
             catch (OperationCanceledException) when (_stopping.IsCancellationRequested)
             {
@@ -199,7 +199,7 @@ internal sealed class Membership : IAsyncDisposable
             }
             catch (Exception e) when (e is ApiException or ConsensusRefusedException or LogStoppedException)
             {
-                _log.LogDebug("Looking after the servers: {Reason}", e.Message);
+                _log.LogDebug("Autopilot reconciliation failed: {Reason}", e.Message);
             }
         }
     }
@@ -207,17 +207,17 @@ internal sealed class Membership : IAsyncDisposable
     private async Task LookAfterAsync(ClusterNode cluster)
     {
         var config = _state.View.Cluster.Autopilot;
-        var health = _judge.Judge(cluster.Consensus, _state.View.Cluster);
-        _judged = health;
+        var health = _evaluator.Evaluate(cluster.Consensus, _state.View.Cluster);
+        _lastHealth = health;
         var plan = AutopilotPlan.Make(health, config);
         if (plan.Remove is { } dead)
         {
-            _log.LogWarning("Server {Server} ({Name}) is dead and is taken out", dead.Id, dead.Name);
+            _log.LogWarning("Autopilot is removing dead server {Server} ({Name})", dead.Id, dead.Name);
             await cluster.RemoveAsync(Parse(dead.Id), _stopping.Token).ConfigureAwait(false);
         }
         else if (plan.Promote is { } learner)
         {
-            _log.LogInformation("Server {Server} ({Name}) is stable and gets a vote", learner.Id, learner.Name);
+            _log.LogInformation("Autopilot is promoting server {Server} ({Name}) to voter", learner.Id, learner.Name);
             await cluster.PromoteAsync(Parse(learner.Id), _stopping.Token).ConfigureAwait(false);
         }
 

@@ -13,10 +13,10 @@ internal sealed class PeerEndpoints(ClusterHost host, string datacenter) : IEndp
     private Task CallAsync(ApiContext context)
     {
         if (context.Peer != datacenter)
-            throw new ApiException(403, "Only servers of this datacenter may ask this");
+            throw new ApiException(403, "Only servers of this datacenter may call this endpoint");
         return ushort.TryParse(context.Parameter, CultureInfo.InvariantCulture, out var kind)
             && host.Report(kind, Convert.FromHexString(context.Query.Value("body"))) is { } response
             ? context.BytesAsync(200, "application/octet-stream", response)
-            : throw ApiException.NotFound("Unknown call");
+            : throw ApiException.NotFound("Unknown RPC");
     }
 }

@@ -27,11 +27,12 @@ internal sealed class RaftEndpoints(ReplicatedState state, Func<string, Cancella
     ];
 
     private IConsensus Consensus => state.Consensus ?? throw (state.HasLog
-        ? ApiException.BadRequest("This server's log is kept by etcd: its members are etcd's")
+        ? ApiException.BadRequest("Raft operations are not available with --log etcd: etcd replicates the log")
         : ApiException.Failed("No cluster leader"));
 
     /// <summary>What a Consul without a gossip key answers, too: clients take 404 for "none".</summary>
-    private static Task NoKeysAsync(ApiContext context) => throw ApiException.Failed("keyring is empty: nothing gossips here, servers speak TLS with each other");
+    private static Task NoKeysAsync(ApiContext context) => throw ApiException.Failed(
+        "keyring is empty: Konsul Mesh does not use gossip; servers communicate over TLS");
 
     private async Task ConfigurationAsync(ApiContext context)
     {
@@ -95,7 +96,7 @@ internal sealed class RaftEndpoints(ReplicatedState state, Func<string, Cancella
     {
         var (old, successor) = (Id(context.Query.Value("id")), Id(context.Query.Value("with")));
         if (old == successor)
-            throw ApiException.BadRequest("A server cannot take its own place");
+            throw ApiException.BadRequest("A server cannot replace itself");
         CheckKnown(old);
         CheckKnown(successor);
         await RefusableAsync(Consensus.ReplaceAsync(old, successor, context.Aborted)).ConfigureAwait(false);
@@ -131,7 +132,7 @@ internal sealed class RaftEndpoints(ReplicatedState state, Func<string, Cancella
 
     private static ulong Id(string text) => ServerId.TryParse(text, out var id)
         ? id
-        : throw ApiException.BadRequest($"Invalid id \"{JsonValues.Shown(text)}\": a server's id is 16 hexadecimal digits");
+        : throw ApiException.BadRequest($"Invalid id \"{JsonValues.Shown(text)}\": a server ID is 16 hexadecimal digits");
 
     private ServerMember ServerAt(string address) =>
         state.View.Cluster.Servers.FirstOrDefault(s => s.RaftAddress == address)

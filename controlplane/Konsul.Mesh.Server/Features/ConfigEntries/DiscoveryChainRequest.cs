@@ -23,5 +23,6 @@ internal sealed class DiscoveryChainRequest
 
     private static string OneOf(string word, string path, params ReadOnlySpan<string> words) => words.Contains(word)
         ? word
-        : throw new DecodeException($"field \"{path}\" wants {string.Join(", ", words[1..].ToArray())}, got \"{JsonValues.Shown(word)}\"");
+        : throw new DecodeException(
+            $"field \"{path}\" must be one of {string.Join(", ", words[1..].ToArray())}, got \"{JsonValues.Shown(word)}\"");
 }

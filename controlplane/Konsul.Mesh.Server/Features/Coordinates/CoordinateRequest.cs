@@ -25,7 +25,7 @@ internal sealed class CoordinateRequest
         if (_node.Length == 0)
             throw new DecodeException("field \"Node\" must be set");
         if (_coord is not { Vector.Length: NetworkCoordinate.Dimensions } coord)
-            throw new DecodeException($"field \"Coord.Vec\" wants {NetworkCoordinate.Dimensions} numbers");
+            throw new DecodeException($"field \"Coord.Vec\" must have {NetworkCoordinate.Dimensions} numbers");
         return new NetworkCoordinate
         {
             Node = _node,

@@ -18,7 +18,7 @@ internal static class EtcdCondition
             CompareTarget.Mod => ((long)(entry?.ModifyIndex ?? 0)).CompareTo(compare.ModRevision),
             CompareTarget.Value => entry!.Value.Span.SequenceCompareTo(compare.Value.Span),
             CompareTarget.Lease => LeaseId.Of(entry?.Session ?? "").CompareTo(compare.Lease),
-            _ => throw EtcdErrors.Invalid($"there is no compare target {(int)compare.Target}"),
+            _ => throw EtcdErrors.Invalid($"unknown compare target {(int)compare.Target}"),
         };
         return compare.Result switch
         {
@@ -26,7 +26,7 @@ internal static class EtcdCondition
             CompareResult.Greater => order > 0,
             CompareResult.Less => order < 0,
             CompareResult.NotEqual => order != 0,
-            _ => throw EtcdErrors.Invalid($"there is no compare result {(int)compare.Result}"),
+            _ => throw EtcdErrors.Invalid($"unknown compare result {(int)compare.Result}"),
         };
     }
 }

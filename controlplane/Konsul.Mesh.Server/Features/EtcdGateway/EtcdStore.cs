@@ -24,7 +24,7 @@ internal sealed class EtcdStore(ReplicatedState state)
     public async Task<TxnResponse> RunAsync(TxnRequest request, EtcdPrincipal asker, CancellationToken cancellationToken)
     {
         if (request.Compare.Any(c => !c.RangeEnd.IsEmpty))
-            throw EtcdErrors.Invalid("conditions are about single keys here");
+            throw EtcdErrors.Invalid("compares on key ranges are not supported");
         asker.Require(request);
         RefuseDoubleWrites(request.Success);
         RefuseDoubleWrites(request.Failure);
@@ -123,12 +123,12 @@ internal sealed class EtcdStore(ReplicatedState state)
         RequestOp.RequestOneofCase.RequestRange => [Read(KeyRange.Of(step.RequestRange.Key, step.RequestRange.RangeEnd), ns)],
         RequestOp.RequestOneofCase.RequestDeleteRange => Deletion(KeyRange.Of(step.RequestDeleteRange.Key, step.RequestDeleteRange.RangeEnd), ns),
         RequestOp.RequestOneofCase.RequestPut => Put(step.RequestPut, kv, ns),
-        RequestOp.RequestOneofCase.RequestTxn => throw EtcdErrors.Invalid("transactions do not nest here"),
-        _ => throw EtcdErrors.Invalid("a step is one of request_put, request_range and request_delete_range"),
+        RequestOp.RequestOneofCase.RequestTxn => throw EtcdErrors.Invalid("nested transactions are not supported"),
+        _ => throw EtcdErrors.Invalid("an operation must be one of request_put, request_range and request_delete_range"),
     };
 
     private static TxnOperation Read(KeyRange range, string ns) => range.Kind == KeyRangeKind.Stretch
-        ? throw EtcdErrors.Invalid("only one key, or all keys with a prefix, can be read or deleted in a transaction")
+        ? throw EtcdErrors.Invalid("a transaction can read or delete only a single key or a prefix")
         : Key(range.Kind == KeyRangeKind.One ? TxnVerb.GetOrEmpty : TxnVerb.GetTree, NamespacedKey.Of(ns, range.Start));
 
     private static TxnOperation[] Deletion(KeyRange range, string ns)

@@ -65,7 +65,7 @@ internal sealed class EtcdWatchStream(EtcdWatcher watcher, Func<EtcdPrincipal> a
 
         if (_open.Count >= MaxWatches)
         {
-            await RefuseAsync($"a stream has {MaxWatches} watches at most").ConfigureAwait(false);
+            await RefuseAsync($"too many watches on this stream (limit {MaxWatches})").ConfigureAwait(false);
             return;
         }
 

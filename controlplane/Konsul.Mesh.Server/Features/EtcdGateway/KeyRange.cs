@@ -45,11 +45,11 @@ internal sealed record KeyRange(string Start, KeyRangeKind Kind, string? End)
         try
         {
             var text = Strict.GetString(key);
-            return NamespacedKey.HeadLength(text) == 0 ? text : throw EtcdErrors.Invalid("a key may not begin with a NUL byte here");
+            return NamespacedKey.HeadLength(text) == 0 ? text : throw EtcdErrors.Invalid("keys must not begin with a NUL byte");
         }
         catch (DecoderFallbackException)
         {
-            throw EtcdErrors.Invalid("a key must be UTF-8 here");
+            throw EtcdErrors.Invalid("keys must be valid UTF-8");
         }
     }
 

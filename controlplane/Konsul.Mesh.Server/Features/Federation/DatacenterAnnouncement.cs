@@ -19,7 +19,7 @@ internal static class DatacenterAnnouncement
         var lines = Encoding.UTF8.GetString(text).Split('\n').Select(line => line.Split(' ')).ToList();
         return lines.All(words => Names.CheckName(words[0]) is null && words.Length <= MostServers + 1 && words.Skip(1).All(IsAddress))
             ? [.. lines.Select(words => (words[0], words.Skip(1).ToImmutableArray()))]
-            : throw new InvalidDataException("The greeting names no datacenters and servers.");
+            : throw new InvalidDataException("The datacenter announcement is malformed.");
     }
 
     private static bool IsAddress(string text) => text.Length <= MaxAddress && Hosting.Options.HostPort.TryParse(text, out var address) && address is { Host.Length: > 0, Port: > 0 };

@@ -40,17 +40,18 @@ internal sealed class DatacenterLinks : IRemoteDatacenters, IAsyncDisposable
         Services = new RemoteServices(Directory, Client, state.Store, time, log);
         Proof = new TrustProof(settings.JoinToken, settings.AclEnabled);
         Greeter = new DatacenterProber(state, Directory, Client, settings.RetryJoinWan, time, log);
-        _tasks.Add(new PeriodicTask("Other datacenters cannot be greeted", Greeter.GreetAllAsync, GreetEvery, time, log));
+        _tasks.Add(new PeriodicTask("Failed to probe other datacenters", Greeter.GreetAllAsync, GreetEvery, time, log));
         _observed = metrics.ObservableGauge(
-            "konsul.datacenter.up", "", "1 while a server of another datacenter answers.", ["datacenter"],
+            "konsul.datacenter.up", "", "1 if a server of the remote datacenter is reachable.", ["datacenter"],
             sink => Directory.Others.ToList().ForEach(d => sink.Observe(d.Answers ? 1 : 0, d.Name)));
         if (settings.PrimaryDatacenter == settings.Datacenter)
             return;
         Primary = new PrimaryCaClient(settings, Directory, Proof, time);
         var roots = new PrimaryRootsReplicator(state, Primary, time, log);
-        _tasks.Add(new PeriodicTask("The primary datacenter's roots cannot be followed", roots.FollowAsync, FollowEvery, time, log));
+        _tasks.Add(new PeriodicTask("Failed to replicate CA roots from the primary datacenter", roots.FollowAsync, FollowEvery, time, log));
         Records = new PrimaryReplicator(state, Directory, Client, settings.PrimaryDatacenter, time);
-        _tasks.Add(new PeriodicTask("The primary datacenter's config entries and tokens cannot be followed", Records.FollowAsync, FollowRecordsEvery, time, log));
+        _tasks.Add(new PeriodicTask(
+            "Failed to replicate config entries and ACLs from the primary datacenter", Records.FollowAsync, FollowRecordsEvery, time, log));
     }
 
     public DatacenterDirectory Directory { get; }

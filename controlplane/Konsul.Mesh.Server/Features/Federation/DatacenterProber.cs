@@ -38,9 +38,11 @@ internal sealed class DatacenterProber(
         foreach (var datacenter in directory.Others)
         {
             if (datacenter.Answers && _answering.Add(datacenter.Name))
-                log.LogInformation("Datacenter {Datacenter} answers, {Milliseconds:F0} ms away", datacenter.Name, datacenter.RoundTrip.TotalMilliseconds);
+                log.LogInformation(
+                    "Datacenter {Datacenter} is reachable, RTT {Milliseconds:F0} ms",
+                    datacenter.Name, datacenter.RoundTrip.TotalMilliseconds);
             else if (!datacenter.Answers && _answering.Remove(datacenter.Name))
-                log.LogWarning("No server of datacenter {Datacenter} answers; what was known of its services last stays in force", datacenter.Name);
+                log.LogWarning("Datacenter {Datacenter} is unreachable; using its last known services", datacenter.Name);
         }
     }
 
@@ -58,7 +60,7 @@ internal sealed class DatacenterProber(
         }
         catch (Exception e) when (!cancellationToken.IsCancellationRequested && e is HttpRequestException or ApiException or IOException or InvalidDataException or OperationCanceledException)
         {
-            log.LogDebug("{Server} of datacenter {Datacenter} does not answer: {Reason}", server, datacenter, e.Message);
+            log.LogDebug("Server {Server} of datacenter {Datacenter} is unreachable: {Reason}", server, datacenter, e.Message);
             directory.WasSilent(datacenter, server);
         }
     }

@@ -53,18 +53,21 @@ internal sealed class FederationEndpoints(
     {
         var question = await context.BodyAsync().ConfigureAwait(false);
         if (!context.Http.Request.IsHttps || !proof.Holds(context.Http, question.Span))
-            throw new ApiException(403, "the servers of both datacenters need the same --join-token, save between loopback addresses without ACLs");
+            throw new ApiException(403,
+                "the servers of both datacenters need the same --join-token, unless they connect over loopback without ACLs");
         var asker = TrustRequest.Shape.Decode(question.Span);
         if (Math.Abs(time.GetUtcNow().ToUnixTimeSeconds() - (decimal)asker.AskedAt) > MostSecondsApart)
-            throw new ApiException(403, $"the question is old, or the clocks of the datacenters are more than {MostSecondsApart} seconds apart");
+            throw new ApiException(403,
+                $"the request has expired, or the datacenters' clocks differ by more than {MostSecondsApart} seconds");
         if (identity.Datacenter != identity.PrimaryDatacenter)
-            throw ApiException.BadRequest($"datacenter {identity.Datacenter} is not the primary one, {identity.PrimaryDatacenter} is");
+            throw ApiException.BadRequest(
+                $"datacenter {identity.Datacenter} is not the primary datacenter; the primary is {identity.PrimaryDatacenter}");
         if (asker.Datacenter == identity.Datacenter || Names.CheckName(asker.Datacenter) is not null)
-            throw ApiException.BadRequest($"\"{JsonValues.Shown(asker.Datacenter)}\" is no other datacenter's name");
+            throw ApiException.BadRequest($"\"{JsonValues.Shown(asker.Datacenter)}\" is not a valid name for a secondary datacenter");
         await state.BarrierAsync(context.Aborted).ConfigureAwait(false);
         var signer = authority.Authority;
         if (state.View.Ca is not { } ca || !signer.Root.Certificate.Span.SequenceEqual(ca.Active.Certificate.Span))
-            throw ApiException.Failed("this server has not opened the active root yet");
+            throw ApiException.Failed("this server has not loaded the active CA root yet");
 
         var answer = context.Render(new PrimaryTrust
         {
@@ -81,7 +84,8 @@ internal sealed class FederationEndpoints(
         try
         {
             var made = signer.CrossSign(asker.Root, asker.Datacenter, time.GetUtcNow());
-            log.LogInformation("Certified root {RootId} of datacenter {Datacenter}", RootDescription.FromDer(asker.Root.Span).Id, asker.Datacenter);
+            log.LogInformation(
+                "Cross-signed root {RootId} of datacenter {Datacenter}", RootDescription.FromDer(asker.Root.Span).Id, asker.Datacenter);
             return made;
         }
         catch (CryptographicException e)
@@ -93,13 +97,13 @@ internal sealed class FederationEndpoints(
     private async Task NamesAsync(ApiContext context)
     {
         var query = await context.BodyAsync().ConfigureAwait(false);
-        var answer = names()?.Answer(query.Span) ?? throw ApiException.Failed("there is no answer to this here");
+        var answer = names()?.Answer(query.Span) ?? throw ApiException.Failed("this server cannot resolve the DNS query");
         await context.BytesAsync(200, "application/dns-message", answer).ConfigureAwait(false);
     }
 
     private async Task RecordsAsync(ApiContext context)
     {
-        var view = await queries.ReadAsync(context, SharedRecords.Topics, view => new BlockingResult<StateView>(SharedRecords.Index(view), view)).ConfigureAwait(false);
+        var view = await queries.ReadAsync(context, ReplicatedRecords.Topics, view => new BlockingResult<StateView>(ReplicatedRecords.Index(view), view)).ConfigureAwait(false);
         await context.JsonAsync(w => PrimaryReplicator.Write(w, view)).ConfigureAwait(false);
     }
 
@@ -108,7 +112,7 @@ internal sealed class FederationEndpoints(
         var asked = new RemoteService(
             identity.Datacenter, context.Parameter, new ServiceSubset { Filter = context.Query.Value("filter"), OnlyPassing = context.Query.Has("passing") });
         var endpoints = await queries.ReadAsync(
-            context, OwnServices.Topics(asked), view => new BlockingResult<byte[]>(OwnServices.Index(view, asked), OwnServices.Encode(view, asked))).ConfigureAwait(false);
+            context, ServiceExporter.Topics(asked), view => new BlockingResult<byte[]>(ServiceExporter.Index(view, asked), ServiceExporter.Encode(view, asked))).ConfigureAwait(false);
         await context.BytesAsync(200, "application/x-protobuf", endpoints).ConfigureAwait(false);
     }
 }

@@ -58,7 +58,7 @@ internal sealed class PrimaryCaClient(ServerSettings settings, DatacenterDirecto
             }.Write(writer);
         }
 
-        var reason = "no server of it is known; --retry-join-wan names them";
+        var reason = "none of its servers is known; set --retry-join-wan";
         foreach (var server in (directory.Find(Primary)?.InTurn ?? []).Concat(settings.RetryJoinWan.Select(s => s.ToString())).Distinct())
         {
             try
@@ -72,7 +72,7 @@ internal sealed class PrimaryCaClient(ServerSettings settings, DatacenterDirecto
             }
         }
 
-        throw ApiException.Failed($"The primary datacenter {Primary} gives no trust: {reason}");
+        throw ApiException.Failed($"Cannot establish trust with the primary datacenter {Primary}: {reason}");
     }
 
     private async Task<PrimaryTrust> AskAsync(string server, ReadOnlyMemory<byte> question, CancellationToken cancellationToken)
@@ -80,7 +80,7 @@ internal sealed class PrimaryCaClient(ServerSettings settings, DatacenterDirecto
         using var deadline = new CancellationTokenSource(Patience, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellationToken);
         if (!HostPort.TryParse(server, out var address) || !proof.CanAsk(address))
-            throw ApiException.Failed("first contact needs --join-token on both ends, save between loopback addresses");
+            throw ApiException.Failed("both datacenters need --join-token, unless they connect over loopback");
         var asked = proof.OfQuestion(question.Span);
         using var request = new HttpRequestMessage(HttpMethod.Post, $"https://{server}{Path}")
         {
@@ -93,8 +93,8 @@ internal sealed class PrimaryCaClient(ServerSettings settings, DatacenterDirecto
         var body = await DatacenterClient.ReadAsync(answer, either.Token).ConfigureAwait(false);
         var proven = answer.Headers.TryGetValues(TrustProof.Header, out var values) ? values.First() : "";
         if (!TrustProof.AreSame(proven, proof.OfAnswer(asked, body)))
-            throw ApiException.Failed("the answer is not from who has our join token");
+            throw ApiException.Failed("the response was not signed with this server's join token");
         var trust = PrimaryTrust.Shape.Decode(body);
-        return trust.Roots.IsEmpty ? throw ApiException.Failed("the answer has no roots") : trust;
+        return trust.Roots.IsEmpty ? throw ApiException.Failed("the response contains no CA roots") : trust;
     }
 }

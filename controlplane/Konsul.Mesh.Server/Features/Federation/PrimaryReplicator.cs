@@ -37,7 +37,7 @@ internal sealed class PrimaryReplicator(ReplicatedState state, DatacenterDirecto
             primary, server => new HttpRequestMessage(HttpMethod.Get, string.Create(CultureInfo.InvariantCulture, $"https://{server}{Path}?index={Index}&wait={Wait}")),
             cancellationToken).ConfigureAwait(false);
         var there = Read(await DatacenterClient.ReadAsync(answer, cancellationToken).ConfigureAwait(false));
-        var changes = SharedRecords.Difference(state.View, there, time.GetUtcNow());
+        var changes = ReplicatedRecords.Difference(state.View, there, time.GetUtcNow());
         while (changes.Count > 0)
         {
             var refused = new List<(Command Change, string Reason)>();
@@ -48,7 +48,7 @@ internal sealed class PrimaryReplicator(ReplicatedState state, DatacenterDirecto
             }
 
             if (refused.Count == changes.Count)
-                throw ApiException.Failed($"{refused.Count} records of datacenter {primary} are refused here: {refused[0].Reason}");
+                throw ApiException.Failed($"{refused.Count} records from datacenter {primary} could not be applied: {refused[0].Reason}");
             changes = [.. refused.Select(r => r.Change)];
         }
 
@@ -60,7 +60,7 @@ internal sealed class PrimaryReplicator(ReplicatedState state, DatacenterDirecto
     public static void Write(Utf8JsonWriter writer, StateView view)
     {
         writer.WriteStartArray();
-        foreach (var command in SharedRecords.Of(view))
+        foreach (var command in ReplicatedRecords.Of(view))
             writer.WriteBase64StringValue(CommandCodec.Encode(command));
         writer.WriteEndArray();
     }
@@ -74,7 +74,7 @@ internal sealed class PrimaryReplicator(ReplicatedState state, DatacenterDirecto
         }
         catch (Exception e) when (e is JsonException or FormatException or InvalidOperationException or MalformedCommandException or UnknownCommandException)
         {
-            throw new InvalidDataException($"The records are not readable: {e.Message}", e);
+            throw new InvalidDataException($"Cannot decode the replicated records: {e.Message}", e);
         }
     }
 }

@@ -19,7 +19,9 @@ internal sealed class PrimaryRootsReplicator(ReplicatedState state, PrimaryCaCli
             return;
         var trust = await primary.GetTrustAsync(cancellationToken).ConfigureAwait(false);
         if (trust.ClusterId != ca.ClusterId)
-            throw ApiException.Failed($"datacenter {primary.Datacenter} has a trust domain of its own: a secondary datacenter begins with empty data directories");
+            throw ApiException.Failed(
+                $"datacenter {primary.Datacenter} has a different trust domain: a secondary datacenter must start with empty data "
+                + $"directories");
         var (issuer, roots) = (trust.ActiveId, new List<CaRoot>());
         foreach (var root in ca.Roots.Where(r => r.Datacenter is null))
         {
@@ -32,6 +34,8 @@ internal sealed class PrimaryRootsReplicator(ReplicatedState state, PrimaryCaCli
         if (roots.Count == ca.Roots.Length && roots.TrueForAll(ca.Roots.Contains))
             return;
         await state.ProposeAsync(new SetRoots { Roots = [.. roots], Cas = ca.Index }, cancellationToken).ConfigureAwait(false);
-        log.LogInformation("The roots of datacenter {Primary} are trusted: {Roots}", primary.Primary, string.Join(", ", roots.Where(r => r.Datacenter is not null).Select(r => r.Id)));
+        log.LogInformation(
+            "Trusting the CA roots of datacenter {Primary}: {Roots}",
+            primary.Primary, string.Join(", ", roots.Where(r => r.Datacenter is not null).Select(r => r.Id)));
     }
 }

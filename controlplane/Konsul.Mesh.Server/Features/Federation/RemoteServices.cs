@@ -76,7 +76,9 @@ internal sealed class RemoteServices(DatacenterDirectory directory, DatacenterCl
             }
             catch (Exception e) when (e is ApiException or HttpRequestException or IOException or InvalidDataException or OperationCanceledException)
             {
-                log.LogDebug("{Service} of datacenter {Datacenter} cannot be followed: {Reason}", service.Service, service.Datacenter, e.Message);
+                log.LogDebug(
+                    "Failed to watch service {Service} in datacenter {Datacenter}: {Reason}",
+                    service.Service, service.Datacenter, e.Message);
                 index = 0;
                 await Task.Delay(RetryAfter, time, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
@@ -102,7 +104,7 @@ internal sealed class RemoteServices(DatacenterDirectory directory, DatacenterCl
             CultureInfo.InvariantCulture, $"?index={index}&wait={Wait}{(service.Subset.OnlyPassing ? "&passing" : "")}&filter={Uri.EscapeDataString(service.Subset.Filter)}");
         using var answer = await client.SendAsync(
             service.Datacenter, server => new HttpRequestMessage(HttpMethod.Get, $"https://{server}{Path}{Uri.EscapeDataString(service.Service)}{query}"), _stopping.Token).ConfigureAwait(false);
-        var endpoints = OwnServices.Decode(service, await DatacenterClient.ReadAsync(answer, _stopping.Token).ConfigureAwait(false));
+        var endpoints = ServiceExporter.Decode(service, await DatacenterClient.ReadAsync(answer, _stopping.Token).ConfigureAwait(false));
         bool isNews;
         lock (_lock)
         {

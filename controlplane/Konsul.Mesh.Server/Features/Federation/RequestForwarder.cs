@@ -30,7 +30,7 @@ internal sealed class RequestForwarder(DatacenterDirectory directory, Datacenter
     {
         var passed = context.Http.Request.Headers[Via].ToString();
         if (passed.Split(',').Contains(directory.Own))
-            throw ApiException.Failed($"{DatacenterClient.NoPath}: the request went in a circle");
+            throw ApiException.Failed($"{DatacenterClient.NoPath}: forwarding loop detected");
         if (context.Http.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } limit)
             limit.MaxRequestBodySize = null;
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(context.Aborted, closing);
@@ -41,7 +41,7 @@ internal sealed class RequestForwarder(DatacenterDirectory directory, Datacenter
         }
         catch (Exception e) when (!context.Aborted.IsCancellationRequested && e is HttpRequestException or IOException or OperationCanceledException)
         {
-            throw ApiException.Failed($"{DatacenterClient.NoPath}: the answer was cut off");
+            throw ApiException.Failed($"{DatacenterClient.NoPath}: the response was truncated");
         }
     }
 

@@ -24,7 +24,8 @@ internal sealed class CheckReporter(ReplicatedState state, ILogger<CheckReporter
         if (updates.Count == 0)
             return;
         foreach (var update in updates)
-            log.LogInformation("Check {CheckId} of {Node} is now {Status}", update.CheckId, update.Node, CheckResponse.StatusWord(update.Status));
+            log.LogInformation(
+                "Check {CheckId} on node {Node} is now {Status}", update.CheckId, update.Node, CheckResponse.StatusWord(update.Status));
         await ProposeAsync(new UpdateChecks { Updates = [.. updates] }, cancellationToken).ConfigureAwait(false);
     }
 
@@ -34,11 +35,11 @@ internal sealed class CheckReporter(ReplicatedState state, ILogger<CheckReporter
         {
             var result = await state.TryProposeAsync(command, cancellationToken).ConfigureAwait(false);
             if (!result.Success && result.Failure != State.ApplyFailure.NotFound)
-                log.LogWarning("The state refused the result of a check: {Reason}", result.Reason);
+                log.LogWarning("A check update was rejected: {Reason}", result.Reason);
         }
         catch (ApiException e)
         {
-            log.LogWarning("The result of a check could not be written: {Reason}", e.Message);
+            log.LogWarning("Failed to write a check update: {Reason}", e.Message);
         }
     }
 }

@@ -39,7 +39,7 @@ internal sealed class CriticalReaper(
         if (view.Check(check.Node, check.CheckId) is not { Status: CheckStatus.Critical } now || now.ServiceId != check.ServiceId)
             return Task.CompletedTask;
         log.LogWarning(
-            "Service {ServiceId} is deregistered: its check {CheckId} was critical for {Time}",
+            "Deregistered service {ServiceId}: its check {CheckId} was critical for {Time}",
             now.ServiceId, now.CheckId, DurationText.Format(now.Definition.DeregisterCriticalServiceAfter));
         return reporter.ProposeAsync(
             new Deregister { Node = now.Node, ServiceIds = [.. SidecarTranslator.WithSidecar(view, now.Node, now.ServiceId)] }, stopping);

@@ -46,7 +46,7 @@ internal sealed class H2PingProbe : IProbe
                 await tls.AuthenticateAsClientAsync(ProbeTls.Options(definition, target.Host, SslApplicationProtocol.Http2), cancellationToken).ConfigureAwait(false);
                 return tls.NegotiatedApplicationProtocol == SslApplicationProtocol.Http2
                     ? await PingAsync(tls, target, cancellationToken).ConfigureAwait(false)
-                    : Failed(target, "the server does not offer HTTP/2");
+                    : Failed(target, "the server did not negotiate HTTP/2");
             }
         }
         catch (Exception e) when (e is SocketException or ArgumentException or IOException or AuthenticationException)
@@ -65,15 +65,15 @@ internal sealed class H2PingProbe : IProbe
             await stream.ReadExactlyAsync(header, cancellationToken).ConfigureAwait(false);
             var length = (header[0] << 16) | BinaryPrimitives.ReadUInt16BigEndian(header.AsSpan(1));
             if (length > MaxFrame || (frame == 0 && header[3] != SettingsFrame))
-                return Failed(target, "the answer is not HTTP/2");
+                return Failed(target, "the response is not HTTP/2");
             await stream.ReadExactlyAsync(payload.AsMemory(0, length), cancellationToken).ConfigureAwait(false);
             if (header[3] == GoAwayFrame)
-                return Failed(target, "the server sends GOAWAY");
+                return Failed(target, "the server sent GOAWAY");
             if (header[3] == PingFrame && (header[4] & Ack) != 0 && payload.AsSpan(0, length).SequenceEqual(Opening.AsSpan(^PingBytes)))
                 return new ProbeResult(CheckStatus.Passing, $"HTTP/2 ping {target}: success");
         }
 
-        return Failed(target, "no answer to the ping");
+        return Failed(target, "no response to the ping");
     }
 
     private static ProbeResult Failed(TargetAddress target, string reason) => new(CheckStatus.Critical, $"HTTP/2 ping {target}: {reason}");

@@ -120,7 +120,7 @@ internal sealed class HealthCheckService : IAsyncDisposable
         }
         catch (Exception e)
         {
-            _log.LogCritical(e, "Health checks have stopped");
+            _log.LogCritical(e, "The health check runner stopped unexpectedly");
         }
     }
 

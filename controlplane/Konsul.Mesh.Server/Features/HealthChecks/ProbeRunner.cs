@@ -75,7 +75,7 @@ internal sealed class ProbeRunner(
             }
 
             if (IsCurrent(state))
-                await JudgeAsync(state, result).ConfigureAwait(false);
+                await RecordAsync(state, result).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (stopping.IsCancellationRequested)
         {
@@ -100,7 +100,7 @@ internal sealed class ProbeRunner(
         }
         catch (OperationCanceledException) when (!stopping.IsCancellationRequested)
         {
-            return new ProbeResult(CheckStatus.Critical, $"No answer within {DurationText.Format(timeout)}");
+            return new ProbeResult(CheckStatus.Critical, $"Timed out after {DurationText.Format(timeout)}");
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {
@@ -109,7 +109,7 @@ internal sealed class ProbeRunner(
         }
     }
 
-    private Task JudgeAsync(ProbeState state, ProbeResult result)
+    private Task RecordAsync(ProbeState state, ProbeResult result)
     {
         state.HasPassed |= result.Status != CheckStatus.Critical;
         if (state.Thresholds.Next(result.Status) is not { } status || (status == state.Check.Status && !IsNews(state, result)))

@@ -35,7 +35,7 @@ internal sealed partial class ScriptProbe : IProbe
         }
         catch (Exception e) when (e is Win32Exception or IOException or InvalidOperationException)
         {
-            return new ProbeResult(CheckStatus.Critical, $"The script could not be run: {e.Message}");
+            return new ProbeResult(CheckStatus.Critical, $"Failed to run the script: {e.Message}");
         }
     }
 

@@ -226,7 +226,8 @@ internal sealed class IntentionEndpoints(ReplicatedState state, BlockingQueries 
     private static void RequireSame(string field, string inBody, string inQuery)
     {
         if (inBody.Length > 0 && inBody != inQuery)
-            throw ApiException.BadRequest($"{field} in the body (\"{JsonValues.Shown(inBody)}\") is not the one of the query (\"{JsonValues.Shown(inQuery)}\")");
+            throw ApiException.BadRequest(
+                $"{field} in the body (\"{JsonValues.Shown(inBody)}\") does not match the query string (\"{JsonValues.Shown(inQuery)}\")");
     }
 
     private static string Id(ApiContext context) => Guid.TryParseExact(context.Parameter, "D", out var id)

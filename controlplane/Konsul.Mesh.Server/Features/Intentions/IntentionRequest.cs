@@ -42,12 +42,12 @@ internal sealed class IntentionRequest
         "" => null,
         "allow" => IntentionAction.Allow,
         "deny" => IntentionAction.Deny,
-        _ => throw new DecodeException($"field \"{path}\" wants allow or deny, got \"{JsonValues.Shown(word)}\""),
+        _ => throw new DecodeException($"field \"{path}\" must be allow or deny, got \"{JsonValues.Shown(word)}\""),
     };
 
     private static void Require(string word, string path, string only)
     {
         if (word.Length > 0 && word != only)
-            throw new DecodeException($"field \"{path}\": only \"{only}\" is known, got \"{JsonValues.Shown(word)}\"");
+            throw new DecodeException($"field \"{path}\": only \"{only}\" is supported, got \"{JsonValues.Shown(word)}\"");
     }
 }

@@ -137,7 +137,7 @@ internal sealed class KvEndpoints(ReplicatedState state, BlockingQueries queries
             throw ApiException.BadRequest($"Conflicting flags: {string.Join(" and ", Ways.Where(query.Has).Take(several))}");
         var ttl = TtlOf(query);
         if (ttl > TimeSpan.Zero && (query.Has("acquire") || query.Has("release") || query.Has("rollback")))
-            throw ApiException.BadRequest("Conflicting flags: ttl goes with a plain write or with cas");
+            throw ApiException.BadRequest("Conflicting flags: ttl can only be used with a plain write or with cas");
 
         var (key, flags) = (KeyOf(context), Number(query, "flags") ?? 0);
         context.Access.Require(AclResource.Key, AclAccess.Write, key);

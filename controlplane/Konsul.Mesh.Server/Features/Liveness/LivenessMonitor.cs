@@ -82,7 +82,7 @@ internal sealed class LivenessMonitor : IAsyncDisposable
         }
         catch (Exception e)
         {
-            _log.LogCritical(e, "Liveness is no longer followed");
+            _log.LogCritical(e, "The liveness monitor stopped unexpectedly");
         }
     }
 

@@ -28,6 +28,6 @@ internal sealed class AclBindingRuleRequest
         "role" => AclBindType.Role,
         "policy" => AclBindType.Policy,
         "templated-policy" => AclBindType.TemplatedPolicy,
-        _ => throw new DecodeException($"field \"{path}\" wants \"service\", \"node\", \"role\", \"policy\" or \"templated-policy\""),
+        _ => throw new DecodeException($"field \"{path}\" must be \"service\", \"node\", \"role\", \"policy\" or \"templated-policy\""),
     };
 }

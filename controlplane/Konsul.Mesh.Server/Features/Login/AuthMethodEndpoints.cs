@@ -77,7 +77,7 @@ internal sealed class AuthMethodEndpoints(AclApi api) : IEndpoints
         var rule = written with { Id = id.Length > 0 ? id : SecretIds.New() };
         var method = (await api.LookAsync(context).ConfigureAwait(false)).AuthMethod(rule.AuthMethod) ??
             throw ApiException.BadRequest($"cannot find auth method with name \"{Json.JsonValues.Shown(rule.AuthMethod)}\"");
-        Checked("Binding Rule", () => BoundRights.Check(rule, AuthMethodTypes.Sample(method)));
+        Checked("Binding Rule", () => Bindings.Check(rule, AuthMethodTypes.Sample(method)));
         var acl = await api.WriteAsync(context, new SetAcl<AclBindingRule> { Record = rule, IsNew = id.Length == 0 }).ConfigureAwait(false);
         await context.JsonAsync(w => AuthMethodResponse.WriteRule(w, acl.BindingRule(rule.Id) ?? rule)).ConfigureAwait(false);
     }

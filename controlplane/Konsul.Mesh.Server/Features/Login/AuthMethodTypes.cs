@@ -15,7 +15,7 @@ internal static class AuthMethodTypes
     {
         Jwt => JwtVerifier.Sample(JwtConfig.Parse(method.Config)),
         Kubernetes => KubernetesReview.Sample(method.Config),
-        _ => throw new FormatException($"there is no auth method of type \"{Json.JsonValues.Shown(method.Type)}\": jwt and kubernetes are known"),
+        _ => throw new FormatException($"unknown auth method type \"{Json.JsonValues.Shown(method.Type)}\": expected jwt or kubernetes"),
     };
 
     /// <summary>Who the bearer is.</summary>

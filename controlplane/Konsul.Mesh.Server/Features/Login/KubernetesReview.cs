@@ -79,19 +79,19 @@ internal sealed class KubernetesReview
         catch (Exception e) when (e is HttpRequestException or JsonException or KeyNotFoundException or InvalidOperationException
             || (e is OperationCanceledException && !cancellationToken.IsCancellationRequested))
         {
-            throw new LoginRefusedException("the Kubernetes API server did not review the token", e);
+            throw new LoginRefusedException("the TokenReview request to the Kubernetes API server failed", e);
         }
     }
 
     private static JsonObject Account(JsonElement status)
     {
         if (!status.TryGetProperty("authenticated", out var authenticated) || authenticated.ValueKind != JsonValueKind.True)
-            throw new LoginRefusedException("the bearer token is not one of the Kubernetes cluster");
+            throw new LoginRefusedException("the Kubernetes API server did not authenticate the bearer token");
         var user = status.GetProperty("user");
         var name = user.GetProperty("username").GetString() ?? "";
         return name.StartsWith(Prefix, StringComparison.Ordinal) && name[Prefix.Length..].Split(':') is [var ns, var account]
             ? Identity(ns, account, user.TryGetProperty("uid", out var uid) ? uid.GetString() ?? "" : "")
-            : throw new LoginRefusedException("the bearer token is not a service account's");
+            : throw new LoginRefusedException("the bearer token is not a service account token");
     }
 
     private static JsonObject Identity(string ns, string name, string uid) =>

@@ -55,17 +55,19 @@ internal sealed class LoginEndpoints(AclApi api, string datacenter, TimeProvider
         await context.BoolAsync(true).ConfigureAwait(false);
     }
 
-    private async Task<BoundRights> ProveAsync(ApiContext context, AclView acl, AclAuthMethod method, string bearer)
+    private async Task<Bindings> ProveAsync(ApiContext context, AclView acl, AclAuthMethod method, string bearer)
     {
         try
         {
             var identity = await AuthMethodTypes.ProveAsync(method, bearer, time.GetUtcNow(), context.Aborted).ConfigureAwait(false);
-            var rights = BoundRights.Of(acl, method, identity, datacenter);
-            return !rights.IsNothing ? rights : throw new LoginRefusedException("no binding rule gives anything to who this is");
+            var rights = Bindings.Of(acl, method, identity, datacenter);
+            return !rights.IsNothing ? rights : throw new LoginRefusedException("no binding rule matches this identity");
         }
         catch (Exception e) when (e is LoginRefusedException or FormatException)
         {
-            log.LogInformation("A login by {Method} is refused: {Reason}", method.Id, e.InnerException is { } inner ? $"{e.Message}: {inner.Message}" : e.Message);
+            log.LogInformation(
+                "Login with auth method {Method} was denied: {Reason}",
+                method.Id, e.InnerException is { } inner ? $"{e.Message}: {inner.Message}" : e.Message);
             throw new ApiException(403, $"Permission denied: {e.Message}");
         }
     }

@@ -24,7 +24,7 @@ internal sealed class AuthorizedDiscovery(DiscoveryService inner, CallerIdentity
         var proxy = first.Node.ProxyId;
         var node = first.Node.Node = callers.NodeOf(proxy, first.Node.Node);
         var caller = callers.Authorize(context, proxy, node);
-        var sight = new ProxySight(AclTopics.All, () => Seen(callers.Renew(caller, proxy, node)));
+        var sight = new EndpointVisibility(AclTopics.All, () => Seen(callers.Renew(caller, proxy, node)));
         await inner.ServeAsync(new Replayed(first, requestStream), responseStream, context, sight).ConfigureAwait(false);
     }
 

@@ -20,7 +20,7 @@ internal sealed class DnsQuerySources(ServerIdentity identity, IAclResolver acl,
     {
         try
         {
-            var asked = new QueryAsked { Datacenter = identity.Datacenter, OwnNode = identity.NodeName, Sees = new AclFilter(AskerOf(view, name)).Instance };
+            var asked = new QueryRequest { Datacenter = identity.Datacenter, OwnNode = identity.NodeName, Sees = new AclFilter(AskerOf(view, name)).Instance };
             return PreparedQueries.Resolve(view, name, asked, random) is { } answer ? Of(answer) : null;
         }
         catch (FormatException)
@@ -39,7 +39,7 @@ internal sealed class DnsQuerySources(ServerIdentity identity, IAclResolver acl,
         ? acl.Find(query.Token)?.Authorizer ?? FixedAuthorizer.DenyAll
         : Authorizer;
 
-    private DnsQueryResult Of(QueryAnswer answer) => new(
+    private DnsQueryResult Of(QueryResult answer) => new(
         [.. answer.Instances.Select(i => new DnsEndpoint(i.Node, i.Service, WeightOf(i)))],
         identity.Datacenter,
         answer.Query.Dns is { Ttl: var ttl } && ttl > TimeSpan.Zero ? ttl : null,

@@ -101,8 +101,8 @@ internal sealed class PreparedQueryEndpoints(ReplicatedState state, BlockingQuer
         var limit = context.Query.Value("limit");
         var count = 0;
         if (limit.Length > 0 && !int.TryParse(limit, NumberStyles.None, CultureInfo.InvariantCulture, out count))
-            throw ApiException.BadRequest("Failed to parse the limit: not a whole number");
-        var asked = new QueryAsked
+            throw ApiException.BadRequest("Failed to parse the limit: not an integer");
+        var asked = new QueryRequest
         {
             Datacenter = settings.Datacenter,
             OwnNode = state.NodeName,
@@ -150,7 +150,7 @@ internal sealed class PreparedQueryEndpoints(ReplicatedState state, BlockingQuer
         }
         catch (FormatException e)
         {
-            throw ApiException.BadRequest($"The query's template cannot be filled for \"{JsonValues.Shown(idOrName)}\": {e.Message}");
+            throw ApiException.BadRequest($"Cannot render the query template for \"{JsonValues.Shown(idOrName)}\": {e.Message}");
         }
     }
 

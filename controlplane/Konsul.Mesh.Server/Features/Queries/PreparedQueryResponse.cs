@@ -40,7 +40,7 @@ internal static class PreparedQueryResponse
         writer.WriteEndObject();
     }
 
-    public static void WriteAnswer(Utf8JsonWriter writer, QueryAnswer answer, string datacenter)
+    public static void WriteAnswer(Utf8JsonWriter writer, QueryResult answer, string datacenter)
     {
         writer.WriteStartObject();
         writer.WriteString("Service", answer.Query.Service!.Service);

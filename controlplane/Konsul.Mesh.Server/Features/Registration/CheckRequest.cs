@@ -91,7 +91,7 @@ internal sealed class CheckRequest
         .Add("ScriptArgs",
             static (ref r, d, p) => d.Definition = d.Definition with { ScriptArgs = JsonValues.Strings(ref r, p) is { Length: > 0 } args ? args : null },
             "script_args", "Args")
-        .Add("Script", static (ref r, d, p) => d.Refuse(JsonValues.String(ref r, p).Length > 0, "Script (one line for a shell, use Args)"))
+        .Add("Script", static (ref r, d, p) => d.Refuse(JsonValues.String(ref r, p).Length > 0, "Script (shell command string)"))
         .Add("DockerContainerID", static (ref r, d, p) => d.Refuse(JsonValues.String(ref r, p).Length > 0, "Docker"), "docker_container_id")
         .Add("UDP", static (ref r, d, p) => d.Definition = d.Definition with { Udp = Given(ref r, p) })
         .Add("GRPC", static (ref r, d, p) => d.Definition = d.Definition with { Grpc = Given(ref r, p) })
@@ -109,7 +109,8 @@ internal sealed class CheckRequest
 
     private static CheckStatus? StatusOf(string word, string path) => word.Length == 0
         ? null
-        : ParseStatus(word) ?? throw new DecodeException($"field \"{path}\" wants passing, warning or critical, got \"{JsonValues.Shown(word)}\"");
+        : ParseStatus(word) ?? throw new DecodeException(
+            $"field \"{path}\" must be passing, warning or critical, got \"{JsonValues.Shown(word)}\"");
 
     private void Refuse(bool asked, string kind)
     {

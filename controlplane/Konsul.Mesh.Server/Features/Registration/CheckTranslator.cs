@@ -51,7 +51,8 @@ internal static class CheckTranslator
     /// <remarks>It is the node's unless it names a service, also when the same registration puts one.</remarks>
     public static HealthCheck Reported(CheckRequest body, string node) => new()
     {
-        Node = body.Node.Length == 0 || body.Node == node ? node : throw ApiException.BadRequest("Invalid check: Node is not the registration's node"),
+        Node = body.Node.Length == 0 || body.Node == node ? node : throw ApiException.BadRequest(
+            "Invalid check: Node does not match the registration's node"),
         CheckId = Id(body.Id.Length > 0 ? body.Id : body.Name),
         Name = body.Name,
         Notes = body.Notes,
@@ -82,19 +83,20 @@ internal static class CheckTranslator
 
     private static void Validate(CheckRequest body, CheckDefinition definition)
     {
-        Require(body.Unsupported.Length == 0, $"{body.Unsupported} checks are not made here; use HTTP, TCP, UDP, gRPC, H2PING, Args, TTL or an alias");
+        Require(body.Unsupported.Length == 0,
+            $"{body.Unsupported} checks are not supported; use HTTP, TCP, UDP, gRPC, H2PING, Args, TTL or an alias");
         var kinds = Probed(definition).ToList();
         var alias = IsAlias(definition);
         Require(kinds.Count < 2, $"only one kind of check can be specified, not {string.Join(" and ", kinds)}");
         Require(definition.Interval == default || definition.Ttl == default, "Interval and TTL cannot both be specified");
         if (kinds.Count == 1)
         {
-            Require(!alias, $"an alias cannot also be a check of kind {kinds[0]}");
+            Require(!alias, $"an alias check cannot also be a {kinds[0]} check");
             Require(definition.Interval > TimeSpan.Zero, "Interval must be > 0 for Script, HTTP, H2PING, TCP, UDP or gRPC checks");
         }
         else
         {
-            Require(definition.Interval == default, "Interval is for checks that look at something; TTL and alias checks have none");
+            Require(definition.Interval == default, "Interval must not be set for TTL or alias checks");
             Require(alias || definition.Ttl > TimeSpan.Zero, "TTL must be > 0 for TTL checks");
             Require(!alias || definition.Ttl == default, "TTL must not be set for alias checks");
         }
@@ -109,14 +111,14 @@ internal static class CheckTranslator
         Require(
             definition.ScriptArgs is not { } args || (args.Length <= MaxScriptArgs && args[0].Length > 0 && !args.Any(a => a.Contains('\0', StringComparison.Ordinal))),
             $"Args must be a program and at most {MaxScriptArgs - 1} arguments");
-        Require(definition.Method.All(char.IsAsciiLetter), "Method may hold only letters");
+        Require(definition.Method.All(char.IsAsciiLetter), "Method may contain only letters");
         Require(
             definition.FailuresBeforeWarning == 0 || definition.FailuresBeforeCritical == 0 || definition.FailuresBeforeWarning <= definition.FailuresBeforeCritical,
             "FailuresBeforeWarning can't be higher than FailuresBeforeCritical");
         foreach (var (name, values) in definition.Header)
         {
-            Require(IsHeaderName(name), $"Header \"{JsonValues.Shown(name)}\" is not a header's name");
-            Require(values.All(v => v.All(c => c is >= ' ' and <= '~')), $"Header \"{name}\" holds a character that headers may not");
+            Require(IsHeaderName(name), $"Header \"{JsonValues.Shown(name)}\" is not a valid header name");
+            Require(values.All(v => v.All(c => c is >= ' ' and <= '~')), $"Header \"{name}\" has a value with invalid characters");
         }
     }
 

@@ -10,7 +10,7 @@ namespace Konsul.Mesh.Server.Features.Registration;
 /// Keeps in the catalog what the configuration files register. The ids are remembered in the data directory: what has gone from the files goes from the catalog,
 /// also over a restart, and what was registered otherwise is left alone.
 /// </summary>
-internal sealed class DeclaredRegistration(ReplicatedState state, Func<DeclaredModel> declared, string dataDirectory, ILogger<DeclaredRegistration> log) : IDisposable
+internal sealed class DeclaredRegistration(ReplicatedState state, Func<StaticDefinitions> declared, string dataDirectory, ILogger<DeclaredRegistration> log) : IDisposable
 {
     private const string Service = "service ";
     private const string Check = "check ";
@@ -57,7 +57,7 @@ internal sealed class DeclaredRegistration(ReplicatedState state, Func<DeclaredM
         }
         catch (ApiException e)
         {
-            log.LogError("The services and checks of the configuration are not registered: {Reason}", e.Message);
+            log.LogError("Failed to register the services and checks from the configuration files: {Reason}", e.Message);
         }
     }
 

@@ -187,7 +187,7 @@ internal sealed class ProxyRequest
     private static void RequireService(string word, string path)
     {
         if (word is not ("" or "service"))
-            throw new DecodeException($"field \"{path}\": only \"service\" is known, got \"{JsonValues.Shown(word)}\"");
+            throw new DecodeException($"field \"{path}\": only \"service\" is supported, got \"{JsonValues.Shown(word)}\"");
     }
 
     private static ServiceProtocol ProtocolOf(string word, string path) => word switch
@@ -197,6 +197,6 @@ internal sealed class ProxyRequest
         "http" => ServiceProtocol.Http,
         "http2" => ServiceProtocol.Http2,
         "grpc" => ServiceProtocol.Grpc,
-        _ => throw new DecodeException($"field \"{path}\" wants tcp, http, http2 or grpc, got \"{JsonValues.Shown(word)}\""),
+        _ => throw new DecodeException($"field \"{path}\" must be tcp, http, http2 or grpc, got \"{JsonValues.Shown(word)}\""),
     };
 }

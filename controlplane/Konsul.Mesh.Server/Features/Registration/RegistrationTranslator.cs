@@ -21,7 +21,7 @@ internal static class RegistrationTranslator
         }
 
         return checks.GroupBy(c => c.CheckId).FirstOrDefault(g => g.Count() > 1) is { } twice
-            ? throw ApiException.BadRequest($"Invalid check: CheckID \"{JsonValues.Shown(twice.Key)}\" is given twice")
+            ? throw ApiException.BadRequest($"Invalid check: duplicate CheckID \"{JsonValues.Shown(twice.Key)}\"")
             : (services, checks);
     }
 }

@@ -93,7 +93,7 @@ internal sealed class ServiceRequest
         "mesh-gateway" => ServiceKind.MeshGateway,
         "ingress-gateway" => ServiceKind.IngressGateway,
         "terminating-gateway" => ServiceKind.TerminatingGateway,
-        _ => throw new DecodeException($"field \"{path}\": there is no kind \"{JsonValues.Shown(word)}\""),
+        _ => throw new DecodeException($"field \"{path}\": unknown kind \"{JsonValues.Shown(word)}\""),
     };
 
     private sealed class LocalityBody

@@ -30,7 +30,7 @@ internal static class ServiceTranslator
         foreach (var (tag, address) in body.TaggedAddresses)
             CheckAddress($"TaggedAddresses.{tag}", address.Address);
         if (body.Locality is { Region.Length: 0, Zone.Length: > 0 })
-            throw ApiException.BadRequest("Locality.Region must be set where Locality.Zone is");
+            throw ApiException.BadRequest("Locality.Region is required when Locality.Zone is set");
         CheckMeta("Invalid Service Meta", body.Meta ?? ImmutableSortedDictionary<string, string>.Empty);
 
         var instance = new ServiceInstance
@@ -103,7 +103,8 @@ internal static class ServiceTranslator
         foreach (var (key, value) in meta)
         {
             var wrong = key.Length is 0 or > MaxMetaKeyLength ? $"must have 1 to {MaxMetaKeyLength} characters"
-                : !key.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.') ? "may hold only letters, digits, '-', '_' and '.'"
+                : !key.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.')
+                    ? "may contain only letters, digits, '-', '_' and '.'"
                 : value.Length > MaxMetaValueLength ? $"has a value of more than {MaxMetaValueLength} characters"
                 : null;
             Require(wrong, $"{prefix}: key \"{JsonValues.Shown(key)}\"");
@@ -116,7 +117,7 @@ internal static class ServiceTranslator
         if (address.Length == 0)
             return;
         if (IPAddress.TryParse(address, out var ip) && (ip.Equals(IPAddress.Any) || ip.Equals(IPAddress.IPv6Any)))
-            throw ApiException.BadRequest($"Invalid service address: {field} must not be {address}, nobody can connect to that");
+            throw ApiException.BadRequest($"Invalid service address: {field} must not be the unspecified address {address}");
         if (address.Length > Names.MaxIdLength || Uri.CheckHostName(address) == UriHostNameType.Unknown)
             throw ApiException.BadRequest($"Invalid service address: {field} \"{JsonValues.Shown(address)}\" is neither an IP address nor a host name");
     }
@@ -124,7 +125,7 @@ internal static class ServiceTranslator
     private static ServiceInstance RefuseProxy(ServiceRequest body, ServiceInstance instance)
     {
         if (body.Proxy is { DestinationServiceName.Length: > 0 })
-            throw ApiException.BadRequest("Proxy.DestinationServiceName is for Kind \"connect-proxy\"");
+            throw ApiException.BadRequest("Proxy.DestinationServiceName requires Kind \"connect-proxy\"");
         return instance;
     }
 
@@ -140,7 +141,8 @@ internal static class ServiceTranslator
                 throw ApiException.BadRequest($"{field}.LocalBindPort must be set (1 to 65535)");
             Require(IPAddress.TryParse(upstream.LocalBindAddress, out _) ? null : "must be an IP address", $"{field}.LocalBindAddress");
             if (!taken.Add((upstream.LocalBindAddress, upstream.LocalBindPort)))
-                throw ApiException.BadRequest($"{field}.LocalBindPort {upstream.LocalBindPort} is taken by another upstream of this proxy");
+                throw ApiException.BadRequest(
+                    $"{field}.LocalBindPort {upstream.LocalBindPort} is already used by another upstream of this proxy");
         }
     }
 

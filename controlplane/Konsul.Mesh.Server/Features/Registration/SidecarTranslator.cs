@@ -22,7 +22,7 @@ internal static class SidecarTranslator
         if (body.Sidecar is not null)
             throw ApiException.BadRequest("Invalid SidecarService: a sidecar cannot have a sidecar of its own");
         if (body.Id.Length > 0 && body.Id != IdOf(service.Id))
-            throw ApiException.BadRequest($"Invalid SidecarService: ID is always \"{IdOf(service.Id)}\"");
+            throw ApiException.BadRequest($"Invalid SidecarService: ID must be \"{IdOf(service.Id)}\"");
         if (body.Kind is not (ServiceKind.Typical or ServiceKind.ConnectProxy))
             throw ApiException.BadRequest("Invalid SidecarService: Kind must be \"connect-proxy\"");
         ServiceTranslator.CheckAddress("Connect.SidecarService.Address", body.Address);

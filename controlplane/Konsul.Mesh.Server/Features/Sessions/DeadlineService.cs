@@ -169,7 +169,7 @@ internal sealed class DeadlineService : IAsyncDisposable
             }
             catch (Exception e)
             {
-                _log.LogError(e, "What has run out could not be ended; it is tried again");
+                _log.LogError(e, "Failed to expire sessions, keys or tokens; retrying");
                 Retry(due);
             }
         }
@@ -187,7 +187,7 @@ internal sealed class DeadlineService : IAsyncDisposable
         }
         catch (ApiException e)
         {
-            _log.LogWarning("What has run out cannot be ended now: {Reason}", e.Message);
+            _log.LogWarning("Cannot expire sessions, keys or tokens right now: {Reason}", e.Message);
             Retry(due);
         }
     }

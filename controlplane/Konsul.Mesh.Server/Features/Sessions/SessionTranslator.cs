@@ -23,9 +23,10 @@ internal static class SessionTranslator
         if (body.NodeChecks is null)
             nodeChecks = catalog.Check(node, OwnRegistration.SerfHealth) is null ? [] : [OwnRegistration.SerfHealth];
         if ((nodeChecks ?? []).Length + serviceChecks.Length > MaxChecks)
-            throw ApiException.Failed($"A session may have {MaxChecks} checks");
+            throw ApiException.Failed($"A session may have at most {MaxChecks} checks");
         if (body.Name.Length > MaxNameLength || node.Length > Names.MaxIdLength)
-            throw ApiException.Failed($"The session's name may have {MaxNameLength} characters, its node's {Names.MaxIdLength}");
+            throw ApiException.Failed(
+                $"The session name is limited to {MaxNameLength} characters and its node name to {Names.MaxIdLength}");
         return new Session
         {
             Id = id,

@@ -42,6 +42,6 @@ internal sealed class SizeLimitedStream(Stream inner) : Stream
     private int Spend(int read)
     {
         Budget -= read;
-        return Budget >= 0 ? read : throw new SnapshotRefusedException("a part of the archive is larger than it can be");
+        return Budget >= 0 ? read : throw new SnapshotRefusedException("the archive exceeds the size limit when decompressed");
     }
 }

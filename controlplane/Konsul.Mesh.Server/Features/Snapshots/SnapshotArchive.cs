@@ -83,7 +83,7 @@ internal static class SnapshotArchive
 
                         break;
                     default:
-                        throw new SnapshotRefusedException($"the archive holds what does not belong there: {Json.JsonValues.Shown(entry.Name)}");
+                        throw new SnapshotRefusedException($"unexpected file in the archive: {Json.JsonValues.Shown(entry.Name)}");
                 }
 
                 bounded.Budget = MaxSmallEntry;
@@ -97,7 +97,7 @@ internal static class SnapshotArchive
         }
         catch (Exception e) when (e is InvalidDataException or EndOfStreamException or FormatException)
         {
-            throw new SnapshotRefusedException($"it is not a gzip'd tar: {e.Message}");
+            throw new SnapshotRefusedException($"not a gzip-compressed tar archive: {e.Message}");
         }
         finally
         {
@@ -109,13 +109,13 @@ internal static class SnapshotArchive
     private static void Verify(Dictionary<string, string> found, string? sums)
     {
         if (sums is null || !found.ContainsKey(State) || !found.ContainsKey(Meta))
-            throw new SnapshotRefusedException($"the archive lacks one of {Meta}, {State}, {Sums}");
+            throw new SnapshotRefusedException($"the archive must contain {Meta}, {State} and {Sums}");
         var listed = sums.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(l => l.Split("  ", 2)).Where(l => l.Length == 2)
             .ToLookup(l => l[1], l => l[0], StringComparer.Ordinal);
         foreach (var (name, hash) in found)
         {
             if (!listed[name].Contains(hash, StringComparer.OrdinalIgnoreCase))
-                throw new SnapshotRefusedException($"the checksum of {name} does not match: the archive was altered or cut");
+                throw new SnapshotRefusedException($"checksum mismatch for {name}: the archive is corrupt or truncated");
         }
     }
 

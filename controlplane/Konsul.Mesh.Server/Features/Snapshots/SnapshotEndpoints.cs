@@ -41,7 +41,7 @@ internal sealed class SnapshotEndpoints(ReplicatedState state, string version, s
         }
         catch (SnapshotRefusedException e)
         {
-            throw ApiException.BadRequest($"The snapshot was refused, nothing was changed: {e.Message}");
+            throw ApiException.BadRequest($"The snapshot was rejected and nothing was restored: {e.Message}");
         }
 
         await context.EmptyAsync().ConfigureAwait(false);

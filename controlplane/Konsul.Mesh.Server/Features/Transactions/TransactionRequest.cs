@@ -91,7 +91,8 @@ internal sealed class TransactionRequest
     private static TxnVerb VerbOf(ref Utf8JsonReader reader, string path, FrozenDictionary<string, TxnVerb> verbs)
     {
         var word = JsonValues.String(ref reader, path);
-        return verbs.TryGetValue(word, out var verb) ? verb : throw new DecodeException($"field \"{path}\": there is no verb \"{JsonValues.Shown(word)}\"");
+        return verbs.TryGetValue(word, out var verb) ? verb : throw new DecodeException(
+            $"field \"{path}\": unknown verb \"{JsonValues.Shown(word)}\"");
     }
 
     private static string NamespaceOf(ref Utf8JsonReader reader, string path)
@@ -111,7 +112,7 @@ internal sealed class TransactionRequest
             var named = reader.TokenType == JsonTokenType.PropertyName && string.Equals(reader.GetString(), "ModifyIndex", StringComparison.OrdinalIgnoreCase);
             reader.Read();
             if (named && reader.TokenType == JsonTokenType.Number && !reader.TryGetUInt64(out index))
-                throw new DecodeException("field \"ModifyIndex\" wants a whole number that is not negative");
+                throw new DecodeException("field \"ModifyIndex\" must be a non-negative integer");
             reader.Skip();
         }
 

@@ -16,7 +16,8 @@ internal static class TxnTranslator
         var writes = body.Verb is TxnVerb.Set or TxnVerb.Cas;
         return body switch
         {
-            { Subjects: not 1 } => throw ApiException.BadRequest("Request decode failed: an operation is one of KV, Node, Service and Check"),
+            { Subjects: not 1 } => throw ApiException.BadRequest(
+                "Request decode failed: an operation must have exactly one of KV, Node, Service and Check"),
             { Subject: TxnSubject.Key } => operation with
             {
                 Key = NamespacedKey.Of(body.Namespace.Length > 0 ? body.Namespace : ns, PlainKey(body.Key)),

@@ -25,7 +25,8 @@ internal sealed class WorkloadRegistry(ReplicatedState state, Heartbeats heartbe
         if (service.Address.Length == 0 || checks.Where(c => c.Type != CheckKind.Alias).ToList() is not [var app]
             || !WorkloadChecks.IsAppCheck(app) || app.ServiceId != service.Id)
         {
-            throw ApiException.BadRequest($"A self-registration needs an Address and one TTL check, {LivenessChecks.AppCheckPrefix}<ID>");
+            throw ApiException.BadRequest(
+                $"Self-registration requires an Address and exactly one TTL check, {LivenessChecks.AppCheckPrefix}<ID>");
         }
 
         var view = await ReadAsync(context).ConfigureAwait(false);
@@ -56,7 +57,7 @@ internal sealed class WorkloadRegistry(ReplicatedState state, Heartbeats heartbe
     public async Task HeartbeatAsync(ApiContext context, WorkloadCaller caller, CheckStatus status, string output)
     {
         if (!context.Parameter.StartsWith(LivenessChecks.AppCheckPrefix, StringComparison.Ordinal))
-            throw ApiException.BadRequest($"A heartbeat is for the check {LivenessChecks.AppCheckPrefix}<ID>");
+            throw ApiException.BadRequest($"A heartbeat must target the check {LivenessChecks.AppCheckPrefix}<ID>");
         var id = context.Parameter[LivenessChecks.AppCheckPrefix.Length..];
         var view = await ReadAsync(context).ConfigureAwait(false);
         var (check, modified) = (WorkloadChecks.Of(view.Catalog, caller.Node, id), ModifyIndex(view.Catalog, caller.Node, id));

@@ -56,7 +56,8 @@ internal sealed class RequestGate(ProtectionOptions options, Func<bool> leads, P
         var (limit, refused) = (isRead ? "read_rate" : "write_rate", options.Mode == RequestLimitMode.Enforcing);
         metrics.Exceeded(limit, refused);
         if (_lines.TryTake())
-            log.LogWarning("More requests than {Limit} allows; {Outcome}", limit, refused ? "they are refused" : "they are answered, the mode is permissive");
+            log.LogWarning("Rate limit {Limit} exceeded; {Outcome}", limit, refused ? "rejecting requests"
+                : "still serving requests (permissive mode)");
         if (!refused)
             return null;
         return !isRead && leads()

@@ -75,5 +75,5 @@ public sealed class DeclaredTranslatorTests
         Assert.Equal([ServiceKind.ConnectProxy, ServiceKind.IngressGateway], declared.Services.Select(s => s.Kind));
     }
 
-    private static DeclaredModel Declared(string hcl) => AgentStart.Read(["-dev", "-enable-local-script-checks", "-hcl", hcl])!.Declared;
+    private static StaticDefinitions Declared(string hcl) => AgentStart.Read(["-dev", "-enable-local-script-checks", "-hcl", hcl])!.Declared;
 }

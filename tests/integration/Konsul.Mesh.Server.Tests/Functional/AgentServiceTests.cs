@@ -94,7 +94,7 @@ public sealed class AgentServiceTests(SharedServer shared) : IClassFixture<Share
 
     [Theory]
     [InlineData("""{"Paths":[{"Path":"health","ListenerPort":21500}]}""", "doesn't start with '/'")]
-    [InlineData("""{"Paths":[{"Path":"/health"}]}""", "wants a ListenerPort")]
+    [InlineData("""{"Paths":[{"Path":"/health"}]}""", "ListenerPort is required for every path")]
     [InlineData("""{"Paths":[{"Path":"/a","ListenerPort":21500},{"Path":"/b","ListenerPort":21500}]}""", "duplicate listener ports exposed")]
     [InlineData("""{"Paths":"all"}""", "Proxy.Expose.Paths")]
     public async Task Register_ExposedPathThatCannotBe_IsRefused(string expose, string reason)

@@ -117,8 +117,8 @@ public sealed class CheckKindTests(SharedServer shared) : IClassFixture<SharedSe
 
     [Theory]
     [InlineData("""{"Name":"c","Interval":"10s","Args":["/bin/true"]}""", "Scripts are disabled on this agent from remote calls; to enable, configure 'enable_script_checks' to true")]
-    [InlineData("""{"Name":"c","Interval":"10s","DockerContainerID":"x","Args":["a"]}""", "Docker checks are not made here")]
-    [InlineData("""{"Name":"c","Interval":"10s","OSService":"x"}""", "OSService checks are not made here")]
+    [InlineData("""{"Name":"c","Interval":"10s","DockerContainerID":"x","Args":["a"]}""", "Docker checks are not supported")]
+    [InlineData("""{"Name":"c","Interval":"10s","OSService":"x"}""", "OSService checks are not supported")]
     [InlineData("""{"Name":"c","Interval":"10s","UDP":"nonsense"}""", "UDP \"nonsense\" is not host:port")]
     [InlineData("""{"Name":"c","Interval":"10s","GRPC":"a:1","TCP":"b:2"}""", "only one kind of check can be specified")]
     [InlineData("""{"Name":"c","GRPC":"a:1"}""", "Interval must be > 0")]

@@ -101,7 +101,7 @@ public sealed class ClusterTests : IAsyncLifetime
         var refused = await Assert.ThrowsAsync<StartupException>(() => _cluster.StartAsync(victim).WaitAsync(Limit));
 
         Assert.Equal(ExitCode.BadFile, refused.ExitCode);
-        Assert.Contains("is in the cluster already", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("is already a cluster member", refused.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -199,7 +199,7 @@ public sealed class ClusterTests : IAsyncLifetime
         using var damaged = new ByteArrayContent(archive);
         using var refused = await _cluster[0].Client.PutAsync(new Uri("/v1/snapshot", UriKind.Relative), damaged);
         Assert.Equal(400, (int)refused.StatusCode);
-        Assert.StartsWith("The snapshot was refused, nothing was changed", await refused.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+        Assert.StartsWith("The snapshot was rejected and nothing was restored", await refused.Content.ReadAsStringAsync(), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -81,7 +81,7 @@ public sealed class DeclaredServiceTests
 
     private static Task<TestServer> StartAsync(Func<string> hcl, string? directory = null)
     {
-        DeclaredModel Declared() => AgentStart.Read(["-dev", "-hcl", hcl()])!.Declared;
+        StaticDefinitions Declared() => AgentStart.Read(["-dev", "-hcl", hcl()])!.Declared;
         return TestServer.StartAsync(directory: directory, around: parts => parts with { Declared = Declared });
     }
 

@@ -31,7 +31,7 @@ public sealed class DivergenceTests : IAsyncLifetime
         await HarmAsync(harmed);
 
         var stopped = await Assert.ThrowsAsync<LogStoppedException>(() => harmed.Server.Failed.WaitAsync(TimeSpan.FromSeconds(60)));
-        Assert.Contains("its state differs from the majority's", stopped.Message, StringComparison.Ordinal);
+        Assert.Contains("its state diverged from the majority", stopped.Message, StringComparison.Ordinal);
         Assert.Equal(500, (int)(await harmed.GetAsync("/v1/kv/before?stale")).Status);
         await Eventually.HoldsAsync("another server shows the alarm", async () =>
         {

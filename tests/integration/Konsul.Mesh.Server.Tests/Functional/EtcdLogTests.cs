@@ -128,7 +128,7 @@ public sealed class EtcdLogTests
         var refused = await Assert.ThrowsAsync<StartupException>(() => TestServer.StartAsync(change: s => On(etcd, s, "b") with { Datacenter = "dc2" }));
 
         Assert.Equal(ExitCode.BadFile, refused.ExitCode);
-        Assert.Contains("is of \"dc1\", this server is of \"dc2\"", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("belongs to \"dc1\", but this server belongs to \"dc2\"", refused.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -143,8 +143,8 @@ public sealed class EtcdLogTests
         var read = a.GetAsync("/v1/kv/x?consistent");
 
         Assert.Equal("here", (await a.GetAsync("/v1/kv/x?raw&stale")).Text);
-        Assert.Contains("etcd has not answered", (await write).Text, StringComparison.Ordinal);
-        Assert.Contains("etcd has not answered", (await read).Text, StringComparison.Ordinal);
+        Assert.Contains("etcd has not responded", (await write).Text, StringComparison.Ordinal);
+        Assert.Contains("etcd has not responded", (await read).Text, StringComparison.Ordinal);
         Assert.Equal(HttpStatusCode.InternalServerError, (await read).Status);
     }
 

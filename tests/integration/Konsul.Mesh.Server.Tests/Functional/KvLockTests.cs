@@ -29,11 +29,11 @@ public sealed class KvLockTests(SharedServer shared) : IClassFixture<SharedServe
     [InlineData("acquire=a&release=b", 400, "Conflicting flags: acquire and release")]
     [InlineData("acquire=a&cas=1", 400, "Conflicting flags: acquire and cas")]
     [InlineData("rollback=1&cas=1", 400, "Conflicting flags: cas and rollback")]
-    [InlineData("acquire=a&ttl=10s", 400, "Conflicting flags: ttl goes with a plain write or with cas")]
+    [InlineData("acquire=a&ttl=10s", 400, "Conflicting flags: ttl can only be used with a plain write or with cas")]
     [InlineData("ttl=10", 400, "Invalid ttl value \"10\": not a duration from 1s to 87600h")]
     [InlineData("ttl=1ms", 400, "Invalid ttl value \"1ms\": not a duration from 1s to 87600h")]
     [InlineData("flags=-1", 500, "Invalid flags value \"-1\": not a number from 0 to 18446744073709551615")]
-    [InlineData("rollback=1", 404, "Version 1 of the key is not kept")]
+    [InlineData("rollback=1", 404, "Version 1 of the key is not in its history")]
     public async Task Put_BadParameters_AreRefused(string query, int status, string text)
     {
         var reply = await Server.PutAsync($"/v1/kv/bad?{query}", "v");

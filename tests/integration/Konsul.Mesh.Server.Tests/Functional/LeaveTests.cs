@@ -82,7 +82,7 @@ public sealed class LeaveTests : IAsyncLifetime
         {
             var answer = await _cluster[leader].PutAsync("/v1/agent/leave");
             Assert.NotEqual(HttpStatusCode.OK, answer.Status);
-            return answer.Text.Contains("only 1 of the 2 voters that would be left are in contact", StringComparison.Ordinal) ? null : answer.Text;
+            return answer.Text.Contains("only 1 of the 2 remaining voters are reachable", StringComparison.Ordinal) ? null : answer.Text;
         });
         Assert.False(_cluster[leader].Parts.Drain.IsDraining);
         await _cluster.WriteAsync(leader, "/v1/kv/still");

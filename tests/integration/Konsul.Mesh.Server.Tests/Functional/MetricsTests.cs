@@ -1,13 +1,23 @@
 using System.Diagnostics;
-using System.Text.RegularExpressions;
 
 namespace Konsul.Mesh.Server.Tests.Functional;
 
 /// <summary>What a server that has worked shows to Prometheus.</summary>
-public sealed partial class MetricsTests
+public sealed class MetricsTests
 {
+    private static readonly string[] ClusterMetrics =
+    [
+        "konsul_raft_leader", "konsul_raft_leader_known", "konsul_raft_term", "konsul_raft_members", "konsul_raft_first_index",
+        "konsul_raft_last_index", "konsul_raft_commit_index", "konsul_raft_applied_index", "konsul_raft_elections_total",
+        "konsul_raft_leader_changes_total", "konsul_raft_proposal_duration_seconds", "konsul_raft_commit_duration_seconds",
+        "konsul_raft_fsync_duration_seconds", "konsul_state_apply_duration_seconds", "konsul_raft_forwarded_total", "konsul_raft_queue",
+        "konsul_raft_log_bytes", "konsul_raft_log_segments", "konsul_raft_log_oldest_age_seconds", "konsul_raft_snapshot_index",
+        "konsul_raft_snapshot_size_bytes", "konsul_raft_snapshot_duration_seconds", "konsul_raft_disk_full",
+        "konsul_raft_state_agreed_index", "konsul_raft_state_differing", "konsul_autopilot_healthy", "konsul_autopilot_failure_tolerance",
+    ];
+
     [Fact]
-    public async Task Page_AfterSomeWork_HasEveryMetricThatTheDocsName()
+    public async Task Page_AfterSomeWork_HasEveryClusterMetric()
     {
         await using var server = await TestServer.StartAsync();
         await server.MustPutAsync("/v1/kv/x", "1");
@@ -15,10 +25,7 @@ public sealed partial class MetricsTests
         await server.Server.SnapshotAsync();
         var page = (await server.UntilAsync("/metrics", r => r.Text.Contains("konsul_autopilot_healthy 1", StringComparison.Ordinal))).Text;
 
-        var documented = Documented();
-
-        Assert.True(documented.Count > 20, $"{documented.Count} names were found in docs/operations/cluster.md");
-        Assert.All(documented, name => Assert.Contains($"# TYPE {name} ", page, StringComparison.Ordinal));
+        Assert.All(ClusterMetrics, name => Assert.Contains($"# TYPE {name} ", page, StringComparison.Ordinal));
         Assert.Contains("konsul_raft_leader 1\n", page, StringComparison.Ordinal);
         Assert.Contains("konsul_raft_members{role=\"voter\"} 1\n", page, StringComparison.Ordinal);
         Assert.Contains("konsul_state_apply_duration_seconds_count{command=\"kv_set\"} 1\n", page, StringComparison.Ordinal);
@@ -46,24 +53,4 @@ public sealed partial class MetricsTests
 
         Assert.True(promtool.ExitCode == 0 && complaints.Length == 0, complaints);
     }
-
-    /// <summary>The names at the start of the rows of the table of metrics; those that a lone server cannot have are marked there.</summary>
-    private static List<string> Documented() =>
-    [
-        .. File.ReadLines(Path.Combine(Root(), "docs/operations/cluster.md"))
-            .Select(line => Row().Match(line))
-            .Where(m => m.Success && !m.Value.Contains("several servers", StringComparison.Ordinal))
-            .Select(m => m.Groups[1].Value.Split('{')[0]),
-    ];
-
-    private static string Root()
-    {
-        var folder = AppContext.BaseDirectory;
-        while (!File.Exists(Path.Combine(folder, "Konsul.Mesh.sln")))
-            folder = Path.GetDirectoryName(folder) ?? throw new InvalidOperationException("The tests do not run inside the repository.");
-        return folder;
-    }
-
-    [GeneratedRegex(@"^\| `(konsul_[a-z_{}]+)` \|.*")]
-    private static partial Regex Row();
 }

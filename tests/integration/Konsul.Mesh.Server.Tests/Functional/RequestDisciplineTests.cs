@@ -23,7 +23,7 @@ public sealed class RequestDisciplineTests(SharedServer shared) : IClassFixture<
 
     [Theory]
     [InlineData("/v1/nothing", 404, "Invalid URL path: not a recognized HTTP API endpoint\n")]
-    [InlineData("/v1/kv/a%07b", 400, "Invalid URL path: a percent escape is broken or a character is not printable")]
+    [InlineData("/v1/kv/a%07b", 400, "Invalid URL path: malformed percent-encoding or non-printable character")]
     [InlineData("/v1/kv/?raw", 400, "Missing key name")]
     [InlineData("/v1/health/service/", 400, "Missing service name")]
     [InlineData("/v1/catalog/node/", 400, "Missing node name")]
@@ -32,10 +32,10 @@ public sealed class RequestDisciplineTests(SharedServer shared) : IClassFixture<
     [InlineData("/v1/catalog/nodes?stale&consistent", 400, "Cannot specify ?stale with ?consistent, conflicting semantics.")]
     [InlineData("/v1/catalog/nodes?dc=mars", 500, "No path to datacenter")]
     [InlineData("/v1/catalog/nodes?datacenter=mars&dc=dc1", 500, "No path to datacenter")]
-    [InlineData("/v1/catalog/nodes?ns=team", 400, "Invalid query parameter: \"ns\" - Namespaces other than \"default\" do not exist here")]
+    [InlineData("/v1/catalog/nodes?ns=team", 400, "Invalid query parameter: \"ns\" - Namespaces other than \"default\" are not supported by this endpoint")]
     [InlineData("/v1/catalog/nodes?node-meta=x", 400, "Invalid node-meta \"x\": want key:value")]
     [InlineData("/v1/health/service/a?passing=maybe", 400, "Invalid value for ?passing")]
-    [InlineData("/v1/health/state/fine", 400, "Invalid check state \"fine\": want any, passing, warning or critical")]
+    [InlineData("/v1/health/state/fine", 400, "Invalid check state \"fine\": expected any, passing, warning or critical")]
     [InlineData("/v1/agent/service/nope", 404, "unknown service ID: nope")]
     [InlineData("/v1/connect/intentions/exact?destination=a", 500, "required query parameter 'source' not set")]
     [InlineData("/v1/connect/intentions/exact?source=a&destination=b", 404, "Intention not found")]
@@ -55,12 +55,12 @@ public sealed class RequestDisciplineTests(SharedServer shared) : IClassFixture<
     [InlineData("/v1/agent/service/register", "{", 400, "Request decode failed: invalid JSON at line 1, byte 1")]
     [InlineData("/v1/agent/service/register", "", 400, "Request decode failed: EOF")]
     [InlineData("/v1/agent/service/register", "{}", 400, "Missing service name")]
-    [InlineData("/v1/agent/service/register", "{\"Name\":\"a b\",\"Connect\":{\"Native\":true}}", 400, "Invalid service name: Name \"a b\" may hold only letters, digits, '-', '_' and '.'")]
-    [InlineData("/v1/agent/service/register", "{\"Name\":\"a\",\"Port\":70000}", 400, "Request decode failed: field \"Port\": 70000 is not a port (0 to 65535)")]
-    [InlineData("/v1/agent/service/register", "{\"Name\":\"a\",\"Address\":\"0.0.0.0\"}", 400, "Invalid service address: Address must not be 0.0.0.0, nobody can connect to that")]
+    [InlineData("/v1/agent/service/register", "{\"Name\":\"a b\",\"Connect\":{\"Native\":true}}", 400, "Invalid service name: Name \"a b\" may contain only letters, digits, '-', '_' and '.'")]
+    [InlineData("/v1/agent/service/register", "{\"Name\":\"a\",\"Port\":70000}", 400, "Request decode failed: field \"Port\" must be a port between 0 and 65535, got 70000")]
+    [InlineData("/v1/agent/service/register", "{\"Name\":\"a\",\"Address\":\"0.0.0.0\"}", 400, "Invalid service address: Address must not be the unspecified address 0.0.0.0")]
     [InlineData("/v1/agent/service/register", "{\"Name\":\"a\",\"Check\":{\"HTTP\":\"http://x\"}}", 400, "Invalid check: Interval must be > 0 for Script, HTTP, H2PING, TCP, UDP or gRPC checks")]
     [InlineData("/v1/agent/service/register", "{\"Name\":\"a\",\"Check\":{\"TTL\":\"1s\",\"Interval\":\"1s\"}}", 400, "Invalid check: Interval and TTL cannot both be specified")]
-    [InlineData("/v1/agent/service/register", "{\"Name\":\"a\",\"Check\":{\"OSService\":\"x\",\"Interval\":\"1s\"}}", 400, "Invalid check: OSService checks are not made here; use HTTP, TCP, UDP, gRPC, H2PING, Args, TTL or an alias")]
+    [InlineData("/v1/agent/service/register", "{\"Name\":\"a\",\"Check\":{\"OSService\":\"x\",\"Interval\":\"1s\"}}", 400, "Invalid check: OSService checks are not supported; use HTTP, TCP, UDP, gRPC, H2PING, Args, TTL or an alias")]
     [InlineData("/v1/agent/service/register", "{\"Name\":\"a\",\"Kind\":\"connect-proxy\",\"Port\":1}", 400, "Proxy.DestinationServiceName must be non-empty for Connect proxy services")]
     [InlineData("/v1/agent/service/register", "{\"Name\":\"a\",\"Connect\":{\"SidecarService\":{\"Proxy\":{\"Upstreams\":[{\"DestinationName\":\"b\"}]}}}}", 400, "Proxy.Upstreams[0].LocalBindPort must be set (1 to 65535)")]
     [InlineData("/v1/agent/service/deregister/nope", "", 404, "Unknown service ID \"nope\". Ensure that the service ID is passed, not the service name.")]
@@ -71,7 +71,7 @@ public sealed class RequestDisciplineTests(SharedServer shared) : IClassFixture<
     [InlineData("/v1/catalog/register", "{\"Node\":\"n\"}", 400, "Must provide node and address")]
     [InlineData("/v1/catalog/deregister", "{}", 400, "Must provide node")]
     [InlineData("/v1/connect/intentions/exact?source=a&destination=b", "{}", 400, "Action must be set to allow or deny")]
-    [InlineData("/v1/connect/intentions/exact?source=a&destination=b", "{\"Action\":\"maybe\"}", 400, "Request decode failed: field \"Action\" wants allow or deny, got \"maybe\"")]
+    [InlineData("/v1/connect/intentions/exact?source=a&destination=b", "{\"Action\":\"maybe\"}", 400, "Request decode failed: field \"Action\" must be allow or deny, got \"maybe\"")]
     [InlineData("/v1/kv/a?acquire=s&cas=1", "x", 400, "Conflicting flags: acquire and cas")]
     [InlineData("/v1/kv/a?flags=x", "x", 500, "Invalid flags value \"x\": not a number from 0 to 18446744073709551615")]
     public async Task Put_BadRequest_NamesTheFieldAndChangesNothing(string path, string body, int status, string text)
@@ -123,7 +123,7 @@ public sealed class RequestDisciplineTests(SharedServer shared) : IClassFixture<
         var answer = await RawAsync($"GET {target} HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n");
 
         Assert.StartsWith("HTTP/1.1 400", answer, StringComparison.Ordinal);
-        Assert.Contains("a percent escape is broken", answer, StringComparison.Ordinal);
+        Assert.Contains("malformed percent-encoding", answer, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -167,7 +167,7 @@ public sealed class ConfigTests
     }
 
     [Theory]
-    [InlineData("""{"Kind":"service-intentions","Name":"api","Sources":[{"Name":"web","Permissions":[{"Action":"allow","HTTP":{"PathPrefix":"/"}}]}]}""", "its protocol is \"tcp\"")]
+    [InlineData("""{"Kind":"service-intentions","Name":"api","Sources":[{"Name":"web","Permissions":[{"Action":"allow","HTTP":{"PathPrefix":"/"}}]}]}""", "has protocol \"tcp\"")]
     [InlineData("""{"Kind":"service-intentions","Name":"api","JWT":{"Providers":[{"Name":"okta"}]},"Sources":[{"Name":"web","Action":"allow"}]}""", "provider \"okta\", which does not exist")]
     public void SetIntentions_OnRequestsOfAPlainService_IsRefused(string entry, string sentence)
     {
@@ -190,7 +190,7 @@ public sealed class ConfigTests
     public void Provider_ThatAGatewayNames_MustBeThereAndStay()
     {
         const string Gateway = """{"Kind":"ingress-gateway","Name":"edge","Listeners":[{"Port":80,"Protocol":"http","JWT":{"Providers":[{"Name":"okta"}]},"Services":[{"Name":"*"}]}]}""";
-        Assert.Contains("names the JWT provider \"okta\", which does not exist", Try(Gateway).Reason, StringComparison.Ordinal);
+        Assert.Contains("references JWT provider \"okta\", which does not exist", Try(Gateway).Reason, StringComparison.Ordinal);
 
         Set("""{"Kind":"jwt-provider","Name":"okta","JSONWebKeySet":{"Local":{"Filename":"/k"}}}""");
         Set(Gateway);
@@ -203,7 +203,7 @@ public sealed class ConfigTests
     {
         var intention = IntentionOf("web", "api") with { Permissions = [new IntentionPermission { Action = "allow", Http = new IntentionHttpMatch { PathPrefix = "/" } }] };
 
-        Assert.Contains("permissions on requests", Try(new UpsertIntention { Intention = intention }).Reason, StringComparison.Ordinal);
+        Assert.Contains("L7 intention permissions", Try(new UpsertIntention { Intention = intention }).Reason, StringComparison.Ordinal);
     }
 
     [Fact]

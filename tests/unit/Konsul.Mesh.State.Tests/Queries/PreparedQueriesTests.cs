@@ -11,7 +11,7 @@ namespace Konsul.Mesh.State.Tests.Queries;
 
 public sealed class PreparedQueriesTests
 {
-    private static readonly QueryAsked Plainly = new() { Datacenter = "dc1", OwnNode = "n2" };
+    private static readonly QueryRequest Plainly = new() { Datacenter = "dc1", OwnNode = "n2" };
     private readonly StoreFixture _fixture = new();
 
     public PreparedQueriesTests()
@@ -179,5 +179,5 @@ public sealed class PreparedQueriesTests
         },
     });
 
-    private QueryAnswer? Resolve(string name, QueryAsked asked) => PreparedQueries.Resolve(_fixture.View, name, asked, SystemRandom.Instance);
+    private QueryResult? Resolve(string name, QueryRequest asked) => PreparedQueries.Resolve(_fixture.View, name, asked, SystemRandom.Instance);
 }

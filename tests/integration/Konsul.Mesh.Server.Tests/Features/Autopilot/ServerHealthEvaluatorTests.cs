@@ -12,12 +12,12 @@ public sealed class ServerHealthEvaluatorTests
 {
     private readonly ManualTimeProvider _time = new();
     private readonly StateStore _store = new();
-    private readonly ServerHealthEvaluator _judge;
+    private readonly ServerHealthEvaluator _evaluator;
     private ImmutableSortedSet<string> _distrusted = [];
 
     public ServerHealthEvaluatorTests()
     {
-        _judge = new ServerHealthEvaluator(() => _distrusted, _time);
+        _evaluator = new ServerHealthEvaluator(() => _distrusted, _time);
         Apply(new SetAutopilot { Config = new AutopilotConfig { LastContactThreshold = TimeSpan.FromMilliseconds(200), MaxTrailingLogs = 250 } });
         Apply(new RegisterServer { Server = new ServerMember { Id = ServerId.Format(2), Name = "b", RaftAddress = "10.0.0.2:7000", Version = "1.2" } });
     }
@@ -31,7 +31,7 @@ public sealed class ServerHealthEvaluatorTests
     {
         var since = milliseconds is { } ms ? TimeSpan.FromMilliseconds(ms) : (TimeSpan?)null;
 
-        var health = Judge(Leader(), new MemberStatus(2, true) { LastIndex = lastIndex, SinceContact = since });
+        var health = Evaluate(Leader(), new MemberStatus(2, true) { LastIndex = lastIndex, SinceContact = since });
 
         Assert.Equal(healthy, health.Servers[1].IsHealthy);
         Assert.True(health.Servers[0].IsHealthy);
@@ -41,7 +41,7 @@ public sealed class ServerHealthEvaluatorTests
     [Fact]
     public void Judge_NoLeader_NobodyIsHealthy()
     {
-        var health = Judge(new MemberStatus(1, true) { SinceContact = TimeSpan.Zero }, Follower(2));
+        var health = Evaluate(new MemberStatus(1, true) { SinceContact = TimeSpan.Zero }, Follower(2));
 
         Assert.All(health.Servers, s => Assert.False(s.IsHealthy));
         Assert.False(health.IsHealthy);
@@ -52,18 +52,18 @@ public sealed class ServerHealthEvaluatorTests
     {
         _distrusted = [ServerId.Format(2)];
 
-        Assert.False(Judge(Leader(), Follower(2), Follower(3)).Servers[1].IsHealthy);
+        Assert.False(Evaluate(Leader(), Follower(2), Follower(3)).Servers[1].IsHealthy);
     }
 
     [Fact]
     public void Judge_StableFor_CountsFromTheChangeOfTheVerdict_WhateverTheClockOnTheWallSays()
     {
-        Judge(Leader(), Follower(2));
+        Evaluate(Leader(), Follower(2));
         _time.Advance(TimeSpan.FromSeconds(7));
-        var before = Judge(Leader(), Follower(2)).Servers[1];
-        var sick = Judge(Leader(), new MemberStatus(2, true) { LastIndex = 1000 }).Servers[1];
+        var before = Evaluate(Leader(), Follower(2)).Servers[1];
+        var sick = Evaluate(Leader(), new MemberStatus(2, true) { LastIndex = 1000 }).Servers[1];
         _time.Advance(TimeSpan.FromSeconds(1));
-        var well = Judge(Leader(), Follower(2)).Servers[1];
+        var well = Evaluate(Leader(), Follower(2)).Servers[1];
 
         Assert.Equal(TimeSpan.FromSeconds(7), before.StableFor);
         Assert.Equal(TimeSpan.Zero, sick.StableFor);
@@ -74,11 +74,11 @@ public sealed class ServerHealthEvaluatorTests
     [Fact]
     public void Judge_ServerThatLeftAndComesAgain_BeginsAnew()
     {
-        Judge(Leader(), Follower(2));
+        Evaluate(Leader(), Follower(2));
         _time.Advance(TimeSpan.FromMinutes(1));
-        Judge(Leader());
+        Evaluate(Leader());
 
-        Assert.Equal(TimeSpan.Zero, Judge(Leader(), Follower(2)).Servers[1].StableFor);
+        Assert.Equal(TimeSpan.Zero, Evaluate(Leader(), Follower(2)).Servers[1].StableFor);
     }
 
     [Fact]
@@ -88,9 +88,9 @@ public sealed class ServerHealthEvaluatorTests
         Apply(new RegisterServer { Server = new ServerMember { Id = "c", Name = "c", RaftAddress = "10.0.0.3:8500" } });
         Apply(new RemoveServer { Id = ServerId.Format(2), MayReturn = true });
 
-        var whole = _judge.Judge("a", new HashSet<string> { "a", "c" }, _store.View.Cluster);
-        var partly = _judge.Judge("a", new HashSet<string> { "a" }, _store.View.Cluster);
-        var headless = _judge.Judge("", new HashSet<string> { "a", "c" }, _store.View.Cluster);
+        var whole = _evaluator.Evaluate("a", new HashSet<string> { "a", "c" }, _store.View.Cluster);
+        var partly = _evaluator.Evaluate("a", new HashSet<string> { "a" }, _store.View.Cluster);
+        var headless = _evaluator.Evaluate("", new HashSet<string> { "a", "c" }, _store.View.Cluster);
 
         Assert.Equal((true, 1), (whole.IsHealthy, whole.FailureTolerance));
         Assert.Equal((false, 0), (partly.IsHealthy, partly.FailureTolerance));
@@ -110,10 +110,10 @@ public sealed class ServerHealthEvaluatorTests
     {
         var members = Enumerable.Range(2, voters - 1).Select(i => i <= healthy ? Follower((ulong)i) : new MemberStatus((ulong)i, true));
 
-        Assert.Equal(tolerance, Judge([Leader(), .. members]).FailureTolerance);
+        Assert.Equal(tolerance, Evaluate([Leader(), .. members]).FailureTolerance);
     }
 
-    private ClusterHealth Judge(params MemberStatus[] members) => _judge.Judge(new ConsensusStatus { Self = 1, Members = [.. members] }, _store.View.Cluster);
+    private ClusterHealth Evaluate(params MemberStatus[] members) => _evaluator.Evaluate(new ConsensusStatus { Self = 1, Members = [.. members] }, _store.View.Cluster);
 
     private static MemberStatus Leader() => new(1, true) { IsLeader = true, LastIndex = 1000, SinceContact = TimeSpan.Zero };
 

@@ -42,7 +42,7 @@ public sealed class SnapshotArchiveTests : IDisposable
     {
         var refused = await Assert.ThrowsAsync<SnapshotRefusedException>(async () => await ReadAsync(await TarAsync(("../../etc/passwd", new byte[10]))));
 
-        Assert.Contains("does not belong there", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("unexpected file in the archive", refused.Message, StringComparison.Ordinal);
     }
 
     [Theory]

@@ -10,7 +10,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Konsul.Mesh.Raft.Host.Tests.Cluster;
 
 /// <summary>Server 1 is what is left.</summary>
-public sealed class LostMajorityTests : IDisposable
+public sealed class QuorumRecoveryTests : IDisposable
 {
     private readonly TemporaryFolder _folder = new();
 
@@ -35,11 +35,11 @@ public sealed class LostMajorityTests : IDisposable
     {
         Make(founders, changes);
         ulong last;
-        using (var lost = LostMajority.Open(Log, TimeProvider.System, NullLogger.Instance))
+        using (var lost = QuorumRecovery.Open(Log, TimeProvider.System, NullLogger.Instance))
         {
             last = lost.LastIndex;
             Assert.Equal(founders.Concat(changes.SelectMany(c => c.Steps.Select(s => s.NodeId))).Except([1UL]).Distinct().Order(), lost.Others.Select(o => o.Id));
-            lost.StandAlone(id => new[] { (byte)id });
+            lost.ForceSingleMember(id => new[] { (byte)id });
         }
 
         Assert.Contains("already the only member", Refusal(), StringComparison.Ordinal);
@@ -65,7 +65,7 @@ public sealed class LostMajorityTests : IDisposable
         Make([1, 2, 3], []);
         using var running = Open();
 
-        Assert.Throws<IOException>(() => LostMajority.Open(Log, TimeProvider.System, NullLogger.Instance));
+        Assert.Throws<IOException>(() => QuorumRecovery.Open(Log, TimeProvider.System, NullLogger.Instance));
     }
 
     [Fact]
@@ -79,10 +79,10 @@ public sealed class LostMajorityTests : IDisposable
         var (there, away) = (At(living), At(gone));
         gone.Stop();
         new AddressBook(Log + ".peers").Note(2, there);
-        using var lost = LostMajority.Open(Log, TimeProvider.System, NullLogger.Instance);
+        using var lost = QuorumRecovery.Open(Log, TimeProvider.System, NullLogger.Instance);
 
         // It waits for 2 s only.
-        await Eventually.HoldsAsync("the one that listens is named", async () => await lost.AnsweringAsync([away], TestContext.Current.CancellationToken) is [var named] && named == there);
+        await Eventually.HoldsAsync("the one that listens is named", async () => await lost.FindReachableAsync([away], TestContext.Current.CancellationToken) is [var named] && named == there);
     }
 
     public void Dispose() => _folder.Dispose();
@@ -90,7 +90,7 @@ public sealed class LostMajorityTests : IDisposable
     private static PeerAddress At(TcpListener listener) => new("127.0.0.1", ((IPEndPoint)listener.LocalEndpoint).Port);
 
     private string Refusal() =>
-        Assert.Throws<ConsensusRefusedException>(() => LostMajority.Open(Log, TimeProvider.System, NullLogger.Instance)).Message;
+        Assert.Throws<ConsensusRefusedException>(() => QuorumRecovery.Open(Log, TimeProvider.System, NullLogger.Instance)).Message;
 
     private RaftStorage Open() => RaftStorage.Open(new RaftStorageOptions { Directory = Log }, TimeProvider.System, NullLogger.Instance);
 

@@ -2,14 +2,16 @@ using System.Collections.Immutable;
 
 namespace Konsul.Mesh.Raft.Host.Audit;
 
-/// <summary>Compares what servers say of their states. The same entries must give the same state everywhere, so one differing digest is an error of
-/// a program or a machine; a majority of the voters is taken to be right. Pure.</summary>
-public static class DivergenceJudge
+/// <summary>
+/// Compares the servers' state digests. The same log must produce the same state, so a differing digest means a bug or a hardware fault;
+/// the majority of voters is taken as correct. Pure.
+/// </summary>
+public static class DivergenceDetector
 {
     /// <param name="reports">One of each server.</param>
     /// <param name="form">The form to compare; reports of another one say nothing.</param>
     /// <param name="voters">How many servers vote, whether they report or not.</param>
-    public static DivergenceVerdict Judge(IEnumerable<CheckpointReport> reports, string form, int voters)
+    public static DivergenceResult Compare(IEnumerable<CheckpointReport> reports, string form, int voters)
     {
         ArgumentNullException.ThrowIfNull(reports);
         var said = reports.Where(r => r.Form == form)
@@ -41,6 +43,6 @@ public static class DivergenceJudge
 
         differing.ExceptWith(equal);
         differing.ExceptWith(diverged);
-        return new DivergenceVerdict(agreed, [.. equal], [.. diverged], [.. differing]);
+        return new DivergenceResult(agreed, [.. equal], [.. diverged], [.. differing]);
     }
 }

@@ -4,10 +4,10 @@ using Konsul.Mesh.State.Commands;
 
 namespace Konsul.Mesh.Server.Features.Registration;
 
-/// <summary>What the configuration files of a server's agent register on its node; checked, without the node's name.</summary>
-internal sealed record DeclaredModel(ImmutableArray<ServiceInstance> Services, ImmutableArray<HealthCheck> Checks)
+/// <summary>The services and checks defined in the agent configuration files, validated but not yet bound to a node.</summary>
+internal sealed record StaticDefinitions(ImmutableArray<ServiceInstance> Services, ImmutableArray<HealthCheck> Checks)
 {
-    public static DeclaredModel Empty { get; } = new([], []);
+    public static StaticDefinitions Empty { get; } = new([], []);
 
     /// <summary>Repeated, it changes nothing but what is written otherwise now; what checks have found stays.</summary>
     public Register On(Node node) => new()

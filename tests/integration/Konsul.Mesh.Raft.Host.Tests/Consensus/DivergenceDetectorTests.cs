@@ -2,12 +2,12 @@ using Konsul.Mesh.Raft.Host.Audit;
 
 namespace Konsul.Mesh.Raft.Host.Tests.Consensus;
 
-public sealed class DivergenceJudgeTests
+public sealed class DivergenceDetectorTests
 {
     [Fact]
     public void Judge_AllEqual_AgreesAtTheNewestCommonIndex()
     {
-        var verdict = Judge(3, Report("a", (1000, 1), (2000, 2), (2500, 9)), Report("b", (1000, 1), (2000, 2)), Report("c", (1000, 1), (1500, 5)));
+        var verdict = Compare(3, Report("a", (1000, 1), (2000, 2), (2500, 9)), Report("b", (1000, 1), (2000, 2)), Report("c", (1000, 1), (1500, 5)));
 
         Assert.Equal(2000UL, verdict.Agreed);
         Assert.Equal(["a", "b", "c"], verdict.Equal);
@@ -18,7 +18,7 @@ public sealed class DivergenceJudgeTests
     [Fact]
     public void Judge_OneOfThreeDiffers_ItIsTheOne()
     {
-        var verdict = Judge(3, Report("a", (1000, 1)), Report("b", (1000, 7)), Report("c", (1000, 1)));
+        var verdict = Compare(3, Report("a", (1000, 1)), Report("b", (1000, 7)), Report("c", (1000, 1)));
 
         Assert.Equal(["b"], verdict.Diverged);
         Assert.Equal(["a", "c"], verdict.Equal);
@@ -27,7 +27,7 @@ public sealed class DivergenceJudgeTests
     [Fact]
     public void Judge_TwoDifferAndTheThirdIsAway_NobodyIsBelieved()
     {
-        var verdict = Judge(3, Report("a", (1000, 1)), Report("b", (1000, 7)));
+        var verdict = Compare(3, Report("a", (1000, 1)), Report("b", (1000, 7)));
 
         Assert.Empty(verdict.Diverged);
         Assert.Equal(["a", "b"], verdict.Disputed);
@@ -37,7 +37,7 @@ public sealed class DivergenceJudgeTests
     [Fact]
     public void Judge_DifferedBeforeASnapshot_TheNewestComparisonCounts()
     {
-        var verdict = Judge(3, Report("a", (1000, 1), (2000, 2)), Report("b", (1000, 7), (2000, 2)), Report("c", (1000, 1), (2000, 2)));
+        var verdict = Compare(3, Report("a", (1000, 1), (2000, 2)), Report("b", (1000, 7), (2000, 2)), Report("c", (1000, 1), (2000, 2)));
 
         Assert.Empty(verdict.Diverged);
     }
@@ -45,7 +45,7 @@ public sealed class DivergenceJudgeTests
     [Fact]
     public void Judge_SlowServerWithAnOldDifference_IsFoundByIt()
     {
-        var verdict = Judge(3, Report("a", (1000, 1), (2000, 2)), Report("b", (1000, 7)), Report("c", (1000, 1), (2000, 2)));
+        var verdict = Compare(3, Report("a", (1000, 1), (2000, 2)), Report("b", (1000, 7)), Report("c", (1000, 1), (2000, 2)));
 
         Assert.Equal(["b"], verdict.Diverged);
         Assert.Equal(2000UL, verdict.Agreed);
@@ -54,8 +54,8 @@ public sealed class DivergenceJudgeTests
     [Fact]
     public void Judge_Learners_AreJudgedAndDoNotJudge()
     {
-        var verdict = Judge(3, Report("a", (1000, 1)), Report("b", (1000, 1)), Learner("x", (1000, 7)), Learner("y", (1000, 7)), Learner("z", (1000, 7)));
-        var outnumbered = Judge(3, Report("a", (1000, 1)), Learner("x", (1000, 7)), Learner("y", (1000, 7)), Learner("z", (1000, 7)));
+        var verdict = Compare(3, Report("a", (1000, 1)), Report("b", (1000, 1)), Learner("x", (1000, 7)), Learner("y", (1000, 7)), Learner("z", (1000, 7)));
+        var outnumbered = Compare(3, Report("a", (1000, 1)), Learner("x", (1000, 7)), Learner("y", (1000, 7)), Learner("z", (1000, 7)));
 
         Assert.Equal(["x", "y", "z"], verdict.Diverged);
         Assert.Empty(outnumbered.Diverged);
@@ -65,7 +65,7 @@ public sealed class DivergenceJudgeTests
     [Fact]
     public void Judge_OtherForm_IsNotCompared()
     {
-        var verdict = Judge(3, Report("a", (1000, 1)), Report("b", (1000, 7)) with { Form = "newer" }, Report("c", (1000, 1)));
+        var verdict = Compare(3, Report("a", (1000, 1)), Report("b", (1000, 7)) with { Form = "newer" }, Report("c", (1000, 1)));
 
         Assert.Empty(verdict.Diverged);
         Assert.Equal(["a", "c"], verdict.Equal);
@@ -74,7 +74,7 @@ public sealed class DivergenceJudgeTests
     [Fact]
     public void Judge_ServerThatContradictsItself_CountsOnceAnIndex()
     {
-        var verdict = Judge(3, Report("a", (1000, 1)), Report("b", (1000, 7), (1000, 7), (1000, 1)), Report("c", (1000, 1)));
+        var verdict = Compare(3, Report("a", (1000, 1)), Report("b", (1000, 7), (1000, 7), (1000, 1)), Report("c", (1000, 1)));
 
         Assert.Equal(["b"], verdict.Diverged);
     }
@@ -108,7 +108,7 @@ public sealed class DivergenceJudgeTests
         Assert.Null(CheckpointReport.Decode(many.Encode()));
     }
 
-    private static DivergenceVerdict Judge(int voters, params CheckpointReport[] reports) => DivergenceJudge.Judge(reports, "f", voters);
+    private static DivergenceResult Compare(int voters, params CheckpointReport[] reports) => DivergenceDetector.Judge(reports, "f", voters);
 
     private static CheckpointReport Learner(string server, params (ulong Index, UInt128 Digest)[] checkpoints) =>
         Report(server, checkpoints) with { IsVoter = false };

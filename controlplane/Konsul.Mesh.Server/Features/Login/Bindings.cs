@@ -8,17 +8,17 @@ using Konsul.Mesh.State.Acl;
 
 namespace Konsul.Mesh.Server.Features.Login;
 
-/// <summary>What the binding rules of an auth method give to somebody. Pure.</summary>
+/// <summary>The grants and roles that an auth method's binding rules give to a verified identity.</summary>
 /// <param name="Grants">Policies and identities.</param>
 /// <param name="Roles">Ids of roles.</param>
-internal sealed record BoundRights(AclGrants Grants, ImmutableArray<string> Roles)
+internal sealed record Bindings(AclGrants Grants, ImmutableArray<string> Roles)
 {
     public bool IsNothing => Roles.IsEmpty && Grants is { Policies.IsEmpty: true, ServiceIdentities.IsEmpty: true, NodeIdentities.IsEmpty: true, TemplatedPolicies.IsEmpty: true };
 
     /// <summary>Roles and policies that are not there, and names that cannot be ones, give nothing.</summary>
-    public static BoundRights Of(AclView acl, AclAuthMethod method, JsonObject identity, string datacenter)
+    public static Bindings Of(AclView acl, AclAuthMethod method, JsonObject identity, string datacenter)
     {
-        var rights = new BoundRights(AclGrants.None, []);
+        var rights = new Bindings(AclGrants.None, []);
         var shape = ElementOf(identity);
         foreach (var rule in acl.BindingRules.Where(r => r.AuthMethod == method.Id && (r.Selector.Length == 0 || FilterParser.Parse(r.Selector)(shape))))
             rights = rights.With(rule, Fill(rule.BindName, identity), identity, acl, datacenter);
@@ -42,9 +42,10 @@ internal sealed record BoundRights(AclGrants Grants, ImmutableArray<string> Role
             throw new FormatException("BindName is missing");
         if (rule.BindType == AclBindType.TemplatedPolicy)
         {
-            var template = AclTemplate.All.GetValueOrDefault(name) ?? throw new FormatException($"there is no templated policy \"{Json.JsonValues.Shown(name)}\"");
+            var template = AclTemplate.All.GetValueOrDefault(name) ?? throw new FormatException(
+                $"unknown templated policy \"{Json.JsonValues.Shown(name)}\"");
             if (template.TakesName && Fill(rule.TemplateVariable, sample).Length == 0)
-                throw new FormatException("BindVars must have a Name for that template");
+                throw new FormatException("BindVars.Name is required for this templated policy");
         }
     }
 
@@ -59,7 +60,7 @@ internal sealed record BoundRights(AclGrants Grants, ImmutableArray<string> Role
                 return filled.Append(text.AsSpan(at)).ToString();
             var end = text.IndexOf('}', start);
             if (end < 0)
-                throw new FormatException("a \"${\" is not closed");
+                throw new FormatException("unterminated \"${\"");
             filled.Append(text.AsSpan(at, start - at)).Append(Value(text[(start + 2)..end].Trim(), identity));
             at = end + 1;
         }
@@ -72,7 +73,8 @@ internal sealed record BoundRights(AclGrants Grants, ImmutableArray<string> Role
         JsonNode? node = identity;
         foreach (var step in path.Split('.'))
             node = (node as JsonObject)?[step];
-        return node is JsonValue value ? value.ToString() : throw new FormatException($"nothing is known as \"{Json.JsonValues.Shown(path)}\"");
+        return node is JsonValue value ? value.ToString() : throw new FormatException(
+            $"unknown variable \"{Json.JsonValues.Shown(path)}\"");
     }
 
     private static JsonElement ElementOf(JsonObject identity)
@@ -81,7 +83,7 @@ internal sealed record BoundRights(AclGrants Grants, ImmutableArray<string> Role
         return document.RootElement.Clone();
     }
 
-    private BoundRights With(AclBindingRule rule, string name, JsonObject identity, AclView acl, string datacenter) => rule.BindType switch
+    private Bindings With(AclBindingRule rule, string name, JsonObject identity, AclView acl, string datacenter) => rule.BindType switch
     {
         AclBindType.Role => acl.RoleByName(name) is { } role ? this with { Roles = Roles.Add(role.Id) } : this,
         AclBindType.Policy => acl.PolicyByName(name) is { } policy ? this with { Grants = Grants with { Policies = Grants.Policies.Add(policy.Id) } } : this,

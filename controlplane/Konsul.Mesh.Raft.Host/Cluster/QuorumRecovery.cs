@@ -8,11 +8,10 @@ using Microsoft.Extensions.Logging;
 namespace Konsul.Mesh.Raft.Host.Cluster;
 
 /// <summary>
-/// The way out when so many servers are lost for good that the rest can never agree again: a stopped server is made the only one of its cluster.
-/// All that its log holds counts as agreed on; what only the lost ones had is gone. It is done by entries at the end of the log, so nothing is
-/// rewritten, and the servers that join later see it like any other change.
+/// Recovers from a permanent loss of quorum by making a stopped server the only member of its cluster. Everything in its log counts as
+/// committed; entries that only the lost servers had are gone. It appends ordinary configuration changes, so nothing is rewritten.
 /// </summary>
-public sealed class LostMajority : IDisposable
+public sealed class QuorumRecovery : IDisposable
 {
     private static readonly TimeSpan AskFor = TimeSpan.FromSeconds(2);
     private readonly RaftStorage _storage;
@@ -21,7 +20,7 @@ public sealed class LostMajority : IDisposable
     private readonly TimeProvider _time;
     private ConfState _members;
 
-    private LostMajority(RaftStorage storage, IReadOnlyDictionary<ulong, PeerAddress> addresses, TimeProvider time)
+    private QuorumRecovery(RaftStorage storage, IReadOnlyDictionary<ulong, PeerAddress> addresses, TimeProvider time)
     {
         (_storage, _addresses, _time, _members) = (storage, addresses, time, storage.Members);
         _node = new RaftNode(new RaftOptions
@@ -51,14 +50,14 @@ public sealed class LostMajority : IDisposable
     /// <exception cref="ConsensusRefusedException">There is nothing to recover; says why.</exception>
     /// <exception cref="LogDamagedException">The directory is not as it was written.</exception>
     /// <exception cref="IOException">The server runs, or the disk fails.</exception>
-    public static LostMajority Open(string directory, TimeProvider time, ILogger logger)
+    public static QuorumRecovery Open(string directory, TimeProvider time, ILogger logger)
     {
         if (RaftStorage.ReadIdentity(directory) is null)
         {
             throw new ConsensusRefusedException($"{directory} contains no Raft log: this server has never joined a cluster");
         }
 
-        var lost = new LostMajority(
+        var lost = new QuorumRecovery(
             RaftStorage.Open(new RaftStorageOptions { Directory = directory }, time, logger), new AddressBook(directory + ".peers").All, time);
         var why = !AllOf(lost._members).Contains(lost.Self) ? "this server was removed from its cluster, so its data is out of date"
             : lost.Others.Count == 0 ? "this server is already the only member of its cluster; start it normally"
@@ -75,7 +74,7 @@ public sealed class LostMajority : IDisposable
     /// <summary>Where something listens that may be one of the others.</summary>
     /// <param name="also">Addresses to ask besides those at which they were last heard of.</param>
     /// <param name="cancellationToken">Gives up.</param>
-    public async Task<IReadOnlyList<PeerAddress>> AnsweringAsync(IEnumerable<PeerAddress> also, CancellationToken cancellationToken)
+    public async Task<IReadOnlyList<PeerAddress>> FindReachableAsync(IEnumerable<PeerAddress> also, CancellationToken cancellationToken)
     {
         var asked = Others.Select(o => o.Address).OfType<PeerAddress>().Union(also).ToList();
         var answers = await Task.WhenAll(asked.Select(address => AnswersAsync(address, cancellationToken))).ConfigureAwait(false);
@@ -84,7 +83,7 @@ public sealed class LostMajority : IDisposable
 
     /// <summary>Durable when it returns. All or nothing.</summary>
     /// <param name="forget">The command that notes in the replicated state that a server never comes back.</param>
-    public void StandAlone(Func<ulong, ReadOnlyMemory<byte>> forget)
+    public void ForceSingleMember(Func<ulong, ReadOnlyMemory<byte>> forget)
     {
         ArgumentNullException.ThrowIfNull(forget);
         var (others, entries, term) = (Others, new List<Entry>(), _storage.HardState.Term + 1);

@@ -4,7 +4,7 @@ using Konsul.Mesh.TestKit;
 namespace Konsul.Mesh.Server.Tests.Functional;
 
 /// <summary>One server of three is left.</summary>
-public sealed class LostMajorityTests
+public sealed class QuorumRecoveryTests
 {
     [Fact]
     public async Task MajorityGone_WritesFailByName_AndStaleReadsAnswer()

@@ -2,8 +2,8 @@ using Konsul.Mesh.Model.Catalog;
 
 namespace Konsul.Mesh.State.Queries;
 
-/// <summary>What the asker of a prepared query adds to it.</summary>
-public sealed record QueryAsked
+/// <summary>The caller's parameters for executing a prepared query.</summary>
+public sealed record QueryRequest
 {
     /// <summary>This server's datacenter.</summary>
     public required string Datacenter { get; init; }

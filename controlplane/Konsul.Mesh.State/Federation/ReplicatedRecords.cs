@@ -8,10 +8,10 @@ using Konsul.Mesh.State.Events;
 namespace Konsul.Mesh.State.Federation;
 
 /// <summary>
-/// What the primary datacenter decides for all: config entries, the intentions among them, policies, roles, and tokens that are not one datacenter's own.
-/// Each is the command that writes it.
+/// The records that secondary datacenters replicate from the primary: config entries, intentions, policies, roles and global tokens. Each
+/// is represented by the command that writes it.
 /// </summary>
-public static class SharedRecords
+public static class ReplicatedRecords
 {
     /// <summary>A change of none of these changes any.</summary>
     public static IReadOnlyList<Topic> Topics { get; } = [Topic.Acl, .. ConfigEntryReader.Kinds.Select(Topic.ConfigEntries)];

@@ -4,11 +4,12 @@ using Konsul.Mesh.Server.Features.Registration;
 
 namespace Konsul.Mesh.Server.Features.HealthChecks;
 
-/// <summary>Whether a check of another node can be run from here: one that looks at the loopback address means that node's, unless both are the same
-/// machine; a script is that machine's own.</summary>
-internal static class CheckReach
+/// <summary>
+/// Whether this server can run a check of another node. Script checks never qualify, and loopback targets only if that node is on loopback too.
+/// </summary>
+internal static class RemoteCheckPolicy
 {
-    public static bool FromElsewhere(HealthCheck check, Node? node) => check.Type switch
+    public static bool CanRun(HealthCheck check, Node? node) => check.Type switch
     {
         CheckKind.Http => IsShared(Uri.TryCreate(check.Definition.Http, UriKind.Absolute, out var uri) ? uri.IdnHost : "", node),
         CheckKind.Tcp => IsShared(HostOf(check.Definition.Tcp), node),

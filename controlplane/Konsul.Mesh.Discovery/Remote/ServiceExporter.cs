@@ -8,8 +8,8 @@ using Konsul.Mesh.Wire.Mapping;
 
 namespace Konsul.Mesh.Discovery.Remote;
 
-/// <summary>What a datacenter tells others of its services: the endpoints that its own proxies get, and where its mesh gateways are.</summary>
-public static class OwnServices
+/// <summary>Describes this datacenter's services to other datacenters: their endpoints and the local mesh gateways.</summary>
+public static class ServiceExporter
 {
     /// <summary>What the answer depends on.</summary>
     public static IReadOnlyList<Topic> Topics(RemoteService asked) =>

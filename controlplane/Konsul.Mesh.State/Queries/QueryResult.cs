@@ -3,8 +3,8 @@ using Konsul.Mesh.Model.Queries;
 
 namespace Konsul.Mesh.State.Queries;
 
-/// <summary>What a prepared query found.</summary>
-public sealed record QueryAnswer
+/// <summary>The result of executing a prepared query.</summary>
+public sealed record QueryResult
 {
     /// <summary>With its template filled.</summary>
     public required PreparedQuery Query { get; init; }

@@ -1,0 +1,37 @@
+using System.Text.Json;
+using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.Chains;
+using Konsul.Mesh.Model.ConfigEntries;
+using Konsul.Mesh.Model.Snapshots;
+
+namespace Konsul.Mesh.Discovery.Translation;
+
+/// <summary>
+/// Applies the settings between a sidecar and its app: from the registration, else service-defaults, else proxy-defaults.
+/// </summary>
+internal static class InboundSettings
+{
+    private const int MaxMilliseconds = 24 * 60 * 60 * 1000;
+
+    public static InboundListener Apply(InboundListener listener, IConfigEntrySet entries, string service, ProxyRegistration proxy)
+    {
+        var (own, common) = (entries.Defaults(service), entries.ProxyDefaults());
+        var settings = ProxyConfigMap.Layered(proxy, own, common);
+        var mayBePermissive = entries.Find(MeshConfig.KindWord, MeshConfig.KindWord) is MeshConfig { AllowEnablingPermissiveMutualTls: true };
+        return listener with
+        {
+            MaxConnections = Number("max_inbound_connections"),
+            ConnectTimeout = TimeSpan.FromMilliseconds(Math.Min(Number("local_connect_timeout_ms"), MaxMilliseconds)),
+            RequestTimeout = TimeSpan.FromMilliseconds(Math.Min(Number("local_request_timeout_ms"), MaxMilliseconds)),
+            AccessLogs = common?.AccessLogs,
+            IsPermissive = mayBePermissive && (own?.MutualTlsMode is { Length: > 0 } mode ? mode : common?.MutualTlsMode) == "permissive",
+            Exposed = [.. ExposedPaths.Of(proxy, own, common).Select(p => p with { LocalPathPort = p.LocalPathPort > 0 ? p.LocalPathPort : listener.LocalPort })],
+        };
+
+        // A value that is not a positive integer falls through to the next layer.
+        int Number(string name) => settings.Where(s => s.Key == name).Select(s => Integer(s.Value)).LastOrDefault(n => n > 0);
+    }
+
+    private static int Integer(JsonElement value) =>
+        value.ValueKind == JsonValueKind.Number && value.TryGetInt32(out var number) ? number : 0;
+}
