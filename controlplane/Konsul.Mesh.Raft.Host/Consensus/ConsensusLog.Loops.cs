@@ -59,7 +59,7 @@ public sealed partial class ConsensusLog
         _runner.Loop(LogLoop.Apply, mayWait => Guard(_apply.TakeTurn, mayWait));
         if (_driver.Members.Voters is [var only] && only == NodeId)
         {
-            Post(_driver.StandAlone);
+            Post(_driver.Campaign);
         }
     }
 

@@ -29,7 +29,7 @@ internal sealed class JitWarmup
 
     private (int Written, int Begun) Play()
     {
-        _actors[0].Driver.StandAlone();
+        _actors[0].Driver.Campaign();
         for (var round = 0; round < Rounds; round++)
         {
             Settle();

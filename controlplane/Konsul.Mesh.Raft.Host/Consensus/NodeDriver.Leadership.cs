@@ -72,7 +72,7 @@ internal sealed partial class NodeDriver
     }
 
     /// <summary>The only voter need not wait for a timeout to know that nobody else leads.</summary>
-    public void StandAlone() => _node.Campaign();
+    public void Campaign() => _node.Campaign();
 
     /// <summary>Nothing more can be written here: whoever waits is told, and somebody else may lead. What is in no log is refused; what is on its way to the
     /// disks, here and elsewhere, may still happen.</summary>

@@ -31,7 +31,7 @@ public sealed class QuorumRecoveryTests : IDisposable
 
     [Theory]
     [MemberData(nameof(Clusters))]
-    public void StandAlone_IsTheOnlyServer_AndAllThatItHadIsCommitted(ulong[] founders, ConfChange[] changes)
+    public void ForceSingleMember_IsTheOnlyServer_AndAllThatItHadIsCommitted(ulong[] founders, ConfChange[] changes)
     {
         Make(founders, changes);
         ulong last;

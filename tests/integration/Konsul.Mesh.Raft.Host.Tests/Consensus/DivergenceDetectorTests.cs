@@ -5,7 +5,7 @@ namespace Konsul.Mesh.Raft.Host.Tests.Consensus;
 public sealed class DivergenceDetectorTests
 {
     [Fact]
-    public void Judge_AllEqual_AgreesAtTheNewestCommonIndex()
+    public void Compare_AllEqual_AgreesAtTheNewestCommonIndex()
     {
         var verdict = Compare(3, Report("a", (1000, 1), (2000, 2), (2500, 9)), Report("b", (1000, 1), (2000, 2)), Report("c", (1000, 1), (1500, 5)));
 
@@ -16,7 +16,7 @@ public sealed class DivergenceDetectorTests
     }
 
     [Fact]
-    public void Judge_OneOfThreeDiffers_ItIsTheOne()
+    public void Compare_OneOfThreeDiffers_ItIsTheOne()
     {
         var verdict = Compare(3, Report("a", (1000, 1)), Report("b", (1000, 7)), Report("c", (1000, 1)));
 
@@ -25,7 +25,7 @@ public sealed class DivergenceDetectorTests
     }
 
     [Fact]
-    public void Judge_TwoDifferAndTheThirdIsAway_NobodyIsBelieved()
+    public void Compare_TwoDifferAndTheThirdIsAway_NobodyIsBelieved()
     {
         var verdict = Compare(3, Report("a", (1000, 1)), Report("b", (1000, 7)));
 
@@ -35,7 +35,7 @@ public sealed class DivergenceDetectorTests
     }
 
     [Fact]
-    public void Judge_DifferedBeforeASnapshot_TheNewestComparisonCounts()
+    public void Compare_DifferedBeforeASnapshot_TheNewestComparisonCounts()
     {
         var verdict = Compare(3, Report("a", (1000, 1), (2000, 2)), Report("b", (1000, 7), (2000, 2)), Report("c", (1000, 1), (2000, 2)));
 
@@ -43,7 +43,7 @@ public sealed class DivergenceDetectorTests
     }
 
     [Fact]
-    public void Judge_SlowServerWithAnOldDifference_IsFoundByIt()
+    public void Compare_SlowServerWithAnOldDifference_IsFoundByIt()
     {
         var verdict = Compare(3, Report("a", (1000, 1), (2000, 2)), Report("b", (1000, 7)), Report("c", (1000, 1), (2000, 2)));
 
@@ -52,7 +52,7 @@ public sealed class DivergenceDetectorTests
     }
 
     [Fact]
-    public void Judge_Learners_AreJudgedAndDoNotJudge()
+    public void Compare_Learners_AreJudgedAndDoNotJudge()
     {
         var verdict = Compare(3, Report("a", (1000, 1)), Report("b", (1000, 1)), Learner("x", (1000, 7)), Learner("y", (1000, 7)), Learner("z", (1000, 7)));
         var outnumbered = Compare(3, Report("a", (1000, 1)), Learner("x", (1000, 7)), Learner("y", (1000, 7)), Learner("z", (1000, 7)));
@@ -63,7 +63,7 @@ public sealed class DivergenceDetectorTests
     }
 
     [Fact]
-    public void Judge_OtherForm_IsNotCompared()
+    public void Compare_OtherForm_IsNotCompared()
     {
         var verdict = Compare(3, Report("a", (1000, 1)), Report("b", (1000, 7)) with { Form = "newer" }, Report("c", (1000, 1)));
 
@@ -72,7 +72,7 @@ public sealed class DivergenceDetectorTests
     }
 
     [Fact]
-    public void Judge_ServerThatContradictsItself_CountsOnceAnIndex()
+    public void Compare_ServerThatContradictsItself_CountsOnceAnIndex()
     {
         var verdict = Compare(3, Report("a", (1000, 1)), Report("b", (1000, 7), (1000, 7), (1000, 1)), Report("c", (1000, 1)));
 

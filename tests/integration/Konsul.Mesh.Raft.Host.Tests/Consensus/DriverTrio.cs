@@ -14,7 +14,7 @@ internal sealed class DriverTrio
     public DriverTrio()
     {
         _servers = [.. Members.Voters.Select(id => new Server(id))];
-        this[3].Driver.StandAlone();
+        this[3].Driver.Campaign();
         Settle();
         Assert.All(_servers, s => Assert.Equal(3UL, s.Driver.Leader));
     }

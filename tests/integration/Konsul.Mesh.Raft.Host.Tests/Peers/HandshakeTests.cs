@@ -144,7 +144,7 @@ public sealed class HandshakeTests
         var addresses = new ConcurrentQueue<string>();
         await using var one = PeerNode.Start(1);
         await using var two = PeerNode.Start(2);
-        two.Handler.Judgement = peer =>
+        two.Handler.Admission = peer =>
         {
             addresses.Enqueue(peer.Facts.RaftAddress);
             return PeerRefusal.None;
@@ -196,7 +196,7 @@ public sealed class HandshakeTests
     {
         await using var one = PeerNode.Start(1);
         await using var two = PeerNode.Start(2);
-        (byDialer ? one : two).Handler.Judgement = _ => PeerRefusal.NodeRemoved;
+        (byDialer ? one : two).Handler.Admission = _ => PeerRefusal.NodeRemoved;
 
         Assert.Equal(PeerRefusal.NodeRemoved, await RefusalAsync(one, two));
     }
@@ -391,7 +391,7 @@ public sealed class HandshakeTests
         one.Send(two, PeerNode.Heartbeat());
         await two.HoldsAsync("the stream is open", n => n.Handler.Messages.Count == 1);
 
-        two.Handler.Judgement = _ => throw new InvalidOperationException("a mistake");
+        two.Handler.Admission = _ => throw new InvalidOperationException("a mistake");
         two.Transport.Recheck();
 
         await one.HoldsAsync("the stream is closed", n => n.Handler.Unreachable > 0);
@@ -407,7 +407,7 @@ public sealed class HandshakeTests
         one.Send(two, PeerNode.Heartbeat());
         await two.HoldsAsync("the stream is open", n => n.Handler.Messages.Count == 1);
 
-        two.Handler.Judgement = peer => peer.NodeId == 1 ? PeerRefusal.NodeRemoved : PeerRefusal.None;
+        two.Handler.Admission = peer => peer.NodeId == 1 ? PeerRefusal.NodeRemoved : PeerRefusal.None;
         two.Transport.Recheck();
 
         await one.HoldsAsync("the node hears why", n => n.Log.Count(LogLevel.Warning, "was removed") > 0);

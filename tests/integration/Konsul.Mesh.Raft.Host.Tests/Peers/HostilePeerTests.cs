@@ -169,7 +169,7 @@ public sealed class HostilePeerTests
 
         await OpenSslAsync(target.Address, null, options);
 
-        await target.HoldsAsync("the connection is gone", n => n.Transport.Handshakes == 0 && n.Log.Count(LogLevel.Debug, "Raft handshake with") > 0);
+        await target.HoldsAsync("the connection is gone", n => n.Transport.Handshakes == 0 && n.Log.Count(LogLevel.Debug, " failed: ") > 0);
     }
 
     [Fact]
@@ -288,7 +288,7 @@ public sealed class HostilePeerTests
         Frame.Write(stream, FrameKind.Message, Body(good));
         await session.Stream.WriteAsync(stream.WrittenMemory);
 
-        await target.HoldsAsync("the stream is ended by name", n => n.Log.Count(LogLevel.Error, $", {expected}:") == 1);
+        await target.HoldsAsync("the stream is ended by name", n => n.Log.Count(LogLevel.Error, $"({expected}):") == 1);
         Assert.Single(target.Handler.Messages);
     }
 

@@ -22,11 +22,11 @@ internal sealed class RecordingHandler : IPeerHandler
     /// <summary>Runs before a message is written down; the stream waits for it.</summary>
     public Func<Message, CancellationToken, Task> Before { get; set; } = (_, _) => Task.CompletedTask;
 
-    public Func<PeerHello, PeerRefusal> Judgement { get; set; } = _ => PeerRefusal.None;
+    public Func<PeerHello, PeerRefusal> Admission { get; set; } = _ => PeerRefusal.None;
 
     public Func<PeerCall, CancellationToken, Task<ReadOnlyMemory<byte>>> Answer { get; set; } = (call, _) => Task.FromResult(call.Body);
 
-    public PeerRefusal Admit(PeerHello peer) => Judgement(peer);
+    public PeerRefusal Admit(PeerHello peer) => Admission(peer);
 
     public async ValueTask OnMessageAsync(Message message, CancellationToken cancellationToken)
     {

@@ -38,7 +38,7 @@ public sealed class StreamTests
         var writes = new ConcurrentDictionary<string, long>();
         using var admitted = new ManualResetEventSlim();
         await using var two = PeerNode.Start(2);
-        two.Handler.Judgement = _ =>
+        two.Handler.Admission = _ =>
         {
             admitted.Wait(TimeSpan.FromSeconds(30));
             return PeerRefusal.None;

@@ -66,7 +66,7 @@ public sealed class AclApiTests : IAsyncLifetime
 
     [Theory]
     [InlineData("PUT", "/v1/acl/policy", """{"Name":"a b","Rules":""}""", 400, "invalid Name")]
-    [InlineData("PUT", "/v1/acl/policy", """{"Name":"a","Rules":"keys \"\" {}"}""", 400, "Failed to parse ACL rules: \"keys\"")]
+    [InlineData("PUT", "/v1/acl/policy", """{"Name":"a","Rules":"keys \"\" {}"}""", 400, "Failed to parse ACL rules: unknown ACL resource \"keys\"")]
     [InlineData("PUT", "/v1/acl/policy", """{"Name":"global-management"}""", 400, "already exists")]
     [InlineData("DELETE", "/v1/acl/policy/00000000-0000-0000-0000-000000000002", "", 400, "not permitted on the builtin builtin/global-read-only policy")]
     [InlineData("GET", "/v1/acl/tokens?servicename=a&authmethod=b", "", 400, "can only filter by one of")]

@@ -73,7 +73,7 @@ public sealed class EtcdLogTests
         await using (await TestServer.StartAsync(change: B))
         {
             await a.UntilAsync("/v1/operator/autopilot/health", r => r.Status == HttpStatusCode.OK && r.Json.GetProperty("Servers").GetArrayLength() == 2);
-            Assert.Contains("runs", (await a.SendAsync("DELETE", "/v1/operator/raft/peer?id=b")).Text, StringComparison.Ordinal);
+            Assert.Contains("is still running", (await a.SendAsync("DELETE", "/v1/operator/raft/peer?id=b")).Text, StringComparison.Ordinal);
         }
 
         await a.UntilAsync("/v1/operator/autopilot/health", r => r.Status == HttpStatusCode.TooManyRequests);

@@ -85,7 +85,7 @@ public sealed class TxnTests(SharedServer shared) : IClassFixture<SharedServer>
     public static TheoryData<string, int, string> Bad => new()
     {
         { "", 400, "Request decode failed: EOF" },
-        { "{}", 400, "Request decode failed: want a list, got an object" },
+        { "{}", 400, "Request decode failed: expected a list, got an object" },
         { "[1]", 400, "Request decode failed: field \"[0]\" must be an object, got the number 1" },
         { "[{}]", 400, "Request decode failed: an operation must have exactly one of KV, Node, Service and Check" },
         { """[{"KV":{"Verb":"get","Key":"a"},"Node":{"Verb":"get","Node":{"Node":"n"}}}]""", 400, "Request decode failed: an operation must have exactly one of KV, Node, Service and Check" },

@@ -33,7 +33,7 @@ public sealed class JsonShapeTests
     [Theory]
     [InlineData("", "EOF")]
     [InlineData("   ", "invalid JSON at line 1, byte 3")]
-    [InlineData("[]", "want an object, got a list")]
+    [InlineData("[]", "expected an object, got a list")]
     [InlineData("{", "invalid JSON at line 1, byte 1")]
     [InlineData("""{"Name":"a"} x""", "invalid JSON at line 1, byte 13")]
     [InlineData("""{"Nane":"a"}""", "unknown field \"Nane\"")]
@@ -48,7 +48,7 @@ public sealed class JsonShapeTests
     [InlineData("""{"Meta":{"k":true}}""", "field \"Meta.k\" must be a string, got a boolean")]
     [InlineData("""{"Check":{"Interval":"ten"}}""", "field \"Check.Interval\": invalid duration \"ten\", expected a string such as \"10s\" or nanoseconds")]
     [InlineData("""{"Check":{"Status":"good"}}""", "field \"Check.Status\" must be passing, warning or critical, got \"good\"")]
-    [InlineData("""{"Name":"a","name":"b"}""", "field \"Name\" is given twice")]
+    [InlineData("""{"Name":"a","name":"b"}""", "field \"Name\" is specified more than once")]
     [InlineData("""{"Kind":"robot"}""", "field \"Kind\": unknown kind \"robot\"")]
     [InlineData("""{"Proxy":{"Config":{"protocol":"smtp"}}}""", "field \"Proxy.Config.protocol\" must be tcp, http, http2 or grpc, got \"smtp\"")]
     public void Decode_BadBody_NamesTheField(string json, string sentence) =>

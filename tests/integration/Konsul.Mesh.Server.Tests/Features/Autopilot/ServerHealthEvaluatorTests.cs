@@ -27,7 +27,7 @@ public sealed class ServerHealthEvaluatorTests
     [InlineData(201, 1000UL, false)]
     [InlineData(10, 749UL, false)]
     [InlineData(null, 1000UL, false)]
-    public void Judge_Follower_IsHealthyInContactAndNotTooFarBehind(int? milliseconds, ulong lastIndex, bool healthy)
+    public void Evaluate_Follower_IsHealthyInContactAndNotTooFarBehind(int? milliseconds, ulong lastIndex, bool healthy)
     {
         var since = milliseconds is { } ms ? TimeSpan.FromMilliseconds(ms) : (TimeSpan?)null;
 
@@ -39,7 +39,7 @@ public sealed class ServerHealthEvaluatorTests
     }
 
     [Fact]
-    public void Judge_NoLeader_NobodyIsHealthy()
+    public void Evaluate_NoLeader_NobodyIsHealthy()
     {
         var health = Evaluate(new MemberStatus(1, true) { SinceContact = TimeSpan.Zero }, Follower(2));
 
@@ -48,7 +48,7 @@ public sealed class ServerHealthEvaluatorTests
     }
 
     [Fact]
-    public void Judge_WrongState_IsNotHealthyHoweverWellItAnswers()
+    public void Evaluate_WrongState_IsNotHealthyHoweverWellItAnswers()
     {
         _distrusted = [ServerId.Format(2)];
 
@@ -56,7 +56,7 @@ public sealed class ServerHealthEvaluatorTests
     }
 
     [Fact]
-    public void Judge_StableFor_CountsFromTheChangeOfTheVerdict_WhateverTheClockOnTheWallSays()
+    public void Evaluate_StableFor_CountsFromTheChangeOfTheVerdict_WhateverTheClockOnTheWallSays()
     {
         Evaluate(Leader(), Follower(2));
         _time.Advance(TimeSpan.FromSeconds(7));
@@ -72,7 +72,7 @@ public sealed class ServerHealthEvaluatorTests
     }
 
     [Fact]
-    public void Judge_ServerThatLeftAndComesAgain_BeginsAnew()
+    public void Evaluate_ServerThatLeftAndComesAgain_BeginsAnew()
     {
         Evaluate(Leader(), Follower(2));
         _time.Advance(TimeSpan.FromMinutes(1));
@@ -82,7 +82,7 @@ public sealed class ServerHealthEvaluatorTests
     }
 
     [Fact]
-    public void Judge_ServersOnAnEtcd_ThoseThatAreThereAreHealthy_AndAllButOneMayGo()
+    public void Evaluate_ServersOnAnEtcd_ThoseThatAreThereAreHealthy_AndAllButOneMayGo()
     {
         Apply(new RegisterServer { Server = new ServerMember { Id = "a", Name = "a", RaftAddress = "10.0.0.1:8500" } });
         Apply(new RegisterServer { Server = new ServerMember { Id = "c", Name = "c", RaftAddress = "10.0.0.3:8500" } });
