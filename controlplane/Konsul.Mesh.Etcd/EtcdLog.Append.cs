@@ -138,7 +138,8 @@ public sealed partial class EtcdLog
         if (taken.Found.Count == 0 && _replica.Next == ended.Batch.First)
         {
             throw new LogStoppedException(
-                $"etcd no longer holds entry {_replica.LastBatch}, which this server has applied: etcd was restored from a backup, or its keys were deleted.");
+                $"Entry {_replica.LastBatch} is missing from etcd, although this server has applied it: etcd was restored from a "
+                + $"backup, or its keys were deleted.");
         }
 
         PutBack(ended);

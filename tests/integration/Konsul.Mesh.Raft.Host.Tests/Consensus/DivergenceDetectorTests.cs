@@ -108,7 +108,7 @@ public sealed class DivergenceDetectorTests
         Assert.Null(CheckpointReport.Decode(many.Encode()));
     }
 
-    private static DivergenceResult Compare(int voters, params CheckpointReport[] reports) => DivergenceDetector.Judge(reports, "f", voters);
+    private static DivergenceResult Compare(int voters, params CheckpointReport[] reports) => DivergenceDetector.Compare(reports, "f", voters);
 
     private static CheckpointReport Learner(string server, params (ulong Index, UInt128 Digest)[] checkpoints) =>
         Report(server, checkpoints) with { IsVoter = false };
