@@ -24,7 +24,7 @@ public sealed class GrpcCertificateSigner(Certificates.CertificatesClient client
         var response = await call.ResponseAsync.ConfigureAwait(false);
         return TrustDomain.TryParse(response.TrustDomain, out var domain)
             ? new SignedChain(Copy(response.Chain), new TrustBundle(domain, Copy(response.Roots)))
-            : throw new InvalidDataException($"The signer's trust domain \"{response.TrustDomain}\" is not one.");
+            : throw new InvalidDataException($"The CA returned an invalid trust domain \"{response.TrustDomain}\".");
     }
 
     private static ImmutableArray<ReadOnlyMemory<byte>> Copy(RepeatedField<ByteString> certificates) => [.. certificates.Select(c => c.Memory)];

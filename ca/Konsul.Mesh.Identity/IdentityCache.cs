@@ -21,7 +21,8 @@ internal sealed class IdentityCache(string directory, string owner)
     public void Save(WorkloadIdentity identity)
     {
         CreateDirectory();
-        using var key = identity.Leaf.GetECDsaPrivateKey() ?? throw new CryptographicException("The leaf has no EC key.");
+        using var key = identity.Leaf.GetECDsaPrivateKey()
+            ?? throw new CryptographicException("The leaf certificate has no EC private key.");
         var secret = key.ExportPkcs8PrivateKey();
         var bytes = Array.Empty<byte>();
         var temporary = $"{Path}.{System.IO.Path.GetRandomFileName()}";
@@ -61,13 +62,13 @@ internal sealed class IdentityCache(string directory, string owner)
 
             if (!OperatingSystem.IsWindows() && (file.UnixFileMode & ~OwnerOnly) != 0)
             {
-                reason = $"others than its owner may read or write it (mode {file.UnixFileMode})";
+                reason = $"the file is accessible by group or others (mode {file.UnixFileMode})";
                 return null;
             }
 
             if (file.Length > MaxFileSize)
             {
-                reason = $"it has {file.Length} bytes, more than {MaxFileSize}";
+                reason = $"the file is too large ({file.Length} bytes, limit {MaxFileSize})";
                 return null;
             }
 
@@ -92,7 +93,7 @@ internal sealed class IdentityCache(string directory, string owner)
             || !TrustDomain.TryParse(entry.TrustDomain, out var domain)
             || chain.Contains(null) || roots.Contains(null))
         {
-            reason = "its fields are not those of this version";
+            reason = "the file has missing or invalid fields";
             return null;
         }
 

@@ -32,7 +32,7 @@ public sealed class IdentityClient : IIdentitySource
     private DateTimeOffset? _dueForNewRoot;
     private volatile int _consecutiveFailures;
     private long _failures;
-    private long _renewals;
+    private bool _hasIssued;
 
     public IdentityClient(ICertificateSigner signer, IdentityOptions options, TimeProvider time, IRandom random, ILogger<IdentityClient> logger)
     {
@@ -61,9 +61,6 @@ public sealed class IdentityClient : IIdentitySource
     /// <summary>Failed attempts since the start.</summary>
     public long Failures => Interlocked.Read(ref _failures);
 
-    /// <summary>Leaves received since the start, the first included.</summary>
-    public long Renewals => Interlocked.Read(ref _renewals);
-
     /// <summary>The first identity, from the cache or the signer.</summary>
     public Task<WorkloadIdentity> WaitAsync(CancellationToken cancellationToken) => _first.Task.WaitAsync(cancellationToken);
 
@@ -78,7 +75,8 @@ public sealed class IdentityClient : IIdentitySource
         {
             if (_current is { } present && present.Id.TrustDomain != bundle.TrustDomain)
             {
-                _logger.LogWarning("The trust domain is now {Domain}, but this workload is {Id}: asking for a new certificate.", bundle.TrustDomain, present.Id);
+                _logger.LogWarning(
+                    "Trust domain changed to {Domain}; requesting a new certificate to replace {Id}.", bundle.TrustDomain, present.Id);
                 RenewNow();
                 return false;
             }
@@ -140,7 +138,8 @@ public sealed class IdentityClient : IIdentitySource
             identity.Leaf, [.. identity.Handshake.IntermediateCertificates], _time.GetUtcNow(), SvidUsage.Server, identity.Id);
         if (!result.Accepted)
         {
-            _logger.LogWarning("The present certificate does not fit the new trust bundle, asking for another: {Reason}", result.Reason);
+            _logger.LogWarning(
+                "The current certificate is not valid under the new trust bundle; requesting a new one: {Reason}", result.Reason);
             RenewNow();
         }
     }
@@ -178,7 +177,7 @@ public sealed class IdentityClient : IIdentitySource
             drawn = soon;
         }
 
-        if (_renewals == 0)
+        if (!_hasIssued)
         {
             return drawn;
         }
@@ -243,12 +242,13 @@ public sealed class IdentityClient : IIdentitySource
             Denial = e is RpcException { StatusCode: StatusCode.PermissionDenied } denied ? denied.Status.Detail : null;
             var reason = e switch
             {
-                OperationCanceledException => $"no answer within {_options.AttemptTimeout.TotalSeconds} s",
+                OperationCanceledException => $"timed out after {_options.AttemptTimeout.TotalSeconds} s",
                 RpcException refusal => $"{refusal.StatusCode}: {refusal.Status.Detail}",
                 _ => e.Message,
             };
-            var left = RemainingLife is { } life ? $"the present one has {life} left" : "there is none yet";
-            _logger.LogWarning("No certificate, attempt {Attempt}: {Reason}; {Left}.", _consecutiveFailures, reason.TrimEnd('.'), left);
+            var left = RemainingLife is { } life ? $"the current certificate expires in {life}" : "no certificate has been issued yet";
+            _logger.LogWarning(
+                "Certificate request failed (attempt {Attempt}): {Reason}; {Left}.", _consecutiveFailures, reason.TrimEnd('.'), left);
             return false;
         }
     }
@@ -262,10 +262,10 @@ public sealed class IdentityClient : IIdentitySource
             var bundle = BundleFor(identity);
             _dueForNewRoot = IsOfActiveRoot(identity.Leaf, bundle) ? null : _dueForNewRoot;
             Publish(identity with { Bundle = bundle });
-            Interlocked.Increment(ref _renewals);
+            _hasIssued = true;
         }
 
-        _logger.LogInformation("Certificate for {Id}, valid until {NotAfter:u}.", identity.Id, identity.NotAfter);
+        _logger.LogInformation("Obtained a certificate for {Id}, valid until {NotAfter:u}.", identity.Id, identity.NotAfter);
     }
 
     private TrustBundle BundleFor(WorkloadIdentity identity)
@@ -288,7 +288,7 @@ public sealed class IdentityClient : IIdentitySource
         catch (Exception e)
         {
             // The certificate is good; a listener's fault must not count as a failed renewal, which would be tried again.
-            _logger.LogError(e, "A listener failed on the new certificate.");
+            _logger.LogError(e, "A certificate change handler failed.");
         }
 
         try
@@ -297,7 +297,7 @@ public sealed class IdentityClient : IIdentitySource
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            _logger.LogWarning("The certificate cannot be kept in {Path}: {Reason}", _cache!.Path, e.Message);
+            _logger.LogWarning("Failed to cache the certificate in {Path}: {Reason}", _cache!.Path, e.Message);
         }
     }
 
@@ -307,7 +307,7 @@ public sealed class IdentityClient : IIdentitySource
         var cached = _cache?.TryLoad(_time.GetUtcNow(), out reason);
         if (reason is not null)
         {
-            _logger.LogWarning("Ignored the cached certificate in {Path}: {Reason}.", _cache!.Path, reason);
+            _logger.LogWarning("Ignoring the cached certificate in {Path}: {Reason}.", _cache!.Path, reason);
         }
 
         if (cached is null)
@@ -320,7 +320,7 @@ public sealed class IdentityClient : IIdentitySource
             Publish(cached with { Bundle = BundleFor(cached) });
         }
 
-        _logger.LogInformation("Started with the cached certificate for {Id}, valid until {NotAfter:u}.", cached.Id, cached.NotAfter);
+        _logger.LogInformation("Loaded the cached certificate for {Id}, valid until {NotAfter:u}.", cached.Id, cached.NotAfter);
     }
 
     private static bool SameRoots(TrustBundle a, TrustBundle b) =>

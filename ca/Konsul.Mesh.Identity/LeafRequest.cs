@@ -44,13 +44,13 @@ internal sealed class LeafRequest : IDisposable
     {
         if (signed.Chain.Length is < 1 or > MaxChain)
         {
-            throw new CryptographicException($"The signer sent {signed.Chain.Length} certificates; 1 to {MaxChain} are expected.");
+            throw new CryptographicException($"The CA returned {signed.Chain.Length} certificates; expected 1 to {MaxChain}.");
         }
 
         using var bare = X509CertificateLoader.LoadCertificate(signed.Chain[0].Span);
         if (!bare.PublicKey.ExportSubjectPublicKeyInfo().AsSpan().SequenceEqual(_key.ExportSubjectPublicKeyInfo()))
         {
-            throw new CryptographicException("The certificate is for another key than ours.");
+            throw new CryptographicException("The issued certificate does not match the private key.");
         }
 
         X509Certificate2Collection others = [.. signed.Chain.Skip(1).Select(der => X509CertificateLoader.LoadCertificate(der.Span))];
@@ -66,6 +66,6 @@ internal sealed class LeafRequest : IDisposable
         X509Certificate2 leaf, X509Certificate2Collection others, TrustBundle bundle, DateTimeOffset now, SvidUsage usage)
     {
         var result = SvidVerifier.For(bundle).Verify(leaf, others, now, usage);
-        return result.Accepted ? result.Id : throw new CryptographicException($"Our peers would refuse the certificate: {result.Reason}");
+        return result.Accepted ? result.Id : throw new CryptographicException($"The issued certificate failed validation: {result.Reason}");
     }
 }

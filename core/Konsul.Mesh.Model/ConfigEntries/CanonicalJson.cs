@@ -215,6 +215,7 @@ internal sealed class CanonicalJson(Utf8JsonWriter writer)
             JsonTokenType.StartObject => "an object",
             _ => "null",
         };
-        return ConfigEntryException.Form(path, path.Length == 0 ? $"expected {wanted}, got {got}" : $"field \"{path}\" must be {wanted}, got {got}");
+        return ConfigEntryException.Form(
+            path, path.Length == 0 ? $"expected {wanted}, got {got}" : $"field \"{path}\" must be {wanted}, got {got}");
     }
 }

@@ -8,19 +8,19 @@ namespace Konsul.Mesh.Model.Intentions;
 /// </summary>
 public sealed class RequestPermissions
 {
-    private readonly ImmutableArray<PermissionTest> _tests;
+    private readonly ImmutableArray<PermissionMatcher> _tests;
     private readonly bool _otherwise;
 
-    private RequestPermissions(ImmutableArray<PermissionTest> tests, bool otherwise) => (_tests, _otherwise) = (tests, otherwise);
+    private RequestPermissions(ImmutableArray<PermissionMatcher> tests, bool otherwise) => (_tests, _otherwise) = (tests, otherwise);
 
     /// <returns>Null for an intention on connections.</returns>
     /// <exception cref="FormatException">A pattern is no regular expression.</exception>
     public static RequestPermissions? Compile(Intention intention, IntentionAction defaultAction) => intention.Permissions.IsEmpty
         ? null
-        : new RequestPermissions([.. intention.Permissions.Select(p => new PermissionTest(p))], defaultAction == IntentionAction.Allow);
+        : new RequestPermissions([.. intention.Permissions.Select(p => new PermissionMatcher(p))], defaultAction == IntentionAction.Allow);
 
     /// <summary>Allows what matches, and nothing else.</summary>
-    public static RequestPermissions Of(IntentionPermission permission) => new([new PermissionTest(permission)], otherwise: false);
+    public static RequestPermissions Of(IntentionPermission permission) => new([new PermissionMatcher(permission)], otherwise: false);
 
     public bool Allow(JudgedRequest request)
     {

@@ -14,7 +14,8 @@ public static class PreparedQueryReader
         var service = query.Service ?? new QueryService();
         var template = query.Template ?? new QueryTemplate();
         Require(service.Service.Length > 0, "Service.Service", "Must provide a Service name to query");
-        Require(query.Name.Length <= Names.MaxIdLength && !query.Name.Any(char.IsControl), "Name", "Name is too long or contains control characters");
+        Require(query.Name.Length <= Names.MaxIdLength && !query.Name.Any(char.IsControl), "Name",
+            "Name is too long or contains control characters");
         Require(query.Session.Length == 0 || Guid.TryParse(query.Session, out _), "Session", $"Invalid session \"{ShownText.Of(query.Session)}\"");
         Require(template.Type is "" or QueryTemplate.NamePrefixMatch, "Template.Type", $"Bad Template.Type '{ShownText.Of(template.Type)}'");
         if (template.Type.Length == 0)
@@ -27,8 +28,8 @@ public static class PreparedQueryReader
         else
         {
             Require(
-                template.Regexp.Length == 0 || UserPattern.Check(template.Regexp) is null, "Template.Regexp",
-                $"Template.Regexp {UserPattern.Check(template.Regexp)}");
+                template.Regexp.Length == 0 || SafeRegex.Check(template.Regexp) is null, "Template.Regexp",
+                $"Template.Regexp {SafeRegex.Check(template.Regexp)}");
             foreach (var (path, text) in Texts(service))
             {
                 Require(QueryTemplateText.Check(text) is null, path, $"Bad template in {path}: {QueryTemplateText.Check(text)}");
@@ -45,7 +46,8 @@ public static class PreparedQueryReader
             Require(
                 failover.Targets.IsEmpty || (failover.NearestN == 0 && failover.Datacenters.IsEmpty), "Service.Failover.Targets",
                 "Targets cannot be populated with NearestN or Datacenters");
-            Require(failover.Targets.All(t => (t.Peer.Length > 0) != (t.Datacenter.Length > 0)), "Service.Failover.Targets", "each failover target must set exactly one of Peer or Datacenter");
+            Require(failover.Targets.All(t => (t.Peer.Length > 0) != (t.Datacenter.Length > 0)), "Service.Failover.Targets",
+                "each failover target must set exactly one of Peer or Datacenter");
         }
 
         return query with { Service = service, Template = template, Dns = query.Dns ?? new QueryDns() };
@@ -60,11 +62,11 @@ public static class PreparedQueryReader
             .Append(("Service.Near", service.Near))
             .Append(("Service.Service", service.Service));
 
-    private static void Require(bool good, string path, string sentence)
+    private static void Require(bool good, string path, string message)
     {
         if (!good)
         {
-            throw new ConfigEntryException(path, sentence);
+            throw new ConfigEntryException(path, message);
         }
     }
 }

@@ -30,7 +30,7 @@ public sealed class QueryTemplateText
         {
             try
             {
-                var match = UserPattern.CompileAnywhere(template.Regexp).Match(name);
+                var match = SafeRegex.CompileAnywhere(template.Regexp).Match(name);
                 groups = match.Success ? [.. match.Groups.Values.Select(g => g.Value)] : [];
             }
             catch (Exception e) when (e is FormatException or RegexMatchTimeoutException)

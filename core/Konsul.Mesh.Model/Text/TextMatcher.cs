@@ -36,14 +36,14 @@ public sealed class TextMatcher
     /// <param name="contains">A part.</param>
     /// <param name="pattern">Must match the whole text.</param>
     /// <param name="ignoreCase">For all forms.</param>
-    /// <exception cref="FormatException">The pattern is none, see <see cref="UserPattern"/>.</exception>
+    /// <exception cref="FormatException">The pattern is none, see <see cref="SafeRegex"/>.</exception>
     public static TextMatcher Of(
         string exact = "", string prefix = "", string suffix = "", string contains = "", string pattern = "", bool ignoreCase = false) =>
         exact.Length > 0 ? new(Form.Exact, exact, ignoreCase)
         : prefix.Length > 0 ? new(Form.Prefix, prefix, ignoreCase)
         : suffix.Length > 0 ? new(Form.Suffix, suffix, ignoreCase)
         : contains.Length > 0 ? new(Form.Contains, contains, ignoreCase)
-        : pattern.Length > 0 ? new(Form.Pattern, pattern, ignoreCase, UserPattern.CompileWhole(pattern, ignoreCase))
+        : pattern.Length > 0 ? new(Form.Pattern, pattern, ignoreCase, SafeRegex.CompileWhole(pattern, ignoreCase))
         : Any;
 
     /// <exception cref="RegexMatchTimeoutException">The pattern took too long; nobody knows the answer.</exception>

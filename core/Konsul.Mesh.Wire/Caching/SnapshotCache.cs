@@ -27,18 +27,18 @@ public sealed class SnapshotCache(string directory, ProxyNode node)
 
             if (new FileInfo(_path).Length is < HeaderLength or > MaxLength)
             {
-                return Bad("has an impossible length");
+                return Bad("has an invalid size");
             }
 
             var bytes = File.ReadAllBytes(_path);
             if (!bytes.AsSpan().StartsWith("KMR1"u8))
             {
-                return Bad("is not a cache of resources");
+                return Bad("has an unknown format");
             }
 
             if (BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan(4)) != Checksum(bytes.AsSpan(HeaderLength)))
             {
-                return Bad("is damaged: its checksum does not match");
+                return Bad("is corrupt: checksum mismatch");
             }
 
             var cached = CachedResources.Parser.ParseFrom(bytes, HeaderLength, bytes.Length - HeaderLength);
@@ -76,11 +76,11 @@ public sealed class SnapshotCache(string directory, ProxyNode node)
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            return $"The cache {_path} cannot be written: {e.Message}";
+            return $"The configuration cache {_path} cannot be written: {e.Message}";
         }
     }
 
-    private CacheRead Bad(string reason) => new(null, $"The cache {_path} {reason}.");
+    private CacheRead Bad(string reason) => new(null, $"The configuration cache {_path} {reason}.");
 
     private static uint Checksum(ReadOnlySpan<byte> bytes)
     {

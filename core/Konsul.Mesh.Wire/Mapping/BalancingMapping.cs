@@ -35,17 +35,17 @@ internal static class BalancingMapping
 
         if (wire.Algorithm is < V1.Balancing.Types.Algorithm.PeakEwma or > V1.Balancing.Types.Algorithm.Maglev)
         {
-            fields.Fail("balancing.algorithm", $"{(int)wire.Algorithm} is not known");
+            fields.Fail("balancing.algorithm", $"{(int)wire.Algorithm} is not supported");
         }
 
         if (wire.MinimumRingSize > wire.MaximumRingSize)
         {
-            fields.Fail("balancing.minimum_ring_size", "is above the maximum");
+            fields.Fail("balancing.minimum_ring_size", "exceeds the maximum ring size");
         }
 
         if (wire.Hash.Count > MaxRules)
         {
-            fields.Fail("balancing.hash", $"holds more than {MaxRules} rules");
+            fields.Fail("balancing.hash", $"has more than {MaxRules} rules");
         }
 
         return new Balancing
@@ -101,12 +101,12 @@ internal static class BalancingMapping
         };
         if (wire.SourceCase == V1.HashRule.SourceOneofCase.None)
         {
-            fields.Fail("balancing.hash", "holds a rule without a source");
+            fields.Fail("balancing.hash", "has a rule without a source");
         }
 
         if (source == HashSource.Cookie && (name + wire.CookiePath).Any(c => c is <= ' ' or > '~' or ';'))
         {
-            fields.Fail("balancing.hash", "holds a cookie whose name or path no header can carry");
+            fields.Fail("balancing.hash", "has a cookie with an invalid name or path");
         }
 
         return new HashRule(source, source == HashSource.SourceAddress ? "" : fields.Text("balancing.hash", name))

@@ -20,9 +20,9 @@ public static class ClusterMapping
         Protocol = ProtocolMapping.ToWire(cluster.Protocol),
         ConnectTimeoutMs = (uint)cluster.ConnectTimeout.TotalMilliseconds,
         Balancing = BalancingMapping.ToWire(cluster.Balancing),
-        OutlierDetection = ProtectionMapping.ToWire(cluster.OutlierDetection),
-        Limits = ProtectionMapping.ToWire(cluster.Limits),
-        HealthCheck = ProtectionMapping.ToWire(cluster.HealthCheck),
+        OutlierDetection = ResilienceMapping.ToWire(cluster.OutlierDetection),
+        Limits = ResilienceMapping.ToWire(cluster.Limits),
+        HealthCheck = ResilienceMapping.ToWire(cluster.HealthCheck),
         Failover = { cluster.Failover },
         VirtualAddress = cluster.VirtualAddress?.ToString() ?? "",
         ManualAddresses = { cluster.ManualAddresses.Select(a => a.ToString()) },
@@ -43,13 +43,13 @@ public static class ClusterMapping
 
         if (!SpiffeId.TryParse(wire.Identity, out var identity) || identity.Service is null)
         {
-            fields.Fail("identity", "is not the SPIFFE id of a service");
+            fields.Fail("identity", "is not a service SPIFFE ID");
             return fields.Error;
         }
 
         if (wire.ConnectTimeoutMs is 0 or > MaxConnectTimeoutMs)
         {
-            fields.Fail("connect_timeout_ms", $"must be from 1 to {MaxConnectTimeoutMs}");
+            fields.Fail("connect_timeout_ms", $"must be between 1 and {MaxConnectTimeoutMs}");
         }
 
         if (!IPAddress.TryParse(wire.VirtualAddress, out var address) && wire.VirtualAddress.Length > 0)
@@ -59,7 +59,7 @@ public static class ClusterMapping
 
         if (wire.ManualAddresses.Any(a => !IPAddress.TryParse(a, out _)))
         {
-            fields.Fail("manual_addresses", "has what is not an IP address");
+            fields.Fail("manual_addresses", "contains an invalid IP address");
         }
 
         var read = new Cluster
@@ -72,9 +72,9 @@ public static class ClusterMapping
             Protocol = fields.Protocol(wire.Protocol),
             ConnectTimeout = TimeSpan.FromMilliseconds(wire.ConnectTimeoutMs),
             Balancing = BalancingMapping.Read(fields, wire.Balancing),
-            OutlierDetection = ProtectionMapping.Read(fields, wire.OutlierDetection),
-            Limits = ProtectionMapping.Read(fields, wire.Limits),
-            HealthCheck = ProtectionMapping.Read(fields, wire.HealthCheck),
+            OutlierDetection = ResilienceMapping.Read(fields, wire.OutlierDetection),
+            Limits = ResilienceMapping.Read(fields, wire.Limits),
+            HealthCheck = ResilienceMapping.Read(fields, wire.HealthCheck),
             Failover = wire.Failover.Count == 0 ? [] : [.. wire.Failover.Select(other => fields.Text("failover", other))],
             VirtualAddress = address,
             ManualAddresses = wire.ManualAddresses.Count == 0 ? [] : [.. wire.ManualAddresses.Select(a => IPAddress.TryParse(a, out var manual) ? manual : IPAddress.None)],

@@ -40,7 +40,7 @@ public static class EndpointsMapping
 
         if (wire.Parts != 0 && (!EndpointParts.IsGood((int)Math.Min(wire.Parts, int.MaxValue)) || wire.Endpoints_.Count > 0))
         {
-            fields.Fail("parts", "must be a power of two, and then no endpoint is here");
+            fields.Fail("parts", "must be a power of two and cannot be combined with inline endpoints");
         }
 
         var read = ImmutableArray.CreateBuilder<Endpoint>(wire.Endpoints_.Count);
@@ -50,7 +50,7 @@ public static class EndpointsMapping
             var field = $"endpoint \"{endpoint.Id}\"";
             if (!ids.Add(fields.Text("endpoints.id", endpoint.Id)))
             {
-                fields.Fail(field, "is there twice");
+                fields.Fail(field, "is a duplicate");
             }
 
             if (!EndpointParts.Belongs(name, endpoint.Id))
@@ -60,7 +60,7 @@ public static class EndpointsMapping
 
             if (endpoint.Weight is 0 or > MaxWeight)
             {
-                fields.Fail($"{field}: weight", $"must be from 1 to {MaxWeight}");
+                fields.Fail($"{field}: weight", $"must be between 1 and {MaxWeight}");
             }
 
             read.Add(new Endpoint(

@@ -24,10 +24,10 @@ public static class GatewayMapping
             Names = { gateway.Names },
             Outside = { gateway.Outside },
             PassesOn = gateway.PassesOn,
-            TokenProviders = { TokenProviderMapping.ToWire(gateway.TokenProviders) },
+            TokenProviders = { JwtProviderMapping.ToWire(gateway.TokenProviders) },
         },
         Http = ListenerMapping.ToWire(gateway.Normalization),
-        Place = PlaceMapping.ToWire(gateway.Place),
+        Place = LocalityMapping.ToWire(gateway.Place),
         AccessLog = AccessLogMapping.ToWire(gateway.AccessLogs),
     };
 
@@ -48,9 +48,9 @@ public static class GatewayMapping
             PassesOn = wire.Gateway.PassesOn,
             Normalization = normalization,
             Names = [.. wire.Gateway.Names.Select(n => fields.Visible("gateway.names", n))],
-            Place = PlaceMapping.Read(fields, wire.Place),
+            Place = LocalityMapping.Read(fields, wire.Place),
             AccessLogs = AccessLogMapping.ToModel(wire.AccessLog),
-            TokenProviders = [.. TokenProviderMapping.Read(fields, wire.Gateway.TokenProviders)],
+            TokenProviders = [.. JwtProviderMapping.Read(fields, wire.Gateway.TokenProviders)],
         };
     }
 
@@ -90,12 +90,12 @@ public static class GatewayMapping
         var isTcp = protocol == Model.Catalog.ServiceProtocol.Tcp;
         if (isTcp && (wire.Hosts.Count != 1 || wire.GuardedHosts.Count > 0))
         {
-            fields.Fail(at, "is TCP and must have one host");
+            fields.Fail(at, "is TCP and must have exactly one host");
         }
 
         if (wire.GuardedHosts.Any(h => h.Permission is null) || wire.Hosts.Any(h => h.Permission is not null))
         {
-            fields.Fail($"{at}: host", "must have a permission exactly when it is guarded");
+            fields.Fail($"{at}: host", "must have a permission if and only if it is in guarded_hosts");
         }
 
         return new IngressPort(fields.Port(at, wire.Port), protocol, Read(fields, at, wire.Tls),

@@ -10,7 +10,7 @@ public static class IntentionsMapping
 {
     public static Intentions ToWire(IEnumerable<Intention> intentions, bool defaultAllow, params IEnumerable<JwtProvider> providers)
     {
-        var wire = new Intentions { DefaultAllow = defaultAllow, TokenProviders = { TokenProviderMapping.ToWire(providers) } };
+        var wire = new Intentions { DefaultAllow = defaultAllow, TokenProviders = { JwtProviderMapping.ToWire(providers) } };
         wire.Intentions_.AddRange(intentions.Select(i => new V1.Intention
         {
             Id = i.Id,
@@ -41,7 +41,7 @@ public static class IntentionsMapping
             Action = i.Allow ? IntentionAction.Allow : IntentionAction.Deny,
             Permissions = [.. i.Permissions.Select(PermissionMapping.ToModel)],
         }).ToList();
-        var providers = TokenProviderMapping.Read(fields, wire.TokenProviders);
+        var providers = JwtProviderMapping.Read(fields, wire.TokenProviders);
         if (fields.Good)
         {
             var otherwise = wire.DefaultAllow ? IntentionAction.Allow : IntentionAction.Deny;

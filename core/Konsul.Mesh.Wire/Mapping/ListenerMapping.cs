@@ -36,7 +36,7 @@ public static class ListenerMapping
             },
         },
         Http = ToWire(listener.Normalization),
-        Place = PlaceMapping.ToWire(listener.Place),
+        Place = LocalityMapping.ToWire(listener.Place),
         AccessLog = AccessLogMapping.ToWire(listener.AccessLogs),
     };
 
@@ -69,7 +69,7 @@ public static class ListenerMapping
         var isInbound = wire.SideCase == Listener.SideOneofCase.Inbound;
         if (wire.SideCase is Listener.SideOneofCase.None or Listener.SideOneofCase.Gateway || isInbound != (name == ResourceNames.Inbound))
         {
-            fields.Fail("side", "must be inbound exactly for the listener named \"inbound\", gateway for \"gateway\", else outbound");
+            fields.Fail("side", "must be inbound for the listener \"inbound\", gateway for \"gateway\" and outbound for all others");
             return fields.Error;
         }
 
@@ -89,7 +89,7 @@ public static class ListenerMapping
             LocalAddress = fields.Text("inbound.local_address", wire.Inbound.LocalAddress),
             LocalPort = wire.Inbound.LocalAddress.StartsWith('/') ? 0 : fields.Port("inbound.local_port", wire.Inbound.LocalPort),
             Normalization = ToModel(wire.Http),
-            Place = PlaceMapping.Read(fields, wire.Place),
+            Place = LocalityMapping.Read(fields, wire.Place),
             AccessLogs = AccessLogMapping.ToModel(wire.AccessLog),
             Capture = wire.Inbound.Capture is { } capture ? new TrafficCapture(fields.Port("inbound.capture.port", capture.Port), capture.MeshOnly) : null,
             MaxConnections = fields.Number("inbound.max_connections", wire.Inbound.MaxConnections, 0, int.MaxValue),

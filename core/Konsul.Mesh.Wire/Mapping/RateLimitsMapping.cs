@@ -58,11 +58,11 @@ public static class RateLimitsMapping
                 return read.Limits;
             }
 
-            fields.Fail(field, "is of another kind");
+            fields.Fail(field, "has the wrong config entry kind");
         }
         catch (ConfigEntryException e)
         {
-            fields.Fail(field, $"cannot be read: {e.Message}");
+            fields.Fail(field, $"is invalid: {e.Message}");
         }
 
         return [];

@@ -62,7 +62,7 @@ internal sealed class ResourceFields(ResourceType type, string name)
     {
         if (value < least || value > most)
         {
-            Fail(field, $"must be from {least} to {most}");
+            Fail(field, $"must be between {least} and {most}");
         }
 
         return (int)Math.Min(value, most);
@@ -77,7 +77,7 @@ internal sealed class ResourceFields(ResourceType type, string name)
     {
         if (value.Any(c => c is <= ' ' or > '~'))
         {
-            Fail(field, "holds spaces, control characters or such as are not ASCII");
+            Fail(field, "must be printable ASCII without spaces");
         }
 
         return Text(field, value);
@@ -88,7 +88,7 @@ internal sealed class ResourceFields(ResourceType type, string name)
     {
         if (value.Length > 0 && (value[0] != '/' || value.Any(char.IsControl)))
         {
-            Fail(field, "must start with '/' and hold no control characters");
+            Fail(field, "must start with '/' and contain no control characters");
         }
 
         return value;
@@ -98,7 +98,7 @@ internal sealed class ResourceFields(ResourceType type, string name)
     {
         if (value is not (>= 0 and <= 100))
         {
-            Fail(field, "must be from 0 to 100");
+            Fail(field, "must be between 0 and 100");
         }
 
         return value;
@@ -108,7 +108,7 @@ internal sealed class ResourceFields(ResourceType type, string name)
     {
         if (value is 0 or > MaxPort)
         {
-            Fail(field, $"{value} is not a port");
+            Fail(field, $"{value} is not a valid port");
         }
 
         return (int)value;
@@ -118,7 +118,7 @@ internal sealed class ResourceFields(ResourceType type, string name)
     {
         if (!ProtocolMapping.TryToModel(value, out var protocol))
         {
-            Fail("protocol", $"{(int)value} is not known");
+            Fail("protocol", $"{(int)value} is not supported");
         }
 
         return protocol;

@@ -18,7 +18,7 @@ public static class ResourceReader
         model = null;
         if (name.Length is 0 or > ResourceNames.MaxLength)
         {
-            return $"{ResourceKinds.Label(type)}: the name of a resource must have from 1 to {ResourceNames.MaxLength} characters.";
+            return $"{ResourceKinds.Label(type)}: resource names must be 1 to {ResourceNames.MaxLength} characters long.";
         }
 
         string? error;
@@ -57,7 +57,7 @@ public static class ResourceReader
                 model = limits;
                 return error;
             default:
-                return $"Resources of type {(int)type} are not known.";
+                return $"Unknown resource type {(int)type}.";
         }
     }
 }

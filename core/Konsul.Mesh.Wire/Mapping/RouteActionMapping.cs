@@ -71,7 +71,7 @@ internal static class RouteActionMapping
             fields.Visible(at, name);
             if (value.Any(char.IsControl))
             {
-                fields.Fail($"{at}.{name}", "holds control characters");
+                fields.Fail($"{at}.{name}", "contains control characters");
             }
         }
 

@@ -20,12 +20,12 @@ public static class RouteMapping
 
         if (wire.Host != name)
         {
-            fields.Fail("host", "differs from the name");
+            fields.Fail("host", "does not match the resource name");
         }
 
         if (wire.Host.Any(c => char.IsAsciiLetterUpper(c) || c <= ' ' || c == ':'))
         {
-            fields.Fail("host", "must be lower case, without port and spaces");
+            fields.Fail("host", "must be lowercase, without a port or spaces");
         }
 
         var read = new Route(fields.Text("host", wire.Host), fields.Text("cluster", wire.Cluster));

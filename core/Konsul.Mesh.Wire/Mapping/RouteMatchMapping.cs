@@ -57,7 +57,7 @@ internal static class RouteMatchMapping
             return "";
         }
 
-        if (form == TextMatch.FormOneofCase.Regex && UserPattern.Check(wire.Regex) is { } wrong)
+        if (form == TextMatch.FormOneofCase.Regex && SafeRegex.Check(wire.Regex) is { } wrong)
         {
             fields.Fail(at, $"has a pattern that {wrong}");
         }

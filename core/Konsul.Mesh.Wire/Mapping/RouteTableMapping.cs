@@ -31,7 +31,7 @@ public static class RouteTableMapping
 
         if (wire.Rules.Count is 0 or > MaxRules)
         {
-            fields.Fail("rules", $"must have from 1 to {MaxRules} entries");
+            fields.Fail("rules", $"must have between 1 and {MaxRules} entries");
             return fields.Error;
         }
 
@@ -130,7 +130,7 @@ public static class RouteTableMapping
                     Mirror = Read(fields, at, wire.Forward.Mirror),
                 };
             default:
-                fields.Fail(at, "does nothing");
+                fields.Fail(at, "has no action");
                 return rule;
         }
     }
@@ -139,7 +139,7 @@ public static class RouteTableMapping
     {
         if (wire.Count is 0 or > MaxShares || wire.Sum(s => (long)s.Parts) != RouteShare.Whole)
         {
-            fields.Fail($"{at}.shares", $"must be from 1 to {MaxShares} whose parts sum to {RouteShare.Whole}");
+            fields.Fail($"{at}.shares", $"must have between 1 and {MaxShares} entries whose weights sum to {RouteShare.Whole}");
             return [];
         }
 

@@ -31,16 +31,16 @@ public static class TrustBundleMapping
 
         if (!TrustDomain.TryParse(wire.TrustDomain, out var domain) || wire.TrustDomain != name)
         {
-            fields.Fail("trust_domain", "is not the trust domain that the name says");
+            fields.Fail("trust_domain", "does not match the resource name");
         }
 
         if (wire.Roots.Count is 0 or > MaxRoots)
         {
-            fields.Fail("roots", $"must be from 1 to {MaxRoots} certificates");
+            fields.Fail("roots", $"must contain between 1 and {MaxRoots} certificates");
         }
         else if (!wire.Roots.All(IsCertificate))
         {
-            fields.Fail("roots", "hold something that is not a DER certificate");
+            fields.Fail("roots", "contains an invalid DER certificate");
         }
 
         if (fields.Good)

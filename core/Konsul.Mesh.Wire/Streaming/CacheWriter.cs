@@ -9,7 +9,7 @@ internal sealed class CacheWriter : IAsyncDisposable
 {
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
 
-    private readonly Channel<HeldResources> _newest = Channel.CreateBounded<HeldResources>(
+    private readonly Channel<ResourceStore> _newest = Channel.CreateBounded<ResourceStore>(
         new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropOldest, SingleReader = true });
 
     private readonly SnapshotCache _cache;
@@ -24,7 +24,7 @@ internal sealed class CacheWriter : IAsyncDisposable
         _writing = Task.Run(WriteAsync);
     }
 
-    public void Offer(HeldResources held) => _newest.Writer.TryWrite(held);
+    public void Offer(ResourceStore held) => _newest.Writer.TryWrite(held);
 
     /// <summary>Returns when the last state is written.</summary>
     public async ValueTask DisposeAsync()

@@ -60,7 +60,7 @@ public sealed class DiscoveryClient
                 _session.Refuse(refusal);
             }
 
-            _log.LogWarning("The cached configuration is not used: {Reason}", refusal);
+            _log.LogWarning("Ignoring the cached configuration: {Reason}", refusal);
             return false;
         }
 
@@ -102,7 +102,7 @@ public sealed class DiscoveryClient
             var delay = BackoffPolicy.Delay(failures % _options.Servers.Count == 0 ? rounds : 1, _options.Random);
             _log.Log(
                 BackoffPolicy.LevelOf(failures),
-                "Discovery stream to {Server} ended: {Reason} Next try in {Delay} ms.", address, reason, (int)delay.TotalMilliseconds);
+                "Discovery stream to {Server} closed: {Reason} Reconnecting in {Delay} ms.", address, reason, (int)delay.TotalMilliseconds);
             await _hint.Task.WaitAsync(delay, _options.Time, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
@@ -130,20 +130,20 @@ public sealed class DiscoveryClient
                 var response = call.ResponseStream.Current;
                 if (response.Type != ResourceType.Unspecified)
                 {
-                    var answer = await AnswerAsync(response, address, writer);
-                    await SendAsync(call, answer);
-                    if (answer.Error is not null)
+                    var reply = await HandleResponseAsync(response, address, writer);
+                    await SendAsync(call, reply);
+                    if (reply.Error is not null)
                     {
                         retry.Change(_options.RefusalRetry, Timeout.InfiniteTimeSpan);
                     }
                 }
             }
 
-            return "The server ended it.";
+            return "The server closed the stream.";
         }
         catch (Exception e) when (ended.IsCancellationRequested && !cancellation.IsCancellationRequested && e is (RpcException or OperationCanceledException))
         {
-            return "What was refused is asked for again.";
+            return "Resubscribing to the rejected resources.";
         }
         catch (RpcException e)
         {
@@ -170,7 +170,7 @@ public sealed class DiscoveryClient
         }
     }
 
-    private async Task<DeltaRequest> AnswerAsync(DeltaResponse response, string address, CacheWriter? writer)
+    private async Task<DeltaRequest> HandleResponseAsync(DeltaResponse response, string address, CacheWriter? writer)
     {
         var step = _session.Receive(response);
         var refusal = step.Refusal;
@@ -179,7 +179,7 @@ public sealed class DiscoveryClient
             await ApplyPartsAsync([.. response.Resources.OrderBy(r => r.Name is not (ResourceNames.Inbound or ResourceNames.Gateway))], response.Removed);
         }
 
-        var answer = refusal is null ? _session.Accept() : _session.Refuse(refusal);
+        var reply = refusal is null ? _session.Accept() : _session.Refuse(refusal);
         if (refusal is null && _session.Snapshot.Version > 0)
         {
             writer?.Offer(_session.Held);
@@ -187,7 +187,7 @@ public sealed class DiscoveryClient
         else if (refusal is not null)
         {
             _options.Refused?.Invoke(response.Type);
-            _log.LogError("Configuration from {Server} refused, as far as this is about it: {Reason}", address, refusal);
+            _log.LogError("Rejected a configuration update from {Server} (NACK): {Reason}", address, refusal);
         }
 
         var now = _options.Time.GetUtcNow();
@@ -204,7 +204,7 @@ public sealed class DiscoveryClient
             Types = _session.Describe(),
             Intentions = _session.Intentions,
         });
-        return answer;
+        return reply;
     }
 
     /// <summary>
@@ -267,7 +267,7 @@ public sealed class DiscoveryClient
         }
         catch (TimeoutException)
         {
-            throw new TimeoutException($"No sign of life for {2 * _options.ProbeInterval.TotalSeconds:0} s.");
+            throw new TimeoutException($"Keepalive timeout: no message from the server for {2 * _options.ProbeInterval.TotalSeconds:0} s.");
         }
     }
 

@@ -13,7 +13,7 @@ namespace Konsul.Mesh.Wire.Streaming;
 public sealed class DiscoverySession(ProxyNode node)
 {
     private readonly Dictionary<ResourceType, Counts> _counts = [];
-    private HeldResources _held = HeldResources.None;
+    private ResourceStore _held = ResourceStore.None;
     private Pending? _pending;
 
     /// <summary>What was accepted last; <see cref="ProxySnapshot.Empty"/> at first.</summary>
@@ -45,12 +45,12 @@ public sealed class DiscoverySession(ProxyNode node)
 
     public SessionStep Receive(DeltaResponse response) => _pending is null
         ? Try(response.Type, response.Nonce, response.Resources, response.Removed)
-        : throw new InvalidOperationException("The response before has not been answered.");
+        : throw new InvalidOperationException("The previous response has not been acknowledged.");
 
     /// <summary>Takes a part of the response that is to be answered, since the whole cannot be put in force. <see cref="Keep"/> it, or forget it by the next one.</summary>
     public SessionStep ReceivePart(IEnumerable<Resource> resources, IEnumerable<string> removed) => _pending is { } whole
         ? Try(whole.Type, whole.Nonce, resources, removed)
-        : throw new InvalidOperationException("There is no response to answer.");
+        : throw new InvalidOperationException("There is no response to acknowledge.");
 
     /// <summary>The part is in force; the response is still to be refused.</summary>
     public void Keep() => (_held, Snapshot) = (_pending!.Held, _pending.Snapshot);
@@ -87,7 +87,7 @@ public sealed class DiscoverySession(ProxyNode node)
     ];
 
     /// <summary>Everything in force; what a cache keeps. Immutable, so that it can be written later.</summary>
-    internal HeldResources Held => _held;
+    internal ResourceStore Held => _held;
 
     /// <summary>
     /// Starts from what a cache kept, before the first stream. The step's snapshot is to be applied and then answered like a response's;
@@ -103,7 +103,7 @@ public sealed class DiscoverySession(ProxyNode node)
         }
 
         var snapshot = refusal is null ? SnapshotAssembler.Assemble(Snapshot, held) : Snapshot;
-        refusal ??= ReferenceEquals(snapshot, Snapshot) ? "The cached resources do not make a whole configuration." : null;
+        refusal ??= ReferenceEquals(snapshot, Snapshot) ? "The cached resources do not form a complete configuration." : null;
         if (refusal is not null)
         {
             return new SessionStep(null, refusal);
@@ -123,12 +123,12 @@ public sealed class DiscoverySession(ProxyNode node)
 
     private Pending Take()
     {
-        var pending = _pending ?? throw new InvalidOperationException("There is no response to answer.");
+        var pending = _pending ?? throw new InvalidOperationException("There is no response to acknowledge.");
         _pending = null;
         return pending;
     }
 
-    private sealed record Pending(ResourceType Type, string Nonce, HeldResources Held, ProxySnapshot Snapshot);
+    private sealed record Pending(ResourceType Type, string Nonce, ResourceStore Held, ProxySnapshot Snapshot);
 
     private readonly record struct Counts(long Accepted, long Refused, string? LastRefusal);
 }

@@ -6,9 +6,9 @@ namespace Konsul.Mesh.Wire.Streaming;
 /// <summary>How one type stands on the client's side: what is held, what was accepted and refused since the process started.</summary>
 public sealed record ResourceTypeState
 {
-    private readonly ImmutableSortedDictionary<string, HeldResource> _held;
+    private readonly ImmutableSortedDictionary<string, StoredResource> _held;
 
-    internal ResourceTypeState(ResourceType type, ImmutableSortedDictionary<string, HeldResource> held) => (Type, _held) = (type, held);
+    internal ResourceTypeState(ResourceType type, ImmutableSortedDictionary<string, StoredResource> held) => (Type, _held) = (type, held);
 
     public ResourceType Type { get; }
 

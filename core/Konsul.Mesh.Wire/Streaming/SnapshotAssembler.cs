@@ -18,7 +18,7 @@ namespace Konsul.Mesh.Wire.Streaming;
 internal static class SnapshotAssembler
 {
     /// <summary>The next snapshot; <paramref name="previous"/> itself when nothing changed or the proxy's own side is not known yet.</summary>
-    public static ProxySnapshot Assemble(ProxySnapshot previous, HeldResources held)
+    public static ProxySnapshot Assemble(ProxySnapshot previous, ResourceStore held)
     {
         var bundle = held.Models<TrustBundle>(ResourceType.TrustBundle).Select(b => b.Model).FirstOrDefault();
         if (bundle is null
@@ -59,10 +59,10 @@ internal static class SnapshotAssembler
         return IsSame(previous, next) ? previous : next with { Version = previous.Version + 1 };
     }
 
-    private static bool IsKnown(HeldResources held, string cluster) =>
+    private static bool IsKnown(ResourceStore held, string cluster) =>
         held.Of(ResourceType.Cluster).ContainsKey(cluster) && held.Endpoints.ContainsKey(cluster);
 
-    private static ImmutableArray<OutboundListener> Outbound(ProxySnapshot previous, HeldResources held)
+    private static ImmutableArray<OutboundListener> Outbound(ProxySnapshot previous, ResourceStore held)
     {
         var before = previous.Outbound.ToDictionary(l => l.Name, StringComparer.Ordinal);
         var next = ImmutableArray.CreateBuilder<OutboundListener>();
@@ -78,7 +78,7 @@ internal static class SnapshotAssembler
         return next.SequenceEqual(previous.Outbound) ? previous.Outbound : next.ToImmutable();
     }
 
-    private static IEnumerable<(string Name, Route Route)> Routes(ProxySnapshot previous, HeldResources held)
+    private static IEnumerable<(string Name, Route Route)> Routes(ProxySnapshot previous, ResourceStore held)
     {
         foreach (var (name, route) in held.Models<Route>(ResourceType.Route))
         {
@@ -89,7 +89,7 @@ internal static class SnapshotAssembler
         }
     }
 
-    private static IEnumerable<(string Name, RouteTable Table)> Tables(ProxySnapshot previous, HeldResources held)
+    private static IEnumerable<(string Name, RouteTable Table)> Tables(ProxySnapshot previous, ResourceStore held)
     {
         foreach (var (name, table) in held.Models<RouteTable>(ResourceType.RouteTable))
         {

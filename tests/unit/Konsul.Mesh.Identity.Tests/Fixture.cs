@@ -44,12 +44,15 @@ internal sealed class Fixture : IAsyncDisposable, ILogger<IdentityClient>
     public async Task<WorkloadIdentity> StartWithLeafAsync()
     {
         Start();
-        await UntilAsync(() => Client.Renewals == 1 && Asleep);
+        await UntilAsync(() => Issued == 1 && Asleep);
         return Client.Current!;
     }
 
     /// <summary>Whether the loop waits for time to pass; holds with <see cref="NoTimeout"/>.</summary>
     public bool Asleep => Time.ArmedTimers == 1;
+
+    /// <summary>Certificates that the client has accepted from the signer, the first included.</summary>
+    public int Issued => Log.Count(line => line.Contains("Obtained a certificate", StringComparison.Ordinal));
 
     /// <summary>Hands over a bundle that makes the loop count its sleep anew, and waits until it has: time moved before that would be slept again.</summary>
     public async Task WakeByAsync(TrustBundle bundle)
@@ -68,7 +71,8 @@ internal sealed class Fixture : IAsyncDisposable, ILogger<IdentityClient>
         {
             Assert.True(
                 TimeProvider.System.GetElapsedTime(deadline) < Patience,
-                $"calls {Signer.Calls}, renewals {Client.Renewals}, failures {Client.Failures}, timers {Time.ArmedTimers}, log: {string.Join(" | ", Log)}");
+                $"calls {Signer.Calls}, renewals {Issued}, failures {Client.Failures}, timers {Time.ArmedTimers},"
+                + $" log: {string.Join(" | ", Log)}");
             await Task.Delay(1);
         }
     }

@@ -43,7 +43,7 @@ public sealed class IdentityCacheTests : IDisposable
         await using var f = new Fixture(Options, time: _time, certs: certs);
 
         f.Start();
-        await f.UntilAsync(() => f.Client.Renewals == 1);
+        await f.UntilAsync(() => f.Issued == 1);
 
         Assert.Equal(first.Leaf.RawData, f.Published.First().Leaf.RawData);
         Assert.Equal(2, f.Published.Count);
@@ -76,7 +76,7 @@ public sealed class IdentityCacheTests : IDisposable
         var before = await File.ReadAllBytesAsync(CacheFile);
 
         f.Client.RenewNow();
-        await f.UntilAsync(() => f.Client.Renewals == 2 && f.Asleep);
+        await f.UntilAsync(() => f.Issued == 2 && f.Asleep);
 
         Assert.NotEqual(before, await File.ReadAllBytesAsync(CacheFile));
     }
@@ -114,7 +114,7 @@ public sealed class IdentityCacheTests : IDisposable
         await FillAsync();
         File.SetUnixFileMode(CacheFile, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead);
 
-        await AssertIgnoredAsync("others than its owner");
+        await AssertIgnoredAsync("accessible by group or others");
     }
 
     [Fact]
@@ -126,7 +126,7 @@ public sealed class IdentityCacheTests : IDisposable
             stream.SetLength(1L << 40);
         }
 
-        await AssertIgnoredAsync("bytes, more than");
+        await AssertIgnoredAsync("the file is too large");
     }
 
     [Fact]
@@ -152,7 +152,7 @@ public sealed class IdentityCacheTests : IDisposable
         await f.StartWithLeafAsync();
 
         Assert.NotNull(f.Client.Current);
-        Assert.Contains(f.Log, l => l.Contains("cannot be kept", StringComparison.Ordinal));
+        Assert.Contains(f.Log, l => l.Contains("Failed to cache", StringComparison.Ordinal));
     }
 
     public void Dispose() => Directory.Delete(_parent, recursive: true);
@@ -174,6 +174,7 @@ public sealed class IdentityCacheTests : IDisposable
         await f.UntilFailuresAsync(1);
 
         Assert.Null(f.Client.Current);
-        Assert.Contains(f.Log, l => l.Contains("Ignored the cached", StringComparison.Ordinal) && l.Contains(reason, StringComparison.Ordinal));
+        Assert.Contains(
+            f.Log, l => l.Contains("Ignoring the cached", StringComparison.Ordinal) && l.Contains(reason, StringComparison.Ordinal));
     }
 }

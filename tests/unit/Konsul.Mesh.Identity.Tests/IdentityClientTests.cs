@@ -39,7 +39,7 @@ public sealed class IdentityClientTests
         await AdvanceAsleepAsync(f, due - TimeSpan.FromMinutes(1));
         Assert.Equal(1, f.Signer.Calls);
         f.Time.SetUtcNow(due + TimeSpan.FromSeconds(1));
-        await f.UntilAsync(() => f.Client.Renewals == 2);
+        await f.UntilAsync(() => f.Issued == 2);
 
         Assert.NotEqual(first.Leaf.PublicKey.ExportSubjectPublicKeyInfo(), f.Client.Current!.Leaf.PublicKey.ExportSubjectPublicKeyInfo());
         Assert.Equal(2, f.Published.Count);
@@ -55,9 +55,9 @@ public sealed class IdentityClientTests
 
         for (var renewals = 2; renewals <= 20; renewals++)
         {
-            while (f.Client.Renewals < renewals)
+            while (f.Issued < renewals)
             {
-                await f.UntilAsync(() => f.Asleep || f.Client.Renewals >= renewals);
+                await f.UntilAsync(() => f.Asleep || f.Issued >= renewals);
                 Assert.True(f.Client.RemainingLife > TimeSpan.FromSeconds(2), $"{f.Client.RemainingLife} left before renewal {renewals}");
                 f.Time.Advance(TimeSpan.FromMilliseconds(500));
                 await f.UntilAsync(() => f.Asleep);
@@ -90,7 +90,7 @@ public sealed class IdentityClientTests
         Assert.Contains(f.Log, l => l.Contains("the control plane is away", StringComparison.Ordinal));
         f.Signer.Recover();
         f.Time.Advance(TimeSpan.FromSeconds(60));
-        await f.UntilAsync(() => f.Client.Renewals == 2);
+        await f.UntilAsync(() => f.Issued == 2);
         Assert.Equal((0, (long)failures), (f.Client.ConsecutiveFailures, f.Client.Failures));
     }
 
@@ -113,7 +113,7 @@ public sealed class IdentityClientTests
         f.Signer.Recover();
         f.Signer.Policy = LeafPolicy.Default;
         f.Time.Advance(TimeSpan.FromSeconds(60));
-        await f.UntilAsync(() => f.Client.Renewals == 2);
+        await f.UntilAsync(() => f.Issued == 2);
         Assert.True(f.Client.RemainingLife > TimeSpan.Zero);
     }
 
@@ -127,7 +127,7 @@ public sealed class IdentityClientTests
 
         f.Time.Advance(TimeSpan.FromSeconds(7));
 
-        await f.UntilAsync(() => f.Log.Any(l => l.Contains("no answer within 7 s", StringComparison.Ordinal)));
+        await f.UntilAsync(() => f.Log.Any(l => l.Contains("timed out after 7 s", StringComparison.Ordinal)));
         Assert.Equal(1, f.Client.Failures);
     }
 
@@ -137,7 +137,7 @@ public sealed class IdentityClientTests
         await using var f = new Fixture();
         f.Signer.Answer = (_, _) => Task.FromResult(new SignedChain([f.Certs.Leaf(f.Certs.Id("web")).RawData], f.Certs.Bundle));
 
-        await AssertRefusedAsync(f, "another key");
+        await AssertRefusedAsync(f, "does not match the private key");
     }
 
     [Fact]
@@ -147,7 +147,7 @@ public sealed class IdentityClientTests
         using var impostor = f.Certs.Impostor();
         f.Signer.Answer = (csr, _) => Task.FromResult(f.Signer.Sign(csr, impostor, f.Certs.Bundle));
 
-        await AssertRefusedAsync(f, "peers would refuse");
+        await AssertRefusedAsync(f, "failed validation");
     }
 
     [Fact]
@@ -165,7 +165,7 @@ public sealed class IdentityClientTests
         await using var f = new Fixture();
         f.Signer.Answer = (_, _) => Task.FromResult(new SignedChain([new byte[] { 1, 2, 3 }], f.Certs.Bundle));
 
-        await AssertRefusedAsync(f, "No certificate");
+        await AssertRefusedAsync(f, "Certificate request failed");
     }
 
     [Fact]
@@ -210,7 +210,7 @@ public sealed class IdentityClientTests
         f.Signer.Answer = (csr, _) => Task.FromResult(f.Signer.Sign(csr, next));
 
         Assert.True(f.Client.UpdateBundle(next.Bundle));
-        await f.UntilAsync(() => f.Client.Renewals == 2);
+        await f.UntilAsync(() => f.Issued == 2);
 
         var leaf = f.Client.Current!.Leaf;
         Assert.True(SvidVerifier.For(next.Bundle).Verify(leaf, null, f.Time.GetUtcNow(), SvidUsage.Server).Accepted);
@@ -233,7 +233,7 @@ public sealed class IdentityClientTests
         await f.UntilAsync(() => f.Asleep);
         Assert.Equal(1, f.Signer.Calls);
         f.Time.Advance(TimeSpan.FromSeconds(1));
-        await f.UntilAsync(() => f.Client.Renewals == 2 && f.Asleep);
+        await f.UntilAsync(() => f.Issued == 2 && f.Asleep);
 
         Assert.Equal(2, f.Signer.Calls);
         Assert.Same(both, f.Client.Current!.Bundle);
@@ -252,10 +252,10 @@ public sealed class IdentityClientTests
         await f.WakeByAsync(new TrustBundle(f.Certs.TrustDomain, [.. next.Bundle.Roots, .. f.Certs.Bundle.Roots]));
 
         f.Time.Advance(RenewalSchedule.RootSpread / 2);
-        await f.UntilAsync(() => f.Client.Renewals == 2 && f.Asleep);
+        await f.UntilAsync(() => f.Issued == 2 && f.Asleep);
         f.Signer.Answer = (csr, _) => Task.FromResult(f.Signer.Sign(csr, next));
         f.Time.Advance(RenewalSchedule.RootSpread / 2);
-        await f.UntilAsync(() => f.Client.Renewals == 3);
+        await f.UntilAsync(() => f.Issued == 3);
 
         Assert.True(SvidVerifier.For(next.Bundle).Verify(f.Client.Current!.Leaf, null, f.Time.GetUtcNow(), SvidUsage.Server).Accepted);
     }
@@ -294,7 +294,7 @@ public sealed class IdentityClientTests
         f.Signer.Answer = (csr, _) => Task.FromResult(f.Signer.Sign(csr, rebuilt));
 
         Assert.False(f.Client.UpdateBundle(rebuilt.Bundle));
-        await f.UntilAsync(() => f.Client.Renewals == 2);
+        await f.UntilAsync(() => f.Issued == 2);
 
         Assert.Equal([first.Id, rebuilt.Id("web")], f.Published.Select(i => i.Id));
         Assert.Equal(rebuilt.TrustDomain, f.Client.Current!.Bundle.TrustDomain);
@@ -309,7 +309,7 @@ public sealed class IdentityClientTests
         await f.StartWithLeafAsync();
 
         Assert.Equal(0, f.Client.Failures);
-        Assert.Contains(f.Log, l => l.Contains("A listener failed", StringComparison.Ordinal));
+        Assert.Contains(f.Log, l => l.Contains("change handler failed", StringComparison.Ordinal));
     }
 
     [Fact]

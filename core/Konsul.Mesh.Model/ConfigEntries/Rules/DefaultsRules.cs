@@ -23,7 +23,8 @@ internal static class DefaultsRules
             var at = $"RateLimits.InstanceLevel.Routes[{i}]";
             Rule.PathMatch(at, route.PathExact, route.PathPrefix, route.PathRegex);
             Rule.Require(
-                route.PathExact.Length + route.PathPrefix.Length + route.PathRegex.Length > 0, at, $"{at} requires one of PathExact, PathPrefix, or PathRegex");
+                route.PathExact.Length + route.PathPrefix.Length + route.PathRegex.Length > 0, at,
+                $"{at} requires one of PathExact, PathPrefix, or PathRegex");
         }
 
         return entry with { Protocol = Rule.Protocol("Protocol", entry.Protocol), UpstreamConfig = Upstreams(entry.UpstreamConfig) };
@@ -152,12 +153,15 @@ internal static class DefaultsRules
 
         Rule.OneOf($"{at}.Type", check.Type, "http", "grpc", "tcp");
         Rule.Require(check.Type.Length > 0, $"{at}.Type", $"{at}.Type is required");
-        Rule.Require(check.Type == "http" == check.Path.StartsWith('/'), $"{at}.Path", $"{at}.Path must start with '/' for type http and be empty otherwise");
+        Rule.Require(check.Type == "http" == check.Path.StartsWith('/'), $"{at}.Path",
+            $"{at}.Path must start with '/' for type http and be empty otherwise");
         Rule.Require(
             check.Interval == TimeSpan.Zero || (check.Interval >= TimeSpan.FromMilliseconds(100) && check.Interval <= TimeSpan.FromDays(1)), $"{at}.Interval",
             $"{at}.Interval must be between 100ms and 24h");
-        Rule.Require(check.Timeout >= TimeSpan.Zero && check.Timeout <= TimeSpan.FromDays(1), $"{at}.Timeout", $"{at}.Timeout must be between 0s and 24h");
+        Rule.Require(check.Timeout >= TimeSpan.Zero && check.Timeout <= TimeSpan.FromDays(1), $"{at}.Timeout",
+            $"{at}.Timeout must be between 0s and 24h");
         Rule.Require(
-            check.HealthyThreshold is >= 0 and <= 1000 && check.UnhealthyThreshold is >= 0 and <= 1000, at, $"{at}: thresholds must be between 0 and 1000");
+            check.HealthyThreshold is >= 0 and <= 1000 && check.UnhealthyThreshold is >= 0 and <= 1000, at,
+            $"{at}: thresholds must be between 0 and 1000");
     }
 }

@@ -94,7 +94,8 @@ internal static class GatewayRules
             }
 
             Rule.Require(
-                (service.Tls?.CertFile.Length > 0) == (service.Tls?.KeyFile.Length > 0), $"{path}.TLS", $"{path}.TLS: CertFile and KeyFile must be set together");
+                (service.Tls?.CertFile.Length > 0) == (service.Tls?.KeyFile.Length > 0), $"{path}.TLS",
+                $"{path}.TLS: CertFile and KeyFile must be set together");
             IntentionRules.Jwt($"{path}.JWT", service.Jwt);
             Rule.Modifiers($"{path}.RequestHeaders", service.RequestHeaders);
             Rule.Modifiers($"{path}.ResponseHeaders", service.ResponseHeaders);

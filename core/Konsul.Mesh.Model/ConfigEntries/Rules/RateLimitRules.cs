@@ -20,7 +20,8 @@ internal static class RateLimitRules
         {
             var at = $"Limits[{i}]";
             Limit(at, entry.Limits[i]);
-            Rule.Require(names.Add(entry.Limits[i].Name), $"{at}.Name", $"{at}.Name \"{entry.Limits[i].Name}\" is specified more than once");
+            Rule.Require(
+                names.Add(entry.Limits[i].Name), $"{at}.Name", $"{at}.Name \"{entry.Limits[i].Name}\" is specified more than once");
         }
 
         return entry;
@@ -36,8 +37,10 @@ internal static class RateLimitRules
         Rule.Require(limit.Limit > 0, $"{at}.Limit", $"{at}.Limit must be at least 1");
         Rule.Require(limit.Window >= TimeSpan.FromMilliseconds(1), $"{at}.Window", $"{at}.Window must be at least 1ms");
         Rule.Require(limit.Window <= TimeSpan.FromDays(31), $"{at}.Window", $"{at}.Window must be at most 31 days");
-        Rule.Require(limit.Burst == 0 || limit.Burst >= limit.Weight, $"{at}.Burst", $"{at}.Burst must be at least Weight, or every request would be rejected");
-        Rule.Require(limit.MaxDelay == TimeSpan.Zero || limit.OnLimit == "delay", $"{at}.MaxDelay", $"{at}.MaxDelay requires OnLimit \"delay\"");
+        Rule.Require(limit.Burst == 0 || limit.Burst >= limit.Weight, $"{at}.Burst",
+            $"{at}.Burst must be at least Weight, or every request would be rejected");
+        Rule.Require(
+            limit.MaxDelay == TimeSpan.Zero || limit.OnLimit == "delay", $"{at}.MaxDelay", $"{at}.MaxDelay requires OnLimit \"delay\"");
         Rule.Require(limit.MaxDelay <= TimeSpan.FromMinutes(1), $"{at}.MaxDelay", $"{at}.MaxDelay must be at most 1m");
         Rule.Require(limit.MaxKeys <= 10_000_000, $"{at}.MaxKeys", $"{at}.MaxKeys must be at most 10000000");
         Rule.Require(limit.Key.Length <= MaxKeyParts, $"{at}.Key", $"{at}.Key has more than {MaxKeyParts} parts");
@@ -72,7 +75,8 @@ internal static class RateLimitRules
         var named = NamedKeys.FirstOrDefault(k => part.StartsWith(k, StringComparison.Ordinal));
         Rule.Require(
             PlainKeys.Contains(part) || (named is not null && part.Length > named.Length), at,
-            $"{at}: unknown key \"{ShownText.Of(part)}\"; expected client-ip, source-service, path, route, method, header:NAME, cookie:NAME or jwt:CLAIM");
+            $"{at}: unknown key \"{ShownText.Of(part)}\";"
+            + " expected client-ip, source-service, path, route, method, header:NAME, cookie:NAME or jwt:CLAIM");
         if (named == "header:")
         {
             Rule.HeaderName(at, part[named.Length..]);

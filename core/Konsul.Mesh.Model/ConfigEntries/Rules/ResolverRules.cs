@@ -154,7 +154,8 @@ internal static class ResolverRules
             $"{At}.HashBalancePercent must be between 100 and 100000 and requires a hash-based policy");
         Rule.Require(balancer.SubsetSize >= 0, $"{At}.SubsetSize", $"{At}.SubsetSize must not be negative");
         Rule.Require(
-            balancer.SlowStart >= TimeSpan.Zero && balancer.SlowStart <= TimeSpan.FromDays(1), $"{At}.SlowStart", $"{At}.SlowStart must be between 0s and 24h");
+            balancer.SlowStart >= TimeSpan.Zero && balancer.SlowStart <= TimeSpan.FromDays(1), $"{At}.SlowStart",
+            $"{At}.SlowStart must be between 0s and 24h");
         for (var i = 0; i < balancer.HashPolicies.Length; i++)
         {
             Hash($"{At}.HashPolicies[{i}]", balancer.HashPolicies[i]);

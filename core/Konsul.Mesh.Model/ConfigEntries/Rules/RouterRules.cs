@@ -121,13 +121,15 @@ internal static class RouterRules
         Rule.Require(redirect.Path.Length == 0 || redirect.PathPrefix.Length == 0, at, $"{at} should only contain one of Path or PathPrefix");
         foreach (var path in new[] { redirect.Path, redirect.PathPrefix })
         {
-            Rule.Require(path.Length == 0 || (path[0] == '/' && !path.Any(char.IsControl)), at, $"{at}: the path must start with '/' and contain no control characters");
+            Rule.Require(path.Length == 0 || (path[0] == '/' && !path.Any(char.IsControl)), at,
+                $"{at}: the path must start with '/' and contain no control characters");
         }
 
         Rule.Require(
             redirect.PathPrefix.Length == 0 || match is { PathExact.Length: > 0 } or { PathPrefix.Length: > 0 }, $"{at}.PathPrefix",
             $"{at} cannot make use of PathPrefix without configuring either PathExact or PathPrefix");
-        Rule.Require(redirect.StatusCode is 0 or 301 or 302 or 303 or 307 or 308, $"{at}.StatusCode", $"{at}.StatusCode must be 301, 302, 303, 307 or 308");
+        Rule.Require(redirect.StatusCode is 0 or 301 or 302 or 303 or 307 or 308, $"{at}.StatusCode",
+            $"{at}.StatusCode must be 301, 302, 303, 307 or 308");
         Rule.Require(
             redirect.Scheme.Length > 0 || redirect.Host.Length > 0 || redirect.Port > 0 || redirect.Path.Length > 0 || redirect.PathPrefix.Length > 0, at,
             $"{at} would loop; set at least one of Scheme, Host, Port, Path or PathPrefix");

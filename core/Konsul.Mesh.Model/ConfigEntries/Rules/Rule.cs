@@ -13,11 +13,11 @@ internal static class Rule
 
     private static readonly string[] Methods = ["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS", "CONNECT", "TRACE"];
 
-    public static void Require([DoesNotReturnIf(false)] bool good, string path, string sentence)
+    public static void Require([DoesNotReturnIf(false)] bool good, string path, string message)
     {
         if (!good)
         {
-            throw new ConfigEntryException(path, sentence);
+            throw new ConfigEntryException(path, message);
         }
     }
 
@@ -65,7 +65,8 @@ internal static class Rule
     {
         if (value.Length > 0 && !words.Contains(value))
         {
-            throw new ConfigEntryException(path, $"{path} must be one of {string.Join(", ", words.ToArray())}, got \"{ShownText.Of(value)}\"");
+            throw new ConfigEntryException(
+                path, $"{path} must be one of {string.Join(", ", words.ToArray())}, got \"{ShownText.Of(value)}\"");
         }
     }
 
@@ -78,7 +79,7 @@ internal static class Rule
 
     public static void Pattern(string path, string pattern)
     {
-        if (pattern.Length > 0 && UserPattern.Check(pattern) is { } wrong)
+        if (pattern.Length > 0 && SafeRegex.Check(pattern) is { } wrong)
         {
             throw new ConfigEntryException(path, $"{path} {wrong}");
         }
@@ -112,7 +113,8 @@ internal static class Rule
             HeaderName($"{at}.Name", h.Name);
             var forms = (h.Present ? 1 : 0) + new[] { h.Exact, h.Prefix, h.Suffix, h.Contains, h.Regex }.Count(f => f.Length > 0);
             Require(forms == 1, at, $"{at} should contain exactly one of Present, Exact, Prefix, Suffix, Contains, or Regex");
-            Require(!h.IgnoreCase || (!h.Present && h.Regex.Length == 0), at, $"{at}.IgnoreCase applies only to Exact, Prefix, Suffix and Contains");
+            Require(!h.IgnoreCase || (!h.Present && h.Regex.Length == 0), at,
+                $"{at}.IgnoreCase applies only to Exact, Prefix, Suffix and Contains");
             Pattern($"{at}.Regex", h.Regex);
         }
     }

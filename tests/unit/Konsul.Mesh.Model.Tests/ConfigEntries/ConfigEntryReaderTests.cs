@@ -86,10 +86,13 @@ public sealed class ConfigEntryReaderTests
     [InlineData("{\"Kind\":\"mesh\",\"Name\":\"mesh\",\"name\":\"mesh\"}", "Name", "field \"Name\" is specified more than once")]
     [InlineData("{\"Kind\":\"mesh\",\"Name\":7}", "Name", "field \"Name\" must be a string, got the number 7")]
     [InlineData("{\"Kind\":\"service-router\",\"Name\":\"a\",\"Routes\":{}}", "Routes", "field \"Routes\" must be a list, got an object")]
-    [InlineData("{\"Kind\":\"service-router\",\"Name\":\"a\",\"Routes\":[null]}", "Routes[0]", "field \"Routes[0]\" must be an object, got null")]
-    [InlineData("{\"Kind\":\"service-resolver\",\"Name\":\"a\",\"ConnectTimeout\":\"soon\"}", "ConnectTimeout", "field \"ConnectTimeout\" must be a duration")]
+    [InlineData("{\"Kind\":\"service-router\",\"Name\":\"a\",\"Routes\":[null]}", "Routes[0]",
+        "field \"Routes[0]\" must be an object, got null")]
+    [InlineData("{\"Kind\":\"service-resolver\",\"Name\":\"a\",\"ConnectTimeout\":\"soon\"}", "ConnectTimeout",
+        "field \"ConnectTimeout\" must be a duration")]
     [InlineData("{\"Kind\":\"service-resolver\",\"Name\":\"a\",\"ConnectTimeout\":-1}", "ConnectTimeout", "must be a duration")]
-    [InlineData("{\"Kind\":\"service-defaults\",\"Name\":\"a\",\"MaxInboundConnections\":1.5}", "MaxInboundConnections", "must be an integer")]
+    [InlineData("{\"Kind\":\"service-defaults\",\"Name\":\"a\",\"MaxInboundConnections\":1.5}", "MaxInboundConnections",
+        "must be an integer")]
     [InlineData("{\"Kind\":\"service-defaults\",\"Name\":\"a\",\"MaxInboundConnections\":-1}", "MaxInboundConnections", "must not be negative")]
     [InlineData("{\"Kind\":\"service-defaults\",\"Name\":\"a\",\"Namespace\":\"team\"}", "Namespace", "must be empty or \"default\"")]
     [InlineData("{\"Kind\":\"service-defaults\",\"Name\":\"a\"} x", "", "invalid JSON at line 1")]

@@ -52,9 +52,9 @@ public sealed class ResourceReaderTests
     }
 
     [Theory]
-    [InlineData("{}", 1, "rate limits \"x\": entry cannot be read")]
-    [InlineData("{\"Kind\":\"service-router\",\"Name\":\"x\"}", 1, "rate limits \"x\": entry is of another kind")]
-    [InlineData("", 0, "rate limits \"x\": instances must be from 1 to 1000000")]
+    [InlineData("{}", 1, "rate limits \"x\": entry is invalid")]
+    [InlineData("{\"Kind\":\"service-router\",\"Name\":\"x\"}", 1, "rate limits \"x\": entry has the wrong config entry kind")]
+    [InlineData("", 0, "rate limits \"x\": instances must be between 1 and 1000000")]
     public void TryRead_BadRateLimits_SaysWhatIsWrong(string entry, uint instances, string expected) => Assert.StartsWith(
         expected, ResourceReader.TryRead(ResourceType.RateLimits, "x", new RateLimits { Entry = entry, Instances = instances }.ToByteString(), out _), StringComparison.Ordinal);
 
@@ -198,7 +198,7 @@ public sealed class ResourceReaderTests
         { ResourceType.Route, "b", new V1.Route { Host = "a", Cluster = "c" }, "route \"b\": host" },
         { ResourceType.Route, "A", new V1.Route { Host = "A", Cluster = "c" }, "route \"A\": host" },
         { ResourceType.RouteTable, "t", new V1.RouteTable(), "route table \"t\": rules" },
-        { ResourceType.RouteTable, "t", Table(new V1.RouteRule()), "route table \"t\": rules[0] does nothing" },
+        { ResourceType.RouteTable, "t", Table(new V1.RouteRule()), "route table \"t\": rules[0] has no action" },
         { ResourceType.RouteTable, "t", Table(Share(999_999)), "route table \"t\": rules[0].shares" },
         { ResourceType.RouteTable, "t", Table(Share(1_000_000), Share(1_000_000, @"(a)\1")), "route table \"t\": rules[1].match" },
         { ResourceType.RouteTable, "t", Table(new V1.RouteRule { Response = new() { Status = 200, Headers = { { "a", "b\r\nc: d" } } } }), "route table \"t\": rules[0].response.headers" },
@@ -213,7 +213,7 @@ public sealed class ResourceReaderTests
         { ResourceType.Cluster, "c", Cluster(c => c.Failover.Add("")), "cluster \"c\": failover" },
         { ResourceType.Cluster, "c", Cluster(c => c.VirtualAddress = "api"), "cluster \"c\": virtual_address" },
         { ResourceType.Cluster, "c", Cluster(c => c.ManualAddresses.Add("api")), "cluster \"c\": manual_addresses" },
-        { ResourceType.Endpoints, "e", Endpoints(1, "a", "a"), "endpoints \"e\": endpoint \"a\" is there twice" },
+        { ResourceType.Endpoints, "e", Endpoints(1, "a", "a"), "endpoints \"e\": endpoint \"a\" is a duplicate" },
         { ResourceType.Endpoints, "e", Endpoints(0, "a"), "endpoints \"e\": endpoint \"a\": weight" },
         { ResourceType.TrustBundle, "d", new V1.TrustBundle { TrustDomain = "d" }, "trust bundle \"d\": roots" },
         { ResourceType.TrustBundle, "d", new V1.TrustBundle { TrustDomain = "d", Roots = { ByteString.CopyFromUtf8("x") } }, "trust bundle \"d\": roots" },

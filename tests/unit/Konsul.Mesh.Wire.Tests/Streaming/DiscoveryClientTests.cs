@@ -109,7 +109,7 @@ public sealed class DiscoveryClientTests : IAsyncDisposable
         _time.Advance(TimeSpan.FromSeconds(5));
 
         await UntilPausingAsync(client, timers);
-        Assert.Contains("asked for again", client.State.LastError, StringComparison.Ordinal);
+        Assert.Contains("Resubscribing", client.State.LastError, StringComparison.Ordinal);
         _time.Advance(BackoffPolicy.Longest);
         var second = await _server.AcceptAsync();
         await FeedAsync(second, [Samples.Response(ResourceType.Intentions, Samples.Intentions(false))]);
@@ -175,7 +175,7 @@ public sealed class DiscoveryClientTests : IAsyncDisposable
         _time.Advance(TimeSpan.FromSeconds(10));
 
         await UntilAsync(() => client.State.Disconnects == 1, client);
-        Assert.Contains("No sign of life", client.State.LastError, StringComparison.Ordinal);
+        Assert.Contains("Keepalive timeout", client.State.LastError, StringComparison.Ordinal);
         Assert.Equal(1ul, client.State.Version);
     }
 

@@ -5,8 +5,8 @@ using OutlierDetection = Konsul.Mesh.Model.Snapshots.OutlierDetection;
 
 namespace Konsul.Mesh.Wire.Mapping;
 
-/// <summary>What keeps a cluster, and its callers, from harm. Defaults are not written, and what is not there has them.</summary>
-internal static class ProtectionMapping
+/// <summary>Maps circuit breaker, outlier detection and health check settings. Default values are omitted on the wire.</summary>
+internal static class ResilienceMapping
 {
     private const uint MaxCount = 1_000_000;
     private const uint MaxTargetLength = 2048;
@@ -95,7 +95,7 @@ internal static class ProtectionMapping
 
         if (wire.Kind is < V1.ActiveHealthCheck.Types.Kind.Tcp or > V1.ActiveHealthCheck.Types.Kind.Grpc)
         {
-            fields.Fail("health_check.kind", $"{(int)wire.Kind} is not known");
+            fields.Fail("health_check.kind", $"{(int)wire.Kind} is not supported");
         }
 
         if (wire.Target.Length > MaxTargetLength || (wire.Kind == V1.ActiveHealthCheck.Types.Kind.Http && !wire.Target.StartsWith('/')))

@@ -2,7 +2,7 @@ using Konsul.Mesh.Model.Text;
 
 namespace Konsul.Mesh.Model.Tests.Text;
 
-public sealed class UserPatternTests
+public sealed class SafeRegexTests
 {
     private const string Uuid = "[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}";
 
@@ -11,7 +11,7 @@ public sealed class UserPatternTests
     [InlineData("a{1000}")]
     [InlineData("(ab|c[]d]{2}){3,}x?")]
     [InlineData("[{]{2}\\{5000\\}")]
-    public void Check_Usual_IsTaken(string pattern) => Assert.Null(UserPattern.Check(pattern));
+    public void Check_Usual_IsTaken(string pattern) => Assert.Null(SafeRegex.Check(pattern));
 
     [Theory]
     [InlineData("a{1001}", "too large after expanding its repetitions")]
@@ -20,12 +20,13 @@ public sealed class UserPatternTests
     [InlineData("a{999999999}", "too large after expanding its repetitions")]
     [InlineData("(", "is not a valid regular expression")]
     [InlineData("(?=a)", "backtracking construct")]
-    public void Check_Dangerous_IsRefused(string pattern, string reason) => Assert.Contains(reason, UserPattern.Check(pattern), StringComparison.Ordinal);
+    public void Check_Dangerous_IsRefused(string pattern, string reason) =>
+        Assert.Contains(reason, SafeRegex.Check(pattern), StringComparison.Ordinal);
 
     [Fact]
     public void CompileWhole_Alternatives_AreHeldTogether()
     {
-        var pattern = UserPattern.CompileWhole("/a|/b");
+        var pattern = SafeRegex.CompileWhole("/a|/b");
 
         Assert.Matches(pattern, "/a");
         Assert.DoesNotMatch(pattern, "/ax");

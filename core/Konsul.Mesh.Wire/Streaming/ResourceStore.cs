@@ -5,22 +5,22 @@ using Endpoint = Konsul.Mesh.Model.Snapshots.Endpoint;
 
 namespace Konsul.Mesh.Wire.Streaming;
 
-/// <summary>All resources that a proxy holds, by type and name. Immutable, so that a refused response is undone by forgetting it.</summary>
-internal sealed record HeldResources
+/// <summary>A proxy's resources by type and name. Immutable, so a rejected update is rolled back by discarding the new store.</summary>
+internal sealed record ResourceStore
 {
     /// <summary>Most resources of one type; a stream that sends more is refused, so that a peer cannot grow the proxy without bound.</summary>
     public const int MaxPerType = 100_000;
 
-    private ImmutableDictionary<ResourceType, ImmutableSortedDictionary<string, HeldResource>> _byType =
-        ImmutableDictionary<ResourceType, ImmutableSortedDictionary<string, HeldResource>>.Empty;
+    private ImmutableDictionary<ResourceType, ImmutableSortedDictionary<string, StoredResource>> _byType =
+        ImmutableDictionary<ResourceType, ImmutableSortedDictionary<string, StoredResource>>.Empty;
 
-    public static HeldResources None { get; } = new();
+    public static ResourceStore None { get; } = new();
 
     /// <summary>By cluster, all of them. One that is being divided anew has those from before until all its parts are here.</summary>
     public ImmutableDictionary<string, ImmutableArray<Endpoint>> Endpoints { get; private init; } = ImmutableDictionary<string, ImmutableArray<Endpoint>>.Empty;
 
-    public ImmutableSortedDictionary<string, HeldResource> Of(ResourceType type) =>
-        _byType.GetValueOrDefault(type) ?? ImmutableSortedDictionary.Create<string, HeldResource>(StringComparer.Ordinal);
+    public ImmutableSortedDictionary<string, StoredResource> Of(ResourceType type) =>
+        _byType.GetValueOrDefault(type) ?? ImmutableSortedDictionary.Create<string, StoredResource>(StringComparer.Ordinal);
 
     public IEnumerable<(string Name, T Model)> Models<T>(ResourceType type) =>
         Of(type).Values.Select(held => (held.Name, (T)held.Model));
@@ -41,12 +41,12 @@ internal sealed record HeldResources
     });
 
     /// <summary>Takes a response in whole or not at all. Null when <paramref name="next"/> is set, else what is wrong with it.</summary>
-    public string? TryApply(ResourceType type, IEnumerable<Resource> changed, IEnumerable<string> removed, out HeldResources next)
+    public string? TryApply(ResourceType type, IEnumerable<Resource> changed, IEnumerable<string> removed, out ResourceStore next)
     {
         next = this;
         if (!ResourceKinds.IsKnown(type))
         {
-            return $"Resources of type {(int)type} are not known.";
+            return $"Unknown resource type {(int)type}.";
         }
 
         var held = Of(type).ToBuilder();
@@ -63,7 +63,7 @@ internal sealed record HeldResources
                 return error;
             }
 
-            held[resource.Name] = new HeldResource(resource.Name, resource.Version, resource.Body, model!);
+            held[resource.Name] = new StoredResource(resource.Name, resource.Version, resource.Body, model!);
             touched.Add(resource.Name);
         }
 
@@ -81,7 +81,8 @@ internal sealed record HeldResources
         return null;
     }
 
-    private ImmutableDictionary<string, ImmutableArray<Endpoint>> Join(ImmutableSortedDictionary<string, HeldResource>.Builder held, HashSet<string> touched)
+    private ImmutableDictionary<string,
+    ImmutableArray<Endpoint>> Join(ImmutableSortedDictionary<string, StoredResource>.Builder held, HashSet<string> touched)
     {
         var next = Endpoints.ToBuilder();
         foreach (var cluster in touched.Select(EndpointParts.ClusterOf).Distinct(StringComparer.Ordinal))

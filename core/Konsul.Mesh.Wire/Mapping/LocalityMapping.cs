@@ -3,7 +3,7 @@ using Place = Konsul.Mesh.Model.Snapshots.Place;
 
 namespace Konsul.Mesh.Wire.Mapping;
 
-internal static class PlaceMapping
+internal static class LocalityMapping
 {
     private const uint Whole = 1000;
 

@@ -3,10 +3,10 @@ using System.Text.RegularExpressions;
 namespace Konsul.Mesh.Model.Text;
 
 /// <summary>
-/// Regular expressions that users write. They run in linear time: what would need backtracking (look-around, back references) is refused,
-/// and so is what would compile into a very large automaton.
+/// Compiles user-supplied regular expressions for linear-time matching. Rejects constructs that need backtracking (lookaround,
+/// backreferences) and patterns that would produce a very large automaton.
 /// </summary>
-public static class UserPattern
+public static class SafeRegex
 {
     public const int MaxLength = 1024;
 

@@ -7,10 +7,10 @@ using Konsul.Mesh.Model.Text;
 namespace Konsul.Mesh.Model.Intentions;
 
 /// <summary>
-/// One permission, compiled. Where a request can be read in several ways, an allowing permission must hold for all of them and a denying one for
-/// any: whatever the app makes of it, it gets nothing that was not meant for the caller. Denied paths are compared without case.
+/// A compiled L7 permission. If a request has several possible interpretations, an allow must match all of them and a deny any one,
+/// so differences in how applications parse it cannot bypass the policy. Deny paths are matched case-insensitively.
 /// </summary>
-internal sealed class PermissionTest
+internal sealed class PermissionMatcher
 {
     private readonly TextMatcher? _path;
     private readonly ImmutableArray<string> _methods = [];
@@ -19,7 +19,7 @@ internal sealed class PermissionTest
     private readonly ImmutableArray<IntentionJwtProvider> _commonTokens;
 
     /// <exception cref="FormatException">A pattern is no regular expression.</exception>
-    public PermissionTest(IntentionPermission permission)
+    public PermissionMatcher(IntentionPermission permission)
     {
         Allows = permission.Action == "allow";
         _tokens = permission.Jwt?.Providers ?? [];

@@ -3,8 +3,8 @@ using Konsul.Mesh.Model.ConfigEntries;
 
 namespace Konsul.Mesh.Wire.Mapping;
 
-/// <summary>Providers of tokens travel as the config entries that they are.</summary>
-internal static class TokenProviderMapping
+/// <summary>Maps JWT providers, which are sent as serialized config entries.</summary>
+internal static class JwtProviderMapping
 {
     public static IEnumerable<string> ToWire(IEnumerable<JwtProvider> providers) => providers.Select(p => Encoding.UTF8.GetString(ConfigEntryWriter.ToBytes(p)));
 
@@ -21,11 +21,11 @@ internal static class TokenProviderMapping
                     continue;
                 }
 
-                fields.Fail("token provider", "is an entry of another kind");
+                fields.Fail("JWT provider", "has the wrong config entry kind");
             }
             catch (ConfigEntryException e)
             {
-                fields.Fail("token provider", $"cannot be read: {e.Message}");
+                fields.Fail("JWT provider", $"is invalid: {e.Message}");
             }
         }
 
