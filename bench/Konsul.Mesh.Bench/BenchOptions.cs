@@ -94,7 +94,7 @@ public sealed record BenchOptions
         var pairs = environment("PAIRS") is { Length: > 0 } named ? named.Split([',', ' '], StringSplitOptions.RemoveEmptyEntries) : [.. AllPairs];
         if (pairs.FirstOrDefault(p => !AllPairs.Contains(p)) is { } unknown)
         {
-            throw new BenchException($"PAIRS names '{unknown}'; known are {string.Join(", ", AllPairs)}", 64);
+            throw new BenchException($"unknown pair '{unknown}' in PAIRS; valid pairs are {string.Join(", ", AllPairs)}", 64);
         }
 
         var before = environment("BEFORE") ?? "";
@@ -136,7 +136,7 @@ public sealed record BenchOptions
 
         int Whole(string name, int fallback, int most = 1000) => environment(name) is not { Length: > 0 } text ? fallback
             : int.TryParse(text, CultureInfo.InvariantCulture, out var value) && value >= 1 && value <= most ? value
-            : throw new BenchException($"{name}={text} is not a whole number from 1 to {most}", 64);
+            : throw new BenchException($"{name} must be an integer between 1 and {most}, got '{text}'", 64);
 
         TimeSpan Seconds(string name, TimeSpan fallback) => TimeSpan.FromSeconds(Whole(name, (int)fallback.TotalSeconds));
     }

@@ -14,7 +14,7 @@ internal sealed class BenchRunner(BenchOptions options, TimeProvider time, TextW
         var missing = new[] { "nginx", "wrk", "openssl" }.Where(p => !options.HasProgram(p)).ToArray();
         if (missing.Length > 0)
         {
-            throw new BenchException($"these programs are needed and missing: {string.Join(", ", missing)}", 69);
+            throw new BenchException($"required programs not found: {string.Join(", ", missing)}", 69);
         }
 
         var folder = Directory.CreateTempSubdirectory("konsul-bench-").FullName;
@@ -24,7 +24,7 @@ internal sealed class BenchRunner(BenchOptions options, TimeProvider time, TextW
             var markdown = MarkdownWriter.Write(report);
             await output.WriteLineAsync($"\n{markdown}");
             var path = await ReportFiles.WriteAsync(options.ResultsFolder, report.At.ToString("yyyyMMdd-HHmmss", CultureInfo.InvariantCulture), report, markdown, cancel);
-            await output.WriteLineAsync($"written: {path}.md and .json");
+            await output.WriteLineAsync($"wrote {path}.md and .json");
             return report.Failed.Count == 0 ? 0 : 1;
         }
         finally

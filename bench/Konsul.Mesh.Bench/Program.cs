@@ -30,8 +30,10 @@ try
     return await (options switch
     {
         { RunRestore: true } => new RestoreRunner(options, TimeProvider.System, Console.Out).RunAsync(stop.Token),
-        { RunControl: true } => new PartRunner("One server", ControlParts.All, options, TimeProvider.System, Console.Out).RunAsync(stop.Token),
-        { RunSidecar: true } => new PartRunner("Sidecars", SidecarParts.All, options, TimeProvider.System, Console.Out).RunAsync(stop.Token),
+        { RunControl: true } =>
+            new PartRunner("Single-server benchmarks", ControlParts.All, options, TimeProvider.System, Console.Out).RunAsync(stop.Token),
+        { RunSidecar: true } =>
+            new PartRunner("Sidecar benchmarks", SidecarParts.All, options, TimeProvider.System, Console.Out).RunAsync(stop.Token),
         { RunCluster: true } => new ClusterRunner(options, TimeProvider.System, Console.Out).RunAsync(stop.Token),
         _ => new BenchRunner(options, TimeProvider.System, Console.Out).RunAsync(stop.Token),
     });
@@ -43,6 +45,6 @@ catch (BenchException e)
 }
 catch (OperationCanceledException) when (stop.IsCancellationRequested)
 {
-    await Console.Error.WriteLineAsync("bench: interrupted, everything it started is stopped");
+    await Console.Error.WriteLineAsync("bench: interrupted; all child processes were stopped");
     return 130;
 }

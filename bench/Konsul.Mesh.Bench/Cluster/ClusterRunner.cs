@@ -11,7 +11,7 @@ internal sealed class ClusterRunner(BenchOptions options, TimeProvider time, Tex
         var missing = new[] { "h2load", "etcd" }.Where(p => !options.HasProgram(p)).ToArray();
         if (missing.Length > 0)
         {
-            throw new BenchException($"these programs are needed and missing: {string.Join(", ", missing)}", 69);
+            throw new BenchException($"required programs not found: {string.Join(", ", missing)}", 69);
         }
 
         var folder = Directory.CreateTempSubdirectory("konsul-bench-").FullName;
@@ -21,7 +21,7 @@ internal sealed class ClusterRunner(BenchOptions options, TimeProvider time, Tex
             var markdown = ClusterMarkdown.Write(report);
             await output.WriteLineAsync($"\n{markdown}");
             var path = await ReportFiles.WriteAsync(options.ResultsFolder, "cluster-" + report.At.ToString("yyyyMMdd-HHmmss", CultureInfo.InvariantCulture), report, markdown, cancel);
-            await output.WriteLineAsync($"written: {path}.md and .json");
+            await output.WriteLineAsync($"wrote {path}.md and .json");
             return report.Failed.Count == 0 ? 0 : 1;
         }
         finally

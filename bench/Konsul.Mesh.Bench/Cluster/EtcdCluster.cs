@@ -18,7 +18,7 @@ internal sealed class EtcdCluster : IStoreCluster
 
     public string Name => "etcd";
 
-    public string Settings => "Debian's etcd-server at its defaults, no TLS among servers, gRPC over HTTP/2 without TLS";
+    public string Settings => "Debian's etcd-server with default settings, no TLS between servers, gRPC over HTTP/2 without TLS";
 
     public static async Task<EtcdCluster> StartAsync(string folder, RequestFiles requests, TimeProvider time, CancellationToken cancel)
     {
@@ -61,7 +61,7 @@ internal sealed class EtcdCluster : IStoreCluster
             }
         }
 
-        throw new BenchException("etcd: nobody leads");
+        throw new BenchException("etcd: no leader");
     }
 
     public StoreTarget Write(int server) => Call(server, "Put", _requests.Put);
@@ -82,7 +82,7 @@ internal sealed class EtcdCluster : IStoreCluster
     private async Task<JsonNode> StatusAsync(int server, CancellationToken cancel)
     {
         using var answer = await Http.Client.PostAsJsonAsync($"{Url(_clientPorts[server])}/v3/maintenance/status", new { }, cancel);
-        return await answer.Content.ReadFromJsonAsync<JsonNode>(cancel) ?? throw new BenchException("etcd tells no status");
+        return await answer.Content.ReadFromJsonAsync<JsonNode>(cancel) ?? throw new BenchException("etcd returned no status");
     }
 
     private StoreTarget Call(int server, string method, string body) => new(

@@ -27,9 +27,10 @@ internal sealed class FailoverFigures(BenchOptions options, KonsulCluster cluste
                 there.Add(near);
             }
 
-            await output.WriteLineAsync($"SIG{signal}, every gap in ms, @ when it began after the signal, and who led before and after: {string.Join(", ", phases)}");
-            figures.AddRange(Rows($"leader ends by SIG{signal}, client of another server", elsewhere, wanted, "0"));
-            figures.AddRange(Rows($"leader ends by SIG{signal}, client of the leader", there, null, signal == "TERM" ? "0" : null));
+            await output.WriteLineAsync(
+                $"SIG{signal}, write gaps (ms@start after the signal, old>new leader): {string.Join(", ", phases)}");
+            figures.AddRange(Rows($"SIG{signal} to the leader, client on a follower", elsewhere, wanted, "0"));
+            figures.AddRange(Rows($"SIG{signal} to the leader, client on the leader", there, null, signal == "TERM" ? "0" : null));
         }
 
         foreach (var figure in figures)
@@ -77,13 +78,14 @@ internal sealed class FailoverFigures(BenchOptions options, KonsulCluster cluste
     private static IEnumerable<FigureRow> Rows(string name, List<WriteWatch> watches, string? wantedGap, string? wantedErrors)
     {
         var gaps = watches.Select(w => w.LongestGap.TotalMilliseconds).Order().ToArray();
-        yield return new FigureRow($"{name}: longest time between two writes", "ms", Spread.Of(gaps), wantedGap);
-        yield return new FigureRow($"{name}: the 99th of 100 of it", "ms", Spread.Of([gaps[(int)Math.Ceiling(0.99 * gaps.Length) - 1]]), wantedGap);
-        yield return Count("writes that a server refused", w => w.Refused, wantedErrors);
-        yield return Count("writes cut off without an answer", w => w.CutOff, wantedErrors);
-        yield return Count("connections that nobody took, so that nothing was sent", w => w.TurnedAway, null);
+        yield return new FigureRow($"{name}: longest gap between writes", "ms", Spread.Of(gaps), wantedGap);
+        yield return new FigureRow(
+            $"{name}: longest gap, p99 of the runs", "ms", Spread.Of([gaps[(int)Math.Ceiling(0.99 * gaps.Length) - 1]]), wantedGap);
+        yield return Count("rejected writes", w => w.Refused, wantedErrors);
+        yield return Count("writes aborted without a response", w => w.CutOff, wantedErrors);
+        yield return Count("refused connections (nothing sent)", w => w.TurnedAway, null);
 
         FigureRow Count(string what, Func<WriteWatch, int> count, string? wanted) =>
-            new($"{name}: {what}, in all {gaps.Length}", "", Spread.Of([watches.Sum(count)]), wanted);
+            new($"{name}: {what}, total of {gaps.Length} runs", "", Spread.Of([watches.Sum(count)]), wanted);
     }
 }

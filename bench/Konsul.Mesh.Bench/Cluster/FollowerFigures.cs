@@ -21,12 +21,12 @@ internal sealed class FollowerFigures(BenchOptions options, KonsulCluster cluste
             fewer.Add(await KillAsync(target, cancel));
         }
 
-        var what = $"{(servers - 1) / 2} of {servers} servers killed, not the leader";
+        var what = $"{(servers - 1) / 2} of {servers} servers killed (followers)";
         FigureRow[] figures =
         [
             new($"{what}: write p99 before, {WriteClients} clients", "us", Spread.Of(all), null),
-            new($"{what}: write p99 from a second before the kill on", "us", Spread.Of(fewer), null),
-            new($"{what}: ratio of the two", "", Spread.Of(all.Zip(fewer, (a, f) => f / a)), "<= 1.1"),
+            new($"{what}: write p99 from 1 s before the kill", "us", Spread.Of(fewer), null),
+            new($"{what}: p99 ratio", "", Spread.Of(all.Zip(fewer, (a, f) => f / a)), "<= 1.1"),
         ];
         foreach (var figure in figures)
         {
@@ -50,7 +50,9 @@ internal sealed class FollowerFigures(BenchOptions options, KonsulCluster cluste
             await cluster.ReadyAsync(victim, cancel);
         }
 
-        return cluster.Write(await cluster.LeaderAsync(cancel)).Uri == target.Uri ? p99 : throw new BenchException("another server leads, though only followers were killed");
+        return cluster.Write(await cluster.LeaderAsync(cancel)).Uri == target.Uri
+            ? p99
+            : throw new BenchException("the leader changed although only followers were killed");
     }
 
     private Task<H2Load> WriteAsync(StoreTarget target, CancellationToken cancel) =>

@@ -40,7 +40,7 @@ internal sealed record H2Load(double RequestsPerSecond, double P50, double P99, 
         Array.ForEach(logs, File.Delete);
         var took = await Task.WhenAll(targets.Select((t, i) => RunAsync(t, shares[i], duration, logs[i], cancel)));
         var times = took.SelectMany(t => t).ToArray();
-        return times.Length > 0 ? times : throw new BenchException($"h2load got no answer from {targets[0].Uri}");
+        return times.Length > 0 ? times : throw new BenchException($"h2load got no response from {targets[0].Uri}");
     }
 
     private static async Task<List<double>> RunAsync(StoreTarget target, int clients, TimeSpan duration, string log, CancellationToken cancel)
@@ -63,7 +63,7 @@ internal sealed record H2Load(double RequestsPerSecond, double P50, double P99, 
             var fields = line.Split('\t');
             if (fields is not [_, "200", var microseconds])
             {
-                throw new BenchException($"a request under load was not answered 200: {line}");
+                throw new BenchException($"a request under load did not return 200: {line}");
             }
 
             took.Add(double.Parse(microseconds, CultureInfo.InvariantCulture));

@@ -28,7 +28,7 @@ internal sealed class KeyFiller(KonsulCluster cluster, int keys, int valueBytes,
             using var answer = await client.PutAsync(new Uri(cluster.Api(server), string.Create(CultureInfo.InvariantCulture, $"kv/fill/{key:d9}")), content, cancel);
             if (answer.StatusCode != HttpStatusCode.OK)
             {
-                throw new BenchException($"a key was refused: {(int)answer.StatusCode} {await answer.Content.ReadAsStringAsync(cancel)}");
+                throw new BenchException($"a key write failed: {(int)answer.StatusCode} {await answer.Content.ReadAsStringAsync(cancel)}");
             }
         }
     }

@@ -29,7 +29,7 @@ internal sealed class KonsulCluster : IStoreCluster
 
     public string Name => "konsul";
 
-    public string Settings => "as shipped, mTLS among servers, HTTP/1.1 API";
+    public string Settings => "default settings, mTLS between servers, HTTP/1.1 API";
 
     public static async Task<KonsulCluster> StartAsync(
         string bin, string folder, RequestFiles requests, TimeProvider time, CancellationToken cancel, int servers = IStoreCluster.Servers)
@@ -54,7 +54,7 @@ internal sealed class KonsulCluster : IStoreCluster
 
     public Uri Api(int server) => new(string.Create(CultureInfo.InvariantCulture, $"http://127.0.0.1:{_http[server]}/v1/"));
 
-    public ChildProcess Process(int server) => _processes[server] ?? throw new BenchException($"konsul-server {server} does not run");
+    public ChildProcess Process(int server) => _processes[server] ?? throw new BenchException($"konsul-server {server} is not running");
 
     /// <summary>The last of what each server printed, to explain a failure.</summary>
     public string Printed() => string.Concat(_processes.Select((p, i) => $"server {i}: {p?.Log}\n"));
@@ -90,7 +90,7 @@ internal sealed class KonsulCluster : IStoreCluster
     public async Task<int> LeaderAsync(CancellationToken cancel)
     {
         var leader = -1;
-        await Poll.UntilAsync("konsul: a leader", async token =>
+        await Poll.UntilAsync("konsul: leader election", async token =>
         {
             var asked = Array.FindIndex(_processes, p => p is not null);
             var address = await Http.Client.GetFromJsonAsync<string>(new Uri(Api(asked), "status/leader"), token);

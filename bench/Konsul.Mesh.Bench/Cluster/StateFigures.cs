@@ -41,9 +41,9 @@ internal sealed class StateFigures(BenchOptions options, KonsulCluster cluster, 
         }
 
         await ReportAsync("write p99 without a snapshot, 64 clients", "us", quiet, null);
-        await ReportAsync("write p99 while snapshots are saved without pause", "us", busy, null);
-        await ReportAsync("snapshots that became whole meanwhile", "", snapshots, null);
-        await ReportAsync("ratio of the two", "", quiet.Zip(busy, (q, b) => b / q), "< 1.5");
+        await ReportAsync("write p99 while snapshots are saved continuously", "us", busy, null);
+        await ReportAsync("snapshots completed during the run", "", snapshots, null);
+        await ReportAsync("write p99 ratio, with snapshots to without", "", quiet.Zip(busy, (q, b) => b / q), "< 1.5");
     }
 
     private async Task<H2Load> WriteAsync(int leader, CancellationToken cancel) =>
@@ -87,7 +87,7 @@ internal sealed class StateFigures(BenchOptions options, KonsulCluster cluster, 
             await output.WriteLineAsync(cluster.Process(victim).Log.Split('\n').FirstOrDefault(l => l.Contains("Ready after", StringComparison.Ordinal)) ?? "");
         }
 
-        await ReportAsync("a killed server with this state is ready again", "s", took, "< 10 s");
+        await ReportAsync("time to ready after SIGKILL with this state", "s", took, "< 10 s");
     }
 
     private double[] Memory() => [.. Enumerable.Range(0, IStoreCluster.Servers).Select(i => (double)ProcStat.PrivateBytes(cluster.Process(i).Pid))];

@@ -39,7 +39,8 @@ internal sealed class StoreComparison(BenchOptions options, string folder, TextW
         var written = await store.WritesAsync(cancel) - before;
         if (load.IsWrite && written < sample.RequestsPerSecond * options.Duration.TotalSeconds)
         {
-            throw new BenchException(string.Create(CultureInfo.InvariantCulture, $"{store.Name} answered more writes than the {written} that it has"));
+            throw new BenchException(
+                string.Create(CultureInfo.InvariantCulture, $"{store.Name} acknowledged more writes than the {written} it stored"));
         }
 
         if (!_samples.TryGetValue((load, store.Name), out var samples))

@@ -34,15 +34,16 @@ internal sealed class TransferFigures(BenchOptions options, KonsulCluster cluste
             sent.Add(share);
         }
 
-        var state = FormattableString.Invariant($"{(double)options.Keys * options.ValueBytes / 1e6:N0} MB of values to a server without data, under load");
+        var state = FormattableString.Invariant(
+            $"{(double)options.Keys * options.ValueBytes / 1e6:N0} MB snapshot transfer to an empty server under load");
         FigureRow[] figures =
         [
-            new($"{state}: until it is ready", "s", Spread.Of(took), "<= 15 s"),
-            new($"write p99 without that, {WriteClients} clients", "us", Spread.Of(quiet), null),
-            new("write p99 meanwhile", "us", Spread.Of(busy), null),
-            new("ratio of the two", "", Spread.Of(quiet.Zip(busy, (q, b) => b / q)), "<= 1.5"),
-            new($"{state}, killed half-way and started again: until it is ready", "s", Spread.Of(resumed), null),
-            new("bytes that were sent for it, in snapshots", "", Spread.Of(sent), "< 1.1"),
+            new($"{state}: time to ready", "s", Spread.Of(took), "<= 15 s"),
+            new($"write p99 without a transfer, {WriteClients} clients", "us", Spread.Of(quiet), null),
+            new("write p99 during the transfer", "us", Spread.Of(busy), null),
+            new("write p99 ratio, with a transfer to without", "", Spread.Of(quiet.Zip(busy, (q, b) => b / q)), "<= 1.5"),
+            new($"{state}, killed halfway and restarted: time to ready", "s", Spread.Of(resumed), null),
+            new("bytes sent for the resumed transfer / snapshot size", "", Spread.Of(sent), "< 1.1"),
         ];
         foreach (var figure in figures)
         {
@@ -69,7 +70,7 @@ internal sealed class TransferFigures(BenchOptions options, KonsulCluster cluste
         var started = time.GetTimestamp();
         await StartEmptyAsync(server);
         var length = 0L;
-        await Poll.UntilAsync("half of a snapshot", _ =>
+        await Poll.UntilAsync("half of the snapshot transferred", _ =>
         {
             var held = Incoming(server, out length);
             return Task.FromResult(held > 0 && held >= length / 2 ? null : $"{held} of {length} bytes");

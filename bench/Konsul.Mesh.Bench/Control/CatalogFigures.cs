@@ -29,7 +29,8 @@ internal static class CatalogFigures
         [
             Row("registrations per second while filling, 32 clients", "/s", options.Instances / took, null),
             Row($"private memory with {what}", "MB", ProcStat.PrivateBytes(server.Pid) / 1e6, null),
-            Row("of that per instance, with its node and check", "B", (ProcStat.PrivateBytes(server.Pid) - empty) / (double)options.Instances, null),
+            Row("private memory per instance, including its node and check", "B",
+                (ProcStat.PrivateBytes(server.Pid) - empty) / (double)options.Instances, null),
         ];
 
         // One client compiles the code paths first; its times do not count.
@@ -44,11 +45,12 @@ internal static class CatalogFigures
         var began = time.GetTimestamp();
         var churned = await QueryAsync(server, 4, 4 * options.Duration, time, cancel, QueriesPerSecond);
         var elapsed = time.GetElapsedTime(began);
-        rows.Add(Row("queries per minute asked for, under churn of 10 % per minute", "/min", QueriesPerSecond * 60, null));
-        rows.Add(Row("queries per minute answered", "/min", churned.Count / elapsed.TotalMinutes, ">= 100,000"));
-        rows.Add(Row("health query under that load and churn, p50", "ms", churned.Percentile(50), null));
-        rows.Add(Row("health query under that load and churn, p99", "ms", churned.Percentile(99), "< 10 ms"));
-        rows.Add(Row("CPU of the server under that load and churn", "cores", (ProcStat.CpuMicroseconds(server.Pid) - cpu) / elapsed.TotalMicroseconds, null));
+        rows.Add(Row("offered query rate, with 10 % churn per minute", "/min", QueriesPerSecond * 60, null));
+        rows.Add(Row("achieved query rate", "/min", churned.Count / elapsed.TotalMinutes, ">= 100,000"));
+        rows.Add(Row("health query under load and churn, p50", "ms", churned.Percentile(50), null));
+        rows.Add(Row("health query under load and churn, p99", "ms", churned.Percentile(99), "< 10 ms"));
+        rows.Add(Row("server CPU under load and churn", "cores", (ProcStat.CpuMicroseconds(server.Pid) - cpu) / elapsed.TotalMicroseconds,
+            null));
         await enough.CancelAsync();
         await churning;
         return rows;

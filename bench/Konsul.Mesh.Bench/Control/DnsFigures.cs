@@ -35,9 +35,9 @@ internal sealed class DnsFigures(BenchOptions options, KonsulServer server, stri
         string[] mixed = [.. addresses, .. targets, .. all.Select(s => $"host-{s}-0.node.konsul A"), .. unknown[..50]];
         await LoadAsync("warm-up", mixed, "udp", options.KonsulWarmup, cancel);
 
-        await FigureAsync("A of 50 services with 20 instances, UDP", addresses, "udp", "30000", cancel);
-        await FigureAsync("SRV with addresses of the same, UDP, EDNS 4096", targets, "udp", "30000", cancel, "-e", "-b", "4096");
-        await FigureAsync("100,000 names that do not exist, UDP", unknown, "udp", null, cancel);
+        await FigureAsync("A records of 50 services with 20 instances, UDP", addresses, "udp", "30000", cancel);
+        await FigureAsync("SRV records with additional addresses, UDP, EDNS 4096", targets, "udp", "30000", cancel, "-e", "-b", "4096");
+        await FigureAsync("NXDOMAIN for 100,000 names, UDP", unknown, "udp", null, cancel);
         await FigureAsync("mixed, UDP", mixed, "udp", "30000", cancel);
         await FigureAsync("mixed, TCP", mixed, "tcp", null, cancel);
         using var enough = CancellationTokenSource.CreateLinkedTokenSource(cancel);
@@ -60,7 +60,7 @@ internal sealed class DnsFigures(BenchOptions options, KonsulServer server, stri
         }
 
         _figures.Add(new FigureRow($"DNS, one core: {name}", "queries/s", Spread.Of(rates), wanted is null ? null : $">= {wanted}"));
-        _figures.Add(new FigureRow("  CPU per query, the kernel's share included", "us", Spread.Of(costs), null));
+        _figures.Add(new FigureRow("  CPU per query, including kernel time", "us", Spread.Of(costs), null));
         _figures.Add(new FigureRow($"  average latency with {Outstanding} outstanding", "us", Spread.Of(latencies), null));
     }
 

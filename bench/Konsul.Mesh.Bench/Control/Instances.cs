@@ -27,7 +27,7 @@ internal sealed class Instances(KonsulServer server, int count, int services) : 
         using var answer = await _client.PutAsync(new Uri(server.Api, "catalog/register"), content, cancel);
         if (!answer.IsSuccessStatusCode)
         {
-            throw new BenchException($"a registration was refused: {(int)answer.StatusCode} {await answer.Content.ReadAsStringAsync(cancel)}");
+            throw new BenchException($"a registration failed: {(int)answer.StatusCode} {await answer.Content.ReadAsStringAsync(cancel)}");
         }
     }
 

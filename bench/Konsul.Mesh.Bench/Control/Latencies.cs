@@ -32,7 +32,7 @@ internal sealed class Latencies
         {
             if (_milliseconds.Count == 0)
             {
-                throw new BenchException("nothing was measured");
+                throw new BenchException("no samples were recorded");
             }
 
             _milliseconds.Sort();

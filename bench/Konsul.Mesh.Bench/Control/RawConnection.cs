@@ -116,12 +116,12 @@ internal sealed class RawConnection : IDisposable
         Ascii.ToLowerInPlace(head, out _); // proxies that speak HTTP/2 write names of fields so
         if (!head.StartsWith("http/1.1 200 "u8))
         {
-            throw new BenchException($"an answer is no 200: {Encoding.ASCII.GetString(head[..Math.Min(head.Length, 200)])}");
+            throw new BenchException($"expected a 200 response: {Encoding.ASCII.GetString(head[..Math.Min(head.Length, 200)])}");
         }
 
         _ends = head.IndexOf("\r\nconnection: close"u8) >= 0;
         Index = Number(head, "x-consul-index: "u8) ?? 0;
-        return (long)(Number(head, "content-length: "u8) ?? throw new BenchException("an answer has no Content-Length"));
+        return (long)(Number(head, "content-length: "u8) ?? throw new BenchException("a response has no Content-Length"));
     }
 
     private static ulong? Number(ReadOnlySpan<byte> head, ReadOnlySpan<byte> name)

@@ -26,8 +26,9 @@ internal static class WatcherFigures
             var held = await QuietBytesAsync(server, time, cancel);
             List<FigureRow> rows =
             [
-                Row("an idle connection, private memory each", "B", [(idle - before) / (double)options.Watchers], null),
-                Row(string.Create(CultureInfo.InvariantCulture, $"a held request on it, private memory each, {options.Watchers:N0} held"), "B", [(held - idle) / (double)options.Watchers], null),
+                Row("private memory per idle connection", "B", [(idle - before) / (double)options.Watchers], null),
+                Row(string.Create(CultureInfo.InvariantCulture, $"private memory per blocking query, {options.Watchers:N0} waiting"), "B",
+                    [(held - idle) / (double)options.Watchers], null),
             ];
 
             var (last, median, serverCpu, ownCpu) = (new List<double>(), new List<double>(), new List<double>(), new List<double>());
@@ -42,11 +43,12 @@ internal static class WatcherFigures
                 await Task.Delay(TimeSpan.FromSeconds(1), time, cancel);
             }
 
-            rows.Add(Row(string.Create(CultureInfo.InvariantCulture, $"one change to the last of {options.Watchers:N0} watchers of one service"), "ms", last, "< 250 ms p99"));
-            rows.Add(Row("the same to the watcher in the middle", "ms", median, null));
-            rows.Add(Row("the same, 99th percentile of the runs", "ms", [Percentile(last, 99)], "< 250 ms"));
-            rows.Add(Row("CPU of the server for each watcher that is told", "µs", serverCpu, null));
-            rows.Add(Row("CPU of this benchmark's client for the same", "µs", ownCpu, null));
+            rows.Add(Row(string.Create(CultureInfo.InvariantCulture, $"time to notify all {options.Watchers:N0} watchers of a service"),
+                "ms", last, "< 250 ms p99"));
+            rows.Add(Row("time to notify the median watcher", "ms", median, null));
+            rows.Add(Row("time to notify all watchers, p99 of the runs", "ms", [Percentile(last, 99)], "< 250 ms"));
+            rows.Add(Row("server CPU per notified watcher", "µs", serverCpu, null));
+            rows.Add(Row("benchmark client CPU per notified watcher", "µs", ownCpu, null));
             return rows;
         }
         finally

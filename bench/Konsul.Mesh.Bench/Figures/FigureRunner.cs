@@ -70,12 +70,14 @@ internal sealed class FigureRunner(BenchOptions options, PairSetup setup, TextWr
         var (denied, allowed) = (new List<double>(), new List<double>());
         for (var i = 0; i < options.Changes; i++)
         {
-            denied.Add(await watch.TimeUntilAsync("a refused request after deny", () => PutIntentionAsync(server, "deny", cancel), a => a.Status != 200, cancel));
-            allowed.Add(await watch.TimeUntilAsync("an answer after allow", () => PutIntentionAsync(server, "allow", cancel), a => a.Status == 200, cancel));
+            denied.Add(await watch.TimeUntilAsync("first denied request after deny", () => PutIntentionAsync(server, "deny", cancel),
+                a => a.Status != 200, cancel));
+            allowed.Add(await watch.TimeUntilAsync("first 200 response after allow", () => PutIntentionAsync(server, "allow", cancel),
+                a => a.Status == 200, cancel));
         }
 
-        await ReportAsync(figures, new FigureRow("intention deny to first refused request", "ms", Spread.Of(denied), "< 1000 ms"));
-        await ReportAsync(figures, new FigureRow("intention allow to first answer", "ms", Spread.Of(allowed), "< 1000 ms"));
+        await ReportAsync(figures, new FigureRow("intention deny to first denied request", "ms", Spread.Of(denied), "< 1000 ms"));
+        await ReportAsync(figures, new FigureRow("intention allow to first 200 response", "ms", Spread.Of(allowed), "< 1000 ms"));
     }
 
     private static Task PutIntentionAsync(KonsulServer server, string action, CancellationToken cancel) =>
@@ -84,17 +86,18 @@ internal sealed class FigureRunner(BenchOptions options, PairSetup setup, TextWr
     private async Task EndpointsAsync(List<FigureRow> figures, KonsulServer server, UpstreamWatch watch, CancellationToken cancel)
     {
         await using var second = await SecondInstance.StartAsync(SecondId, options.KonsulBin, setup, server, cancel);
-        await watch.TimeUntilAsync("the second instance's first answer", () => Task.CompletedTask, a => second.Answered(a.Body), cancel);
+        await watch.TimeUntilAsync("the second instance's first response", () => Task.CompletedTask, a => second.Answered(a.Body), cancel);
 
         var (added, removed) = (new List<double>(), new List<double>());
         for (var i = 0; i < options.Changes; i++)
         {
             removed.Add(await watch.TimeOfLastAsync(() => server.PutAsync($"agent/service/deregister/{SecondId}", null, cancel), a => second.Answered(a.Body), cancel));
-            added.Add(await watch.TimeUntilAsync("the registered instance's first answer", () => second.RegisterAsync(server, cancel), a => second.Answered(a.Body), cancel));
+            added.Add(await watch.TimeUntilAsync("the registered instance's first response", () => second.RegisterAsync(server, cancel),
+                a => second.Answered(a.Body), cancel));
         }
 
-        await ReportAsync(figures, new FigureRow("endpoint registered to its first answer", "ms", Spread.Of(added), "< 500 ms"));
-        await ReportAsync(figures, new FigureRow("endpoint deregistered to its last answer", "ms", Spread.Of(removed), "< 500 ms"));
+        await ReportAsync(figures, new FigureRow("endpoint registered to its first response", "ms", Spread.Of(added), "< 500 ms"));
+        await ReportAsync(figures, new FigureRow("endpoint deregistered to its last response", "ms", Spread.Of(removed), "< 500 ms"));
     }
 
     private async Task ReportAsync(List<FigureRow> figures, FigureRow row)

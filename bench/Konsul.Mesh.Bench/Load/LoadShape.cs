@@ -20,5 +20,6 @@ internal sealed record LoadShape(int Connections, string Kind, Body Body, params
 
     /// <exception cref="BenchException">There is none of that name.</exception>
     public static LoadShape Of(string name) =>
-        All.FirstOrDefault(l => l.Name == name) ?? throw new BenchException($"LOADS names '{name}'; known are {string.Join(", ", All.Select(l => l.Name))}", 64);
+        All.FirstOrDefault(l => l.Name == name) ?? throw new BenchException(
+            $"unknown load '{name}' in LOADS; valid loads are {string.Join(", ", All.Select(l => l.Name))}", 64);
 }

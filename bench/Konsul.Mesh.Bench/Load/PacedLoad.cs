@@ -60,7 +60,7 @@ internal static partial class PacedLoad
             var (seconds, ticks) = Math.DivRem(wait.Ticks, TimeSpan.TicksPerSecond);
             if (Poll(watched, busy.Count, [seconds, ticks * TimeSpan.NanosecondsPerTick], 0) == 0 && wait == Patience && busy.Count > 0)
             {
-                throw new BenchException($"no answer at {perSecond} requests/s");
+                throw new BenchException($"no responses at {perSecond} requests/s");
             }
 
             for (var i = busy.Count - 1; i >= 0; i--)

@@ -31,7 +31,9 @@ internal sealed partial record WrkResult(long Requests, double RequestsPerSecond
     }
 
     private static string Find(Regex line, string report) =>
-        line.Match(report) is { Success: true } match ? match.Groups[1].Value : throw new BenchException($"wrk's report is not understood: {report}");
+        line.Match(report) is { Success: true } match
+            ? match.Groups[1].Value
+            : throw new BenchException($"cannot parse wrk's report: {report}");
 
     [GeneratedRegex(@"^\s*(\d+) requests in ", RegexOptions.Multiline)]
     private static partial Regex TotalLine();

@@ -25,7 +25,7 @@ internal sealed class HaProxyPair : PeerPair
     public override string Name => $"haproxy-{_hop}";
 
     public override string Settings => "1 process x nbthread 1 per side, http-reuse always, TLS session cache off, "
-        + (_hop == Tuned ? "edge-triggered polling, HTTP/2 windows of 1 MiB, buffers of 32 KiB" : "all else at defaults");
+        + (_hop == Tuned ? "edge-triggered polling, HTTP/2 windows of 1 MiB, buffers of 32 KiB" : "otherwise default settings");
 
     public override string HopProtocol => _hop switch
     {

@@ -25,7 +25,7 @@ internal sealed class KonsulPair : ProxyPair
     private KonsulPair(string name, string settings, KonsulServer server, bool ownsServer)
     {
         Name = name;
-        Settings = $"{settings}: 1 process per side, no thread or memory setting, intentions, metrics and balancing on";
+        Settings = $"{settings}: 1 process per side, no thread or memory setting, intentions, metrics and load balancing enabled";
         _server = server;
         _ownsServer = ownsServer;
     }
@@ -62,7 +62,9 @@ internal sealed class KonsulPair : ProxyPair
             web = await KonsulSidecar.StartAsync(bin, setup.Folder, "web", server,
                 ["--service", "web", "--service-port", $"{FreePort.Next()}", "--inbound-addr", "127.0.0.1:0", "--protocol", protocol,
                     "--upstream", $"api:{outbound}", .. arguments ?? []], setup.Time, cancel);
-            var settings = hasRules ? "a route with a timeout, an intention by path, a rate limit" : string.Join(' ', arguments ?? ["as shipped"]);
+            var settings = hasRules
+                ? "a route with a timeout, an L7 intention, a rate limit"
+                : string.Join(' ', arguments ?? ["default settings"]);
             return new KonsulPair(name, settings, server, own)
             {
                 OutboundPort = outbound,

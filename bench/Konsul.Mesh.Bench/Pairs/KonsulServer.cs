@@ -80,7 +80,7 @@ internal sealed class KonsulServer : IAsyncDisposable
     public async Task<string> TrustDomainAsync(CancellationToken cancel)
     {
         var roots = await Http.Client.GetFromJsonAsync<JsonObject>(new Uri(Api, "connect/ca/roots"), cancel);
-        return (string?)roots?["TrustDomain"] ?? throw new BenchException("connect/ca/roots names no TrustDomain");
+        return (string?)roots?["TrustDomain"] ?? throw new BenchException("connect/ca/roots returned no TrustDomain");
     }
 
     public async Task PutAsync(string path, JsonNode? body, CancellationToken cancel)
@@ -96,7 +96,7 @@ internal sealed class KonsulServer : IAsyncDisposable
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {
-            throw new BenchException($"PUT {path}: no answer for {Http.Client.Timeout.TotalSeconds:0} s");
+            throw new BenchException($"PUT {path}: no response within {Http.Client.Timeout.TotalSeconds:0} s");
         }
     }
 

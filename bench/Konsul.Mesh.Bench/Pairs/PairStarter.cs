@@ -13,7 +13,7 @@ internal static class PairStarter
 
     public static string? WhyNotKonsul(string bin) =>
         new[] { "konsul-server", "konsul-proxy" }.Select(p => Path.Combine(bin, p)).FirstOrDefault(p => !File.Exists(p)) is { } absent
-            ? $"{absent} is absent; `make dist` makes it"
+            ? $"{absent} not found; run `make dist`"
             : null;
 
     public static async Task<ProxyPair> StartAsync(string pair, BenchOptions options, PairSetup setup, CancellationToken cancel) => pair switch

@@ -15,7 +15,7 @@ internal sealed class PortsFile(string path)
             process.ThrowIfExited();
             var ports = TryRead();
             return Task.FromResult(ports is not null && listeners.All(ports.ContainsKey) ? null
-                : ports is null ? "absent or not yet whole" : $"only {string.Join(", ", ports.Keys)}");
+                : ports is null ? "missing or incomplete" : $"only {string.Join(", ", ports.Keys)}");
         }, deadline, time, cancel, TimeSpan.FromMilliseconds(2));
 
     public int this[string listener] => TryRead() is { } ports && ports.TryGetValue(listener, out var port) ? port

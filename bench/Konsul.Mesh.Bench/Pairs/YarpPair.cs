@@ -12,7 +12,7 @@ internal sealed class YarpPair : PeerPair
 
     public override string Name => "yarp-h2";
 
-    public override string Settings => "1 process per side, AddReverseProxy with one route, all at defaults";
+    public override string Settings => "1 process per side, AddReverseProxy with one route, default settings";
 
     public override string HopProtocol => "h2";
 

@@ -29,7 +29,7 @@ internal sealed class PartRunner(string title, IReadOnlyList<Part> parts, BenchO
         await output.WriteLineAsync($"\n{markdown}");
         var name = title.ToLowerInvariant().Replace(' ', '-') + "-" + at.ToString("yyyyMMdd-HHmmss", CultureInfo.InvariantCulture);
         var path = await ReportFiles.WriteAsync(options.ResultsFolder, name, new { At = at, Machine = Machine.Describe(), Figures = figures, Failed = failed }, markdown, cancel);
-        await output.WriteLineAsync($"written: {path}.md and .json");
+        await output.WriteLineAsync($"wrote {path}.md and .json");
         return failed.Count == 0 ? 0 : 1;
     }
 
@@ -39,7 +39,7 @@ internal sealed class PartRunner(string title, IReadOnlyList<Part> parts, BenchO
         {
             var missing = part.Programs.Where(p => !options.HasProgram(p)).ToArray();
             if (missing.Length > 0)
-                throw new BenchException($"these programs are needed and missing: {string.Join(", ", missing)}");
+                throw new BenchException($"required programs not found: {string.Join(", ", missing)}");
             await using var server = await KonsulServer.StartAsync(options.KonsulBin, folder, time, cancel);
             var measured = await part.Measure(new PartRun(options, server, folder, time, output), cancel);
             figures.AddRange(measured);

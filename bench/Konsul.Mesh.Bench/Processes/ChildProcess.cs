@@ -59,7 +59,7 @@ internal sealed class ChildProcess : IAsyncDisposable
     {
         if (_process.HasExited)
         {
-            throw new BenchException($"{Name} ended with exit code {_process.ExitCode}: {Log.Trim()}");
+            throw new BenchException($"{Name} exited with code {_process.ExitCode}: {Log.Trim()}");
         }
     }
 

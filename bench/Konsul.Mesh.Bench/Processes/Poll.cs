@@ -12,7 +12,7 @@ internal static class Poll
         {
             if (time.GetElapsedTime(started) > deadline)
             {
-                throw new BenchException($"{what}: not within {deadline.TotalSeconds:0.#} s; last seen: {last}");
+                throw new BenchException($"{what}: timed out after {deadline.TotalSeconds:0.#} s; last seen: {last}");
             }
 
             await Task.Delay(every ?? TimeSpan.FromMilliseconds(20), time, cancel);

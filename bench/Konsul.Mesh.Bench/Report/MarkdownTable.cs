@@ -21,7 +21,8 @@ internal static class MarkdownTable
     }
 
     public static void WriteFigures(StringBuilder text, IEnumerable<FigureRow> figures) =>
-        Write(text, ["figure", "median (min-max)", "wanted"], figures.Select(f => new[] { f.Name, $"{Show(f.Value, "0.##")} {f.Unit}", f.Wanted ?? "" }));
+        Write(text, ["measurement", "median (min-max)", "target"],
+            figures.Select(f => new[] { f.Name, $"{Show(f.Value, "0.##")} {f.Unit}", f.Wanted ?? "" }));
 
     public static string Show(Spread value, string format) => value.Min == value.Max
         ? value.Median.ToString(format, CultureInfo.InvariantCulture)

@@ -10,7 +10,7 @@ internal static class MarkdownWriter
     public static string Write(BenchReport report)
     {
         var text = new StringBuilder();
-        text.Append(Plain, $"# Sidecar pairs side by side\n\n{report.At:yyyy-MM-dd HH:mm} UTC, {report.Machine}\n\n");
+        text.Append(Plain, $"# Sidecar pair comparison\n\n{report.At:yyyy-MM-dd HH:mm} UTC, {report.Machine}\n\n");
         foreach (var pair in report.Pairs)
         {
             text.Append(Plain, $"* **{pair.Name}** ({pair.Hop} over mTLS): {pair.Settings}. Verified: {string.Join("; ", pair.Verified)}.\n");
@@ -28,13 +28,14 @@ internal static class MarkdownWriter
 
         if (report.Rows.Count > 0)
         {
-            text.Append(Plain, $"\nMedian of {report.Rounds} rounds of {report.DurationSeconds:0} s (min-max). CPU is of both proxies together; ratios are to {RowBuilder.Reference} in the same round.\n\n");
+            text.Append(Plain, $"\nMedian of {report.Rounds} rounds of {report.DurationSeconds:0} s (min-max). ");
+            text.Append(Plain, $"CPU is the sum of both proxies; ratios are relative to {RowBuilder.Reference} in the same round.\n\n");
             MarkdownTable.Write(text, ["load", "pair", "requests/s", "CPU us/req", "p50 us", "p99 us", "RssAnon MB out+in", "CPU ratio", "rate ratio", "p99 ratio"], report.Rows.Select(Cells));
         }
 
         if (report.Figures.Count > 0)
         {
-            text.Append("\n## Figures of konsul\n\n");
+            text.Append("\n## Konsul measurements\n\n");
             MarkdownTable.WriteFigures(text, report.Figures);
         }
 

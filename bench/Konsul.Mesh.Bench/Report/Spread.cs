@@ -8,7 +8,7 @@ internal sealed record Spread(double Median, double Min, double Max)
         var sorted = values.Order().ToArray();
         if (sorted.Length == 0)
         {
-            throw new BenchException("nothing was measured");
+            throw new BenchException("no samples were recorded");
         }
 
         var middle = sorted.Length / 2;

@@ -37,7 +37,8 @@ internal sealed class RestoreRunner(BenchOptions options, TimeProvider time, Tex
             if (programs is [var before, var after])
             {
                 var ratio = Spread.Of(runs[before].Zip(runs[after], (b, a) => a.Seconds / b.Seconds));
-                await output.WriteLineAsync(string.Create(CultureInfo.InvariantCulture, $"time of the second to the first: {ratio.Median:0.00} ({ratio.Min:0.00}-{ratio.Max:0.00})"));
+                await output.WriteLineAsync(string.Create(CultureInfo.InvariantCulture,
+                    $"restore time ratio, second build to first: {ratio.Median:0.00} ({ratio.Min:0.00}-{ratio.Max:0.00})"));
             }
 
             return 0;
@@ -66,7 +67,8 @@ internal sealed class RestoreRunner(BenchOptions options, TimeProvider time, Tex
         var (seconds, cpu, collections) = (Spread.Of(runs.Select(r => r.Seconds)), Spread.Of(runs.Select(r => r.Cpu)), Spread.Of(runs.Select(r => (double)r.Collections)));
         return output.WriteLineAsync(string.Create(
             CultureInfo.InvariantCulture,
-            $"{folder}: restored in {seconds.Median:0.00} s ({seconds.Min:0.00}-{seconds.Max:0.00}), {cpu.Median:0.00} s of CPU, {runs[^1].Allocated:0} B allocated and {runs[^1].Held:0} B held per key, {collections.Median:0} collections"));
+            $"{folder}: restored in {seconds.Median:0.00} s ({seconds.Min:0.00}-{seconds.Max:0.00}), {cpu.Median:0.00} s of CPU, "
+            + $"{runs[^1].Allocated:0} B allocated and {runs[^1].Held:0} B retained per key, {collections.Median:0} GCs"));
     }
 
     /// <param name="Seconds">To restore.</param>

@@ -26,7 +26,7 @@ internal sealed class StateProgram
         var path = Path.Combine(full, "Konsul.Mesh.State.dll");
         if (!File.Exists(path))
         {
-            throw new BenchException($"{path} is not there: build it, or name another folder", 69);
+            throw new BenchException($"{path} not found; build it or specify another directory", 69);
         }
 
         var context = new AssemblyLoadContext(full);

@@ -22,7 +22,7 @@ internal static class AttackFigures
     {
         if ((await Tool.RunAsync(Python, ["-c", "import h2"], TimeSpan.FromSeconds(10), cancel)).ExitCode != 0)
         {
-            throw new BenchException("python3-h2 is needed and missing");
+            throw new BenchException("python3-h2 is required but not installed");
         }
 
         using var app = new FaultyApp(run.Time);
@@ -51,7 +51,7 @@ internal static class AttackFigures
                 calm.Add(before);
             }
 
-            rows.Add(new($"HTTP/2 attack on a gateway, {attack}: p99 of others, times that without", "", Spread.Of(times), "<= 2"));
+            rows.Add(new($"HTTP/2 attack on a gateway, {attack}: p99 of other clients relative to baseline", "", Spread.Of(times), "<= 2"));
         }
 
         async Task<double> AskBesideAsync(string attack)
@@ -90,6 +90,8 @@ internal static class AttackFigures
     {
         using var load = new OpenLoop(address, PerSecond, run.Time);
         await load.RunAsync(duration, cancel);
-        return load.Failed == 0 ? load.Answered.Percentile(99) : throw new BenchException($"{load.Failed} requests of others failed: {load.Problem}");
+        return load.Failed == 0
+            ? load.Answered.Percentile(99)
+            : throw new BenchException($"{load.Failed} requests of other clients failed: {load.Problem}");
     }
 }

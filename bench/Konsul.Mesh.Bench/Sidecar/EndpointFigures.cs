@@ -37,13 +37,13 @@ internal static class EndpointFigures
         var text = many.ToString("N0", CultureInfo.InvariantCulture);
         return
         [
-            Row($"{text} instances of one upstream: from the last registration to all of them in the sidecar", "ms", [(known - registered).TotalMilliseconds]),
-            Row("CPU of the sidecar meanwhile, each", "us", [cpu / many]),
-            Row("private memory of the sidecar, each", "B", [bytes / (double)many]),
-            Row($"a change of one, from sending it to the sidecar, among {Few}", "ms", few.Effect),
-            Row($"the same among {text}", "ms", all.Effect),
-            Row($"CPU of the sidecar for a change of one, among {Few}", "us", [few.Cpu]),
-            Row($"the same among {text}", "us", [all.Cpu]),
+            Row($"{text} instances of one upstream: last registration to sidecar in sync", "ms", [(known - registered).TotalMilliseconds]),
+            Row("sidecar CPU per registered endpoint", "us", [cpu / many]),
+            Row("sidecar private memory per endpoint", "B", [bytes / (double)many]),
+            Row($"propagation of one change, {Few} endpoints", "ms", few.Effect),
+            Row($"propagation of one change, {text} endpoints", "ms", all.Effect),
+            Row($"sidecar CPU per change, {Few} endpoints", "us", [few.Cpu]),
+            Row($"sidecar CPU per change, {text} endpoints", "us", [all.Cpu]),
         ];
 
         static FigureRow Row(string name, string unit, IEnumerable<double> values) => new(name, unit, Spread.Of(values), null);

@@ -25,10 +25,10 @@ internal static class FairnessFigures
             var stream = StreamFigures.FetchAsync(pairs, small.Port, Size, cancel);
             var crowd = await CrowdAsync();
             var beside = await PacedLoad.RunAsync(small, Requests, stream, pairs.Run.Time);
-            samples.Add(("the stream", "MB/s", await stream));
-            Add("1,000 at a time, p99", crowdAlone, crowd);
-            Add("1,000 a second, p50", alone.P50, beside.Percentile(50));
-            Add("1,000 a second, p99", alone.P99, beside.Percentile(99));
+            samples.Add(("bulk stream", "MB/s", await stream));
+            Add("1,000 concurrent requests, p99", crowdAlone, crowd);
+            Add("1,000 requests/s, p50", alone.P50, beside.Percentile(50));
+            Add("1,000 requests/s, p99", alone.P99, beside.Percentile(99));
         }
 
         return [.. samples.GroupBy(s => (s.Name, s.Unit), s => s.Value).Select(g => new FigureRow(g.Key.Name, g.Key.Unit, Spread.Of(g), null))];
@@ -41,6 +41,7 @@ internal static class FairnessFigures
         }
 
         void Add(string name, double alone, double beside) =>
-            samples.AddRange(($"{name} alone", "ms", alone), ($"{name} beside the stream", "ms", beside), ($"{name} beside it to alone", "times", beside / alone));
+            samples.AddRange(($"{name}, baseline", "ms", alone), ($"{name}, with a bulk stream", "ms", beside),
+                ($"{name}, ratio to baseline", "times", beside / alone));
     }
 }

@@ -74,8 +74,8 @@ internal static class FaultFigures
         var what = state.ToString().ToLowerInvariant();
         return
         [
-            new($"one of three instances {what}, {PerSecond} requests/s: answered with 200 within 1 s", "%", Spread.Of([share]), ">= 99.9 %"),
-            new($"one of three instances {what}: from then to the last request that failed", "ms", Spread.Of([last]), "< 1000 ms"),
+            new($"one of three instances {what}, {PerSecond} requests/s: 200 responses within 1 s", "%", Spread.Of([share]), ">= 99.9 %"),
+            new($"one of three instances {what}: time to the last failed request", "ms", Spread.Of([last]), "< 1000 ms"),
         ];
     }
 }

@@ -28,12 +28,12 @@ internal static class FootprintFigures
         }
 
         await Task.Delay(Afterwards, run.Time, cancel);
-        return [.. rows, .. Rows("70 s after them", [konsul.PrivateBytes()])];
+        return [.. rows, .. Rows("70 s after the load", [konsul.PrivateBytes()])];
     }
 
     private static FigureRow[] Rows(string when, List<(double Calling, double Called)> bytes) =>
     [
-        new($"private memory, {when}, calling sidecar", "MB", Spread.Of(bytes.Select(b => b.Calling / 1e6)), null),
-        new($"private memory, {when}, called sidecar", "MB", Spread.Of(bytes.Select(b => b.Called / 1e6)), null),
+        new($"private memory, {when}, outbound sidecar", "MB", Spread.Of(bytes.Select(b => b.Calling / 1e6)), null),
+        new($"private memory, {when}, inbound sidecar", "MB", Spread.Of(bytes.Select(b => b.Called / 1e6)), null),
     ];
 }

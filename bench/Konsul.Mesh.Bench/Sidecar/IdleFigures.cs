@@ -30,7 +30,8 @@ internal static class IdleFigures
             open.ForEach(c => c.Dispose());
             open.Clear();
 
-            var (certificate, serverName) = await konsul.GoodClientAsync(cancel) ?? throw new BenchException("the server gives out no keys");
+            var (certificate, serverName) = await konsul.GoodClientAsync(cancel)
+                ?? throw new BenchException("the server returned no private key");
             using var leaf = certificate;
             var context = SslStreamCertificateContext.Create(leaf, null, offline: true);
             var mutual = await EachAsync(konsul.Inbound.Pid, async () =>
@@ -49,7 +50,7 @@ internal static class IdleFigures
                 }, cancel);
                 await stream.WriteAsync(new byte[8], cancel); // HELLO
             });
-            return [Row("an app's idle connection to its sidecar", plain), Row("a peer's idle mTLS connection to a sidecar", mutual)];
+            return [Row("idle application connection", plain), Row("idle inbound mTLS connection", mutual)];
         }
         finally
         {
@@ -71,6 +72,7 @@ internal static class IdleFigures
         }
 
         FigureRow Row(string name, double bytes) => new(
-            string.Create(CultureInfo.InvariantCulture, $"private memory of {name}, {options.Connections:N0} of them"), "B", Spread.Of([bytes]), null);
+            string.Create(CultureInfo.InvariantCulture, $"private memory per {name}, {options.Connections:N0} open"), "B",
+            Spread.Of([bytes]), null);
     }
 }

@@ -39,10 +39,11 @@ internal static class LeaseFigures
         var what = $"limit {rate:N0}/s, {load.Count / seconds:N0} requests/s over 3 proxies for {seconds:0} s";
         return
         [
-            new($"{what}: passed of the limit", "%", Spread.Of([100 * load.Passed.Count / (rate * seconds)]), ">= 98 %"),
-            new($"{what}: requests for one question to Redis", "", Spread.Of([load.Count / (await mesh.QuestionsAsync() - calls)]), ">= 50"),
-            new("the same: decisions within 100 µs", "%", Spread.Of([100 * decided[DecisionAim] / all]), ">= 99 %"),
-            new("the same: 99 % of the decisions took no longer than", "µs", Spread.Of([1e6 * decided.Where(b => b.Value >= 0.99 * all).Min(b => b.Key)]), "100 µs"),
+            new($"{what}: allowed / limit", "%", Spread.Of([100 * load.Passed.Count / (rate * seconds)]), ">= 98 %"),
+            new($"{what}: requests per Redis call", "", Spread.Of([load.Count / (await mesh.QuestionsAsync() - calls)]), ">= 50"),
+            new("… decisions within 100 µs", "%", Spread.Of([100 * decided[DecisionAim] / all]), ">= 99 %"),
+            new("… decision latency, p99 upper bound", "µs", Spread.Of([1e6 * decided.Where(b => b.Value >= 0.99 * all).Min(b => b.Key)]),
+                "100 µs"),
         ];
     }
 
@@ -69,11 +70,12 @@ internal static class LeaseFigures
         var shares = new[] { 1, 10, seconds }.Select(w => 100 * load.MostPassedWithin(TimeSpan.FromSeconds(w)) / (Burst + (Rate * (w + Lifetime)))).ToList();
         return
         [
-            new($"{load.Count:N0} requests, {changes} joins, leaves and kills of proxies: passed of the published bound, in any 1 s", "%", Spread.Of([shares[0]]), "<= 100 %"),
-            new("the same, in any 10 s", "%", Spread.Of([shares[1]]), "<= 100 %"),
-            new("the same, in all", "%", Spread.Of([shares[2]]), "<= 100 %"),
-            new("the same: passed of the limit", "%", Spread.Of([100 * load.Passed.Count / (Rate * seconds)]), null),
-            new("the same: neither 200 nor 429", "", Spread.Of([load.Failed]), null),
+            new($"{load.Count:N0} requests, {changes} proxy joins, leaves and kills: allowed / documented maximum, worst 1 s", "%",
+                Spread.Of([shares[0]]), "<= 100 %"),
+            new("… worst 10 s", "%", Spread.Of([shares[1]]), "<= 100 %"),
+            new("… whole run", "%", Spread.Of([shares[2]]), "<= 100 %"),
+            new("… allowed / limit", "%", Spread.Of([100 * load.Passed.Count / (Rate * seconds)]), null),
+            new("… responses other than 200 or 429", "", Spread.Of([load.Failed]), null),
         ];
     }
 }

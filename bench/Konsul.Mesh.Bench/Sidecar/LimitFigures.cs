@@ -38,8 +38,9 @@ internal static class LimitFigures
         var bytes = double.Parse(await mesh.RedisAsync("MEMORY", "USAGE", key), CultureInfo.InvariantCulture);
         return
         [
-            new($"{3 * Few} requests at once over 3 proxies, limit {Few}, {mode}, {Rounds:N0} rounds: passed", "", Spread.Of(passed), $"{Few}"),
-            new($"a key in Redis, {mode}{(mode == "exact" ? "" : $" with {Few} units")}", "B", Spread.Of([bytes]), null),
+            new($"{3 * Few} concurrent requests over 3 proxies, limit {Few}, {mode}, {Rounds:N0} rounds: allowed", "", Spread.Of(passed),
+                $"{Few}"),
+            new($"Redis memory per key, {mode}{(mode == "exact" ? "" : $" with {Few} units")}", "B", Spread.Of([bytes]), null),
         ];
     }
 

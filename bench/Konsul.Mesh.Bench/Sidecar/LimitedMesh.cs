@@ -106,7 +106,7 @@ internal sealed class LimitedMesh : IAsyncDisposable
         foreach (var sidecar in OfApi)
         {
             await Poll.UntilAsync(
-                "the limits are in force",
+                "rate limits applied",
                 async token =>
                 {
                     var page = await StatusAsync(sidecar, token);

@@ -11,7 +11,7 @@ internal sealed record PairFigures(PartRun Run, NginxApp App, string AppFolder, 
     /// <summary>Name and port of each way to the app, the one without proxies first.</summary>
     public IReadOnlyList<(string Name, int Port, ProxyPair? Pair)> Ways =>
     [
-        ("the app itself", App.Port, null),
+        ("direct", App.Port, null),
         ("konsul", Konsul.OutboundPort, Konsul),
         .. Peer is null ? [] : new[] { (Peer.Name, Peer.OutboundPort, (ProxyPair?)Peer) },
     ];

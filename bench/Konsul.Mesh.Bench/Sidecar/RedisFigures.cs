@@ -17,31 +17,31 @@ internal static class RedisFigures
         await using var mesh = await LimitedMesh.StartAsync(run, cancel);
         await mesh.LimitAsync(cancel, LimitFigures.Limit("own", 100_000, "1s", "local"), LimitFigures.Limit("own-too", 100_000, "1s", "local"));
         await MeasureAsync("warm-up", null, null);
-        var alone = await MeasureAsync("no limit asks it", null, null);
+        var alone = await MeasureAsync("not used", null, null);
         await mesh.LimitAsync(cancel, LimitFigures.Limit("leased", 100_000, "1s", "leased"), LimitFigures.Limit("exact", 100_000, "1s", "exact"));
         return
         [
             .. alone,
-            .. await MeasureAsync("nothing happens", null, null),
-            .. await MeasureAsync("it stops for 100 ms again and again", null, async () =>
+            .. await MeasureAsync("healthy", null, null),
+            .. await MeasureAsync("repeated 100 ms pauses", null, async () =>
             {
                 for (var i = 0; i < 16; i++)
                 {
                     await mesh.RedisAsync("DEBUG", "SLEEP", "0.1");
                 }
             }),
-            .. await MeasureAsync("it hangs for 2 s", () => mesh.Redis.SendAsync("STOP"), () => mesh.Redis.SendAsync("CONT")),
-            .. await MeasureAsync("it loses all data and scripts", null, async () =>
+            .. await MeasureAsync("unresponsive for 2 s", () => mesh.Redis.SendAsync("STOP"), () => mesh.Redis.SendAsync("CONT")),
+            .. await MeasureAsync("data and scripts flushed", null, async () =>
             {
                 await mesh.RedisAsync("FLUSHALL");
                 await mesh.RedisAsync("SCRIPT", "FLUSH");
             }),
-            .. await MeasureAsync("it is killed, and started empty after 2 s", mesh.KillRedisAsync, () =>
+            .. await MeasureAsync("killed, restarted empty after 2 s", mesh.KillRedisAsync, () =>
             {
                 mesh.StartRedis();
                 return Task.CompletedTask;
             }),
-            .. await MeasureAsync("it is killed, and its replica leads after 2 s", mesh.KillRedisAsync, mesh.PromoteAsync),
+            .. await MeasureAsync("killed, replica promoted after 2 s", mesh.KillRedisAsync, mesh.PromoteAsync),
         ];
 
         Task PauseAsync(TimeSpan time) => Task.Delay(time, run.Time, cancel);
@@ -64,11 +64,16 @@ internal static class RedisFigures
             await running;
             FigureRow[] rows =
             [
-                new($"1,000 requests/s, Redis: {what}: longest answer", "ms", Spread.Of([load.Answered.Percentile(100)]), null),
-                new($"… decisions of more than 5 ms, of {load.Answered.Count:N0}, the first 100 ms not counted", "", Spread.Of([await LongDecisionsAsync() - slow]), null),
-                .. leaves is null ? (FigureRow[])[] : [new("… questions to it from 100 ms to 2 s, for which alone a request can wait", "", Spread.Of([asked]), "0")],
-                .. comesBack is null ? (FigureRow[])[] : [new("… until the last proxy shares limits again", "ms", Spread.Of([back]), "< 1000 ms")],
-                new("… requests that failed", "", Spread.Of([load.Failed]), "0"),
+                new($"1,000 requests/s, Redis: {what}: maximum latency", "ms", Spread.Of([load.Answered.Percentile(100)]), null),
+                new($"… decisions slower than 5 ms out of {load.Answered.Count:N0}, excluding the first 100 ms", "",
+                    Spread.Of([await LongDecisionsAsync() - slow]), null),
+                .. leaves is null
+                    ? (FigureRow[])[]
+                    : [new("… Redis calls that could block a request, 100 ms to 2 s into the fault", "", Spread.Of([asked]), "0")],
+                .. comesBack is null
+                    ? (FigureRow[])[]
+                    : [new("… time until all proxies use Redis again", "ms", Spread.Of([back]), "< 1000 ms")],
+                new("… failed requests", "", Spread.Of([load.Failed]), "0"),
             ];
             await run.Output.WriteLineAsync($"  {what}: {string.Join("; ", rows.Select(r => $"{r.Value.Median:0.#} {r.Unit}"))}; {load.Problem}");
             return rows;

@@ -63,7 +63,8 @@ internal static class RestartFigures
         {
             var started = run.Time.GetTimestamp();
             sidecars[id] = await start(id);
-            await Poll.UntilAsync($"{older.Process.Name} has ended", _ => Task.FromResult(older.Process.HasExited ? null : "it runs"), Patience, run.Time, cancel);
+            await Poll.UntilAsync($"{older.Process.Name} to exit", _ => Task.FromResult(older.Process.HasExited ? null : "still running"),
+                Patience, run.Time, cancel);
             seconds.Add(run.Time.GetElapsedTime(started).TotalSeconds);
             await older.Process.DisposeAsync();
         }
@@ -75,10 +76,11 @@ internal static class RestartFigures
         cancel.ThrowIfCancellationRequested();
         return
         [
-            new($"{sidecars.Count} sidecars restarted one after the other at {PerSecond} requests/s: failed of {answered}", "", Spread.Of([failed]), "0"),
-            new("the same: p99", "ms", Spread.Of([load.Answered.Percentile(99)]), null),
-            new("the same: longest answer", "ms", Spread.Of([load.Answered.Percentile(100)]), null),
-            new("from the start of a new sidecar to the end of the old one", "s", Spread.Of(seconds), null),
+            new($"rolling hot restart of {sidecars.Count} sidecars at {PerSecond} requests/s: failures out of {answered}", "",
+                Spread.Of([failed]), "0"),
+            new("… p99 latency", "ms", Spread.Of([load.Answered.Percentile(99)]), null),
+            new("… maximum latency", "ms", Spread.Of([load.Answered.Percentile(100)]), null),
+            new("new sidecar start to old sidecar exit", "s", Spread.Of(seconds), null),
         ];
     }
 }

@@ -52,17 +52,17 @@ internal static partial class StormFigures
         [
             .. samples.SelectMany(s => new FigureRow[]
             {
-                new($"handshakes that one client gets, {s.Key}", "1/s", Spread.Of(s.Value.Handshakes), null),
-                new($"CPU of the called proxy for one, {s.Key}", "us", Spread.Of(s.Value.Costs), null),
-                new($"p99 of 1,000 established requests/s before it, {s.Key}", "us", Spread.Of(s.Value.Calm), null),
-                new($"p99 of 1,000 established requests/s meanwhile, {s.Key}", "us", Spread.Of(s.Value.Stormy), null),
+                new($"TLS handshake rate of one client, {s.Key}", "1/s", Spread.Of(s.Value.Handshakes), null),
+                new($"inbound proxy CPU per handshake, {s.Key}", "us", Spread.Of(s.Value.Costs), null),
+                new($"p99 at 1,000 requests/s before the handshake storm, {s.Key}", "us", Spread.Of(s.Value.Calm), null),
+                new($"p99 at 1,000 requests/s during the handshake storm, {s.Key}", "us", Spread.Of(s.Value.Stormy), null),
             }),
         ];
     }
 
     private static async Task<string> WriteCertificateAsync(ProxyPair pair, string folder, CancellationToken cancel)
     {
-        var (certificate, _) = await pair.GoodClientAsync(cancel) ?? throw new BenchException("the server gives out no keys");
+        var (certificate, _) = await pair.GoodClientAsync(cancel) ?? throw new BenchException("the server returned no private key");
         using (certificate)
         {
             using var key = certificate.GetECDsaPrivateKey() ?? throw new BenchException("the certificate has no EC key");

@@ -22,7 +22,7 @@ internal static class StreamFigures
         return
         [
             .. rates.Select(r => new FigureRow($"one stream of 1 GiB, {r.Key}", "MB/s", Spread.Of(r.Value), null)),
-            .. costs.Skip(1).Select(c => new FigureRow($"CPU of both proxies for it, {c.Key}", "ms/GB", Spread.Of(c.Value), null)),
+            .. costs.Skip(1).Select(c => new FigureRow($"CPU of both proxies, {c.Key}", "ms/GB", Spread.Of(c.Value), null)),
         ];
     }
 
@@ -42,6 +42,6 @@ internal static class StreamFigures
         var said = result.Output.Split(' ');
         return result.ExitCode == 0 && said[0] == name
             ? double.Parse(said[1], CultureInfo.InvariantCulture) / 1e6
-            : throw new BenchException($"not all of the stream came from port {port}: {result.Output} {result.Error}");
+            : throw new BenchException($"incomplete stream from port {port}: {result.Output} {result.Error}");
     }
 }

@@ -32,7 +32,7 @@ internal static class TcpFigures
         [
             .. await StreamFigures.RunAsync(pairs, cancel),
             .. rates.Select(r => new FigureRow($"connections with one request each, {r.Key}", "1/s", Spread.Of(r.Value), null)),
-            .. costs.Select(c => new FigureRow($"CPU of both proxies for one, {c.Key}", "us", Spread.Of(c.Value), null)),
+            .. costs.Select(c => new FigureRow($"CPU of both proxies per connection, {c.Key}", "us", Spread.Of(c.Value), null)),
         ];
 
         Task<WrkResult> ConnectAsync(int port, TimeSpan duration) =>

@@ -17,10 +17,10 @@ internal static class UpstreamFigures
         return
         [
             Row("sidecar start to ready, 1 upstream", "ms", oneReady),
-            Row($"the same, {Upstreams} upstreams", "ms", allReady),
+            Row($"sidecar start to ready, {Upstreams} upstreams", "ms", allReady),
             Row("private memory with 1 upstream", "MB", onePrivate / 1e6),
-            Row($"the same, {Upstreams} upstreams", "MB", allPrivate / 1e6),
-            Row("private memory of an upstream", "KB", (allPrivate - onePrivate) / 1e3 / (Upstreams - 1)),
+            Row($"private memory with {Upstreams} upstreams", "MB", allPrivate / 1e6),
+            Row("private memory per upstream", "KB", (allPrivate - onePrivate) / 1e3 / (Upstreams - 1)),
         ];
 
         static FigureRow Row(string name, string unit, double value) => new(name, unit, Spread.Of([value]), null);

@@ -8,13 +8,14 @@ using Konsul.Mesh.Bench.Pairs;
 namespace Konsul.Mesh.Bench.Verification;
 
 /// <param name="Scheme">The <c>:scheme</c> that was answered.</param>
-internal sealed record InboundSight(string Tls, string Protocol, string Scheme, HttpStatusCode Status, byte[] Body);
+internal sealed record InboundObservation(string Tls, string Protocol, string Scheme, HttpStatusCode Status, byte[] Body);
 
 /// <summary>Asks the mTLS listener directly, as the other proxy would, and reports what was negotiated.</summary>
 internal static class InboundProbe
 {
     /// <summary>Asks as any client would, with <c>https</c>; a listener that resets that is asked again with <c>http</c>, which some sidecars send.</summary>
-    public static async Task<InboundSight> RunAsync(int port, X509Certificate2 certificate, string serverName, string protocol, CancellationToken cancel)
+    public static async Task<InboundObservation> RunAsync(
+        int port, X509Certificate2 certificate, string serverName, string protocol, CancellationToken cancel)
     {
         try
         {
@@ -26,7 +27,7 @@ internal static class InboundProbe
         }
     }
 
-    private static async Task<InboundSight> AskAsync(
+    private static async Task<InboundObservation> AskAsync(
         string scheme, int port, X509Certificate2 certificate, string serverName, string protocol, CancellationToken cancel)
     {
         var h2 = protocol == "h2";
@@ -61,6 +62,7 @@ internal static class InboundProbe
         using var response = await client.SendAsync(request, cancel);
         var body = await response.Content.ReadAsByteArrayAsync(cancel);
         var negotiated = tls!.NegotiatedApplicationProtocol.ToString();
-        return new InboundSight(tls.SslProtocol.ToString(), negotiated.Length == 0 ? "http/1.1" : negotiated, scheme, response.StatusCode, body);
+        return new InboundObservation(
+            tls.SslProtocol.ToString(), negotiated.Length == 0 ? "http/1.1" : negotiated, scheme, response.StatusCode, body);
     }
 }

@@ -8,7 +8,7 @@ using Konsul.Mesh.Bench.Processes;
 
 namespace Konsul.Mesh.Bench.Verification;
 
-internal sealed record OutboundSight(string Tls, string Protocol, string? ClientSubject);
+internal sealed record OutboundObservation(string Tls, string Protocol, string? ClientSubject);
 
 /// <summary>Stands in for the inbound proxy once: demands a client certificate, notes what the outbound proxy negotiates, and hangs up.</summary>
 internal sealed class OutboundProbe : IAsyncDisposable
@@ -26,7 +26,8 @@ internal sealed class OutboundProbe : IAsyncDisposable
 
     public int Port => ((IPEndPoint)_listener.LocalEndpoint).Port;
 
-    public async Task<OutboundSight> SeeAsync(ChildProcess outbound, Uri trigger, TimeSpan deadline, TimeProvider time, CancellationToken cancel)
+    public async Task<OutboundObservation> SeeAsync(
+        ChildProcess outbound, Uri trigger, TimeSpan deadline, TimeProvider time, CancellationToken cancel)
     {
         using var limit = new CancellationTokenSource(deadline, time);
         using var both = CancellationTokenSource.CreateLinkedTokenSource(cancel, limit.Token);
@@ -58,7 +59,7 @@ internal sealed class OutboundProbe : IAsyncDisposable
         return ValueTask.CompletedTask;
     }
 
-    private async Task<OutboundSight> HandshakeAsync(CancellationToken cancel)
+    private async Task<OutboundObservation> HandshakeAsync(CancellationToken cancel)
     {
         using var client = await _listener.AcceptTcpClientAsync(cancel);
         await using var tls = new SslStream(client.GetStream());
@@ -70,7 +71,8 @@ internal sealed class OutboundProbe : IAsyncDisposable
             EnabledSslProtocols = SslProtocols.Tls12 | SslProtocols.Tls13,
             ApplicationProtocols = _protocol == "h2" ? [SslApplicationProtocol.Http2, SslApplicationProtocol.Http11] : [SslApplicationProtocol.Http11],
         }, cancel);
-        return new OutboundSight(tls.SslProtocol.ToString(), tls.NegotiatedApplicationProtocol.ToString(), tls.RemoteCertificate?.Subject);
+        return new OutboundObservation(
+            tls.SslProtocol.ToString(), tls.NegotiatedApplicationProtocol.ToString(), tls.RemoteCertificate?.Subject);
     }
 
     // The answer is an error of some kind, for nobody is behind the handshake; only that the proxy dials matters.

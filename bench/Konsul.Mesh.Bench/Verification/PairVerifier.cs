@@ -13,7 +13,7 @@ internal sealed class PairVerifier(TimeProvider time)
     public async Task<IReadOnlyList<string>> VerifyAsync(ProxyPair pair, X509CertificateSource serverCertificates, CancellationToken cancel)
     {
         await BodiesAsync(pair, cancel);
-        var findings = new List<string> { "answers both bodies, byte for byte" };
+        var findings = new List<string> { "both response bodies match byte for byte" };
         findings.Add(await InboundAsync(pair, cancel));
         findings.Add($"without a certificate: {await RefusalProbe.RunAsync(pair.InboundPort, pair.HopProtocol, Deadline, cancel)}");
         findings.Add(await OutboundAsync(pair, serverCertificates, cancel));
@@ -28,7 +28,8 @@ internal sealed class PairVerifier(TimeProvider time)
             var bytes = await Http.Client.GetByteArrayAsync(pair.Address(body), cancel);
             if (!bytes.AsSpan().SequenceEqual(body.Bytes))
             {
-                throw new BenchException($"{pair.Name}: {body.Path} came back as {bytes.Length} bytes that are not the app's {body.Bytes.Length}");
+                throw new BenchException(
+                    $"{pair.Name}: {body.Path} returned {bytes.Length} bytes that differ from the app's {body.Bytes.Length}");
             }
         }
     }
@@ -37,7 +38,7 @@ internal sealed class PairVerifier(TimeProvider time)
     {
         if (await pair.GoodClientAsync(cancel) is not { } client)
         {
-            return "inbound with a certificate: not asked, no leaf with its key can be had";
+            return "inbound with a certificate: not checked, no client certificate available";
         }
 
         using (client.Certificate)
@@ -45,10 +46,12 @@ internal sealed class PairVerifier(TimeProvider time)
             var seen = await InboundProbe.RunAsync(pair.InboundPort, client.Certificate, client.ServerName, pair.HopProtocol, cancel);
             if (seen.Protocol != pair.HopProtocol || seen.Tls != "Tls13" || seen.Status != HttpStatusCode.OK || !seen.Body.AsSpan().SequenceEqual(Body.Small.Bytes))
             {
-                throw new BenchException($"{pair.Name}: inbound, asked for {pair.HopProtocol} with a good certificate, gave {seen.Tls} {seen.Protocol} {(int)seen.Status}");
+                var outcome = $"{seen.Tls} {seen.Protocol} {(int)seen.Status}";
+                throw new BenchException($"{pair.Name}: inbound {pair.HopProtocol} request with a valid certificate returned {outcome}");
             }
 
-            return $"inbound with a certificate: TLS 1.3, {seen.Protocol}, 200 and the app's body{(seen.Scheme == "https" ? "" : " (resets :scheme https, answers :scheme http)")}";
+            return $"inbound with a certificate: TLS 1.3, {seen.Protocol}, 200 and the app's body"
+                + (seen.Scheme == "https" ? "" : " (resets :scheme https, accepts :scheme http)");
         }
     }
 
@@ -58,7 +61,7 @@ internal sealed class PairVerifier(TimeProvider time)
         await using var probe = new OutboundProbe(certificate, pair.HopProtocol);
         if (pair.StartOutboundTo(probe.Port) is not { } copy)
         {
-            return "outbound's handshake: not looked at, the address it dials comes from the control plane";
+            return "outbound handshake: not checked, its upstream address comes from the control plane";
         }
 
         await using (copy.Process)
@@ -67,10 +70,11 @@ internal sealed class PairVerifier(TimeProvider time)
             var protocol = seen.Protocol.Length == 0 ? "http/1.1" : seen.Protocol;
             if (seen.Tls != "Tls13" || protocol != pair.HopProtocol || seen.ClientSubject is null)
             {
-                throw new BenchException($"{pair.Name}: outbound spoke {seen.Tls} {protocol}, certificate {seen.ClientSubject ?? "none"}");
+                throw new BenchException(
+                    $"{pair.Name}: outbound negotiated {seen.Tls} {protocol}, certificate {seen.ClientSubject ?? "none"}");
             }
 
-            return $"outbound: TLS 1.3, {protocol}, shows {seen.ClientSubject}";
+            return $"outbound: TLS 1.3, {protocol}, client certificate {seen.ClientSubject}";
         }
     }
 }

@@ -21,13 +21,14 @@ internal static class RefusalProbe
         var seen = result.Output + result.Error;
         if (h2 ? result.Output.Length > 0 : result.Output.Contains("HTTP/1.1 2", StringComparison.Ordinal))
         {
-            throw new BenchException($"the mTLS listener on port {port} answered a client that showed no certificate");
+            throw new BenchException($"the mTLS listener on port {port} served a client without a certificate");
         }
 
-        return seen.Contains("certificate required", StringComparison.Ordinal) ? "refused with the alert certificate_required"
-            : seen.Contains("SSL alert number", StringComparison.Ordinal) ? "refused with a TLS alert"
-            : seen.Contains("HTTP/1.1 400", StringComparison.Ordinal) ? "refused with status 400 after the handshake"
-            : result.ExitCode != -1 ? "connection closed without an answer"
-            : throw new BenchException($"the mTLS listener on port {port} neither refused nor answered a client without a certificate: {seen.Trim()}");
+        return seen.Contains("certificate required", StringComparison.Ordinal) ? "rejected with the alert certificate_required"
+            : seen.Contains("SSL alert number", StringComparison.Ordinal) ? "rejected with a TLS alert"
+            : seen.Contains("HTTP/1.1 400", StringComparison.Ordinal) ? "rejected with status 400 after the handshake"
+            : result.ExitCode != -1 ? "connection closed without a response"
+            : throw new BenchException(
+                $"the mTLS listener on port {port} neither rejected nor served a client without a certificate: {seen.Trim()}");
     }
 }
