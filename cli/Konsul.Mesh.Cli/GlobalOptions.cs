@@ -1,13 +1,14 @@
 using System.CommandLine;
+using System.CommandLine.Parsing;
 
 namespace Konsul.Mesh.Cli;
 
-/// <summary>Options of every verb. Flag beats KONSUL_* beats CONSUL_* beats default.</summary>
+/// <summary>Options of every command. Precedence: flag, KONSUL_* variable, CONSUL_* variable, default.</summary>
 internal static class GlobalOptions
 {
     public static readonly Option<string?> Address = new("--address", "--http-addr", "--server")
     {
-        Description = "Server's HTTP API (KONSUL_ADDRESS, CONSUL_HTTP_ADDR) [default: http://127.0.0.1:8500]",
+        Description = "Address of the server's HTTP API (KONSUL_ADDRESS, CONSUL_HTTP_ADDR) [default: http://127.0.0.1:8500]",
         HelpName = "URL",
         Recursive = true,
     };
@@ -21,7 +22,7 @@ internal static class GlobalOptions
 
     public static readonly Option<string?> TokenFile = new("--token-file")
     {
-        Description = "File that holds the ACL token (KONSUL_TOKEN_FILE, CONSUL_HTTP_TOKEN_FILE)",
+        Description = "File containing the ACL token (KONSUL_TOKEN_FILE, CONSUL_HTTP_TOKEN_FILE)",
         HelpName = "FILE",
         Recursive = true,
     };
@@ -35,77 +36,94 @@ internal static class GlobalOptions
 
     public static readonly Option<string?> Datacenter = new("--datacenter", "--dc")
     {
-        Description = "Datacenter to ask for; local is the server's own [default: local]",
+        Description = "Datacenter to query; local means the server's own [default: local]",
         HelpName = "NAME",
         Recursive = true,
     };
 
     public static readonly Option<string?> CaCert = new("--ca-cert")
     {
-        Description = "Roots that an https:// server must be signed by, PEM (KONSUL_CACERT, CONSUL_CACERT) [default: the system's]",
+        Description = "PEM CA certificates for verifying an HTTPS server (KONSUL_CACERT, CONSUL_CACERT) [default: system roots]",
         HelpName = "FILE",
         Recursive = true,
     };
 
     public static readonly Option<string?> ClientCert = new("--client-cert")
     {
-        Description = "Certificate to show to it, PEM (KONSUL_CLIENT_CERT, CONSUL_CLIENT_CERT)",
+        Description = "PEM client certificate for mutual TLS (KONSUL_CLIENT_CERT, CONSUL_CLIENT_CERT)",
         HelpName = "FILE",
         Recursive = true,
     };
 
     public static readonly Option<string?> ClientKey = new("--client-key")
     {
-        Description = "Its key, PEM (KONSUL_CLIENT_KEY, CONSUL_CLIENT_KEY)",
+        Description = "PEM private key for --client-cert (KONSUL_CLIENT_KEY, CONSUL_CLIENT_KEY)",
         HelpName = "FILE",
         Recursive = true,
     };
 
     public static readonly Option<bool> TlsSkipVerify = new("--tls-skip-verify")
     {
-        Description = "Take any certificate of the server: for trying out only",
+        Description = "Do not verify the server's certificate (insecure)",
         Recursive = true,
     };
 
     public static readonly Option<string?> Timeout = new("--timeout")
     {
-        Description = "Give up after this long, e.g. 500ms, 10s, 2m [default: 10s]",
+        Description = "Request timeout, such as 500ms, 10s or 2m [default: 10s]",
         HelpName = "DURATION",
         Recursive = true,
     };
 
     public static readonly Option<string?> Output = new("--output", "-o", "--format")
     {
-        Description = "Form of the result: table, wide, json, yaml, name [default: table]",
+        Description = "Output format: table, wide, json, yaml or name [default: table]",
         HelpName = "FORMAT",
         Recursive = true,
     };
 
     public static readonly Option<bool> NoHeaders = new("--no-headers")
     {
-        Description = "Tables without their header line",
+        Description = "Omit table headers",
         Recursive = true,
     };
 
     public static readonly Option<string?> Color = new("--color")
     {
-        Description = "auto, always or never (NO_COLOR) [default: auto]",
+        Description = "Colorize output: auto, always or never (NO_COLOR) [default: auto]",
         HelpName = "WHEN",
         Recursive = true,
     };
 
     public static readonly Option<bool> Quiet = new("--quiet", "-q")
     {
-        Description = "No messages on standard error but errors",
+        Description = "Suppress informational messages",
         Recursive = true,
     };
 
     public static readonly Option<bool> Verbose = new("--verbose", "-v")
     {
-        Description = "Show each request on standard error",
+        Description = "Log each HTTP request to standard error",
         Recursive = true,
+    };
+
+    /// <summary>Attached to the <c>kv</c> commands only, so it is not in <see cref="All"/>.</summary>
+    public static readonly Option<bool> PrimaryDatacenter = new("--global")
+    {
+        Description = "Use the primary datacenter's keys, which all datacenters share",
+        Recursive = true,
+        Validators = { RejectWithDatacenter },
     };
 
     public static IReadOnlyList<Option> All { get; } =
         [Address, Token, TokenFile, Namespace, Datacenter, CaCert, ClientCert, ClientKey, TlsSkipVerify, Timeout, Output, NoHeaders, Color, Quiet, Verbose];
+
+    /// <summary>Validators also run for options that were not specified.</summary>
+    private static void RejectWithDatacenter(OptionResult global)
+    {
+        if (!global.Implicit && global.GetResult(Datacenter) is { Implicit: false })
+        {
+            global.AddError("--global cannot be combined with --datacenter");
+        }
+    }
 }

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Globalization;
-using Konsul.Mesh.Cli.Output;
 
 namespace Konsul.Mesh.Cli;
 
@@ -17,7 +16,7 @@ internal sealed record Settings(
 
     public static Settings From(ParseResult parse, CliEnvironment environment) => new(
         AddressOf(parse.GetValue(GlobalOptions.Address)
-            ?? OwnAddress.Server(parse)
+            ?? CommandAddressOption.Server(parse)
             ?? environment.Variable("KONSUL_ADDRESS", "CONSUL_HTTP_ADDR") ?? "http://127.0.0.1:8500"),
         TokenOf(parse, environment),
         NamespaceOf(parse.GetValue(GlobalOptions.Namespace) ?? environment.Variable("KONSUL_NAMESPACE", "CONSUL_NAMESPACE")),
@@ -45,7 +44,7 @@ internal sealed record Settings(
     /// <summary>It goes into a header, so it is checked here.</summary>
     private static string? NamespaceOf(string? name) => name is null || (name.Length is > 0 and <= 128 && name.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.'))
         ? name
-        : throw new CliException(CliExit.Usage, $"the namespace may hold only letters, digits, '-', '_' and '.', not \"{name}\"");
+        : throw new CliException(CliExit.Usage, $"the namespace may contain only letters, digits, '-', '_' and '.', got \"{name}\"");
 
     /// <param name="option">Named when it is wrong.</param>
     /// <param name="text">For example <c>500ms</c>, at most a day.</param>
@@ -61,7 +60,7 @@ internal sealed record Settings(
             }
         }
 
-        throw new CliException(CliExit.Usage, $"{option} must be a duration such as 500ms, 10s or 2m, not \"{text}\"");
+        throw new CliException(CliExit.Usage, $"{option} must be a duration such as 500ms, 10s or 2m, got \"{text}\"");
     }
 
     private static string? TokenOf(ParseResult parse, CliEnvironment environment)
@@ -98,13 +97,13 @@ internal sealed record Settings(
     // A token goes into a header: a line break in it would end the header.
     private static string Checked(string token) => token.Length > 0 && token.All(c => c is > ' ' and < '\u007f')
         ? token
-        : throw new CliException(CliExit.Usage, "the token must be visible ASCII characters");
+        : throw new CliException(CliExit.Usage, "the token must be non-empty printable ASCII without spaces");
 
     private static bool ColorOf(string when, CliEnvironment environment) => when switch
     {
         "always" => true,
         "never" => false,
         "auto" => environment.Width is not null && environment.Variable("NO_COLOR") is null && environment.Variable("TERM") != "dumb",
-        _ => throw new CliException(CliExit.Usage, $"--color must be auto, always or never, not \"{when}\""),
+        _ => throw new CliException(CliExit.Usage, $"--color must be auto, always or never, got \"{when}\""),
     };
 }

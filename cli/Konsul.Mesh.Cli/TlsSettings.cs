@@ -16,7 +16,7 @@ internal sealed record TlsSettings(X509Certificate2Collection? Roots, X509Certif
         var key = parse.GetValue(GlobalOptions.ClientKey) ?? environment.Variable("KONSUL_CLIENT_KEY", "CONSUL_CLIENT_KEY");
         if (certificate is null != key is null)
         {
-            throw new CliException(CliExit.Usage, "--client-cert and --client-key go together");
+            throw new CliException(CliExit.Usage, "--client-cert and --client-key must be specified together");
         }
 
         return new TlsSettings(
@@ -24,7 +24,7 @@ internal sealed record TlsSettings(X509Certificate2Collection? Roots, X509Certif
             {
                 var all = new X509Certificate2Collection();
                 all.ImportFromPemFile(roots);
-                return all.Count > 0 ? all : throw new CryptographicException("there is no certificate in it");
+                return all.Count > 0 ? all : throw new CryptographicException("no certificate found");
             }),
             certificate is null ? null : Read(certificate, () => X509Certificate2.CreateFromPemFile(certificate, key)),
             parse.GetValue(GlobalOptions.TlsSkipVerify));

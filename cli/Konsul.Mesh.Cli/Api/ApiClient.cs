@@ -10,7 +10,7 @@ namespace Konsul.Mesh.Cli.Api;
 /// <summary>Requests to one HTTP address; every failure comes out as the exit code and sentence it deserves.</summary>
 internal sealed class ApiClient : IDisposable
 {
-    private const int MaxAnswer = 64 << 20;
+    private const int MaxResponseBytes = 64 << 20;
 
     private readonly HttpClient _http;
     private readonly Uri _address;
@@ -36,7 +36,7 @@ internal sealed class ApiClient : IDisposable
         _http = new HttpClient(handler)
         {
             Timeout = System.Threading.Timeout.InfiniteTimeSpan,
-            MaxResponseContentBufferSize = MaxAnswer,
+            MaxResponseContentBufferSize = MaxResponseBytes,
         };
     }
 
@@ -75,7 +75,7 @@ internal sealed class ApiClient : IDisposable
     /// <exception cref="IOException">The destination cannot be written.</exception>
     public Task<ApiResponse> DownloadAsync(string pathAndQuery, Stream destination, Action progress, CancellationToken cancellation) => SendAsync(
         HttpMethod.Get, pathAndQuery, null, cancellation,
-        body => BlockCopy.RunAsync(body, destination, _ => Unreachable("the answer was cut off"), progress, cancellation));
+        body => StreamCopy.RunAsync(body, destination, _ => Unreachable("the response was truncated"), progress, cancellation));
 
     /// <summary>Sends a file block by block, once the server has agreed to take it.</summary>
     public Task<ApiResponse> UploadAsync(string pathAndQuery, FileStream file, Action progress, CancellationToken cancellation) =>
@@ -115,15 +115,15 @@ internal sealed class ApiClient : IDisposable
                 request, download is null ? HttpCompletionOption.ResponseContentRead : HttpCompletionOption.ResponseHeadersRead, cancellation);
             if (download is not null && response.IsSuccessStatusCode)
             {
-                ShowIfVerbose(request, response, "a stream");
+                ShowIfVerbose(request, response, "streamed body");
                 await download(await response.Content.ReadAsStreamAsync(cancellation));
                 return new ApiResponse(response.StatusCode, []);
             }
 
-            await response.Content.LoadIntoBufferAsync(MaxAnswer, cancellation);
+            await response.Content.LoadIntoBufferAsync(MaxResponseBytes, cancellation);
             var body = await response.Content.ReadAsByteArrayAsync(cancellation);
             ShowIfVerbose(request, response, string.Create(CultureInfo.InvariantCulture, $"{body.Length} bytes"));
-            return Judge(new ApiResponse(response.StatusCode, body) { Index = IndexOf(response) });
+            return EnsureSuccess(new ApiResponse(response.StatusCode, body) { Index = IndexOf(response) });
         }
         catch (HttpRequestException e) when (e.InnerException is SocketException socket)
         {
@@ -135,7 +135,8 @@ internal sealed class ApiClient : IDisposable
         }
         catch (HttpRequestException)
         {
-            throw new CliException(CliExit.Failed, string.Create(CultureInfo.InvariantCulture, $"the answer is larger than {MaxAnswer >> 20} MiB"));
+            throw new CliException(
+                CliExit.Failed, string.Create(CultureInfo.InvariantCulture, $"the response is larger than {MaxResponseBytes >> 20} MiB"));
         }
     }
 
@@ -155,7 +156,7 @@ internal sealed class ApiClient : IDisposable
     private CliException Unreachable(string why) =>
         new(CliExit.Unreachable, $"cannot reach {_address.GetLeftPart(UriPartial.Authority)}: {why.TrimEnd('.')}");
 
-    private static ApiResponse Judge(ApiResponse response)
+    private static ApiResponse EnsureSuccess(ApiResponse response)
     {
         var status = (int)response.Status;
         if (response.Status is HttpStatusCode.Forbidden or HttpStatusCode.Unauthorized)
@@ -167,7 +168,9 @@ internal sealed class ApiClient : IDisposable
         {
             throw new CliException(
                 CliExit.Failed,
-                response.Text.Length > 0 ? Line(response.Text) : string.Create(CultureInfo.InvariantCulture, $"the server answered with status {status}"));
+                response.Text.Length > 0
+                    ? Line(response.Text)
+                    : string.Create(CultureInfo.InvariantCulture, $"the server responded with status {status}"));
         }
 
         return response;

@@ -23,14 +23,15 @@ internal sealed record ApiResponse(HttpStatusCode Status, byte[] Body)
         }
         catch (JsonException)
         {
-            throw new CliException(CliExit.Failed, "the server's answer is not JSON; is this the address of konsul-server's HTTP API?");
+            throw new CliException(
+                CliExit.Failed, "unexpected response from the server: not JSON; check that --address points to konsul-server's HTTP API");
         }
     }
 
     /// <summary>An array, also where the server says null.</summary>
     public JsonArray Array() => Json() as JsonArray
-        ?? throw new CliException(CliExit.Failed, "the server's answer is not the list that was expected");
+        ?? throw new CliException(CliExit.Failed, "unexpected response from the server: expected a JSON array");
 
     public JsonObject Object() => Json() as JsonObject
-        ?? throw new CliException(CliExit.Failed, "the server's answer is not the object that was expected");
+        ?? throw new CliException(CliExit.Failed, "unexpected response from the server: expected a JSON object");
 }

@@ -10,7 +10,8 @@ internal sealed class FileContent(FileStream file, Action progress) : HttpConten
     protected override Task SerializeToStreamAsync(Stream stream, TransportContext? context) =>
         SerializeToStreamAsync(stream, context, CancellationToken.None);
 
-    protected override Task SerializeToStreamAsync(Stream stream, TransportContext? context, CancellationToken cancellationToken) => BlockCopy.RunAsync(
+    protected override Task SerializeToStreamAsync(Stream stream, TransportContext? context, CancellationToken cancellationToken) =>
+        StreamCopy.RunAsync(
         file, stream, e => new CliException(CliExit.BadFile, $"cannot read {file.Name}: {e.Message}"), progress, cancellationToken);
 
     protected override bool TryComputeLength(out long length)

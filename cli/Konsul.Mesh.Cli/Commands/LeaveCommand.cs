@@ -7,7 +7,7 @@ namespace Konsul.Mesh.Cli.Commands;
 internal static class LeaveCommand
 {
     public static Command Create(CliEnvironment environment) =>
-        new Command("leave", "Take the server that is asked out of its cluster for good, and end it").Runs(environment, RunAsync);
+        new Command("leave", "Gracefully remove the server from its cluster and shut it down").Runs(environment, RunAsync);
 
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
@@ -15,7 +15,7 @@ internal static class LeaveCommand
         return new CommandResult
         {
             Data = new JsonObject { ["Leaving"] = true },
-            Message = "The server leaves its cluster and ends.",
+            Message = "The server is leaving the cluster and shutting down.",
         };
     }
 }

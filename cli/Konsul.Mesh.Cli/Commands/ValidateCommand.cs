@@ -13,11 +13,11 @@ internal static class ValidateCommand
     private static readonly Argument<string[]> Paths = new("path")
     {
         Arity = ArgumentArity.OneOrMore,
-        Description = "Files and directories of YAML and JSON",
+        Description = "YAML or JSON files, or directories of them",
     };
 
     public static Command Create(CliEnvironment environment) =>
-        new Command("validate", "Check config entry files, offline; exit 65 when one is wrong") { Paths }.Runs(environment, RunAsync);
+        new Command("validate", "Validate config entry files offline; exit 65 if any is invalid") { Paths }.Runs(environment, RunAsync);
 
     private static Task<CommandResult> RunAsync(Invocation run)
     {
@@ -40,7 +40,9 @@ internal static class ValidateCommand
             Data = new JsonArray([.. problems.Select(p => (JsonNode)p)]),
             Raw = Encoding.UTF8.GetBytes(string.Concat(problems.Select(p => p + "\n"))),
             Names = problems,
-            Message = problems.Count == 0 ? $"{count} entries are good." : $"konsulctl: {problems.Count} {(problems.Count == 1 ? "problem" : "problems")}",
+            Message = problems.Count == 0
+                ? $"{count} {(count == 1 ? "entry is" : "entries are")} valid."
+                : $"konsulctl: {problems.Count} {(problems.Count == 1 ? "problem" : "problems")}",
         });
     }
 
@@ -57,7 +59,7 @@ internal static class ValidateCommand
                     var entry = document.Read();
                     if (entries.Find(entry.Kind, entry.Name) is not null)
                     {
-                        throw document.Wrong("Name", $"there are two entries {entry.Kind} \"{entry.Name}\"");
+                        throw document.Wrong("Name", $"duplicate config entry {entry.Kind} \"{entry.Name}\"");
                     }
 
                     entries.Put(entry);

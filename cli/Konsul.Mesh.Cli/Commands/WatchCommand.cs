@@ -12,22 +12,46 @@ internal static class WatchCommand
 {
     private static readonly Option<string?> Type = new("--type")
     {
-        Description = "key, keyprefix, services, nodes, service, checks or config",
+        Description = "Watch type: key, keyprefix, services, nodes, service, checks or config",
         HelpName = "TYPE",
         Required = true,
     };
 
-    private static readonly Option<string?> Key = new("--key") { Description = "Of type key", HelpName = "KEY" };
-    private static readonly Option<string?> Prefix = new("--prefix") { Description = "Of type keyprefix", HelpName = "PREFIX" };
-    private static readonly Option<string?> Service = new("--service") { Description = "Of types service and checks", HelpName = "NAME" };
-    private static readonly Option<string[]> Tag = new("--tag") { Description = "Of type service: instances with this tag, repeatable", HelpName = "TAG" };
-    private static readonly Option<bool> PassingOnly = new("--passing") { Description = "Of type service: passing instances only" };
-    private static readonly Option<string?> State = new("--state") { Description = "Of type checks: any, passing, warning, critical", HelpName = "STATE" };
-    private static readonly Option<string?> Kind = new("--kind") { Description = "Of type config", HelpName = "KIND" };
-    private static readonly Option<bool> Once = new("--once") { Description = "End after the first answer" };
-    private static readonly Argument<string[]> Program = new("command") { Arity = ArgumentArity.ZeroOrMore, Description = "Run for each answer; behind --" };
+    private static readonly Option<string?> Key = new("--key") { Description = "Key to watch (type key)", HelpName = "KEY" };
+    private static readonly Option<string?> Prefix = new("--prefix")
+    {
+        Description = "Key prefix to watch (type keyprefix)",
+        HelpName = "PREFIX",
+    };
+    private static readonly Option<string?> Service = new("--service")
+    {
+        Description = "Service to watch (types service and checks)",
+        HelpName = "NAME",
+    };
+    private static readonly Option<string[]> Tag = new("--tag")
+    {
+        Description = "Filter instances by tag (type service; repeatable)",
+        HelpName = "TAG",
+    };
+    private static readonly Option<bool> PassingOnly = new("--passing") { Description = "Include only passing instances (type service)" };
+    private static readonly Option<string?> State = new("--state")
+    {
+        Description = "Check state: any, passing, warning or critical (type checks)",
+        HelpName = "STATE",
+    };
+    private static readonly Option<string?> Kind = new("--kind")
+    {
+        Description = "Config entry kind to watch (type config)",
+        HelpName = "KIND",
+    };
+    private static readonly Option<bool> Once = new("--once") { Description = "Exit after the first result" };
+    private static readonly Argument<string[]> Program = new("command")
+    {
+        Arity = ArgumentArity.ZeroOrMore,
+        Description = "Handler to run for each result, after --",
+    };
 
-    public static Command Create(CliEnvironment environment) => new Command("watch", "Follow changes; ends with Ctrl-C")
+    public static Command Create(CliEnvironment environment) => new Command("watch", "Watch for changes until interrupted")
     {
         Type, Key, Prefix, Service, Tag, PassingOnly, State, Kind, Once, Program,
     }.Runs(environment, RunAsync);
@@ -54,36 +78,37 @@ internal static class WatchCommand
         {
             run.Progress();
             var join = path.Contains('?', StringComparison.Ordinal) ? '&' : '?';
-            ApiResponse answer;
+            ApiResponse response;
             try
             {
-                answer = await run.Api.GetAsync(
+                response = await run.Api.GetAsync(
                     string.Create(CultureInfo.InvariantCulture, $"{path}{join}index={index}&wait={wait}ms"), run.Cancellation);
             }
             catch (CliException e) when (e.Code == CliExit.Unreachable && last is not null)
             {
                 // A server that restarts is no reason to stop following.
-                Renderer.WriteText(run.Environment.Error, $"konsulctl: {e.Message}; trying again\n");
+                Renderer.WriteText(run.Environment.Error, $"konsulctl: {e.Message}; retrying\n");
                 await Task.Delay(Math.Min((int)wait, 1000), run.Cancellation);
                 continue;
             }
 
             // An index that goes down means another life of the data: start over.
-            index = answer.Index < index ? 0 : answer.Index;
-            var body = answer.IsFound ? answer.Body : "null"u8.ToArray();
+            index = response.Index < index ? 0 : response.Index;
+            var body = response.IsFound ? response.Body : "null"u8.ToArray();
             if (last is null || !body.AsSpan().SequenceEqual(last))
             {
                 last = body;
-                var code = await tell(body, answer.Index);
+                var code = await tell(body, response.Index);
                 if (once)
                 {
                     return new CommandResult { Code = code };
                 }
             }
 
-            if (answer.Index == 0)
+            if (response.Index == 0)
             {
-                throw new CliException(CliExit.Failed, "the server's answer has no index; is this the address of konsul-server's HTTP API?");
+                throw new CliException(
+                    CliExit.Failed, "the response has no X-Consul-Index header; check that --address points to konsul-server's HTTP API");
             }
         }
     }
@@ -92,7 +117,7 @@ internal static class WatchCommand
     {
         string Need(Option<string?> option) => run.Value(option) is { Length: > 0 } value
             ? value
-            : throw new CliException(CliExit.Usage, $"--type {run.Value(Type)} needs {option.Name}");
+            : throw new CliException(CliExit.Usage, $"--type {run.Value(Type)} requires {option.Name}");
 
         return run.Value(Type) switch
         {
@@ -105,7 +130,7 @@ internal static class WatchCommand
             "checks" => $"/v1/health/state/{ApiPath.Segment(run.Value(State) ?? "any")}",
             "config" => $"/v1/config/{ApiPath.Segment(Need(Kind))}",
             var other => throw new CliException(
-                CliExit.Usage, $"--type must be one of key, keyprefix, services, nodes, service, checks, config, not \"{other}\""),
+                CliExit.Usage, $"--type must be one of key, keyprefix, services, nodes, service, checks, config, got \"{other}\""),
         };
     }
 

@@ -21,6 +21,6 @@ internal sealed record ConfigDocument(string File, byte[] Json, LineMap Lines)
         }
     }
 
-    public CliException Wrong(string path, string sentence) => new(
-        CliExit.BadFile, string.Create(CultureInfo.InvariantCulture, $"{File}:{Lines.LineOf(path)}: {sentence}"));
+    public CliException Wrong(string path, string message) => new(
+        CliExit.BadFile, string.Create(CultureInfo.InvariantCulture, $"{File}:{Lines.LineOf(path)}: {message}"));
 }

@@ -25,7 +25,7 @@ internal sealed class EntrySet : IConfigEntrySet
             var entry = document.Read();
             if (!seen.TryAdd((entry.Kind, entry.Name), document.File))
             {
-                throw document.Wrong("Name", $"{entry.Kind} \"{entry.Name}\" is in {seen[(entry.Kind, entry.Name)]} too");
+                throw document.Wrong("Name", $"{entry.Kind} \"{entry.Name}\" is already defined in {seen[(entry.Kind, entry.Name)]}");
             }
 
             read.Add((document, entry));

@@ -24,7 +24,7 @@ internal static class JsonDocuments
                 {
                     if (reader.TokenType != JsonTokenType.StartObject)
                     {
-                        throw new CliException(CliExit.BadFile, $"{name}:{Line(lines, reader.TokenStartIndex)}: want an object");
+                        throw new CliException(CliExit.BadFile, $"{name}:{Line(lines, reader.TokenStartIndex)}: expected a JSON object");
                     }
 
                     documents.Add(Take(name, bytes, lines, ref reader));
@@ -36,7 +36,8 @@ internal static class JsonDocuments
         }
         catch (JsonException e)
         {
-            throw new CliException(CliExit.BadFile, string.Create(CultureInfo.InvariantCulture, $"{name}:{e.LineNumber + 1}: this is not JSON"));
+            throw new CliException(
+                CliExit.BadFile, string.Create(CultureInfo.InvariantCulture, $"{name}:{e.LineNumber + 1}: invalid JSON"));
         }
     }
 

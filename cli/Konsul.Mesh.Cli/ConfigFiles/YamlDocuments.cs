@@ -63,7 +63,7 @@ internal static class YamlDocuments
         map.Add(path, (int)current.Start.Line);
         if (depth > MaxDepth)
         {
-            throw new YamlException(current.Start, current.End, $"more than {MaxDepth} levels");
+            throw new YamlException(current.Start, current.End, $"more than {MaxDepth} levels of nesting");
         }
 
         switch (current)
@@ -72,7 +72,8 @@ internal static class YamlDocuments
                 writer.WriteStartObject();
                 while (parser.MoveNext() && parser.Current is not MappingEnd)
                 {
-                    var key = parser.Current as Scalar ?? throw new YamlException(parser.Current!.Start, parser.Current.End, "a key must be plain text");
+                    var key = parser.Current as Scalar
+                        ?? throw new YamlException(parser.Current!.Start, parser.Current.End, "mapping keys must be scalars");
                     var member = path.Length == 0 ? key.Value : $"{path}.{key.Value}";
                     map.Add(member, (int)key.Start.Line);
                     writer.WritePropertyName(key.Value);

@@ -31,7 +31,7 @@ internal static class SnapshotArchive
         }
         catch (Exception e) when (e is EndOfStreamException or FormatException or ArgumentException or InvalidOperationException or OverflowException)
         {
-            throw new InvalidDataException("it is not a gzip'd tar, or cut");
+            throw new InvalidDataException("not a gzipped tar archive, or truncated");
         }
 
         var (meta, stateHash, sums) = (parts.Meta!, parts.StateHash!, parts.Sums!);
@@ -41,23 +41,23 @@ internal static class SnapshotArchive
         {
             if (!listed[name].Contains(Convert.ToHexString(hash), StringComparer.OrdinalIgnoreCase))
             {
-                throw new InvalidDataException($"the checksum of {name} does not match: it was altered or cut");
+                throw new InvalidDataException($"checksum mismatch for {name}");
             }
         }
 
         var told = SnapshotMeta.Parse(meta);
-        return told.Size == parts.StateSize ? told : throw new InvalidDataException($"{State} is not as long as {Meta} says");
+        return told.Size == parts.StateSize ? told : throw new InvalidDataException($"the size of {State} does not match {Meta}");
     }
 
     private static async Task<Parts> ReadAsync(Stream archive, Action progress, CancellationToken cancellation)
     {
         var parts = new Parts();
         await using var zip = new GZipStream(archive, CompressionMode.Decompress, leaveOpen: true);
-        await using var metered = new MeteredStream(zip);
-        await using var tar = new TarReader(metered, leaveOpen: true);
+        await using var limited = new LimitedStream(zip);
+        await using var tar = new TarReader(limited, leaveOpen: true);
         while (true)
         {
-            metered.Allowance = MaxSmallEntry;
+            limited.Remaining = MaxSmallEntry;
             if (await tar.GetNextEntryAsync(copyData: false, cancellation) is not { } entry)
             {
                 break;
@@ -72,26 +72,26 @@ internal static class SnapshotArchive
                     parts.Sums = await SmallAsync(data, cancellation);
                     break;
                 case { Name: State, DataStream: { } data } when parts.StateHash is null:
-                    metered.Allowance = long.MaxValue;
+                    limited.Remaining = long.MaxValue;
                     (parts.StateHash, parts.StateSize) = await HashAsync(data, progress, cancellation);
                     break;
                 default:
-                    throw new InvalidDataException($"it holds other things than one {Meta}, {State} and {Sums} each");
+                    throw new InvalidDataException($"unexpected or duplicate archive entry; expected {Meta}, {State} and {Sums}");
             }
         }
 
         if (parts is not { Meta: not null, StateHash: not null, Sums: not null })
         {
-            throw new InvalidDataException($"it lacks one of {Meta}, {State}, {Sums}");
+            throw new InvalidDataException($"missing archive entry; expected {Meta}, {State} and {Sums}");
         }
 
-        metered.Allowance = MaxSmallEntry;
+        limited.Remaining = MaxSmallEntry;
         var rest = new byte[4096];
-        while (await metered.ReadAsync(rest, cancellation) is > 0 and var read)
+        while (await limited.ReadAsync(rest, cancellation) is > 0 and var read)
         {
             if (rest.AsSpan(0, read).ContainsAnyExcept((byte)0))
             {
-                throw new InvalidDataException("there is something behind its end");
+                throw new InvalidDataException("unexpected data after the end of the archive");
             }
         }
 
@@ -99,9 +99,9 @@ internal static class SnapshotArchive
         var trailer = new byte[sizeof(uint)];
         archive.Seek(-trailer.Length, SeekOrigin.End);
         await archive.ReadExactlyAsync(trailer, cancellation);
-        return BinaryPrimitives.ReadUInt32LittleEndian(trailer) == unchecked((uint)metered.Total)
+        return BinaryPrimitives.ReadUInt32LittleEndian(trailer) == unchecked((uint)limited.Total)
             ? parts
-            : throw new InvalidDataException("its end is cut");
+            : throw new InvalidDataException("the archive is truncated");
     }
 
     private static async Task<byte[]> SmallAsync(Stream data, CancellationToken cancellation)
@@ -114,7 +114,7 @@ internal static class SnapshotArchive
     private static async Task<(byte[] Hash, long Size)> HashAsync(Stream data, Action progress, CancellationToken cancellation)
     {
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-        var block = new byte[BlockCopy.BlockSize];
+        var block = new byte[StreamCopy.BlockSize];
         var size = 0L;
         while (await data.ReadAsync(block, cancellation) is > 0 and var read)
         {

@@ -12,7 +12,7 @@ internal sealed record SnapshotFile(FileStream Stream, SnapshotMeta Meta) : IAsy
             stream = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.Read, bufferSize: 1, useAsync: true);
             if (!stream.CanSeek)
             {
-                throw new InvalidDataException("it is not a regular file");
+                throw new InvalidDataException("not a regular file");
             }
 
             var meta = await SnapshotArchive.VerifyAsync(stream, progress, cancellation);
@@ -23,7 +23,7 @@ internal sealed record SnapshotFile(FileStream Stream, SnapshotMeta Meta) : IAsy
         }
         catch (InvalidDataException e)
         {
-            throw new CliException(CliExit.BadFile, $"{path} is not a whole snapshot: {e.Message.TrimEnd('.')}");
+            throw new CliException(CliExit.BadFile, $"{path} is not a valid snapshot: {e.Message.TrimEnd('.')}");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -30,7 +30,7 @@ internal sealed record SnapshotMeta(string Id, ulong Index, ulong Term, string V
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException or KeyNotFoundException or FormatException)
         {
-            throw new InvalidDataException($"{SnapshotArchive.Meta} does not tell ID, Index, Term, Version and Size");
+            throw new InvalidDataException($"{SnapshotArchive.Meta} must contain ID, Index, Term, Version and Size");
         }
     }
 

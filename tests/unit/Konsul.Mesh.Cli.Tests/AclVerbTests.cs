@@ -45,7 +45,7 @@ public sealed class AclVerbTests : IAsyncLifetime
     {
         _server.On("GET /v1/acl/role/name/gone", "", 404);
 
-        Assert.Equal((1, "konsulctl: there is no role \"gone\"\n"), await CodeAndErrorAsync("acl role delete gone"));
+        Assert.Equal((1, "konsulctl: role \"gone\" not found\n"), await CodeAndErrorAsync("acl role delete gone"));
     }
 
     [Fact]

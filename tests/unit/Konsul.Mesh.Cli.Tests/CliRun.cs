@@ -1,4 +1,5 @@
 using System.Text;
+using Konsul.Mesh.Cli.Startup;
 using Konsul.Mesh.TestKit;
 
 namespace Konsul.Mesh.Cli.Tests;

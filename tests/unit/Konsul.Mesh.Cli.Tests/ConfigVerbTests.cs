@@ -59,14 +59,14 @@ public sealed class ConfigVerbTests : IAsyncLifetime
 
         var run = await CliRun.OfAsync(["--address", _server.Address, "config", "write", "-", "--cas", "7"], input: Defaults);
 
-        Assert.Equal((1, "konsulctl: service-defaults/web was not written: it has changed\n"), (run.Code, run.Error));
+        Assert.Equal((1, "konsulctl: service-defaults/web was not written: its ModifyIndex does not match --cas\n"), (run.Code, run.Error));
     }
 
     [Theory]
     [InlineData("a.yaml", "Kind: mesh\nName: mesh\nFoo: 1\n", ":3: unknown field \"Foo\"")]
     [InlineData("a.yaml", "Kind: service-router\nName: web\nRoutes:\n- Match:\n    HTTP:\n      PathPrefix: x\n", ":6: Routes[0].Match.HTTP.PathPrefix doesn't start with '/': \"x\"")]
     [InlineData("a.json", "{\n \"Kind\": \"service-splitter\",\n \"Name\": \"web\",\n \"Splits\": [\n  {\"Weight\": 5}\n ]\n}", ":4: the sum of all split weights must be 100, not 5")]
-    [InlineData("a.json", "{\n \"Kind\": \"mesh\"", ":2: this is not JSON")]
+    [InlineData("a.json", "{\n \"Kind\": \"mesh\"", ":2: invalid JSON")]
     [InlineData("a.yaml", "Kind: [\n", ":2: ")]
     [InlineData("a.yaml", "a: &x [1]\nb: *x\n", "a.yaml:")]
     [InlineData("a.yaml", "Kind: service-resolver\nName: web\nFailover:\n  \"*\":\n    Datacenters: [\"\"]\n", ":5: Bad Failover")]
@@ -95,7 +95,7 @@ public sealed class ConfigVerbTests : IAsyncLifetime
         Assert.Equal(2, both.Out.Split('\n', StringSplitOptions.RemoveEmptyEntries).Length);
         Assert.Equal(65, together.Code);
         Assert.Contains("subset named \"v1\"", together.Out, StringComparison.Ordinal);
-        Assert.Equal((0, "4 entries are good.\n"), (good.Code, good.Error));
+        Assert.Equal((0, "4 entries are valid.\n"), (good.Code, good.Error));
     }
 
     [Fact]
@@ -132,7 +132,7 @@ public sealed class ConfigVerbTests : IAsyncLifetime
         var run = await RunAsync("config", "apply", _folder);
 
         Assert.Equal(65, run.Code);
-        Assert.Contains("would not fit together", run.Error, StringComparison.Ordinal);
+        Assert.Contains("resulting configuration would be invalid", run.Error, StringComparison.Ordinal);
         Assert.DoesNotContain(_server.Requests, r => r.StartsWith("PUT", StringComparison.Ordinal));
     }
 

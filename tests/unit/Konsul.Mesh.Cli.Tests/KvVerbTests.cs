@@ -71,18 +71,18 @@ public sealed class KvVerbTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("kv versions k", 1, "there is no key k, and none of its values is kept")]
-    [InlineData("kv rollback k 3", 1, "version 3 of k is not kept")]
-    [InlineData("kv rollback k zero", 64, "the version must be a whole number from 1, not \"zero\"")]
-    [InlineData("session renew s1", 1, "there is no session s1")]
+    [InlineData("kv versions k", 1, "no versions found for key \"k\"")]
+    [InlineData("kv rollback k 3", 1, "version 3 of key \"k\" not found")]
+    [InlineData("kv rollback k zero", 64, "the version must be a positive integer, got \"zero\"")]
+    [InlineData("session renew s1", 1, "session \"s1\" not found")]
     [InlineData("kv import /nowhere/at/all", 65, "cannot read /nowhere/at/all")]
-    [InlineData("kv get k --namespace te*am", 64, "the namespace may hold only letters, digits, '-', '_' and '.', not \"te*am\"")]
-    [InlineData("kv set k v --global --datacenter eu", 64, "--global names the primary datacenter; --datacenter names another one")]
+    [InlineData("kv get k --namespace te*am", 64, "the namespace may contain only letters, digits, '-', '_' and '.', got \"te*am\"")]
+    [InlineData("kv set k v --global --datacenter eu", 64, "--global cannot be combined with --datacenter")]
     [InlineData("kv get k --ca-cert /nowhere", 65, "cannot use /nowhere: ")]
-    [InlineData("kv get k --client-cert /nowhere", 64, "--client-cert and --client-key go together")]
-    [InlineData("service heartbeat api", 1, "there is no instance api with a check of its own")]
-    [InlineData("dns a a$b", 64, "\"a$b\" cannot be asked for in DNS")]
-    [InlineData("lock p --ttl soon", 64, "--ttl must be a duration such as 500ms, 10s or 2m, not \"soon\"")]
+    [InlineData("kv get k --client-cert /nowhere", 64, "--client-cert and --client-key must be specified together")]
+    [InlineData("service heartbeat api", 1, "service instance \"api\" not found, or it has no TTL check")]
+    [InlineData("dns a a$b", 64, "\"a$b\" is not a valid DNS name")]
+    [InlineData("lock p --ttl soon", 64, "--ttl must be a duration such as 500ms, 10s or 2m, got \"soon\"")]
     public async Task Verb_CannotBeDone_SaysWhy(string commandLine, int code, string sentence)
     {
         var run = await RunAsync(commandLine);
@@ -97,7 +97,7 @@ public sealed class KvVerbTests : IAsyncLifetime
         _server.On("GET /v1/kv/a/b?index=0&wait=5000ms", """[{"Key":"a/b","Value":"b25l"}]""");
 
         Assert.Equal(new CliRun(0, "one\n", ""), await RunAsync("kv watch a/b --once"));
-        Assert.Equal(new CliRun(1, "", "konsulctl: there is no key none\n"), await RunAsync("kv watch none --once"));
+        Assert.Equal(new CliRun(1, "", "konsulctl: key \"none\" not found\n"), await RunAsync("kv watch none --once"));
     }
 
     [Theory]
@@ -112,7 +112,7 @@ public sealed class KvVerbTests : IAsyncLifetime
         _server.On("GET /v1/status/leader", "\"127.0.0.1:8300\"");
         Assert.Equal(new CliRun(0, "127.0.0.1:8300\n", ""), await RunAsync("cluster leader"));
         _server.On("GET /v1/status/leader", "\"\"");
-        Assert.Equal(new CliRun(1, "", "konsulctl: no server leads\n"), await RunAsync("raft leader"));
+        Assert.Equal(new CliRun(1, "", "konsulctl: no cluster leader\n"), await RunAsync("raft leader"));
     }
 
     [Fact]
@@ -146,11 +146,11 @@ public sealed class KvVerbTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("{}", "the input is not a list of keys")]
-    [InlineData("[", "the input is not JSON: line 1, byte 1")]
-    [InlineData("""[{"key":"a","value":"%"}]""", "entry 1 of the input lacks a key")]
-    [InlineData("""[{"key":"a","value":""},{"value":""}]""", "entry 2 of the input lacks a key")]
-    [InlineData("""[{"key":"a","flags":-1,"value":""}]""", "entry 1 of the input lacks a key")]
+    [InlineData("{}", "the input must be a JSON array")]
+    [InlineData("[", "the input is not valid JSON: line 1, byte 1")]
+    [InlineData("""[{"key":"a","value":"%"}]""", "entry 1 of the input must have a key")]
+    [InlineData("""[{"key":"a","value":""},{"value":""}]""", "entry 2 of the input must have a key")]
+    [InlineData("""[{"key":"a","flags":-1,"value":""}]""", "entry 1 of the input must have a key")]
     public async Task Import_BadInput_Exits65AndWritesNothing(string input, string sentence)
     {
         var run = await CliRun.OfAsync(["kv", "import", "-", "--address", _server.Address], input: input);

@@ -56,7 +56,7 @@ public sealed class OperatorVerbTests : IAsyncLifetime
 
         var run = await RunAsync("leave");
 
-        Assert.Equal((0, "", "The server leaves its cluster and ends.\n"), (run.Code, run.Out, run.Error));
+        Assert.Equal((0, "", "The server is leaving the cluster and shutting down.\n"), (run.Code, run.Out, run.Error));
     }
 
     [Fact]

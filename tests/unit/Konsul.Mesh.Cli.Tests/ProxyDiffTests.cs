@@ -49,7 +49,8 @@ public sealed class ProxyDiffTests : IAsyncLifetime
         var run = await DiffAsync(_dump.Replace("\"lastError\": \"\"", "\"lastError\": \"no\\u001b[2J route\"", StringComparison.Ordinal), "[]");
 
         Assert.Equal(
-            (1, "konsulctl: no \"web-sidecar-proxy\" that this token may look into is connected to the servers; the proxy says: no\\u001b[2J route\n"),
+            (1, "konsulctl: proxy \"web-sidecar-proxy\" is not connected, or the token cannot read it;"
+                + " the proxy reports: no\\u001b[2J route\n"),
             (run.Code, run.Error));
     }
 
@@ -59,7 +60,7 @@ public sealed class ProxyDiffTests : IAsyncLifetime
         var run = await DiffAsync(_dump.Replace("\"service\": \"web\"", "\"service\": \"api\"", StringComparison.Ordinal), _proxies);
 
         Assert.Equal((64, ""), (run.Code, run.Out));
-        Assert.Contains("is one of \"api\", not \"web-sidecar-proxy\"", run.Error, StringComparison.Ordinal);
+        Assert.Contains("belongs to service \"api\", not to proxy \"web-sidecar-proxy\"", run.Error, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -56,8 +56,10 @@ public sealed class SnapshotArchiveTests
     {
         var parts = TestSnapshot.Parts(TestSnapshot.Meta, TestSnapshot.State);
 
-        Assert.StartsWith("it lacks one of", await RefusedAsync(TestSnapshot.Zip(TestSnapshot.Tar([.. parts.Where(p => p.Name != name)]))), StringComparison.Ordinal);
-        Assert.StartsWith("it holds other things", await RefusedAsync(TestSnapshot.Zip(TestSnapshot.Tar([.. parts, parts.First(p => p.Name == name)]))), StringComparison.Ordinal);
+        Assert.StartsWith("missing archive entry",
+            await RefusedAsync(TestSnapshot.Zip(TestSnapshot.Tar([.. parts.Where(p => p.Name != name)]))), StringComparison.Ordinal);
+        Assert.StartsWith("unexpected or duplicate archive entry",
+            await RefusedAsync(TestSnapshot.Zip(TestSnapshot.Tar([.. parts, parts.First(p => p.Name == name)]))), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -87,13 +89,13 @@ public sealed class SnapshotArchiveTests
     [Fact]
     public async Task Verify_HugeSmallPart_IsRefused() =>
         Assert.Equal(
-            "a part of the archive is too large",
+            "an archive entry is too large",
             await RefusedAsync(TestSnapshot.Zip(TestSnapshot.Tar(TestSnapshot.Parts(new string(' ', 10_000_000), TestSnapshot.State)))));
 
     [Fact]
     public async Task Verify_SomethingBehindTheEnd_IsRefused() =>
         Assert.Equal(
-            "there is something behind its end",
+            "unexpected data after the end of the archive",
             await RefusedAsync(TestSnapshot.Zip([.. TestSnapshot.Tar(TestSnapshot.Parts(TestSnapshot.Meta, TestSnapshot.State)), 1])));
 
     [Fact]

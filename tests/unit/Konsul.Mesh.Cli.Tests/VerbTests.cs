@@ -76,33 +76,34 @@ public sealed class VerbTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("service register --name api", "--port is missing")]
-    [InlineData("service register", "--name is missing")]
-    [InlineData("service register api 10.0.0.1 0", "--port needs a port from 1 to 65535, not \"0\"")]
-    [InlineData("service register api 10.0.0.1 many", "--port needs a port from 1 to 65535, not \"many\"")]
-    [InlineData("service register api 10.0.0.1 1 --name web", "--name is given twice: as an option and as \"api\"")]
-    [InlineData("service register api 10.0.0.1 1 --address b", "--address is given twice: \"b\" and \"10.0.0.1\"")]
-    [InlineData("service register api 10.0.0.1 1 --upstream x", "--upstream must be NAME:LOCAL_PORT[:DATACENTER], not \"x\"")]
-    [InlineData("service register api 10.0.0.1 1 --check-ttl 1s --check-tcp a:1", "only one of --check-http, --check-tcp and --check-ttl may be given")]
-    [InlineData("service deregister", "give either --id or --name")]
-    [InlineData("service deregister a --name b", "give either --id or --name")]
-    [InlineData("intention create web api", "give either --allow or --deny")]
-    [InlineData("intention create --allow --deny web api", "give either --allow or --deny")]
-    [InlineData("raft remove-peer", "give either --id or --address")]
-    [InlineData("raft remove-peer --id 1 --address a:1", "give either --id or --address")]
-    [InlineData("raft remove-peer --address a:1 --address b:1", "--address is given twice: \"a:1\" and \"b:1\"")]
+    [InlineData("service register --name api", "--port is required")]
+    [InlineData("service register", "--name is required")]
+    [InlineData("service register api 10.0.0.1 0", "--port requires a port between 1 and 65535, got \"0\"")]
+    [InlineData("service register api 10.0.0.1 many", "--port requires a port between 1 and 65535, got \"many\"")]
+    [InlineData("service register api 10.0.0.1 1 --name web", "--name is specified twice: as an option and as \"api\"")]
+    [InlineData("service register api 10.0.0.1 1 --address b", "--address is specified twice: \"b\" and \"10.0.0.1\"")]
+    [InlineData("service register api 10.0.0.1 1 --upstream x", "--upstream must be NAME:LOCAL_PORT[:DATACENTER], got \"x\"")]
+    [InlineData("service register api 10.0.0.1 1 --check-ttl 1s --check-tcp a:1",
+        "only one of --check-http, --check-tcp and --check-ttl may be specified")]
+    [InlineData("service deregister", "specify exactly one of --id or --name")]
+    [InlineData("service deregister a --name b", "specify exactly one of --id or --name")]
+    [InlineData("intention create web api", "specify exactly one of --allow or --deny")]
+    [InlineData("intention create --allow --deny web api", "specify exactly one of --allow or --deny")]
+    [InlineData("raft remove-peer", "specify exactly one of --id or --address")]
+    [InlineData("raft remove-peer --id 1 --address a:1", "specify exactly one of --id or --address")]
+    [InlineData("raft remove-peer --address a:1 --address b:1", "--address is specified twice: \"a:1\" and \"b:1\"")]
     [InlineData("snapshot save", "Required argument missing for command: 'save'; see konsulctl snapshot save --help")]
-    [InlineData("kv set key", "a value or --file is missing")]
-    [InlineData("kv delete key --recurse --cas 1", "--cas is about one key and does not go with --recurse")]
-    [InlineData("proxy config nonsense", "\"nonsense\" must be one of clusters, listeners, routes, endpoints, all")]
-    [InlineData("service list -o xml", "--output must be one of table, wide, json, yaml, name, not \"xml\"")]
-    [InlineData("service list --timeout soon", "--timeout must be a duration such as 500ms, 10s or 2m, not \"soon\"")]
-    [InlineData("service list --color blue", "--color must be auto, always or never, not \"blue\"")]
-    [InlineData("service list --token x\ny", "the token must be visible ASCII characters")]
+    [InlineData("kv set key", "a value or --file is required")]
+    [InlineData("kv delete key --recurse --cas 1", "--cas cannot be combined with --recurse")]
+    [InlineData("proxy config nonsense", "unknown kind \"nonsense\"; valid kinds are clusters, listeners, routes, endpoints, all")]
+    [InlineData("service list -o xml", "--output must be one of table, wide, json, yaml, name, got \"xml\"")]
+    [InlineData("service list --timeout soon", "--timeout must be a duration such as 500ms, 10s or 2m, got \"soon\"")]
+    [InlineData("service list --color blue", "--color must be auto, always or never, got \"blue\"")]
+    [InlineData("service list --token x\ny", "the token must be non-empty printable ASCII without spaces")]
     [InlineData("servce list", "unknown command, option or argument \"servce\"; see konsulctl --help")]
     [InlineData("service list --bogus", "unknown command, option or argument \"--bogus\"; see konsulctl service list --help")]
     [InlineData("service get", "Required argument missing for command: 'get'; see konsulctl service get --help")]
-    [InlineData("kv set key value --cas minus", "--cas must be a whole number, not \"minus\"")]
+    [InlineData("kv set key value --cas minus", "--cas must be a non-negative integer, got \"minus\"")]
     public async Task Usage_Wrong_64AndOneLine(string commandLine, string sentence)
     {
         var run = await RunAsync(commandLine);
@@ -134,7 +135,7 @@ public sealed class VerbTests : IAsyncLifetime
         var all = await RunAsync("service deregister --name api --all -q");
 
         Assert.Equal(64, refused.Code);
-        Assert.Equal("konsulctl: api has 2 instances (a/1, b): give --id, or --all to remove them all\n", refused.Error);
+        Assert.Equal("konsulctl: api has 2 instances (a/1, b); specify --id, or --all to deregister all of them\n", refused.Error);
         Assert.Equal(0, all.Code);
         Assert.Equal("", all.Error);
         Assert.Equal(["PUT /v1/agent/service/deregister/a%2F1", "PUT /v1/agent/service/deregister/b"], _server.Requests.Skip(2));
@@ -146,7 +147,7 @@ public sealed class VerbTests : IAsyncLifetime
         var run = await RunAsync("service deregister nobody");
 
         Assert.Equal(1, run.Code);
-        Assert.Equal("konsulctl: there is no instance with the id nobody\n", run.Error);
+        Assert.Equal("konsulctl: service instance \"nobody\" not found\n", run.Error);
     }
 
     [Fact]
@@ -162,9 +163,9 @@ public sealed class VerbTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("intention get a b", "there is no intention a => b")]
-    [InlineData("intention delete a b", "there is no intention a => b")]
-    [InlineData("kv get a", "there is no key a")]
+    [InlineData("intention get a b", "intention a => b not found")]
+    [InlineData("intention delete a b", "intention a => b not found")]
+    [InlineData("kv get a", "key \"a\" not found")]
     public async Task Absent_Thing_Exits1InEveryFormat(string commandLine, string sentence)
     {
         foreach (var format in (string[])["table", "wide", "json", "yaml", "name"])
@@ -265,7 +266,7 @@ public sealed class VerbTests : IAsyncLifetime
         var run = await RunAsync("service list");
 
         Assert.Equal((1, ""), (run.Code, run.Out));
-        Assert.StartsWith("konsulctl: the server's answer is not", run.Error, StringComparison.Ordinal);
+        Assert.StartsWith("konsulctl: unexpected response from the server: ", run.Error, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -290,7 +291,7 @@ public sealed class VerbTests : IAsyncLifetime
         var run = await CliRun.OfAsync(["service", "list", "--timeout", "100ms", "--address", _server.Address], time: TimeProvider.System);
 
         Assert.Equal(124, run.Code);
-        Assert.Equal($"konsulctl: no answer from {_server.Address} within 0.1 s\n", run.Error);
+        Assert.Equal($"konsulctl: request to {_server.Address} timed out after 0.1 s\n", run.Error);
     }
 
     [Theory]

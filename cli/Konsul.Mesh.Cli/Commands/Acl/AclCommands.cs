@@ -7,75 +7,90 @@ namespace Konsul.Mesh.Cli.Commands.Acl;
 
 internal static class AclCommands
 {
-    private static readonly Option<string?> Secret = new("--secret") { Description = "The secret that it is to have, a UUID [default: a random one]", HelpName = "UUID" };
+    private static readonly Option<string?> Secret = new("--secret")
+    {
+        Description = "Secret ID of the bootstrap token [default: random]",
+        HelpName = "UUID",
+    };
     private static readonly Option<string?> Method = new("--method") { Description = "Name of the auth method", HelpName = "NAME" };
-    private static readonly Option<string?> BearerFile = new("--bearer-token-file") { Description = "File with the proof of identity, a JWT", HelpName = "FILE" };
+    private static readonly Option<string?> BearerFile = new("--bearer-token-file")
+    {
+        Description = "File containing the bearer token (a JWT)",
+        HelpName = "FILE",
+    };
 
     private static readonly AclField[] Grants =
     [
-        AclField.Links("--policy-name", "Policies", "Policies by name or id"),
-        AclField.Pairs("--service-identity", "ServiceIdentities", "Rights of a service and its sidecar", "SERVICE[:DATACENTER]", static (name, dc) =>
+        AclField.Links("--policy-name", "Policies", "Policy to attach, by name or ID"),
+        AclField.Pairs("--service-identity", "ServiceIdentities", "Service identity to attach", "SERVICE[:DATACENTER]", static (name, dc) =>
             dc is null ? new JsonObject { ["ServiceName"] = name } : new JsonObject { ["ServiceName"] = name, ["Datacenters"] = new JsonArray(dc) }),
-        AclField.Pairs("--node-identity", "NodeIdentities", "Rights of an agent for its node", "NODE:DATACENTER", static (name, dc) =>
+        AclField.Pairs("--node-identity", "NodeIdentities", "Node identity to attach", "NODE:DATACENTER", static (name, dc) =>
             new JsonObject { ["NodeName"] = name, ["Datacenter"] = dc ?? "" }),
-        AclField.Pairs("--templated-policy", "TemplatedPolicies", "A built-in policy, with the name in it", "TEMPLATE[:NAME]", static (template, name) =>
+        AclField.Pairs(
+            "--templated-policy", "TemplatedPolicies", "Templated policy to attach", "TEMPLATE[:NAME]", static (template, name) =>
             name is null ? new JsonObject { ["TemplateName"] = template }
                 : new JsonObject { ["TemplateName"] = template, ["TemplateVariables"] = new JsonObject { ["Name"] = name } }),
     ];
 
-    public static AclNoun Token { get; } = new(
-        "token", "tokens", "Secrets, and what their holders may do", "AccessorID", ["AccessorID", "Description", "Policies", "Roles", "ServiceIdentities"],
+    public static AclResourceCommands Token { get; } = new(
+        "token", "tokens", "Manage ACL tokens", "AccessorID", ["AccessorID", "Description", "Policies", "Roles", "ServiceIdentities"],
         [
-            AclField.Text("--description", "Description", "For people"),
+            AclField.Text("--description", "Description", "Human-readable description"),
             .. Grants,
-            AclField.Links("--role-name", "Roles", "Roles by name or id"),
-            AclField.Text("--ttl", "ExpirationTTL", "Ends after this time, 1m to 24h; only when it is made"),
-            AclField.Text("--accessor", "AccessorID", "The id that it is to have; only when it is made"),
-            AclField.Text("--secret", "SecretID", "The secret that it is to have; only when it is made"),
-            AclField.Flag("--local", "Local", "Not for other datacenters"),
+            AclField.Links("--role-name", "Roles", "Role to attach, by name or ID"),
+            AclField.Text("--ttl", "ExpirationTTL", "Lifetime of the token, 1m to 24h (create only)"),
+            AclField.Text("--accessor", "AccessorID", "Accessor ID of the token (create only)"),
+            AclField.Text("--secret", "SecretID", "Secret ID of the token (create only)"),
+            AclField.Flag("--local", "Local", "Make the token valid in this datacenter only"),
         ]);
 
-    public static AclNoun Policy { get; } = new(
-        "policy", "policies", "Rules under a name", "ID", ["Name", "ID", "Description"],
+    public static AclResourceCommands Policy { get; } = new(
+        "policy", "policies", "Manage ACL policies", "ID", ["Name", "ID", "Description"],
         [
-            AclField.Text("--name", "Name", "Unique"),
-            AclField.Text("--description", "Description", "For people"),
-            AclField.Content("--rules", "Rules", "The rules, in HCL or JSON"),
+            AclField.Text("--name", "Name", "Unique name"),
+            AclField.Text("--description", "Description", "Human-readable description"),
+            AclField.Content("--rules", "Rules", "Policy rules in HCL or JSON"),
         ])
     { HasNames = true };
 
-    public static AclNoun Role { get; } = new(
-        "role", "roles", "Policies under a name, for many tokens", "ID", ["Name", "ID", "Policies", "Description"],
-        [AclField.Text("--name", "Name", "Unique"), AclField.Text("--description", "Description", "For people"), .. Grants])
+    public static AclResourceCommands Role { get; } = new(
+        "role", "roles", "Manage ACL roles", "ID", ["Name", "ID", "Policies", "Description"],
+        [
+            AclField.Text("--name", "Name", "Unique name"),
+            AclField.Text("--description", "Description", "Human-readable description"),
+            .. Grants,
+        ])
     { HasNames = true };
 
-    private static readonly AclNoun AuthMethod = new(
-        "auth-method", "auth-methods", "Ways to get a token by proving who one is", "Name", ["Name", "Type", "Description"],
+    private static readonly AclResourceCommands AuthMethod = new(
+        "auth-method", "auth-methods", "Manage ACL auth methods", "Name", ["Name", "Type", "Description"],
         [
-            AclField.Text("--name", "Name", "Unique"),
-            AclField.Text("--type", "Type", "jwt or kubernetes"),
-            AclField.Text("--description", "Description", "For people"),
-            AclField.Text("--max-token-ttl", "MaxTokenTTL", "How long its tokens live"),
-            AclField.Text("--token-locality", "TokenLocality", "local or global"),
-            AclField.Json("--config", "Config", "What the type needs"),
+            AclField.Text("--name", "Name", "Unique name"),
+            AclField.Text("--type", "Type", "Auth method type: jwt or kubernetes"),
+            AclField.Text("--description", "Description", "Human-readable description"),
+            AclField.Text("--max-token-ttl", "MaxTokenTTL", "Lifetime of the tokens it creates"),
+            AclField.Text("--token-locality", "TokenLocality", "Scope of the tokens it creates: local or global"),
+            AclField.Json("--config", "Config", "Auth method configuration"),
         ]);
 
-    private static readonly AclNoun BindingRule = new(
-        "binding-rule", "binding-rules", "What whoever logs in gets", "ID", ["ID", "AuthMethod", "BindType", "BindName", "Selector"],
+    private static readonly AclResourceCommands BindingRule = new(
+        "binding-rule", "binding-rules", "Manage ACL binding rules", "ID", ["ID", "AuthMethod", "BindType", "BindName", "Selector"],
         [
             AclField.Text("--method", "AuthMethod", "Name of the auth method"),
-            AclField.Text("--description", "Description", "For people"),
-            AclField.Text("--selector", "Selector", "Who gets it, as a filter over what was proven [default: everybody]"),
-            AclField.Text("--bind-type", "BindType", "service, node, role, policy or templated-policy"),
-            AclField.Text("--bind-name", "BindName", "The name given, with ${...} for what was proven"),
-            AclField.Json("--bind-vars", "BindVars", "The name in a templated policy, {\"Name\":\"...\"}"),
+            AclField.Text("--description", "Description", "Human-readable description"),
+            AclField.Text("--selector", "Selector", "Filter expression over the verified identity [default: match all]"),
+            AclField.Text("--bind-type", "BindType", "Binding type: service, node, role, policy or templated-policy"),
+            AclField.Text("--bind-name", "BindName", "Name to bind; ${...} interpolates identity attributes"),
+            AclField.Json("--bind-vars", "BindVars", "Templated policy variables ({\"Name\":\"...\"})"),
         ]);
 
-    public static Command Create(CliEnvironment environment) => new("acl", "Who may do what")
+    public static Command Create(CliEnvironment environment) => new("acl", "Manage ACL tokens, policies, roles and auth methods")
     {
-        new Command("bootstrap", "Make the first token, which may do everything; works once") { Secret }.Runs(environment, BootstrapAsync),
-        new Command("login", "Get a token for a proof of identity") { Method, BearerFile }.Runs(environment, LoginAsync),
-        new Command("logout", "End the token of this command, which came by login").Runs(environment, LogoutAsync),
+        new Command("bootstrap", "Bootstrap the ACL system and create the initial management token") { Secret }
+            .Runs(environment, BootstrapAsync),
+        new Command("login", "Exchange a bearer token for an ACL token using an auth method") { Method, BearerFile }
+            .Runs(environment, LoginAsync),
+        new Command("logout", "Destroy the current token, which must come from acl login").Runs(environment, LogoutAsync),
         Token.Create(environment),
         Policy.Create(environment),
         Role.Create(environment),
@@ -99,7 +114,7 @@ internal static class AclCommands
         var (method, file) = (run.Value(Method), run.Value(BearerFile));
         if (method is null || file is null)
         {
-            throw new CliException(CliExit.Usage, "--method and --bearer-token-file are needed");
+            throw new CliException(CliExit.Usage, "--method and --bearer-token-file are required");
         }
 
         try

@@ -16,7 +16,7 @@ internal sealed record AclField(Option Option, string Member, Func<Invocation, J
     public static AclField Content(string name, string member, string help) => One(name, member, $"{help}; @FILE reads a file", static text => ContentOf(text));
 
     /// <summary>JSON itself, or <c>@FILE</c>.</summary>
-    public static AclField Json(string name, string member, string help) => One(name, member, $"{help}, as JSON; @FILE reads a file", text =>
+    public static AclField Json(string name, string member, string help) => One(name, member, $"{help} as JSON; @FILE reads a file", text =>
     {
         try
         {
@@ -24,7 +24,7 @@ internal sealed record AclField(Option Option, string Member, Func<Invocation, J
         }
         catch (JsonException e)
         {
-            throw new CliException(CliExit.BadFile, $"{name} is not JSON: {e.Message}");
+            throw new CliException(CliExit.BadFile, $"{name} is not valid JSON: {e.Message}");
         }
     });
 
@@ -50,7 +50,7 @@ internal sealed record AclField(Option Option, string Member, Func<Invocation, J
 
     private static AclField Many(string name, string member, string help, string shown, Func<string, JsonNode> value)
     {
-        var option = new Option<string[]>(name) { Description = $"{help}; several by commas or given again", HelpName = shown };
+        var option = new Option<string[]>(name) { Description = $"{help} (comma-separated or repeated)", HelpName = shown };
         return new(option, member, run => run.Value(option) is { Length: > 0 } texts
             ? new JsonArray([.. texts.SelectMany(t => t.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)).Select(value)])
             : null);

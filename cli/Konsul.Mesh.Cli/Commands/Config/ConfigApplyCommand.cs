@@ -11,8 +11,8 @@ namespace Konsul.Mesh.Cli.Commands.Config;
 /// <summary>Makes the server's entries say what the files of a directory say. Entries that no file mentions stay.</summary>
 internal static class ConfigApplyCommand
 {
-    private static readonly Argument<string> Folder = new("dir") { Description = "Directory, or file, of YAML and JSON" };
-    private static readonly Option<bool> DryRun = new("--dry-run") { Description = "Show the difference, write nothing; exit 0" };
+    private static readonly Argument<string> Folder = new("dir") { Description = "YAML or JSON file, or a directory of them" };
+    private static readonly Option<bool> DryRun = new("--dry-run") { Description = "Show the changes without applying them" };
 
     /// <summary>What others refer to comes first, so that each write keeps the common rules.</summary>
     private static readonly string[] Order =
@@ -27,7 +27,7 @@ internal static class ConfigApplyCommand
     }
 
     public static Command Create(CliEnvironment environment) =>
-        new Command("apply", "Bring the server's entries up to those of a directory") { Folder, DryRun }.Runs(environment, RunAsync);
+        new Command("apply", "Create or update config entries from a directory") { Folder, DryRun }.Runs(environment, RunAsync);
 
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
@@ -35,7 +35,7 @@ internal static class ConfigApplyCommand
         var wanted = EntrySet.ReadFiles([folder]);
         if (wanted.Count == 0)
         {
-            throw new CliException(CliExit.BadFile, $"{folder} holds no entries");
+            throw new CliException(CliExit.BadFile, $"no config entries found in {folder}");
         }
 
         var current = await ConfigCommands.FetchAsync(run, ConfigEntryReader.Kinds);
@@ -47,7 +47,7 @@ internal static class ConfigApplyCommand
 
         if (ConfigGraph.Problem(current) is { } problem)
         {
-            throw new CliException(CliExit.BadFile, $"the entries would not fit together: {problem}");
+            throw new CliException(CliExit.BadFile, $"the resulting configuration would be invalid: {problem}");
         }
 
         var dry = run.Value(DryRun);
@@ -74,7 +74,7 @@ internal static class ConfigApplyCommand
 
     private static Step StepOf(ConfigEntry? before, ConfigEntry after)
     {
-        var lines = ConfigDifference.Of(before, after);
+        var lines = ConfigDiff.Of(before, after);
         return new Step(before is null ? "create" : lines.Count == 0 ? "unchanged" : "update", after, before?.ModifyIndex ?? 0, lines);
     }
 
@@ -82,11 +82,12 @@ internal static class ConfigApplyCommand
 
     private static async Task WriteAsync(Invocation run, Step step)
     {
-        var answer = await run.Api.PutAsync($"/v1/config{ConfigCommands.CasQuery(step.Cas)}", ConfigEntryWriter.ToBytes(step.Entry), run.Cancellation);
+        var response = await run.Api.PutAsync(
+            $"/v1/config{ConfigCommands.CasQuery(step.Cas)}", ConfigEntryWriter.ToBytes(step.Entry), run.Cancellation);
         run.Progress();
-        if (answer.Text != "true")
+        if (response.Text != "true")
         {
-            throw new CliException(CliExit.Failed, $"{step.Key} was changed by somebody else meanwhile; run again");
+            throw new CliException(CliExit.Failed, $"{step.Key} was modified concurrently; run the command again");
         }
     }
 

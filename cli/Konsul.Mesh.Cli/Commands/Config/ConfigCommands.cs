@@ -9,15 +9,15 @@ namespace Konsul.Mesh.Cli.Commands.Config;
 
 internal static class ConfigCommands
 {
-    internal static readonly Argument<string> Kind = new("kind") { Description = "Such as service-router" };
-    internal static readonly Argument<string> Name = new("name") { Description = "Of the entry; for most kinds a service" };
+    internal static readonly Argument<string> Kind = new("kind") { Description = "Config entry kind, such as service-router" };
+    internal static readonly Argument<string> Name = new("name") { Description = "Config entry name; for most kinds, a service name" };
     internal static readonly Option<string?> Cas = new("--cas")
     {
-        Description = "Only if the entry's ModifyIndex is still this; 0: only if absent",
+        Description = "Check-and-set: require this ModifyIndex; 0 requires that the entry does not exist",
         HelpName = "INDEX",
     };
 
-    public static Command Create(CliEnvironment environment) => new("config", "Config entries: routes, subsets, defaults, gateways, limits")
+    public static Command Create(CliEnvironment environment) => new("config", "Manage config entries")
     {
         ConfigReadCommand.Create(environment),
         ConfigWriteCommand.Create(environment),
@@ -28,7 +28,8 @@ internal static class ConfigCommands
 
     internal static string KindOf(Invocation run) => run.Required(Kind) is var kind && ConfigEntryReader.IsKind(kind)
         ? kind
-        : throw new CliException(CliExit.Usage, $"there is no kind \"{kind}\"; kinds are {string.Join(", ", ConfigEntryReader.Kinds)}");
+        : throw new CliException(
+            CliExit.Usage, $"unknown config entry kind \"{kind}\"; valid kinds are {string.Join(", ", ConfigEntryReader.Kinds)}");
 
     internal static string PathOf(string kind, string name) => $"/v1/config/{kind}/{ApiPath.Segment(name)}";
 
@@ -57,7 +58,7 @@ internal static class ConfigCommands
         }
         catch (ConfigEntryException e)
         {
-            throw new CliException(CliExit.Failed, $"the server has an entry that this konsulctl does not understand: {e.Message}");
+            throw new CliException(CliExit.Failed, $"this version of konsulctl cannot decode a config entry from the server: {e.Message}");
         }
     }
 }

@@ -5,7 +5,8 @@ namespace Konsul.Mesh.Cli.Commands.Config;
 
 internal static class ConfigDeleteCommand
 {
-    public static Command Create(CliEnvironment environment) => new Command("delete", "Remove an entry; exit 1 when --cas lost")
+    public static Command Create(CliEnvironment environment) =>
+        new Command("delete", "Delete a config entry; exit 1 if the --cas check fails")
     {
         ConfigCommands.Kind, ConfigCommands.Name, ConfigCommands.Cas,
     }.Runs(environment, RunAsync);
@@ -13,13 +14,16 @@ internal static class ConfigDeleteCommand
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
         var (kind, name) = (ConfigCommands.KindOf(run), run.Required(ConfigCommands.Name));
-        var answer = await run.Api.DeleteAsync(ConfigCommands.PathOf(kind, name) + ConfigCommands.CasQuery(run.Number(ConfigCommands.Cas)), run.Cancellation);
-        var deleted = answer.Text != "false";
+        var response = await run.Api.DeleteAsync(
+            ConfigCommands.PathOf(kind, name) + ConfigCommands.CasQuery(run.Number(ConfigCommands.Cas)), run.Cancellation);
+        var deleted = response.Text != "false";
         return new CommandResult
         {
             Code = deleted ? CliExit.Ok : CliExit.Failed,
             Names = [$"{kind}/{name}"],
-            Message = deleted ? $"Deleted {kind}/{name}." : $"konsulctl: {kind}/{name} was not deleted: it has changed",
+            Message = deleted
+                ? $"Deleted {kind}/{name}."
+                : $"konsulctl: {kind}/{name} was not deleted: its ModifyIndex does not match --cas",
         };
     }
 }

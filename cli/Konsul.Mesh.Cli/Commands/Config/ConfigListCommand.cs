@@ -8,16 +8,22 @@ namespace Konsul.Mesh.Cli.Commands.Config;
 
 internal static class ConfigListCommand
 {
-    private static readonly Argument<string?> Kind = new("kind") { Arity = ArgumentArity.ZeroOrOne, Description = "Only of this kind" };
+    private static readonly Argument<string?> Kind = new("kind")
+    {
+        Arity = ArgumentArity.ZeroOrOne,
+        Description = "List only entries of this kind",
+    };
 
-    public static Command Create(CliEnvironment environment) => new Command("list", "List entries") { Kind }.Runs(environment, RunAsync);
+    public static Command Create(CliEnvironment environment) =>
+        new Command("list", "List config entries") { Kind }.Runs(environment, RunAsync);
 
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
         var kind = run.Value(Kind);
         if (kind is not null && !ConfigEntryReader.IsKind(kind))
         {
-            throw new CliException(CliExit.Usage, $"there is no kind \"{kind}\"; kinds are {string.Join(", ", ConfigEntryReader.Kinds)}");
+            throw new CliException(
+                CliExit.Usage, $"unknown config entry kind \"{kind}\"; valid kinds are {string.Join(", ", ConfigEntryReader.Kinds)}");
         }
 
         var entries = new JsonArray();

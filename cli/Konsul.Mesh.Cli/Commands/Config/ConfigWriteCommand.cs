@@ -7,9 +7,13 @@ namespace Konsul.Mesh.Cli.Commands.Config;
 
 internal static class ConfigWriteCommand
 {
-    private static readonly Argument<string> FileName = new("file") { Description = "YAML or JSON, one entry or more; - reads standard input" };
+    private static readonly Argument<string> FileName = new("file")
+    {
+        Description = "YAML or JSON file with one or more entries; - reads standard input",
+    };
 
-    public static Command Create(CliEnvironment environment) => new Command("write", "Write the entries of a file; exit 1 when --cas lost")
+    public static Command Create(CliEnvironment environment) =>
+        new Command("write", "Create or update config entries from a file; exit 1 if the --cas check fails")
     {
         FileName, ConfigCommands.Cas,
     }.Runs(environment, RunAsync);
@@ -21,22 +25,23 @@ internal static class ConfigWriteCommand
         var cas = run.Number(ConfigCommands.Cas);
         if (documents.Count == 0)
         {
-            throw new CliException(CliExit.BadFile, $"{file} holds no entry");
+            throw new CliException(CliExit.BadFile, $"no config entries found in {file}");
         }
 
         if (cas is not null && documents.Count > 1)
         {
-            throw new CliException(CliExit.Usage, "--cas is for one entry, the file has several");
+            throw new CliException(CliExit.Usage, "--cas requires a file with a single config entry");
         }
 
         // All are read before the first is written.
         var written = new List<string>();
         foreach (var entry in documents.Select(d => d.Read()).ToList())
         {
-            var answer = await run.Api.PutAsync($"/v1/config{ConfigCommands.CasQuery(cas)}", ConfigEntryWriter.ToBytes(entry), run.Cancellation);
-            if (answer.Text != "true")
+            var response = await run.Api.PutAsync(
+                $"/v1/config{ConfigCommands.CasQuery(cas)}", ConfigEntryWriter.ToBytes(entry), run.Cancellation);
+            if (response.Text != "true")
             {
-                throw new CliException(CliExit.Failed, $"{entry.Kind}/{entry.Name} was not written: it has changed");
+                throw new CliException(CliExit.Failed, $"{entry.Kind}/{entry.Name} was not written: its ModifyIndex does not match --cas");
             }
 
             written.Add($"{entry.Kind}/{entry.Name}");

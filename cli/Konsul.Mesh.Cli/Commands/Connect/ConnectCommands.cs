@@ -4,7 +4,7 @@ namespace Konsul.Mesh.Cli.Commands.Connect;
 
 internal static class ConnectCommands
 {
-    public static Command Create(CliEnvironment environment) => new("connect", "How this machine's traffic gets into the mesh")
+    public static Command Create(CliEnvironment environment) => new("connect", "Set up transparent proxying on this host")
     {
         RedirectTrafficCommand.Create(environment),
     };

@@ -14,19 +14,25 @@ internal static class RedirectTrafficCommand
 {
     private const int DefaultOutboundPort = 15001;
 
-    private static readonly Option<string?> ProxyId = Flag<string?>("proxy-id", "Registration of the sidecar, for its ports");
-    private static readonly Option<uint?> ProxyUid = Flag<uint?>("proxy-uid", "User id that the sidecar runs as; its own connections are left alone");
-    private static readonly Option<int?> InboundPort = Flag<int?>("proxy-inbound-port", "Where the sidecar takes mTLS [default: as registered]");
-    private static readonly Option<int?> OutboundPort = Flag<int?>("proxy-outbound-port", "Where it takes the app's connections [default: as configured, 15001]");
-    private static readonly Option<int[]> OpenInbound = Flag<int[]>("exclude-inbound-port", "Port that is called without the sidecar; may be repeated");
-    private static readonly Option<int[]> OpenOutbound = Flag<int[]>("exclude-outbound-port", "Port that the app calls without the sidecar; may be repeated");
-    private static readonly Option<string[]> OpenNetworks = Flag<string[]>("exclude-outbound-cidr", "Network that the app calls without the sidecar; may be repeated");
-    private static readonly Option<uint[]> OpenUsers = Flag<uint[]>("exclude-uid", "User id whose connections are left alone; may be repeated");
-    private static readonly Option<bool> DryRun = new("--dry-run") { Description = "Print the nftables rules, apply nothing" };
-    private static readonly Option<bool> Remove = new("--remove") { Description = "Take the rules away" };
+    private static readonly Option<string?> ProxyId = Flag<string?>("proxy-id", "Service ID of the sidecar proxy whose ports to use");
+    private static readonly Option<uint?> ProxyUid = Flag<uint?>(
+        "proxy-uid", "User ID of the sidecar proxy; its traffic is not redirected");
+    private static readonly Option<int?> InboundPort = Flag<int?>(
+        "proxy-inbound-port", "Inbound (mTLS) port of the sidecar proxy [default: as registered]");
+    private static readonly Option<int?> OutboundPort = Flag<int?>(
+        "proxy-outbound-port", "Outbound port of the sidecar proxy [default: as configured, or 15001]");
+    private static readonly Option<int[]> OpenInbound = Flag<int[]>(
+        "exclude-inbound-port", "Inbound port to exclude from redirection (repeatable)");
+    private static readonly Option<int[]> OpenOutbound = Flag<int[]>(
+        "exclude-outbound-port", "Outbound port to exclude from redirection (repeatable)");
+    private static readonly Option<string[]> OpenNetworks = Flag<string[]>(
+        "exclude-outbound-cidr", "Outbound CIDR to exclude from redirection (repeatable)");
+    private static readonly Option<uint[]> OpenUsers = Flag<uint[]>("exclude-uid", "User ID to exclude from redirection (repeatable)");
+    private static readonly Option<bool> DryRun = new("--dry-run") { Description = "Print the nftables rules without applying them" };
+    private static readonly Option<bool> Remove = new("--remove") { Description = "Remove the redirection rules" };
 
     public static Command Create(CliEnvironment environment) =>
-        new Command("redirect-traffic", "Redirect an app's traffic to its sidecar, by nftables")
+        new Command("redirect-traffic", "Redirect an application's traffic to its sidecar proxy using nftables")
         {
             ProxyId, ProxyUid, InboundPort, OutboundPort, OpenInbound, OpenOutbound, OpenNetworks, OpenUsers, DryRun, Remove,
         }.Runs(environment, RunAsync);
@@ -41,20 +47,22 @@ internal static class RedirectTrafficCommand
         }
 
         await ApplyAsync(rules, run.Cancellation);
-        return new CommandResult { Message = remove ? "Traffic goes its own way again." : "Traffic is redirected." };
+        return new CommandResult { Message = remove ? "Removed the traffic redirection rules." : "Applied the traffic redirection rules." };
     }
 
     private static async Task<RedirectRules> RulesAsync(Invocation run)
     {
-        var user = run.Value(ProxyUid) ?? throw new CliException(CliExit.Usage, "--proxy-uid is missing");
+        var user = run.Value(ProxyUid) ?? throw new CliException(CliExit.Usage, "--proxy-uid is required");
         var (inbound, outbound) = (run.Value(InboundPort), run.Value(OutboundPort));
         if (run.Value(ProxyId) is { } id)
         {
             var sidecar = await run.Api.GetAsync($"/v1/agent/service/{ApiPath.Segment(id)}", run.Cancellation);
-            var registration = sidecar.IsFound ? sidecar.Object() : throw new CliException(CliExit.Failed, $"no service is registered as {id}");
+            var registration = sidecar.IsFound
+                ? sidecar.Object()
+                : throw new CliException(CliExit.Failed, $"service ID \"{id}\" not found");
             if (registration.Text("Kind") != "connect-proxy")
             {
-                throw new CliException(CliExit.Failed, $"{id} is no sidecar");
+                throw new CliException(CliExit.Failed, $"service \"{id}\" is not a sidecar proxy");
             }
 
             inbound ??= Number(registration, "Port");
@@ -64,7 +72,7 @@ internal static class RedirectTrafficCommand
 
         return new RedirectRules(
             user,
-            Port(InboundPort, inbound ?? throw new CliException(CliExit.Usage, "--proxy-inbound-port is missing; without --proxy-id it must be given")),
+            Port(InboundPort, inbound ?? throw new CliException(CliExit.Usage, "--proxy-inbound-port is required without --proxy-id")),
             Port(OutboundPort, outbound ?? DefaultOutboundPort))
         {
             OpenInboundPorts = [.. (run.Value(OpenInbound) ?? []).Select(p => Port(OpenInbound, p))],
@@ -98,7 +106,7 @@ internal static class RedirectTrafficCommand
         }
         catch (Win32Exception e)
         {
-            throw new CliException(CliExit.Failed, $"cannot run nft, of the package nftables: {e.Message}");
+            throw new CliException(CliExit.Failed, $"cannot run nft (install the nftables package): {e.Message}");
         }
 
         using (nft)
@@ -109,7 +117,7 @@ internal static class RedirectTrafficCommand
             await nft.WaitForExitAsync(cancellation);
             if (nft.ExitCode != 0)
             {
-                throw new CliException(CliExit.Failed, $"nft refused the rules: {said.Split('\n')[0]}");
+                throw new CliException(CliExit.Failed, $"nft rejected the rules: {said.Split('\n')[0]}");
             }
         }
     }
@@ -118,12 +126,15 @@ internal static class RedirectTrafficCommand
         int.TryParse(node.Text(name), NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number > 0 ? number : null;
 
     private static int Port(Option option, int port) =>
-        port is > 0 and <= ushort.MaxValue ? port : throw new CliException(CliExit.Usage, $"{option.Name} must be from 1 to {ushort.MaxValue}, not {port}");
+        port is > 0 and <= ushort.MaxValue
+            ? port
+            : throw new CliException(CliExit.Usage, $"{option.Name} must be between 1 and {ushort.MaxValue}, got {port}");
 
     private static string Network(string text) =>
         IPNetwork.TryParse(text, out var network) ? network.ToString()
         : IPAddress.TryParse(text, out var address) ? address.ToString()
-        : throw new CliException(CliExit.Usage, $"{OpenNetworks.Name} must be an address or a network such as 10.0.0.0/8, not \"{text}\"");
+        : throw new CliException(
+            CliExit.Usage, $"{OpenNetworks.Name} must be an IP address or a CIDR block such as 10.0.0.0/8, got \"{text}\"");
 
     private static Option<T> Flag<T>(string name, string description) => new($"--{name}", $"-{name}") { Description = description };
 }

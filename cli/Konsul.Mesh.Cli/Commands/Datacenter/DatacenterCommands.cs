@@ -4,5 +4,6 @@ namespace Konsul.Mesh.Cli.Commands.Datacenter;
 
 internal static class DatacenterCommands
 {
-    public static Command Create(CliEnvironment environment) => new("datacenter", "The datacenters that the asked one knows") { DatacenterListCommand.Create(environment) };
+    public static Command Create(CliEnvironment environment) =>
+        new("datacenter", "Inspect federated datacenters") { DatacenterListCommand.Create(environment) };
 }

@@ -7,7 +7,7 @@ namespace Konsul.Mesh.Cli.Commands.Datacenter;
 internal static class DatacenterListCommand
 {
     public static Command Create(CliEnvironment environment) =>
-        new Command("list", "List them, the asked one first, then by the way to them").Runs(environment, RunAsync);
+        new Command("list", "List known datacenters: the local one first, then by round-trip time").Runs(environment, RunAsync);
 
     private static async Task<CommandResult> RunAsync(Invocation run)
     {

@@ -4,10 +4,10 @@ namespace Konsul.Mesh.Cli.Commands.Intention;
 
 internal static class IntentionCommands
 {
-    internal static readonly Argument<string> Source = new("source") { Description = "Calling service, or * for any" };
-    internal static readonly Argument<string> Destination = new("destination") { Description = "Called service, or * for any" };
+    internal static readonly Argument<string> Source = new("source") { Description = "Source service, or * for any" };
+    internal static readonly Argument<string> Destination = new("destination") { Description = "Destination service, or * for any" };
 
-    public static Command Create(CliEnvironment environment) => new("intention", "Who may call whom")
+    public static Command Create(CliEnvironment environment) => new("intention", "Manage intentions (service-to-service authorization)")
     {
         IntentionCreateCommand.Create(environment),
         IntentionDeleteCommand.Create(environment),

@@ -8,12 +8,16 @@ namespace Konsul.Mesh.Cli.Commands.Intention;
 /// <summary>An intention of the same pair is replaced.</summary>
 internal static class IntentionCreateCommand
 {
-    private static readonly Option<bool> Allow = new("--allow") { Description = "The source may call the destination" };
-    private static readonly Option<bool> Deny = new("--deny") { Description = "The source may not call the destination" };
-    private static readonly Option<string?> Description = new("--description") { Description = "Why", HelpName = "TEXT" };
+    private static readonly Option<bool> Allow = new("--allow") { Description = "Allow connections from the source to the destination" };
+    private static readonly Option<bool> Deny = new("--deny") { Description = "Deny connections from the source to the destination" };
+    private static readonly Option<string?> Description = new("--description")
+    {
+        Description = "Human-readable description",
+        HelpName = "TEXT",
+    };
 
     public static Command Create(CliEnvironment environment) =>
-        new Command("create", "Allow or deny calls from a service to another")
+        new Command("create", "Create or replace an intention")
         {
             IntentionCommands.Source, IntentionCommands.Destination, Allow, Deny, Description,
         }.Runs(environment, RunAsync);
@@ -22,7 +26,7 @@ internal static class IntentionCreateCommand
     {
         if (run.Value(Allow) == run.Value(Deny))
         {
-            throw new CliException(CliExit.Usage, "give either --allow or --deny");
+            throw new CliException(CliExit.Usage, "specify exactly one of --allow or --deny");
         }
 
         var (source, destination) = (run.Required(IntentionCommands.Source), run.Required(IntentionCommands.Destination));

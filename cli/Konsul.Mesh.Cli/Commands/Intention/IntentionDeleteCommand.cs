@@ -8,8 +8,10 @@ namespace Konsul.Mesh.Cli.Commands.Intention;
 internal static class IntentionDeleteCommand
 {
     public static Command Create(CliEnvironment environment) =>
-        new Command("delete", "Remove an intention; exit 1 when there is none") { IntentionCommands.Source, IntentionCommands.Destination }
-            .Runs(environment, RunAsync);
+        new Command("delete", "Delete an intention; exit 1 if it does not exist")
+        {
+            IntentionCommands.Source, IntentionCommands.Destination,
+        }.Runs(environment, RunAsync);
 
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
@@ -19,7 +21,7 @@ internal static class IntentionDeleteCommand
         // The API answers a deletion of nothing with success; a script wants to know.
         if (!(await run.Api.GetAsync(path, run.Cancellation)).IsFound)
         {
-            throw new CliException(CliExit.Failed, $"there is no intention {source} => {destination}");
+            throw new CliException(CliExit.Failed, $"intention {source} => {destination} not found");
         }
 
         await run.Api.DeleteAsync(path, run.Cancellation);

@@ -10,7 +10,7 @@ namespace Konsul.Mesh.Cli.Commands.Intention;
 internal static class IntentionListCommand
 {
     public static Command Create(CliEnvironment environment) =>
-        new Command("list", "List all intentions, the strongest first").Runs(environment, RunAsync);
+        new Command("list", "List intentions in order of precedence").Runs(environment, RunAsync);
 
     internal static TableView Table(IEnumerable<JsonNode?> intentions) => TableView.Of(
         ["SOURCE", "ACTION", "DESTINATION", "PRECEDENCE", "ID+", "DESCRIPTION+"],

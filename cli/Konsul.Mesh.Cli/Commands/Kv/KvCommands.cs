@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.CommandLine.Parsing;
 using System.Text.Json.Nodes;
 using Konsul.Mesh.Cli.Api;
 
@@ -7,18 +6,11 @@ namespace Konsul.Mesh.Cli.Commands.Kv;
 
 internal static class KvCommands
 {
-    internal static readonly Argument<string> Key = new("key") { Description = "For example config/api/db_url" };
+    internal static readonly Argument<string> Key = new("key") { Description = "Key, such as config/api/db_url" };
 
-    internal static readonly Option<bool> Global = new("--global")
+    public static Command Create(CliEnvironment environment) => new("kv", "Read and write the key/value store")
     {
-        Description = "Keys that all datacenters share: those of the primary one, wherever it is asked for",
-        Recursive = true,
-        Validators = { AloneIn },
-    };
-
-    public static Command Create(CliEnvironment environment) => new("kv", "Keys and values")
-    {
-        Global,
+        GlobalOptions.PrimaryDatacenter,
         KvGetCommand.Create(environment),
         KvSetCommand.Create(environment),
         KvDeleteCommand.Create(environment),
@@ -38,15 +30,8 @@ internal static class KvCommands
         }
         catch (FormatException)
         {
-            throw new CliException(CliExit.Failed, "the server's answer holds a value that is not base64");
+            throw new CliException(CliExit.Failed, "the response contains a value that is not valid base64");
         }
-    }
-
-    /// <summary>Asked where it was not given, too.</summary>
-    private static void AloneIn(OptionResult global)
-    {
-        if (!global.Implicit && global.GetResult(GlobalOptions.Datacenter) is { Implicit: false })
-            global.AddError("--global names the primary datacenter; --datacenter names another one");
     }
 
     /// <summary>An empty key would address the whole store.</summary>

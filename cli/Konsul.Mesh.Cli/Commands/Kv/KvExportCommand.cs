@@ -16,16 +16,16 @@ internal static class KvExportCommand
     private static readonly Argument<string?> Prefix = new("prefix")
     {
         Arity = ArgumentArity.ZeroOrOne,
-        Description = "What keys start with [default: all]",
+        Description = "Key prefix [default: all keys]",
     };
 
     public static Command Create(CliEnvironment environment) =>
-        new Command("export", "Print keys with their values and flags as JSON, for kv import") { Prefix }.Runs(environment, RunAsync);
+        new Command("export", "Export keys, values and flags as JSON for kv import") { Prefix }.Runs(environment, RunAsync);
 
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
-        var answer = await run.Api.GetAsync($"/v1/kv/{ApiPath.Key(run.Value(Prefix) ?? "")}?recurse", run.Cancellation);
-        var entries = new JsonArray([.. (answer.IsFound ? answer.Array() : []).Select(pair => new JsonObject
+        var response = await run.Api.GetAsync($"/v1/kv/{ApiPath.Key(run.Value(Prefix) ?? "")}?recurse", run.Cancellation);
+        var entries = new JsonArray([.. (response.IsFound ? response.Array() : []).Select(pair => new JsonObject
         {
             ["key"] = pair.Text("Key"),
             ["flags"] = pair.Member("Flags")?.DeepClone() ?? 0,

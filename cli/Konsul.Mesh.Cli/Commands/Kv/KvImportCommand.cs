@@ -17,11 +17,14 @@ internal static class KvImportCommand
     private const int MaxOperations = 64;
     private const int MaxBytes = 400 * 1024;
 
-    private static readonly Argument<string> Source = new("file") { Description = "What kv export printed; - reads standard input" };
-    private static readonly Option<string?> Prefix = new("--prefix") { Description = "Put before every key", HelpName = "PREFIX" };
+    private static readonly Argument<string> Source = new("file")
+    {
+        Description = "JSON file written by kv export; - reads standard input",
+    };
+    private static readonly Option<string?> Prefix = new("--prefix") { Description = "Prefix to add to every key", HelpName = "PREFIX" };
 
     public static Command Create(CliEnvironment environment) =>
-        new Command("import", "Store the keys of a file that kv export printed") { Source, Prefix }.Runs(environment, RunAsync);
+        new Command("import", "Import keys from the output of kv export") { Source, Prefix }.Runs(environment, RunAsync);
 
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
@@ -81,14 +84,14 @@ internal static class KvImportCommand
         {
             if (JsonNode.Parse(json) is not JsonArray list)
             {
-                throw new CliException(CliExit.BadFile, "the input is not a list of keys as kv export prints it");
+                throw new CliException(CliExit.BadFile, "the input must be a JSON array in the format of kv export");
             }
 
             return [.. list.Select((item, i) => Entry(item, i, prefix))];
         }
         catch (JsonException e)
         {
-            throw new CliException(CliExit.BadFile, $"the input is not JSON: line {e.LineNumber + 1}, byte {e.BytePositionInLine}");
+            throw new CliException(CliExit.BadFile, $"the input is not valid JSON: line {e.LineNumber + 1}, byte {e.BytePositionInLine}");
         }
     }
 
@@ -99,7 +102,7 @@ internal static class KvImportCommand
         if (key.Length == 0 || (flags.Length > 0 && !ulong.TryParse(flags, NumberStyles.None, CultureInfo.InvariantCulture, out number))
             || !Convert.TryFromBase64String(value, new byte[value.Length], out _))
         {
-            throw new CliException(CliExit.BadFile, $"entry {i + 1} of the input lacks a key, or its flags are no number or its value is not base64");
+            throw new CliException(CliExit.BadFile, $"entry {i + 1} of the input must have a key, numeric flags and a base64 value");
         }
 
         return (prefix + key, number, value);

@@ -10,7 +10,7 @@ internal static class KvListCommand
     private static readonly Argument<string?> Prefix = new("prefix")
     {
         Arity = ArgumentArity.ZeroOrOne,
-        Description = "What keys start with [default: all]",
+        Description = "Key prefix [default: all keys]",
     };
 
     public static Command Create(CliEnvironment environment) =>
@@ -18,8 +18,8 @@ internal static class KvListCommand
 
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
-        var answer = await run.Api.GetAsync($"/v1/kv/{ApiPath.Key(run.Value(Prefix) ?? "")}?keys", run.Cancellation);
-        var keys = answer.IsFound ? answer.Array().SortedBy(JsonReading.Text) : [];
+        var response = await run.Api.GetAsync($"/v1/kv/{ApiPath.Key(run.Value(Prefix) ?? "")}?keys", run.Cancellation);
+        var keys = response.IsFound ? response.Array().SortedBy(JsonReading.Text) : [];
         string[] names = [.. keys.Select(JsonReading.Text)];
         return new CommandResult { Data = keys, Table = TableView.Of(["KEY"], names.Select(n => new[] { n })), Names = names };
     }

@@ -8,23 +8,25 @@ namespace Konsul.Mesh.Cli.Commands.Kv;
 
 internal static class KvRollbackCommand
 {
-    private static readonly Argument<string> Version = new("version") { Description = "Which one, as kv versions shows it" };
+    private static readonly Argument<string> Version = new("version") { Description = "Version to restore (see kv versions)" };
 
     public static Command Create(CliEnvironment environment) =>
-        new Command("rollback", "Put a former value again, as a new version") { KvCommands.Key, Version }.Runs(environment, RunAsync);
+        new Command("rollback", "Restore an earlier value of a key as a new version") { KvCommands.Key, Version }
+            .Runs(environment, RunAsync);
 
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
         var (key, text) = (KvCommands.KeyOf(run), run.Required(Version));
         if (!ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var version) || version == 0)
         {
-            throw new CliException(CliExit.Usage, $"the version must be a whole number from 1, not \"{text}\"");
+            throw new CliException(CliExit.Usage, $"the version must be a positive integer, got \"{text}\"");
         }
 
-        var answer = await run.Api.PutAsync(string.Create(CultureInfo.InvariantCulture, $"/v1/kv/{ApiPath.Key(key)}?rollback={version}"), run.Cancellation);
-        if (!answer.IsFound)
+        var response = await run.Api.PutAsync(
+            string.Create(CultureInfo.InvariantCulture, $"/v1/kv/{ApiPath.Key(key)}?rollback={version}"), run.Cancellation);
+        if (!response.IsFound)
         {
-            throw new CliException(CliExit.Failed, $"version {version} of {key} is not kept");
+            throw new CliException(CliExit.Failed, $"version {version} of key \"{key}\" not found");
         }
 
         return new CommandResult

@@ -15,25 +15,44 @@ internal static class KvSetCommand
     private static readonly Argument<string?> Value = new("value")
     {
         Arity = ArgumentArity.ZeroOrOne,
-        Description = "The value; - reads standard input",
+        Description = "Value to store; - reads standard input",
     };
 
-    private static readonly Option<string?> FromFile = new("--file") { Description = "Take the value from this file", HelpName = "FILE" };
+    private static readonly Option<string?> FromFile = new("--file") { Description = "Read the value from this file", HelpName = "FILE" };
     private static readonly Option<string?> Cas = new("--cas")
     {
-        Description = "Only if the key's ModifyIndex is still this; 0: only if absent",
+        Description = "Check-and-set: require this ModifyIndex; 0 requires that the key does not exist",
         HelpName = "INDEX",
     };
 
-    private static readonly Option<string?> Flags = new("--flags") { Description = "Number stored with the value", HelpName = "N" };
+    private static readonly Option<string?> Flags = new("--flags")
+    {
+        Description = "Unsigned integer to store with the value",
+        HelpName = "N",
+    };
 
-    private static readonly Option<string?> Ttl = new("--ttl") { Description = "Deleted so long after this write [default: never]", HelpName = "DURATION" };
-    private static readonly Option<string?> Acquire = new("--acquire") { Description = "Take the key's lock for this session", HelpName = "SESSION" };
-    private static readonly Option<string?> Release = new("--release") { Description = "Give back the lock that this session holds", HelpName = "SESSION" };
+    private static readonly Option<string?> Ttl = new("--ttl")
+    {
+        Description = "Delete the key this long after the write [default: never]",
+        HelpName = "DURATION",
+    };
+    private static readonly Option<string?> Acquire = new("--acquire")
+    {
+        Description = "Acquire the key's lock with this session",
+        HelpName = "SESSION",
+    };
+    private static readonly Option<string?> Release = new("--release")
+    {
+        Description = "Release the lock held by this session",
+        HelpName = "SESSION",
+    };
 
     public static Command Create(CliEnvironment environment)
     {
-        var command = new Command("set", "Store a value; exit 1 when --cas or the lock is lost") { KvCommands.Key, Value, FromFile, Cas, Flags, Ttl, Acquire, Release };
+        var command = new Command("set", "Set the value of a key; exit 1 if the --cas check or lock operation fails")
+        {
+            KvCommands.Key, Value, FromFile, Cas, Flags, Ttl, Acquire, Release,
+        };
 
         // Consul's own word for it.
         command.Aliases.Add("put");
@@ -50,14 +69,16 @@ internal static class KvSetCommand
         }.OfType<string>());
         var path = $"/v1/kv/{ApiPath.Key(key)}{(query.Length > 0 ? "?" : "")}{query}";
         var value = await ValueAsync(run);
-        var answer = await run.Api.PutAsync(path, value, run.Cancellation);
-        var stored = answer.Text == "true";
+        var response = await run.Api.PutAsync(path, value, run.Cancellation);
+        var stored = response.Text == "true";
         return new CommandResult
         {
             Code = stored ? CliExit.Ok : CliExit.Failed,
             Data = new JsonObject { ["Key"] = key, ["Stored"] = stored },
             Names = [key],
-            Message = stored ? $"Stored {key}.{SecretValues.Warning([(key, value)])}" : $"konsulctl: {key} was not stored: it has changed or is locked",
+            Message = stored
+                ? $"Stored {key}.{SecretValues.Warning([(key, value)])}"
+                : $"konsulctl: {key} was not stored: the --cas check or lock operation failed",
         };
     }
 
@@ -71,9 +92,9 @@ internal static class KvSetCommand
         switch (run.Value(Value), run.Value(FromFile))
         {
             case (null, null):
-                throw new CliException(CliExit.Usage, "a value or --file is missing");
+                throw new CliException(CliExit.Usage, "a value or --file is required");
             case (not null, not null):
-                throw new CliException(CliExit.Usage, "give either a value or --file");
+                throw new CliException(CliExit.Usage, "specify either a value or --file, not both");
             case ("-", _):
                 return await ReadAsync(run.Environment.In, "standard input", run.Cancellation);
             case ({ } text, _):
@@ -97,6 +118,6 @@ internal static class KvSetCommand
         var length = await stream.ReadAtLeastAsync(buffer, buffer.Length, throwOnEndOfStream: false, cancellation);
         return length <= MaxValue
             ? buffer[..length]
-            : throw new CliException(CliExit.BadFile, $"{what} is larger than {MaxValue / 1024} KiB, the limit of a value");
+            : throw new CliException(CliExit.BadFile, $"{what} is larger than {MaxValue / 1024} KiB, the maximum value size");
     }
 }

@@ -12,18 +12,18 @@ internal static class KvVersionsCommand
     private const int MaxShown = 60;
 
     public static Command Create(CliEnvironment environment) =>
-        new Command("versions", "List the values that a key has had, as far as they are kept") { KvCommands.Key }.Runs(environment, RunAsync);
+        new Command("versions", "List the retained versions of a key") { KvCommands.Key }.Runs(environment, RunAsync);
 
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
         var key = KvCommands.KeyOf(run);
-        var answer = await run.Api.GetAsync($"/v1/kv/{ApiPath.Key(key)}?versions", run.Cancellation);
-        if (!answer.IsFound)
+        var response = await run.Api.GetAsync($"/v1/kv/{ApiPath.Key(key)}?versions", run.Cancellation);
+        if (!response.IsFound)
         {
-            throw new CliException(CliExit.Failed, $"there is no key {key}, and none of its values is kept");
+            throw new CliException(CliExit.Failed, $"no versions found for key \"{key}\"");
         }
 
-        var versions = answer.Array();
+        var versions = response.Array();
         return new CommandResult
         {
             Data = versions,

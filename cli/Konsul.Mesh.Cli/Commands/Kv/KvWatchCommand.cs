@@ -8,10 +8,11 @@ namespace Konsul.Mesh.Cli.Commands.Kv;
 /// <summary>Follows one key: each value as it is, then a line end.</summary>
 internal static class KvWatchCommand
 {
-    private static readonly Option<bool> Once = new("--once") { Description = "End after the first answer" };
+    private static readonly Option<bool> Once = new("--once") { Description = "Exit after the first result" };
 
     public static Command Create(CliEnvironment environment) =>
-        new Command("watch", "Print the value of a key now and whenever it changes; ends with Ctrl-C") { KvCommands.Key, Once }.Runs(environment, RunAsync);
+        new Command("watch", "Print the value of a key and every change to it until interrupted") { KvCommands.Key, Once }
+            .Runs(environment, RunAsync);
 
     private static Task<CommandResult> RunAsync(Invocation run)
     {
@@ -19,11 +20,11 @@ internal static class KvWatchCommand
         return WatchCommand.FollowAsync(run, $"/v1/kv/{ApiPath.Key(key)}", run.Value(Once), (body, _) => Task.FromResult(Tell(run, key, JsonNode.Parse(body))));
     }
 
-    private static int Tell(Invocation run, string key, JsonNode? answer)
+    private static int Tell(Invocation run, string key, JsonNode? response)
     {
-        if (answer is not JsonArray { Count: 1 } pairs)
+        if (response is not JsonArray { Count: 1 } pairs)
         {
-            Renderer.WriteText(run.Environment.Error, $"konsulctl: there is no key {key}\n");
+            Renderer.WriteText(run.Environment.Error, $"konsulctl: key \"{key}\" not found\n");
             return CliExit.Failed;
         }
 

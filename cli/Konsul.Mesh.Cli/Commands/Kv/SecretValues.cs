@@ -15,7 +15,8 @@ internal static partial class SecretValues
         var found = stored.Where(s => LooksSecret(s.Key, s.Value)).Select(s => s.Key).ToList();
         return found.Count == 0
             ? ""
-            : $"\nkonsulctl: warning: {string.Join(", ", found)} looks like a secret; whoever may read the key has it. Store where to find it instead, such as vault:secret/db or /run/secrets/db.";
+            : $"\nkonsulctl: warning: {string.Join(", ", found)} looks like a secret; anyone with read access to the key can see it."
+                + " Store a reference instead, such as vault:secret/db or /run/secrets/db.";
     }
 
     private static bool LooksSecret(string key, byte[] value)

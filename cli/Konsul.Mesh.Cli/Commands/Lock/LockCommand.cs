@@ -14,29 +14,36 @@ internal static class LockCommand
 {
     private static readonly TimeSpan Grace = TimeSpan.FromSeconds(5);
 
-    private static readonly Argument<string> Prefix = new("prefix") { Description = "The lock is the key PREFIX/.lock" };
+    private static readonly Argument<string> Prefix = new("prefix") { Description = "Key prefix; the lock is stored at PREFIX/.lock" };
     private static readonly Argument<string[]> Child = new("command")
     {
         Arity = ArgumentArity.ZeroOrMore,
-        Description = "What to run while the lock is held, behind --; KONSUL_LOCK_FENCE tells it the number of its turn",
+        Description = "Command to run while holding the lock, after --; KONSUL_LOCK_FENCE contains the fencing token",
     };
 
-    private static readonly Option<string?> Ttl = new("--ttl") { Description = "A holder that dies keeps the lock for twice this at most, from 10s [default: 15s]", HelpName = "DURATION" };
+    private static readonly Option<string?> Ttl = new("--ttl")
+    {
+        Description = "Session TTL, at least 10s; a failed holder loses the lock within twice the TTL [default: 15s]",
+        HelpName = "DURATION",
+    };
     private static readonly Option<string?> LockDelay = new("--lock-delay")
     {
-        Description = "How long nobody gets the lock of a holder that died [default: 1s]",
+        Description = "How long the lock stays unavailable after its holder fails [default: 1s]",
         HelpName = "DURATION",
     };
 
-    private static readonly Option<string?> Value = new("--value") { Description = "What the key says while it is held", HelpName = "TEXT" };
+    private static readonly Option<string?> Value = new("--value") { Description = "Value to store in the lock key", HelpName = "TEXT" };
 
     public static Command Create(CliEnvironment environment) =>
-        new Command("lock", "Hold a lock, and run a command while it is held; exit 1 when the lock is lost") { Prefix, Child, Ttl, LockDelay, Value }.Runs(environment, RunAsync);
+        new Command("lock", "Acquire a lock and run a command while holding it; exit 1 if the lock is lost")
+        {
+            Prefix, Child, Ttl, LockDelay, Value,
+        }.Runs(environment, RunAsync);
 
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
         var key = $"{run.Required(Prefix).TrimEnd('/')}/.lock";
-        var held = new HeldLock(
+        var held = new SessionLock(
             run, key, run.Value(Value) ?? "", Settings.DurationOf("--ttl", run.Value(Ttl) ?? "15s"), Settings.DurationOf("--lock-delay", run.Value(LockDelay) ?? "1s"));
         try
         {

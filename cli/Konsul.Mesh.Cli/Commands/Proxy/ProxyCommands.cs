@@ -4,7 +4,7 @@ namespace Konsul.Mesh.Cli.Commands.Proxy;
 
 internal static class ProxyCommands
 {
-    public static Command Create(CliEnvironment environment) => new("proxy", "Proxies and what they run on")
+    public static Command Create(CliEnvironment environment) => new("proxy", "Inspect proxies and their configuration")
     {
         ProxyStatusCommand.Create(environment),
         ProxyConfigCommand.Create(environment),

@@ -14,17 +14,17 @@ internal static class ProxyConfigCommand
     private static readonly Argument<string> Kind = new("kind") { Description = string.Join(", ", Kinds) };
 
     public static Command Create(CliEnvironment environment) =>
-        new Command("config", "Show what a proxy runs on") { Kind, ConfigDumpPage.AdminAddress }.Runs(environment, RunAsync);
+        new Command("config", "Show a proxy's active configuration") { Kind, ConfigDumpClient.AdminAddress }.Runs(environment, RunAsync);
 
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
         var kind = run.Required(Kind);
         if (!Kinds.Contains(kind))
         {
-            throw new CliException(CliExit.Usage, $"\"{kind}\" must be one of {string.Join(", ", Kinds)}");
+            throw new CliException(CliExit.Usage, $"unknown kind \"{kind}\"; valid kinds are {string.Join(", ", Kinds)}");
         }
 
-        var dump = await ConfigDumpPage.GetAsync(run);
+        var dump = await ConfigDumpClient.GetAsync(run);
         if (kind == "all")
         {
             var parts = Kinds[..^1].SelectMany(k => Entries(dump, k).Select(e => new[] { k, NameOf(e) }));

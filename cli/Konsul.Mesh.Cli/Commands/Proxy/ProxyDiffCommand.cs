@@ -8,18 +8,22 @@ namespace Konsul.Mesh.Cli.Commands.Proxy;
 /// <summary>What a proxy runs on beside what the servers want it to run on, by the versions that both sides keep.</summary>
 internal static class ProxyDiffCommand
 {
-    private static readonly Argument<string> Proxy = new("proxy") { Description = "Id of the proxy, as proxy status shows it" };
-    private static readonly Option<string?> Node = new("--node") { Description = "Its node, where several have a proxy of that id", HelpName = "NAME" };
+    private static readonly Argument<string> Proxy = new("proxy") { Description = "Proxy ID (see proxy status)" };
+    private static readonly Option<string?> Node = new("--node")
+    {
+        Description = "Node of the proxy, if its ID is not unique",
+        HelpName = "NAME",
+    };
 
     public static Command Create(CliEnvironment environment) =>
-        new Command("diff", "Compare what a proxy runs on with what the servers have for it; exit 0 in sync, 1 not")
+        new Command("diff", "Compare a proxy's active configuration with the servers'; exit 1 if they differ")
         {
-            Proxy, Node, ConfigDumpPage.AdminAddress,
+            Proxy, Node, ConfigDumpClient.AdminAddress,
         }.Runs(environment, RunAsync);
 
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
-        var dump = await ConfigDumpPage.GetAsync(run);
+        var dump = await ConfigDumpClient.GetAsync(run);
         var sent = await SentAsync(run, dump);
         var held = dump.Member("discovery").Items("types").ToArray();
         var types = sent.Items("Resources").Select(t => Compare(t, held.FirstOrDefault(h => h.Text("type") == t.Text("Type")))).ToArray();
@@ -43,7 +47,9 @@ internal static class ProxyDiffCommand
     /// <summary>The servers' side. A stream that broke may be listed beside the one that followed it.</summary>
     private static async Task<JsonNode> SentAsync(Invocation run, JsonObject dump)
     {
-        var id = run.Required(Proxy) is { Length: > 0 } given ? given : throw new CliException(CliExit.Usage, "the id of the proxy must not be empty");
+        var id = run.Required(Proxy) is { Length: > 0 } given
+            ? given
+            : throw new CliException(CliExit.Usage, "the proxy ID must not be empty");
         var node = run.Value(Node);
         var streams = (await run.Api.GetAsync($"/v1/mesh/proxies?proxy={Uri.EscapeDataString(id)}", run.Cancellation)).Array()
             .OfType<JsonNode>().Where(p => node is null || p.Text("Node") == node).OrderBy(p => p.Text("ConnectedSince"), StringComparer.Ordinal).ToArray();
@@ -51,17 +57,20 @@ internal static class ProxyDiffCommand
         {
             var error = TableView.Printable(dump.Member("discovery").Text("lastError"));
             throw new CliException(
-                CliExit.Failed, $"no \"{id}\" that this token may look into is connected to the servers{(error.Length > 0 ? $"; the proxy says: {error}" : "")}");
+                CliExit.Failed,
+                $"proxy \"{id}\" is not connected, or the token cannot read it{(error.Length > 0 ? $"; the proxy reports: {error}" : "")}");
         }
 
         if (streams.Select(p => p.Text("Node")).Distinct(StringComparer.Ordinal).Count() > 1)
         {
-            throw new CliException(CliExit.Usage, $"several nodes have a \"{id}\": name one by --node");
+            throw new CliException(CliExit.Usage, $"proxy \"{id}\" exists on several nodes; specify --node");
         }
 
         return dump.Text("service") is { Length: > 0 } service && service != streams[^1].Text("Service")
             ? throw new CliException(
-                CliExit.Usage, $"the proxy at {run.Value(ConfigDumpPage.AdminAddress)} is one of \"{TableView.Printable(service)}\", not \"{id}\"; see --admin-addr")
+                CliExit.Usage,
+                $"the proxy at {run.Value(ConfigDumpClient.AdminAddress)} belongs to service \"{TableView.Printable(service)}\","
+                + $" not to proxy \"{id}\"; check --admin-addr")
             : streams[^1];
     }
 

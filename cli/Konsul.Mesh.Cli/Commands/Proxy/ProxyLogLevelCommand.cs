@@ -9,24 +9,24 @@ internal static class ProxyLogLevelCommand
 {
     private static readonly Argument<string?> Level = new("level")
     {
-        Description = "trace, debug, info, warn, error, off [default: none, it is only shown]",
+        Description = "trace, debug, info, warn, error or off; omit to show the current level",
         Arity = ArgumentArity.ZeroOrOne,
     };
 
     public static Command Create(CliEnvironment environment) =>
-        new Command("log-level", "Show or set the least severity that a proxy logs") { Level, ConfigDumpPage.AdminAddress }.Runs(environment, RunAsync);
+        new Command("log-level", "Show or set a proxy's log level") { Level, ConfigDumpClient.AdminAddress }.Runs(environment, RunAsync);
 
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
-        using var admin = ConfigDumpPage.Client(run);
-        var answer = run.Value(Level) is { } level
+        using var admin = ConfigDumpClient.Client(run);
+        var response = run.Value(Level) is { } level
             ? await admin.PostAsync($"/log-level?level={Uri.EscapeDataString(level)}", run.Cancellation)
             : await admin.GetAsync("/log-level", run.Cancellation);
         return new CommandResult
         {
-            Data = new JsonObject { ["Level"] = answer.Text },
-            Table = TableView.Of(["LEVEL"], [[answer.Text]]),
-            Names = [answer.Text],
+            Data = new JsonObject { ["Level"] = response.Text },
+            Table = TableView.Of(["LEVEL"], [[response.Text]]),
+            Names = [response.Text],
         };
     }
 }

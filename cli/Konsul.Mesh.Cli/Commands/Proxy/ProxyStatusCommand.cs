@@ -11,7 +11,7 @@ namespace Konsul.Mesh.Cli.Commands.Proxy;
 internal static class ProxyStatusCommand
 {
     public static Command Create(CliEnvironment environment) =>
-        new Command("status", "Show the proxies that are connected and whether they are in sync").Runs(environment, RunAsync);
+        new Command("status", "List connected proxies and their sync status").Runs(environment, RunAsync);
 
     private static async Task<CommandResult> RunAsync(Invocation run)
     {

@@ -8,18 +8,27 @@ namespace Konsul.Mesh.Cli.Commands.Query;
 
 internal static class QueryCommands
 {
-    private static readonly Argument<string> Query = new("query") { Description = "Id or name" };
-    private static readonly Argument<string> Id = new("id") { Description = "Id of the query" };
-    private static readonly Argument<string> FileName = new("file") { Description = "JSON of a prepared query; - reads standard input" };
-    private static readonly Option<string?> Limit = new("--limit") { Description = "At most so many instances", HelpName = "N" };
-
-    public static Command Create(CliEnvironment environment) => new("query", "Prepared queries")
+    private static readonly Argument<string> Query = new("query") { Description = "Query ID or name" };
+    private static readonly Argument<string> Id = new("id") { Description = "Query ID" };
+    private static readonly Argument<string> FileName = new("file")
     {
-        new Command("list", "List them").Runs(environment, ListAsync),
-        new Command("create", "Store one, print its id") { FileName }.Runs(environment, CreateAsync),
-        new Command("delete", "Remove one") { Id }.Runs(environment, DeleteAsync),
-        new Command("execute", "Ask one for its instances; exit 1 when there are none") { Query, Limit }.Runs(environment, ExecuteAsync),
-        new Command("explain", "Show one with its template filled for the name") { Query }.Runs(environment, ExplainAsync),
+        Description = "JSON file with the query definition; - reads standard input",
+    };
+    private static readonly Option<string?> Limit = new("--limit")
+    {
+        Description = "Maximum number of instances to return",
+        HelpName = "N",
+    };
+
+    public static Command Create(CliEnvironment environment) => new("query", "Manage and execute prepared queries")
+    {
+        new Command("list", "List prepared queries").Runs(environment, ListAsync),
+        new Command("create", "Create a prepared query and print its ID") { FileName }.Runs(environment, CreateAsync),
+        new Command("delete", "Delete a prepared query") { Id }.Runs(environment, DeleteAsync),
+        new Command("execute", "Execute a prepared query; exit 1 if it returns no instances") { Query, Limit }
+            .Runs(environment, ExecuteAsync),
+        new Command("explain", "Show the query that a name resolves to, with its template rendered") { Query }
+            .Runs(environment, ExplainAsync),
     };
 
     private static async Task<CommandResult> ListAsync(Invocation run)
@@ -51,8 +60,9 @@ internal static class QueryCommands
             throw new CliException(CliExit.BadFile, $"cannot read {file}: {e.Message}");
         }
 
-        var answer = (await run.Api.PostAsync("/v1/query", body, run.Cancellation)).Object();
-        return new CommandResult { Data = answer, Raw = System.Text.Encoding.UTF8.GetBytes(answer.Text("ID") + "\n"), Names = [answer.Text("ID")] };
+        var response = (await run.Api.PostAsync("/v1/query", body, run.Cancellation)).Object();
+        var id = response.Text("ID");
+        return new CommandResult { Data = response, Raw = System.Text.Encoding.UTF8.GetBytes(id + "\n"), Names = [id] };
     }
 
     private static async Task<CommandResult> DeleteAsync(Invocation run)
@@ -66,12 +76,12 @@ internal static class QueryCommands
     {
         var name = run.Required(Query);
         var limit = run.Number(Limit) is { } n ? string.Create(CultureInfo.InvariantCulture, $"?limit={n}") : "";
-        var answer = Found(await run.Api.GetAsync($"/v1/query/{ApiPath.Segment(name)}/execute{limit}", run.Cancellation), name);
-        var nodes = answer.Items("Nodes").ToList();
+        var response = Found(await run.Api.GetAsync($"/v1/query/{ApiPath.Segment(name)}/execute{limit}", run.Cancellation), name);
+        var nodes = response.Items("Nodes").ToList();
         return new CommandResult
         {
             Code = nodes.Count > 0 ? CliExit.Ok : CliExit.Failed,
-            Data = answer,
+            Data = response,
             Table = TableView.Of(["NODE", "ID", "ADDRESS", "PORT"], nodes.Select(i => new[]
             {
                 i.Member("Node").Text("Node"), i.Member("Service").Text("ID"),
@@ -84,12 +94,12 @@ internal static class QueryCommands
     private static async Task<CommandResult> ExplainAsync(Invocation run)
     {
         var name = run.Required(Query);
-        var answer = Found(await run.Api.GetAsync($"/v1/query/{ApiPath.Segment(name)}/explain", run.Cancellation), name);
+        var response = Found(await run.Api.GetAsync($"/v1/query/{ApiPath.Segment(name)}/explain", run.Cancellation), name);
         using var yaml = new MemoryStream();
-        YamlText.Write(answer.Member("Query") ?? answer, yaml);
-        return new CommandResult { Data = answer, Raw = yaml.ToArray(), Names = [answer.Member("Query").Text("ID")] };
+        YamlText.Write(response.Member("Query") ?? response, yaml);
+        return new CommandResult { Data = response, Raw = yaml.ToArray(), Names = [response.Member("Query").Text("ID")] };
     }
 
-    private static JsonObject Found(ApiResponse answer, string name) =>
-        answer.IsFound ? answer.Object() : throw new CliException(CliExit.Failed, $"no query answers for \"{name}\"");
+    private static JsonObject Found(ApiResponse response, string name) =>
+        response.IsFound ? response.Object() : throw new CliException(CliExit.Failed, $"no prepared query matches \"{name}\"");
 }

@@ -5,7 +5,7 @@ namespace Konsul.Mesh.Cli.Commands.Raft;
 
 internal static class RaftCommands
 {
-    public static Command Create(CliEnvironment environment) => new Command("raft", "The servers and their common log")
+    public static Command Create(CliEnvironment environment) => new Command("raft", "Inspect and change the Raft peer set")
     {
         RaftLeaderCommand.Create(environment),
         RaftPeersCommand.Create(environment),

@@ -7,13 +7,13 @@ namespace Konsul.Mesh.Cli.Commands.Raft;
 internal static class RaftLeaderCommand
 {
     public static Command Create(CliEnvironment environment) =>
-        new Command("leader", "Print the address of the server that leads; exit 1 when none does").Runs(environment, RunAsync);
+        new Command("leader", "Print the leader's address; exit 1 if there is no leader").Runs(environment, RunAsync);
 
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
         var leader = JsonNode.Parse((await run.Api.GetAsync("/v1/status/leader", run.Cancellation)).Body)?.GetValue<string>() ?? "";
         return leader.Length > 0
             ? new CommandResult { Data = new JsonObject { ["Leader"] = leader }, Raw = System.Text.Encoding.UTF8.GetBytes(leader + "\n"), Names = [leader] }
-            : throw new CliException(CliExit.Failed, "no server leads");
+            : throw new CliException(CliExit.Failed, "no cluster leader");
     }
 }

@@ -8,17 +8,17 @@ namespace Konsul.Mesh.Cli.Commands.Raft;
 internal static class RaftPeersCommand
 {
     public static Command Create(CliEnvironment environment) =>
-        new Command("peers", "Show the servers, who leads them and how far each has got").Runs(environment, RunAsync);
+        new Command("peers", "List Raft peers with their state and last log index").Runs(environment, RunAsync);
 
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
-        var answer = (await run.Api.GetAsync("/v1/operator/raft/configuration", run.Cancellation)).Object();
-        JsonArray servers = [.. answer.Items("Servers").Select(s => s.DeepClone())];
+        var response = (await run.Api.GetAsync("/v1/operator/raft/configuration", run.Cancellation)).Object();
+        JsonArray servers = [.. response.Items("Servers").Select(s => s.DeepClone())];
         servers = servers.SortedBy(s => s.Text("ID"));
-        answer["Servers"] = servers;
+        response["Servers"] = servers;
         return new CommandResult
         {
-            Data = answer,
+            Data = response,
             Table = TableView.Of(
                 ["ID", "NODE", "ADDRESS", "STATE", "VOTER", "LAST INDEX", "PROTOCOL+"],
                 servers.Select(s => new[]

@@ -7,11 +7,21 @@ namespace Konsul.Mesh.Cli.Commands.Raft;
 
 internal static class RaftReplacePeerCommand
 {
-    private static readonly Option<string> Id = new("--id") { Description = "Id of the server that goes", HelpName = "ID", Required = true };
-    private static readonly Option<string> With = new("--with") { Description = "Id of the server that takes its place", HelpName = "ID", Required = true };
+    private static readonly Option<string> Id = new("--id")
+    {
+        Description = "ID of the server to remove",
+        HelpName = "ID",
+        Required = true,
+    };
+    private static readonly Option<string> With = new("--with")
+    {
+        Description = "ID of the replacement server",
+        HelpName = "ID",
+        Required = true,
+    };
 
     public static Command Create(CliEnvironment environment) =>
-        new Command("replace-peer", "Give a server's vote to another one that has joined, and take the first out") { Id, With }.Runs(environment, RunAsync);
+        new Command("replace-peer", "Replace a voter with another server that has already joined") { Id, With }.Runs(environment, RunAsync);
 
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
@@ -28,7 +38,7 @@ internal static class RaftReplacePeerCommand
             Code = done ? CliExit.Ok : CliExit.Failed,
             Data = new JsonObject { ["ID"] = id, ["With"] = with, ["Success"] = done },
             Names = [with],
-            Message = done ? $"{with} has the vote of {id}, which is removed." : $"konsulctl: {id} was not replaced",
+            Message = done ? $"Replaced {id} with {with}." : $"konsulctl: {id} was not replaced",
         };
     }
 }

@@ -9,12 +9,12 @@ internal static class RaftTransferLeaderCommand
 {
     private static readonly Option<string?> Id = new("--id")
     {
-        Description = "Id of the server that shall lead [default: the one that is furthest]",
+        Description = "ID of the new leader [default: the most up-to-date follower]",
         HelpName = "ID",
     };
 
     public static Command Create(CliEnvironment environment) =>
-        new Command("transfer-leader", "Hand leadership to another server") { Id }.Runs(environment, RunAsync);
+        new Command("transfer-leader", "Transfer leadership to another server") { Id }.Runs(environment, RunAsync);
 
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
@@ -25,15 +25,15 @@ internal static class RaftTransferLeaderCommand
         }
 
         var query = id is null ? "" : $"?id={Uri.EscapeDataString(id)}";
-        var answer = (await run.Api.PostAsync($"/v1/operator/raft/transfer-leader{query}", run.Cancellation)).Object();
-        var done = answer.IsTrue("Success");
+        var response = (await run.Api.PostAsync($"/v1/operator/raft/transfer-leader{query}", run.Cancellation)).Object();
+        var done = response.IsTrue("Success");
         var to = id ?? "another server";
         return new CommandResult
         {
             Code = done ? CliExit.Ok : CliExit.Failed,
             Data = new JsonObject { ["Success"] = done },
             Names = id is not null ? [id] : [],
-            Message = done ? $"Handed leadership to {to}." : $"konsulctl: leadership was not handed to {to}",
+            Message = done ? $"Transferred leadership to {to}." : $"konsulctl: leadership was not transferred to {to}",
         };
     }
 }

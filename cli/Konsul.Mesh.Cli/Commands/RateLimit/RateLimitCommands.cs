@@ -4,7 +4,7 @@ namespace Konsul.Mesh.Cli.Commands.RateLimit;
 
 internal static class RateLimitCommands
 {
-    public static Command Create(CliEnvironment environment) => new("ratelimit", "Rate limits, and who is being limited")
+    public static Command Create(CliEnvironment environment) => new("ratelimit", "Inspect and reset rate limits")
     {
         RateLimitListCommand.Create(environment),
         RateLimitStatusCommand.Create(environment),

@@ -8,7 +8,8 @@ namespace Konsul.Mesh.Cli.Commands.RateLimit;
 /// <summary>The limits of all services, as written.</summary>
 internal static class RateLimitListCommand
 {
-    public static Command Create(CliEnvironment environment) => new Command("list", "List the limits of all services").Runs(environment, RunAsync);
+    public static Command Create(CliEnvironment environment) =>
+        new Command("list", "List the rate limits of all services").Runs(environment, RunAsync);
 
     private static async Task<CommandResult> RunAsync(Invocation run)
     {

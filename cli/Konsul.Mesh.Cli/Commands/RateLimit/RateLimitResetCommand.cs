@@ -6,22 +6,30 @@ namespace Konsul.Mesh.Cli.Commands.RateLimit;
 /// <summary>Gives budgets back whole.</summary>
 internal static class RateLimitResetCommand
 {
-    private static readonly Argument<string> Service = new("service") { Description = "Whose limits" };
-    private static readonly Argument<string?> Limit = new("limit") { Arity = ArgumentArity.ZeroOrOne, Description = "Only this one" };
+    private static readonly Argument<string> Service = new("service") { Description = "Name of the service" };
+    private static readonly Argument<string?> Limit = new("limit")
+    {
+        Arity = ArgumentArity.ZeroOrOne,
+        Description = "Name of the rate limit [default: all]",
+    };
 
     public static Command Create(CliEnvironment environment) =>
-        new Command("reset", "Forget what was counted, at the proxies named and in Redis") { Service, Limit, LimitsPage.AdminAddresses }.Runs(environment, RunAsync);
+        new Command("reset", "Reset rate limit counters on the given proxies and in Redis")
+        {
+            Service, Limit, RateLimitsClient.AdminAddresses,
+        }.Runs(environment, RunAsync);
 
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
         var (service, limit) = (run.Required(Service), run.Value(Limit));
         var query = $"/ratelimits/reset?service={Uri.EscapeDataString(service)}{(limit is null ? "" : $"&limit={Uri.EscapeDataString(limit)}")}";
-        foreach (var address in run.Value(LimitsPage.AdminAddresses)!)
+        foreach (var address in run.Value(RateLimitsClient.AdminAddresses)!)
         {
-            using var admin = LimitsPage.Client(run, address);
+            using var admin = RateLimitsClient.Client(run, address);
             if (!(await admin.PostAsync(query, run.Cancellation)).IsFound)
             {
-                throw new CliException(CliExit.Failed, $"{address} holds no limit {(limit is null ? "" : $"{limit} ")}of {service}");
+                throw new CliException(
+                    CliExit.Failed, $"{address} has no rate limit {(limit is null ? "" : $"{limit} ")}for service {service}");
             }
         }
 

@@ -9,11 +9,12 @@ namespace Konsul.Mesh.Cli.Commands.RateLimit;
 internal static class RateLimitStatusCommand
 {
     public static Command Create(CliEnvironment environment) =>
-        new Command("status", "Show what proxies hold, and whether Redis answers them") { LimitsPage.AdminAddresses }.Runs(environment, RunAsync);
+        new Command("status", "Show each proxy's rate limit counters and Redis status") { RateLimitsClient.AdminAddresses }
+            .Runs(environment, RunAsync);
 
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
-        var pages = await LimitsPage.GetAsync(run);
+        var pages = await RateLimitsClient.GetAsync(run);
         var rows = pages.SelectMany(p => p.Page.Items("limits").DefaultIfEmpty().Select(l => Row(p.Proxy, p.Page, l))).ToList();
         return new CommandResult
         {

@@ -10,11 +10,12 @@ namespace Konsul.Mesh.Cli.Commands.RateLimit;
 internal static class RateLimitTopCommand
 {
     public static Command Create(CliEnvironment environment) =>
-        new Command("top", "Show who is being limited now") { LimitsPage.AdminAddresses }.Runs(environment, RunAsync);
+        new Command("top", "Show the keys that are currently rate limited the most") { RateLimitsClient.AdminAddresses }
+            .Runs(environment, RunAsync);
 
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
-        var top = (await LimitsPage.GetAsync(run))
+        var top = (await RateLimitsClient.GetAsync(run))
             .SelectMany(p => p.Page.Items("limits"))
             .SelectMany(l => l.Items("top").Select(t => (
                 Service: l.Text("service"), Limit: l.Text("limit"), Key: string.Join(", ", t.Items("key").Select(k => k.ToString())),

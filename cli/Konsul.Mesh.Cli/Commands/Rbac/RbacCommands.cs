@@ -11,18 +11,24 @@ internal static class RbacCommands
 {
     private const string UserPrefix = "user ";
     private static readonly Option<string> RoleName = new("--name") { Description = "Name of the role", HelpName = "NAME", Required = true };
-    private static readonly Option<string> Policies = new("--policies") { Description = "Policies by name, separated by commas", HelpName = "NAMES", Required = true };
+    private static readonly Option<string> Policies = new("--policies")
+    {
+        Description = "Comma-separated policy names",
+        HelpName = "NAMES",
+        Required = true,
+    };
     private static readonly Option<string> User = new("--user") { Description = "Name of the user", HelpName = "NAME", Required = true };
     private static readonly Option<string> Role = new("--role") { Description = "Name of the role", HelpName = "NAME", Required = true };
 
-    public static Command Create(CliEnvironment environment) => new("rbac", "Roles of people")
+    public static Command Create(CliEnvironment environment) => new("rbac", "Manage users and their roles")
     {
-        new Command("role", "What many may do alike")
+        new Command("role", "Manage roles")
         {
-            new Command("create", "Make a role of policies") { RoleName, Policies }.Runs(environment, CreateRoleAsync),
+            new Command("create", "Create a role from policies") { RoleName, Policies }.Runs(environment, CreateRoleAsync),
         },
-        new Command("assign", "Give a user a role; a new user gets a token, whose secret is shown") { User, Role }.Runs(environment, AssignAsync),
-        new Command("unassign", "Take a role from a user") { User, Role }.Runs(environment, UnassignAsync),
+        new Command("assign", "Assign a role to a user; creates and prints a token for a new user") { User, Role }
+            .Runs(environment, AssignAsync),
+        new Command("unassign", "Remove a role from a user") { User, Role }.Runs(environment, UnassignAsync),
     };
 
     private static async Task<CommandResult> CreateRoleAsync(Invocation run)
@@ -55,7 +61,7 @@ internal static class RbacCommands
     private static async Task<CommandResult> UnassignAsync(Invocation run)
     {
         var (user, role) = (run.Value(User)!, await AclCommands.Role.FindAsync(run, run.Value(Role)!));
-        var token = await FindUserAsync(run, user) ?? throw new CliException(CliExit.Failed, $"there is no user \"{user}\"");
+        var token = await FindUserAsync(run, user) ?? throw new CliException(CliExit.Failed, $"user \"{user}\" not found");
         return await WriteRolesAsync(run, token, [.. Others(token, role)]);
     }
 

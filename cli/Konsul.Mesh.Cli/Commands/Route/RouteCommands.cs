@@ -4,5 +4,6 @@ namespace Konsul.Mesh.Cli.Commands.Route;
 
 internal static class RouteCommands
 {
-    public static Command Create(CliEnvironment environment) => new("route", "Where requests go") { RouteExplainCommand.Create(environment) };
+    public static Command Create(CliEnvironment environment) =>
+        new("route", "Inspect request routing") { RouteExplainCommand.Create(environment) };
 }

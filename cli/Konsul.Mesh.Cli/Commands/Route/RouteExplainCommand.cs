@@ -15,11 +15,26 @@ namespace Konsul.Mesh.Cli.Commands.Route;
 /// <summary>Compiles a service's chain from the server's entries, or from files, and follows one request through it.</summary>
 internal static class RouteExplainCommand
 {
-    private static readonly Argument<string> Method = new("method") { Description = "Such as GET" };
-    private static readonly Argument<string> Url = new("url") { Description = "The host's first label is the service: http://web/admin?x=1" };
-    private static readonly Option<string[]> Header = new("--header", "-H") { Description = "A header of the request, repeatable", HelpName = "NAME:VALUE" };
-    private static readonly Option<string?> Files = new("--dir") { Description = "Entries of these files instead of the server's", HelpName = "DIR" };
-    private static readonly Option<string?> Datacenter = new("--datacenter") { Description = "The caller's [default: dc1]", HelpName = "NAME" };
+    private static readonly Argument<string> Method = new("method") { Description = "HTTP method, such as GET" };
+    private static readonly Argument<string> Url = new("url")
+    {
+        Description = "Request URL; the first label of the host is the service, as in http://web/admin?x=1",
+    };
+    private static readonly Option<string[]> Header = new("--header", "-H")
+    {
+        Description = "Request header (repeatable)",
+        HelpName = "NAME:VALUE",
+    };
+    private static readonly Option<string?> Files = new("--dir")
+    {
+        Description = "Read config entries from this directory instead of the server",
+        HelpName = "DIR",
+    };
+    private static readonly Option<string?> Datacenter = new("--datacenter")
+    {
+        Description = "Datacenter of the caller [default: dc1]",
+        HelpName = "NAME",
+    };
 
     private static readonly UriCreationOptions AsWritten = new() { DangerousDisablePathAndQueryCanonicalization = true };
 
@@ -176,12 +191,12 @@ internal static class RouteExplainCommand
         var service = url.Host.Split('.')[0];
         if (Names.CheckName(service) is { } wrong)
         {
-            throw new CliException(CliExit.Usage, $"\"{service}\" is not the name of a service: it {wrong}");
+            throw new CliException(CliExit.Usage, $"\"{service}\" is not a valid service name: it {wrong}");
         }
 
         var headers = (run.Value(Header) ?? []).Select(h => h.Split(':', 2) is [{ Length: > 0 } name, var value]
             ? KeyValuePair.Create(name.Trim(), value.Trim())
-            : throw new CliException(CliExit.Usage, $"--header must be NAME:VALUE, not \"{h}\""));
+            : throw new CliException(CliExit.Usage, $"--header must be NAME:VALUE, got \"{h}\""));
         return (service, new ChainHttpRequest(run.Required(Method).ToUpperInvariant(), url.PathAndQuery, [.. headers]));
     }
 }

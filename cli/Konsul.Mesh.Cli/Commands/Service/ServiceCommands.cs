@@ -4,7 +4,7 @@ namespace Konsul.Mesh.Cli.Commands.Service;
 
 internal static class ServiceCommands
 {
-    public static Command Create(CliEnvironment environment) => new("service", "Services and their instances")
+    public static Command Create(CliEnvironment environment) => new("service", "Register and inspect services")
     {
         ServiceRegisterCommand.Create(environment),
         ServiceDeregisterCommand.Create(environment),

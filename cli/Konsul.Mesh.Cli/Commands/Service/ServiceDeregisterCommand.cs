@@ -10,12 +10,12 @@ namespace Konsul.Mesh.Cli.Commands.Service;
 internal static class ServiceDeregisterCommand
 {
     private static readonly Argument<string?> IdArgument = new("id") { Arity = ArgumentArity.ZeroOrOne, Description = "Same as --id" };
-    private static readonly Option<string?> Id = new("--id") { Description = "Id of the instance", HelpName = "ID" };
+    private static readonly Option<string?> Id = new("--id") { Description = "Service instance ID", HelpName = "ID" };
     private static readonly Option<string?> Name = new("--name") { Description = "Name of the service", HelpName = "NAME" };
-    private static readonly Option<bool> All = new("--all") { Description = "With --name: every instance" };
+    private static readonly Option<bool> All = new("--all") { Description = "With --name, deregister every instance" };
 
     public static Command Create(CliEnvironment environment) =>
-        new Command("deregister", "Remove an instance of a service") { IdArgument, Id, Name, All }.Runs(environment, RunAsync);
+        new Command("deregister", "Deregister a service instance") { IdArgument, Id, Name, All }.Runs(environment, RunAsync);
 
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
@@ -23,16 +23,17 @@ internal static class ServiceDeregisterCommand
         var name = run.Value(Name);
         if (id is null == name is null)
         {
-            throw new CliException(CliExit.Usage, "give either --id or --name");
+            throw new CliException(CliExit.Usage, "specify exactly one of --id or --name");
         }
 
         string[] ids = id is not null ? [id] : await InstancesAsync(run, name!);
         foreach (var one in ids)
         {
-            var answer = await run.Api.PutAsync($"/v1/agent/service/deregister/{ApiPath.Segment(one)}", Array.Empty<byte>(), run.Cancellation);
-            if (!answer.IsFound)
+            var response = await run.Api.PutAsync(
+                $"/v1/agent/service/deregister/{ApiPath.Segment(one)}", Array.Empty<byte>(), run.Cancellation);
+            if (!response.IsFound)
             {
-                throw new CliException(CliExit.Failed, $"there is no instance with the id {one}");
+                throw new CliException(CliExit.Failed, $"service instance \"{one}\" not found");
             }
         }
 
@@ -50,9 +51,10 @@ internal static class ServiceDeregisterCommand
         var ids = services.Where(s => s.Value.Text("Service") == name).Select(s => s.Key).Order(StringComparer.Ordinal).ToArray();
         return ids.Length switch
         {
-            0 => throw new CliException(CliExit.Failed, $"there is no instance of {name}"),
+            0 => throw new CliException(CliExit.Failed, $"service \"{name}\" has no instances"),
             > 1 when !run.Value(All) => throw new CliException(
-                CliExit.Usage, $"{name} has {ids.Length} instances ({string.Join(", ", ids)}): give --id, or --all to remove them all"),
+                CliExit.Usage,
+                $"{name} has {ids.Length} instances ({string.Join(", ", ids)}); specify --id, or --all to deregister all of them"),
             _ => ids,
         };
     }

@@ -10,10 +10,10 @@ namespace Konsul.Mesh.Cli.Commands.Service;
 internal static class ServiceGetCommand
 {
     private static readonly Argument<string> Name = new("name") { Description = "Name of the service" };
-    private static readonly Option<bool> All = new("--all") { Description = "Also instances that are not healthy" };
+    private static readonly Option<bool> All = new("--all") { Description = "Include unhealthy instances" };
 
     public static Command Create(CliEnvironment environment) =>
-        new Command("get", "Show the healthy instances of a service; exit 1 when there are none") { Name, All }.Runs(environment, RunAsync);
+        new Command("get", "Show the healthy instances of a service; exit 1 if there are none") { Name, All }.Runs(environment, RunAsync);
 
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
@@ -27,7 +27,7 @@ internal static class ServiceGetCommand
             Data = new JsonArray([.. entries.OfType<JsonObject>().Select(WithAddress)]),
             Table = TableView.Of(["ID", "ADDRESS", "PORT", "STATUS", "TAGS", "NODE+"], entries.Select(Row)),
             Names = [.. entries.Select(e => e.Member("Service").Text("ID"))],
-            Message = entries.Count > 0 ? null : $"konsulctl: {(run.Value(All) ? "no" : "no healthy")} instance of {name}",
+            Message = entries.Count > 0 ? null : $"konsulctl: {(run.Value(All) ? "no" : "no healthy")} instances of {name}",
         };
     }
 

@@ -7,17 +7,20 @@ namespace Konsul.Mesh.Cli.Commands.Service;
 /// <summary>What an instance with <c>--check-ttl</c> must say in time.</summary>
 internal static class ServiceHeartbeatCommand
 {
-    private static readonly Argument<string> Id = new("id") { Description = "Id of the instance [its name, unless it was registered with --id]" };
+    private static readonly Argument<string> Id = new("id")
+    {
+        Description = "Service instance ID (the service name, unless registered with --id)",
+    };
 
     public static Command Create(CliEnvironment environment) =>
-        new Command("heartbeat", "Report that an instance registered with --check-ttl is healthy") { Id }.Runs(environment, RunAsync);
+        new Command("heartbeat", "Mark the TTL check of a service instance as passing") { Id }.Runs(environment, RunAsync);
 
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
         var id = run.Required(Id);
-        var answer = await run.Api.PutAsync($"/v1/agent/check/pass/{ApiPath.Segment($"service:{id}")}", run.Cancellation);
-        return answer.IsFound
+        var response = await run.Api.PutAsync($"/v1/agent/check/pass/{ApiPath.Segment($"service:{id}")}", run.Cancellation);
+        return response.IsFound
             ? new CommandResult { Data = new System.Text.Json.Nodes.JsonObject { ["ID"] = id }, Names = [id], Message = $"{id} is healthy." }
-            : throw new CliException(CliExit.Failed, $"there is no instance {id} with a check of its own");
+            : throw new CliException(CliExit.Failed, $"service instance \"{id}\" not found, or it has no TTL check");
     }
 }

@@ -8,7 +8,7 @@ namespace Konsul.Mesh.Cli.Commands.Service;
 internal static class ServiceListCommand
 {
     public static Command Create(CliEnvironment environment) =>
-        new Command("list", "List the services of the catalog").Runs(environment, RunAsync);
+        new Command("list", "List the services in the catalog").Runs(environment, RunAsync);
 
     private static async Task<CommandResult> RunAsync(Invocation run)
     {

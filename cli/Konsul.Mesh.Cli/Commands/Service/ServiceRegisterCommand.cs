@@ -28,45 +28,49 @@ internal static class ServiceRegisterCommand
 
     private static readonly Option<string?> Name = new("--name") { Description = "Name of the service", HelpName = "NAME" };
 
-    private static readonly OwnAddress Address = new("Where the instance listens", "HOST");
+    private static readonly CommandAddressOption Address = new("Address of the instance", "HOST");
     private static readonly Option<string?> Port = new("--port") { Description = "Port of the instance", HelpName = "PORT" };
-    private static readonly Option<string?> Id = new("--id") { Description = "Id of the instance [default: its name]", HelpName = "ID" };
-    private static readonly Option<string?> Tags = new("--tags") { Description = "Tags, comma separated", HelpName = "A,B" };
+    private static readonly Option<string?> Id = new("--id")
+    {
+        Description = "Service instance ID [default: the service name]",
+        HelpName = "ID",
+    };
+    private static readonly Option<string?> Tags = new("--tags") { Description = "Comma-separated tags", HelpName = "A,B" };
     private static readonly Option<string?> CheckHttp = new("--check-http")
     {
-        Description = "Healthy while this URL answers 2xx",
+        Description = "Add an HTTP check that passes on a 2xx response from this URL",
         HelpName = "URL",
     };
 
     private static readonly Option<string?> CheckTcp = new("--check-tcp")
     {
-        Description = "Healthy while this port takes connections",
+        Description = "Add a TCP check that connects to this address",
         HelpName = "HOST:PORT",
     };
 
     private static readonly Option<string?> CheckTtl = new("--check-ttl")
     {
-        Description = "Healthy while it reports at least this often",
+        Description = "Add a TTL check (see service heartbeat)",
         HelpName = "DURATION",
     };
 
     private static readonly Option<string> CheckInterval = new("--check-interval")
     {
-        Description = "How often --check-http and --check-tcp run",
+        Description = "Interval for --check-http and --check-tcp",
         HelpName = "DURATION",
         DefaultValueFactory = _ => "10s",
     };
 
-    private static readonly Option<bool> Sidecar = new("--sidecar") { Description = "Register a sidecar proxy with it" };
+    private static readonly Option<bool> Sidecar = new("--sidecar") { Description = "Also register a sidecar proxy" };
     private static readonly Option<string[]> Upstream = new("--upstream")
     {
-        Description = "A service that its sidecar opens a local port for; implies --sidecar",
+        Description = "Upstream service and its local port (repeatable); implies --sidecar",
         HelpName = "NAME:LOCAL_PORT[:DATACENTER]",
     };
 
     public static Command Create(CliEnvironment environment)
     {
-        var command = new Command("register", "Register an instance of a service")
+        var command = new Command("register", "Register a service instance")
         {
             NameArgument, AddressArgument, PortArgument,
             Name, Address, Port, Id, Tags, CheckHttp, CheckTcp, CheckTtl, CheckInterval, Sidecar, Upstream,
@@ -83,7 +87,7 @@ internal static class ServiceRegisterCommand
             ["ID"] = id,
             ["Name"] = name,
             // Empty means the node's address, as in the API.
-            ["Address"] = Address.Of(run, AddressArgument) ?? "",
+            ["Address"] = Address.Of(run.Parse, AddressArgument) ?? "",
             ["Port"] = PortOf(run.EitherRequired(Port, PortArgument), "--port"),
             ["Tags"] = new JsonArray([.. Split(run.Value(Tags)).Select(t => JsonValue.Create(t))]),
         };
@@ -119,7 +123,7 @@ internal static class ServiceRegisterCommand
         var ttl = run.Value(CheckTtl);
         if (new[] { http, tcp, ttl }.Count(c => c is not null) > 1)
         {
-            throw new CliException(CliExit.Usage, "only one of --check-http, --check-tcp and --check-ttl may be given");
+            throw new CliException(CliExit.Usage, "only one of --check-http, --check-tcp and --check-ttl may be specified");
         }
 
         return ttl is not null ? new JsonObject { ["TTL"] = ttl }
@@ -133,7 +137,7 @@ internal static class ServiceRegisterCommand
         var parts = text.Split(':');
         if (parts.Length is not (2 or 3) || parts[0].Length == 0 || (parts.Length == 3 && parts[2].Length == 0))
         {
-            throw new CliException(CliExit.Usage, $"--upstream must be NAME:LOCAL_PORT[:DATACENTER], not \"{text}\"");
+            throw new CliException(CliExit.Usage, $"--upstream must be NAME:LOCAL_PORT[:DATACENTER], got \"{text}\"");
         }
 
         var upstream = new JsonObject { ["DestinationName"] = parts[0], ["LocalBindPort"] = PortOf(parts[1], "--upstream") };
@@ -148,7 +152,7 @@ internal static class ServiceRegisterCommand
     private static int PortOf(string text, string option) =>
         int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var port) && port is > 0 and <= 65535
             ? port
-            : throw new CliException(CliExit.Usage, $"{option} needs a port from 1 to 65535, not \"{text}\"");
+            : throw new CliException(CliExit.Usage, $"{option} requires a port between 1 and 65535, got \"{text}\"");
 
     private static string[] Split(string? list) =>
         list?.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries) ?? [];

@@ -4,9 +4,9 @@ namespace Konsul.Mesh.Cli.Commands.Session;
 
 internal static class SessionCommands
 {
-    internal static readonly Argument<string> Id = new("id") { Description = "The session's id" };
+    internal static readonly Argument<string> Id = new("id") { Description = "Session ID" };
 
-    public static Command Create(CliEnvironment environment) => new("session", "Sessions, which hold locks")
+    public static Command Create(CliEnvironment environment) => new("session", "Manage sessions for distributed locks")
     {
         SessionListCommand.Create(environment),
         SessionCreateCommand.Create(environment),
@@ -16,5 +16,5 @@ internal static class SessionCommands
 
     internal static string IdOf(Invocation run) => run.Required(Id) is { Length: > 0 } id
         ? id
-        : throw new CliException(CliExit.Usage, "the session's id must not be empty");
+        : throw new CliException(CliExit.Usage, "the session ID must not be empty");
 }

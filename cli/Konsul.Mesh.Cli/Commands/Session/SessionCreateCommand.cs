@@ -7,24 +7,37 @@ namespace Konsul.Mesh.Cli.Commands.Session;
 
 internal static class SessionCreateCommand
 {
-    private static readonly Option<string?> SessionName = new("--name") { Description = "A name for people", HelpName = "NAME" };
-    private static readonly Option<string?> Node = new("--node") { Description = "Node it belongs to [default: that of the server]", HelpName = "NODE" };
-    private static readonly Option<string?> Ttl = new("--ttl") { Description = "Ends when not renewed in time, 10s to 24h [default: never]", HelpName = "DURATION" };
+    private static readonly Option<string?> SessionName = new("--name") { Description = "Human-readable name", HelpName = "NAME" };
+    private static readonly Option<string?> Node = new("--node")
+    {
+        Description = "Node to associate with the session [default: the server's node]",
+        HelpName = "NODE",
+    };
+    private static readonly Option<string?> Ttl = new("--ttl")
+    {
+        Description = "Invalidate the session unless renewed within this time, 10s to 24h [default: no TTL]",
+        HelpName = "DURATION",
+    };
     private static readonly Option<string?> LockDelay = new("--lock-delay")
     {
-        Description = "How long its locks cannot be taken by others after its end [default: 15s]",
+        Description = "How long its locks stay unavailable after invalidation [default: 15s]",
         HelpName = "DURATION",
     };
 
-    private static readonly Option<string?> Behavior = new("--behavior") { Description = "What happens to its keys at its end: release or delete [default: release]", HelpName = "WHAT" };
+    private static readonly Option<string?> Behavior = new("--behavior")
+    {
+        Description = "Action on locked keys after invalidation: release or delete [default: release]",
+        HelpName = "BEHAVIOR",
+    };
     private static readonly Option<string[]> Checks = new("--check")
     {
-        Description = "Ends when this check of the node is critical; may be given again [default: serfHealth]",
+        Description = "Node check that invalidates the session when critical (repeatable) [default: serfHealth]",
         HelpName = "ID",
     };
 
     public static Command Create(CliEnvironment environment) =>
-        new Command("create", "Create a session and print its id") { SessionName, Node, Ttl, LockDelay, Behavior, Checks }.Runs(environment, RunAsync);
+        new Command("create", "Create a session and print its ID") { SessionName, Node, Ttl, LockDelay, Behavior, Checks }
+            .Runs(environment, RunAsync);
 
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
@@ -45,8 +58,8 @@ internal static class SessionCreateCommand
             body["NodeChecks"] = new JsonArray([.. checks.Select(c => JsonValue.Create(c))]);
         }
 
-        var answer = (await run.Api.PutAsync("/v1/session/create", body, run.Cancellation)).Object();
-        var id = answer.Text("ID");
-        return new CommandResult { Data = answer, Raw = System.Text.Encoding.UTF8.GetBytes(id + "\n"), Names = [id] };
+        var response = (await run.Api.PutAsync("/v1/session/create", body, run.Cancellation)).Object();
+        var id = response.Text("ID");
+        return new CommandResult { Data = response, Raw = System.Text.Encoding.UTF8.GetBytes(id + "\n"), Names = [id] };
     }
 }

@@ -8,7 +8,8 @@ namespace Konsul.Mesh.Cli.Commands.Session;
 internal static class SessionDestroyCommand
 {
     public static Command Create(CliEnvironment environment) =>
-        new Command("destroy", "End a session and free its locks; one that is gone is no error") { SessionCommands.Id }.Runs(environment, RunAsync);
+        new Command("destroy", "Destroy a session and release its locks; succeeds if it does not exist") { SessionCommands.Id }
+            .Runs(environment, RunAsync);
 
     private static async Task<CommandResult> RunAsync(Invocation run)
     {

@@ -8,7 +8,7 @@ namespace Konsul.Mesh.Cli.Commands.Session;
 
 internal static class SessionListCommand
 {
-    private static readonly Option<string?> Node = new("--node") { Description = "Only those of this node", HelpName = "NODE" };
+    private static readonly Option<string?> Node = new("--node") { Description = "List only the sessions of this node", HelpName = "NODE" };
 
     public static Command Create(CliEnvironment environment) =>
         new Command("list", "List sessions") { Node }.Runs(environment, RunAsync);

@@ -6,9 +6,10 @@ internal static class SnapshotCommands
 {
     internal const string Path = "/v1/snapshot";
 
-    internal static readonly Argument<string> File = new("file") { Description = "The archive, for example konsul.snap" };
+    internal static readonly Argument<string> File = new("file") { Description = "Snapshot file, such as konsul.snap" };
 
-    public static Command Create(CliEnvironment environment) => new Command("snapshot", "The servers' whole state as one file")
+    public static Command Create(CliEnvironment environment) =>
+        new Command("snapshot", "Save, restore and inspect snapshots of the server state")
     {
         SnapshotSaveCommand.Create(environment).Called("create"),
         SnapshotRestoreCommand.Create(environment),
@@ -17,8 +18,8 @@ internal static class SnapshotCommands
 
     internal static string FileOf(Invocation run) => run.Required(File) is { Length: > 0 } file
         ? file
-        : throw new CliException(CliExit.Usage, "the name of the file must not be empty");
+        : throw new CliException(CliExit.Usage, "the file name must not be empty");
 
     internal static CliException NotFound() =>
-        new(CliExit.Failed, $"there is no {Path}; is this the address of konsul-server's HTTP API?");
+        new(CliExit.Failed, $"the server does not serve {Path}; check that --address points to konsul-server's HTTP API");
 }

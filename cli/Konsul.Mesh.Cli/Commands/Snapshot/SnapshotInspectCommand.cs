@@ -9,7 +9,8 @@ namespace Konsul.Mesh.Cli.Commands.Snapshot;
 internal static class SnapshotInspectCommand
 {
     public static Command Create(CliEnvironment environment) =>
-        new Command("inspect", "Verify a file and show what is in it; exit 65 when it is not whole") { SnapshotCommands.File }.Runs(environment, RunAsync);
+        new Command("inspect", "Verify a snapshot file and show its metadata; exit 65 if it is invalid") { SnapshotCommands.File }
+            .Runs(environment, RunAsync);
 
     private static async Task<CommandResult> RunAsync(Invocation run)
     {

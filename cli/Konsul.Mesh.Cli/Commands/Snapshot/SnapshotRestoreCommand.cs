@@ -8,7 +8,7 @@ namespace Konsul.Mesh.Cli.Commands.Snapshot;
 internal static class SnapshotRestoreCommand
 {
     public static Command Create(CliEnvironment environment) =>
-        new Command("restore", "Replace the servers' state by a file; --timeout counts while nothing moves") { SnapshotCommands.File }
+        new Command("restore", "Restore the server state from a snapshot; --timeout is an idle timeout") { SnapshotCommands.File }
             .Runs(environment, RunAsync);
 
     private static async Task<CommandResult> RunAsync(Invocation run)

@@ -10,7 +10,8 @@ namespace Konsul.Mesh.Cli.Commands.Snapshot;
 internal static class SnapshotSaveCommand
 {
     public static Command Create(CliEnvironment environment) =>
-        new Command("save", "Save the servers' state to a file; --timeout counts while nothing moves") { SnapshotCommands.File }.Runs(environment, RunAsync);
+        new Command("save", "Save a snapshot of the server state; --timeout is an idle timeout") { SnapshotCommands.File }
+            .Runs(environment, RunAsync);
 
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
@@ -80,7 +81,7 @@ internal static class SnapshotSaveCommand
         }
         catch (InvalidDataException e)
         {
-            throw new CliException(CliExit.Failed, $"the server's answer is not a whole snapshot: {e.Message.TrimEnd('.')}");
+            throw new CliException(CliExit.Failed, $"the server sent an invalid snapshot: {e.Message.TrimEnd('.')}");
         }
     }
 }

@@ -4,12 +4,12 @@ using Konsul.Mesh.Cli.Api;
 
 namespace Konsul.Mesh.Cli.Commands.Proxy;
 
-/// <summary>What a proxy's admin endpoint says that it runs on.</summary>
-internal static class ConfigDumpPage
+/// <summary>Reads <c>/config_dump</c> from a proxy's admin endpoint.</summary>
+internal static class ConfigDumpClient
 {
     public static readonly Option<string> AdminAddress = new("--admin-addr")
     {
-        Description = "Admin endpoint of the proxy",
+        Description = "Address of the proxy's admin endpoint",
         HelpName = "HOST:PORT",
         DefaultValueFactory = _ => "127.0.0.1:9090",
     };
@@ -21,9 +21,11 @@ internal static class ConfigDumpPage
     public static async Task<JsonObject> GetAsync(Invocation run)
     {
         using var admin = Client(run);
-        var answer = await admin.GetAsync("/config_dump", run.Cancellation);
-        return answer.IsFound
-            ? answer.Object()
-            : throw new CliException(CliExit.Failed, $"{run.Value(AdminAddress)} has no /config_dump; is it the admin endpoint of konsul-proxy?");
+        var response = await admin.GetAsync("/config_dump", run.Cancellation);
+        return response.IsFound
+            ? response.Object()
+            : throw new CliException(
+                CliExit.Failed,
+                $"{run.Value(AdminAddress)} does not serve /config_dump; check that --admin-addr points to konsul-proxy's admin endpoint");
     }
 }

@@ -1,4 +1,4 @@
-namespace Konsul.Mesh.Cli.Output;
+namespace Konsul.Mesh.Cli;
 
 internal enum OutputFormat
 {
@@ -18,6 +18,6 @@ internal static class OutputFormats
         "json" => OutputFormat.Json,
         "yaml" => OutputFormat.Yaml,
         "name" => OutputFormat.Name,
-        _ => throw new CliException(CliExit.Usage, $"--output must be one of table, wide, json, yaml, name, not \"{text}\""),
+        _ => throw new CliException(CliExit.Usage, $"--output must be one of table, wide, json, yaml, name, got \"{text}\""),
     };
 }

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.CommandLine.Help;
-using Konsul.Mesh.Cli.Api;
 using Konsul.Mesh.Cli.Commands;
 using Konsul.Mesh.Cli.Commands.Acl;
 using Konsul.Mesh.Cli.Commands.Ca;
@@ -20,11 +19,10 @@ using Konsul.Mesh.Cli.Commands.Route;
 using Konsul.Mesh.Cli.Commands.Service;
 using Konsul.Mesh.Cli.Commands.Session;
 using Konsul.Mesh.Cli.Commands.Snapshot;
-using Konsul.Mesh.Cli.Output;
 
-namespace Konsul.Mesh.Cli;
+namespace Konsul.Mesh.Cli.Startup;
 
-/// <summary>konsulctl: parse, run one verb, render its result, return its code.</summary>
+/// <summary>Entry point: builds the command tree, parses the arguments and runs the selected command.</summary>
 internal static class KonsulCtl
 {
     public static async Task<int> RunAsync(string[] arguments, CliEnvironment environment)
@@ -51,80 +49,13 @@ internal static class KonsulCtl
         });
     }
 
-    /// <summary>Gives a command its work. The code is computed before anything is rendered.</summary>
-    public static Command Runs(this Command command, CliEnvironment environment, Func<Invocation, Task<CommandResult>> work)
-    {
-        command.SetAction(async (parse, cancellation) =>
-        {
-            try
-            {
-                return await RunAsync(parse, environment, work, cancellation);
-            }
-            catch (CliException e)
-            {
-                Renderer.WriteText(environment.Error, $"konsulctl: {e.Message}\n");
-                return e.Code;
-            }
-            catch (OperationCanceledException) when (cancellation.IsCancellationRequested)
-            {
-                return CliExit.Interrupted;
-            }
-            catch (Exception e) when (e is not OperationCanceledException)
-            {
-                Renderer.WriteText(environment.Error, $"konsulctl: internal error: {e.GetType().Name}: {e.Message.ReplaceLineEndings(" ")}\n");
-                return CliExit.Internal;
-            }
-        });
-        return command;
-    }
-
-    /// <summary>Another name, which existing scripts use.</summary>
-    public static Command Called(this Command command, string alias)
-    {
-        command.Aliases.Add(alias);
-        return command;
-    }
-
-    private static async Task<int> RunAsync(
-        ParseResult parse, CliEnvironment environment, Func<Invocation, Task<CommandResult>> work, CancellationToken cancellation)
-    {
-        var settings = Settings.From(parse, environment);
-        using var patience = new CancellationTokenSource(settings.Timeout, environment.Time);
-        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation, patience.Token);
-        void Progress() => patience.CancelAfter(settings.Timeout);
-        using var api = new ApiClient(settings.Address, settings, environment);
-        CommandResult result;
-        try
-        {
-            if (parse.GetValue(KvCommands.Global))
-            {
-                await api.UsePrimaryAsync(deadline.Token);
-            }
-
-            result = await work(new Invocation(parse, settings, environment, api, Progress, deadline.Token));
-        }
-        catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
-        {
-            throw new CliException(
-                CliExit.Timeout, $"no answer from {settings.Address.GetLeftPart(UriPartial.Authority)} within {settings.Timeout.TotalSeconds:0.###} s");
-        }
-
-        Renderer.Write(result, settings, environment);
-        if (result.Message is { } message && (!settings.Quiet || result.Code != CliExit.Ok))
-        {
-            Renderer.WriteText(environment.Error, message + "\n");
-        }
-
-        return result.Code;
-    }
-
     private static string PathOf(Command command) =>
         command.Parents.OfType<Command>().FirstOrDefault() is { } parent ? $"{PathOf(parent)} {command.Name}" : command.Name;
 
-    // Not a RootCommand: that one is called whatever the executable is called.
-    private static Command Root(CliEnvironment environment)
+    // Not a RootCommand, which would take its name from the executable file.
+    public static Command Root(CliEnvironment environment)
     {
-        var root = new Command("konsulctl", "Looks into and changes a Konsul mesh.")
+        var root = new Command("konsulctl", "Command-line client for Konsul Mesh")
         {
             new HelpOption(),
             ServiceCommands.Create(environment),

@@ -4,12 +4,12 @@ using Konsul.Mesh.Cli.Api;
 
 namespace Konsul.Mesh.Cli.Commands.RateLimit;
 
-/// <summary>What proxies say of their limits at their admin endpoints.</summary>
-internal static class LimitsPage
+/// <summary>Reads <c>/ratelimits</c> from the admin endpoints of proxies.</summary>
+internal static class RateLimitsClient
 {
     public static readonly Option<string[]> AdminAddresses = new("--admin-addr")
     {
-        Description = "Admin endpoint of a proxy; may be repeated",
+        Description = "Address of a proxy's admin endpoint (repeatable)",
         HelpName = "HOST:PORT",
         DefaultValueFactory = _ => ["127.0.0.1:9090"],
     };
@@ -28,7 +28,8 @@ internal static class LimitsPage
 
     public static ApiClient Client(Invocation run, string address) => new(Settings.AddressOf(address), run.Settings with { Token = null }, run.Environment);
 
-    private static ApiResponse Must(string address, ApiResponse answer) => answer.IsFound
-        ? answer
-        : throw new CliException(CliExit.Failed, $"{address} has no /ratelimits; is it the admin endpoint of konsul-proxy?");
+    private static ApiResponse Must(string address, ApiResponse response) => response.IsFound
+        ? response
+        : throw new CliException(
+            CliExit.Failed, $"{address} does not serve /ratelimits; check that --admin-addr points to konsul-proxy's admin endpoint");
 }

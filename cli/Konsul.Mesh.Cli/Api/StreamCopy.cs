@@ -1,7 +1,7 @@
 namespace Konsul.Mesh.Cli.Api;
 
-/// <summary>Copies a stream of any length with the memory of one block.</summary>
-internal static class BlockCopy
+/// <summary>Copies a stream through a fixed-size buffer and reports progress.</summary>
+internal static class StreamCopy
 {
     public const int BlockSize = 128 * 1024;
 

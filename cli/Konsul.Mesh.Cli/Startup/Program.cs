@@ -1,3 +1,4 @@
 using Konsul.Mesh.Cli;
+using Konsul.Mesh.Cli.Startup;
 
 return await KonsulCtl.RunAsync(args, CliEnvironment.FromProcess());

@@ -6,8 +6,8 @@ using Konsul.Mesh.Model.ConfigEntries.Parts;
 
 namespace Konsul.Mesh.Cli.ConfigFiles;
 
-/// <summary>What two versions of an entry say differently, member by member.</summary>
-internal static class ConfigDifference
+/// <summary>Field-by-field diff of two versions of a config entry.</summary>
+internal static class ConfigDiff
 {
     private static readonly JsonSerializerOptions Plain = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 

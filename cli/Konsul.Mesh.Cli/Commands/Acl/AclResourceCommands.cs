@@ -5,23 +5,30 @@ using Konsul.Mesh.Cli.Output;
 
 namespace Konsul.Mesh.Cli.Commands.Acl;
 
-/// <summary>One kind of record below <c>/v1/acl</c>, with the five verbs that all of them have.</summary>
-/// <param name="Word">The noun, which is also the path of one.</param>
-/// <param name="Many">The path of all.</param>
-/// <param name="Help">For people.</param>
-/// <param name="Key">The member that names one in paths.</param>
-/// <param name="Columns">Members shown in lists; of links their names.</param>
-/// <param name="Fields">What can be written.</param>
-internal sealed record AclNoun(string Word, string Many, string Help, string Key, string[] Columns, AclField[] Fields)
+/// <summary>The list, read, create, update and delete commands for one kind of ACL resource under <c>/v1/acl</c>.</summary>
+/// <param name="Word">Command name, and API path of a single resource.</param>
+/// <param name="Many">API path of the list.</param>
+/// <param name="Help">Help text of the command.</param>
+/// <param name="Key">Field that identifies a resource in API paths.</param>
+/// <param name="Columns">Fields shown by list; links are shown by name.</param>
+/// <param name="Fields">Options of create and update.</param>
+internal sealed record AclResourceCommands(string Word, string Many, string Help, string Key, string[] Columns, AclField[] Fields)
 {
-    private static readonly Argument<string> Target = new("id") { Description = "Id, or name where it has one" };
+    private static readonly Argument<string> ById = new("id") { Description = "ID" };
+    private static readonly Argument<string> ByName = new("id") { Description = "Name" };
+    private static readonly Argument<string> ByIdOrName = new("id") { Description = "ID or name" };
 
     /// <summary>Whether one can be asked for by its name too.</summary>
     public bool HasNames { get; init; }
 
+    private Argument<string> Target => HasNames ? ByIdOrName : Key == "Name" ? ByName : ById;
+
+    private string Noun => Word.Replace('-', ' ');
+
     public Command Create(CliEnvironment environment)
     {
-        var (create, update) = (new Command("create", "Make one and show it"), new Command("update", "Change what is given, keep the rest") { Target });
+        var create = new Command("create", $"Create an ACL {Noun}");
+        var update = new Command("update", $"Update an ACL {Noun}; omitted fields keep their values") { Target };
         foreach (var field in Fields)
         {
             create.Options.Add(field.Option);
@@ -30,11 +37,12 @@ internal sealed record AclNoun(string Word, string Many, string Help, string Key
 
         return new Command(Word, Help)
         {
-            new Command("list", "List them").Runs(environment, ListAsync),
-            new Command("read", "Show one") { Target }.Runs(environment, async run => Shown(await FindAsync(run, run.Required(Target)))),
+            new Command("list", $"List ACL {Many.Replace('-', ' ')}").Runs(environment, ListAsync),
+            new Command("read", $"Show an ACL {Noun}") { Target }
+                .Runs(environment, async run => Shown(await FindAsync(run, run.Required(Target)))),
             create.Runs(environment, async run => Shown((await run.Api.PutAsync(Path, Filled(run, new JsonObject()), run.Cancellation)).Object())),
             update.Runs(environment, UpdateAsync),
-            new Command("delete", "Remove one") { Target }.Runs(environment, DeleteAsync),
+            new Command("delete", $"Delete an ACL {Noun}") { Target }.Runs(environment, DeleteAsync),
         };
     }
 
@@ -44,12 +52,13 @@ internal sealed record AclNoun(string Word, string Many, string Help, string Key
 
     /// <exception cref="CliException">There is none.</exception>
     public async Task<JsonObject> FindAsync(Invocation run, string idOrName) => await TryFindAsync(run, idOrName)
-        ?? throw new CliException(CliExit.Failed, $"there is no {Word} \"{idOrName}\"");
+        ?? throw new CliException(CliExit.Failed, $"{Noun} \"{idOrName}\" not found");
 
     public async Task<JsonObject?> TryFindAsync(Invocation run, string idOrName)
     {
-        var answer = await run.Api.GetAsync(HasNames && !Guid.TryParse(idOrName, out _) ? $"{Path}/name/{ApiPath.Segment(idOrName)}" : PathOf(idOrName), run.Cancellation);
-        return answer.IsFound ? answer.Object() : null;
+        var response = await run.Api.GetAsync(
+            HasNames && !Guid.TryParse(idOrName, out _) ? $"{Path}/name/{ApiPath.Segment(idOrName)}" : PathOf(idOrName), run.Cancellation);
+        return response.IsFound ? response.Object() : null;
     }
 
     public CommandResult Shown(JsonObject record)

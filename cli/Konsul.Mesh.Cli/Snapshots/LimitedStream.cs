@@ -1,11 +1,12 @@
 namespace Konsul.Mesh.Cli.Snapshots;
 
-/// <summary>Gives out no more bytes than allowed: a few compressed bytes may unpack to gigabytes of tar headers, which a tar reader keeps
-/// in memory.</summary>
-internal sealed class MeteredStream(Stream source) : Stream
+/// <summary>
+/// Limits the bytes read from a stream. A small gzip input can expand to gigabytes of tar headers, which the tar reader buffers.
+/// </summary>
+internal sealed class LimitedStream(Stream source) : Stream
 {
     /// <summary>Bytes that may still be read.</summary>
-    public long Allowance { get; set; }
+    public long Remaining { get; set; }
 
     /// <summary>Bytes read so far.</summary>
     public long Total { get; private set; }
@@ -45,7 +46,7 @@ internal sealed class MeteredStream(Stream source) : Stream
     private int Charge(int read)
     {
         Total += read;
-        Allowance -= read;
-        return Allowance >= 0 ? read : throw new InvalidDataException("a part of the archive is too large");
+        Remaining -= read;
+        return Remaining >= 0 ? read : throw new InvalidDataException("an archive entry is too large");
     }
 }

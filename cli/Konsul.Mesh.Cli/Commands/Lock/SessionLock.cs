@@ -5,10 +5,10 @@ using Konsul.Mesh.Cli.Api;
 namespace Konsul.Mesh.Cli.Commands.Lock;
 
 /// <summary>
-/// A lock on a key by a session of its own: taken, kept and given back. The session is renewed three times in its TTL, so that one lost renewal costs
-/// nothing; the key is watched, so that a lock that is lost is known at once.
+/// A KV lock held by a dedicated session. The session is renewed three times per TTL, so one failed renewal is harmless, and the key
+/// is watched to detect a lost lock immediately.
 /// </summary>
-internal sealed class HeldLock(Invocation run, string key, string value, TimeSpan ttl, TimeSpan lockDelay)
+internal sealed class SessionLock(Invocation run, string key, string value, TimeSpan ttl, TimeSpan lockDelay)
 {
     private readonly TimeProvider _time = TimeProvider.System;
     private string _session = "";
@@ -33,7 +33,7 @@ internal sealed class HeldLock(Invocation run, string key, string value, TimeSpa
             {
                 if (renewing.IsCompleted)
                 {
-                    throw new CliException(CliExit.Failed, "the session has ended while it waited for the lock");
+                    throw new CliException(CliExit.Failed, "the session was invalidated while waiting for the lock");
                 }
 
                 await UntilFreeAsync(cancellation);
@@ -86,8 +86,10 @@ internal sealed class HeldLock(Invocation run, string key, string value, TimeSpa
             return false;
         }
 
-        var answer = await run.Api.GetAsync(Path, cancellation);
-        Fence = answer.IsFound && ulong.TryParse((answer.Array() is [{ } pair, ..] ? pair : null).Text("LockIndex"), out var fence) ? fence : 0;
+        var response = await run.Api.GetAsync(Path, cancellation);
+        Fence = response.IsFound && ulong.TryParse((response.Array() is [{ } pair, ..] ? pair : null).Text("LockIndex"), out var fence)
+            ? fence
+            : 0;
         return true;
     }
 
@@ -128,8 +130,9 @@ internal sealed class HeldLock(Invocation run, string key, string value, TimeSpa
     {
         run.Progress();
         var wait = run.Settings.Timeout / 2;
-        var answer = await run.Api.GetAsync(string.Create(CultureInfo.InvariantCulture, $"{Path}?index={index}&wait={wait.TotalMilliseconds:0}ms"), cancellation);
-        return answer.IsFound && answer.Array() is [{ } pair, ..] && ulong.TryParse(pair.Text("ModifyIndex"), out var modified)
+        var response = await run.Api.GetAsync(
+            string.Create(CultureInfo.InvariantCulture, $"{Path}?index={index}&wait={wait.TotalMilliseconds:0}ms"), cancellation);
+        return response.IsFound && response.Array() is [{ } pair, ..] && ulong.TryParse(pair.Text("ModifyIndex"), out var modified)
             ? (pair.Text("Session"), modified)
             : null;
     }

@@ -2,7 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using Konsul.Mesh.Cli.Api;
 
-namespace Konsul.Mesh.Cli;
+namespace Konsul.Mesh.Cli.Commands;
 
 /// <summary>One verb, being run.</summary>
 /// <param name="Progress">Starts --timeout anew; verbs that move much data call it for each block.</param>
@@ -22,15 +22,15 @@ internal sealed record Invocation(
         var flag = Parse.GetValue(option);
         var positional = Parse.GetValue(argument);
         return flag is not null && positional is not null
-            ? throw new CliException(CliExit.Usage, $"{option.Name} is given twice: as an option and as \"{positional}\"")
+            ? throw new CliException(CliExit.Usage, $"{option.Name} is specified twice: as an option and as \"{positional}\"")
             : flag ?? positional;
     }
 
     public string EitherRequired(Option<string?> option, Argument<string?> argument) => Either(option, argument)
-        ?? throw new CliException(CliExit.Usage, $"{option.Name} is missing");
+        ?? throw new CliException(CliExit.Usage, $"{option.Name} is required");
 
     /// <summary>A 64-bit index or set of flags.</summary>
     public ulong? Number(Option<string?> option) => Parse.GetValue(option) is not { } text ? null
         : ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number
-        : throw new CliException(CliExit.Usage, $"{option.Name} must be a whole number, not \"{text}\"");
+        : throw new CliException(CliExit.Usage, $"{option.Name} must be a non-negative integer, got \"{text}\"");
 }

@@ -1,0 +1,77 @@
+using System.CommandLine;
+using Konsul.Mesh.Cli.Api;
+using Konsul.Mesh.Cli.Output;
+
+namespace Konsul.Mesh.Cli.Commands;
+
+/// <summary>Runs a command with the global options applied, renders its result and maps errors to exit codes.</summary>
+internal static class CommandHandler
+{
+    /// <summary>Sets the command's handler. The exit code is computed before anything is rendered.</summary>
+    public static Command Runs(this Command command, CliEnvironment environment, Func<Invocation, Task<CommandResult>> work)
+    {
+        command.SetAction(async (parse, cancellation) =>
+        {
+            try
+            {
+                return await RunAsync(parse, environment, work, cancellation);
+            }
+            catch (CliException e)
+            {
+                Renderer.WriteText(environment.Error, $"konsulctl: {e.Message}\n");
+                return e.Code;
+            }
+            catch (OperationCanceledException) when (cancellation.IsCancellationRequested)
+            {
+                return CliExit.Interrupted;
+            }
+            catch (Exception e) when (e is not OperationCanceledException)
+            {
+                Renderer.WriteText(
+                    environment.Error, $"konsulctl: internal error: {e.GetType().Name}: {e.Message.ReplaceLineEndings(" ")}\n");
+                return CliExit.Internal;
+            }
+        });
+        return command;
+    }
+
+    /// <summary>Adds an alias that existing scripts use.</summary>
+    public static Command Called(this Command command, string alias)
+    {
+        command.Aliases.Add(alias);
+        return command;
+    }
+
+    private static async Task<int> RunAsync(
+        ParseResult parse, CliEnvironment environment, Func<Invocation, Task<CommandResult>> work, CancellationToken cancellation)
+    {
+        var settings = Settings.From(parse, environment);
+        using var timeout = new CancellationTokenSource(settings.Timeout, environment.Time);
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation, timeout.Token);
+        void Progress() => timeout.CancelAfter(settings.Timeout);
+        using var api = new ApiClient(settings.Address, settings, environment);
+        CommandResult result;
+        try
+        {
+            if (parse.GetValue(GlobalOptions.PrimaryDatacenter))
+            {
+                await api.UsePrimaryAsync(deadline.Token);
+            }
+
+            result = await work(new Invocation(parse, settings, environment, api, Progress, deadline.Token));
+        }
+        catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
+        {
+            var server = settings.Address.GetLeftPart(UriPartial.Authority);
+            throw new CliException(CliExit.Timeout, $"request to {server} timed out after {settings.Timeout.TotalSeconds:0.###} s");
+        }
+
+        Renderer.Write(result, settings, environment);
+        if (result.Message is { } message && (!settings.Quiet || result.Code != CliExit.Ok))
+        {
+            Renderer.WriteText(environment.Error, message + "\n");
+        }
+
+        return result.Code;
+    }
+}
