@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Grpc.Core;
+using Konsul.Mesh.Discovery.Configuration;
 using Konsul.Mesh.Discovery.Remote;
 using Konsul.Mesh.Discovery.Streams;
 using Konsul.Mesh.Discovery.Translation;
@@ -61,7 +62,8 @@ public sealed class DiscoveryService : Wire.V1.Discovery.DiscoveryBase, IAsyncDi
 
     /// <summary>The same for a caller who may not know everything.</summary>
     public async Task ServeAsync(
-        IAsyncStreamReader<DeltaRequest> requestStream, IServerStreamWriter<DeltaResponse> responseStream, ServerCallContext context, EndpointVisibility sight)
+        IAsyncStreamReader<DeltaRequest> requestStream, IServerStreamWriter<DeltaResponse> responseStream, ServerCallContext context,
+        EndpointVisibility visibility)
     {
         using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken, _stopping.Token);
         if (!await requestStream.MoveNext(cancellation.Token))
@@ -76,7 +78,7 @@ public sealed class DiscoveryService : Wire.V1.Discovery.DiscoveryBase, IAsyncDi
             throw new RpcException(new Status(StatusCode.InvalidArgument, $"node.proxy_id {reason}."));
         }
 
-        var stream = new ProxyStream(_context, first.Node!, sight, responseStream);
+        var stream = new ProxyStream(_context, first.Node!, visibility, responseStream);
         var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         _streams[stream] = ended.Task;
         _context.Meter.StreamOpened();

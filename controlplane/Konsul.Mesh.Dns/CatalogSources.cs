@@ -12,7 +12,8 @@ namespace Konsul.Mesh.Dns;
 /// </summary>
 public class CatalogSources : IDnsSources
 {
-    private readonly CatalogMemo<List<ServiceInstance>> _gateways = new(c => [.. c.AllInstances.Where(i => i.Kind == ServiceKind.IngressGateway)]);
+    private readonly CatalogMemo<List<ServiceInstance>> _gateways =
+        new(c => [.. c.AllInstances.Where(i => i.Kind == ServiceKind.IngressGateway)]);
 
     public virtual IAclAuthorizer Authorizer => FixedAuthorizer.AllowAll;
 

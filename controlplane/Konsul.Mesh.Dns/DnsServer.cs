@@ -1,5 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
+using Konsul.Mesh.Dns.Answers;
+using Konsul.Mesh.Dns.Configuration;
 using Konsul.Mesh.Dns.Serving;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.State;
@@ -74,7 +76,8 @@ public sealed class DnsServer : IAsyncDisposable
     }
 
     /// <summary>TCP first: its port is nobody else's then, which UDP sockets that share theirs could not tell.</summary>
-    private static DnsServer Open(DnsOptions options, DnsHandler handler, ResponseRateLimiter rate, DnsMetrics metrics, TimeProvider time, ILogger logger)
+    private static DnsServer Open(
+        DnsOptions options, DnsHandler handler, ResponseRateLimiter rate, DnsMetrics metrics, TimeProvider time, ILogger logger)
     {
         var tcp = StreamListener.Open(options.Listen, handler, options, metrics, time, logger);
         DatagramService udp;

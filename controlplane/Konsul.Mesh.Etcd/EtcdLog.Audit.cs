@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Google.Protobuf;
 using Grpc.Core;
+using Konsul.Mesh.Etcd.Batches;
 using Konsul.Mesh.Etcd.Client;
 using Konsul.Mesh.Etcd.Protocol;
 using Konsul.Mesh.Raft.Host;

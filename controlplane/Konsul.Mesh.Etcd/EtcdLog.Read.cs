@@ -1,4 +1,5 @@
 using Grpc.Core;
+using Konsul.Mesh.Etcd.Batches;
 using Konsul.Mesh.Etcd.Client;
 using Konsul.Mesh.Etcd.Protocol;
 using Konsul.Mesh.Etcd.Snapshots;

@@ -1,6 +1,7 @@
 using System.Threading.Channels;
 using Konsul.Mesh.Etcd.Batches;
 using Konsul.Mesh.Etcd.Client;
+using Konsul.Mesh.Etcd.Configuration;
 using Konsul.Mesh.Etcd.Leadership;
 using Konsul.Mesh.Etcd.Snapshots;
 using Konsul.Mesh.Raft.Host;
@@ -89,7 +90,8 @@ public sealed partial class EtcdLog : IReplicatedLog
         var started = false;
         try
         {
-            await new LogBootstrap(client, new LogKeys(options.Prefix), options, local, time, logger).RunAsync(cancellationToken).ConfigureAwait(false);
+            await new LogBootstrap(client, new LogKeys(options.Prefix), options, local, time, logger)
+                .RunAsync(cancellationToken).ConfigureAwait(false);
             log = new EtcdLog(options, machine, client, local, time, logger);
             log.RestoreLocal();
             await log.CheckHistoryAsync(cancellationToken).ConfigureAwait(false);

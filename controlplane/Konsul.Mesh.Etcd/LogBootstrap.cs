@@ -2,6 +2,7 @@ using Google.Protobuf;
 using Grpc.Core;
 using Konsul.Mesh.Etcd.Batches;
 using Konsul.Mesh.Etcd.Client;
+using Konsul.Mesh.Etcd.Configuration;
 using Konsul.Mesh.Etcd.Protocol;
 using Konsul.Mesh.Etcd.Snapshots;
 using Microsoft.Extensions.Logging;
@@ -12,7 +13,8 @@ namespace Konsul.Mesh.Etcd;
 /// Checks at startup that the endpoints are one etcd cluster, that access is granted, and that the log under the prefix is ours. The first
 /// server creates the log: the <c>cluster</c> key with a random ID, and an empty first batch.
 /// </summary>
-internal sealed class LogBootstrap(EtcdClient client, LogKeys keys, EtcdLogOptions options, LocalSnapshots local, TimeProvider time, ILogger logger)
+internal sealed class LogBootstrap(
+    EtcdClient client, LogKeys keys, EtcdLogOptions options, LocalSnapshots local, TimeProvider time, ILogger logger)
 {
     private const string Version = "1";
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(250);

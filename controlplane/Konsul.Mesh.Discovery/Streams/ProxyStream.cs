@@ -17,7 +17,8 @@ namespace Konsul.Mesh.Discovery.Streams;
 /// The loop of one stream. It alone touches the session and writes; requests come through a bounded queue, changes through a watch.
 /// A proxy that reads slowly holds up nobody else: it gets one response per type at a time, computed from the newest state.
 /// </summary>
-internal sealed class ProxyStream(StreamContext context, ProxyNode proxy, EndpointVisibility sight, IServerStreamWriter<DeltaResponse> writer)
+internal sealed class ProxyStream(
+    StreamContext context, ProxyNode proxy, EndpointVisibility visibility, IServerStreamWriter<DeltaResponse> writer)
 {
     private const int QueuedRequests = 32;
 
@@ -88,7 +89,7 @@ internal sealed class ProxyStream(StreamContext context, ProxyNode proxy, Endpoi
         var started = context.Time.GetTimestamp();
         while (true)
         {
-            using var watch = context.Store.Watch(ProxyTranslator.RegistrationTopics(_node, proxy.ProxyId).Concat(sight.Topics));
+            using var watch = context.Store.Watch(ProxyTranslator.RegistrationTopics(_node, proxy.ProxyId).Concat(visibility.Topics));
             if (Translate() is not null)
             {
                 return;
@@ -117,7 +118,7 @@ internal sealed class ProxyStream(StreamContext context, ProxyNode proxy, Endpoi
                 {
                     watch?.Dispose();
                     watched = _translation!.Topics;
-                    watch = context.Store.Watch(watched.Concat(sight.Topics));
+                    watch = context.Store.Watch(watched.Concat(visibility.Topics));
                     changed = watch.WaitAsync(cancellation);
                     if (Translate() is null)
                     {
@@ -151,7 +152,7 @@ internal sealed class ProxyStream(StreamContext context, ProxyNode proxy, Endpoi
     private ProxyTranslation? Translate()
     {
         _translation = ProxyTranslator.Translate(
-            context.Store.View, _node, proxy.ProxyId, context.Options, context.Cache, sight.Look(), context.Remote.View);
+            context.Store.View, _node, proxy.ProxyId, context.Options, context.Cache, visibility.Look(), context.Remote.View);
         if (_translation is { } made && !made.Remote.SetEquals(_remote))
         {
             var before = _following;

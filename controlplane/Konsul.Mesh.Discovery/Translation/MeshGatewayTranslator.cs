@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Konsul.Mesh.Discovery.Configuration;
 using Konsul.Mesh.Discovery.Remote;
 using Konsul.Mesh.Discovery.Resources;
 using Konsul.Mesh.Model;

@@ -1,3 +1,4 @@
+using Konsul.Mesh.Discovery.Configuration;
 using Konsul.Mesh.Discovery.Remote;
 using Konsul.Mesh.Discovery.Resources;
 using Konsul.Mesh.Model.Catalog;
@@ -91,7 +92,8 @@ public static class ProxyTranslator
             }
 
             Add(new EncodedResource(ResourceType.Listener, ResourceNames.Inbound, ListenerMapping.ToWire(
-                InboundSettings.Apply(inbound with { Normalization = normalization, Capture = capture }, view.Config, service, proxy), service)));
+                InboundSettings.Apply(inbound with { Normalization = normalization, Capture = capture }, view.Config, service, proxy),
+                service)));
         }
 
         foreach (var resource in reached.Encode(view, domain, options, cache, sees, remote))

@@ -1,3 +1,4 @@
+using Konsul.Mesh.Discovery.Configuration;
 using Konsul.Mesh.Discovery.Resources;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;

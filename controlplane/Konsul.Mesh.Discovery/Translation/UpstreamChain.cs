@@ -11,4 +11,5 @@ namespace Konsul.Mesh.Discovery.Translation;
 /// <param name="Table">Null when all requests simply go to the upstream's own cluster.</param>
 /// <param name="Entries">What this depends on.</param>
 internal sealed record UpstreamChain(
-    ServiceProtocol Protocol, ServiceProtocol CommonProtocol, ImmutableArray<ClusterTarget> Clusters, RouteTable? Table, TrackedEntries Entries);
+    ServiceProtocol Protocol, ServiceProtocol CommonProtocol, ImmutableArray<ClusterTarget> Clusters, RouteTable? Table,
+    TrackedEntries Entries);

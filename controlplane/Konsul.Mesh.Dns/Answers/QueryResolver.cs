@@ -1,4 +1,5 @@
 using System.Net;
+using Konsul.Mesh.Dns.Configuration;
 using Konsul.Mesh.Dns.Naming;
 using Konsul.Mesh.Dns.Wire;
 using Konsul.Mesh.Model;

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Konsul.Mesh.Dns.Configuration;
 using Konsul.Mesh.Dns.Wire;
 using Konsul.Mesh.Model;
 

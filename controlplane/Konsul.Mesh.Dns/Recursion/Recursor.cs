@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 using Konsul.Mesh.Dns.Answers;
+using Konsul.Mesh.Dns.Configuration;
 using Konsul.Mesh.Dns.Wire;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Telemetry.Families;

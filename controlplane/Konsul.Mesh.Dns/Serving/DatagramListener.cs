@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Konsul.Mesh.Dns.Configuration;
 using Konsul.Mesh.Telemetry.Families;
 using Microsoft.Extensions.Logging;
 
@@ -31,8 +32,8 @@ internal sealed class DatagramListener : IAsyncDisposable
     private uint _limited;
 
     private DatagramListener(
-        Socket socket, Func<IPAddress, DatagramListener?>? addressed, DnsHandler handler, ResponseRateLimiter rate, DnsOptions options, DnsMetrics metrics,
-        ILogger logger)
+        Socket socket, Func<IPAddress, DatagramListener?>? addressed, DnsHandler handler, ResponseRateLimiter rate, DnsOptions options,
+        DnsMetrics metrics, ILogger logger)
     {
         (_socket, _addressed, _handler, _rate, _metrics, _logger) = (socket, addressed, handler, rate, metrics, logger);
         _outputSize = options.MaxUdpSize;
@@ -48,7 +49,8 @@ internal sealed class DatagramListener : IAsyncDisposable
     /// <param name="logger">For what should not happen.</param>
     /// <exception cref="SocketException">The address cannot be bound.</exception>
     public static DatagramListener Open(
-        IPEndPoint listen, bool shared, Func<IPAddress, DatagramListener?>? addressed, DnsHandler handler, ResponseRateLimiter rate, DnsOptions options, DnsMetrics metrics, ILogger logger)
+        IPEndPoint listen, bool shared, Func<IPAddress, DatagramListener?>? addressed, DnsHandler handler, ResponseRateLimiter rate,
+        DnsOptions options, DnsMetrics metrics, ILogger logger)
     {
         var socket = new Socket(listen.AddressFamily, SocketType.Dgram, ProtocolType.Udp);
         try

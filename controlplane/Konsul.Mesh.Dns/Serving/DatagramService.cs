@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Konsul.Mesh.Dns.Configuration;
 using Konsul.Mesh.Telemetry.Families;
 using Microsoft.Extensions.Logging;
 
@@ -25,14 +26,16 @@ internal sealed class DatagramService : IAsyncDisposable
     private readonly int _port;
     private bool _closed;
 
-    private DatagramService(int port, DnsHandler handler, ResponseRateLimiter rate, DnsOptions options, DnsMetrics metrics, ILogger logger) =>
+    private DatagramService(
+        int port, DnsHandler handler, ResponseRateLimiter rate, DnsOptions options, DnsMetrics metrics, ILogger logger) =>
         (_port, _handler, _rate, _options, _metrics, _logger) = (port, handler, rate, options, metrics, logger);
 
     /// <summary>Whether sockets can share a port, each getting some of the clients.</summary>
     private static bool Shares => OperatingSystem.IsLinux();
 
     /// <exception cref="SocketException">The address cannot be bound.</exception>
-    public static DatagramService Open(IPEndPoint listen, DnsHandler handler, ResponseRateLimiter rate, DnsOptions options, DnsMetrics metrics, ILogger logger)
+    public static DatagramService Open(
+        IPEndPoint listen, DnsHandler handler, ResponseRateLimiter rate, DnsOptions options, DnsMetrics metrics, ILogger logger)
     {
         var service = new DatagramService(listen.Port, handler, rate, options, metrics, logger);
         service._listeners.AddRange(service.Bind(listen.Address));

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Net;
 using Konsul.Mesh.Dns.Answers;
+using Konsul.Mesh.Dns.Configuration;
 using Konsul.Mesh.Dns.Recursion;
 using Konsul.Mesh.Dns.Wire;
 using Konsul.Mesh.Model;
@@ -167,7 +168,9 @@ internal sealed class DnsHandler
         var id = (ushort)_random.Next(ushort.MaxValue + 1);
         using var deadline = new CancellationTokenSource(_options.RecursorTimeout, _time);
         var reply = await _sources.AskAsync(datacenter, UpstreamClient.Query(id, question).AsMemory(2), deadline.Token).ConfigureAwait(false);
-        return reply is not null && UpstreamReply.Read(reply, id, question) is { } read ? new CachedReply(read, _time.GetTimestamp()) : null;
+        return reply is not null && UpstreamReply.Read(reply, id, question) is { } read
+            ? new CachedReply(read, _time.GetTimestamp())
+            : null;
     }
 
     private int Finish(ReadOnlySpan<byte> packet, bool udp, CachedReply? kept, AnswerRecord? chased, Span<byte> output)

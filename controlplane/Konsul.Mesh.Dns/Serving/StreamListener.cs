@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Konsul.Mesh.Dns.Configuration;
 using Konsul.Mesh.Net;
 using Konsul.Mesh.Telemetry.Families;
 using Microsoft.Extensions.Logging;

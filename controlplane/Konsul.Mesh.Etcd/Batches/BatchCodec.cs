@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
+using Konsul.Mesh.Etcd.Client;
 
 namespace Konsul.Mesh.Etcd.Batches;
 

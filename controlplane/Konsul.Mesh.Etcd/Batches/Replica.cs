@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Konsul.Mesh.Etcd.Client;
 using Konsul.Mesh.Raft.Host;
 using Konsul.Mesh.Raft.Host.Audit;
 

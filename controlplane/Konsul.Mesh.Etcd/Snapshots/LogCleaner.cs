@@ -3,6 +3,7 @@ using Google.Protobuf;
 using Grpc.Core;
 using Konsul.Mesh.Etcd.Batches;
 using Konsul.Mesh.Etcd.Client;
+using Konsul.Mesh.Etcd.Configuration;
 using Konsul.Mesh.Etcd.Protocol;
 using Microsoft.Extensions.Logging;
 

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using Google.Protobuf;
+using Konsul.Mesh.Etcd.Batches;
 using Konsul.Mesh.Etcd.Client;
 using Konsul.Mesh.Etcd.Protocol;
 

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Google.Protobuf;
+using Konsul.Mesh.Etcd.Client;
 
 namespace Konsul.Mesh.Etcd.Snapshots;
 

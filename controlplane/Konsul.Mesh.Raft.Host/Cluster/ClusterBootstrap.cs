@@ -71,7 +71,9 @@ internal sealed class ClusterBootstrap(ClusterOptions options, PeerTransport tra
                         + $"directory, or empty the directory to join as a new server.");
                 }
 
-                var cluster = view.Founders.Contains(self) ? Bootstrapped(view.Founders) : await JoinAsync(node, view, cancellationToken).ConfigureAwait(false);
+                var cluster = view.Founders.Contains(self)
+                    ? Bootstrapped(view.Founders)
+                    : await JoinAsync(node, view, cancellationToken).ConfigureAwait(false);
                 if (cluster is not null)
                 {
                     return cluster;

@@ -103,7 +103,8 @@ public sealed partial class ClusterNode : IAsyncDisposable
             _storage = RaftStorage.Open(storage, _time, _logger);
             var (read, entries) = (_time.GetTimestamp(), _storage.LastIndex - _storage.FirstIndex + 1);
             var (bytes, index) = (_storage.SnapshotBytes, _storage.Snapshot.Index);
-            _log = ConsensusLog.Start(_options.Log, _storage, machine, new TransportLink(_transport), RandomSource.System(), _time, _logger);
+            _log = ConsensusLog.Start(
+                _options.Log, _storage, machine, new TransportLink(_transport), RandomSource.System(), _time, _logger);
             Recovery = new RecoveryTimes(_time.GetElapsedTime(started, read), entries, _time.GetElapsedTime(read), bytes, index);
         }, cancellationToken).ConfigureAwait(false);
         UpdatePeers();

@@ -114,7 +114,7 @@ public sealed partial class ConsensusLog
         return answered.Task.WaitAsync(cancellationToken);
     }
 
-    /// <summary>Sends nothing on to every other member, and takes nothing from one: for practice, as in <see cref="JitWarmup"/>. Of no term, it changes nothing.</summary>
+    /// <summary>JIT-compiles the forwarding path by forwarding an empty batch without a term, which changes nothing.</summary>
     internal async Task WarmUpForwardingAsync()
     {
         try

@@ -31,7 +31,8 @@ public sealed partial class ConsensusLog : IReplicatedLog
     private LogStoppedException? _failure;
 
     private ConsensusLog(
-        ConsensusLogOptions options, RaftStorage storage, IReplicatedStateMachine machine, IPeerLink peers, RandomSource random, TimeProvider time, ILogger logger)
+        ConsensusLogOptions options, RaftStorage storage, IReplicatedStateMachine machine, IPeerLink peers, RandomSource random,
+        TimeProvider time, ILogger logger)
     {
         (_options, _storage, _machine, _peers, _time, _logger) = (options, storage, machine, peers, time, logger);
         _recorder = new LeadershipRecorder(options.Metrics, time);
@@ -95,7 +96,8 @@ public sealed partial class ConsensusLog : IReplicatedLog
     /// <summary>Recovers what is durable and starts. The storage is owned from here on.</summary>
     /// <exception cref="LogDamagedException">The newest snapshot is not as it was written.</exception>
     internal static ConsensusLog Start(
-        ConsensusLogOptions options, RaftStorage storage, IReplicatedStateMachine machine, IPeerLink peers, RandomSource random, TimeProvider time, ILogger logger)
+        ConsensusLogOptions options, RaftStorage storage, IReplicatedStateMachine machine, IPeerLink peers, RandomSource random,
+        TimeProvider time, ILogger logger)
     {
         try
         {

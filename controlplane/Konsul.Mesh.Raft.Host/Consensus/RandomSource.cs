@@ -13,7 +13,8 @@ internal sealed record RandomSource(IJitter Jitter, ulong Origin, uint ReadEpoch
     {
         Span<byte> bytes = stackalloc byte[12];
         RandomNumberGenerator.Fill(bytes);
-        return new RandomSource(new SystemJitter(), BinaryPrimitives.ReadUInt64LittleEndian(bytes), BinaryPrimitives.ReadUInt32LittleEndian(bytes[8..]));
+        return new RandomSource(
+            new SystemJitter(), BinaryPrimitives.ReadUInt64LittleEndian(bytes), BinaryPrimitives.ReadUInt32LittleEndian(bytes[8..]));
     }
 
     private sealed class SystemJitter : IJitter

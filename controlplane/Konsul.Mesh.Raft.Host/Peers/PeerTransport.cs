@@ -148,8 +148,8 @@ public sealed partial class PeerTransport : IAsyncDisposable
         return session.Peer;
     }
 
-    /// <summary>Revalidates all open connections: call it when a node was removed or trust has changed. The transport does it by itself every
-    /// <see cref="PeerTransportOptions.RecheckEvery"/>.</summary>
+    /// <summary>Revalidates all open connections: call it when a node was removed or trust has changed. The transport does it by itself
+    /// every <see cref="PeerTransportOptions.RecheckEvery"/>.</summary>
     public void Recheck() => _handshake.Recheck();
 
     public async ValueTask DisposeAsync()

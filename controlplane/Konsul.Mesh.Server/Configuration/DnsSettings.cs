@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using System.Net;
-using Konsul.Mesh.Dns;
+using Konsul.Mesh.Dns.Configuration;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Hosting.Options;
 

@@ -1,4 +1,4 @@
-using Konsul.Mesh.Etcd;
+using Konsul.Mesh.Etcd.Client;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Hosting.Options;
 

@@ -20,17 +20,25 @@ internal static class ServerOptions
             OptionSpec.Flag("dev",
                 "Development mode: a single server on loopback, ACLs off, intentions allow by default, temporary data unless "
                 + "--data-dir is set"),
-            OptionSpec.Text("node-id",
-                "Node name of this server (default: the host name)") with { EnvironmentAliases = ["KONSUL_NODE_ID"] },
-            OptionSpec.Text("data-dir",
-                "Directory for the Raft log, snapshots and server state") with { EnvironmentAliases = ["KONSUL_PERSISTENCE_DATA_DIR"] },
+            OptionSpec.Text("node-id", "Node name of this server (default: the host name)") with
+            {
+                EnvironmentAliases = ["KONSUL_NODE_ID"],
+            },
+            OptionSpec.Text("data-dir", "Directory for the Raft log, snapshots and server state") with
+            {
+                EnvironmentAliases = ["KONSUL_PERSISTENCE_DATA_DIR"],
+            },
             OptionSpec.Text("datacenter", "Datacenter name", "dc1"),
             OptionSpec.Text("primary-datacenter",
                 "Datacenter that is authoritative for the root CA, intentions and config entries (default: --datacenter)"),
-            OptionSpec.Listen("http-addr",
-                "HTTP API listen address (default 0.0.0.0:8500, with --dev 127.0.0.1:8500)") with { EnvironmentAliases = ["KONSUL_ADDRESS"] },
-            OptionSpec.List("http-also",
-                "Additional HTTP API listen addresses: IP:PORT or unix:///PATH") with { Check = text => HttpSocket.Parse(text) is null ? $"must be IP:PORT or unix:///PATH, not \"{text}\"" : null },
+            OptionSpec.Listen("http-addr", "HTTP API listen address (default 0.0.0.0:8500, with --dev 127.0.0.1:8500)") with
+            {
+                EnvironmentAliases = ["KONSUL_ADDRESS"],
+            },
+            OptionSpec.List("http-also", "Additional HTTP API listen addresses: IP:PORT or unix:///PATH") with
+            {
+                Check = text => HttpSocket.Parse(text) is null ? $"must be IP:PORT or unix:///PATH, not \"{text}\"" : null,
+            },
             OptionSpec.Text("http-socket-mode", "File mode of the Unix sockets in --http-also, such as 660 (default: owner only)"),
             OptionSpec.Listen("grpc-addr",
                 "TLS listen address for gRPC (discovery, certificates) and the HTTP API (default 0.0.0.0:8503, with --dev 127.0.0.1:8503)"),
@@ -49,10 +57,14 @@ internal static class ServerOptions
                 "Enable script checks. Anyone who can register a check can then run commands as the server's user"),
             OptionSpec.Text("pid-file", "Write the process ID to this file") with { Placeholder = "FILE" },
             OptionSpec.Integer("bootstrap-expect", "Number of servers to wait for before bootstrapping a new cluster", 1, 1, 9),
-            OptionSpec.List("retry-join",
-                "Raft addresses of servers to join, retried until one responds") with { EnvironmentAliases = ["KONSUL_RAFT_JOIN"] },
-            OptionSpec.List("retry-join-wan",
-                "gRPC addresses of servers in other datacenters to federate with, retried indefinitely") with { Check = WanRefusal },
+            OptionSpec.List("retry-join", "Raft addresses of servers to join, retried until one responds") with
+            {
+                EnvironmentAliases = ["KONSUL_RAFT_JOIN"],
+            },
+            OptionSpec.List("retry-join-wan", "gRPC addresses of servers in other datacenters to federate with, retried indefinitely") with
+            {
+                Check = WanRefusal,
+            },
             OptionSpec.Secret("join-token",
                 "Shared secret that authenticates servers, also across datacenters, until they have certificates; without it, servers "
                 + "can join only over loopback"),

@@ -54,7 +54,7 @@ internal sealed class EtcdListener : IAsyncDisposable
         catch (Exception e) when (e is IOException or SocketException)
         {
             await app.DisposeAsync().ConfigureAwait(false);
-            throw new StartupException(ExitCode.Unavailable, $"cannot listen for etcd's clients on {address}: {e.Message.TrimEnd('.')}", e);
+            throw new StartupException(ExitCode.Unavailable, $"cannot listen for etcd clients on {address}: {e.Message.TrimEnd('.')}", e);
         }
 
         var bound = ((IApplicationBuilder)app).ServerFeatures.Get<IServerAddressesFeature>()!.Addresses.Select(a => new Uri(a)).Single();

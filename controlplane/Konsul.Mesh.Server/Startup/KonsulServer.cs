@@ -1,5 +1,7 @@
 using System.Net;
 using Konsul.Mesh.Discovery;
+using Konsul.Mesh.Discovery.Configuration;
+using Konsul.Mesh.Discovery.Streams;
 using Konsul.Mesh.Dns;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Hosting.Options;
@@ -241,7 +243,8 @@ internal sealed partial class KonsulServer : IAsyncDisposable
             log.Audited!, _settings.DataDirectory, Withdraw, log.Node is null ? StateAudit.EveryInEtcd : StateAudit.Every, parts.Mesh.Log, parts.Time,
             loggers.CreateLogger<StateAudit>()));
         var membership = _membership = Own(new Membership(state, log.Node, log.Etcd, () => audit.Distrusted, parts.Time, loggers.CreateLogger<Membership>()));
-        Own(parts.Mesh.Log.ObserveAutopilot(() => membership.LastHealth is { } health ? (health.IsHealthy, health.FailureTolerance) : null));
+        Own(parts.Mesh.Log.ObserveAutopilot(() =>
+            membership.LastHealth is { } health ? (health.IsHealthy, health.FailureTolerance) : null));
         void Withdraw()
         {
             ready.NotMet("state diverged from the other servers");

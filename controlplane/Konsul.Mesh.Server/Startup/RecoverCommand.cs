@@ -66,7 +66,8 @@ internal static class RecoverCommand
 
     private static string Describe(QuorumRecovery lost)
     {
-        var others = lost.Others.Select(o => $"{ServerId.Format(o.Id)} ({(o.Address is { } address ? $"last seen at {address}" : "address unknown, not probed")})");
+        var others = lost.Others.Select(o =>
+            $"{ServerId.Format(o.Id)} ({(o.Address is { } address ? $"last seen at {address}" : "address unknown, not probed")})");
         return string.Create(CultureInfo.InvariantCulture, $"""
             Server {ServerId.Format(lost.Self)} (last log entry: term {lost.LastTerm}, index {lost.LastIndex}) becomes the only member.
             Permanently removed: {string.Join(", ", others)}.

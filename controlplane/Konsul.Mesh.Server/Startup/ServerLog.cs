@@ -1,4 +1,6 @@
 using Konsul.Mesh.Etcd;
+using Konsul.Mesh.Etcd.Client;
+using Konsul.Mesh.Etcd.Configuration;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Raft.Host;
 using Konsul.Mesh.Raft.Host.Audit;

@@ -89,9 +89,10 @@ internal static class ConfigCommands
     private static ConfigView View(StateDraft draft) => new(draft.Config, new IntentionView(draft.Intentions));
 
     /// <summary>Whether the entries keep their common rules after a change of this one.</summary>
-    public static ApplyResult Validate(StateDraft draft, string kind, string name) => ConfigGraph.Problem(View(draft), kind, name) is { } problem
-        ? ApplyResult.Fail(ApplyFailure.Invalid, problem)
-        : new ApplyResult();
+    public static ApplyResult Validate(StateDraft draft, string kind, string name) =>
+        ConfigGraph.Problem(View(draft), kind, name) is { } problem
+            ? ApplyResult.Fail(ApplyFailure.Invalid, problem)
+            : new ApplyResult();
 
     /// <summary>Makes the intentions of the destination those of the entry; what does not change keeps its indexes.</summary>
     private static ApplyResult WriteIntentions(StateDraft draft, ServiceIntentions entry, SetConfigEntry command)

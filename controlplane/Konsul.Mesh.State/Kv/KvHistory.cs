@@ -18,7 +18,8 @@ internal sealed record KvHistory
     public static KvHistory Empty { get; } = new();
 
     /// <summary>By key, the oldest first; nobody changes the arrays.</summary>
-    public PersistentMap<string, KvHistoryEntry[]> Rows { get; private init; } = PersistentMap<string, KvHistoryEntry[]>.Empty(StringComparer.Ordinal);
+    public PersistentMap<string, KvHistoryEntry[]> Rows { get; private init; } =
+        PersistentMap<string, KvHistoryEntry[]>.Empty(StringComparer.Ordinal);
 
     public long Bytes { get; private init; }
 
@@ -43,7 +44,12 @@ internal sealed record KvHistory
             }
         }
 
-        return new KvHistory { Rows = PersistentMap<string, KvHistoryEntry[]>.FromSorted(StringComparer.Ordinal, byKey), Bytes = bytes, Hand = hand };
+        return new KvHistory
+        {
+            Rows = PersistentMap<string, KvHistoryEntry[]>.FromSorted(StringComparer.Ordinal, byKey),
+            Bytes = bytes,
+            Hand = hand,
+        };
     }
 
     /// <summary>The kept values of a key, the oldest first.</summary>

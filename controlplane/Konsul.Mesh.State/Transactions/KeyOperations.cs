@@ -89,7 +89,8 @@ internal sealed class KeyOperations(StateDraft draft, TxnOutcome outcome)
             return;
         }
 
-        Written(key, _writer.Put(key, operation.Value, operation.Flags, KvLockAndTtl.Of(row?.Hold?.LockIndex ?? 0, operation.Session, TimeSpan.Zero)));
+        Written(key, _writer.Put(
+            key, operation.Value, operation.Flags, KvLockAndTtl.Of(row?.Hold?.LockIndex ?? 0, operation.Session, TimeSpan.Zero)));
     }
 
     private void Write(TxnOperation o, string key, string name)

@@ -1,5 +1,6 @@
 using System.Text;
 using Konsul.Mesh.Etcd.Batches;
+using Konsul.Mesh.Etcd.Client;
 
 namespace Konsul.Mesh.Etcd.Tests;
 

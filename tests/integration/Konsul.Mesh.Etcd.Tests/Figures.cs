@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Google.Protobuf;
 using Konsul.Mesh.Etcd.Client;
+using Konsul.Mesh.Etcd.Configuration;
 using Konsul.Mesh.Etcd.Protocol;
 using Konsul.Mesh.Etcd.Tests.Fixtures;
 using Microsoft.Extensions.Logging.Abstractions;

@@ -1,4 +1,6 @@
 using System.Security.Cryptography.X509Certificates;
+using Konsul.Mesh.Etcd.Client;
+using Konsul.Mesh.Etcd.Configuration;
 using Konsul.Mesh.Etcd.Tests.Fixtures;
 using Konsul.Mesh.Raft.Host;
 using Konsul.Mesh.TestKit;

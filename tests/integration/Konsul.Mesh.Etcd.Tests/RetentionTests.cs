@@ -1,3 +1,4 @@
+using Konsul.Mesh.Etcd.Configuration;
 using Konsul.Mesh.Etcd.Tests.Fixtures;
 using Konsul.Mesh.Raft.Host;
 using Konsul.Mesh.TestKit;

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Konsul.Mesh.Etcd.Client;
 using Konsul.Mesh.Etcd.Tests.Fixtures;
 using Konsul.Mesh.Raft.Host;
 using Konsul.Mesh.TestKit;

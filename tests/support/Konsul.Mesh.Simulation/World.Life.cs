@@ -214,7 +214,8 @@ internal sealed partial class World
             Trace.Note(EventKind.ShortWrites, run.Id);
         }
 
-        if (run.IsUp && run.Turns.IsOnDisk && HasFaults && Plan.SlowOperation > 0 && Scheduler.Depth < 4 && Random.Chance(Plan.SlowOperation))
+        if (run.IsUp && run.Turns.IsOnDisk && HasFaults && Plan.SlowOperation > 0 && Scheduler.Depth < 4
+            && Random.Chance(Plan.SlowOperation))
         {
             run.Turns.Linger(Random.Time(100, 20 * Scheduler.Millisecond));
         }

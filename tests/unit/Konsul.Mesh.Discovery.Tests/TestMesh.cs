@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
+using Konsul.Mesh.Discovery.Configuration;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.Intentions;

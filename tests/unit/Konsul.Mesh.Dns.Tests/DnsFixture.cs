@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
 using Konsul.Mesh.Dns.Answers;
+using Konsul.Mesh.Dns.Configuration;
 using Konsul.Mesh.Dns.Serving;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;

@@ -1,5 +1,5 @@
 using Grpc.Core;
-using Konsul.Mesh.Discovery;
+using Konsul.Mesh.Discovery.Streams;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Catalog;

@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using Konsul.Mesh.Ca;
 using Konsul.Mesh.Discovery.Remote;
+using Konsul.Mesh.Discovery.Translation;
 using Konsul.Mesh.Dns;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
@@ -103,7 +104,8 @@ internal sealed class FederationEndpoints(
 
     private async Task RecordsAsync(ApiContext context)
     {
-        var view = await queries.ReadAsync(context, ReplicatedRecords.Topics, view => new BlockingResult<StateView>(ReplicatedRecords.Index(view), view)).ConfigureAwait(false);
+        var view = await queries.ReadAsync(context, ReplicatedRecords.Topics, view =>
+            new BlockingResult<StateView>(ReplicatedRecords.Index(view), view)).ConfigureAwait(false);
         await context.JsonAsync(w => PrimaryReplicator.Write(w, view)).ConfigureAwait(false);
     }
 
@@ -112,7 +114,9 @@ internal sealed class FederationEndpoints(
         var asked = new RemoteService(
             identity.Datacenter, context.Parameter, new ServiceSubset { Filter = context.Query.Value("filter"), OnlyPassing = context.Query.Has("passing") });
         var endpoints = await queries.ReadAsync(
-            context, ServiceExporter.Topics(asked), view => new BlockingResult<byte[]>(ServiceExporter.Index(view, asked), ServiceExporter.Encode(view, asked))).ConfigureAwait(false);
+            context, ServiceExporter.Topics(asked),
+            view => new BlockingResult<byte[]>(ServiceExporter.Index(view, asked), ServiceExporter.Encode(view, asked)))
+            .ConfigureAwait(false);
         await context.BytesAsync(200, "application/x-protobuf", endpoints).ConfigureAwait(false);
     }
 }

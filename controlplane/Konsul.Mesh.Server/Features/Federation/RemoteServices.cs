@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using Konsul.Mesh.Discovery.Remote;
+using Konsul.Mesh.Discovery.Translation;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Server.Errors;
 using Konsul.Mesh.State;

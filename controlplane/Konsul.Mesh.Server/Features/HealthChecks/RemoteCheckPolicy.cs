@@ -5,7 +5,8 @@ using Konsul.Mesh.Server.Features.Registration;
 namespace Konsul.Mesh.Server.Features.HealthChecks;
 
 /// <summary>
-/// Whether this server can run a check of another node. Script checks never qualify, and loopback targets only if that node is on loopback too.
+/// Whether this server can run a check of another node. Script checks never qualify; loopback targets qualify only if that
+/// node is on loopback too.
 /// </summary>
 internal static class RemoteCheckPolicy
 {

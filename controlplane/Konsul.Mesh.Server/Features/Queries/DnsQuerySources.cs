@@ -1,4 +1,5 @@
 using Konsul.Mesh.Dns;
+using Konsul.Mesh.Dns.Answers;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Catalog;
@@ -20,7 +21,12 @@ internal sealed class DnsQuerySources(ServerIdentity identity, IAclResolver acl,
     {
         try
         {
-            var asked = new QueryRequest { Datacenter = identity.Datacenter, OwnNode = identity.NodeName, Sees = new AclFilter(AskerOf(view, name)).Instance };
+            var asked = new QueryRequest
+            {
+                Datacenter = identity.Datacenter,
+                OwnNode = identity.NodeName,
+                Sees = new AclFilter(AskerOf(view, name)).Instance,
+            };
             return PreparedQueries.Resolve(view, name, asked, random) is { } answer ? Of(answer) : null;
         }
         catch (FormatException)

@@ -10,7 +10,8 @@ namespace Konsul.Mesh.Server.Features.Registration;
 /// Keeps in the catalog what the configuration files register. The ids are remembered in the data directory: what has gone from the files goes from the catalog,
 /// also over a restart, and what was registered otherwise is left alone.
 /// </summary>
-internal sealed class DeclaredRegistration(ReplicatedState state, Func<StaticDefinitions> declared, string dataDirectory, ILogger<DeclaredRegistration> log) : IDisposable
+internal sealed class DeclaredRegistration(
+    ReplicatedState state, Func<StaticDefinitions> declared, string dataDirectory, ILogger<DeclaredRegistration> log) : IDisposable
 {
     private const string Service = "service ";
     private const string Check = "check ";

@@ -1,4 +1,6 @@
 using System.Text;
+using Konsul.Mesh.Etcd.Client;
+using Konsul.Mesh.Etcd.Configuration;
 using Konsul.Mesh.Raft.Host;
 using Konsul.Mesh.TestKit;
 

@@ -1,5 +1,5 @@
 using System.Net;
-using Konsul.Mesh.Dns;
+using Konsul.Mesh.Dns.Configuration;
 using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Server.Configuration;
 

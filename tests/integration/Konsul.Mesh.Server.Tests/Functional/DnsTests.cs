@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
-using Konsul.Mesh.Dns;
+using Konsul.Mesh.Dns.Configuration;
 using Konsul.Mesh.TestKit;
 
 namespace Konsul.Mesh.Server.Tests.Functional;

@@ -91,7 +91,9 @@ internal sealed partial class Checker(World world)
 
     private void NoteMembers(ServerRun run, ConfState members)
     {
-        world.Trace.Note(members.IsJoint ? EventKind.JointEntered : EventKind.MembersChanged, run.Id, (ulong)members.Voters.Length, (ulong)members.Learners.Length);
+        world.Trace.Note(
+            members.IsJoint ? EventKind.JointEntered : EventKind.MembersChanged,
+            run.Id, (ulong)members.Voters.Length, (ulong)members.Learners.Length);
         foreach (var voter in members.Voters)
         {
             Require(!members.Learners.Contains(voter), "I12", $"{voter} is voter and learner on {run.Id}");

@@ -66,7 +66,8 @@ internal sealed class FakeDisk : ILogFileSystem
         }
     }
 
-    /// <summary>What a power cut leaves. Each unsynced sector and name is there or not by the random; without random, nothing unsynced is.</summary>
+    /// <summary>What a power cut leaves. Each unsynced sector and name is there or not at random; without a generator, nothing unsynced
+    /// is.</summary>
     public FakeDisk AfterPowerCut(Random? random)
     {
         lock (_lock)

@@ -119,7 +119,8 @@ internal sealed class Operator(World world)
     private void Replace(ServerRun leader, ulong old, ulong next)
     {
         var change = new ConfChange { Steps = [new(ConfChangeType.AddVoter, next), new(ConfChangeType.Remove, old)] };
-        Propose(leader, change, m => !m.IsJoint && !Has(m, old) && m.Voters.Contains(next), EventKind.MemberReplaced, () => Retire(leader, old));
+        Propose(leader, change, m => !m.IsJoint && !Has(m, old) && m.Voters.Contains(next), EventKind.MemberReplaced, () =>
+            Retire(leader, old));
     }
 
     /// <summary>
@@ -187,26 +188,27 @@ internal sealed class Operator(World world)
         Watch(leader, ended, done, after, world.Scheduler.Now + (2 * Scheduler.Second));
     }
 
-    private void Watch(ServerRun leader, TaskCompletionSource ended, EventKind done, Action after, long until) => world.Scheduler.After(5 * Scheduler.Millisecond, () =>
-    {
-        if (!ended.Task.IsCompleted && !leader.IsDead && world.Scheduler.Now < until)
+    private void Watch(ServerRun leader, TaskCompletionSource ended, EventKind done, Action after, long until) =>
+        world.Scheduler.After(5 * Scheduler.Millisecond, () =>
         {
-            Watch(leader, ended, done, after, until);
-            return;
-        }
+            if (!ended.Task.IsCompleted && !leader.IsDead && world.Scheduler.Now < until)
+            {
+                Watch(leader, ended, done, after, until);
+                return;
+            }
 
-        _change = null;
-        if (ended.Task.IsCompletedSuccessfully)
-        {
-            world.Trace.Note(done, leader.Id);
-            after();
-            return;
-        }
+            _change = null;
+            if (ended.Task.IsCompletedSuccessfully)
+            {
+                world.Trace.Note(done, leader.Id);
+                after();
+                return;
+            }
 
-        _ = ended.Task.Exception;
-        _isUnsure |= !ended.Task.IsCanceled;
-        world.Trace.Note(EventKind.ChangeRefused, leader.Id);
-    });
+            _ = ended.Task.Exception;
+            _isUnsure |= !ended.Task.IsCanceled;
+            world.Trace.Note(EventKind.ChangeRefused, leader.Id);
+        });
 
     private void Transfer()
     {
@@ -222,7 +224,9 @@ internal sealed class Operator(World world)
         leader.Turns.Wake();
         world.Scheduler.After(Scheduler.Second, () =>
         {
-            world.Trace.Note(done.Task.IsCompletedSuccessfully ? EventKind.LeadershipTransferred : EventKind.TransferOfLeadershipRefused, leader.Id, target);
+            world.Trace.Note(
+                done.Task.IsCompletedSuccessfully ? EventKind.LeadershipTransferred : EventKind.TransferOfLeadershipRefused,
+                leader.Id, target);
             _ = done.Task.Exception;
         });
     }

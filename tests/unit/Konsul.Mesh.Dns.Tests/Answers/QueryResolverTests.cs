@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Net;
+using Konsul.Mesh.Dns.Answers;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.ConfigEntries;

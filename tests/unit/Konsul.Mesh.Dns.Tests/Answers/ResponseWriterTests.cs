@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Konsul.Mesh.Dns.Answers;
+using Konsul.Mesh.Dns.Configuration;
 using Konsul.Mesh.TestKit;
 
 namespace Konsul.Mesh.Dns.Tests.Answers;
@@ -164,11 +165,11 @@ public sealed class ResponseWriterTests
 
         var allocated = Allocated.By(() =>
         {
-            for (var i = 0; i < 10_000; i++)
+            for (var i = 0; i < 1000; i++)
                 dns.Handler.Handle(packet, udp: true, dns.Writer, output);
         });
 
-        Assert.InRange(allocated, 0, 10_000);
+        Assert.InRange(allocated, 0, 1000);
     }
 
     [Fact]

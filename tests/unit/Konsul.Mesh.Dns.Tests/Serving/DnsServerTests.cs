@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Net;
 using System.Net.Sockets;
+using Konsul.Mesh.Dns.Configuration;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.TestKit;
 using Microsoft.Extensions.Logging.Abstractions;

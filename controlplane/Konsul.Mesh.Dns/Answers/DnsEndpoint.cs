@@ -1,6 +1,6 @@
 using Konsul.Mesh.Model.Catalog;
 
-namespace Konsul.Mesh.Dns;
+namespace Konsul.Mesh.Dns.Answers;
 
 /// <param name="Node">Where it runs.</param>
 /// <param name="Service">The instance.</param>

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
 
-namespace Konsul.Mesh.Dns;
+namespace Konsul.Mesh.Dns.Configuration;
 
 /// <summary>How DNS is served; the names follow Consul's <c>dns_config</c>.</summary>
 public sealed record DnsOptions

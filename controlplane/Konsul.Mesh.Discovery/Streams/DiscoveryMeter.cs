@@ -2,7 +2,7 @@ using System.Diagnostics.Metrics;
 using Konsul.Mesh.Wire.Mapping;
 using Konsul.Mesh.Wire.V1;
 
-namespace Konsul.Mesh.Discovery;
+namespace Konsul.Mesh.Discovery.Streams;
 
 /// <summary>What the discovery streams measure, on the meter <see cref="Name"/>.</summary>
 public sealed class DiscoveryMeter : IDisposable

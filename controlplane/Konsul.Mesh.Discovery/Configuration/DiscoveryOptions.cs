@@ -1,4 +1,4 @@
-namespace Konsul.Mesh.Discovery;
+namespace Konsul.Mesh.Discovery.Configuration;
 
 public sealed record DiscoveryOptions
 {

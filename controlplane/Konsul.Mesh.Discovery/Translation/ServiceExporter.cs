@@ -1,12 +1,12 @@
 using System.Collections.Immutable;
 using Google.Protobuf;
-using Konsul.Mesh.Discovery.Translation;
+using Konsul.Mesh.Discovery.Remote;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Events;
 using Konsul.Mesh.Wire.Mapping;
 
-namespace Konsul.Mesh.Discovery.Remote;
+namespace Konsul.Mesh.Discovery.Translation;
 
 /// <summary>Describes this datacenter's services to other datacenters: their endpoints and the local mesh gateways.</summary>
 public static class ServiceExporter

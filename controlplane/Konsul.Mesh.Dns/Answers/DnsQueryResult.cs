@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 
-namespace Konsul.Mesh.Dns;
+namespace Konsul.Mesh.Dns.Answers;
 
 /// <summary>What a prepared query found.</summary>
 /// <param name="Endpoints">Those to answer with; already filtered.</param>

@@ -3,7 +3,7 @@ using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.State;
 
-namespace Konsul.Mesh.Dns;
+namespace Konsul.Mesh.Dns.Answers;
 
 /// <summary>
 /// What DNS answers beyond nodes and services. Called on any thread, many at once, for each name that is not prepared yet; must only read the

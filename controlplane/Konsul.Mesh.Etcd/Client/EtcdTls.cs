@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 
-namespace Konsul.Mesh.Etcd;
+namespace Konsul.Mesh.Etcd.Client;
 
 /// <summary>Certificates from PEM files, for <see cref="EtcdConnectionOptions"/>.</summary>
 /// <param name="TrustedRoots">Null when no file was named.</param>

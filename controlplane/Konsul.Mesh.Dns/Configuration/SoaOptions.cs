@@ -1,4 +1,4 @@
-namespace Konsul.Mesh.Dns;
+namespace Konsul.Mesh.Dns.Configuration;
 
 /// <summary>The zones' start of authority (RFC 1035 3.3.13).</summary>
 public sealed record SoaOptions

@@ -1,4 +1,4 @@
-namespace Konsul.Mesh.Etcd;
+namespace Konsul.Mesh.Etcd.Client;
 
 /// <summary>etcd cannot be the log. The message says what to look at.</summary>
 public sealed class EtcdException : Exception

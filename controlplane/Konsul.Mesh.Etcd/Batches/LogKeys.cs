@@ -1,9 +1,10 @@
 using System.Globalization;
 using System.Text;
 using Google.Protobuf;
+using Konsul.Mesh.Etcd.Client;
 using Konsul.Mesh.Etcd.Protocol;
 
-namespace Konsul.Mesh.Etcd;
+namespace Konsul.Mesh.Etcd.Batches;
 
 /// <summary>
 /// The keys under one prefix: <c>cluster</c> (whose log), <c>log/INDEX</c> (batches, named by their first index), <c>leader</c> and

@@ -1,4 +1,4 @@
-namespace Konsul.Mesh.Etcd;
+namespace Konsul.Mesh.Etcd.Client;
 
 /// <summary>Why etcd cannot be the log.</summary>
 public enum EtcdFailure

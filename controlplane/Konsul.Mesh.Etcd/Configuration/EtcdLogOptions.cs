@@ -1,6 +1,7 @@
+using Konsul.Mesh.Etcd.Client;
 using Konsul.Mesh.Raft.Host;
 
-namespace Konsul.Mesh.Etcd;
+namespace Konsul.Mesh.Etcd.Configuration;
 
 public sealed record EtcdLogOptions
 {

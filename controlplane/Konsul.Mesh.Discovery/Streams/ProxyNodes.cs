@@ -1,6 +1,6 @@
 using Konsul.Mesh.State;
 
-namespace Konsul.Mesh.Discovery;
+namespace Konsul.Mesh.Discovery.Streams;
 
 /// <summary>Finds the catalog node of a proxy that names none, so that any server can serve it.</summary>
 public static class ProxyNodes

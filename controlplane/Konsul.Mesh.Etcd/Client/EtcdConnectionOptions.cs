@@ -1,6 +1,6 @@
 using System.Security.Cryptography.X509Certificates;
 
-namespace Konsul.Mesh.Etcd;
+namespace Konsul.Mesh.Etcd.Client;
 
 /// <summary>Where etcd is and how to be let in.</summary>
 public sealed record EtcdConnectionOptions
