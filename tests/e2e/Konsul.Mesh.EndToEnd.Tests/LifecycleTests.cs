@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.Json.Nodes;
 using Konsul.Mesh.TestKit;
 using Konsul.Mesh.TestKit.Apps;
 using Konsul.Mesh.TestKit.Processes;
@@ -77,20 +78,22 @@ public sealed class LifecycleTests
     {
         await using var mesh = await MeshHarness.StartAsync("--leaf-ttl", "20s");
         var (client, caller) = await CallerAsync(mesh, await AddApiAsync(mesh, "api-1"));
-        var first = await caller.Admin.GetStringAsync("/certs");
-        var load = new Load(client);
+        var first = await SerialAsync();
+        var load = new Load(client, pause: Load.Paced);
         await using (load)
         {
             var seen = new HashSet<string> { first };
             await Eventually.HoldsAsync("the certificate of web was renewed twice", async () =>
             {
-                seen.Add(await caller.Admin.GetStringAsync("/certs"));
+                seen.Add(await SerialAsync());
                 return seen.Count >= 3;
             });
         }
 
         Assert.Empty(load.Failures);
         Assert.True(load.Total > 100, $"only {load.Total} requests");
+
+        async Task<string> SerialAsync() => (string)JsonNode.Parse(await caller.Admin.GetStringAsync("/certs"))!["serial"]!;
     }
 
     [Fact]

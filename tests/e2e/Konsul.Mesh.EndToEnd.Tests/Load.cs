@@ -6,6 +6,9 @@ namespace Konsul.Mesh.EndToEnd.Tests;
 /// <summary>Steady requests to one address until disposed; every answer body is counted, every failure kept with all that tells whose it is.</summary>
 internal sealed class Load : IAsyncDisposable
 {
+    /// <summary>At most 400 requests per second, for tests that mostly wait: it leaves the CPU to the tests beside them.</summary>
+    public static readonly TimeSpan Paced = TimeSpan.FromMilliseconds(20);
+
     private const int Callers = 8;
     private readonly CancellationTokenSource _stop = new();
     private readonly ConcurrentDictionary<string, int> _answers = new();

@@ -28,7 +28,7 @@ public sealed class RootRotationTests
         await AnswersAsync(client);
 
         string next;
-        var load = new Load(client);
+        var load = new Load(client, pause: Load.Paced);
         await using (load)
         {
             next = await CtlRotateAsync(mesh.Server.Http.BaseAddress!);
@@ -66,7 +66,7 @@ public sealed class RootRotationTests
         await AnswersAsync(client);
 
         string next;
-        var load = new Load(client);
+        var load = new Load(client, pause: Load.Paced);
         await using (load)
         {
             next = await CtlRotateAsync(cluster.HttpAddress(home));

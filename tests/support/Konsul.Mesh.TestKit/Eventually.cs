@@ -10,7 +10,8 @@ public static class Eventually
     /// busy.</summary>
     public static readonly TimeSpan DefaultTimeout = TimeSpan.FromMinutes(2);
 
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan ShortestPause = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan LongestPause = TimeSpan.FromMilliseconds(100);
 
     /// <summary>Repeats <paramref name="probe"/> until it returns null; a text is the state that was found instead. Exceptions count as a
     /// state, but for <see cref="ProgramEndedException"/>: what has ended will not come.</summary>
@@ -43,7 +44,9 @@ public static class Eventually
                 throw new TimeoutException($"Not within {limit.TotalSeconds:0.#} s: {what}. Last state: {state}");
             }
 
-            await Task.Delay(Pause, cancellation).ConfigureAwait(false);
+            // Long waits poll less often, so that they do not take the CPU from what they wait for.
+            var pause = TimeSpan.FromTicks(Math.Clamp(clock.Elapsed.Ticks / 20, ShortestPause.Ticks, LongestPause.Ticks));
+            await Task.Delay(pause, cancellation).ConfigureAwait(false);
         }
     }
 

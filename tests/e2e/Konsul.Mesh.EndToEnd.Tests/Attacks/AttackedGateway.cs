@@ -46,7 +46,7 @@ public sealed class AttackedGateway : IAsyncLifetime
     public async Task<(int Code, string Output, IReadOnlyCollection<string> Failures)> AttackAsync(string tool, params string[] arguments)
     {
         await using var attacker = ProgramProcess.Start(tool, tool, arguments);
-        await using var others = new Load(Bystander);
+        await using var others = new Load(Bystander, pause: Load.Paced);
         var code = await attacker.WaitForExitAsync(TimeSpan.FromMinutes(3));
         await Eventually.HoldsAsync("others are served", () => Task.FromResult(others.Total > 0));
         return (code, attacker.Output, others.Failures);

@@ -39,10 +39,10 @@ public sealed class DiskTests
         acknowledged.RemoveAt(acknowledged.Count - 1);
 
         Assert.Equal(HttpStatusCode.InternalServerError, answer.Status);
-        Assert.Contains("disk of the log became full before the outcome was known", answer.Text, StringComparison.Ordinal);
+        Assert.Contains("disk filled up before the write was committed", answer.Text, StringComparison.Ordinal);
         await api.AssertHoldsAsync("kept", "yes", "?consistent&raw");
         await api.AssertHoldsAsync("kept", "yes");
-        Assert.Contains("disk of the log is full", (await api.PutAsync("/v1/kv/small", "x")).Text, StringComparison.Ordinal);
+        Assert.Contains("disk that holds the Raft log is full", (await api.PutAsync("/v1/kv/small", "x")).Text, StringComparison.Ordinal);
         Assert.False(cluster.Process(0).HasExited);
 
         disk.Free();
@@ -76,7 +76,7 @@ public sealed class DiskTests
                 Assert.Equal(ExitCodeOfAnOwnFailure, await process.WaitForExitAsync(Api.Patience));
             });
             Assert.Contains("Input/output error", process.Output, StringComparison.Ordinal);
-            Assert.Contains("The log cannot go on; this server ends", process.Output, StringComparison.Ordinal);
+            Assert.Contains("The replicated log failed; shutting down", process.Output, StringComparison.Ordinal);
             await cluster.StartAgainAsync(leader);
         });
 
@@ -84,8 +84,8 @@ public sealed class DiskTests
     }
 
     [Theory]
-    [InlineData(1, 200, "a command of kind 200")]
-    [InlineData(9, 1, "a form that this program does not know")]
+    [InlineData(1, 200, "unsupported command (kind 200")]
+    [InlineData(9, 1, "has an unsupported format")]
     public async Task DataOfANewerProgram_TheServerStopsByNameAndChangesNothing(byte headerVersion, byte kind, string reason)
     {
         await using var cluster = await ClusterProcesses.StartAsync(new ClusterPlan { Size = 1 });
@@ -105,7 +105,7 @@ public sealed class DiskTests
             await cluster.LaunchAgainAsync(0);
             Assert.NotEqual(0, await cluster.Process(0).WaitForExitAsync(Api.Patience));
             Assert.Contains(reason, cluster.Process(0).Output, StringComparison.Ordinal);
-            Assert.Contains("written by a newer one", cluster.Process(0).Output, StringComparison.Ordinal);
+            Assert.Contains("a newer version wrote it", cluster.Process(0).Output, StringComparison.Ordinal);
         }
 
         using var after = RaftStorage.Open(new RaftStorageOptions { Directory = log }, TimeProvider.System, NullLogger.Instance);

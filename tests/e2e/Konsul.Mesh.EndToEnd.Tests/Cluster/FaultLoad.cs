@@ -189,7 +189,7 @@ internal sealed class FaultLoad : IAsyncDisposable
     private void AssertHonest(string failure) => Assert.True(
         failure is "timeout" or "lost connection"
         || failure.StartsWith("500 No cluster leader", StringComparison.Ordinal)
-        || failure.StartsWith("500 The outcome is not known", StringComparison.Ordinal)
+        || failure.StartsWith("500 This server fell behind and installed a snapshot", StringComparison.Ordinal)
         || (_cluster.Engine != LogEngine.Raft && failure.StartsWith("500 etcd ", StringComparison.Ordinal)),
         $"Only a fault's consequences may be seen, not: {failure}");
 

@@ -27,7 +27,7 @@ public sealed class IdentityFaultTests
         var code = await copy.WaitForExitAsync(Api.Patience);
 
         Assert.NotEqual(0, code);
-        Assert.Contains("same node id", copy.Output, StringComparison.Ordinal);
+        Assert.Contains("Duplicate node ID", copy.Output, StringComparison.Ordinal);
         await api.EventuallyPutsAsync("after", "x");
         using var there = new Api(cluster, original);
         await there.EventuallyPutsAsync("there", "x");
@@ -74,7 +74,7 @@ public sealed class IdentityFaultTests
 
         await cluster.LaunchAgainAsync(foreign);
 
-        await cluster.Process(foreign).WaitForLineAsync("the cluster ids differ", Api.Patience);
+        await cluster.Process(foreign).WaitForLineAsync("the cluster IDs differ", Api.Patience);
         using var there = new Api(cluster, foreign);
 
         // It says why before its API listens.

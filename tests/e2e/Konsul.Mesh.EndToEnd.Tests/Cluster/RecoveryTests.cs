@@ -14,13 +14,13 @@ public sealed class RecoveryTests
         using var api = new Api(cluster, survivor);
         await api.EventuallyPutsAsync("kept", "yes");
 
-        await AssertRecoversAsync(cluster, survivor, 69, "is the server stopped?");
+        await AssertRecoversAsync(cluster, survivor, 69, "is the server still running?");
         await cluster.KillAsync(survivor);
-        await AssertRecoversAsync(cluster, survivor, 69, "something answers at", "--yes");
+        await AssertRecoversAsync(cluster, survivor, 69, "a server is still listening at", "--yes");
         await Task.WhenAll(cluster.KillAsync(wiped), cluster.KillAsync(returning));
         await AssertRecoversAsync(cluster, survivor, 0, "Nothing was changed");
-        await AssertRecoversAsync(cluster, survivor, 0, "Done", "--yes");
-        await AssertRecoversAsync(cluster, survivor, 65, "the only one of its cluster already", "--yes");
+        await AssertRecoversAsync(cluster, survivor, 0, "Recovery complete", "--yes");
+        await AssertRecoversAsync(cluster, survivor, 65, "already the only member of its cluster", "--yes");
 
         await cluster.StartAgainAsync(survivor);
         await api.AssertHoldsAsync("kept", "yes");

@@ -8,11 +8,13 @@ namespace Konsul.Mesh.EndToEnd.Tests.Deployments;
 public sealed partial class ReadmeTests
 {
     /// <summary>In a network namespace, where the default ports are free. A reader would retry a command that came too early.</summary>
-    [Fact]
-    public async Task Commands_RunInOrder_AllSucceedAndKeepRunning()
+    [Theory]
+    [InlineData("README.md", 15)]
+    [InlineData("docs/guides/cluster.md", 4)]
+    public async Task Commands_RunInOrder_AllSucceedAndKeepRunning(string page, int atLeast)
     {
         await using var hosts = await Hosts.CreateAsync("laptop");
-        var commands = Command().Matches(await File.ReadAllTextAsync(Path.Combine(Programs.Root, "README.md")));
+        var commands = Command().Matches(await File.ReadAllTextAsync(Path.Combine(Programs.Root, page)));
         var environment = new Dictionary<string, string>
         {
             ["PATH"] = $"{hosts.Dist}:{Environment.GetEnvironmentVariable("PATH")}",
@@ -23,7 +25,7 @@ public sealed partial class ReadmeTests
         ProgramProcess Start(string script) => hosts["laptop"].Start(
             script, "unshare", ["--pid", "--kill-child", "--mount-proc", "--wd", Programs.Root, "bash", "-c", script], environment);
 
-        Assert.True(commands.Count >= 15, $"only {commands.Count} commands were found");
+        Assert.True(commands.Count >= atLeast, $"only {commands.Count} commands were found");
         List<ProgramProcess> background = [];
         try
         {
@@ -57,7 +59,7 @@ public sealed partial class ReadmeTests
     }
 
     /// <summary>A prompt with its continuation lines, and the first line of its output.</summary>
-    [GeneratedRegex(@"^    \$ (?<command>(.*\\\n)*.*)(\n    (?<output>[^$\n].*))?", RegexOptions.Multiline)]
+    [GeneratedRegex(@"^(?<indent> *)\$ (?<command>(.*\\\n)*.*)(\n\k<indent>(?<output>[^$`\n].*))?", RegexOptions.Multiline)]
     private static partial Regex Command();
 
     [GeneratedRegex("[A-Za-z]{2,}")]

@@ -10,6 +10,9 @@ public sealed record ClusterPlan
 
     public LogEngine Engine { get; init; } = LogEngine.Raft;
 
+    /// <summary>The folder that holds konsul-server. Default: the build under test.</summary>
+    public string ProgramFolder { get; init; } = Programs.Folder;
+
     /// <summary>One for each server; default: addresses of the loopback.</summary>
     public IReadOnlyList<Site>? Sites { get; init; }
 

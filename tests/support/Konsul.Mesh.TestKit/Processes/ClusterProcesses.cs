@@ -22,6 +22,7 @@ public sealed class ClusterProcesses : IAsyncDisposable
     private ClusterProcesses(ClusterPlan plan)
     {
         _plan = plan;
+        ProgramFolder = plan.ProgramFolder;
         _sites = [.. plan.Sites ?? Site.OnLoopback(plan.Size)];
         _processes = new ProgramProcess?[plan.Size];
         if (plan.Engine != LogEngine.Raft)
@@ -33,6 +34,9 @@ public sealed class ClusterProcesses : IAsyncDisposable
     public int Size => _plan.Size;
 
     public LogEngine Engine => _plan.Engine;
+
+    /// <summary>Servers started from now on run the konsul-server in this folder.</summary>
+    public string ProgramFolder { get; set; }
 
     /// <summary>The members beside the first servers; none with the servers' own log.</summary>
     public IReadOnlyList<EtcdMember> Etcd { get; private set; } = [];
@@ -69,6 +73,8 @@ public sealed class ClusterProcesses : IAsyncDisposable
 
     /// <summary>host:port of a server's gRPC.</summary>
     public string GrpcAddress(int server) => _sites[server].At(GrpcPort);
+
+    private string Program => Programs.In(ProgramFolder, "konsul-server");
 
     private int LeaderPort => Engine == LogEngine.Raft ? RaftPort : HttpPort;
 
@@ -132,6 +138,14 @@ public sealed class ClusterProcesses : IAsyncDisposable
         await Process(server).WaitForExitAsync().ConfigureAwait(false);
     }
 
+    /// <summary>Sends SIGTERM and returns the exit code.</summary>
+    public Task<int> StopAsync(int server)
+    {
+        _killed.Add(server);
+        Process(server).Send(Signal.Terminate);
+        return Process(server).WaitForExitAsync();
+    }
+
     /// <summary>Starts again one that has ended; returns when it is ready.</summary>
     public async Task StartAgainAsync(int server)
     {
@@ -151,7 +165,7 @@ public sealed class ClusterProcesses : IAsyncDisposable
 
     /// <summary><c>konsul-server recover</c> on the data of a server, with the server's options.</summary>
     public ProgramProcess Recover(int server, params string[] flags) =>
-        _sites[server].Start($"recover {server}", Programs.Server, ["recover", .. OptionsOf(server, _sites[server], DataDirectory(server)), .. flags], _plan.Environment(server));
+        _sites[server].Start($"recover {server}", Program, ["recover", .. OptionsOf(server, _sites[server], DataDirectory(server)), .. flags], _plan.Environment(server));
 
     /// <summary>From its next start on the server listens at another address.</summary>
     public void Move(int server, Site site) => _sites[server] = site;
@@ -186,7 +200,7 @@ public sealed class ClusterProcesses : IAsyncDisposable
     }
 
     private ProgramProcess Launch(int server, Site site, string data) =>
-        site.Start($"konsul-server {server}", Programs.Server, OptionsOf(server, site, data), _plan.Environment(server));
+        site.Start($"konsul-server {server}", Program, OptionsOf(server, site, data), _plan.Environment(server));
 
     private string[] OptionsOf(int server, Site site, string data) =>
     [

@@ -54,6 +54,13 @@ public sealed partial class ProgramProcess : IAsyncDisposable
             UseShellExecute = false,
             WorkingDirectory = workingDirectory ?? Path.GetTempPath(),
         };
+
+        // The programs read their options from KONSUL_* variables; only those that the test passes may reach them.
+        foreach (var key in start.Environment.Keys.Where(key => key.StartsWith("KONSUL_", StringComparison.Ordinal)).ToArray())
+        {
+            start.Environment.Remove(key);
+        }
+
         foreach (var (key, value) in environment ?? new Dictionary<string, string>())
         {
             start.Environment[key] = value;

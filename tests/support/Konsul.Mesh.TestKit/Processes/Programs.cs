@@ -9,11 +9,11 @@ public static class Programs
     public static string Folder { get; } =
         Path.GetFullPath(Environment.GetEnvironmentVariable("KONSUL_BIN") is { Length: > 0 } folder ? folder : "dist/bin", Root);
 
-    public static string Server => Dist("konsul-server");
+    public static string Server => In(Folder, "konsul-server");
 
-    public static string Proxy => Dist("konsul-proxy");
+    public static string Proxy => In(Folder, "konsul-proxy");
 
-    public static string Ctl => Dist("konsulctl");
+    public static string Ctl => In(Folder, "konsulctl");
 
     /// <summary>A tool of the machine, or null where it is not installed.</summary>
     public static string? Find(string tool) =>
@@ -23,9 +23,10 @@ public static class Programs
             .Select(folder => Path.Combine(folder, tool))
             .FirstOrDefault(File.Exists);
 
-    private static string Dist(string program)
+    /// <exception cref="FileNotFoundException">The folder lacks the program.</exception>
+    public static string In(string folder, string program)
     {
-        var path = Path.Combine(Folder, program);
+        var path = Path.Combine(folder, program);
         return File.Exists(path) ? path : throw new FileNotFoundException($"{path} not found; run \"make dist\" or set KONSUL_BIN.");
     }
 

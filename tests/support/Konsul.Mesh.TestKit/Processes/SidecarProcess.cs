@@ -21,20 +21,27 @@ public sealed class SidecarProcess : IAsyncDisposable
     /// <param name="grpcAddress">host:port of the server.</param>
     /// <param name="options">What it stands for: <c>--service api --service-port 9001 …</c>.</param>
     public static Task<SidecarProcess> StartAsync(string name, string folder, string grpcAddress, params string[] options) =>
-        StartAsync("sidecar", name, folder, grpcAddress, ["admin", "agent", "inbound"], ["--inbound-addr", "127.0.0.1:0", .. options]);
+        StartFromAsync(Programs.Folder, name, folder, grpcAddress, options);
+
+    /// <summary>Starts a sidecar of the build in <paramref name="programs"/>.</summary>
+    public static Task<SidecarProcess> StartFromAsync(
+        string programs, string name, string folder, string grpcAddress, params string[] options) =>
+        LaunchAsync(
+            programs, "sidecar", name, folder, grpcAddress, ["admin", "agent", "inbound"],
+            options.Contains("--inbound-addr") ? options : ["--inbound-addr", "127.0.0.1:0", .. options]);
 
     /// <summary>A real <c>konsul-proxy gateway</c>: <c>--kind ingress --service way-in …</c>.</summary>
     public static Task<SidecarProcess> StartGatewayAsync(string name, string folder, string grpcAddress, params string[] options) =>
-        StartAsync("gateway", name, folder, grpcAddress, ["admin", "agent"], options);
+        LaunchAsync(Programs.Folder, "gateway", name, folder, grpcAddress, ["admin", "agent"], options);
 
-    private static async Task<SidecarProcess> StartAsync(
-        string verb, string name, string folder, string grpcAddress, string[] ports, string[] options)
+    private static async Task<SidecarProcess> LaunchAsync(
+        string programs, string verb, string name, string folder, string grpcAddress, string[] ports, string[] options)
     {
         var portsFile = Path.Combine(folder, $"{name}-ports.json");
         File.Delete(portsFile);
         var process = ProgramProcess.Start(
             name,
-            Programs.Proxy,
+            Programs.In(programs, "konsul-proxy"),
             [
                 verb,
                 "--server", grpcAddress,

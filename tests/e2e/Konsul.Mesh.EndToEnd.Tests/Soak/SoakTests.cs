@@ -1,13 +1,13 @@
 using System.Diagnostics;
 using System.Globalization;
+using Konsul.Mesh.EndToEnd.Tests.Deployments;
 using Konsul.Mesh.TestKit;
 using Konsul.Mesh.TestKit.Network;
 using Konsul.Mesh.TestKit.Processes;
 
-namespace Konsul.Mesh.EndToEnd.Tests.Deployments;
+namespace Konsul.Mesh.EndToEnd.Tests.Soak;
 
 /// <summary><c>make soak</c>: rounds of overlapping faults drawn from a seed. Ten seconds after each, everything must serve.</summary>
-[Trait("Suite", "soak")]
 public sealed class SoakTests(ITestOutputHelper output)
 {
     private static readonly TimeSpan RecoveryLimit = TimeSpan.FromSeconds(10);

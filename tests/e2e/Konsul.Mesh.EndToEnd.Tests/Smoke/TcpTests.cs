@@ -2,7 +2,7 @@ using System.Net.Sockets;
 using System.Text;
 using Konsul.Mesh.TestKit;
 
-namespace Konsul.Mesh.EndToEnd.Tests;
+namespace Konsul.Mesh.EndToEnd.Tests.Smoke;
 
 public sealed class TcpTests(PairFixture pair) : IClassFixture<PairFixture>
 {

@@ -2,7 +2,7 @@ using System.Net.Sockets;
 using Konsul.Mesh.TestKit;
 using Konsul.Mesh.TestKit.Processes;
 
-namespace Konsul.Mesh.EndToEnd.Tests;
+namespace Konsul.Mesh.EndToEnd.Tests.Smoke;
 
 /// <summary>How the programs behave as programs: options, exit codes, damaged data, ports, metrics.</summary>
 public sealed class ProgramTests

@@ -1,7 +1,7 @@
 using System.Net.Sockets;
 using System.Text;
 
-namespace Konsul.Mesh.EndToEnd.Tests;
+namespace Konsul.Mesh.EndToEnd.Tests.Smoke;
 
 /// <summary>Who may speak to a sidecar's inbound port, judged from outside with openssl.</summary>
 public sealed class IdentityTests(PairFixture pair) : IClassFixture<PairFixture>

@@ -5,7 +5,7 @@ using System.Text;
 using Konsul.Mesh.TestKit;
 using Microsoft.AspNetCore.Http;
 
-namespace Konsul.Mesh.EndToEnd.Tests;
+namespace Konsul.Mesh.EndToEnd.Tests.Smoke;
 
 public sealed class HttpTests(PairFixture pair) : IClassFixture<PairFixture>
 {

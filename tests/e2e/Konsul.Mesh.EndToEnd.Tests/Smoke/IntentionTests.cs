@@ -1,7 +1,7 @@
 using System.Net;
 using Konsul.Mesh.TestKit;
 
-namespace Konsul.Mesh.EndToEnd.Tests;
+namespace Konsul.Mesh.EndToEnd.Tests.Smoke;
 
 public sealed class IntentionTests(PairFixture pair) : IClassFixture<PairFixture>
 {

@@ -5,7 +5,7 @@ using Konsul.Mesh.TestKit;
 using Konsul.Mesh.TestKit.Apps;
 using Konsul.Mesh.TestKit.Processes;
 
-namespace Konsul.Mesh.EndToEnd.Tests;
+namespace Konsul.Mesh.EndToEnd.Tests.Smoke;
 
 /// <summary>What an operator does by hand: konsulctl, the HTTP API with a registration file, the sidecar's local agent API.</summary>
 public sealed class OperatorTests : IAsyncLifetime

@@ -3,7 +3,7 @@ using Konsul.Mesh.TestKit;
 using Konsul.Mesh.TestKit.Apps;
 using Konsul.Mesh.TestKit.Processes;
 
-namespace Konsul.Mesh.EndToEnd.Tests;
+namespace Konsul.Mesh.EndToEnd.Tests.Smoke;
 
 public sealed class DrainTests
 {

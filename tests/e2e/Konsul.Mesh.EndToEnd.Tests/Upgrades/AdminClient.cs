@@ -1,0 +1,45 @@
+using System.Net;
+using System.Text;
+using System.Text.Json.Nodes;
+using Konsul.Mesh.TestKit;
+using Konsul.Mesh.TestKit.Processes;
+
+namespace Konsul.Mesh.EndToEnd.Tests.Upgrades;
+
+/// <summary>Calls the HTTP API of one server with the management token.</summary>
+internal sealed class AdminClient(ClusterProcesses cluster, int server) : IDisposable
+{
+    public const string ManagementToken = "5b0f6c1e-3d7a-4c58-9a21-7e4f0b8d2c63";
+
+    public HttpClient Http { get; } = new()
+    {
+        BaseAddress = cluster.HttpAddress(server),
+        DefaultRequestHeaders = { { "X-Consul-Token", ManagementToken } },
+    };
+
+    public Task<string> GetAsync(string path) => SendAsync(HttpMethod.Get, path);
+
+    public Task<string> PutAsync(string path, string body = "") => SendAsync(HttpMethod.Put, path, body);
+
+    /// <summary>Sends a request and returns one field of the JSON response.</summary>
+    public async Task<string> FieldAsync(string field, HttpMethod method, string path, string body = "") =>
+        (string)JsonNode.Parse(await SendAsync(method, path, body))![field]!;
+
+    /// <summary>Retries while the cluster has no leader, which means that the request had no effect. Any other error fails.</summary>
+    public async Task<string> SendAsync(HttpMethod method, string path, string body = "")
+    {
+        var (status, text) = (default(HttpStatusCode), "");
+        await Eventually.HoldsAsync($"server {server} handles {method} {path}", async () =>
+        {
+            cluster.Process(server).ThrowIfEnded();
+            using var request = new HttpRequestMessage(method, path) { Content = new ByteArrayContent(Encoding.UTF8.GetBytes(body)) };
+            using var response = await Http.SendAsync(request);
+            (status, text) = (response.StatusCode, await response.Content.ReadAsStringAsync());
+            return text == "No cluster leader" ? text : null;
+        });
+        Assert.True(status == HttpStatusCode.OK, $"{method} {path} at server {server}: {(int)status} {text}");
+        return text;
+    }
+
+    public void Dispose() => Http.Dispose();
+}

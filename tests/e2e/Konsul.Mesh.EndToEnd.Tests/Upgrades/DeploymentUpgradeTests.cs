@@ -1,0 +1,31 @@
+using Konsul.Mesh.EndToEnd.Tests.Deployments;
+using Konsul.Mesh.TestKit.Processes;
+
+namespace Konsul.Mesh.EndToEnd.Tests.Upgrades;
+
+/// <summary>Upgrades servers and sidecars that run on separate hosts, one process at a time.</summary>
+public sealed class DeploymentUpgradeTests
+{
+    /// <summary>In the documented orders: a 0.1.0 proxy does not survive failing over to a 0.1.0 server.</summary>
+    [Theory]
+    [InlineData("raft", "s2 s1 s0 api0 api1")]
+    [InlineData("raft", "api0 api1 s2 s1 s0")]
+    [InlineData("etcd", "s2 s1 s0 api0 api1")]
+    public async Task RollingUpgrade_FromThePreviousRelease_EverythingServesAfterEachStep(string engine, string order)
+    {
+        var previous = PreviousRelease.Folder;
+        await using var mesh = await Deployment.CreateAsync();
+        (var current, mesh.Hosts.Dist) = (mesh.Hosts.Dist, previous);
+        await mesh.StartServersAsync(engine, useNames: false);
+        await mesh.StartWorkloadsAsync(useNames: false);
+        await mesh.UntilServingAsync(onOwnNodes: false);
+
+        mesh.Hosts.Dist = current;
+        foreach (var unit in order.Split(' ').Append("web0"))
+        {
+            await mesh.StopAsync(unit, Signal.Terminate);
+            mesh.StartAgain(unit);
+            await mesh.UntilServingAsync(onOwnNodes: unit == "web0");
+        }
+    }
+}
