@@ -1,75 +1,95 @@
 .DEFAULT_GOAL := help
-.PHONY: help build test test-fast test-package test-manifests lint dist package install demo bench bench-cluster bench-control bench-restore bench-sidecar corpus sim fuzz fuzz-dns e2e-transparent e2e-k8s soak clean
+.PHONY: $(shell sed -nE 's/^([a-z0-9-]+):.*/\1/p' Makefile)
 
-help: ## list all targets
+help: ## list the targets
 	@grep -E '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 18
 
-build: ## compile everything
-	@dotnet build Konsul.Mesh.sln -v q -nologo
+demo: ## build and run a small mesh step by step (ONCE=1: exit after the steps)
+	@eng/demo.sh
 
-dist: ## publish dist/bin/konsul-server, konsul-proxy and konsulctl
+build: ## compile the solution, with analyzers
+	@dotnet build Konsul.Mesh.sln -c Release -v q -nologo
+
+dist: ## publish konsul-server, konsul-proxy and konsulctl to dist/bin
 	@eng/dist.sh
 
 package: ## build a versioned release tarball with checksums
 	@eng/package.sh
 
-install: ## install the three programs: PREFIX=/usr/local, DESTDIR for staging
+install: ## install the programs and systemd units (PREFIX=/usr/local, DESTDIR)
 	@PREFIX="$(or $(PREFIX),/usr/local)" DESTDIR="$(DESTDIR)" eng/install.sh
 
-test: ## install what the tests need, build, run every test
-	@eng/test.sh
+docs: ## regenerate the option and metric reference pages
+	@KONSUL_UPDATE_GOLDEN=1 dotnet run -c Release --project tests/unit/Konsul.Mesh.Docs.Tests
 
-test-fast: ## the unit ring only
-	@eng/test.sh --fast
+lint: ## check analyzers, formatting, line length and shell scripts
+	@eng/lint.sh
 
-test-package: ## run the main job from the release tarball, outside the checkout
+test: ## install test tools, build, and run the unit, integration and smoke tests
+	@eng/test.sh integration smoke unit
+
+test-fast: ## unit tests
+	@eng/test.sh unit
+
+test-integration: ## components on real sockets and disks, and a sample of the simulation
+	@eng/test.sh integration
+
+test-smoke: ## mTLS, intentions and routing through real programs
+	@eng/test.sh smoke
+
+test-e2e: ## gateways, restarts, CA rotation, datacenters and multi-host deployments
+	@eng/test.sh e2e
+
+test-cluster: ## server clusters under crashes, partitions and disk faults
+	@eng/test.sh cluster
+
+test-clients: ## third-party Consul, etcd and DNS clients
+	@eng/test.sh clients
+
+test-upgrade: ## data, servers and sidecars of the previous release (PREVIOUS_DIST=its programs)
+	@eng/test.sh upgrade
+
+test-package: ## the release tarball, make install, and the demo in a fresh clone
 	@eng/test-package.sh
 
-test-manifests: ## check the Kubernetes manifests
+test-manifests: ## the Kubernetes manifests, with kustomize and a real API server
 	@eng/test-manifests.sh
 
-lint: ## formatting and analyzers, warnings are errors
-	@dotnet format Konsul.Mesh.sln --verify-no-changes --no-restore
-	@shellcheck -x .ci/run eng/soak.sh eng/k8s/*.sh
+e2e-transparent: ## transparent proxying in network namespaces (root)
+	@eng/test.sh e2e -- -class '*.TransparentTests'
 
-demo: ## build and prove the main job on real programs (ONCE=1: run the steps and exit)
-	@eng/demo.sh
-
-bench: ## side-by-side benchmarks against HAProxy, nginx and Caddy
-	@eng/bench.sh
-
-bench-cluster: ## three servers: beside etcd, failover, a large state
-	@eng/bench.sh cluster
-
-bench-control: ## one server: catalog, held requests, DNS
-	@eng/bench.sh control
-
-bench-sidecar: ## sidecars: latency added, faults, very many instances and connections
-	@eng/bench.sh sidecar
-
-bench-restore: ## a large state made of its snapshot; BEFORE=folder of another build to compare with
-	@eng/bench.sh restore
-
-fuzz: ## RUNS=1000000 hostile inputs to each parser that has a property test
-	@eng/fuzz.sh $(RUNS)
-
-corpus: ## run outside cases, DIR=folder (default: KONSUL_CORPUS, else ../shared/corpus)
-	@eng/corpus.sh $(if $(DIR),"$(DIR)")
-
-sim: ## simulate clusters: SEEDS=1000 FROM=1, or one again: SEED=123 TRACE=1; WITHOUT=Rule
-	@SEEDS="$(SEEDS)" FROM="$(FROM)" SEED="$(SEED)" TRACE="$(TRACE)" WITHOUT="$(WITHOUT)" eng/sim.sh
-
-fuzz-dns: ## damaged packets against the DNS decoder: N=1000000 SEED=1
-	@eng/fuzz-dns.sh "$(or $(N),1000000)" "$(or $(SEED),1)"
-
-e2e-transparent: ## prove transparent capture in network namespaces (root)
-	@eng/e2e-transparent.sh
-
-e2e-k8s: ## web calls api in real pods while everything restarts (root); CLUSTER=kubeconfig uses the current context
+e2e-k8s: ## traffic between pods while everything restarts (root; CLUSTER=kubeconfig: the current context)
 	@eng/k8s/e2e.sh
 
-soak: ## random restarts, pauses and partitions on Raft and on etcd (root): MINUTES=20 SEED=1
+soak: ## random restarts, pauses and partitions on Raft and etcd (root; MINUTES=20 SEED=1)
 	@eng/soak.sh "$(or $(MINUTES),20)" "$(or $(SEED),1)"
+
+sim: ## deterministic cluster simulation (SEEDS=1000 FROM=1; replay: SEED=123 TRACE=1; WITHOUT=Rule)
+	@SEEDS="$(SEEDS)" FROM="$(FROM)" SEED="$(SEED)" TRACE="$(TRACE)" WITHOUT="$(WITHOUT)" eng/sim.sh
+
+fuzz: ## fuzz the parsers that have property tests (RUNS=1000000)
+	@eng/fuzz.sh $(RUNS)
+
+fuzz-dns: ## fuzz the DNS decoder (N=1000000 SEED=1)
+	@eng/fuzz-dns.sh "$(or $(N),1000000)" "$(or $(SEED),1)"
+
+corpus: ## run external Raft scripts and client histories (DIR, default KONSUL_CORPUS or ../shared/corpus)
+	@eng/corpus.sh $(if $(DIR),"$(DIR)")
+
+bench: ## benchmark the proxy against HAProxy, nginx and Caddy
+	@eng/bench.sh
+
+bench-cluster: ## benchmark three servers: against etcd, failover, large state
+	@eng/bench.sh cluster
+
+bench-control: ## benchmark one server: catalog, blocking queries, DNS
+	@eng/bench.sh control
+
+bench-sidecar: ## benchmark sidecars: added latency, faults, many endpoints and connections
+	@eng/bench.sh sidecar
+
+bench-restore: ## benchmark restoring a large snapshot (BEFORE=programs to compare with)
+	@eng/bench.sh restore
 
 clean: ## remove build output
 	@rm -rf artifacts dist

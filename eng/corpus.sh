@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs cases that others have written, data only: raft scripts, recorded client histories.   corpus.sh [DIR...]
+# corpus.sh [DIR...]: runs external test data, namely Raft scripts and recorded client histories.
 # Without DIR: $KONSUL_CORPUS, else ../shared/corpus beside this repository.
 set -euo pipefail
 if [ $# -gt 0 ]; then

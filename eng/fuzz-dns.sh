@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Throws N random damaged packets at the DNS server's decoder and answers, from a seed that repeats them.   fuzz-dns.sh N SEED
+# fuzz-dns.sh N SEED: passes N random malformed packets to the DNS decoder and request handler.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 dotnet build tests/unit/Konsul.Mesh.Dns.Tests -c Release -v q -nologo -clp:NoSummary

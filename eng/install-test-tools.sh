@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Installs the Debian packages that the tests use, or says which are missing. Tests skip by name what still is not there.
+# Installs the Debian packages that the tests use (as root), or lists the missing ones. Tests that need those are skipped.
 set -uo pipefail
 PATH=$PATH:/usr/sbin
 
@@ -9,6 +9,7 @@ declare -A package=(
   [h2load]=nghttp2-client [wrk]=wrk [node]=nodejs [npm]=npm [etcd]=etcd-server [etcdctl]=etcd-client
   [dig]=bind9-dnsutils [delv]=bind9-dnsutils [haproxy]=haproxy [nginx]=nginx-light [unbound]=unbound
   [patroni]=patroni [psql]=postgresql [slowhttptest]=slowhttptest [shellcheck]=shellcheck
+  [jq]=jq [systemd-analyze]=systemd [python3]=python3
 )
 missing=()
 for tool in "${!package[@]}"; do
@@ -23,7 +24,7 @@ if [ "$(id -u)" -eq 0 ] && command -v apt-get >/dev/null 2>&1; then
   echo "installing: ${missing[*]}"
   export DEBIAN_FRONTEND=noninteractive
   if apt-get update -qq >/dev/null && apt-get install -y -qq --no-install-recommends "${missing[@]}" >/dev/null; then
-    # Their packages start services where there is an init; the tests start their own.
+    # These packages start services on installation; the tests start their own.
     for service in etcd haproxy nginx postgresql unbound; do
       [[ " ${missing[*]} " == *" $service"* ]] && service "$service" stop >/dev/null 2>&1
     done
@@ -31,6 +32,6 @@ if [ "$(id -u)" -eq 0 ] && command -v apt-get >/dev/null 2>&1; then
   fi
   echo "some of these could not be installed: ${missing[*]}"
 else
-  echo "these Debian packages are missing, tests that use them are skipped by name: ${missing[*]}"
+  echo "Tests that need these missing Debian packages will be skipped: ${missing[*]}"
 fi
 exit 0

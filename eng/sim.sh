@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Simulates whole clusters, each from one seed: make sim [SEEDS=1000] [FROM=1], one again: make sim SEED=123 [TRACE=1].
-# WITHOUT=Rule takes a rule away, which must be noticed. Ends with 1 if a seed failed; prints how to run it again.
+# make sim [SEEDS=1000] [FROM=1]: simulates one cluster per seed. SEED=123 [TRACE=1] replays one.
+# WITHOUT=Rule disables a safety rule, which some seed must detect. Exits with 1 if a seed failed, and prints how to replay it.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 arguments=()

@@ -1,81 +1,142 @@
 #!/usr/bin/env bash
-# Builds, runs every test project as its own program, closes with one line "N passed, N failed[, N skipped]".
-#   --fast   only the unit ring (no processes, no dist)
+# Builds and runs test suites, names every skipped and failed test, and ends with "N passed, N failed[, N skipped]".
+#   eng/test.sh SUITE... [-- XUNIT-OPTION...]   CONTRIBUTING.md describes the suites
+#   NO_BUILD=1   uses the existing Release build, programs and tools
+#   KONSUL_BIN   the programs under test (default: dist/bin; a plain build when no suite but smoke needs programs)
+#   JOBS         test projects that run at once (default: one more than there are cores)
 set -uo pipefail
-cd "$(dirname "$0")/.."
-
-fast=0
-[ "${1:-}" = --fast ] && fast=1
-slow_ring="Konsul.Mesh.EndToEnd.Tests Konsul.Mesh.Manifests.Tests"
-
-[ "$fast" -eq 1 ] || eng/install-test-tools.sh
-echo "== build"
-dotnet build Konsul.Mesh.sln -c Release -v q -nologo -clp:NoSummary || { echo "0 passed, 1 failed"; exit 1; }
-
-results=$PWD/artifacts/test-results
-rm -rf "$results" && mkdir -p "$results"
-passed=0 failed=0 skipped=0
-
-# A shell's & leaves SIGINT ignored, and programs keep that; some tests send it.
-# PROJECT[-SHARD] [FILTER...]. Idle pool threads do not spin: the suites share few cores.
-run() {
-  env --default-signal=INT DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0 \
-    dotnet "artifacts/bin/${1%-*}/release/${1%-*}.dll" -noLogo -noColor -xml "$results/$1.xml" "${@:2}" >"$results/$1.log" 2>&1
-  echo $? >"$results/$1.code"
-}
-
-report() {
-  local project=$1 code counts p f s e n
-  echo "== $project"
-  code=$(cat "$results/$project.code" 2>/dev/null || echo 1)
-  counts=$(grep -o '<assembly [^>]*>' "$results/$project.xml" 2>/dev/null)
-  count() { sed -nE "s/.* $1=\"([0-9]+)\".*/\1/p" <<<"$counts" | head -n 1; }
-  p=$(count passed) f=$(count failed) s=$(count skipped) e=$(count errors) n=$(count not-run)
-  if [ -z "$p" ] || { [ "$code" -ne 0 ] && [ "${f:-0}" -eq 0 ] && [ "${e:-0}" -eq 0 ]; }; then
-    echo "   did not finish (exit code $code)"
-    tail -n 40 "$results/$project.log"
-    failed=$((failed + 1))
-    passed=$((passed + ${p:-0}))
-    return
-  fi
-  f=$((f + ${e:-0}))
-  echo "   $p passed, $f failed, $s skipped"
-  [ "$f" -gt 0 ] && grep -v -E '^\s*$' "$results/$project.log" | grep -A 12 -E '\[(FAIL|ERROR)\]|error' | head -n 200
-  [ "$s" -gt 0 ] && grep -A 1 -E '\[SKIP\]' "$results/$project.log" | grep -v '^--' | sed 's/^/  /'
-  passed=$((passed + p)) failed=$((failed + f)) skipped=$((skipped + s + ${n:-0}))
-}
-
-# Two queues. One publishes the programs and runs most tests that need them, which wait more than they compute. The other runs all
-# other projects, then the rest of those tests.
+cd "$(dirname "$0")/.." || exit
 e2e=Konsul.Mesh.EndToEnd.Tests
-if [ "$fast" -eq 0 ]; then
+results=$PWD/artifacts/test-results
+
+# The namespaces of the end-to-end suites. The suite e2e has all other tests; eng/soak.sh runs the suite soak.
+declare -A namespaces=([smoke]=Smoke [cluster]=Cluster [clients]="Clients Dns" [upgrade]=Upgrades [soak]=Soak)
+
+# SUITE: prints the xunit options that select it.
+filter() {
+  local names=${namespaces[$1]:-${namespaces[*]}} option=-namespace name
+  [ "$1" != e2e ] || option=-namespace-
+  for name in $names; do echo "$option $e2e.$name"; done
+}
+
+# PROJECT OPTION...
+# A shell ignores SIGINT in background jobs and their children, but some tests send it. Spinning pool threads and
+# profile-guided recompilation cost short-lived processes more CPU than they save.
+xunit() {
+  DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0 DOTNET_TieredPGO=0 timeout --foreground 30m \
+    env --default-signal=INT dotnet "artifacts/bin/$1/release/$1.dll" -noLogo -noColor "${@:2}"
+}
+
+# Every test belongs to exactly one suite, and .ci/run runs each suite once.
+check_partition() {
+  local suite target project options problems
+  problems=$(
+    diff <(xunit $e2e -list methods | grep "^$e2e" | sort) <(
+      for suite in e2e "${!namespaces[@]}"; do
+        read -rd '' -a options < <(filter "$suite")
+        xunit $e2e -list methods "${options[@]}" | grep "^$e2e" || echo "the suite $suite is empty"
+      done | sort
+    )
+    for project in tests/*/*.Tests; do
+      case $project in
+        tests/unit/* | tests/integration/* | tests/e2e/"$e2e" | tests/e2e/Konsul.Mesh.Manifests.Tests) ;;
+        *) echo "no suite runs $project" ;;
+      esac
+    done
+    for suite in fast integration manifests package e2e "${!namespaces[@]}"; do
+      [ "$suite" = soak ] && target=soak || target=test-$suite
+      [ "$(grep -cE "^[^#]*\bsuite $target( |;|$)" .ci/run)" = 1 ] || echo ".ci/run must run $target once"
+    done
+  )
+  [ -z "$problems" ] || { printf '%s\nfailed: partition\n0 passed, 1 failed\n' "$problems"; return 1; }
+  echo "1 passed, 0 failed"
+}
+
+# NAME PROJECT OPTION...: prints a report and writes "PASSED FAILED SKIPPED" to NAME.counts.
+run() {
+  local out=$results/$1 began=$SECONDS code p f s
+  xunit "$2" -xml "$out.xml" "${@:3}" "${extra[@]}" >"$out.log" 2>&1
+  code=$?
+  count() { grep -so '<assembly [^>]*>' "$out.xml" | sed -nE "s/.* $1=\"([0-9]+)\".*/\1/p"; }
+  p=$(($(count passed) + 0)) f=$(($(count failed) + $(count errors) + 0)) s=$(($(count skipped) + $(count not-run) + 0))
   {
-    eng/dist.sh
-    published=$?
-    echo $published >"$results/dist.code"
-    [ $published -ne 0 ] || run $e2e -namespace- $e2e.Deployments -namespace- $e2e.Clients
-  } &
-fi
-for dir in tests/*/*.Tests; do
-  project=$(basename "$dir")
-  [[ " $slow_ring " == *" $project "* ]] && continue
-  run "$project"
-  report "$project"
+    if [ "$f" -eq 0 ] && { [ "$code" -ne 0 ] || [ $((p + s + ${#extra[@]})) -eq 0 ]; }; then
+      f=1
+      tail -n 40 "$out.log"
+      echo "failed: $1 crashed, timed out or has no tests (exit code $code)"
+    fi
+    grep -v '^\s*$' "$out.log" | grep -A 40 -E '\[(FAIL|ERROR|FATAL ERROR)\]|Cleanup Failure' | head -n 400
+    sed -nE '/\[SKIP\]$/{N; s/^ *Konsul\.Mesh\.(.*) \[SKIP\]\n */SKIP \1: /p}' "$out.log"
+    printf '%-20s %4d s  %4d passed, %d failed, %d skipped\n' "$1" $((SECONDS - began)) "$p" "$f" "$s"
+  } >"$out.report"
+  cat "$out.report"
+  echo "$p $f $s" >"$out.counts"
+}
+
+# NAME PROJECT OPTION...: runs it in the background as soon as a job slot is free.
+start() {
+  while [ "$(jobs -rp | wc -l)" -ge "${JOBS:-$(($(nproc) + 1))}" ]; do wait -n; done
+  started+=("$1")
+  rm -f "$results/$1".{xml,counts}
+  run "$@" &
+}
+
+abort() { printf 'failed: %s\n0 passed, 1 failed\n' "$1"; exit 1; }
+wants() { [[ " ${suites[*]} " =~ \ ($1)\  ]]; }
+
+suites=()
+while [ $# -gt 0 ] && [ "$1" != -- ]; do suites+=("$1"); shift; done
+extra=("${@:2}")
+for suite in "${suites[@]:-}"; do
+  [[ $suite =~ ^(unit|integration|smoke|e2e|cluster|clients|upgrade|partition)$ ]] ||
+    { echo "test: unknown suite \"$suite\"; use unit, integration, smoke, e2e, cluster, clients, upgrade or partition" >&2; exit 64; }
 done
-if [ "$fast" -eq 0 ]; then
-  until [ -s "$results/dist.code" ]; do sleep 1; done
-  [ "$(cat "$results/dist.code")" -eq 0 ] || { echo "failed: dist"; echo "$passed passed, $((failed + 1)) failed"; exit 1; }
-  run Konsul.Mesh.Manifests.Tests
-  run $e2e-2 -namespace $e2e.Deployments -namespace $e2e.Clients -trait- Suite=soak
+
+if [ -z "${NO_BUILD:-}" ]; then
+  if wants 'integration|smoke|e2e|cluster|clients|upgrade'; then eng/install-test-tools.sh & fi
+  echo "Building"
+  dotnet build Konsul.Mesh.sln -c Release -v q -nologo -clp:NoSummary || abort build
   wait
-  for project in Konsul.Mesh.Manifests.Tests $e2e $e2e-2; do report "$project"; done
+fi
+if [ -z "${KONSUL_BIN:-}" ]; then
+  if wants 'e2e|cluster|clients|upgrade'; then
+    [ -n "${NO_BUILD:-}" ] || eng/dist.sh || abort dist
+  elif wants smoke; then
+    NO_BUILD=1 eng/build.sh || abort programs
+    export KONSUL_BIN=$PWD/artifacts/programs
+  fi
+fi
+if wants upgrade && [ -z "${PREVIOUS_DIST:-}" ]; then
+  PREVIOUS_DIST=$(eng/previous-release.sh) || abort "building the previous release"
+  export PREVIOUS_DIST
+fi
+if wants partition; then
+  [ ${#suites[@]} -eq 1 ] || { echo "test: partition runs by itself" >&2; exit 64; }
+  check_partition
+  exit
 fi
 
-# Once more by name, where a reader of the last lines sees them.
-grep -hoE '<test [^>]*result="Fail"' "$results"/*.xml 2>/dev/null | sed -E 's/.* name="([^"]*)".*/failed: \1/'
-if [ "$skipped" -gt 0 ]; then
-  echo "$passed passed, $failed failed, $skipped skipped"
-else
-  echo "$passed passed, $failed failed"
-fi
-[ "$failed" -eq 0 ] && [ "$passed" -gt 0 ]
+mkdir -p "$results"
+started=()
+for suite in "${suites[@]}"; do
+  if [ -d "tests/$suite" ] && [ "$suite" != e2e ]; then
+    # Largest first, so that the small projects fill the end.
+    for project in $(du -s tests/"$suite"/*.Tests | sort -rn | cut -d/ -f3); do start "${project#Konsul.Mesh.}" "$project"; done
+  else
+    read -rd '' -a options < <(filter "$suite")
+    start "$suite" $e2e "${options[@]}"
+    # End-to-end suites would starve each other of CPU.
+    [ "$suite" = smoke ] || wait
+  fi
+done
+wait
+
+passed=0 failed=0 skipped=0
+for name in "${started[@]}"; do
+  read -r p f s <"$results/$name.counts" || p=0 f=1 s=0
+  passed=$((passed + p)) failed=$((failed + f)) skipped=$((skipped + s))
+  grep -soE '<test [^>]*result="Fail"' "$results/$name.xml" | sed -E 's/.* name="([^"]*)".*/failed: \1/'
+done
+[ "$failed" -eq 0 ] || echo "Full logs are in ${results#"$PWD"/}"
+echo "$passed passed, $failed failed$([ "$skipped" -eq 0 ] || echo ", $skipped skipped")"
+[ "$failed" -eq 0 ] && [ $((passed + skipped)) -gt 0 ]

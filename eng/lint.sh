@@ -1,0 +1,57 @@
+#!/usr/bin/env bash
+# make lint: analyzers, formatting, line length and shellcheck. NO_BUILD=1 relies on an earlier build for the analyzers.
+set -uo pipefail
+cd "$(dirname "$0")/.." || exit
+export LC_ALL=C
+line_limit_since=4b3c6b9
+status=0
+
+# The build runs every analyzer and code style rule; a full dotnet format would spend minutes repeating them.
+analyzers() { [ -n "${NO_BUILD:-}" ] || dotnet build Konsul.Mesh.sln -c Release -v q -nologo -clp:NoSummary; }
+
+whitespace() { dotnet format whitespace --folder --verify-no-changes --exclude artifacts dist; }
+
+# The order of dotnet format: namespaces, static imports, aliases; System first, then alphabetical.
+using_order() {
+  # shellcheck disable=SC2016
+  find . -name artifacts -prune -o -name '*.cs' -print0 | xargs -0 awk '
+    FNR == 1 { previous = "" }
+    /^using (static )?[A-Za-z0-9_.]+( = .*)?;$/ {
+      kind = $2 == "static" ? 1 : $3 == "=" ? 2 : 0
+      name = kind == 1 ? $3 : $2
+      gsub(/[.;]/, " ", name)
+      key = kind (name ~ /^System / ? "a" : "b") tolower(name)
+      if (key < previous) { print FILENAME ":" FNR ": using directives are not sorted"; failed = 1 }
+      previous = key
+    }
+    END { exit failed }'
+}
+
+# Older files, renamed or not, still have longer lines.
+line_length() {
+  if ! git cat-file -e "$line_limit_since^{commit}" 2>/dev/null; then
+    echo "SKIP line length: commit $line_limit_since is not in the git history"
+    return
+  fi
+  local file failed=0
+  while read -r file; do
+    LC_ALL=C.UTF-8 grep -HnE '^.{141}' "$file" | cut -d: -f1,2 | sed 's/$/: line exceeds 140 columns/' | grep . && failed=1
+  done < <(
+    git diff --name-only --diff-filter=A --find-renames=30% -l0 "$line_limit_since" -- '*.cs'
+    git ls-files --others --exclude-standard -- '*.cs'
+  )
+  return "$failed"
+}
+
+scripts() {
+  command -v shellcheck >/dev/null || { echo "SKIP scripts: shellcheck is not installed"; return; }
+  shellcheck -x .ci/run eng/*.sh eng/*/*.sh
+}
+
+fail() { echo "failed: lint ($1)"; status=1; }
+analyzers || fail analyzers
+whitespace || fail whitespace
+using_order || fail "using order"
+line_length || fail "line length"
+scripts || fail shellcheck
+exit "$status"
