@@ -11,10 +11,11 @@ internal static class VersionCommand
         new Command("version", "Show the version of konsulctl").Runs(environment, _ =>
         {
             var version = typeof(VersionCommand).Assembly.GetName().Version!.ToString(3);
+            var commit = AppContext.GetData("Konsul.Commit") is string id ? $" (commit {id})" : "";
             return Task.FromResult(new CommandResult
             {
                 Data = new JsonObject { ["Version"] = version },
-                Raw = Encoding.UTF8.GetBytes($"konsulctl {version}\n"),
+                Raw = Encoding.UTF8.GetBytes($"konsulctl {version}{commit}\n"),
                 Names = [version],
             });
         });
