@@ -1,7 +1,7 @@
 using System.Net.Http.Headers;
+using Konsul.Mesh.Jwt;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
 using Konsul.Mesh.Model.Intentions;
-using Konsul.Mesh.Model.Tokens;
 using Konsul.Mesh.Proxy.Core.HttpRules;
 using Microsoft.AspNetCore.Http;
 
@@ -72,22 +72,23 @@ internal sealed class RequestTokens(TokenProviders providers, HttpRequest reques
     {
         if (!providers.ByName.TryGetValue(name, out var provider))
         {
-            Refuse(name, "it is not known here", isThere: false);
+            Refuse(name, "the provider is not configured", isThere: false);
             return default;
         }
 
         var found = provider.Places.SelectMany(Find).Where(t => t.Length > 0).Distinct(StringComparer.Ordinal).Take(2).ToList();
         if (found.Count == 0 || provider.IsForeign(found[0]))
         {
-            Refuse(name, found.Count == 0 ? "there is none" : "it is another issuer's", isThere: false);
+            Refuse(name, found.Count == 0 ? "the request has none" : "the JWT has the wrong issuer", isThere: false);
             return default;
         }
 
-        SignedToken? token = null;
-        var refusal = "there are several";
-        if (found.Count > 1 || !provider.TryVerify(found[0], providers.Time.GetUtcNow(), out token, out refusal))
+        var result = found.Count > 1
+            ? new JwtResult(null, "the request has more than one")
+            : provider.Validate(found[0], providers.Time.GetUtcNow());
+        if (result.Token is not { } token)
         {
-            Refuse(name, refusal, isThere: true);
+            Refuse(name, result.Error, isThere: true);
             return new TokenReading(null, IsThere: true);
         }
 
@@ -97,7 +98,7 @@ internal sealed class RequestTokens(TokenProviders providers, HttpRequest reques
 
     private void Refuse(string provider, string reason, bool isThere)
     {
-        Refusal ??= $"a token of {provider} is needed: {reason}";
+        Refusal ??= $"a JWT from {provider} is required: {reason}";
         providers.Metrics.Read(provider, isThere ? "refused" : "missing").Increment();
     }
 

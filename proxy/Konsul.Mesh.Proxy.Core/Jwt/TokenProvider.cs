@@ -1,77 +1,59 @@
 using System.Collections.Concurrent;
-using System.Diagnostics.CodeAnalysis;
+using Konsul.Mesh.Jwt;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
-using Konsul.Mesh.Model.Tokens;
+using Konsul.Mesh.Model.Intentions;
 
 namespace Konsul.Mesh.Proxy.Core.Jwt;
 
-/// <summary>Tells good tokens of one provider from others.</summary>
-internal sealed class TokenProvider(JwtProvider config, KeySource keys)
+/// <summary>Validates the JWTs of one provider and caches the valid ones.</summary>
+internal sealed class TokenProvider(JwtProvider config, JwksSource keys)
 {
     private const int DefaultSkewSeconds = 30;
 
     /// <summary>Characters; longer tokens are verified each time, so that a cache has a bound in bytes too.</summary>
-    private const int MaxRemembered = 4096;
+    private const int MaxCachedLength = 4096;
     private static readonly JwtLocation[] DefaultPlaces =
     [
         new() { Header = new JwtLocationHeader { Name = "Authorization", ValuePrefix = "Bearer " } },
         new() { QueryParam = new JwtLocationParameter { Name = "access_token" } },
     ];
 
-    private readonly ConcurrentDictionary<string, SignedToken> _good = new(StringComparer.Ordinal);
-    private readonly TokenRules _rules = new()
+    private readonly ConcurrentDictionary<string, (VerifiedJwt Token, JwtKeySet Keys)> _cache = new(StringComparer.Ordinal);
+    private readonly JwtRequirements _requirements = new()
     {
         Issuer = config.Issuer,
         Audiences = config.Audiences,
-        Skew = TimeSpan.FromSeconds(config.ClockSkewSeconds > 0 ? config.ClockSkewSeconds : DefaultSkewSeconds),
+        ClockSkew = TimeSpan.FromSeconds(config.ClockSkewSeconds > 0 ? config.ClockSkewSeconds : DefaultSkewSeconds),
     };
-
-    private VerificationKeys? _goodBy;
 
     public JwtProvider Config => config;
 
-    public KeySource Source => keys;
+    public JwksSource Source => keys;
 
     public IReadOnlyList<JwtLocation> Places { get; } = config.Locations.IsEmpty ? DefaultPlaces : config.Locations;
 
-    /// <summary>Whether a token says that it is another provider's.</summary>
-    public bool IsForeign(string text) => config.Issuer.Length > 0 && SignedToken.IssuerOf(text) is { } issuer && issuer != config.Issuer;
+    /// <summary>Whether a token names another issuer.</summary>
+    public bool IsForeign(string text) => config.Issuer.Length > 0 && JwtValidator.ReadIssuer(text) is { } iss && iss != config.Issuer;
 
-    public bool TryVerify(string text, DateTimeOffset now, [NotNullWhen(true)] out SignedToken? token, [NotNullWhen(false)] out string? refusal)
+    public JwtResult Validate(string text, DateTimeOffset now)
     {
         if (keys.Keys is not { } current)
+            return new JwtResult(null, "the provider's JWKS is not available");
+
+        if (_cache.TryGetValue(text, out var cached) && cached.Keys == current && now - _requirements.ClockSkew < cached.Token.Expires)
+            return new JwtResult(cached.Token);
+
+        var result = JwtValidator.Validate(text, current, _requirements, now);
+        if (result.HasUnknownKeyId)
+            keys.RequestRefresh();
+        if (result.Token is { } token && config.CacheConfig is { Size: > 0 and var size } && text.Length <= MaxCachedLength)
         {
-            (token, refusal) = (null, "its keys are not known now");
-            return false;
+            if (_cache.Count >= size)
+                _cache.Clear();
+            _cache[text] = (token, current);
         }
 
-        if (!ReferenceEquals(Interlocked.Exchange(ref _goodBy, current), current))
-        {
-            _good.Clear();
-        }
-
-        if (_good.TryGetValue(text, out token) && now - _rules.Skew < token.End)
-        {
-            refusal = null;
-            return true;
-        }
-
-        if (!SignedToken.TryVerify(text, current, _rules, now, out token, out refusal))
-        {
-            return false;
-        }
-
-        if (config.CacheConfig is { Size: > 0 and var size } && text.Length <= MaxRemembered)
-        {
-            if (_good.Count >= size)
-            {
-                _good.Clear();
-            }
-
-            _good[text] = token;
-        }
-
-        return true;
+        return result;
     }
 }

@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Proxy.Core.Jwt;
 
-/// <summary>All whose tokens the intentions in force ask for. Replaced as a whole; keys stay as long as they are to be found in the same place.</summary>
+/// <summary>The JWT providers that the current intentions name. A provider keeps its keys while its JWKS source is unchanged.</summary>
 internal sealed class TokenProviders(TimeProvider time, TokenMetrics metrics, ILogger log) : IDisposable
 {
     private volatile FrozenDictionary<string, TokenProvider> _byName = FrozenDictionary<string, TokenProvider>.Empty;
@@ -41,7 +41,7 @@ internal sealed class TokenProviders(TimeProvider time, TokenMetrics metrics, IL
 
     public void Dispose() => Use([], []);
 
-    private KeySource Source(TokenProvider? old, JwtProvider config) => old is not null && old.Source.Config == config.JsonWebKeySet
+    private JwksSource Source(TokenProvider? old, JwtProvider config) => old is not null && old.Source.Config == config.JsonWebKeySet
         ? old.Source
-        : new KeySource(config.Name, config.JsonWebKeySet ?? new JsonWebKeySetConfig(), time, metrics, log);
+        : new JwksSource(config.Name, config.JsonWebKeySet ?? new JsonWebKeySetConfig(), time, metrics, log);
 }

@@ -1,8 +1,7 @@
 using System.Collections.Immutable;
-using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
-using Konsul.Mesh.Model.Tokens;
+using Konsul.Mesh.Jwt;
 using Konsul.Mesh.Server.Errors;
 using Konsul.Mesh.Server.Json;
 
@@ -13,13 +12,16 @@ internal sealed class JwtConfig
 {
     private static readonly TimeSpan DefaultSkew = TimeSpan.FromMinutes(1);
 
-    public TokenRules Rules { get; private set; } = new() { Skew = DefaultSkew };
+    public JwtRequirements Rules { get; private set; } = new() { ClockSkew = DefaultSkew };
 
     /// <summary>Claim, or JSON pointer to one, to the name under which rules find it as <c>value.NAME</c>.</summary>
     public ImmutableSortedDictionary<string, string> Values { get; private set; } = ImmutableSortedDictionary<string, string>.Empty;
 
     /// <summary>The same for claims that are lists: <c>list.NAME</c>.</summary>
     public ImmutableSortedDictionary<string, string> Lists { get; private set; } = ImmutableSortedDictionary<string, string>.Empty;
+
+    /// <summary>Set by <see cref="Parse"/>.</summary>
+    public JwtKeySet Keys { get; private set; } = null!;
 
     private ImmutableArray<string> PublicKeys { get; set; } = [];
 
@@ -33,40 +35,23 @@ internal sealed class JwtConfig
         .Add("JWKS", static (ref r, d, p) => d.Jwks = r.TokenType == JsonTokenType.String ? r.GetString()! : JsonValues.Raw(ref r, p))
         .Add("ClaimMappings", static (ref r, d, p) => d.Values = JsonValues.StringMap(ref r, p))
         .Add("ListClaimMappings", static (ref r, d, p) => d.Lists = JsonValues.StringMap(ref r, p))
-        .Add("ClockSkewLeeway", static (ref r, d, p) => d.Rules = d.Rules with { Skew = JsonValues.Duration(ref r, p) is { Ticks: > 0 } skew ? skew : DefaultSkew })
+        .Add("ClockSkewLeeway", static (ref r, d, p) => d.Rules = d.Rules with { ClockSkew = JsonValues.Duration(ref r, p) is { Ticks: > 0 } skew ? skew : DefaultSkew })
         .Ignore("ExpirationLeeway", "NotBeforeLeeway", "VerboseOIDCLogging");
 
-    /// <exception cref="FormatException">What is wrong with it.</exception>
+    /// <exception cref="FormatException">The configuration is invalid.</exception>
     public static JwtConfig Parse(string json)
     {
         try
         {
             var config = Shape.Decode(Encoding.UTF8.GetBytes(json));
-            using var keys = config.Keys();
-            return keys.Count > 0 ? config : throw new FormatException("JWTValidationPubKeys or JWKS must have a key: keys are not fetched here");
+            if (config.PublicKeys.IsEmpty && config.Jwks.Length == 0)
+                throw new FormatException("JWTValidationPubKeys or JWKS is required; fetching keys from a URL is not supported");
+            config.Keys = JwtKeySet.Parse(config.Jwks, config.PublicKeys);
+            return config;
         }
         catch (DecodeException e)
         {
             throw new FormatException(e.Message, e);
-        }
-    }
-
-    /// <exception cref="FormatException">One is no key.</exception>
-    public VerificationKeys Keys()
-    {
-        var keys = new VerificationKeys();
-        try
-        {
-            foreach (var pem in PublicKeys)
-                keys.AddPem(pem);
-            if (Jwks.Length > 0)
-                keys.AddSet(Jwks);
-            return keys;
-        }
-        catch (Exception e) when (e is CryptographicException or ArgumentException or JsonException or InvalidOperationException or KeyNotFoundException)
-        {
-            keys.Dispose();
-            throw new FormatException($"a public key cannot be read: {e.Message}", e);
         }
     }
 }

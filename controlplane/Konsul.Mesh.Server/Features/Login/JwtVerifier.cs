@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using Konsul.Mesh.Model.Tokens;
+using Konsul.Mesh.Jwt;
 
 namespace Konsul.Mesh.Server.Features.Login;
 
@@ -13,10 +13,10 @@ internal static class JwtVerifier
     /// <exception cref="LoginRefusedException">It is not signed by a known key, not for us, or not now.</exception>
     public static JsonObject Verify(string token, JwtConfig config, DateTimeOffset now)
     {
-        using var keys = config.Keys();
-        return SignedToken.TryVerify(token, keys, config.Rules, now, out var good, out var refusal)
-            ? Identity(config, name => good.Find(name.StartsWith('/') ? name[1..].Split('/') : [name]) is { } found ? JsonNode.Parse(found.GetRawText()) : null)
-            : throw new LoginRefusedException(refusal);
+        var result = JwtValidator.Validate(token, config.Keys, config.Rules, now);
+        var jwt = result.Token ?? throw new LoginRefusedException(result.Error);
+        return Identity(
+            config, name => jwt.Find(name.StartsWith('/') ? name[1..].Split('/') : [name]) is { } c ? JsonNode.Parse(c.GetRawText()) : null);
     }
 
     private static JsonObject Identity(JwtConfig config, Func<string, JsonNode?> claim)

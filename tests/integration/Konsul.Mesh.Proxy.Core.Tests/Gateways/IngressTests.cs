@@ -174,7 +174,7 @@ public sealed class IngressTests : IAsyncLifetime
 
         Assert.Equal((HttpStatusCode.Unauthorized, HttpStatusCode.Forbidden), (missing.StatusCode, refused.StatusCode));
         Assert.Equal("Bearer", missing.Headers.WwwAuthenticate.ToString());
-        Assert.Contains("a token of idp is needed: there is none", await missing.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+        Assert.Contains("a JWT from idp is required: the request has none", await missing.Content.ReadAsStringAsync(), StringComparison.Ordinal);
         Assert.Contains($"x-claims: {good.Split('.')[1]}", seen, StringComparison.Ordinal);
         Assert.DoesNotContain("forged", seen, StringComparison.Ordinal);
         Assert.DoesNotContain("authorization", seen, StringComparison.Ordinal);

@@ -42,11 +42,11 @@ public sealed class TokenTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("", "", "401", "there is none")]
-    [InlineData("none", Claims, "401", "not signed by a key that counts here")]
-    [InlineData("HS256", Claims, "401", "not signed by a key that counts here")]
-    [InlineData("RS256", Claims, "401", "not signed by a key that counts here")]
-    [InlineData("ES256", """{"iss":"other","aud":"shop","exp":99999999999,"roles":["admin"]}""", "401", "another issuer's")]
+    [InlineData("", "", "401", "the request has none")]
+    [InlineData("none", Claims, "401", "not signed by a trusted key")]
+    [InlineData("HS256", Claims, "401", "not signed by a trusted key")]
+    [InlineData("RS256", Claims, "401", "not signed by a trusted key")]
+    [InlineData("ES256", """{"iss":"other","aud":"shop","exp":99999999999,"roles":["admin"]}""", "401", "wrong issuer")]
     [InlineData("ES256", """{"iss":"idp","aud":"bank","exp":99999999999,"roles":["admin"]}""", "401", "another audience")]
     [InlineData("ES256", """{"iss":"idp","aud":"shop","exp":1,"roles":["admin"]}""", "401", "expired")]
     [InlineData("ES256", """{"iss":"idp","aud":"shop","roles":["admin"]}""", "401", "expired")]
@@ -78,7 +78,7 @@ public sealed class TokenTests : IAsyncLifetime
         Assert.StartsWith("HTTP/1.1 200 ", await AskAsync($"Cookie: a=b; t={token}\r\n"), StringComparison.Ordinal);
         Assert.StartsWith("HTTP/1.1 200 ", await AskAsync("", $"/?a=b&t={token}"), StringComparison.Ordinal);
         Assert.StartsWith("HTTP/1.1 401 ", await AskAsync($"Authorization: Bearer {token}\r\n"), StringComparison.Ordinal);
-        Assert.Contains("there are several", await AskAsync($"x-token: {token}\r\n", $"/?t={other}"), StringComparison.Ordinal);
+        Assert.Contains("more than one", await AskAsync($"x-token: {token}\r\n", $"/?t={other}"), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -104,7 +104,7 @@ public sealed class TokenTests : IAsyncLifetime
         });
         var header = $"Authorization: Bearer {_jwt.Sign("ES256", Claims)}\r\n";
 
-        Assert.Contains("its keys are not known now", await AskAsync(header), StringComparison.Ordinal);
+        Assert.Contains("JWKS is not available", await AskAsync(header), StringComparison.Ordinal);
         isUp = true;
 
         await Eventually.HoldsAsync("the token counts", async () => await AskAsync(header) is var answer && answer.StartsWith("HTTP/1.1 200 ", StringComparison.Ordinal) ? null : answer);

@@ -20,8 +20,8 @@ public sealed class JwtVerifierTests : IDisposable
         JwtVerifier.Verify(_jwt.Sign(algorithm, Claims), JwtConfig.Parse(_jwt.Config()), Now).ToJsonString());
 
     [Theory]
-    [InlineData("none", Claims, "not signed by a key")]
-    [InlineData("HS256", Claims, "not signed by a key")]
+    [InlineData("none", Claims, "not signed by a trusted key")]
+    [InlineData("HS256", Claims, "not signed by a trusted key")]
     [InlineData("RS256", """{"iss":"other","aud":"konsul","exp":1000}""", "issuer")]
     [InlineData("RS256", """{"iss":"issuer","aud":"other","exp":1000}""", "audience")]
     [InlineData("RS256", """{"iss":"issuer","exp":1000}""", "audience")]

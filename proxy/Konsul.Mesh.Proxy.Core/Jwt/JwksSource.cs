@@ -1,0 +1,123 @@
+using System.Security.Cryptography;
+using System.Text;
+using Konsul.Mesh.Jwt;
+using Konsul.Mesh.Model.ConfigEntries.Parts;
+using Konsul.Mesh.Telemetry.Families;
+using Microsoft.Extensions.Logging;
+
+namespace Konsul.Mesh.Proxy.Core.Jwt;
+
+/// <summary>
+/// The current keys of one JWT provider: inline, from a file that is polled, or from a URL. When a refresh fails, the last keys stay in
+/// use for an hour, so that a short outage is survived and a withdrawn key does not live forever.
+/// </summary>
+internal sealed class JwksSource : IDisposable
+{
+    /// <summary>Callers choose the key IDs, so this limits the load that they can put on the provider.</summary>
+    public static readonly TimeSpan MinRefreshInterval = TimeSpan.FromSeconds(5);
+
+    /// <summary>Polling also follows the symbolic links that Kubernetes swaps in a mounted volume.</summary>
+    public static readonly TimeSpan FilePollInterval = TimeSpan.FromSeconds(2);
+
+    private static readonly TimeSpan MaxStale = TimeSpan.FromHours(1);
+    private static readonly TimeSpan DefaultCacheDuration = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan DefaultBaseBackoff = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan DefaultMaxBackoff = TimeSpan.FromMinutes(1);
+
+    private readonly string _provider;
+    private readonly TimeProvider _time;
+    private readonly ILogger _log;
+    private readonly CancellationTokenSource _stop = new();
+    private volatile JwtKeySet? _keys;
+    private volatile TaskCompletionSource? _refreshRequested;
+    private string? _loadedText;
+    private string? _lastError;
+    private long _loadedAt;
+
+    public JwksSource(string provider, JsonWebKeySetConfig config, TimeProvider time, TokenMetrics metrics, ILogger log)
+    {
+        (_provider, Config, _time, _log) = (provider, config, time, log);
+        _ = config switch
+        {
+            { Remote: { } remote } => FollowUrlAsync(remote, metrics, _stop.Token),
+            { Local.Filename: { Length: > 0 } file } => FollowFileAsync(file, _stop.Token),
+            { Local: { } local } =>
+                TryLoadAsync(() => Task.FromResult(Encoding.UTF8.GetString(Convert.FromBase64String(local.Jwks))), TimeSpan.Zero),
+            _ => Task.CompletedTask,
+        };
+    }
+
+    public JsonWebKeySetConfig Config { get; }
+
+    /// <summary>Null while there are none. The instance changes only when the JWKS does.</summary>
+    public JwtKeySet? Keys => _keys;
+
+    /// <summary>Fetches a remote JWKS before its cache duration ends, at most once per <see cref="MinRefreshInterval"/>.</summary>
+    public void RequestRefresh() => _refreshRequested?.TrySetResult();
+
+    public void Dispose()
+    {
+        _stop.Cancel();
+        _stop.Dispose();
+    }
+
+    /// <summary>The first read completes synchronously, so the keys are in place before the first request.</summary>
+    private async Task FollowFileAsync(string file, CancellationToken stop)
+    {
+        while (!stop.IsCancellationRequested)
+        {
+            await TryLoadAsync(() => Task.FromResult(File.ReadAllText(file)), FilePollInterval).ConfigureAwait(false);
+            await Task.Delay(FilePollInterval, _time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private async Task FollowUrlAsync(RemoteKeySet remote, TokenMetrics metrics, CancellationToken stop)
+    {
+        static TimeSpan Or(TimeSpan? value, TimeSpan fallback) => value > TimeSpan.Zero ? value.Value : fallback;
+        var cache = Or(remote.CacheDuration, DefaultCacheDuration);
+        var baseBackoff = Or(remote.RetryPolicy?.RetryPolicyBackOff?.BaseInterval, DefaultBaseBackoff);
+        var maxBackoff = Or(remote.RetryPolicy?.RetryPolicyBackOff?.MaxInterval, DefaultMaxBackoff);
+        var backoff = baseBackoff;
+        while (!stop.IsCancellationRequested)
+        {
+            var requested = _refreshRequested = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            var loaded = await TryLoadAsync(() => JwksFetcher.FetchAsync(remote, _time, stop), cache).ConfigureAwait(false);
+            metrics.Fetches(_provider, loaded).Increment();
+
+            var wait = loaded ? cache : backoff;
+            backoff = loaded ? baseBackoff : backoff * 2 < maxBackoff ? backoff * 2 : maxBackoff;
+            var atLeast = wait < MinRefreshInterval ? wait : MinRefreshInterval;
+            await Task.Delay(atLeast, _time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await requested.Task.WaitAsync(wait - atLeast, _time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private async Task<bool> TryLoadAsync(Func<Task<string>> read, TimeSpan interval)
+    {
+        try
+        {
+            var text = await read().ConfigureAwait(false);
+            if (text != _loadedText)
+            {
+                var keys = text.Length > 0 ? JwtKeySet.Parse(text) : throw new FormatException("the JWKS is empty");
+                (_keys, _loadedText) = (keys, text);
+                if (keys.Skipped.Count > 0)
+                    _log.LogWarning("Ignoring unsupported keys of JWT provider {Provider}: {Keys}", _provider, keys.Skipped);
+            }
+
+            (_loadedAt, _lastError) = (_time.GetTimestamp(), null);
+            return true;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException or HttpRequestException
+            or TimeoutException or OperationCanceledException or CryptographicException or InvalidOperationException
+            or NotSupportedException or ArgumentException)
+        {
+            if (e.Message != _lastError && !_stop.IsCancellationRequested)
+                _log.LogWarning("Failed to load the JWKS of JWT provider {Provider}: {Reason}", _provider, e.Message);
+            _lastError = e.Message;
+            if (_time.GetElapsedTime(_loadedAt) > interval + MaxStale)
+                (_keys, _loadedText) = (null, null);
+            return false;
+        }
+    }
+}
