@@ -1,4 +1,5 @@
 using Konsul.Mesh.Telemetry.Metrics;
+using Prometheus;
 
 namespace Konsul.Mesh.Telemetry.Families;
 
@@ -11,16 +12,16 @@ public sealed class AuthorizationMetrics
     internal AuthorizationMetrics(MetricRegistry registry)
     {
         _allowed = registry.Counter(
-            "konsul.proxy.authz.allowed", "{decision}", "Connections and requests that an intention or the default let in.",
+            "konsul.proxy.authz.allowed", "{decision}", "Connections and requests allowed by an intention or the default policy.",
             "intention_id", "source", "destination");
         _denied = registry.Counter(
-            "konsul.proxy.authz.denied", "{decision}", "Connections and requests that an intention or the default refused.",
+            "konsul.proxy.authz.denied", "{decision}", "Connections and requests denied by an intention or the default policy.",
             "intention_id", "source", "destination");
     }
 
     /// <param name="intentionId">Empty when the default decided.</param>
     /// <param name="source">Service of the verified certificate; empty when there is none.</param>
-    public CounterSeries Allowed(string intentionId, string source, string destination) => _allowed.With(intentionId, source, destination);
+    public Counter.Child Allowed(string intentionId, string source, string destination) => _allowed.With(intentionId, source, destination);
 
-    public CounterSeries Denied(string intentionId, string source, string destination) => _denied.With(intentionId, source, destination);
+    public Counter.Child Denied(string intentionId, string source, string destination) => _denied.With(intentionId, source, destination);
 }

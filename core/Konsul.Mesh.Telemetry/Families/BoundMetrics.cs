@@ -1,4 +1,5 @@
 using Konsul.Mesh.Telemetry.Metrics;
+using Prometheus;
 
 namespace Konsul.Mesh.Telemetry.Families;
 
@@ -8,19 +9,21 @@ public sealed class BoundMetrics
     internal BoundMetrics(MetricRegistry registry)
     {
         var reached = registry.Counter(
-            "konsul.proxy.bounds.reached", "{connection}", "Connections that the proxy closed because of one of its own bounds: connections, memory, handshake, flood.", "bound");
-        (Connections, Memory, Handshakes, Floods) = (reached.With("connections"), reached.With("memory"), reached.With("handshake"), reached.With("flood"));
+            "konsul.proxy.bounds.reached", "{connection}",
+            "Connections closed by overload protection, by limit: connections, memory, handshake, flood.", "bound");
+        (Connections, Memory) = (reached.With("connections"), reached.With("memory"));
+        (Handshakes, Floods) = (reached.With("handshake"), reached.With("flood"));
     }
 
-    /// <summary>As many were open as may be.</summary>
-    public CounterSeries Connections { get; }
+    /// <summary>The connection limit was reached.</summary>
+    public Counter.Child Connections { get; }
 
-    /// <summary>The process had more memory than it should.</summary>
-    public CounterSeries Memory { get; }
+    /// <summary>The memory limit was reached.</summary>
+    public Counter.Child Memory { get; }
 
-    /// <summary>It did not get through its handshake in time.</summary>
-    public CounterSeries Handshakes { get; }
+    /// <summary>The handshake timed out.</summary>
+    public Counter.Child Handshakes { get; }
 
-    /// <summary>Frames without a use, or requests given up, beyond all measure.</summary>
-    public CounterSeries Floods { get; }
+    /// <summary>Too many empty frames or canceled requests.</summary>
+    public Counter.Child Floods { get; }
 }

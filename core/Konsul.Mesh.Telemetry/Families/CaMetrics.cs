@@ -1,4 +1,5 @@
 using Konsul.Mesh.Telemetry.Metrics;
+using Prometheus;
 
 namespace Konsul.Mesh.Telemetry.Families;
 
@@ -11,16 +12,16 @@ public sealed class CaMetrics
     internal CaMetrics(MetricRegistry registry)
     {
         _registry = registry;
-        Issued = registry.Counter("konsul.ca.issued", "{certificate}", "Certificates that were signed.").With();
-        _rejected = registry.Counter("konsul.ca.rejected", "{request}", "Signing requests that were refused.", "reason");
+        Issued = registry.Counter("konsul.ca.issued", "{certificate}", "Certificates issued.").With();
+        _rejected = registry.Counter("konsul.ca.rejected", "{request}", "Certificate signing requests rejected.", "reason");
     }
 
-    public CounterSeries Issued { get; }
+    public Counter.Child Issued { get; }
 
     /// <param name="reason">A short word of a fixed set, never the error text.</param>
-    public CounterSeries Rejected(string reason) => _rejected.With(reason);
+    public Counter.Child Rejected(string reason) => _rejected.With(reason);
 
-    /// <summary>Seconds until the certificate expires that a server shows on its gRPC port; nothing is exposed before there is one.</summary>
+    /// <summary>Time until the server's gRPC certificate expires; not exported until there is one.</summary>
     public IDisposable ObserveLeafExpiry(Func<TimeSpan?> left) => _registry.ObservableGauge(
         "konsul.ca.leaf.expiry", "s", "Time until this server's own certificate expires.", [], sink =>
         {
@@ -30,17 +31,18 @@ public sealed class CaMetrics
             }
         });
 
-    /// <summary>How far a change of the root has come: 0 none, 1 published, 2 active with an old root still trusted. And the trusted roots.</summary>
+    /// <summary>The stage of the root rotation and the number of trusted roots.</summary>
     public IDisposable[] ObserveRotation(Func<(int Stage, int Roots)> read) =>
     [
         _registry.ObservableGauge(
-            "konsul.ca.rotation.stage", "{stage}", "0: none, 1: the next root is published, 2: an old root is still trusted.", [], sink => sink.Observe(read().Stage)),
-        _registry.ObservableGauge("konsul.ca.roots", "{root}", "Roots that are trusted.", [], sink => sink.Observe(read().Roots)),
+            "konsul.ca.rotation.stage", "{stage}", "Root rotation stage: 0 idle, 1 publishing the next root, 2 retiring the old root.",
+            [], sink => sink.Observe(read().Stage)),
+        _registry.ObservableGauge("konsul.ca.roots", "{root}", "Trusted root certificates.", [], sink => sink.Observe(read().Roots)),
     ];
 
     /// <summary>Seconds until the active root expires; nothing is exposed while there is no root.</summary>
     public IDisposable ObserveRootExpiry(Func<TimeSpan?> left) => _registry.ObservableGauge(
-        "konsul.ca.root.expiry", "s", "Time until the active root expires.", [], sink =>
+        "konsul.ca.root.expiry", "s", "Time until the active root certificate expires.", [], sink =>
         {
             if (left() is { } time)
             {

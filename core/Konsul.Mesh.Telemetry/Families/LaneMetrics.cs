@@ -1,4 +1,5 @@
 using Konsul.Mesh.Telemetry.Metrics;
+using Prometheus;
 
 namespace Konsul.Mesh.Telemetry.Families;
 
@@ -8,8 +9,8 @@ public sealed class LaneMetrics
     private readonly CounterFamily _requests;
 
     internal LaneMetrics(MetricRegistry registry) => _requests = registry.Counter(
-        "konsul.proxy.lane.requests", "{request}", "HTTP requests by the lane in which they ended: fast, direct, pipeline, reject.", "lane");
+        "konsul.proxy.lane.requests", "{request}", "HTTP requests by forwarding path: fast, direct, pipeline, reject.", "lane");
 
     /// <param name="lane">Its name in lower case.</param>
-    public CounterSeries Requests(string lane) => _requests.With(lane);
+    public Counter.Child Requests(string lane) => _requests.With(lane);
 }

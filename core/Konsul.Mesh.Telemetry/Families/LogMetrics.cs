@@ -1,8 +1,9 @@
 using Konsul.Mesh.Telemetry.Metrics;
+using Prometheus;
 
 namespace Konsul.Mesh.Telemetry.Families;
 
-/// <summary>The replicated log and the state machine behind it: <c>konsul_raft_*</c>, <c>konsul_autopilot_*</c>, <c>konsul_state_*</c>.</summary>
+/// <summary>Raft and the state machine: <c>konsul_raft_*</c>, <c>konsul_autopilot_*</c>, <c>konsul_state_*</c>.</summary>
 public sealed class LogMetrics
 {
     private readonly MetricRegistry _registry;
@@ -13,52 +14,53 @@ public sealed class LogMetrics
     {
         _registry = registry;
         ProposalDuration = registry.Histogram(
-            "konsul.raft.proposal.duration", "s", "Time from a command's proposal at this server to its result.", Buckets.ShortDurations).With();
+            "konsul.raft.proposal.duration", "s", "Time from proposing a command on this server to its result.",
+            Buckets.ShortDurations).With();
         _refused = registry.Counter(
-            "konsul.raft.proposals.refused", "{command}", "Commands without a result: refused, or their outcome is not known.", "reason");
+            "konsul.raft.proposals.refused", "{command}", "Proposals that were rejected or whose outcome is unknown.", "reason");
         _apply = registry.Histogram(
             "konsul.state.apply.duration", "s", "Time to apply one command to the state machine.", Buckets.ShortDurations, "command");
     }
 
-    public HistogramSeries ProposalDuration { get; }
+    public Histogram.Child ProposalDuration { get; }
 
     /// <param name="reason">A word of a fixed set, never the error text.</param>
-    public CounterSeries Refused(string reason) => _refused.With(reason);
+    public Counter.Child Refused(string reason) => _refused.With(reason);
 
-    public HistogramSeries ApplyDuration(string command) => _apply.With(command);
+    public Histogram.Child ApplyDuration(string command) => _apply.With(command);
 
     /// <summary>Shows the log as <paramref name="read"/> tells it at each scrape, until the result is disposed.</summary>
     public IDisposable Observe(Func<LogReading> read) => new Observed(
     [
-        Gauge("konsul.raft.leader", "", "1 on the server that leads.", r => r.IsLeader ? 1 : 0),
-        Gauge("konsul.raft.leader.known", "", "1 while this server knows a leader.", r => r.KnowsLeader ? 1 : 0),
-        Gauge("konsul.raft.term", "", "The term this server is in.", r => r.Term),
-        Gauge("konsul.raft.first.index", "", "Index of the first entry in the log.", r => r.FirstIndex),
-        Gauge("konsul.raft.last.index", "", "Index of the last entry in the log.", r => r.LastIndex),
+        Gauge("konsul.raft.leader", "", "1 if this server is the Raft leader.", r => r.IsLeader ? 1 : 0),
+        Gauge("konsul.raft.leader.known", "", "1 if this server knows the current leader.", r => r.KnowsLeader ? 1 : 0),
+        Gauge("konsul.raft.term", "", "Current Raft term.", r => r.Term),
+        Gauge("konsul.raft.first.index", "", "Index of the first entry in the Raft log.", r => r.FirstIndex),
+        Gauge("konsul.raft.last.index", "", "Index of the last entry in the Raft log.", r => r.LastIndex),
         Gauge("konsul.raft.commit.index", "", "Index of the last committed entry.", r => r.CommitIndex),
         Gauge("konsul.raft.applied.index", "", "Index of the last applied entry.", r => r.AppliedIndex),
-        Gauge("konsul.raft.snapshot.index", "", "Index of the last entry in the newest snapshot.", r => r.SnapshotIndex),
-        Gauge("konsul.raft.snapshot.size", "By", "Size of the newest snapshot.", r => r.SnapshotBytes),
-        Gauge("konsul.raft.log", "By", "Size of the entries in the log.", r => r.LogBytes),
-        Gauge("konsul.raft.log.segments", "{file}", "Files of the log.", r => r.Segments),
-        Gauge("konsul.raft.disk.full", "", "1 while commands are refused because the disk is full.", r => r.DiskFull ? 1 : 0),
-        Labelled("konsul.raft.log.oldest.age", "s", "Age of the oldest part of the log.", [], (r, sink) =>
+        Gauge("konsul.raft.snapshot.index", "", "Index of the last entry in the latest snapshot.", r => r.SnapshotIndex),
+        Gauge("konsul.raft.snapshot.size", "By", "Size of the latest snapshot.", r => r.SnapshotBytes),
+        Gauge("konsul.raft.log", "By", "Size of the entries in the Raft log.", r => r.LogBytes),
+        Gauge("konsul.raft.log.segments", "{file}", "Segment files of the Raft log.", r => r.Segments),
+        Gauge("konsul.raft.disk.full", "", "1 while writes are rejected because the disk is full.", r => r.DiskFull ? 1 : 0),
+        Labelled("konsul.raft.log.oldest.age", "s", "Age of the oldest retained part of the Raft log.", [], (r, sink) =>
         {
             if (r.OldestLogAge is { } age)
             {
                 sink.Observe(age.TotalSeconds);
             }
         }),
-        Labelled("konsul.raft.members", "{server}", "Servers of the cluster.", ["role"], (r, sink) =>
+        Labelled("konsul.raft.members", "{server}", "Cluster members by role: voter, learner.", ["role"], (r, sink) =>
         {
             sink.Observe(r.Voters, "voter");
             sink.Observe(r.Learners, "learner");
         }),
-        Labelled("konsul.raft.last_contact", "s", "Time since another server was heard of: the leader on a follower, each one on the leader.", ["peer"],
+        Labelled("konsul.raft.last_contact", "s", "Time since the last contact with a peer; followers report the leader only.", ["peer"],
             (r, sink) => Each(r, sink, p => p.SinceContact?.TotalSeconds)),
-        Labelled("konsul.raft.peer.last.index", "", "Index of the last entry on another server's disk, as the leader knows it.", ["peer"],
+        Labelled("konsul.raft.peer.last.index", "", "Last index replicated to a peer, reported by the leader.", ["peer"],
             (r, sink) => Each(r, sink, p => p.LastIndex)),
-        Labelled("konsul.raft.queue", "{item}", "What waits for a loop of the log.", ["queue"], (r, sink) =>
+        Labelled("konsul.raft.queue", "{item}", "Items waiting in an internal Raft queue.", ["queue"], (r, sink) =>
         {
             foreach (var (queue, waiting) in r.Queues)
             {
@@ -68,10 +70,12 @@ public sealed class LogMetrics
     ], read, _registry);
 
     /// <summary>How the servers' states compare.</summary>
-    /// <param name="read">The newest index at which a majority is equal, how many servers differ from it, and how many differ without a majority.</param>
+    /// <param name="read">The latest index a majority agrees on, and the numbers of diverged and disputed servers.</param>
     public IDisposable ObserveAudit(Func<(ulong Agreed, int Diverged, int Disputed)> read) => new Both(
-        _registry.ObservableGauge("konsul.raft.state.agreed.index", "", "Newest index at which a majority of the servers is seen to have the same state.", () => read().Agreed),
-        _registry.ObservableGauge("konsul.raft.state.differing", "{server}", "Servers whose state is not that of others at the same index.", ["verdict"], sink =>
+        _registry.ObservableGauge("konsul.raft.state.agreed.index", "",
+            "Latest index at which a majority of servers reported the same state digest.", () => read().Agreed),
+        _registry.ObservableGauge("konsul.raft.state.differing", "{server}",
+            "Servers whose state digest differs: diverged (from a majority), disputed (no majority).", ["verdict"], sink =>
         {
             var (_, diverged, disputed) = read();
             sink.Observe(diverged, "diverged");
@@ -81,14 +85,15 @@ public sealed class LogMetrics
     /// <summary>How the leader judges the servers; nothing is exposed where that is not known.</summary>
     /// <param name="read">Whether all servers are healthy, and how many voters may still be lost.</param>
     public IDisposable ObserveAutopilot(Func<(bool Healthy, int FailureTolerance)?> read) => new Both(
-        _registry.ObservableGauge("konsul.autopilot.healthy", "", "1 while all servers are healthy, as the leader judges it.", [], sink =>
+        _registry.ObservableGauge("konsul.autopilot.healthy", "", "1 if all servers are healthy; reported by the leader.", [], sink =>
         {
             if (read() is { } health)
             {
                 sink.Observe(health.Healthy ? 1 : 0);
             }
         }),
-        _registry.ObservableGauge("konsul.autopilot.failure.tolerance", "{server}", "Voters that may still be lost, as the leader judges it.", [], sink =>
+        _registry.ObservableGauge("konsul.autopilot.failure.tolerance", "{server}",
+            "Voters that can fail without losing quorum; reported by the leader.", [], sink =>
         {
             if (read() is { } health)
             {

@@ -19,7 +19,6 @@ public sealed class MeshMetrics(MetricRegistry registry)
     private readonly Lazy<BoundMetrics> _bounds = new(() => new BoundMetrics(registry));
     private readonly Lazy<LaneMetrics> _lanes = new(() => new LaneMetrics(registry));
     private readonly Lazy<SnapshotMetrics> _snapshot = new(() => new SnapshotMetrics(registry));
-    private readonly Lazy<DiscoveryMetrics> _discovery = new(() => new DiscoveryMetrics(registry));
     private readonly Lazy<CaMetrics> _ca = new(() => new CaMetrics(registry));
     private readonly Lazy<LogMetrics> _log = new(() => new LogMetrics(registry));
     private readonly Lazy<DnsMetrics> _dns = new(() => new DnsMetrics(registry));
@@ -51,8 +50,6 @@ public sealed class MeshMetrics(MetricRegistry registry)
     public LaneMetrics Lanes => _lanes.Value;
 
     public SnapshotMetrics Snapshot => _snapshot.Value;
-
-    public DiscoveryMetrics Discovery => _discovery.Value;
 
     public CaMetrics Ca => _ca.Value;
 

@@ -1,4 +1,5 @@
 using Konsul.Mesh.Telemetry.Metrics;
+using Prometheus;
 
 namespace Konsul.Mesh.Telemetry.Families;
 
@@ -10,13 +11,14 @@ public sealed class MirrorMetrics
 
     internal MirrorMetrics(MetricRegistry registry)
     {
-        _sent = registry.Counter("konsul.proxy.mirrored", "{request}", "Copies of requests sent to a mirror.", "cluster");
-        _dropped = registry.Counter("konsul.proxy.mirrored.dropped", "{request}", "Requests not copied because of a limit of the mirror.", "cluster");
+        _sent = registry.Counter("konsul.proxy.mirrored", "{request}", "Requests mirrored to a cluster.", "cluster");
+        _dropped = registry.Counter(
+            "konsul.proxy.mirrored.dropped", "{request}", "Requests not mirrored because a mirror limit was reached.", "cluster");
     }
 
-    public CounterSeries Sent(string cluster) => _sent.With(cluster);
+    public Counter.Child Sent(string cluster) => _sent.With(cluster);
 
-    public CounterSeries Dropped(string cluster) => _dropped.With(cluster);
+    public Counter.Child Dropped(string cluster) => _dropped.With(cluster);
 
     /// <summary>Call when the cluster leaves the configuration.</summary>
     public void Remove(string cluster)

@@ -19,15 +19,25 @@ public sealed class RateLimitMetrics
     internal RateLimitMetrics(MetricRegistry registry)
     {
         _requests = registry.Counter(
-            "konsul.proxy.ratelimit.requests", "{request}", "Requests, connections and bytes that a limit was asked about: allowed, limited, delayed, or over it and let through.",
+            "konsul.proxy.ratelimit.requests", "{request}",
+            "Requests, connections or bytes checked by a rate limit: allowed, limited, delayed, over (not enforced).",
             "service", "limit", "result");
-        _withoutStore = registry.Counter("konsul.proxy.ratelimit.fallbacks", "{decision}", "Decisions about shared budgets made without Redis: it was out of reach, or there is none.", OfLimit);
-        _leased = registry.Histogram("konsul.proxy.ratelimit.lease.size", "{unit}", "Units that Redis gave at a time, ahead of their use.", LeaseSizes, OfLimit);
-        _duration = registry.Histogram("konsul.proxy.ratelimit.duration", "s", "Time that a limit held a request up, its turn included where it delays.", Waits, OfLimit);
+        _withoutStore = registry.Counter(
+            "konsul.proxy.ratelimit.fallbacks", "{decision}",
+            "Global rate limit decisions made locally because Redis is unavailable or not configured.", OfLimit);
+        _leased = registry.Histogram(
+            "konsul.proxy.ratelimit.lease.size", "{unit}", "Tokens leased from Redis per call.", LeaseSizes, OfLimit);
+        _duration = registry.Histogram(
+            "konsul.proxy.ratelimit.duration", "s", "Latency added by a rate limit, including any delay it imposes.", Waits, OfLimit);
     }
 
-    public RateLimitSeries For(string service, string limit) => new(
-        _requests.With(service, limit, "allowed"), _requests.With(service, limit, "limited"), _requests.With(service, limit, "delayed"),
-        _requests.With(service, limit, "over"), _withoutStore.With(service, limit), _leased.With(service, limit),
-        _duration.With(service, limit));
+    public RateLimitSeries For(string service, string limit)
+    {
+        var lease = new SeriesLease();
+        return new(
+            _requests.Lease(lease, service, limit, "allowed"), _requests.Lease(lease, service, limit, "limited"),
+            _requests.Lease(lease, service, limit, "delayed"), _requests.Lease(lease, service, limit, "over"),
+            _withoutStore.Lease(lease, service, limit), _leased.Lease(lease, service, limit), _duration.Lease(lease, service, limit))
+        { Lease = lease };
+    }
 }

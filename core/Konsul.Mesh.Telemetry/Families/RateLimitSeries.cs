@@ -1,13 +1,17 @@
 using Konsul.Mesh.Telemetry.Metrics;
+using Prometheus;
 
 namespace Konsul.Mesh.Telemetry.Families;
 
 /// <summary>The instruments of one limit, resolved.</summary>
 public sealed record RateLimitSeries(
-    CounterSeries Allowed,
-    CounterSeries Limited,
-    CounterSeries Delayed,
-    CounterSeries Over,
-    CounterSeries WithoutStore,
-    HistogramSeries Leased,
-    HistogramSeries Duration);
+    Counter.Child Allowed,
+    Counter.Child Limited,
+    Counter.Child Delayed,
+    Counter.Child Over,
+    Counter.Child WithoutStore,
+    Histogram.Child Leased,
+    Histogram.Child Duration)
+{
+    internal SeriesLease? Lease { get; init; }
+}

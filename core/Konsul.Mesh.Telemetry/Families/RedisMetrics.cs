@@ -1,4 +1,5 @@
 using Konsul.Mesh.Telemetry.Metrics;
+using Prometheus;
 
 namespace Konsul.Mesh.Telemetry.Families;
 
@@ -12,15 +13,15 @@ public sealed class RedisMetrics
     internal RedisMetrics(MetricRegistry registry)
     {
         _registry = registry;
-        _duration = registry.Histogram("konsul.proxy.redis.duration", "s", "Time that Redis took to answer.", Buckets.ShortDurations);
-        _failures = registry.Counter("konsul.proxy.redis.failures", "{failure}", "Questions that Redis did not answer in time, or refused.");
+        _duration = registry.Histogram("konsul.proxy.redis.duration", "s", "Response time of Redis.", Buckets.ShortDurations);
+        _failures = registry.Counter("konsul.proxy.redis.failures", "{failure}", "Redis commands that failed or timed out.");
     }
 
-    public HistogramSeries Duration => _duration.With();
+    public Histogram.Child Duration => _duration.With();
 
-    public CounterSeries Failures => _failures.With();
+    public Counter.Child Failures => _failures.With();
 
     /// <summary>Read at scrape time.</summary>
     public IDisposable ObserveUp(Func<bool> isUp) =>
-        _registry.ObservableGauge("konsul.proxy.redis.up", "1", "Whether all nodes of Redis answer: 1 or 0.", () => isUp() ? 1 : 0);
+        _registry.ObservableGauge("konsul.proxy.redis.up", "1", "1 if all Redis nodes are reachable.", () => isUp() ? 1 : 0);
 }

@@ -15,13 +15,13 @@ public sealed class RequestMetrics
 
     internal RequestMetrics(MetricRegistry registry)
     {
-        Requests = registry.Counter("konsul.mesh.requests", "{request}", "Requests that ended, answered or not.", Labels);
+        Requests = registry.Counter("konsul.mesh.requests", "{request}", "Completed requests, including those without a response.", Labels);
         Duration = registry.Histogram(
-            "konsul.mesh.request.duration", "s", "Time from the first byte of a request to the last of its response.", Buckets.Durations, Labels);
+            "konsul.mesh.request.duration", "s", "Time from the first request byte to the last response byte.", Buckets.Durations, Labels);
         RequestSize = registry.Histogram(
-            "konsul.mesh.request.body.size", "By", "Bytes of request bodies.", Buckets.Sizes, SizeLabels);
+            "konsul.mesh.request.body.size", "By", "Size of request bodies.", Buckets.Sizes, SizeLabels);
         ResponseSize = registry.Histogram(
-            "konsul.mesh.response.body.size", "By", "Bytes of response bodies.", Buckets.Sizes, SizeLabels);
+            "konsul.mesh.response.body.size", "By", "Size of response bodies.", Buckets.Sizes, SizeLabels);
     }
 
     internal CounterFamily Requests { get; }

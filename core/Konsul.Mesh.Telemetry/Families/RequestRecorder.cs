@@ -1,26 +1,28 @@
 using System.Collections.Concurrent;
 using System.Globalization;
 using Konsul.Mesh.Telemetry.Metrics;
+using Prometheus;
 
 namespace Konsul.Mesh.Telemetry.Families;
 
 /// <summary>Counts the requests between two services. Any thread; no allocation once an outcome was seen.</summary>
 public sealed class RequestRecorder
 {
+    private readonly SeriesLease _lease = new();
     private readonly RequestMetrics _metrics;
     private readonly TrafficLabels _labels;
-    private readonly HistogramSeries _requestSize;
-    private readonly HistogramSeries _responseSize;
+    private readonly Histogram.Child _requestSize;
+    private readonly Histogram.Child _responseSize;
 
     // Keyed by status, gRPC status and flag packed together: a few entries in practice, bounded by the ranges below.
-    private readonly ConcurrentDictionary<int, (CounterSeries Requests, HistogramSeries Duration)> _outcomes = new();
+    private readonly ConcurrentDictionary<int, (Counter.Child Requests, Histogram.Child Duration)> _outcomes = new();
 
     internal RequestRecorder(RequestMetrics metrics, TrafficLabels labels)
     {
         _metrics = metrics;
         _labels = labels;
-        _requestSize = metrics.RequestSize.With(labels.ReporterText, labels.SourceService, labels.DestinationService);
-        _responseSize = metrics.ResponseSize.With(labels.ReporterText, labels.SourceService, labels.DestinationService);
+        _requestSize = metrics.RequestSize.Lease(_lease, labels.ReporterText, labels.SourceService, labels.DestinationService);
+        _responseSize = metrics.ResponseSize.Lease(_lease, labels.ReporterText, labels.SourceService, labels.DestinationService);
     }
 
     /// <param name="status">HTTP status; 0 when no response was sent. Outside 100-599 it counts as 0.</param>
@@ -36,13 +38,13 @@ public sealed class RequestRecorder
             outcome = _outcomes.GetOrAdd(key, Resolve(http, flag, grpc));
         }
 
-        outcome.Requests.Add(1);
-        outcome.Duration.Record(duration.TotalSeconds);
-        _requestSize.Record(requestBytes);
-        _responseSize.Record(responseBytes);
+        outcome.Requests.Inc();
+        outcome.Duration.Observe(duration.TotalSeconds);
+        _requestSize.Observe(requestBytes);
+        _responseSize.Observe(responseBytes);
     }
 
-    private (CounterSeries Requests, HistogramSeries Duration) Resolve(int http, ResponseFlag flag, int grpc)
+    private (Counter.Child Requests, Histogram.Child Duration) Resolve(int http, ResponseFlag flag, int grpc)
     {
         string[] values =
         [
@@ -53,6 +55,6 @@ public sealed class RequestRecorder
             flag == ResponseFlag.None ? "-" : flag.ToString(),
             _labels.SecurityText,
         ];
-        return (_metrics.Requests.With(values), _metrics.Duration.With(values));
+        return (_metrics.Requests.Lease(_lease, values), _metrics.Duration.Lease(_lease, values));
     }
 }

@@ -1,4 +1,5 @@
 using Konsul.Mesh.Telemetry.Metrics;
+using Prometheus;
 
 namespace Konsul.Mesh.Telemetry.Families;
 
@@ -13,19 +14,21 @@ public sealed class RetryMetrics
 
     internal RetryMetrics(MetricRegistry registry)
     {
-        _made = registry.Counter("konsul.proxy.retries", "{request}", "Requests sent again, to another instance if there was one.", "cluster");
-        _refused = registry.Counter("konsul.proxy.retries.refused", "{request}", "Requests not sent again because the budget for it was used up.", "cluster");
-        _hedged = registry.Counter("konsul.proxy.hedges", "{request}", "Requests sent to a second instance because the first had not answered yet.", "cluster");
-        _heard = registry.Counter("konsul.proxy.hedges.heard", "{request}", "Those of them whose answer was the one taken.", "cluster");
+        _made = registry.Counter("konsul.proxy.retries", "{request}", "Request retries.", "cluster");
+        _refused = registry.Counter(
+            "konsul.proxy.retries.refused", "{request}", "Retries and hedged requests skipped because the retry budget was exhausted.",
+            "cluster");
+        _hedged = registry.Counter("konsul.proxy.hedges", "{request}", "Hedged requests sent.", "cluster");
+        _heard = registry.Counter("konsul.proxy.hedges.heard", "{request}", "Hedged requests whose response was used.", "cluster");
     }
 
-    public CounterSeries Made(string cluster) => _made.With(cluster);
+    public Counter.Child Made(string cluster) => _made.With(cluster);
 
-    public CounterSeries Refused(string cluster) => _refused.With(cluster);
+    public Counter.Child Refused(string cluster) => _refused.With(cluster);
 
-    public CounterSeries Hedged(string cluster) => _hedged.With(cluster);
+    public Counter.Child Hedged(string cluster) => _hedged.With(cluster);
 
-    public CounterSeries HedgesHeard(string cluster) => _heard.With(cluster);
+    public Counter.Child HedgesHeard(string cluster) => _heard.With(cluster);
 
     /// <summary>Call when the cluster leaves the configuration.</summary>
     public void Remove(string cluster)

@@ -1,4 +1,5 @@
 using Konsul.Mesh.Telemetry.Metrics;
+using Prometheus;
 
 namespace Konsul.Mesh.Telemetry.Families;
 
@@ -9,18 +10,18 @@ public sealed class SessionMetrics
     {
         var requests = registry.Counter(
             "konsul.proxy.sessions", "{request}",
-            "Requests by what became of their session: begun, continued, ended, unknown (over, or never there) or unreachable (Redis did not answer).", "result");
+            "Gateway session events: begun, continued, ended, unknown (expired or invalid), unreachable (no Redis).", "result");
         (Begun, Continued, Ended) = (requests.With("begun"), requests.With("continued"), requests.With("ended"));
         (Unknown, Unreachable) = (requests.With("unknown"), requests.With("unreachable"));
     }
 
-    public CounterSeries Begun { get; }
+    public Counter.Child Begun { get; }
 
-    public CounterSeries Continued { get; }
+    public Counter.Child Continued { get; }
 
-    public CounterSeries Ended { get; }
+    public Counter.Child Ended { get; }
 
-    public CounterSeries Unknown { get; }
+    public Counter.Child Unknown { get; }
 
-    public CounterSeries Unreachable { get; }
+    public Counter.Child Unreachable { get; }
 }

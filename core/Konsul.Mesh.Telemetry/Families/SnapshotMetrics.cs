@@ -1,4 +1,5 @@
 using Konsul.Mesh.Telemetry.Metrics;
+using Prometheus;
 
 namespace Konsul.Mesh.Telemetry.Families;
 
@@ -10,25 +11,27 @@ public sealed class SnapshotMetrics
     internal SnapshotMetrics(MetricRegistry registry)
     {
         _registry = registry;
-        Version = registry.Gauge("konsul.proxy.snapshot.version", "", "Version of the configuration in use; 0 before the first.").With();
+        Version = registry.Gauge(
+            "konsul.proxy.snapshot.version", "", "Version of the active configuration; 0 until the first one arrives.").With();
         Rejected = registry.Counter(
-            "konsul.proxy.snapshot.rejected", "{update}", "Updates that could not be used; the last good configuration was kept.", "type");
+            "konsul.proxy.snapshot.rejected", "{update}", "Configuration updates rejected; the last valid configuration stays active.",
+            "type");
     }
 
-    public GaugeSeries Version { get; }
+    public Gauge.Child Version { get; }
 
     private CounterFamily Rejected { get; }
 
     /// <param name="type">The resource type: <c>clusters</c>, <c>endpoints</c>, …</param>
-    public CounterSeries RejectedOf(string type) => Rejected.With(type);
+    public Counter.Child RejectedOf(string type) => Rejected.With(type);
 
     /// <summary>Seconds since the control plane last confirmed or changed the configuration, read at scrape time.</summary>
     public IDisposable ObserveAge(Func<TimeSpan> age) => _registry.ObservableGauge(
-        "konsul.proxy.snapshot.age", "s", "Time since the control plane was last heard.", () => age().TotalSeconds);
+        "konsul.proxy.snapshot.age", "s", "Time since the last contact with the control plane.", () => age().TotalSeconds);
 
     /// <summary>Seconds until the leaf expires, negative afterwards; nothing is exposed while there is none.</summary>
     public IDisposable ObserveIdentityExpiry(Func<TimeSpan?> left) => _registry.ObservableGauge(
-        "konsul.proxy.identity.expiry", "s", "Time until the certificate of this proxy expires.", [], sink =>
+        "konsul.proxy.identity.expiry", "s", "Time until this proxy's leaf certificate expires.", [], sink =>
         {
             if (left() is { } time)
             {

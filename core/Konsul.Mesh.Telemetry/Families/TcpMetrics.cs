@@ -1,4 +1,5 @@
 using Konsul.Mesh.Telemetry.Metrics;
+using Prometheus;
 
 namespace Konsul.Mesh.Telemetry.Families;
 
@@ -18,24 +19,26 @@ public sealed class TcpMetrics
 
     internal TcpMetrics(MetricRegistry registry)
     {
-        _opened = registry.Counter("konsul.mesh.tcp.connections.opened", "{connection}", "Connections that were opened.", Labels);
-        _closed = registry.Counter("konsul.mesh.tcp.connections.closed", "{connection}", "Connections that ended.", Labels);
-        _sent = registry.Counter("konsul.mesh.tcp.sent", "By", "Bytes sent to the client in responses.", Labels);
-        _received = registry.Counter("konsul.mesh.tcp.received", "By", "Bytes received from the client in requests.", Labels);
+        _opened = registry.Counter("konsul.mesh.tcp.connections.opened", "{connection}", "TCP connections opened.", Labels);
+        _closed = registry.Counter("konsul.mesh.tcp.connections.closed", "{connection}", "TCP connections closed.", Labels);
+        _sent = registry.Counter("konsul.mesh.tcp.sent", "By", "Bytes sent to the client over TCP connections.", Labels);
+        _received = registry.Counter("konsul.mesh.tcp.received", "By", "Bytes received from the client over TCP connections.", Labels);
     }
 
     /// <summary>Resolves the series of one pair of services. Keep the result per connection or route.</summary>
     public TcpRecorder For(TrafficLabels labels) => new(this, labels);
 
-    internal CounterSeries Opened(TrafficLabels labels) => _opened.With(Values(labels, ResponseFlag.None));
+    internal Counter.Child Opened(SeriesLease lease, TrafficLabels labels) => _opened.Lease(lease, Values(labels));
 
-    internal CounterSeries Closed(TrafficLabels labels, ResponseFlag flag) => _closed.With(Values(labels, flag));
+    internal Counter.Child Closed(SeriesLease lease, TrafficLabels labels) => _closed.Lease(lease, Values(labels));
 
-    internal CounterSeries Sent(TrafficLabels labels) => _sent.With(Values(labels, ResponseFlag.None));
+    internal Counter.Child Closed(TrafficLabels labels, ResponseFlag flag) => _closed.With(Values(labels, flag));
 
-    internal CounterSeries Received(TrafficLabels labels) => _received.With(Values(labels, ResponseFlag.None));
+    internal Counter.Child Sent(SeriesLease lease, TrafficLabels labels) => _sent.Lease(lease, Values(labels));
 
-    private static string[] Values(TrafficLabels labels, ResponseFlag flag) =>
+    internal Counter.Child Received(SeriesLease lease, TrafficLabels labels) => _received.Lease(lease, Values(labels));
+
+    private static string[] Values(TrafficLabels labels, ResponseFlag flag = ResponseFlag.None) =>
     [
         labels.ReporterText, labels.SourceService, labels.SourceNamespace, labels.SourcePrincipal,
         labels.DestinationService, labels.DestinationNamespace,

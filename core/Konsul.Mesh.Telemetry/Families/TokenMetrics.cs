@@ -1,4 +1,5 @@
 using Konsul.Mesh.Telemetry.Metrics;
+using Prometheus;
 
 namespace Konsul.Mesh.Telemetry.Families;
 
@@ -10,11 +11,14 @@ public sealed class TokenMetrics
 
     internal TokenMetrics(MetricRegistry registry)
     {
-        _read = registry.Counter("konsul.proxy.tokens", "{token}", "Tokens that an intention asked requests for: good, refused or missing.", "provider", "result");
-        _fetches = registry.Counter("konsul.proxy.token.keys.fetches", "{fetch}", "Attempts to fetch the keys of a provider of tokens: good or failed.", "provider", "result");
+        _read = registry.Counter(
+            "konsul.proxy.tokens", "{token}", "JWT validations required by intentions, by result: good, refused, missing.",
+            "provider", "result");
+        _fetches = registry.Counter(
+            "konsul.proxy.token.keys.fetches", "{fetch}", "JWKS fetches by result: good, failed.", "provider", "result");
     }
 
-    public CounterSeries Read(string provider, string result) => _read.With(provider, result);
+    public Counter.Child Read(string provider, string result) => _read.With(provider, result);
 
-    public CounterSeries Fetches(string provider, bool isGood) => _fetches.With(provider, isGood ? "good" : "failed");
+    public Counter.Child Fetches(string provider, bool isGood) => _fetches.With(provider, isGood ? "good" : "failed");
 }

@@ -17,25 +17,36 @@ public sealed class UpstreamMetrics
 
     internal UpstreamMetrics(MetricRegistry registry)
     {
-        _active = registry.Gauge("konsul.proxy.upstream.active", "{request}", "Requests or TCP connections now with a cluster.", "cluster");
-        _pending = registry.Gauge("konsul.proxy.upstream.pending", "{request}", "Requests that wait for a connection to a cluster.", "cluster");
-        _healthy = registry.Gauge("konsul.proxy.upstream.healthy", "{instance}", "Instances of a cluster that may get traffic.", "cluster");
-        _total = registry.Gauge("konsul.proxy.upstream.instances", "{instance}", "Instances of a cluster, healthy or not.", "cluster");
+        _active = registry.Gauge(
+            "konsul.proxy.upstream.active", "{request}", "Active requests and TCP connections to a cluster.", "cluster");
+        _pending = registry.Gauge(
+            "konsul.proxy.upstream.pending", "{request}", "Requests waiting for a connection to a cluster.", "cluster");
+        _healthy = registry.Gauge(
+            "konsul.proxy.upstream.healthy", "{instance}", "Endpoints of a cluster that can receive traffic.", "cluster");
+        _total = registry.Gauge("konsul.proxy.upstream.instances", "{instance}", "Endpoints of a cluster, healthy or not.", "cluster");
         _ejected = registry.Gauge(
-            "konsul.proxy.upstream.ejected", "{instance}", "Instances of a cluster that this proxy has put out, by outlier detection or health checks.", "cluster");
-        _ejections = registry.Counter("konsul.proxy.upstream.ejections", "{ejection}", "Times that outlier detection put an instance out.", "cluster");
+            "konsul.proxy.upstream.ejected", "{instance}", "Endpoints currently ejected by outlier detection or active health checks.",
+            "cluster");
+        _ejections = registry.Counter("konsul.proxy.upstream.ejections", "{ejection}", "Ejections by outlier detection.", "cluster");
         _overflows = registry.Counter(
-            "konsul.proxy.upstream.overflows", "{request}", "Requests and connections refused because a limit of the cluster was reached.", "cluster");
+            "konsul.proxy.upstream.overflows", "{request}", "Requests and connections rejected by a cluster's circuit breaker.", "cluster");
         _connectFailures = registry.Counter(
-            "konsul.proxy.upstream.connect.failures", "{failure}", "Connections to instances of a cluster that failed, handshake included.", "cluster");
+            "konsul.proxy.upstream.connect.failures", "{failure}", "Failed connection attempts, including TLS handshake failures.",
+            "cluster");
         _connectDuration = registry.Histogram(
-            "konsul.proxy.upstream.connect.duration", "s", "Time to connect to an instance, handshake included.", Buckets.ShortDurations, "cluster");
+            "konsul.proxy.upstream.connect.duration", "s", "Time to connect to an endpoint, including the TLS handshake.",
+            Buckets.ShortDurations, "cluster");
     }
 
-    public UpstreamSeries For(string cluster) => new(
-        _active.With(cluster), _pending.With(cluster), _healthy.With(cluster), _total.With(cluster),
-        _ejected.With(cluster), _ejections.With(cluster), _overflows.With(cluster),
-        _connectFailures.With(cluster), _connectDuration.With(cluster));
+    public UpstreamSeries For(string cluster)
+    {
+        var lease = new SeriesLease();
+        return new(
+            _active.With(cluster), _pending.With(cluster), _healthy.With(cluster), _total.With(cluster), _ejected.With(cluster),
+            _ejections.Lease(lease, cluster), _overflows.Lease(lease, cluster), _connectFailures.Lease(lease, cluster),
+            _connectDuration.Lease(lease, cluster))
+        { Lease = lease };
+    }
 
     /// <summary>Call when the cluster leaves the configuration.</summary>
     public void Remove(string cluster)

@@ -1,15 +1,19 @@
 using Konsul.Mesh.Telemetry.Metrics;
+using Prometheus;
 
 namespace Konsul.Mesh.Telemetry.Families;
 
 /// <summary>The instruments of one cluster, resolved.</summary>
 public sealed record UpstreamSeries(
-    GaugeSeries Active,
-    GaugeSeries Pending,
-    GaugeSeries Healthy,
-    GaugeSeries Total,
-    GaugeSeries Ejected,
-    CounterSeries Ejections,
-    CounterSeries Overflows,
-    CounterSeries ConnectFailures,
-    HistogramSeries ConnectDuration);
+    Gauge.Child Active,
+    Gauge.Child Pending,
+    Gauge.Child Healthy,
+    Gauge.Child Total,
+    Gauge.Child Ejected,
+    Counter.Child Ejections,
+    Counter.Child Overflows,
+    Counter.Child ConnectFailures,
+    Histogram.Child ConnectDuration)
+{
+    internal SeriesLease? Lease { get; init; }
+}

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Threading.Channels;
 using Konsul.Mesh.Telemetry.Metrics;
+using Prometheus;
 
 namespace Konsul.Mesh.Telemetry.Logging;
 
@@ -16,7 +17,7 @@ internal sealed class LogQueue : IDisposable
     private readonly ManualResetEventSlim _work = new();
     private readonly Stream _sink;
     private readonly LogFormat _format;
-    private readonly CounterSeries _dropped;
+    private readonly Counter.Child _dropped;
     private readonly Thread _writer;
     private volatile bool _closing;
 
@@ -24,7 +25,7 @@ internal sealed class LogQueue : IDisposable
     {
         _sink = sink;
         _format = format;
-        _dropped = metrics.Counter("konsul.log.dropped", "{event}", "Log events that were dropped because the sink was too slow or gone.").With();
+        _dropped = metrics.Counter("konsul.log.dropped", "{event}", "Log events dropped because the output was too slow or closed.").With();
         _writer = new Thread(Run) { IsBackground = true, Name = "log writer" };
         _writer.Start();
     }
@@ -33,7 +34,7 @@ internal sealed class LogQueue : IDisposable
     {
         if (!_events.Writer.TryWrite(entry))
         {
-            _dropped.Increment();
+            _dropped.Inc();
             return;
         }
 
@@ -99,7 +100,7 @@ internal sealed class LogQueue : IDisposable
         catch (Exception e) when (e is IOException or ObjectDisposedException or NotSupportedException)
         {
             // The reader of our standard error went away; the program goes on.
-            _dropped.Increment();
+            _dropped.Inc();
         }
 
         buffer.ResetWrittenCount();

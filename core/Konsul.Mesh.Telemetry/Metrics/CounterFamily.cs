@@ -1,23 +1,14 @@
-using Konsul.Mesh.Telemetry.Prometheus;
+using Prometheus;
 
 namespace Konsul.Mesh.Telemetry.Metrics;
 
-public sealed class CounterFamily : SeriesFamily<CounterSeries>
+public sealed class CounterFamily : SeriesFamily<Counter.Child>
 {
     internal CounterFamily(MetricRegistry registry, MetricDescriptor descriptor)
-        : base(registry, descriptor)
+        : base(registry, descriptor, registry.Factory.CreateCounter(
+            descriptor.ExposedName, descriptor.ExposedHelp, descriptor.LabelNames, new() { SuppressInitialValue = true }))
     {
     }
 
-    private protected override bool Expires => true;
-
-    internal override void WriteTo(IExposition writer)
-    {
-        foreach (var series in Live)
-        {
-            writer.Counter(Descriptor, series.LabelValues, series.Value);
-        }
-    }
-
-    private protected override CounterSeries Create(string[] labelValues) => new(this, labelValues);
+    private protected override (double Sum, long Count) ValueOf(Counter.Child child) => (child.Value, 1);
 }

@@ -1,24 +1,14 @@
-using Konsul.Mesh.Telemetry.Prometheus;
+using Prometheus;
 
 namespace Konsul.Mesh.Telemetry.Metrics;
 
-/// <summary>Its series stay until <see cref="SeriesFamily{TSeries}.Remove"/>.</summary>
-public sealed class GaugeFamily : SeriesFamily<GaugeSeries>
+public sealed class GaugeFamily : SeriesFamily<Gauge.Child>
 {
     internal GaugeFamily(MetricRegistry registry, MetricDescriptor descriptor)
-        : base(registry, descriptor)
+        : base(registry, descriptor, registry.Factory.CreateGauge(
+            descriptor.ExposedName, descriptor.ExposedHelp, descriptor.LabelNames, new() { SuppressInitialValue = true }))
     {
     }
 
-    private protected override bool Expires => false;
-
-    internal override void WriteTo(IExposition writer)
-    {
-        foreach (var series in Live)
-        {
-            writer.Gauge(Descriptor, series.LabelValues, series.Value);
-        }
-    }
-
-    private protected override GaugeSeries Create(string[] labelValues) => new(labelValues);
+    private protected override (double Sum, long Count) ValueOf(Gauge.Child child) => (child.Value, 1);
 }

@@ -1,29 +1,15 @@
-using System.Diagnostics.Metrics;
-using Konsul.Mesh.Telemetry.Prometheus;
+using Prometheus;
 
 namespace Konsul.Mesh.Telemetry.Metrics;
 
-public sealed class HistogramFamily : SeriesFamily<HistogramSeries>
+public sealed class HistogramFamily : SeriesFamily<Histogram.Child>
 {
-    private readonly double[] _bounds;
-    private readonly Histogram<double> _instrument;
-
-    internal HistogramFamily(MetricRegistry registry, MetricDescriptor descriptor, double[] bounds, Histogram<double> instrument)
-        : base(registry, descriptor)
+    internal HistogramFamily(MetricRegistry registry, MetricDescriptor descriptor, double[] buckets)
+        : base(registry, descriptor, registry.Factory.CreateHistogram(
+            descriptor.ExposedName, descriptor.ExposedHelp, descriptor.LabelNames,
+            new() { SuppressInitialValue = true, Buckets = buckets }))
     {
-        _bounds = bounds;
-        _instrument = instrument;
     }
 
-    private protected override bool Expires => true;
-
-    internal override void WriteTo(IExposition writer)
-    {
-        foreach (var series in Live)
-        {
-            writer.Histogram(Descriptor, series.LabelValues, _bounds, series.Buckets(), series.Sum);
-        }
-    }
-
-    private protected override HistogramSeries Create(string[] labelValues) => new(this, _bounds, _instrument, labelValues);
+    private protected override (double Sum, long Count) ValueOf(Histogram.Child child) => (child.Sum, child.Count);
 }

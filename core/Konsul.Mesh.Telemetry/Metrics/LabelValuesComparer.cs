@@ -3,6 +3,8 @@ namespace Konsul.Mesh.Telemetry.Metrics;
 /// <summary>Looks label values up by span, so that resolving a known series allocates nothing.</summary>
 internal sealed class LabelValuesComparer : IEqualityComparer<string[]>, IAlternateEqualityComparer<ReadOnlySpan<string>, string[]>
 {
+    public static LabelValuesComparer Instance { get; } = new();
+
     public bool Equals(string[]? x, string[]? y) => x.AsSpan().SequenceEqual(y);
 
     public int GetHashCode(string[] values) => GetHashCode(values.AsSpan());

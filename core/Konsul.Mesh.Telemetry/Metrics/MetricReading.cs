@@ -2,10 +2,9 @@ using System.Collections.Immutable;
 
 namespace Konsul.Mesh.Telemetry.Metrics;
 
-/// <summary>One series as it stood when it was read, for pages that are not Prometheus'.</summary>
+/// <summary>The current value of one series.</summary>
 /// <param name="Name">Dotted.</param>
-/// <param name="Kind">What it is.</param>
-/// <param name="Labels">Names and values.</param>
-/// <param name="Value">Of a counter or gauge; of a histogram the sum of what was recorded.</param>
-/// <param name="Count">Of a histogram: how many values were recorded; else 1.</param>
-public sealed record MetricReading(string Name, MetricKind Kind, ImmutableArray<KeyValuePair<string, string>> Labels, double Value, long Count);
+/// <param name="Value">The value of a counter or gauge, or a histogram's sum.</param>
+/// <param name="Count">A histogram's number of observations; otherwise 1.</param>
+public sealed record MetricReading(
+    string Name, MetricKind Kind, ImmutableArray<KeyValuePair<string, string>> Labels, double Value, long Count);

@@ -1,19 +1,12 @@
 using System.Collections.Immutable;
-using System.Diagnostics.Metrics;
-using Konsul.Mesh.Telemetry.Prometheus;
 
 namespace Konsul.Mesh.Telemetry.Metrics;
 
-/// <summary>Values that exist elsewhere and are read at scrape time. Several owners may observe under one name, with different
-/// labels.</summary>
-internal sealed class ObservableFamily : MetricFamily
+/// <summary>A gauge whose values come from callbacks at scrape time. Several callbacks may share it, with different label values.</summary>
+internal sealed class ObservableFamily(MetricRegistry registry, MetricDescriptor descriptor) : MetricFamily(descriptor)
 {
+    private readonly GaugeFamily _gauges = new(registry, descriptor);
     private ImmutableList<Action<ObservationSink>> _callbacks = [];
-
-    public ObservableFamily(MetricRegistry registry, MetricDescriptor descriptor)
-        : base(registry, descriptor)
-    {
-    }
 
     public IDisposable Add(Action<ObservationSink> read)
     {
@@ -21,33 +14,10 @@ internal sealed class ObservableFamily : MetricFamily
         return new Registration(this, read);
     }
 
-    internal override void WriteTo(IExposition writer)
+    /// <summary>A callback that throws loses only its own values; the failure is counted.</summary>
+    internal override void Refresh()
     {
-        foreach (var (value, labels) in Read())
-        {
-            if (Descriptor.Kind == MetricKind.Counter)
-            {
-                writer.Counter(Descriptor, labels, value);
-            }
-            else
-            {
-                writer.Gauge(Descriptor, labels, value);
-            }
-        }
-    }
-
-    internal IEnumerable<Measurement<double>> Measure()
-    {
-        foreach (var (value, labels) in Read())
-        {
-            yield return new Measurement<double>(value, Descriptor.LabelNames.Zip(labels, (n, v) => KeyValuePair.Create(n, (object?)v)));
-        }
-    }
-
-    /// <summary>A callback that fails loses its own values of this scrape and nothing else; the failure is counted.</summary>
-    private IReadOnlyList<(double Value, string[] Labels)> Read()
-    {
-        var sink = new ObservationSink(Descriptor.LabelNames.Length, Registry.Options.MaxSeries);
+        var sink = new ObservationSink(Descriptor.LabelNames.Length);
         foreach (var read in _callbacks)
         {
             try
@@ -56,17 +26,22 @@ internal sealed class ObservableFamily : MetricFamily
             }
             catch (Exception e) when (e is not OutOfMemoryException)
             {
-                Registry.CallbackFailures.With(Name).Increment();
+                registry.CallbackFailures.With(Descriptor.Name).Inc();
             }
         }
 
-        if (sink.Dropped > 0)
+        foreach (var labels in _gauges.LabelValues.Where(labels => !sink.Values.ContainsKey(labels)))
         {
-            Registry.SeriesDropped.With(Name).Add(sink.Dropped);
+            _gauges.Remove(labels);
         }
 
-        return sink.Observations;
+        foreach (var (labels, value) in sink.Values)
+        {
+            _gauges.With(labels).Set(value);
+        }
     }
+
+    internal override IEnumerable<MetricReading> Read() => _gauges.Read();
 
     private sealed class Registration(ObservableFamily family, Action<ObservationSink> read) : IDisposable
     {

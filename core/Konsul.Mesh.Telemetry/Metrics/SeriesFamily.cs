@@ -1,164 +1,201 @@
 using System.Collections.Concurrent;
+using Prometheus;
 
 namespace Konsul.Mesh.Telemetry.Metrics;
 
-/// <summary>A family whose series are written by the program. <see cref="With"/> may be called from any thread; lookups do not
-/// lock.</summary>
-public abstract class SeriesFamily<TSeries> : MetricFamily
-    where TSeries : MetricSeries
+/// <summary>Adds a series cap, idle expiry and a lock-free lookup to a prometheus-net collector.</summary>
+/// <remarks>
+/// A child that was removed from its collector cannot be put back, and callers cache children. An expired child is therefore only
+/// unpublished, which its next write undoes. It is removed once its last <see cref="SeriesLease"/> is gone or, if it never had one, when
+/// the family is full.
+/// </remarks>
+public abstract class SeriesFamily<TChild> : MetricFamily
+    where TChild : ChildBase
 {
     private readonly Lock _gate = new();
-    private readonly ConcurrentDictionary<string[], TSeries> _series = new(new LabelValuesComparer());
-    private readonly ConcurrentDictionary<string[], TSeries>.AlternateLookup<ReadOnlySpan<string>> _lookup;
-
-    // Idle series that somebody may still hold; found again by their labels, so that two objects never count for one series.
-    private readonly Dictionary<string[], WeakReference<TSeries>> _retired = new(new LabelValuesComparer());
-    private TSeries? _overflow;
-    private int _count;
+    private readonly MetricRegistry _registry;
+    private readonly Collector<TChild> _collector;
+    private readonly ConcurrentDictionary<string[], Series> _series = new(LabelValuesComparer.Instance);
+    private readonly ConcurrentDictionary<string[], Series>.AlternateLookup<ReadOnlySpan<string>> _lookup;
+    private TChild? _overflow;
+    private int _published;
     private long _lastSweep;
 
-    private protected SeriesFamily(MetricRegistry registry, MetricDescriptor descriptor)
-        : base(registry, descriptor)
+    private protected SeriesFamily(MetricRegistry registry, MetricDescriptor descriptor, Collector<TChild> collector)
+        : base(descriptor)
     {
+        _registry = registry;
+        _collector = collector;
         _lookup = _series.GetAlternateLookup<ReadOnlySpan<string>>();
         _lastSweep = registry.Time.GetTimestamp();
     }
 
-    /// <summary>Whether idle series leave the page. Gauges do not: a value that stays is still true.</summary>
-    private protected abstract bool Expires { get; }
+    internal IEnumerable<string[]> LabelValues => _series.Keys;
 
-    internal IEnumerable<TSeries> Live => _series.Values;
+    /// <summary>
+    /// The child for these label values, in the order of the label names. Cache it on hot paths. When the family has reached
+    /// <see cref="MetricRegistryOptions.MaxSeries"/>, a new label set gets a child that accepts writes but is never exported.
+    /// </summary>
+    public TChild With(params ReadOnlySpan<string> values) =>
+        _lookup.TryGetValue(values, out var series) && !series.Expired ? series.Child : Resolve(values, null);
 
-    internal int Count => Volatile.Read(ref _count);
+    /// <summary>Like <see cref="With"/>, for a caller that caches children of a family whose label sets come and go.</summary>
+    internal TChild Lease(SeriesLease lease, params ReadOnlySpan<string> values) => Resolve(values, lease);
 
-    /// <summary>The series of these label values, in the order of the names given at registration. Keep it: this call is for set-up, not
-    /// per request.
-    /// Above <see cref="MetricRegistryOptions.MaxSeries"/> a series is returned that takes writes but is not exposed.</summary>
-    public TSeries With(params ReadOnlySpan<string> values) => _lookup.TryGetValue(values, out var series) ? series : AddOrResurrect(values);
-
-    /// <summary>Takes a series off the page, for things that are known to be gone.</summary>
+    /// <summary>Stops exporting a series whose subject no longer exists.</summary>
     public bool Remove(params ReadOnlySpan<string> values)
     {
         lock (_gate)
         {
-            if (!_lookup.TryGetValue(values, out var series))
+            if (!_lookup.TryGetValue(values, out var series) || series.Expired)
             {
                 return false;
             }
 
-            Retire(series);
+            series.LastValue = ValueOf(series.Child);
+            Expire(series);
+            if (!Descriptor.Expires || series.Token is not { IsAlive: true })
+            {
+                Evict(series);
+            }
+
             return true;
         }
     }
 
-    internal void Revive(TSeries series)
+    /// <summary>Detects idle series by comparing values, so that writes need no clock.</summary>
+    internal override void Refresh()
     {
-        lock (_gate)
-        {
-            if (series.Retired && !ReferenceEquals(series, _overflow))
-            {
-                Publish(series);
-            }
-        }
-    }
-
-    internal override void Sweep()
-    {
-        if (!Expires)
+        if (!Descriptor.Expires || Descriptor.LabelNames.Length == 0)
         {
             return;
         }
 
-        var time = Registry.Time;
-        var now = time.GetTimestamp();
         lock (_gate)
         {
-            _lastSweep = now;
-            foreach (var series in _series.Values)
+            _lastSweep = _registry.Time.GetTimestamp();
+            var isFull = _series.Count >= _registry.Options.MaxSeries;
+            foreach (var (_, series) in _series)
             {
-                var mark = series.Mark;
-                if (mark != series.LastMark)
+                if (series.Expired || _registry.Time.GetElapsedTime(series.ChangedAt, _lastSweep) >= _registry.Options.IdleAfter)
                 {
-                    (series.LastMark, series.LastChange) = (mark, now);
+                    Expire(series);
                 }
-                else if (series.LabelValues.Length > 0 && time.GetElapsedTime(series.LastChange, now) >= Registry.Options.IdleAfter)
-                {
-                    Retire(series);
-                    if (series.Mark != mark)
-                    {
-                        Publish(series);
-                    }
-                }
-            }
 
-            foreach (var (labels, reference) in _retired)
-            {
-                if (!reference.TryGetTarget(out _))
+                // Compared after unpublishing, so that a concurrent write is not hidden.
+                if (ValueOf(series.Child) != series.LastValue)
                 {
-                    _retired.Remove(labels);
+                    Publish(series);
+                }
+                else if (series.Expired && (series.Token is { } token ? !token.IsAlive : isFull))
+                {
+                    Evict(series);
                 }
             }
         }
     }
 
-    private protected abstract TSeries Create(string[] labelValues);
+    internal override IEnumerable<MetricReading> Read() =>
+        from series in _series.Values
+        where !series.Expired
+        let value = ValueOf(series.Child)
+        select new MetricReading(
+            Descriptor.Name, Descriptor.Kind, [.. Descriptor.LabelNames.Zip(series.Labels, KeyValuePair.Create)], value.Sum, value.Count);
 
-    private TSeries AddOrResurrect(ReadOnlySpan<string> values)
+    /// <summary>A histogram's sum and count; otherwise the value and 1.</summary>
+    private protected abstract (double Sum, long Count) ValueOf(TChild child);
+
+    private TChild Resolve(ReadOnlySpan<string> values, SeriesLease? lease)
     {
         if (values.Length != Descriptor.LabelNames.Length)
         {
-            throw new ArgumentException($"{Name} has {Descriptor.LabelNames.Length} labels, not {values.Length}.", nameof(values));
+            throw new ArgumentException($"{Descriptor.Name} has {Descriptor.LabelNames.Length} labels.", nameof(values));
         }
 
         lock (_gate)
         {
-            if (_lookup.TryGetValue(values, out var known))
+            if (!_lookup.TryGetValue(values, out var series))
             {
-                return known;
+                if (IsFull())
+                {
+                    return Overflow(values);
+                }
+
+                var labels = values.ToArray();
+                _series[labels] = series = new Series(labels, _collector.WithLabels(labels));
             }
 
-            var labels = values.ToArray();
-            if (_count >= Registry.Options.MaxSeries && !MadeRoom())
+            if (series.Expired)
             {
-                Registry.SeriesDropped.With(Name).Increment();
-                return _overflow ??= Create(labels);
+                Publish(series);
             }
 
-            var series = _retired.TryGetValue(labels, out var reference) && reference.TryGetTarget(out var asleep) ? asleep : Create(labels);
-            Publish(series);
-            return series;
+            lease?.Hold(series.Token ??= new WeakReference(null));
+            return series.Child;
         }
     }
 
-    private bool MadeRoom()
+    private bool IsFull()
     {
-        // A sweep walks the whole family: at most one a minute, however many new label sets arrive.
-        if (Registry.Time.GetElapsedTime(_lastSweep) > TimeSpan.FromMinutes(1))
+        // A sweep visits every series: at most one a minute, however many new label sets arrive.
+        if (_series.Count >= _registry.Options.MaxSeries && _registry.Time.GetElapsedTime(_lastSweep) > TimeSpan.FromMinutes(1))
         {
-            Sweep();
+            Refresh();
         }
 
-        return _count < Registry.Options.MaxSeries;
+        return _published >= _registry.Options.MaxSeries;
     }
 
-    private void Publish(TSeries series)
+    private TChild Overflow(ReadOnlySpan<string> values)
     {
-        _retired.Remove(series.LabelValues);
-        series.LastMark = series.Mark;
-        series.LastChange = Registry.Time.GetTimestamp();
-        if (_series.TryAdd(series.LabelValues, series))
+        if (!ReferenceEquals(this, _registry.SeriesDropped))
         {
-            _count++;
+            _registry.SeriesDropped.With(Descriptor.Name).Inc();
         }
 
-        series.Retired = false;
+        if (_overflow is null)
+        {
+            _overflow = _collector.WithLabels(values.ToArray());
+            _overflow.Remove();
+        }
+
+        return _overflow;
     }
 
-    private void Retire(TSeries series)
+    private void Publish(Series series)
     {
-        series.Retired = true;
-        _series.TryRemove(series.LabelValues, out _);
-        _count--;
-        _retired[series.LabelValues] = new WeakReference<TSeries>(series);
+        _published += series.Expired ? 1 : 0;
+        (series.LastValue, series.ChangedAt, series.Expired) = (ValueOf(series.Child), _registry.Time.GetTimestamp(), false);
+        series.Child.Publish();
+    }
+
+    private void Expire(Series series)
+    {
+        _published -= series.Expired ? 0 : 1;
+        series.Expired = true;
+        series.Child.Unpublish();
+    }
+
+    private void Evict(Series series)
+    {
+        _series.TryRemove(series.Labels, out _);
+        series.Child.Remove();
+    }
+
+    private sealed class Series(string[] labels, TChild child)
+    {
+        public volatile bool Expired = true;
+
+        public string[] Labels => labels;
+
+        public TChild Child => child;
+
+        /// <summary>The value at <see cref="ChangedAt"/>.</summary>
+        public (double, long) LastValue { get; set; }
+
+        public long ChangedAt { get; set; }
+
+        /// <summary>Alive while a lease on the series is reachable; null if there never was one.</summary>
+        public WeakReference? Token { get; set; }
     }
 }

@@ -47,7 +47,7 @@ public sealed class AdminEndpointTests : IAsyncLifetime
     [Fact]
     public async Task Metrics_Scraped_AreInTheFormatAskedFor()
     {
-        _registry.Counter("t.hits", "{hit}", "Hits.").With().Add(3);
+        _registry.Counter("t.hits", "{hit}", "Hits.").With().Inc(3);
 
         using var text = await _http.GetAsync("/metrics");
         using var request = new HttpRequestMessage(HttpMethod.Get, "/metrics");

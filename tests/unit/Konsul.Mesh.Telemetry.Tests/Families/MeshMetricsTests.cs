@@ -1,6 +1,5 @@
 using Konsul.Mesh.Telemetry.Families;
 using Konsul.Mesh.Telemetry.Metrics;
-using Konsul.Mesh.Telemetry.Tests.Prometheus;
 using Konsul.Mesh.TestKit;
 
 namespace Konsul.Mesh.Telemetry.Tests.Families;
@@ -30,10 +29,6 @@ public sealed class MeshMetricsTests : IDisposable
     [InlineData("konsul_proxy_snapshot_age_seconds 5")]
     [InlineData("konsul_proxy_snapshot_rejected_total{type=\"clusters\"} 1")]
     [InlineData("konsul_proxy_identity_expiry_seconds 252000")]
-    [InlineData("konsul_discovery_streams 1")]
-    [InlineData("konsul_discovery_push_bytes_total{type=\"clusters\"} 100")]
-    [InlineData("konsul_discovery_push_duration_seconds_count 1")]
-    [InlineData("konsul_discovery_nacks_total{type=\"clusters\"} 1")]
     [InlineData("konsul_ca_issued_total 1")]
     [InlineData("konsul_ca_rejected_total{reason=\"bad_key\"} 1")]
     [InlineData("konsul_ca_root_expiry_seconds 315360000")]

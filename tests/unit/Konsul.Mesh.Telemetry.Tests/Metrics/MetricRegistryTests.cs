@@ -1,6 +1,7 @@
-using System.Diagnostics.Metrics;
+using System.Runtime.CompilerServices;
 using Konsul.Mesh.Telemetry.Metrics;
 using Konsul.Mesh.TestKit;
+using Prometheus;
 
 namespace Konsul.Mesh.Telemetry.Tests.Metrics;
 
@@ -15,7 +16,7 @@ public sealed class MetricRegistryTests : IDisposable
     public void Dispose() => _registry.Dispose();
 
     [Fact]
-    public async Task Add_ManyThreads_LosesNothing()
+    public async Task Inc_ManyThreads_LosesNothing()
     {
         var counter = _registry.Counter("t.hits", "{hit}", "Hits.").With();
         var histogram = _registry.Histogram("t.time", "s", "Time.", [1, 2]).With();
@@ -25,14 +26,14 @@ public sealed class MetricRegistryTests : IDisposable
         {
             for (var i = 0; i < 20_000; i++)
             {
-                counter.Add(2);
-                histogram.Record(1.5);
-                gauge.Add(i % 2 == 0 ? 1 : -1);
+                counter.Inc(2);
+                histogram.Observe(1.5);
+                gauge.Inc(i % 2 == 0 ? 1 : -1);
             }
         })));
 
         Assert.Equal(320_000, counter.Value);
-        Assert.Equal([0, 160_000, 0], histogram.Buckets());
+        Assert.Equal(["0", "160000", "160000"], Values("t_time_seconds_bucket"));
         Assert.Equal(240_000, histogram.Sum, 3);
         Assert.Equal(0, gauge.Value);
     }
@@ -44,16 +45,16 @@ public sealed class MetricRegistryTests : IDisposable
         var counter = counters.With("x", "y");
         var histogram = _registry.Histogram("t.time", "s", "Time.").With();
         var gauge = _registry.Gauge("t.active", "{thing}", "Active.").With();
-        gauge.Add(1);
+        gauge.Inc(1);
 
         var allocated = Allocated.By(() =>
         {
             for (var i = 0; i < 1000; i++)
             {
-                counter.Add(1);
-                histogram.Record(0.3);
-                gauge.Add(1);
-                counters.With("x", "y").Add(1);
+                counter.Inc(1);
+                histogram.Observe(0.3);
+                gauge.Inc(1);
+                counters.With("x", "y").Inc(1);
             }
         });
 
@@ -80,12 +81,12 @@ public sealed class MetricRegistryTests : IDisposable
         var family = _registry.Counter("t.hits", "{hit}", "Hits.", "a");
         for (var i = 0; i < 10; i++)
         {
-            family.With($"v{i}").Increment();
+            family.With($"v{i}").Inc();
         }
 
         var page = Page.Of(_registry);
 
-        Assert.Equal(3, family.Count);
+        Assert.Equal(["1", "1", "1"], Values("t_hits_total"));
         Assert.Contains("konsul_metrics_series_dropped_total{metric=\"t.hits\"} 7\n", page, StringComparison.Ordinal);
         Assert.DoesNotContain("v5", page, StringComparison.Ordinal);
     }
@@ -95,12 +96,12 @@ public sealed class MetricRegistryTests : IDisposable
     {
         var family = _registry.Counter("t.hits", "{hit}", "Hits.", "a");
         var series = family.With("x");
-        series.Add(5);
+        series.Inc(5);
         Page.Of(_registry);
 
         _time.Advance(TimeSpan.FromMinutes(16));
         var idle = Page.Of(_registry);
-        series.Add(1);
+        series.Inc(1);
         var again = Page.Of(_registry);
 
         Assert.DoesNotContain("t_hits_total{", idle, StringComparison.Ordinal);
@@ -108,11 +109,11 @@ public sealed class MetricRegistryTests : IDisposable
     }
 
     [Fact]
-    public void With_RetiredSeriesStillHeld_ReturnsTheSameObject()
+    public void With_ExpiredSeriesStillHeld_ReturnsTheSameObject()
     {
         var family = _registry.Counter("t.hits", "{hit}", "Hits.", "a");
         var series = family.With("x");
-        series.Add(5);
+        series.Inc(5);
         Page.Of(_registry);
         _time.Advance(TimeSpan.FromMinutes(16));
         Page.Of(_registry);
@@ -120,7 +121,7 @@ public sealed class MetricRegistryTests : IDisposable
         var resolved = family.With("x");
 
         Assert.Same(series, resolved);
-        Assert.Equal(1, family.Count);
+        Assert.Equal(["5"], Values("t_hits_total"));
     }
 
     [Fact]
@@ -130,7 +131,7 @@ public sealed class MetricRegistryTests : IDisposable
         var series = family.With("x");
         for (var i = 0; i < 5; i++)
         {
-            series.Add(1);
+            series.Inc(1);
             Page.Of(_registry);
             _time.Advance(TimeSpan.FromMinutes(10));
         }
@@ -139,16 +140,16 @@ public sealed class MetricRegistryTests : IDisposable
     }
 
     [Fact]
-    public void With_FullFamilyAfterIdleness_MakesRoom()
+    public void With_FullFamilyAfterIdleness_AdmitsNewSeries()
     {
         var family = _registry.Counter("t.hits", "{hit}", "Hits.", "a");
-        family.With("a").Add(1);
-        family.With("b").Add(1);
-        family.With("c").Add(1);
+        family.With("a").Inc(1);
+        family.With("b").Inc(1);
+        family.With("c").Inc(1);
         Page.Of(_registry);
         _time.Advance(TimeSpan.FromMinutes(20));
 
-        family.With("d").Add(1);
+        family.With("d").Inc(1);
 
         Assert.Contains("t_hits_total{a=\"d\"} 1\n", Page.Of(_registry), StringComparison.Ordinal);
     }
@@ -194,37 +195,36 @@ public sealed class MetricRegistryTests : IDisposable
         Assert.Throws<ArgumentException>(() => _registry.Counter("t.hits", "{hit}", "Hits.", label));
 
     [Fact]
-    public void Add_NegativeToCounter_IsIgnored()
+    public void Inc_NegativeToCounter_IsRejected()
     {
         var counter = _registry.Counter("t.hits", "{hit}", "Hits.").With();
-        counter.Add(3);
+        counter.Inc(3);
 
-        counter.Add(-2);
+        Assert.Throws<ArgumentOutOfRangeException>(() => counter.Inc(-2));
 
         Assert.Equal(3, counter.Value);
     }
 
     [Fact]
-    public void Record_NotFinite_IsIgnored()
+    public void Observe_NaN_IsIgnored()
     {
         var histogram = _registry.Histogram("t.time", "s", "Time.", [1]).With();
 
-        histogram.Record(double.NaN);
-        histogram.Record(double.PositiveInfinity);
-        histogram.Record(1);
+        histogram.Observe(double.NaN);
+        histogram.Observe(1);
 
-        Assert.Equal([1, 0], histogram.Buckets());
+        Assert.Equal(["1", "1"], Values("t_time_seconds_bucket"));
         Assert.Equal(1, histogram.Sum);
     }
 
     [Fact]
-    public void Set_AfterAdd_Replaces()
+    public void Set_AfterInc_Replaces()
     {
         var gauge = _registry.Gauge("t.active", "", "Active.").With();
-        gauge.Add(5);
+        gauge.Inc(5);
 
         gauge.Set(2.5);
-        gauge.Add(-1);
+        gauge.Inc(-1);
 
         Assert.Equal(1.5, gauge.Value);
     }
@@ -239,7 +239,7 @@ public sealed class MetricRegistryTests : IDisposable
 
         Assert.Contains("t_good 4.5\n", page, StringComparison.Ordinal);
         Assert.DoesNotContain("t_bad ", page, StringComparison.Ordinal);
-        Assert.Contains("konsul_metrics_callback_failures_total{metric=\"t.bad\"} 1\n", Page.Of(_registry), StringComparison.Ordinal);
+        Assert.Contains("konsul_metrics_callback_failures_total{metric=\"t.bad\"} 1\n", page, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -254,34 +254,100 @@ public sealed class MetricRegistryTests : IDisposable
     }
 
     [Fact]
-    public void Meter_AnotherListener_SeesTheSameInstruments()
+    public void Sweep_FullFamily_KeepsLeasedSeriesAndEvictsOthers()
     {
-        _registry.Counter("t.hits", "{hit}", "Hits.", "a").With("x").Add(5);
-        _registry.Gauge("t.state", "", "State.").With().Set(2.5);
-        var histogram = _registry.Histogram("t.time", "s", "Time.", [1], "a").With("y");
-        var seen = new Dictionary<string, double>();
-        using var listener = new MeterListener
+        var family = _registry.Histogram("t.time", "s", "Time.", [1], "a");
+        var lease = new SeriesLease();
+        var leased = family.Lease(lease, "leased");
+        leased.Observe(1);
+        for (var i = 0; i < 20; i++)
         {
-            InstrumentPublished = (instrument, self) =>
-            {
-                if (instrument.Meter.Name == MetricRegistry.MeterName && ReferenceEquals(instrument.Meter.Scope, _registry))
-                {
-                    self.EnableMeasurementEvents(instrument);
-                }
-            },
-        };
-        listener.SetMeasurementEventCallback<long>((i, v, tags, _) => seen[Key(i, tags)] = v);
-        listener.SetMeasurementEventCallback<double>((i, v, tags, _) => seen[Key(i, tags)] = v);
-        listener.Start();
+            family.With($"v{i}").Observe(1);
+            ExpireAll();
+        }
 
-        histogram.Record(0.25);
-        listener.RecordObservableInstruments();
+        leased.Observe(1);
 
-        Assert.Equal(5, seen["t.hits a=x"]);
-        Assert.Equal(2.5, seen["t.state "]);
-        Assert.Equal(0.25, seen["t.time a=y"]);
+        Assert.Equal(["2"], Values("t_time_seconds_count"));
+        Assert.InRange(family.LabelValues.Count(), 1, 3);
+        GC.KeepAlive(lease);
     }
 
-    private static string Key(Instrument instrument, ReadOnlySpan<KeyValuePair<string, object?>> tags) =>
-        $"{instrument.Name} {string.Join(',', tags.ToArray().Select(t => $"{t.Key}={t.Value}"))}";
+    [Fact]
+    public void Sweep_LeaseCollected_EvictsTheSeries()
+    {
+        var family = _registry.Counter("t.hits", "{hit}", "Hits.", "a");
+        LeaseAndForget(family).Inc();
+        GC.Collect();
+        Assert.Equal(["1"], Values("t_hits_total"));
+
+        ExpireAll();
+
+        Assert.Empty(family.LabelValues);
+    }
+
+    [Fact]
+    public void Remove_LeasedCounter_ComesBackWhenWritten()
+    {
+        var family = _registry.Counter("t.hits", "{hit}", "Hits.", "a");
+        var lease = new SeriesLease();
+        var counter = family.Lease(lease, "x");
+        counter.Inc();
+
+        family.Remove("x");
+        Assert.Empty(Values("t_hits_total"));
+        counter.Inc();
+
+        Assert.Equal(["2"], Values("t_hits_total"));
+        GC.KeepAlive(lease);
+    }
+
+    [Fact]
+    public void Remove_GaugeWrittenAfterwards_StaysAway()
+    {
+        var family = _registry.Gauge("t.active", "", "Active.", "a");
+        var gauge = family.With("x");
+
+        family.Remove("x");
+        gauge.Dec();
+
+        Assert.Empty(Values("t_active"));
+    }
+
+    [Fact]
+    public void ObservableGauge_TooManySeries_IsCapped()
+    {
+        using var gauge = _registry.ObservableGauge("t.up", "", "Up.", ["k"], sink => "abcde".ToList().ForEach(k => sink.Observe(1, $"{k}")));
+
+        Assert.Contains("konsul_metrics_series_dropped_total{metric=\"t.up\"} 2\n", Page.Of(_registry), StringComparison.Ordinal);
+        Assert.Equal(["1", "1", "1"], Values("t_up"));
+    }
+
+    [Fact]
+    public void Read_Series_HaveDottedNamesAndValues()
+    {
+        _registry.Counter("t.hits", "{hit}", "Hits.", "a").With("x").Inc(5);
+        _registry.Histogram("t.time", "s", "Time.").With().Observe(0.25, 2);
+        using var gauge = _registry.ObservableGauge("t.state", "", "State.", () => 2.5);
+
+        var readings = _registry.Read().Where(r => r.Name.StartsWith("t.", StringComparison.Ordinal)).ToList();
+
+        Assert.Equal(
+            [("t.hits", MetricKind.Counter, 5, 1), ("t.state", MetricKind.Gauge, 2.5, 1), ("t.time", MetricKind.Histogram, 0.5, 2)],
+            readings.Select(r => (r.Name, r.Kind, r.Value, r.Count)));
+        Assert.Equal(new("a", "x"), Assert.Single(readings[0].Labels));
+    }
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private static Counter.Child LeaseAndForget(CounterFamily family) => family.Lease(new SeriesLease(), "x");
+
+    private void ExpireAll()
+    {
+        Page.Of(_registry);
+        _time.Advance(TimeSpan.FromMinutes(16));
+        Page.Of(_registry);
+    }
+
+    private string[] Values(string name) =>
+        [.. Page.Of(_registry).Split('\n').Where(line => line.StartsWith(name, StringComparison.Ordinal)).Select(line => line.Split(' ')[^1])];
 }

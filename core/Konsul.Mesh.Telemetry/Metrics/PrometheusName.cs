@@ -1,7 +1,6 @@
 using System.Text;
-using Konsul.Mesh.Telemetry.Metrics;
 
-namespace Konsul.Mesh.Telemetry.Prometheus;
+namespace Konsul.Mesh.Telemetry.Metrics;
 
 /// <summary>OpenTelemetry names to Prometheus names, by OpenTelemetry's "Prometheus and OpenMetrics compatibility" rules.</summary>
 internal static class PrometheusName
@@ -19,26 +18,23 @@ internal static class PrometheusName
             exposed += "_" + suffix;
         }
 
-        // On a gauge these suffixes would read as parts of a histogram; promtool refuses them.
-        return kind == MetricKind.Gauge && exposed.EndsWith("_count", StringComparison.Ordinal) ? exposed[..^"count".Length] + "current" : exposed;
+        return kind switch
+        {
+            MetricKind.Counter => exposed + "_total",
+
+            // promtool rejects this suffix outside histograms and summaries.
+            MetricKind.Gauge when exposed.EndsWith("_count", StringComparison.Ordinal) => exposed[..^"count".Length] + "current",
+            _ => exposed,
+        };
     }
 
-    public static string UnitOf(string unit, MetricKind kind) => unit switch
+    private static string UnitOf(string unit, MetricKind kind) => unit switch
     {
         "" => "",
         _ when unit[0] == '{' => "",
         "1" => kind == MetricKind.Gauge ? "ratio" : "",
         "s" => "seconds",
-        "ms" => "milliseconds",
-        "us" => "microseconds",
-        "ns" => "nanoseconds",
-        "min" => "minutes",
-        "h" => "hours",
-        "d" => "days",
         "By" => "bytes",
-        "KiBy" => "kibibytes",
-        "MiBy" => "mebibytes",
-        "%" => "percent",
         _ => Sanitized(unit),
     };
 
@@ -58,22 +54,5 @@ internal static class PrometheusName
         }
 
         return text.Length > 0 && char.IsAsciiDigit(text[0]) ? "_" + text : text.ToString().TrimEnd('_');
-    }
-
-    /// <summary>Mistakes of the programmer, found at registration.</summary>
-    public static void Check(MetricDescriptor descriptor)
-    {
-        if (descriptor.ExposedName.Length == 0 || descriptor.Help.Length == 0)
-        {
-            throw new ArgumentException($"The metric \"{descriptor.Name}\" needs a name and a help text.", nameof(descriptor));
-        }
-
-        foreach (var label in descriptor.LabelNames)
-        {
-            if (label.Length == 0 || label != Sanitized(label) || label is "le" or "quantile")
-            {
-                throw new ArgumentException($"\"{label}\" cannot be a label of {descriptor.Name}.", nameof(descriptor));
-            }
-        }
     }
 }

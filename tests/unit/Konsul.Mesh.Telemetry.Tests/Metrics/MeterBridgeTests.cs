@@ -2,9 +2,9 @@ using System.Diagnostics.Metrics;
 using Konsul.Mesh.Telemetry.Metrics;
 using Konsul.Mesh.TestKit;
 
-namespace Konsul.Mesh.Telemetry.Tests.Runtime;
+namespace Konsul.Mesh.Telemetry.Tests.Metrics;
 
-public sealed class BuiltInMetersTests : IDisposable
+public sealed class MeterBridgeTests : IDisposable
 {
     private readonly MetricRegistry _registry = new(new ManualTimeProvider());
     private readonly Meter _meter = new("Test.Library." + Guid.NewGuid());
@@ -32,7 +32,8 @@ public sealed class BuiltInMetersTests : IDisposable
         var page = Page.Of(_registry);
 
         Assert.Contains("lib_calls_total{error_type=\"A\"} 2\n", page, StringComparison.Ordinal);
-        Assert.Contains("lib_calls_total{error_type=\"\"} 1\n", page, StringComparison.Ordinal);
+        Assert.Contains("lib_calls_total 1\n", page, StringComparison.Ordinal);
+        Assert.Single(page.Split('\n'), "# TYPE lib_calls_total counter");
         Assert.Contains("lib_active 3\n", page, StringComparison.Ordinal);
         Assert.Contains("lib_fill_ratio 0.5\n", page, StringComparison.Ordinal);
         Assert.Contains("lib_time_seconds_bucket{le=\"1\"} 1\n", page, StringComparison.Ordinal);
@@ -52,6 +53,19 @@ public sealed class BuiltInMetersTests : IDisposable
 
         Assert.Contains("lib_calls_total 2\n", page, StringComparison.Ordinal);
         Assert.Contains("other_calls_total 3\n", page, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void IncludeMeters_ObservableCounter_ExportsItsTotal()
+    {
+        var total = 5L;
+        _meter.CreateObservableCounter("lib.pauses", () => total, "s", "Pauses.");
+        _registry.IncludeMeters(_meter.Name);
+        Page.Of(_registry);
+
+        total = 7;
+
+        Assert.Contains("lib_pauses_seconds_total 7\n", Page.Of(_registry), StringComparison.Ordinal);
     }
 
     [Fact]
