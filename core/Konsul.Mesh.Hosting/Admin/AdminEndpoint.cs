@@ -44,10 +44,9 @@ public sealed class AdminEndpoint : IAsyncDisposable
     /// <summary>The same for what changes something.</summary>
     public void MapPost(string path, RequestDelegate handler) => _posts[path] = handler;
 
-    /// <param name="cancellationToken">Gives up.</param>
-    /// <param name="port">Stands behind the address; null: a socket of its own.</param>
+    /// <param name="port">The transport to listen with; null for Kestrel's own sockets.</param>
     /// <exception cref="StartupException">Cannot listen (69).</exception>
-    public async Task StartAsync(CancellationToken cancellationToken, HandedPort? port = null)
+    public async Task StartAsync(CancellationToken cancellationToken, InheritableListener? port = null)
     {
         var builder = BareHost.CreateBuilder(_options.Logging, port);
         builder.WebHost.ConfigureKestrel(Limit);

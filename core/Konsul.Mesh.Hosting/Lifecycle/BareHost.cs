@@ -12,8 +12,8 @@ public static class BareHost
 {
     /// <summary>Set the listeners with <c>builder.WebHost.ConfigureKestrel</c>.</summary>
     /// <param name="logging">Where its log goes.</param>
-    /// <param name="port">Stands behind its only listener; null: Kestrel's own sockets.</param>
-    public static WebApplicationBuilder CreateBuilder(LoggingSetup logging, HandedPort? port = null)
+    /// <param name="port">The transport of its only listener; null for Kestrel's own sockets.</param>
+    public static WebApplicationBuilder CreateBuilder(LoggingSetup logging, InheritableListener? port = null)
     {
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         logging.AddTo(builder.Logging);

@@ -22,6 +22,7 @@ public sealed class MeshMetrics(MetricRegistry registry)
     private readonly Lazy<CaMetrics> _ca = new(() => new CaMetrics(registry));
     private readonly Lazy<LogMetrics> _log = new(() => new LogMetrics(registry));
     private readonly Lazy<DnsMetrics> _dns = new(() => new DnsMetrics(registry));
+    private readonly Lazy<DatacenterMetrics> _datacenters = new(() => new DatacenterMetrics(registry));
 
     public MetricRegistry Registry => registry;
 
@@ -56,4 +57,6 @@ public sealed class MeshMetrics(MetricRegistry registry)
     public LogMetrics Log => _log.Value;
 
     public DnsMetrics Dns => _dns.Value;
+
+    public DatacenterMetrics Datacenters => _datacenters.Value;
 }

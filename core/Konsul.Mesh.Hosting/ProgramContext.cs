@@ -1,11 +1,12 @@
 using Konsul.Mesh.Hosting.Admin;
+using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Telemetry.Families;
 using Konsul.Mesh.Telemetry.Logging;
 using Konsul.Mesh.Telemetry.Metrics;
 using Microsoft.Extensions.Logging;
 
-namespace Konsul.Mesh.Hosting.Lifecycle;
+namespace Konsul.Mesh.Hosting;
 
 /// <summary>What a program of the mesh starts with: checked options, logging, metrics, readiness, drain. One per process.</summary>
 public sealed class ProgramContext : IDisposable
@@ -47,6 +48,8 @@ public sealed class ProgramContext : IDisposable
     public Drain Drain { get; }
 
     public Readiness Readiness { get; } = new();
+
+    public AdminOptions Admin(HostPort address, TimeSpan drainTimeout) => new(address, Metrics, Readiness, Drain, drainTimeout, Logging);
 
     /// <summary>From now on SIGTERM and SIGINT drain within <paramref name="drainTimeout"/>, a second one forces, SIGHUP reloads.</summary>
     /// <param name="reload">Gets the new options; not called when they are wrong. May throw <see cref="StartupException"/> to refuse

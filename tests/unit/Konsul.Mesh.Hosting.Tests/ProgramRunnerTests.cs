@@ -7,7 +7,7 @@ using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Hosting.Options;
 using Microsoft.Extensions.Logging;
 
-namespace Konsul.Mesh.Hosting.Tests.Lifecycle;
+namespace Konsul.Mesh.Hosting.Tests;
 
 public sealed class ProgramRunnerTests
 {
@@ -69,7 +69,7 @@ public sealed class ProgramRunnerTests
 
         var code = await RunAsync(["--log-level=off", "--http-addr", address], async context =>
         {
-            await using var admin = new AdminEndpoint(AdminOptions.From(context, context.Values.HostPort("http-addr"), TimeSpan.Zero));
+            await using var admin = new AdminEndpoint(context.Admin(context.Values.HostPort("http-addr"), TimeSpan.Zero));
             await admin.StartAsync(CancellationToken.None);
             return 0;
         });

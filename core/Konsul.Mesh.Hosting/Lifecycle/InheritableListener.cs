@@ -8,10 +8,10 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Konsul.Mesh.Hosting.Lifecycle;
 
 /// <summary>
-/// The port of one Kestrel, whose socket may come from the process before this one and go to the next: clients that wait in its queue are served by
-/// whoever accepts.
+/// A Kestrel transport whose listening socket survives a hot restart: it can be inherited from the previous process and passed to the
+/// next, so queued connections are not lost.
 /// </summary>
-public sealed class HandedPort : IConnectionListenerFactory, IConnectionListener
+public sealed class InheritableListener : IConnectionListenerFactory, IConnectionListener
 {
     private readonly CancellationTokenSource _leaving = new();
     private readonly SocketConnectionContextFactory _connections = new(new SocketConnectionFactoryOptions(), NullLogger.Instance);

@@ -1,8 +1,9 @@
 using System.Net.Sockets;
+using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Hosting.Options;
 using Microsoft.AspNetCore.Connections;
 
-namespace Konsul.Mesh.Hosting.Lifecycle;
+namespace Konsul.Mesh.Hosting;
 
 /// <summary>The frame around every Main: options in, exit code out; whatever fails is one line on standard error, never a stack
 /// trace.</summary>
