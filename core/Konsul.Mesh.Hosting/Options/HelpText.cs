@@ -44,7 +44,7 @@ internal static class HelpText
     [
         .. option.Help.Split(' '),
         .. option.Aliases.Select(alias => $"(alias --{alias})"),
-        .. option.EnvironmentAliases.Select(variable => $"(also ${variable})"),
+        .. option.EnvironmentAliases.Except([option.EnvironmentName]).Select(variable => $"(also ${variable})"),
         .. option.Default is { Length: > 0 } and not "false" ? [$"(default {option.Default})"] : Array.Empty<string>(),
     ]);
 

@@ -317,7 +317,8 @@ public sealed class MetricRegistryTests : IDisposable
     [Fact]
     public void ObservableGauge_TooManySeries_IsCapped()
     {
-        using var gauge = _registry.ObservableGauge("t.up", "", "Up.", ["k"], sink => "abcde".ToList().ForEach(k => sink.Observe(1, $"{k}")));
+        using var gauge = _registry.ObservableGauge(
+            "t.up", "", "Up.", ["k"], sink => "abcde".ToList().ForEach(k => sink.Observe(1, $"{k}")));
 
         Assert.Contains("konsul_metrics_series_dropped_total{metric=\"t.up\"} 2\n", Page.Of(_registry), StringComparison.Ordinal);
         Assert.Equal(["1", "1", "1"], Values("t_up"));
@@ -349,5 +350,5 @@ public sealed class MetricRegistryTests : IDisposable
     }
 
     private string[] Values(string name) =>
-        [.. Page.Of(_registry).Split('\n').Where(line => line.StartsWith(name, StringComparison.Ordinal)).Select(line => line.Split(' ')[^1])];
+        [.. Page.Of(_registry).Split('\n').Where(line => line.StartsWith(name, StringComparison.Ordinal)).Select(l => l.Split(' ')[^1])];
 }
