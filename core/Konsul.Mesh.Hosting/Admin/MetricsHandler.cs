@@ -14,6 +14,8 @@ public sealed class MetricsHandler(MetricRegistry registry)
         context.Response.ContentLength = page.Length;
         if (!HttpMethods.IsHead(context.Request.Method))
         {
+            // Until the response has started, BodyWriter rents from the transport's pool, which may return empty blocks.
+            await context.Response.StartAsync(context.RequestAborted).ConfigureAwait(false);
             await page.WriteToAsync(context.Response.BodyWriter, context.RequestAborted).ConfigureAwait(false);
         }
     }

@@ -61,6 +61,20 @@ public sealed class AdminEndpointTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Metrics_LargePageOverInheritableListener_ArrivesWhole()
+    {
+        var family = _registry.Histogram("t.time", "s", "Time.", default, "name");
+        Enumerable.Range(0, 500).ToList().ForEach(i => family.With($"n{i}").Observe(1));
+        await using var admin = new AdminEndpoint(new AdminOptions(
+            new HostPort("127.0.0.1", 0), _registry, _readiness, _drain, TimeSpan.FromSeconds(5), _logging));
+        await admin.StartAsync(CancellationToken.None, new InheritableListener());
+
+        var page = await _http.GetStringAsync($"http://127.0.0.1:{admin.Port}/metrics");
+
+        Assert.Equal(500, page.Split('\n').Count(line => line.StartsWith("t_time_seconds_count{", StringComparison.Ordinal)));
+    }
+
+    [Fact]
     public async Task Ready_ConditionMissing_503NamesIt()
     {
         var snapshot = _readiness.Add("snapshot", "none received yet");
