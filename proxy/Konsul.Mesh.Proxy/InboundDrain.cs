@@ -1,5 +1,5 @@
+using Konsul.Mesh.Hosting;
 using Konsul.Mesh.Hosting.Admin;
-using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Proxy.Registration;
 using Microsoft.AspNetCore.Http;

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Konsul.Mesh.Hosting;
 using Konsul.Mesh.Hosting.Admin;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Hosting.Options;
@@ -57,7 +58,7 @@ internal sealed class Sidecar : IAsyncDisposable
         _api = new ServerApi(_servers, context.Time);
         _state = new SidecarState(context, _trust);
         _hotRestart = new HotRestart(options.HotRestart, context.Time, _log);
-        _admin = new AdminEndpoint(AdminOptions.From(context, options.AdminAddress, options.DrainTimeout));
+        _admin = new AdminEndpoint(context.Admin(options.AdminAddress, options.DrainTimeout));
         _admin.MapGet("/healthz", http => _state.LivenessFailure is { } reason
             ? PlainResponse.WriteAsync(http, 503, $"not live: {reason}\n")
             : PlainResponse.WriteAsync(http, "alive\n"));
@@ -271,7 +272,7 @@ internal sealed class Sidecar : IAsyncDisposable
             Cache = _options.CacheDirectory is { } directory
                 ? new SnapshotCache(directory, new ProxyNode { ProxyId = node.ProxyId, Node = _options.Node })
                 : null,
-            Refused = type => _context.Mesh.Snapshot.RejectedOf(ResourceKinds.Label(type)).Increment(),
+            Refused = type => _context.Mesh.Snapshot.RejectedOf(ResourceKinds.Label(type)).Inc(),
             Apply = async snapshot =>
             {
                 _outside!.Update(snapshot);

@@ -19,10 +19,10 @@ public sealed class DiscoveryMeter : IDisposable
     {
         _streams = _meter.CreateUpDownCounter<long>("konsul.discovery.streams", "{stream}", "Open discovery streams.");
         _pushDuration = _meter.CreateHistogram(
-            "konsul.discovery.push.duration", "s", "Time from a state change notification to the last response written.", tags: null,
+            "konsul.discovery.push.duration", "s", "Time to push one change to a proxy.", tags: null,
             new InstrumentAdvice<double> { HistogramBucketBoundaries = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1, 5] });
-        _pushBytes = _meter.CreateCounter<long>("konsul.discovery.push.bytes", "By", "Bytes of responses sent.");
-        _nacks = _meter.CreateCounter<long>("konsul.discovery.nacks", "{nack}", "Responses rejected by proxies (NACKs).");
+        _pushBytes = _meter.CreateCounter<long>("konsul.discovery.push.bytes", "By", "Bytes of discovery responses sent.");
+        _nacks = _meter.CreateCounter<long>("konsul.discovery.nacks", "{nack}", "Discovery responses rejected by proxies.");
     }
 
     public void Dispose() => _meter.Dispose();

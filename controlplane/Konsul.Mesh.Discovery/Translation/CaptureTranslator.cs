@@ -18,7 +18,7 @@ internal static class CaptureTranslator
     public static IEnumerable<Topic> Topics { get; } = [Topic.Intentions, .. VirtualServices.Topics];
 
     /// <summary>Null while the service's traffic is not captured: its sidecar's registration decides, else its own defaults, else those of all.</summary>
-    public static TrafficCapture? Of(IConfigEntrySet entries, string service, ProxyRegistration registration)
+    public static TransparentProxyListener? Of(IConfigEntrySet entries, string service, ProxyRegistration registration)
     {
         var (own, common) = (entries.Defaults(service), entries.ProxyDefaults());
         if (new[] { registration.Mode, own?.Mode, common?.Mode }.FirstOrDefault(mode => mode is { Length: > 0 }) != Transparent)
@@ -29,7 +29,7 @@ internal static class CaptureTranslator
         var port = new[] { registration.OutboundListenerPort, own?.TransparentProxy?.OutboundListenerPort ?? 0, common?.TransparentProxy?.OutboundListenerPort ?? 0 }
             .FirstOrDefault(p => p > 0);
         var mesh = entries.Find(MeshConfig.KindWord, MeshConfig.KindWord) as MeshConfig;
-        return new TrafficCapture(port > 0 ? port : TrafficCapture.DefaultPort, mesh?.TransparentProxy?.MeshDestinationsOnly ?? false);
+        return new TransparentProxyListener(port > 0 ? port : TransparentProxyListener.DefaultPort, mesh?.TransparentProxy?.MeshDestinationsOnly ?? false);
     }
 
     /// <summary>Whether callers may name a single instance by its own address.</summary>

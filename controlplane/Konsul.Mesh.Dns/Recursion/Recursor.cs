@@ -39,11 +39,11 @@ internal sealed class Recursor(DnsOptions options, DnsMetrics metrics, IRandom r
     {
         if (!_kept.TryGet(question, out var kept) || Age(kept) >= kept.Reply.Ttl)
         {
-            metrics.Cache("miss").Increment();
+            metrics.Cache("miss").Inc();
             return null;
         }
 
-        metrics.Cache("hit").Increment();
+        metrics.Cache("hit").Inc();
         return kept;
     }
 
@@ -99,17 +99,17 @@ internal sealed class Recursor(DnsOptions options, DnsMetrics metrics, IRandom r
             try
             {
                 var reply = await UpstreamClient.AskAsync(server, question, deadline.Token).ConfigureAwait(false);
-                metrics.RecursorDuration.Record(time.GetElapsedTime(started));
+                metrics.RecursorDuration.Observe(time.GetElapsedTime(started).TotalSeconds);
                 _silent.TryRemove(server, out _);
                 var knows = reply.Code is ResponseCode.NoError or ResponseCode.NameError;
-                metrics.Asked(server.ToString(), knows ? "answered" : "refused").Increment();
+                metrics.Asked(server.ToString(), knows ? "answered" : "refused").Inc();
                 if (knows)
                     return new CachedReply(reply, time.GetTimestamp());
             }
             catch (Exception e) when (e is SocketException or IOException or OperationCanceledException)
             {
                 _silent[server] = time.GetTimestamp();
-                metrics.Asked(server.ToString(), "silent").Increment();
+                metrics.Asked(server.ToString(), "silent").Inc();
             }
         }
 

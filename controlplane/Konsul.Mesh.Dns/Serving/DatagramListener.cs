@@ -106,11 +106,11 @@ internal sealed class DatagramListener : IAsyncDisposable
             {
                 // What a client's network did to one answer is nobody else's concern.
                 if (!_stopping)
-                    _metrics.Dropped("network").Increment();
+                    _metrics.Dropped("network").Inc();
             }
             catch (Exception e)
             {
-                _metrics.Dropped("failure").Increment();
+                _metrics.Dropped("failure").Inc();
                 _logger.LogError(e, "Failed to handle a DNS query");
             }
         }
@@ -137,7 +137,7 @@ internal sealed class DatagramListener : IAsyncDisposable
         if (!_rate.Allows(source))
         {
             // Every other one learns that it may come over TCP, where nobody can forge a source.
-            _metrics.Dropped("rate").Increment();
+            _metrics.Dropped("rate").Inc();
             var slip = (++_limited & 1) == 0 ? _handler.Slip(packet, writer, output) : 0;
             if (slip > 0)
                 reply.SendTo(output.AsSpan(0, slip), SocketFlags.None, source);
@@ -158,7 +158,7 @@ internal sealed class DatagramListener : IAsyncDisposable
             }
 
             Interlocked.Decrement(ref _waiting);
-            _metrics.Dropped("busy").Increment();
+            _metrics.Dropped("busy").Inc();
         }
     }
 
@@ -174,11 +174,11 @@ internal sealed class DatagramListener : IAsyncDisposable
         }
         catch (Exception e) when (e is SocketException or ObjectDisposedException)
         {
-            _metrics.Dropped("network").Increment();
+            _metrics.Dropped("network").Inc();
         }
         catch (Exception e)
         {
-            _metrics.Dropped("failure").Increment();
+            _metrics.Dropped("failure").Inc();
             _logger.LogError(e, "Failed to handle a DNS query");
         }
         finally

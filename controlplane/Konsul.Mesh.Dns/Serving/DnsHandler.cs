@@ -58,7 +58,7 @@ internal sealed class DnsHandler
         var fault = QueryReader.Read(packet, name, out var query);
         if (fault == QueryFault.Ignore)
         {
-            _metrics.Dropped("malformed").Increment();
+            _metrics.Dropped("malformed").Inc();
             return 0;
         }
 
@@ -68,7 +68,7 @@ internal sealed class DnsHandler
         if (length > 0)
         {
             Count(query, output);
-            _metrics.Duration.Record(_time.GetElapsedTime(started));
+            _metrics.Duration.Observe(_time.GetElapsedTime(started).TotalSeconds);
         }
 
         return length;

@@ -1,6 +1,6 @@
 using Konsul.Mesh.Dns.Wire;
 using Konsul.Mesh.Telemetry.Families;
-using Konsul.Mesh.Telemetry.Metrics;
+using Prometheus;
 
 namespace Konsul.Mesh.Dns.Serving;
 
@@ -9,14 +9,14 @@ internal sealed class QueryCounters(DnsMetrics metrics)
 {
     private const int Types = 11;
     private const int Codes = 7;
-    private readonly CounterSeries?[] _series = new CounterSeries?[Types * Codes];
+    private readonly Counter.Child?[] _series = new Counter.Child?[Types * Codes];
 
     public void Count(RecordType type, ResponseCode code)
     {
         var (slot, typeName) = Slot(type);
         var (codeSlot, codeName) = Slot(code);
         ref var series = ref _series[(slot * Codes) + codeSlot];
-        (series ??= metrics.Queries(typeName, codeName)).Increment();
+        (series ??= metrics.Queries(typeName, codeName)).Inc();
     }
 
     private static (int Slot, string Name) Slot(RecordType type) => type switch

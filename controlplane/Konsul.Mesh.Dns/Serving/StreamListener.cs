@@ -79,7 +79,7 @@ internal sealed class StreamListener : IAsyncDisposable
                 {
                     client.Dispose();
                     Leave();
-                    _metrics.Dropped("connections").Increment();
+                    _metrics.Dropped("connections").Inc();
                     continue;
                 }
 
@@ -100,7 +100,7 @@ internal sealed class StreamListener : IAsyncDisposable
 
     private async Task ServeAsync(Socket client)
     {
-        _metrics.Connections.Add(1);
+        _metrics.Connections.Inc();
         try
         {
             await using var connection = new StreamConnection(client, _handler, _options.TcpIdle, _time);
@@ -112,12 +112,12 @@ internal sealed class StreamListener : IAsyncDisposable
         }
         catch (Exception e)
         {
-            _metrics.Dropped("failure").Increment();
+            _metrics.Dropped("failure").Inc();
             _logger.LogError(e, "A DNS connection failed");
         }
         finally
         {
-            _metrics.Connections.Add(-1);
+            _metrics.Connections.Dec();
             Leave();
         }
     }

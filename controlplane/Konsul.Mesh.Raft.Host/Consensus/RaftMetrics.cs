@@ -26,14 +26,14 @@ public sealed class RaftMetrics : IDisposable
     {
         _meter = new Meter(name);
         _commit = _meter.CreateHistogram(
-            "konsul.raft.commit.duration", "s", "Time from the leader appending entries to their commit.", tags: null, Times);
+            "konsul.raft.commit.duration", "s", "Time from append to commit, on the leader.", tags: null, Times);
         _fsync = _meter.CreateHistogram("konsul.raft.fsync.duration", "s",
-            "Time to write and sync one batch of log entries.", tags: null, Times);
+            "Time to fsync one batch of log entries.", tags: null, Times);
         _snapshot = _meter.CreateHistogram(
-            "konsul.raft.snapshot.duration", "s", "Time to write or restore a state snapshot.", tags: null, LongTimes);
+            "konsul.raft.snapshot.duration", "s", "Time to write or restore a snapshot.", tags: null, LongTimes);
         _elections = _meter.CreateCounter<long>("konsul.raft.elections", "{election}", "Elections started by this server.");
         _leaderChanges = _meter.CreateCounter<long>("konsul.raft.leader.changes", "{change}", "Leader changes seen by this server.");
-        _forwarded = _meter.CreateCounter<long>("konsul.raft.forwarded", "{command}", "Commands forwarded to the leader, by outcome.");
+        _forwarded = _meter.CreateCounter<long>("konsul.raft.forwarded", "{command}", "Commands forwarded to the leader.");
 
         // Counters that have not counted yet are shown as 0, so that a rate of them has a beginning.
         _elections.Add(0);

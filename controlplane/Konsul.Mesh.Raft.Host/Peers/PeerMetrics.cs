@@ -21,15 +21,15 @@ public sealed class PeerMetrics : IDisposable
 
     public PeerMetrics()
     {
-        _sent = _meter.CreateCounter<long>("konsul.raft.peer.sent", "{message}", "Messages written to a peer.");
-        _sentBytes = _meter.CreateCounter<long>("konsul.raft.peer.sent.bytes", "By", "Bytes of messages written to a peer, before TLS.");
+        _sent = _meter.CreateCounter<long>("konsul.raft.peer.sent", "{message}", "Raft messages sent to a peer.");
+        _sentBytes = _meter.CreateCounter<long>("konsul.raft.peer.sent.bytes", "By", "Bytes sent to a peer, before TLS.");
         _writes = _meter.CreateCounter<long>("konsul.raft.peer.writes", "{write}", "Batched writes to a peer.");
-        _received = _meter.CreateCounter<long>("konsul.raft.peer.received", "{message}", "Messages received from a peer.");
+        _received = _meter.CreateCounter<long>("konsul.raft.peer.received", "{message}", "Raft messages received from a peer.");
         _dropped = _meter.CreateCounter<long>("konsul.raft.peer.dropped", "{message}",
-            "Messages dropped because the peer was disconnected or its queue was full.");
-        _refused = _meter.CreateCounter<long>("konsul.raft.peer.refused", "{connection}", "Peer handshakes rejected by either side.");
+            "Messages dropped (peer down or queue full).");
+        _refused = _meter.CreateCounter<long>("konsul.raft.peer.refused", "{connection}", "Peer handshakes rejected by either end.");
         _faults = _meter.CreateCounter<long>("konsul.raft.peer.faults", "{connection}",
-            "Connections closed because of a peer protocol error.");
+            "Peer connections closed on a protocol error.");
         _connections = _meter.CreateUpDownCounter<long>("konsul.raft.peer.connections", "{connection}", "Established peer connections.");
         _snapshotBytes = _meter.CreateCounter<long>("konsul.raft.peer.snapshot.bytes", "By", "Bytes of snapshots sent to a peer.");
     }

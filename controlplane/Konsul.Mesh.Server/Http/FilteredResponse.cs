@@ -57,7 +57,7 @@ internal static class FilteredResponse
         }
         catch (FormatException e)
         {
-            throw ApiException.BadRequest($"Failed to create boolean expression evaluator: {ShownText.Of(e.Message, 256)}");
+            throw ApiException.BadRequest($"Failed to create boolean expression evaluator: {DisplayText.Of(e.Message, 256)}");
         }
     }
 

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Konsul.Mesh.Telemetry.Families;
 using Konsul.Mesh.Telemetry.Metrics;
+using Prometheus;
 
 namespace Konsul.Mesh.Server.Http;
 
@@ -9,26 +10,26 @@ internal sealed class HttpApiMetrics
 {
     private readonly CounterFamily _requests;
     private readonly HistogramFamily _duration;
-    private readonly GaugeSeries _blocking;
+    private readonly Gauge.Child _blocking;
 
     public HttpApiMetrics(MetricRegistry registry)
     {
-        _requests = registry.Counter("konsul.http.requests", "{request}", "HTTP API requests served.", "route", "method", "status");
+        _requests = registry.Counter("konsul.http.requests", "{request}", "Requests served by the HTTP API.", "route", "method", "status");
         _duration = registry.Histogram(
             "konsul.http.request.duration", "s",
-                "Duration of HTTP API requests, excluding blocking queries that waited.", Buckets.ShortDurations, "route");
-        _blocking = registry.Gauge("konsul.http.blocking", "{request}", "Blocking queries currently waiting.").With();
+                "Latency of API requests, excluding blocking queries.", Buckets.ShortDurations, "route");
+        _blocking = registry.Gauge("konsul.http.blocking", "{request}", "Blocking queries in progress.").With();
     }
 
     /// <param name="took">Null for a query that waited: its length says nothing about the server.</param>
     public void Record(string route, string method, int status, TimeSpan? took)
     {
-        _requests.With(route, HttpMethodLabel.Of(method), status.ToString(CultureInfo.InvariantCulture)).Increment();
+        _requests.With(route, HttpMethodLabel.Of(method), status.ToString(CultureInfo.InvariantCulture)).Inc();
         if (took is { } duration)
-            _duration.With(route).Record(duration);
+            _duration.With(route).Observe(duration.TotalSeconds);
     }
 
-    public void WaitStarted() => _blocking.Add(1);
+    public void WaitStarted() => _blocking.Inc();
 
-    public void WaitEnded() => _blocking.Add(-1);
+    public void WaitEnded() => _blocking.Dec();
 }

@@ -130,5 +130,5 @@ internal static class JsonValues
     }
 
     /// <summary>A peer's text as it may stand in an answer or a log: short, without control characters.</summary>
-    public static string Shown(string text) => ShownText.Of(text);
+    public static string Shown(string text) => DisplayText.Of(text);
 }

@@ -66,12 +66,12 @@ internal sealed class ReplicatedState(StateStore store, string nodeName, LogMetr
         try
         {
             var committed = await Log.ProposeAsync(CommandCodec.Encode(command), cancellationToken).ConfigureAwait(false);
-            metrics.ProposalDuration.Record(time.GetElapsedTime(started));
+            metrics.ProposalDuration.Observe(time.GetElapsedTime(started).TotalSeconds);
             return (ApplyResult)committed.Result!;
         }
         catch (ProposalRefusedException e)
         {
-            metrics.Refused(ReasonOf(e.Refusal)).Increment();
+            metrics.Refused(ReasonOf(e.Refusal)).Inc();
             throw e.Refusal == ProposalRefusal.TooLarge ? new ApiException(413, e.Message)
                 : e.Refusal == ProposalRefusal.Overloaded ? new ApiException(
                     503, "rate limit exceeded for operation that can only be performed by the leader, try again later")
@@ -79,12 +79,12 @@ internal sealed class ReplicatedState(StateStore store, string nodeName, LogMetr
         }
         catch (TimeoutException e)
         {
-            metrics.Refused("unknown").Increment();
+            metrics.Refused("unknown").Inc();
             throw ApiException.Failed(e.Message);
         }
         catch (LogStoppedException)
         {
-            metrics.Refused("stopped").Increment();
+            metrics.Refused("stopped").Inc();
             throw ApiException.Failed($"{NoLeader}: this server's log has stopped; the write may or may not take effect");
         }
     }

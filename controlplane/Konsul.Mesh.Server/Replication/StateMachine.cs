@@ -13,7 +13,7 @@ internal sealed class StateMachine(StateStore store, LogMetrics metrics, TimePro
     {
         var started = time.GetTimestamp();
         var result = store.Apply(index, command);
-        metrics.ApplyDuration(CommandCodec.NameOf(command.Span)).Record(time.GetElapsedTime(started));
+        metrics.ApplyDuration(CommandCodec.NameOf(command.Span)).Observe(time.GetElapsedTime(started).TotalSeconds);
         return result;
     }
 

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Konsul.Mesh.Hosting;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Raft.Host;

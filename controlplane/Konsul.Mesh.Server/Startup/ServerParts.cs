@@ -1,3 +1,4 @@
+using Konsul.Mesh.Hosting;
 using Konsul.Mesh.Hosting.Admin;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Model;

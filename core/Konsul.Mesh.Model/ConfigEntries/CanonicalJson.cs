@@ -79,7 +79,7 @@ internal sealed class CanonicalJson(Utf8JsonWriter writer)
         while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
         {
             var name = reader.GetString()!;
-            var full = Join(path, ShownText.Of(name));
+            var full = Join(path, DisplayText.Of(name));
             if (!seen.Add(name))
             {
                 throw ConfigEntryException.Form(full, $"field \"{full}\" is specified more than once");
@@ -170,7 +170,7 @@ internal sealed class CanonicalJson(Utf8JsonWriter writer)
     /// <summary>Tenancy that clients write out although there is only the default one, and what the server alone decides.</summary>
     private static void SkipKnown(ref Utf8JsonReader reader, string name, string path)
     {
-        var full = Join(path, ShownText.Of(name));
+        var full = Join(path, DisplayText.Of(name));
         switch (Key(name))
         {
             case "namespace" or "partition" or "peer" or "samenessgroup":
@@ -208,8 +208,8 @@ internal sealed class CanonicalJson(Utf8JsonWriter writer)
     {
         var got = reader.TokenType switch
         {
-            JsonTokenType.String => $"the string \"{ShownText.Of(reader.GetString()!)}\"",
-            JsonTokenType.Number => $"the number {ShownText.Of(Encoding.ASCII.GetString(reader.ValueSpan))}",
+            JsonTokenType.String => $"the string \"{DisplayText.Of(reader.GetString()!)}\"",
+            JsonTokenType.Number => $"the number {DisplayText.Of(Encoding.ASCII.GetString(reader.ValueSpan))}",
             JsonTokenType.True or JsonTokenType.False => "a boolean",
             JsonTokenType.StartArray => "a list",
             JsonTokenType.StartObject => "an object",

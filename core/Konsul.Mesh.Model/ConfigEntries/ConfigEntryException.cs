@@ -8,7 +8,7 @@ public sealed class ConfigEntryException(string path, string message) : Exceptio
     public string Path { get; } = path;
 
     /// <summary>It is no entry of any kind, as opposed to one that contradicts itself.</summary>
-    public bool IsForm { get; private init; }
+    public bool IsDecodeError { get; private init; }
 
-    internal static ConfigEntryException Form(string path, string message) => new(path, message) { IsForm = true };
+    internal static ConfigEntryException Form(string path, string message) => new(path, message) { IsDecodeError = true };
 }

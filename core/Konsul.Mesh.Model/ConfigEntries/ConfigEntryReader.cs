@@ -135,7 +135,7 @@ public static class ConfigEntryReader
             {
                 var word = reader.GetString()!;
                 return ConfigEntryKind.All.GetValueOrDefault(word)
-                    ?? throw ConfigEntryException.Form("Kind", $"invalid config entry kind: {ShownText.Of(word)}");
+                    ?? throw ConfigEntryException.Form("Kind", $"invalid config entry kind: {DisplayText.Of(word)}");
             }
 
             reader.Skip();

@@ -35,7 +35,7 @@ internal sealed class PermissionMatcher
     public bool Allows { get; }
 
     /// <exception cref="RegexMatchTimeoutException">A pattern took too long; nobody knows the answer.</exception>
-    public bool Matches(JudgedRequest request) =>
+    public bool Matches(PermissionRequest request) =>
         (_methods.IsEmpty || _methods.Contains(request.Method))
         && (_path is null || (Allows ? request.Paths.All(_path.Matches) : request.Paths.Any(_path.Matches)))
         && _headers.All(h => Allows
@@ -44,7 +44,7 @@ internal sealed class PermissionMatcher
         && HasAny(_tokens, request)
         && HasAny(_commonTokens, request);
 
-    private bool HasAny(ImmutableArray<IntentionJwtProvider> tokens, JudgedRequest request) => tokens.IsEmpty || tokens.Any(t => Has(t, request.Tokens(t.Name)));
+    private bool HasAny(ImmutableArray<IntentionJwtProvider> tokens, PermissionRequest request) => tokens.IsEmpty || tokens.Any(t => Has(t, request.Tokens(t.Name)));
 
     /// <summary>Nobody knows what a token that is not good would have said: for a denying permission it said that.</summary>
     private bool Has(IntentionJwtProvider wanted, TokenReading reading) =>

@@ -22,7 +22,7 @@ public sealed class RequestPermissions
     /// <summary>Allows what matches, and nothing else.</summary>
     public static RequestPermissions Of(IntentionPermission permission) => new([new PermissionMatcher(permission)], otherwise: false);
 
-    public bool Allow(JudgedRequest request)
+    public bool Allow(PermissionRequest request)
     {
         try
         {

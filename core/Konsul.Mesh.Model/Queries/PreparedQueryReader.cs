@@ -16,13 +16,13 @@ public static class PreparedQueryReader
         Require(service.Service.Length > 0, "Service.Service", "Must provide a Service name to query");
         Require(query.Name.Length <= Names.MaxIdLength && !query.Name.Any(char.IsControl), "Name",
             "Name is too long or contains control characters");
-        Require(query.Session.Length == 0 || Guid.TryParse(query.Session, out _), "Session", $"Invalid session \"{ShownText.Of(query.Session)}\"");
-        Require(template.Type is "" or QueryTemplate.NamePrefixMatch, "Template.Type", $"Bad Template.Type '{ShownText.Of(template.Type)}'");
+        Require(query.Session.Length == 0 || Guid.TryParse(query.Session, out _), "Session", $"Invalid session \"{DisplayText.Of(query.Session)}\"");
+        Require(template.Type is "" or QueryTemplate.NamePrefixMatch, "Template.Type", $"Bad Template.Type '{DisplayText.Of(template.Type)}'");
         if (template.Type.Length == 0)
         {
             Require(
                 Names.CheckName(service.Service) is null, "Service.Service",
-                $"Service.Service \"{ShownText.Of(service.Service)}\" {Names.CheckName(service.Service)}");
+                $"Service.Service \"{DisplayText.Of(service.Service)}\" {Names.CheckName(service.Service)}");
             Require(template.Regexp.Length == 0, "Template.Regexp", "Template.Regexp requires Template.Type \"name_prefix_match\"");
         }
         else

@@ -117,6 +117,6 @@ public sealed class QueryTemplateText
             return n < _groups.Length ? _groups[n] : "";
         }
 
-        throw new FormatException($"unknown placeholder \"{ShownText.Of(placeholder)}\"");
+        throw new FormatException($"unknown placeholder \"{DisplayText.Of(placeholder)}\"");
     }
 }

@@ -22,7 +22,7 @@ public sealed record InboundListener
     public RequestNormalization? Normalization { get; init; }
 
     /// <summary>Null while the app's outgoing connections are its own affair.</summary>
-    public TrafficCapture? Capture { get; init; }
+    public TransparentProxyListener? Capture { get; init; }
 
     public Place Place { get; init; } = Place.Unknown;
 

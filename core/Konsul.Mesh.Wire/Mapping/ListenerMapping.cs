@@ -91,7 +91,7 @@ public static class ListenerMapping
             Normalization = ToModel(wire.Http),
             Place = LocalityMapping.Read(fields, wire.Place),
             AccessLogs = AccessLogMapping.ToModel(wire.AccessLog),
-            Capture = wire.Inbound.Capture is { } capture ? new TrafficCapture(fields.Port("inbound.capture.port", capture.Port), capture.MeshOnly) : null,
+            Capture = wire.Inbound.Capture is { } capture ? new TransparentProxyListener(fields.Port("inbound.capture.port", capture.Port), capture.MeshOnly) : null,
             MaxConnections = fields.Number("inbound.max_connections", wire.Inbound.MaxConnections, 0, int.MaxValue),
             ConnectTimeout = fields.Milliseconds("inbound.connect_timeout_ms", wire.Inbound.ConnectTimeoutMs, least: 0),
             RequestTimeout = fields.Milliseconds("inbound.request_timeout_ms", wire.Inbound.RequestTimeoutMs, least: 0),

@@ -17,7 +17,7 @@ internal static class RequestAuthorizer
     {
         // An app sees the WebSocket of HTTP/2 as what it was before.
         var (method, path) = (HttpMethods.IsConnect(request.Method) ? HttpMethods.Get : request.Method, request.Path);
-        var judged = new JudgedRequest(method, path, PathNormalizer.MostPermissive(path)) { Tokens = tokens is null ? static _ => default : tokens.Of };
+        var judged = new PermissionRequest(method, path, PathNormalizer.MostPermissive(path)) { Tokens = tokens is null ? static _ => default : tokens.Of };
         foreach (var (name, values) in request.Headers)
         {
             foreach (var value in values)
@@ -33,6 +33,6 @@ internal static class RequestAuthorizer
     public static void Count(AuthorizationMetrics metrics, ConnectionState connection, IntentionDecision decision, bool isAllowed)
     {
         var (source, destination) = (connection.Peer!.Service ?? "", connection.Service);
-        (isAllowed ? metrics.Allowed(decision.IntentionId, source, destination) : metrics.Denied(decision.IntentionId, source, destination)).Increment();
+        (isAllowed ? metrics.Allowed(decision.IntentionId, source, destination) : metrics.Denied(decision.IntentionId, source, destination)).Inc();
     }
 }

@@ -129,7 +129,7 @@ internal partial class ClusterState
         endpoint.Load.Add(ExclusionReason.Ejected);
         _out.Add(endpoint);
         Publish(_model);
-        Upstream.Ejections.Increment();
+        Upstream.Ejections.Inc();
         _log.LogInformation(
             "{Cluster}: {Endpoint} is out for {Seconds:0.#} s: {Reason}.", _model.Config.Name, endpoint.Endpoint.Id, time.TotalSeconds, reason);
     }

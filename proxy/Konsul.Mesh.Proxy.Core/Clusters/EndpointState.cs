@@ -48,13 +48,13 @@ internal sealed class EndpointState(
     /// <returns>True when the request probes an endpoint that has been unresponsive.</returns>
     public bool BeginRequest(long now)
     {
-        cluster.Upstream.Active.Add(1);
+        cluster.Upstream.Active.Inc();
         return load.Begin(now);
     }
 
     public void EndRequest()
     {
-        cluster.Upstream.Active.Add(-1);
+        cluster.Upstream.Active.Dec();
         load.End();
     }
 
@@ -93,7 +93,7 @@ internal sealed class EndpointState(
             var stream = await dialer.DialAsync(target, credentials, protocol, better, cancellation).ConfigureAwait(false);
             load.ConnectSucceeded();
             _trouble = "";
-            cluster.Upstream.ConnectDuration.Record(time.GetElapsedTime(start));
+            cluster.Upstream.ConnectDuration.Observe(time.GetElapsedTime(start).TotalSeconds);
             return stream;
         }
         catch (DialException e)
@@ -105,7 +105,7 @@ internal sealed class EndpointState(
             }
 
             _trouble = e.Message;
-            cluster.Upstream.ConnectFailures.Increment();
+            cluster.Upstream.ConnectFailures.Inc();
             load.ConnectFailed(time.GetTimestamp(), random.NextDouble());
             throw;
         }

@@ -68,7 +68,7 @@ internal sealed class InboundTls(
             await tls.DisposeAsync().ConfigureAwait(false);
             if (limit.IsCancellationRequested)
             {
-                bounds.Handshakes.Increment();
+                bounds.Handshakes.Inc();
             }
 
             if (log.IsEnabled(LogLevel.Debug))

@@ -82,7 +82,7 @@ internal sealed class JwksSource : IDisposable
         {
             var requested = _refreshRequested = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             var loaded = await TryLoadAsync(() => JwksFetcher.FetchAsync(remote, _time, stop), cache).ConfigureAwait(false);
-            metrics.Fetches(_provider, loaded).Increment();
+            metrics.Fetches(_provider, loaded).Inc();
 
             var wait = loaded ? cache : backoff;
             backoff = loaded ? baseBackoff : backoff * 2 < maxBackoff ? backoff * 2 : maxBackoff;

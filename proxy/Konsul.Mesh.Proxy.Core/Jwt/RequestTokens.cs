@@ -92,14 +92,14 @@ internal sealed class RequestTokens(TokenProviders providers, HttpRequest reques
             return new TokenReading(null, IsThere: true);
         }
 
-        providers.Metrics.Read(name, "good").Increment();
+        providers.Metrics.Read(name, "good").Inc();
         return new TokenReading(token, IsThere: true);
     }
 
     private void Refuse(string provider, string reason, bool isThere)
     {
         Refusal ??= $"a JWT from {provider} is required: {reason}";
-        providers.Metrics.Read(provider, isThere ? "refused" : "missing").Increment();
+        providers.Metrics.Read(provider, isThere ? "refused" : "missing").Inc();
     }
 
     private IEnumerable<string> Find(JwtLocation place)

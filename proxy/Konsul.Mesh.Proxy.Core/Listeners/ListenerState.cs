@@ -75,7 +75,7 @@ internal sealed class ListenerState
     public TokenBucket CreateCancellationLimit() => new(_maxCanceledRequests, _time);
 
     /// <summary>Counts a connection that is closed for flooding.</summary>
-    public void CountFlood() => _bounds.Floods.Increment();
+    public void CountFlood() => _bounds.Floods.Inc();
 
     public void Start(IConnectionHandler handler)
     {
@@ -234,7 +234,7 @@ internal sealed class ListenerState
 
         Leave();
         Interlocked.Increment(ref _refused);
-        (hasPlace ? _bounds.Memory : _bounds.Connections).Increment();
+        (hasPlace ? _bounds.Memory : _bounds.Connections).Inc();
         return false;
     }
 

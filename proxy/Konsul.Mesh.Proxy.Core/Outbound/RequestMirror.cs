@@ -22,7 +22,7 @@ internal sealed class RequestMirror(IdentityState identity, MirrorMetrics metric
 
         if (!mirror.TryEnter())
         {
-            metrics.Dropped(mirror.Cluster.Model.Config.Name).Increment();
+            metrics.Dropped(mirror.Cluster.Model.Config.Name).Inc();
             return null;
         }
 
@@ -36,12 +36,12 @@ internal sealed class RequestMirror(IdentityState identity, MirrorMetrics metric
     }
 
     /// <summary>For a request that is not copied after all, since its body is too large or did not come to its end.</summary>
-    public void Drop(MirrorStep mirror) => metrics.Dropped(mirror.Cluster.Model.Config.Name).Increment();
+    public void Drop(MirrorStep mirror) => metrics.Dropped(mirror.Cluster.Model.Config.Name).Inc();
 
     public async Task SendAsync(MirrorStep mirror, HttpRequestMessage request)
     {
         var cluster = mirror.Cluster;
-        metrics.Sent(cluster.Model.Config.Name).Increment();
+        metrics.Sent(cluster.Model.Config.Name).Inc();
         using var limit = new CancellationTokenSource(mirror.Rules.Timeout, time);
         try
         {

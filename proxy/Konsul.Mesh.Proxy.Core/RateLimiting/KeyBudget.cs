@@ -50,7 +50,7 @@ internal abstract class KeyBudget(LimitState limit)
     /// <summary>While the store is out of reach.</summary>
     protected RateLimitResult TakeWithoutStore(double units)
     {
-        limit.Series.WithoutStore.Increment();
+        limit.Series.WithoutStore.Inc();
         return limit.Model.OnStoreFailure switch
         {
             StoreFailure.Open => RateLimitResult.Passed,

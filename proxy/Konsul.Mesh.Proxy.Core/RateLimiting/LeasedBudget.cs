@@ -93,7 +93,7 @@ internal sealed class LeasedBudget(LimitState limit, IBudgetStore store, string 
             {
                 _held.Add(given, wanted, now, Limit.Now);
                 Remember(given, now);
-                Limit.Series.Leased.Record(given.Units);
+                Limit.Series.Leased.Observe(given.Units);
             }
             else
             {

@@ -59,23 +59,23 @@ internal sealed class LimitState
         var verdict = await budget.TakeAsync(units).ConfigureAwait(false);
         if (verdict.IsPassed)
         {
-            Series.Allowed.Increment();
+            Series.Allowed.Inc();
             return verdict;
         }
 
         if (_model.OnLimit == OnLimit.LogOnly)
         {
-            Series.Over.Increment();
+            Series.Over.Inc();
             return RateLimitResult.Passed;
         }
 
         if (_model.OnLimit == OnLimit.Delay && !verdict.IsUnknown && await DelayAsync(budget, units, verdict).ConfigureAwait(false))
         {
-            Series.Delayed.Increment();
+            Series.Delayed.Inc();
             return RateLimitResult.Passed;
         }
 
-        Series.Limited.Increment();
+        Series.Limited.Inc();
         budget.CountRefusal(Now);
         return verdict;
     }
@@ -89,12 +89,12 @@ internal sealed class LimitState
             var part = Math.Min(left, _model.Budget.Burst);
             if (await budget.TakeAsync(part).ConfigureAwait(false) is { IsPassed: false } verdict && _model.OnLimit != OnLimit.LogOnly)
             {
-                Series.Delayed.Increment();
+                Series.Delayed.Inc();
                 await Task.Delay(TimeSpan.FromSeconds(Math.Min(verdict.Wait, 1)), _time, cancellation).ConfigureAwait(false);
                 continue;
             }
 
-            Series.Allowed.Add((long)part);
+            Series.Allowed.Inc((long)part);
             left -= part;
         }
     }
@@ -134,7 +134,7 @@ internal sealed class LimitState
             .Select(k => new LimitedKey(k.Key == Others ? ["(others)"] : k.Key.Split('\n'), k.Value.Refused));
         return new LimitDescription(
             model.Service, model.Config.Name, _store is null ? "local" : ModeNames[(int)model.Mode], Math.Round(model.Budget.PerSecond, 6), model.Budget.Burst,
-            model.Instances, Keys, Series.Allowed.Value, Series.Limited.Value, Series.Delayed.Value, Series.Over.Value, Series.WithoutStore.Value, [.. top]);
+            model.Instances, Keys, (long)Series.Allowed.Value, (long)Series.Limited.Value, (long)Series.Delayed.Value, (long)Series.Over.Value, (long)Series.WithoutStore.Value, [.. top]);
     }
 
     private KeyBudget Find(string key)

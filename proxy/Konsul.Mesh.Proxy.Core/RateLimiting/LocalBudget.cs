@@ -8,7 +8,7 @@ internal sealed class LocalBudget(LimitState limit) : KeyBudget(limit)
         if (Limit.Model.Mode != LimitMode.Local)
         {
             // It should be shared, and there is nowhere to share it.
-            Limit.Series.WithoutStore.Increment();
+            Limit.Series.WithoutStore.Inc();
         }
 
         return new ValueTask<RateLimitResult>(TakeOwn(Limit.Model.Budget, units));

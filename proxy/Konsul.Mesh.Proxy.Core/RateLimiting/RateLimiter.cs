@@ -112,7 +112,7 @@ internal sealed class RateLimiter(IBudgetStore? store, TimeProvider time, MeshMe
     {
         var began = limit.Now;
         var verdict = await limit.TakeAsync(limit.Model.Key.Of(request), limit.UnitsOf(request)).ConfigureAwait(false);
-        limit.Series.Duration.Record(limit.Now - began);
+        limit.Series.Duration.Observe(limit.Now - began);
         return verdict.IsPassed ? null : new RateLimitDenial(limit.Model, verdict);
     }
 

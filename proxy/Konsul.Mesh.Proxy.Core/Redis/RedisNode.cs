@@ -122,12 +122,12 @@ internal sealed class RedisNode : IDisposable
             var took = _time.GetElapsedTime(began);
             Volatile.Write(ref _lastAnswer, took.Ticks);
             Volatile.Write(ref _fastest, Math.Min(Volatile.Read(ref _fastest), took.Ticks));
-            _metrics.Duration.Record(took);
+            _metrics.Duration.Observe(took.TotalSeconds);
             return (true, response);
         }
         catch (Exception e) when (IsFailure(e) || e is OperationCanceledException or ObjectDisposedException)
         {
-            _metrics.Failures.Increment();
+            _metrics.Failures.Inc();
             Close(open, name, e.Message);
             if (e is OperationCanceledException)
             {

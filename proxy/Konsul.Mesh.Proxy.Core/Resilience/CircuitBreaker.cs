@@ -57,13 +57,13 @@ internal sealed class CircuitBreaker(UpstreamSeries metrics, long frequency, IRa
             return false;
         }
 
-        metrics.Pending.Add(1);
+        metrics.Pending.Inc();
         return true;
     }
 
     public void EndWait()
     {
-        metrics.Pending.Add(-1);
+        metrics.Pending.Dec();
         Interlocked.Decrement(ref _waiting);
     }
 
@@ -75,7 +75,7 @@ internal sealed class CircuitBreaker(UpstreamSeries metrics, long frequency, IRa
         }
 
         Interlocked.Decrement(ref count);
-        metrics.Overflows.Increment();
+        metrics.Overflows.Inc();
         return false;
     }
 }

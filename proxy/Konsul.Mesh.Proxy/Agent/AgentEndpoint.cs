@@ -21,7 +21,7 @@ internal sealed class AgentEndpoint(HostPort address, AgentRelay relay, LoggingS
 
     /// <param name="port">Stands behind the address.</param>
     /// <exception cref="StartupException">Cannot listen (69).</exception>
-    public async Task StartAsync(HandedPort port)
+    public async Task StartAsync(InheritableListener port)
     {
         var builder = BareHost.CreateBuilder(logging, port);
         builder.WebHost.ConfigureKestrel(kestrel =>

@@ -22,9 +22,9 @@ internal sealed class HotRestart(string? path, TimeProvider time, ILogger log) :
     private HotRestartClient? _parent;
     private HotRestartListener? _listener;
 
-    public HandedPort AdminPort { get; } = new();
+    public InheritableListener AdminPort { get; } = new();
 
-    public HandedPort AgentPort { get; } = new();
+    public InheritableListener AgentPort { get; } = new();
 
     /// <summary>Another process serves until this one does.</summary>
     public bool HasParent => _parent is not null;
@@ -106,7 +106,7 @@ internal sealed class HotRestart(string? path, TimeProvider time, ILogger log) :
         }
     }
 
-    private void Inherit(HandedPort port, string name)
+    private void Inherit(InheritableListener port, string name)
     {
         if (_parent!.Sockets.Remove(name, out var socket))
         {

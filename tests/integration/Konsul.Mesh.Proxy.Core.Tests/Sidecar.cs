@@ -1,8 +1,6 @@
-using System.Buffers;
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Net;
-using System.Text;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Model.Intentions;
@@ -11,7 +9,6 @@ using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Identity;
 using Konsul.Mesh.Telemetry.Families;
 using Konsul.Mesh.Telemetry.Metrics;
-using Konsul.Mesh.Telemetry.Prometheus;
 using Konsul.Mesh.TestKit;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -158,13 +155,12 @@ internal sealed class Sidecar : IAsyncDisposable
     /// <summary>The lines of its metrics that begin so.</summary>
     public List<string> MetricLines(string name)
     {
-        var buffer = new ArrayBufferWriter<byte>();
-        PrometheusText.Write(_registry, buffer, ExpositionFormat.Text);
-        return [.. Encoding.UTF8.GetString(buffer.WrittenSpan).Split('\n').Where(l => l.StartsWith(name, StringComparison.Ordinal)).Order(StringComparer.Ordinal)];
+        var page = MetricsPage.ScrapeAsync(_registry).GetAwaiter().GetResult();
+        return [.. page.ToString().Split('\n').Where(l => l.StartsWith(name, StringComparison.Ordinal)).Order(StringComparer.Ordinal)];
     }
 
     /// <summary>Requests that have ended in it.</summary>
-    public long RequestsIn(Lane lane) => Metrics.Lanes.Requests(lane.ToString().ToLowerInvariant()).Value;
+    public long RequestsIn(Lane lane) => (long)Metrics.Lanes.Requests(lane.ToString().ToLowerInvariant()).Value;
 
     public int Port(string listener) => Engine.Describe().Listeners.Single(l => l.Name == listener).Port;
 

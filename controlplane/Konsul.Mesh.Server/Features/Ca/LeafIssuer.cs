@@ -66,7 +66,7 @@ internal sealed class LeafIssuer(
     /// <param name="reason">A short word of a fixed set.</param>
     public void Refused(string reason, string requester, string why)
     {
-        metrics.Rejected(reason).Increment();
+        metrics.Rejected(reason).Inc();
         log.LogWarning("Rejected a certificate request from {Requester}: {Reason}", requester, why);
     }
 
@@ -89,7 +89,7 @@ internal sealed class LeafIssuer(
     {
         if (result.Certificate is { } issued)
         {
-            metrics.Issued.Increment();
+            metrics.Issued.Inc();
             log.LogInformation(
                 "Issued certificate {Serial} for {Id}, valid until {NotAfter:u}, to {Requester}", issued.SerialNumber, id, issued.NotAfter, requester);
         }

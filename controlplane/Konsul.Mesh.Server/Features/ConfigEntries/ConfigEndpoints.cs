@@ -106,7 +106,7 @@ internal sealed class ConfigEndpoints(ReplicatedState state, BlockingQueries que
         }
         catch (ConfigEntryException e)
         {
-            throw ApiException.BadRequest(e.IsForm ? $"Request decoding failed: {e.Message}" : e.Message);
+            throw ApiException.BadRequest(e.IsDecodeError ? $"Request decoding failed: {e.Message}" : e.Message);
         }
     }
 }

@@ -27,7 +27,7 @@ internal sealed class TelemetryEndpoints(MetricRegistry registry, LoggingSetup l
 
     private Task MetricsAsync(ApiContext context) => WantsPrometheus(context)
         ? _prometheus.HandleAsync(context.Http)
-        : context.JsonAsync(w => MetricsResponse.Write(w, MetricReadings.Of(registry), time.GetUtcNow()));
+        : context.JsonAsync(w => MetricsResponse.Write(w, registry.Read(), time.GetUtcNow()));
 
     /// <summary>Prometheus says what it takes; a browser, which takes anything, gets JSON as everywhere.</summary>
     private static bool WantsPrometheus(ApiContext context)
@@ -47,7 +47,7 @@ internal sealed class TelemetryEndpoints(MetricRegistry registry, LoggingSetup l
             {
                 context.Access.Renew();
                 await using (var writer = new Utf8JsonWriter(context.Http.Response.BodyWriter, JsonOutput.Compact))
-                    MetricsResponse.Write(writer, MetricReadings.Of(registry), time.GetUtcNow());
+                    MetricsResponse.Write(writer, registry.Read(), time.GetUtcNow());
                 await context.Http.Response.BodyWriter.WriteAsync("\n"u8.ToArray(), stop.Token).ConfigureAwait(false);
                 await Task.Delay(StreamEvery, time, stop.Token).ConfigureAwait(false);
             }

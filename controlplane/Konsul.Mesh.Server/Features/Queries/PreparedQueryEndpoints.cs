@@ -163,7 +163,7 @@ internal sealed class PreparedQueryEndpoints(ReplicatedState state, BlockingQuer
         }
         catch (ConfigEntryException e)
         {
-            throw ApiException.BadRequest(e.IsForm ? $"Request decode failed: {e.Message}" : e.Message);
+            throw ApiException.BadRequest(e.IsDecodeError ? $"Request decode failed: {e.Message}" : e.Message);
         }
     }
 

@@ -69,7 +69,7 @@ internal static class DefaultsRules
         foreach (var (path, i) in (expose?.Paths ?? []).Select((p, i) => (p, i)))
         {
             var at = $"{name}.Paths[{i}]";
-            Rule.Require(path.Path.StartsWith('/'), $"{at}.Path", $"{at}.Path doesn't start with '/': \"{ShownText.Of(path.Path)}\"");
+            Rule.Require(path.Path.StartsWith('/'), $"{at}.Path", $"{at}.Path doesn't start with '/': \"{DisplayText.Of(path.Path)}\"");
             Rule.Port($"{at}.ListenerPort", path.ListenerPort);
             Rule.Port($"{at}.LocalPathPort", path.LocalPathPort);
             Rule.OneOf($"{at}.Protocol", path.Protocol, "http", "http2");
@@ -94,7 +94,7 @@ internal static class DefaultsRules
         {
             Rule.Require(
                 IPAddress.TryParse(address, out _) || (Uri.CheckHostName(address) == UriHostNameType.Dns && !address.Contains('*')),
-                "Destination.Addresses", $"Destination.Addresses: \"{ShownText.Of(address)}\" is neither an IP address nor a host name");
+                "Destination.Addresses", $"Destination.Addresses: \"{DisplayText.Of(address)}\" is neither an IP address nor a host name");
         }
 
         Rule.Require(

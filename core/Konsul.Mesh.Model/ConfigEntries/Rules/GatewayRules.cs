@@ -111,7 +111,7 @@ internal static class GatewayRules
             : (plain, 1);
         Rule.Require(
             host == Wildcard || (name.Length > 0 && !name.Contains('*') && Uri.CheckHostName(name) != UriHostNameType.Unknown && port is > 0 and < 65536), at,
-            $"Host \"{ShownText.Of(host)}\" must be a valid host name; a wildcard must be \"*\" or a leading \"*.\"");
+            $"Host \"{DisplayText.Of(host)}\" must be a valid host name; a wildcard must be \"*\" or a leading \"*.\"");
     }
 
     private static void ServiceOrAny(string at, string name)

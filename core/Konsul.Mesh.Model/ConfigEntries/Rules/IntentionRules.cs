@@ -18,7 +18,7 @@ internal static class IntentionRules
         {
             var (at, source) = ($"Sources[{i}]", entry.Sources[i]);
             Source(at, entry.Name, source);
-            Rule.Require(names.Add(source.Name), $"{at}.Name", $"{at} defines \"{ShownText.Of(source.Name)}\" more than once");
+            Rule.Require(names.Add(source.Name), $"{at}.Name", $"{at} defines \"{DisplayText.Of(source.Name)}\" more than once");
         }
 
         return entry with { Sources = [.. entry.Sources.Select(s => s with { Type = "consul" })] };

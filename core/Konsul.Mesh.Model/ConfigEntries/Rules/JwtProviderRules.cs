@@ -66,7 +66,7 @@ internal static class JwtProviderRules
         Rule.Require(remote.Uri.Length > 0, $"{At}.URI", "Remote JWKS URI is required");
         Rule.Require(
             Uri.TryCreate(remote.Uri, UriKind.Absolute, out var uri) && uri.Scheme is "http" or "https" && uri.UserInfo.Length == 0, $"{At}.URI",
-            $"Remote JWKS URI is invalid: \"{ShownText.Of(remote.Uri)}\"");
+            $"Remote JWKS URI is invalid: \"{DisplayText.Of(remote.Uri)}\"");
         Rule.OneOf($"{At}.JWKSCluster.DiscoveryType", remote.JwksCluster?.DiscoveryType ?? "", Discoveries);
         if (remote.RetryPolicy?.RetryPolicyBackOff is { } backOff)
         {

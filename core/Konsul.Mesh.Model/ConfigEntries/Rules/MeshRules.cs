@@ -33,7 +33,7 @@ internal static class MeshRules
         {
             Rule.Require(
                 suite.StartsWith("TLS_", StringComparison.Ordinal) && suite.Length <= 64, $"{at}.CipherSuites",
-                $"{at}.CipherSuites: unknown cipher suite \"{ShownText.Of(suite)}\"");
+                $"{at}.CipherSuites: unknown cipher suite \"{DisplayText.Of(suite)}\"");
             Rule.Require(low < 3, $"{at}.CipherSuites", $"{at}: CipherSuites cannot be set when TLSMinVersion is TLSv1_3");
         }
     }

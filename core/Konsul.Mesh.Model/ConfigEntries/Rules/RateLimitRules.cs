@@ -75,7 +75,7 @@ internal static class RateLimitRules
         var named = NamedKeys.FirstOrDefault(k => part.StartsWith(k, StringComparison.Ordinal));
         Rule.Require(
             PlainKeys.Contains(part) || (named is not null && part.Length > named.Length), at,
-            $"{at}: unknown key \"{ShownText.Of(part)}\";"
+            $"{at}: unknown key \"{DisplayText.Of(part)}\";"
             + " expected client-ip, source-service, path, route, method, header:NAME, cookie:NAME or jwt:CLAIM");
         if (named == "header:")
         {

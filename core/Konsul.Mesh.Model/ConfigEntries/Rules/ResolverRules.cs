@@ -16,13 +16,13 @@ internal static class ResolverRules
         foreach (var (name, subset) in resolver.Subsets)
         {
             Rule.Require(name.Length > 0, "Subsets", "Subset defined with empty name");
-            Rule.Service($"Subsets.{ShownText.Of(name)}", name);
+            Rule.Service($"Subsets.{DisplayText.Of(name)}", name);
             Filter(name, subset.Filter);
         }
 
         Rule.Require(
             resolver.DefaultSubset.Length == 0 || resolver.Subsets.ContainsKey(resolver.DefaultSubset), "DefaultSubset",
-            $"DefaultSubset \"{ShownText.Of(resolver.DefaultSubset)}\" is not a valid subset");
+            $"DefaultSubset \"{DisplayText.Of(resolver.DefaultSubset)}\" is not a valid subset");
         if (resolver.Redirect is { } redirect)
         {
             Redirect(resolver, redirect);
@@ -57,7 +57,7 @@ internal static class ResolverRules
         catch (FormatException e)
         {
             throw new ConfigEntryException(
-                $"Subsets.{subset}.Filter", $"Filter for subset \"{subset}\" is not a valid expression: {ShownText.Of(e.Message)}");
+                $"Subsets.{subset}.Filter", $"Filter for subset \"{subset}\" is not a valid expression: {DisplayText.Of(e.Message)}");
         }
     }
 
@@ -78,12 +78,12 @@ internal static class ResolverRules
             "Redirect cannot be combined with Subsets, DefaultSubset or Failover");
         Rule.Require(
             redirect.Service != resolver.Name || redirect.ServiceSubset.Length == 0, "Redirect.ServiceSubset",
-            $"Redirect.ServiceSubset \"{ShownText.Of(redirect.ServiceSubset)}\" is not a valid subset of \"{resolver.Name}\"");
+            $"Redirect.ServiceSubset \"{DisplayText.Of(redirect.ServiceSubset)}\" is not a valid subset of \"{resolver.Name}\"");
     }
 
     private static void Failover(ServiceResolver resolver, string subset, ResolverFailover failover)
     {
-        var at = $"Failover[\"{ShownText.Of(subset)}\"]";
+        var at = $"Failover[\"{DisplayText.Of(subset)}\"]";
         Rule.Require(
             subset == Wildcard || resolver.Subsets.ContainsKey(subset), at, $"Bad {at}: not a valid subset");
         Rule.Require(
@@ -123,7 +123,7 @@ internal static class ResolverRules
 
     private static void CheckOwnSubset(ServiceResolver resolver, string at, string service, string subset) => Rule.Require(
         subset.Length == 0 || (service.Length > 0 && service != resolver.Name) || resolver.Subsets.ContainsKey(subset), $"{at}.ServiceSubset",
-        $"Bad {at}.ServiceSubset \"{ShownText.Of(subset)}\" is not a valid subset of \"{resolver.Name}\"");
+        $"Bad {at}.ServiceSubset \"{DisplayText.Of(subset)}\" is not a valid subset of \"{resolver.Name}\"");
 
     private static void Balancer(LoadBalancer balancer)
     {

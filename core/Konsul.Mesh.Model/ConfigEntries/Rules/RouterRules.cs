@@ -99,7 +99,7 @@ internal static class RouterRules
 
         foreach (var condition in destination.RetryOn)
         {
-            Rule.Require(RetryConditions.Contains(condition), $"{at}.RetryOn", $"{at}.RetryOn contains an invalid condition \"{ShownText.Of(condition)}\"");
+            Rule.Require(RetryConditions.Contains(condition), $"{at}.RetryOn", $"{at}.RetryOn contains an invalid condition \"{DisplayText.Of(condition)}\"");
         }
 
         foreach (var status in destination.RetryOnStatusCodes)
@@ -117,7 +117,7 @@ internal static class RouterRules
         Rule.Port($"{at}.Port", redirect.Port);
         Rule.Require(
             redirect.Host.Length == 0 || Uri.CheckHostName(redirect.Host) != UriHostNameType.Unknown, $"{at}.Host",
-            $"{at}.Host \"{ShownText.Of(redirect.Host)}\" is not a valid host name");
+            $"{at}.Host \"{DisplayText.Of(redirect.Host)}\" is not a valid host name");
         Rule.Require(redirect.Path.Length == 0 || redirect.PathPrefix.Length == 0, at, $"{at} should only contain one of Path or PathPrefix");
         foreach (var path in new[] { redirect.Path, redirect.PathPrefix })
         {

@@ -26,7 +26,7 @@ internal static class Rule
         Require(name.Length > 0, "Name", "Name is required");
         if (kind.OnlyName.Length > 0)
         {
-            Require(name == kind.OnlyName, "Name", $"invalid name (\"{ShownText.Of(name)}\"), only \"{kind.OnlyName}\" is supported");
+            Require(name == kind.OnlyName, "Name", $"invalid name (\"{DisplayText.Of(name)}\"), only \"{kind.OnlyName}\" is supported");
         }
         else if (!(kind.Word == ServiceIntentions.KindWord && name == Intentions.Intention.Wildcard))
         {
@@ -38,7 +38,7 @@ internal static class Rule
     {
         if (Names.CheckName(name) is { } wrong)
         {
-            throw new ConfigEntryException(path, $"{path} \"{ShownText.Of(name)}\" {wrong}");
+            throw new ConfigEntryException(path, $"{path} \"{DisplayText.Of(name)}\" {wrong}");
         }
     }
 
@@ -57,7 +57,7 @@ internal static class Rule
         foreach (var (key, value) in meta)
         {
             Require(key.Length is > 0 and <= 128, path, $"{path} has a key that is empty or longer than 128 characters");
-            Require(value.Length <= MaxMetaLength, path, $"{path}.{ShownText.Of(key)} is longer than {MaxMetaLength} characters");
+            Require(value.Length <= MaxMetaLength, path, $"{path}.{DisplayText.Of(key)} is longer than {MaxMetaLength} characters");
         }
     }
 
@@ -66,7 +66,7 @@ internal static class Rule
         if (value.Length > 0 && !words.Contains(value))
         {
             throw new ConfigEntryException(
-                path, $"{path} must be one of {string.Join(", ", words.ToArray())}, got \"{ShownText.Of(value)}\"");
+                path, $"{path} must be one of {string.Join(", ", words.ToArray())}, got \"{DisplayText.Of(value)}\"");
         }
     }
 
@@ -90,8 +90,8 @@ internal static class Rule
     {
         var forms = (exact.Length > 0 ? 1 : 0) + (prefix.Length > 0 ? 1 : 0) + (regex.Length > 0 ? 1 : 0);
         Require(forms <= 1, where, $"{where} should only contain at most one of PathExact, PathPrefix, or PathRegex");
-        Require(exact.Length == 0 || exact[0] == '/', $"{where}.PathExact", $"{where}.PathExact doesn't start with '/': \"{ShownText.Of(exact)}\"");
-        Require(prefix.Length == 0 || prefix[0] == '/', $"{where}.PathPrefix", $"{where}.PathPrefix doesn't start with '/': \"{ShownText.Of(prefix)}\"");
+        Require(exact.Length == 0 || exact[0] == '/', $"{where}.PathExact", $"{where}.PathExact doesn't start with '/': \"{DisplayText.Of(exact)}\"");
+        Require(prefix.Length == 0 || prefix[0] == '/', $"{where}.PathPrefix", $"{where}.PathPrefix doesn't start with '/': \"{DisplayText.Of(prefix)}\"");
         Pattern($"{where}.PathRegex", regex);
     }
 
@@ -99,7 +99,7 @@ internal static class Rule
     {
         foreach (var method in methods)
         {
-            Require(Methods.Contains(method), path, $"{path} contains an invalid method \"{ShownText.Of(method)}\"");
+            Require(Methods.Contains(method), path, $"{path} contains an invalid method \"{DisplayText.Of(method)}\"");
         }
 
         Require(methods.Distinct().Count() == methods.Length, path, $"{path} contains a method more than once");
@@ -124,7 +124,7 @@ internal static class Rule
         Require(name.Length > 0, path, $"{path}: missing required Name field");
         Require(
             name.Length <= Names.MaxIdLength && name.TrimStart(':').All(c => char.IsAsciiLetterOrDigit(c) || "!#$%&'*+-.^_`|~".Contains(c)), path,
-            $"{path} \"{ShownText.Of(name)}\" is not a valid header name");
+            $"{path} \"{DisplayText.Of(name)}\" is not a valid header name");
     }
 
     public static void Modifiers(string path, HeaderModifiers? edits)

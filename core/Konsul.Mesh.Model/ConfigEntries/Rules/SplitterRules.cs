@@ -21,7 +21,7 @@ internal static class SplitterRules
             Rule.OptionalService($"{at}.Service", split.Service);
             Rule.Require(
                 found.Add((service, split.ServiceSubset)), at,
-                $"split destination occurs more than once: service=\"{service}\", subset=\"{Text.ShownText.Of(split.ServiceSubset)}\"");
+                $"split destination occurs more than once: service=\"{service}\", subset=\"{Text.DisplayText.Of(split.ServiceSubset)}\"");
             Rule.Modifiers($"{at}.RequestHeaders", split.RequestHeaders);
             Rule.Modifiers($"{at}.ResponseHeaders", split.ResponseHeaders);
         }

@@ -1,5 +1,5 @@
 using Konsul.Mesh.Http.Streams;
-using Konsul.Mesh.Telemetry.Metrics;
+using Prometheus;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Kestrel;
 
@@ -7,7 +7,7 @@ namespace Konsul.Mesh.Proxy.Core.Forwarding.Kestrel;
 /// <param name="stream">Not owned.</param>
 /// <param name="guard">Judges it.</param>
 /// <param name="floods">Counts who was cut off.</param>
-internal sealed class FloodGuardStream(Stream stream, Http2FloodGuard guard, CounterSeries floods) : ReadOnlyStream
+internal sealed class FloodGuardStream(Stream stream, Http2FloodGuard guard, Counter.Child floods) : ReadOnlyStream
 {
     /// <exception cref="IOException">The client is cut off, or the stream broke.</exception>
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
@@ -18,7 +18,7 @@ internal sealed class FloodGuardStream(Stream stream, Http2FloodGuard guard, Cou
             return count;
         }
 
-        floods.Increment();
+        floods.Inc();
         throw new IOException("The client floods the connection with idle frames.");
     }
 }

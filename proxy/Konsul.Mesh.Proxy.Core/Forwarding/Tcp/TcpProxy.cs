@@ -66,13 +66,13 @@ internal sealed class TcpProxy(IdentityState identity, RateLimiter rateLimiter, 
 
         await using var owned = upstream.ConfigureAwait(false);
         var active = endpoint.Cluster.Upstream.Active;
-        active.Add(1);
+        active.Inc();
         try
         {
             if (!read.IsEmpty)
             {
                 await upstream.WriteAsync(read).ConfigureAwait(false);
-                traffic.Received.Add(read.Length);
+                traffic.Received.Inc(read.Length);
             }
 
             endpoint.Volume.Ended(await TcpRelay.BetweenAsync(client, upstream, traffic, default, pace).ConfigureAwait(false));
@@ -80,7 +80,7 @@ internal sealed class TcpProxy(IdentityState identity, RateLimiter rateLimiter, 
         }
         finally
         {
-            active.Add(-1);
+            active.Dec();
             endpoint.Load.End();
         }
     }

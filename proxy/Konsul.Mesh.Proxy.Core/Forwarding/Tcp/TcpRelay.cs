@@ -3,8 +3,8 @@ using System.Net.Security;
 using System.Net.Sockets;
 using Konsul.Mesh.Proxy.Core.Networking;
 using Konsul.Mesh.Telemetry.Families;
-using Konsul.Mesh.Telemetry.Metrics;
 using Konsul.Mesh.Transport.Mux;
+using Prometheus;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Tcp;
 
@@ -38,7 +38,7 @@ internal static class TcpRelay
     }
 
     private static async Task<long> CopyAsync(
-        Stream from, Stream to, CounterSeries? counter, Func<int, CancellationToken, ValueTask>? pace, CancellationTokenSource ended)
+        Stream from, Stream to, Counter.Child? counter, Func<int, CancellationToken, ValueTask>? pace, CancellationTokenSource ended)
     {
         var total = 0L;
         try
@@ -60,7 +60,7 @@ internal static class TcpRelay
         void Count(int bytes)
         {
             total += bytes;
-            counter?.Add(bytes);
+            counter?.Inc(bytes);
         }
     }
 

@@ -81,7 +81,7 @@ internal sealed class RequestAttempts(RequestContext context, int maxAttempts, R
         var name = _cluster!.Model.Config.Name;
         if (!IsProbe && !(_spends = _cluster.Circuit.TryRetry()))
         {
-            metrics.Refused(name).Increment();
+            metrics.Refused(name).Inc();
             return null;
         }
 
@@ -92,7 +92,7 @@ internal sealed class RequestAttempts(RequestContext context, int maxAttempts, R
         }
 
         _tried.Add(other.Load);
-        metrics.Hedged(name).Increment();
+        metrics.Hedged(name).Inc();
         return other;
     }
 
@@ -106,7 +106,7 @@ internal sealed class RequestAttempts(RequestContext context, int maxAttempts, R
         }
 
         (Endpoint, _link, _dials, Started) = (other, link, dials, started);
-        metrics.HedgesHeard(_cluster!.Model.Config.Name).Increment();
+        metrics.HedgesHeard(_cluster!.Model.Config.Name).Inc();
     }
 
     /// <summary>Begins an attempt. The caller calls <see cref="EndpointState.EndRequest"/> and releases the link.</summary>
@@ -168,7 +168,7 @@ internal sealed class RequestAttempts(RequestContext context, int maxAttempts, R
         var name = _cluster!.Model.Config.Name;
         if (!nothingDone && !(_spends = _cluster.Circuit.TryRetry()))
         {
-            metrics.Refused(name).Increment();
+            metrics.Refused(name).Inc();
             return false;
         }
 
@@ -178,7 +178,7 @@ internal sealed class RequestAttempts(RequestContext context, int maxAttempts, R
             return false;
         }
 
-        metrics.Made(name).Increment();
+        metrics.Made(name).Inc();
         Pause = nothingDone && _isFirstTurn ? TimeSpan.Zero : BackOff.Before(retry, random.NextDouble());
         return true;
     }

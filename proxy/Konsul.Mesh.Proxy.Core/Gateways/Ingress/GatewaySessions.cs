@@ -32,7 +32,7 @@ internal sealed class GatewaySessions(RedisLink redis, TimeSpan life, SessionMet
         if (id is not null)
         {
             var (isAnswered, data) = await redis.ExecuteAsync(Kind, HashedName.Of(id), (d, key) => d.StringGetSetExpiryAsync(key, life)).ConfigureAwait(false);
-            (data.HasValue ? metrics.Continued : isAnswered ? metrics.Unknown : metrics.Unreachable).Increment();
+            (data.HasValue ? metrics.Continued : isAnswered ? metrics.Unknown : metrics.Unreachable).Inc();
             if (data.HasValue)
             {
                 headers[Header] = data.ToString();
@@ -63,7 +63,7 @@ internal sealed class GatewaySessions(RedisLink redis, TimeSpan life, SessionMet
             {
                 await redis.ExecuteAsync(Kind, HashedName.Of(id), (d, key) => d.KeyDeleteAsync(key)).ConfigureAwait(false);
                 response.Cookies.Delete(Cookie, options);
-                metrics.Ended.Increment();
+                metrics.Ended.Inc();
             }
 
             return;
@@ -73,7 +73,7 @@ internal sealed class GatewaySessions(RedisLink redis, TimeSpan life, SessionMet
         if ((await redis.ExecuteAsync(Kind, HashedName.Of(kept), (d, key) => d.StringSetAsync(key, data, life)).ConfigureAwait(false)).IsAnswered && id is null)
         {
             response.Cookies.Append(Cookie, kept, options);
-            metrics.Begun.Increment();
+            metrics.Begun.Inc();
         }
     }
 }

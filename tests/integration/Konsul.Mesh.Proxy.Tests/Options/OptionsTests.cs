@@ -4,7 +4,7 @@ public sealed class OptionsTests
 {
     public static TheoryData<string, string> Wrong() => new()
     {
-        { "", "verb is missing" },
+        { "", "missing command" },
         { "gateway --service gw", "--kind is missing" },
         { "gateway --kind terminating --service gw --trusted-hops 1", "--trusted-hops goes with --kind ingress" },
         { "gateway --kind ingress", "--service is missing" },
@@ -32,7 +32,7 @@ public sealed class OptionsTests
         { "sidecar --service web --service-port 1 --service-address a:b:c:d", "--service-address must be" },
         { "sidecar --service web --service-port 1 --inbound-addr example.org:1", "--inbound-addr must be an IP address" },
         { "sidecar --service web --service-port 1 --drain-timeout soon", "--drain-timeout must be a duration" },
-        { "sidecar --sidecar-for a --max-connections 0", "--max-connections must be a whole number from 1" },
+        { "sidecar --sidecar-for a --max-connections 0", "--max-connections must be an integer of at least 1" },
         { "sidecar --sidecar-for a --head-timeout 0s", "--head-timeout must be longer than 0s" },
         { "sidecar --servic web", "unknown option --servic" },
     };

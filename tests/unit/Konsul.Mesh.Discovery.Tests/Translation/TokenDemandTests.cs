@@ -34,7 +34,7 @@ public sealed class TokenDemandTests
         using var keys = new VerificationKeys();
         keys.AddSet(jwt.KeySet);
         Assert.True(SignedToken.TryVerify(jwt.Sign("ES256", """{"exp":9}"""), keys, new TokenRules(), DateTimeOffset.UnixEpoch, out var token, out _));
-        var request = new JudgedRequest("GET", path) { Tokens = name => tokens.Split(' ').Contains(name) ? new TokenReading(token, true) : default };
+        var request = new PermissionRequest("GET", path) { Tokens = name => tokens.Split(' ').Contains(name) ? new TokenReading(token, true) : default };
 
         Assert.Equal(byDefaultDenied, IsLetIn(Policy(defaultAllow: false), source, request));
         Assert.Equal(byDefaultAllowed, IsLetIn(Policy(defaultAllow: true), source, request));
@@ -44,7 +44,7 @@ public sealed class TokenDemandTests
     public void Policy_HasTheProvidersThatItNamesAndNoOthers() =>
         Assert.Equal(["hr", "idp"], Policy(defaultAllow: false).TokenProviders.Select(p => p.Name));
 
-    private static bool IsLetIn(IntentionPolicy policy, string source, JudgedRequest request) =>
+    private static bool IsLetIn(IntentionPolicy policy, string source, PermissionRequest request) =>
         policy.Decide(source) is var decision && (decision.Allowed || decision.Permissions?.Allow(request) is true);
 
     private static IntentionPolicy Policy(bool defaultAllow)

@@ -101,7 +101,7 @@ public sealed class ConfigEntryReaderTests
     {
         var e = Assert.Throws<ConfigEntryException>(() => Read(json));
 
-        Assert.True(e.IsForm);
+        Assert.True(e.IsDecodeError);
         Assert.Equal(path, e.Path);
         Assert.Contains(sentence, e.Message, StringComparison.Ordinal);
     }

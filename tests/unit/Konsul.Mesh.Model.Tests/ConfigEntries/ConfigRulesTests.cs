@@ -83,7 +83,7 @@ public sealed class ConfigRulesTests
 
         var e = Assert.Throws<ConfigEntryException>(() => ConfigEntryReader.Read(Encoding.UTF8.GetBytes(json)));
 
-        Assert.False(e.IsForm);
+        Assert.False(e.IsDecodeError);
         Assert.Equal(path, e.Path);
         Assert.Contains(sentence, e.Message, StringComparison.Ordinal);
     }

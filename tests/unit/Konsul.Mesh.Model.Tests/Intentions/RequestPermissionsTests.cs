@@ -23,12 +23,12 @@ public sealed class RequestPermissionsTests
         var decision = Decide(defaultAllow, DenyPath, AllowGet);
 
         Assert.False(decision.Allowed);
-        Assert.Equal(expected, decision.Permissions!.Allow(new JudgedRequest(method, path)));
+        Assert.Equal(expected, decision.Permissions!.Allow(new PermissionRequest(method, path)));
     }
 
     [Fact]
     public void Allow_WhatAnEarlierPermissionDecided_IsNotDecidedAgain() =>
-        Assert.True(Decide(false, AllowGet, DenyPath).Permissions!.Allow(new JudgedRequest("GET", "/x")));
+        Assert.True(Decide(false, AllowGet, DenyPath).Permissions!.Allow(new PermissionRequest("GET", "/x")));
 
     [Theory]
     [InlineData(true)]
@@ -39,7 +39,7 @@ public sealed class RequestPermissionsTests
 
         var decision = Decide(false, new IntentionPermission { Action = deny ? "deny" : "allow", Jwt = jwt });
 
-        Assert.False(decision.Permissions!.Allow(new JudgedRequest("GET", "/")));
+        Assert.False(decision.Permissions!.Allow(new PermissionRequest("GET", "/")));
     }
 
     /// <summary>Nobody knows what a token that is not good would have said: it opens nothing, and does not get around a denial.</summary>
@@ -53,7 +53,7 @@ public sealed class RequestPermissionsTests
         var jwt = new IntentionJwt { Providers = [new IntentionJwtProvider { Name = "p", VerifyClaims = [new ClaimMatch { Path = ["role"], Value = "guest" }] }] };
         var decision = Decide(action == "deny", new IntentionPermission { Action = action, Jwt = jwt });
 
-        Assert.Equal(expected, decision.Permissions!.Allow(new JudgedRequest("GET", "/") { Tokens = _ => new TokenReading(null, isThere) }));
+        Assert.Equal(expected, decision.Permissions!.Allow(new PermissionRequest("GET", "/") { Tokens = _ => new TokenReading(null, isThere) }));
     }
 
     [Theory]
@@ -82,13 +82,13 @@ public sealed class RequestPermissionsTests
     {
         var decision = Decide(false, new IntentionPermission { Action = "allow", Http = new IntentionHttpMatch { PathRegex = "/v[12]" } });
 
-        Assert.True(decision.Permissions!.Allow(new JudgedRequest("GET", "/v1")));
-        Assert.False(decision.Permissions!.Allow(new JudgedRequest("GET", "/v1/admin")));
+        Assert.True(decision.Permissions!.Allow(new PermissionRequest("GET", "/v1")));
+        Assert.False(decision.Permissions!.Allow(new PermissionRequest("GET", "/v1/admin")));
     }
 
     private static bool Allows(HeaderMatch match, string? value)
     {
-        var request = new JudgedRequest("GET", "/");
+        var request = new PermissionRequest("GET", "/");
         if (value is not null)
         {
             request.AddHeader("h", value);

@@ -182,10 +182,10 @@ public sealed class ResourceReaderTests
         var decision = Read<IntentionsResource>(ResourceType.Intentions, Samples.Intentions(false, intention)).Policy.Decide("shop");
 
         Assert.False(decision.Allowed);
-        Assert.True(decision.Permissions!.Allow(new JudgedRequest("GET", "/api")));
-        Assert.False(decision.Permissions.Allow(new JudgedRequest("GET", "/admin")));
-        Assert.False(decision.Permissions.Allow(new JudgedRequest("POST", "/api")));
-        Assert.False(decision.Permissions.Allow(new JudgedRequest("GET", "/api/1")));
+        Assert.True(decision.Permissions!.Allow(new PermissionRequest("GET", "/api")));
+        Assert.False(decision.Permissions.Allow(new PermissionRequest("GET", "/admin")));
+        Assert.False(decision.Permissions.Allow(new PermissionRequest("POST", "/api")));
+        Assert.False(decision.Permissions.Allow(new PermissionRequest("GET", "/api/1")));
     }
 
     public static TheoryData<ResourceType, string, IMessage, string> Bad() => new()

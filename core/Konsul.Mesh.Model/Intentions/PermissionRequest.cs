@@ -6,7 +6,7 @@ namespace Konsul.Mesh.Model.Intentions;
 /// </summary>
 /// <param name="method">As sent.</param>
 /// <param name="paths">The path in normal form first, then other readings of it; without the query.</param>
-public sealed class JudgedRequest(string method, params IReadOnlyList<string> paths)
+public sealed class PermissionRequest(string method, params IReadOnlyList<string> paths)
 {
     private static readonly List<string?> Absent = [null];
     private readonly Dictionary<string, List<string?>> _headers = new(HeaderName.Comparer);

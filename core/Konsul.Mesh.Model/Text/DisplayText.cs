@@ -1,7 +1,7 @@
 namespace Konsul.Mesh.Model.Text;
 
 /// <summary>A stranger's text as it may stand in an answer or a log.</summary>
-public static class ShownText
+public static class DisplayText
 {
     /// <summary>Its beginning, without control characters.</summary>
     /// <param name="text">Anything.</param>
