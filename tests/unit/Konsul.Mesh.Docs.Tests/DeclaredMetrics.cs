@@ -1,6 +1,6 @@
 using System.Diagnostics.Metrics;
 using System.Reflection;
-using Konsul.Mesh.Discovery;
+using Konsul.Mesh.Discovery.Streams;
 using Konsul.Mesh.Raft.Host.Consensus;
 using Konsul.Mesh.Raft.Host.Peers;
 using Konsul.Mesh.Telemetry.Families;
