@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace Konsul.Mesh.Architecture.Tests;
 
-/// <summary>docs/reliability.md says which test shows what: a test that was renamed or removed must not be named there any more.</summary>
+/// <summary>docs/internals/reliability.md says which test shows what: a test that was renamed or removed must not be named there any more.</summary>
 public sealed partial class DocumentedTestsTests
 {
     [Fact]
@@ -10,7 +10,7 @@ public sealed partial class DocumentedTestsTests
     {
         var sources = Repository.Files("*.cs", "tests").ToLookup(Path.GetFileNameWithoutExtension, File.ReadAllText);
 
-        var named = Named().Matches(File.ReadAllText(Path.Combine(Repository.Root, "docs", "reliability.md"))).ToList();
+        var named = Named().Matches(File.ReadAllText(Path.Combine(Repository.Root, "docs", "internals", "reliability.md"))).ToList();
 
         Assert.True(named.Count > 45, $"only {named.Count} names were found");
         Assert.Empty(named.Where(n => !sources[n.Groups["class"].Value].Any(s => s.Contains($" {n.Groups["method"].Value}", StringComparison.Ordinal))).Select(n => n.Value));

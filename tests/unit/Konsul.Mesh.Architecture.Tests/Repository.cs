@@ -5,6 +5,8 @@ internal static class Repository
 {
     public static string Root { get; } = FindRoot();
 
+    public static string[] ProductFolders { get; } = ["core", "ca", "proxy", "controlplane", "cli"];
+
     public static IEnumerable<string> Files(string pattern, params string[] folders) =>
         folders
             .Select(folder => Path.Combine(Root, folder))

@@ -3,15 +3,14 @@ namespace Konsul.Mesh.Architecture.Tests;
 /// <summary>Rules on source files that no analyzer knows. A file over the cap needs a line with a reason in eng/size-exceptions.txt.</summary>
 public sealed class SourceRulesTests
 {
-    private static readonly string[] ProductFolders = ["core", "ca", "proxy", "controlplane", "cli"];
-    private static readonly string[] AllFolders = [.. ProductFolders, "tests", "samples", "bench"];
+    private static readonly string[] AllFolders = [.. Repository.ProductFolders, "tests", "samples", "bench"];
 
     [Fact]
     public void SourceFiles_StayUnderTheSizeCap()
     {
         var exceptions = File.ReadLines(Path.Combine(Repository.Root, "eng", "size-exceptions.txt")).Select(line => line.Split(' ')[0]).ToHashSet();
 
-        var tooLong = Repository.Files("*.cs", ProductFolders)
+        var tooLong = Repository.Files("*.cs", Repository.ProductFolders)
             .Select(file => (Name: Repository.Relative(file).Replace('\\', '/'), Lines: File.ReadLines(file).Count()))
             .Where(file => file.Lines > 400 && !exceptions.Contains(file.Name))
             .Select(file => $"{file.Name}: {file.Lines} lines");
@@ -35,7 +34,7 @@ public sealed class SourceRulesTests
     [Fact]
     public void SourceFiles_HoldOnePublicTypeEach()
     {
-        var offenders = Repository.Files("*.cs", ProductFolders)
+        var offenders = Repository.Files("*.cs", Repository.ProductFolders)
             .Select(file => (file, Types: File.ReadLines(file).Count(IsPublicTopLevelType)))
             .Where(f => f.Types > 1)
             .Select(f => $"{Repository.Relative(f.file)}: {f.Types}");

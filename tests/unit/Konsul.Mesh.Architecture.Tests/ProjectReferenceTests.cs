@@ -2,51 +2,50 @@ using System.Xml.Linq;
 
 namespace Konsul.Mesh.Architecture.Tests;
 
-/// <summary>ARCHITECTURE.md draws who may see whom; the project files must say the same.</summary>
-public sealed class RoomsTests
+/// <summary>The project files must match the table of allowed references in ARCHITECTURE.md.</summary>
+public sealed class ProjectReferenceTests
 {
     private const string Prefix = "Konsul.Mesh.";
-    private static readonly string[] ProductFolders = ["core", "ca", "proxy", "controlplane", "cli"];
 
-    private static readonly Dictionary<string, (string Folder, HashSet<string> Arrows)> Drawing = ReadDrawing();
+    private static readonly Dictionary<string, (string Folder, HashSet<string> Allowed)> Table = ReadTable();
 
     [Fact]
-    public void ProjectReferences_EveryArrow_IsDrawn()
+    public void ProjectReferences_AreAllListed()
     {
-        var undrawn = Projects()
+        var unlisted = Projects()
             .SelectMany(p => p.References.Select(r => (p.Name, To: r)))
-            .Where(arrow => !Drawing.TryGetValue(arrow.Name, out var room) || !room.Arrows.Contains(arrow.To))
-            .Select(arrow => $"{arrow.Name} -> {arrow.To}");
+            .Where(edge => !Table.TryGetValue(edge.Name, out var project) || !project.Allowed.Contains(edge.To))
+            .Select(edge => $"{edge.Name} -> {edge.To}");
 
-        Assert.Empty(undrawn);
+        Assert.Empty(unlisted);
     }
 
     [Fact]
-    public void Drawing_EveryRoom_ExistsInItsFolder()
+    public void Table_EveryProject_ExistsInItsFolder()
     {
         Assert.Equal(
-            Drawing.Select(r => $"{r.Value.Folder}/{r.Key}").Order(),
+            Table.Select(r => $"{r.Value.Folder}/{r.Key}").Order(),
             Projects().Select(p => $"{p.Folder}/{p.Name}").Order());
     }
 
     [Fact]
-    public void Drawing_Arrows_MakeNoCycle()
+    public void Table_HasNoCycle()
     {
-        var cycles = Drawing.Keys.Where(room => Reachable(room).Contains(room));
+        var cycles = Table.Keys.Where(project => Reachable(project).Contains(project));
 
         Assert.Empty(cycles);
     }
 
     [Fact]
-    public void Rooms_Each_HasAReadme()
+    public void Projects_Each_HasAReadme()
     {
-        var without = Drawing.Where(r => !File.Exists(Path.Combine(Repository.Root, r.Value.Folder, r.Key, "README.md"))).Select(r => r.Key);
+        var without = Table.Where(r => !File.Exists(Path.Combine(Repository.Root, r.Value.Folder, r.Key, "README.md"))).Select(r => r.Key);
 
         Assert.Empty(without);
     }
 
     [Fact]
-    public void PureRooms_UseNoWebFramework()
+    public void PureProjects_UseNoWebFramework()
     {
         string[] pure = ["Konsul.Mesh.Model", "Konsul.Mesh.State", "Konsul.Mesh.Ca"];
 
@@ -58,12 +57,12 @@ public sealed class RoomsTests
     private static HashSet<string> Reachable(string from)
     {
         var seen = new HashSet<string>();
-        var open = new Stack<string>(Drawing[from].Arrows);
-        while (open.TryPop(out var room))
+        var open = new Stack<string>(Table[from].Allowed);
+        while (open.TryPop(out var project))
         {
-            if (seen.Add(room))
+            if (seen.Add(project))
             {
-                foreach (var next in Drawing[room].Arrows)
+                foreach (var next in Table[project].Allowed)
                 {
                     open.Push(next);
                 }
@@ -74,7 +73,7 @@ public sealed class RoomsTests
     }
 
     private static IEnumerable<(string Name, string Folder, string[] References, string Text)> Projects() =>
-        Repository.Files("*.csproj", ProductFolders).Select(file =>
+        Repository.Files("*.csproj", Repository.ProductFolders).Select(file =>
         {
             var xml = XDocument.Load(file);
             var references = xml.Descendants("ProjectReference")
@@ -83,7 +82,7 @@ public sealed class RoomsTests
             return (Path.GetFileNameWithoutExtension(file), Repository.Relative(file).Split(Path.DirectorySeparatorChar)[0], references, xml.ToString());
         });
 
-    private static Dictionary<string, (string Folder, HashSet<string> Arrows)> ReadDrawing()
+    private static Dictionary<string, (string Folder, HashSet<string> Allowed)> ReadTable()
     {
         var rows = File.ReadLines(Path.Combine(Repository.Root, "ARCHITECTURE.md"))
             .Where(line => line.StartsWith("| " + Prefix, StringComparison.Ordinal))
