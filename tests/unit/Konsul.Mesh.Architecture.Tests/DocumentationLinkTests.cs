@@ -1,0 +1,48 @@
+using System.Text.RegularExpressions;
+
+namespace Konsul.Mesh.Architecture.Tests;
+
+/// <summary>Files that the documentation or a comment points to exist.</summary>
+public sealed class DocumentationLinkTests
+{
+    private static readonly string[] Folders = [.. Repository.ProductFolders, "bench", "deploy", "docs", "eng", "samples", "tests"];
+
+    [Fact]
+    public void Architecture_NamesSourceFilesThatExist()
+    {
+        var named = Matches(Path.Combine(Repository.Root, "ARCHITECTURE.md"), @"`([\w.]+/[\w./]+\.cs)`").ToList();
+
+        Assert.NotEmpty(named);
+        Assert.All(named, file => Assert.Contains(
+            Repository.ProductFolders, folder => File.Exists(Path.Combine(Repository.Root, folder, $"Konsul.Mesh.{file}"))));
+    }
+
+    [Fact]
+    public void MarkdownLinks_Resolve()
+    {
+        var broken =
+            from page in Repository.Files("*.md", Folders).Concat(Directory.EnumerateFiles(Repository.Root, "*.md"))
+            from target in Matches(page, @"\]\(([\w./-]+)[#)]")
+            where !Path.Exists(Path.Combine(Path.GetDirectoryName(page)!, target))
+            select $"{Repository.Relative(page)}: {target}";
+
+        Assert.Empty(broken);
+    }
+
+    [Fact]
+    public void PagesNamedInSource_Exist()
+    {
+        string[] patterns = ["*.cs", "*.csproj", "*.proto", "*.sh", "*.yaml", "*.md"];
+
+        var broken =
+            from file in patterns.SelectMany(pattern => Repository.Files(pattern, Folders))
+            from page in Matches(file, @"(?<![\w/])(docs/[\w/-]+\.md)")
+            where !File.Exists(Path.Combine(Repository.Root, page))
+            select $"{Repository.Relative(file)}: {page}";
+
+        Assert.Empty(broken);
+    }
+
+    private static IEnumerable<string> Matches(string file, string pattern) =>
+        Regex.Matches(File.ReadAllText(file), pattern).Select(match => match.Groups[1].Value);
+}
