@@ -13,7 +13,7 @@ using Konsul.Mesh.State.Commands;
 namespace Konsul.Mesh.Server.Features.Workloads;
 
 /// <summary>
-/// The server side of anti-entropy (docs/registration.md). Any server takes a workload's registration and heartbeats, and writes to the
+/// The server side of anti-entropy (docs/guides/registration.md). Any server takes a workload's registration and heartbeats, and writes to the
 /// log only what changed. Every call passes a read barrier, so a server without a leader fails it and the proxy moves to another.
 /// </summary>
 internal sealed class WorkloadRegistry(ReplicatedState state, Heartbeats heartbeats, string datacenter)
