@@ -34,7 +34,8 @@ internal sealed class BenchCluster : IIdentitySource
             Balancing = new Balancing { Algorithm = algorithm },
         };
         State = new ClusterState(
-            _config, "web", dialer, identity, new ProxyEngineOptions(), metrics, TimeProvider.System, SystemRandom.Instance, NullLogger.Instance);
+            _config, "web", dialer, identity, new ProxyEngineOptions(), metrics, TimeProvider.System, SystemRandom.Instance,
+            NullLogger.Instance);
         Endpoints = [.. Enumerable.Range(0, endpoints).Select(i => Endpoint(i, 0))];
         Update(Endpoints);
     }

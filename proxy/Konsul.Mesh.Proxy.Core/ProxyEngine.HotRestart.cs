@@ -40,7 +40,7 @@ public sealed partial class ProxyEngine
         _listeners.Keep(_model.Listeners);
         if (!_draining && _model.Snapshot.Version > 0 && Apply(_model.Snapshot) is { } refusal)
         {
-            _log.LogError("Listeners that were left to another process cannot be had: {Reason}", refusal);
+            _log.LogError("Cannot bind listeners after the aborted hot restart: {Reason}", refusal);
         }
     });
 

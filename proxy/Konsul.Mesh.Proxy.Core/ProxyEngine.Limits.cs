@@ -10,7 +10,8 @@ public sealed partial class ProxyEngine
     public LimitsDescription DescribeLimits() => new(
         _redis is null ? "none" : _redis.IsUp ? "up" : "down",
         Math.Round(_redis?.LastLatency.TotalMilliseconds ?? 0, 3),
-        [.. _rateLimiter.Services.OrderBy(s => s.Key, StringComparer.Ordinal).SelectMany(s => s.Value.All).Select(l => l.Describe(MaxKeysShown))]);
+        [.. _rateLimiter.Services.OrderBy(s => s.Key, StringComparer.Ordinal).SelectMany(s => s.Value.All)
+            .Select(l => l.Describe(MaxKeysShown))]);
 
     /// <summary>Gives budgets back whole, here and in Redis. Other proxies may hold some of their own for a second.</summary>
     /// <param name="service">Of this service; null for all that this proxy has limits of.</param>

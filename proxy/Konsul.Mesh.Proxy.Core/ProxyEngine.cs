@@ -32,8 +32,8 @@ using Yarp.ReverseProxy.Forwarder;
 namespace Konsul.Mesh.Proxy.Core;
 
 /// <summary>
-/// The data plane of one sidecar. It is fed snapshots and an identity and knows no control plane: without news it goes on with what it has.
-/// Snapshots are applied one at a time; traffic reads the published state without a lock.
+/// The data plane of one sidecar or gateway. It is driven by snapshots and an identity source, and keeps serving its last configuration
+/// without a control plane. Snapshots are applied one at a time; traffic reads the published state without a lock.
 /// </summary>
 public sealed partial class ProxyEngine : IAsyncDisposable
 {
@@ -123,9 +123,9 @@ public sealed partial class ProxyEngine : IAsyncDisposable
             _http, new OutboundFastPath(router, _identity, clock), tcp, passthrough, _relays, options, metrics.Bounds, clock, log);
         _inboundTls = new InboundTls(_identity, outside, options, metrics.Bounds, clock, log);
         _inbound = new InboundHandler(
-            _inboundTls, _authorizer, _rateLimiter, _http,
+            _inboundTls, _authorizer, _rateLimiter, _identity, _http,
             peer => new InboundFastPath(peer, _app, _tokens, _rateLimiter, metrics.Authorization, clock),
-            _app, tcp, new PermissiveInbound(_app, _relays, metrics), _identity, options, metrics, clock);
+            _app, tcp, new PermissiveInbound(_app, _relays, metrics), options, metrics, clock);
         _ingress = new IngressHandler(_outbound, _identity, options, clock);
         _sniPassthrough = new SniPassthroughHandler(tcp, _relays, options.HandshakeTimeout, clock, log);
 
@@ -143,7 +143,7 @@ public sealed partial class ProxyEngine : IAsyncDisposable
     /// <summary>The snapshot in force; <see cref="ProxySnapshot.Empty"/> before the first.</summary>
     public ProxySnapshot Current => _model.Snapshot;
 
-    /// <summary>Starts the HTTP engine; ports are bound by snapshots.</summary>
+    /// <summary>Starts Kestrel; ports are bound by snapshots.</summary>
     public Task StartAsync(CancellationToken cancellation = default) => _http.StartAsync(_dispatcher, cancellation);
 
     /// <summary>Binds the inbound port before a snapshot names it, so that it can be registered. Clients wait in the kernel until then.</summary>
@@ -296,7 +296,8 @@ public sealed partial class ProxyEngine : IAsyncDisposable
         ClusterCompiler.Update(clusters, old, next);
         RouteTableCompiler.Publish(routes, clusters);
         _identity.UseBundle(next.TrustBundle);
-        _tokens.Use(next.Intentions.TokenProviders, next.OutsideIntentions.Values.SelectMany(i => i.TokenProviders).Concat(next.Gateway?.TokenProviders ?? []));
+        _tokens.Use(next.Intentions.TokenProviders,
+            next.OutsideIntentions.Values.SelectMany(i => i.TokenProviders).Concat(next.Gateway?.TokenProviders ?? []));
         _rateLimiter.Publish(next.RateLimits);
         _accessLog.Use(next.Inbound?.AccessLogs ?? next.Gateway?.AccessLogs);
         _authorizer.Publish(next.Intentions, next.OutsideIntentions);
@@ -308,7 +309,11 @@ public sealed partial class ProxyEngine : IAsyncDisposable
         _model = new EngineModel(next, clusters, listeners);
         foreach (var (listener, model) in models)
         {
-            listener.Start(model.IsSniPassthrough ? _sniPassthrough : model.AcceptsPeers ? _inbound : model.Ingress is not null ? _ingress : _outbound);
+            listener.Start(
+                model.IsSniPassthrough ? _sniPassthrough
+                : model.AcceptsPeers ? _inbound
+                : model.Ingress is not null ? _ingress
+                : _outbound);
         }
 
         foreach (var gone in old.Listeners.Values.Except(listeners.Values))

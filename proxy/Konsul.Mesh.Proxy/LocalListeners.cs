@@ -9,8 +9,8 @@ using Microsoft.Extensions.Logging;
 namespace Konsul.Mesh.Proxy;
 
 /// <summary>
-/// Adds the listener that routes by Host to every snapshot, and those to which the app's connections are redirected: where they listen is this proxy's
-/// affair, not the control plane's.
+/// Adds the listeners that the proxy configures itself to every snapshot: the Host-routing outbound listener and the transparent proxy
+/// listeners.
 /// </summary>
 internal sealed class LocalListeners
 {
@@ -78,7 +78,8 @@ internal sealed class LocalListeners
     /// without it. True when it was given up, and the snapshot deserves another try.</summary>
     public bool TryDropHostListener(ProxySnapshot inForce)
     {
-        if (_listener is null || _required || _isInherited || inForce.Outbound.Any(l => l.Name == Name) || BindError(_address) is not { } reason)
+        if (_listener is null || _required || _isInherited || inForce.Outbound.Any(l => l.Name == Name)
+            || BindError(_address) is not { } reason)
         {
             return false;
         }
@@ -123,5 +124,5 @@ internal sealed class LocalListeners
     private static OutboundListener Listener(string name, IPAddress address, int port) =>
         new() { Name = name, Address = address.ToString(), Port = port, Protocol = ServiceProtocol.Http, Cluster = "" };
 
-    private void Warn(string reason) => _log.LogWarning("No listener that routes by Host: {Address} cannot be bound: {Reason}", _address, reason);
+    private void Warn(string reason) => _log.LogWarning("Outbound listener disabled: cannot bind {Address}: {Reason}", _address, reason);
 }

@@ -25,7 +25,7 @@ internal sealed class OptionReload(ProgramContext context, ServerPool servers, S
         var late = values.DifferingFrom(context.Values).Except(Reloadable).Order().ToList();
         if (late.Count > 0)
         {
-            log.LogWarning("These count from the next start on: {Options}", string.Join(", ", late.Select(name => $"--{name}")));
+            log.LogWarning("Changed options that require a restart: {Options}", string.Join(", ", late.Select(name => $"--{name}")));
         }
     }
 }

@@ -127,7 +127,7 @@ internal sealed class Sidecar : IAsyncDisposable
         _state.Watch(discovery);
         if (!_hotRestart.HasParent && await discovery.RestoreAsync())
         {
-            _log.LogInformation("Serving the configuration of {Directory} until a server answers.", _options.CacheDirectory);
+            _log.LogInformation("Serving the cached configuration from {Directory} until a server responds.", _options.CacheDirectory);
         }
 
         await WaitForServerAsync();
@@ -167,7 +167,7 @@ internal sealed class Sidecar : IAsyncDisposable
     {
         await _state.Serving.WaitAsync(_stop.Token);
         await _hotRestart.RunAsync(engine, OpenEndpointsAsync, _stop.Token);
-        _log.LogInformation("Another process has taken over; what is in flight here may end within {Timeout}.", _options.DrainTimeout);
+        _log.LogInformation("Hot restart: the new process has taken over; draining for up to {Timeout}.", _options.DrainTimeout);
         _ = _context.Drain.StartAsync(_options.DrainTimeout);
     }
 
@@ -227,7 +227,7 @@ internal sealed class Sidecar : IAsyncDisposable
                 return address.ToString();
             }
 
-            _log.LogWarning("No server's address is known or has a route to it.");
+            _log.LogWarning("Cannot determine the local address: no server address is resolvable and routable.");
             await Task.Delay(BackoffPolicy.Delay(Math.Min(failures, MaxStartupDoublings), SystemRandom.Instance), _context.Time, _stop.Token);
         }
     }
@@ -236,7 +236,7 @@ internal sealed class Sidecar : IAsyncDisposable
     {
         for (var failures = 1; await _servers.EnsureTrustAsync(_stop.Token) is { } reason; failures++)
         {
-            _log.Log(BackoffPolicy.LevelOf(failures), "No server yet: {Reason}", reason);
+            _log.Log(BackoffPolicy.LevelOf(failures), "Waiting for a server: {Reason}", reason);
             await Task.Delay(BackoffPolicy.Delay(Math.Min(failures, MaxStartupDoublings), SystemRandom.Instance), _context.Time, _stop.Token);
         }
     }
@@ -319,12 +319,13 @@ internal sealed class Sidecar : IAsyncDisposable
         try
         {
             var port = engine.ReserveInbound((wish with { Port = 0 }).ToEndPoint()).Port;
-            _log.LogWarning("The allotted port {Allotted} cannot be bound ({Reason}); {Port} is registered instead.", inbound.Port, reason, port);
+            _log.LogWarning(
+                "Cannot bind the assigned port {Allotted} ({Reason}); registering port {Port} instead.", inbound.Port, reason, port);
             registration.MoveTo(port);
         }
         catch (SocketException e)
         {
-            _log.LogError("No inbound port can be bound on {Address}: {Reason}", inbound.Address, e.Message);
+            _log.LogError("Cannot bind an inbound port on {Address}: {Reason}", inbound.Address, e.Message);
         }
     }
 

@@ -37,7 +37,7 @@ internal sealed class SidecarState(ProgramContext context, ServerTrust trust) : 
 
     /// <summary>Why peers must not send traffic here; null when they may.</summary>
     public string? Unavailability => !_inbound.IsMet ? "The proxy is draining."
-        : !Serving.IsCompleted ? "The proxy cannot take traffic yet."
+        : !Serving.IsCompleted ? "The proxy is not ready yet."
         : !_identity.IsMet ? "The proxy's certificate has expired."
         : null;
 
@@ -47,7 +47,8 @@ internal sealed class SidecarState(ProgramContext context, ServerTrust trust) : 
     /// </summary>
     public string? LivenessFailure => _identity.IsMet || Registration is { IsDeregistered: true } ? null
         : trust.LastRefusal is { } refusal ? $"no valid certificate, and the server is not trusted: {refusal}"
-        : (_certificates?.Denial ?? Registration?.Rejection) is { } denial ? $"no valid certificate, and the servers deny one: {denial}"
+        : (_certificates?.Denial ?? Registration?.Rejection) is { } denial
+            ? $"no valid certificate, and the servers refuse to issue one: {denial}"
         : null;
 
     public DiscoveryState Discovery => _discovery?.State ?? DiscoveryState.Initial;
@@ -161,7 +162,7 @@ internal sealed class SidecarState(ProgramContext context, ServerTrust trust) : 
         }
         else
         {
-            _identity.NotMet("the certificate expired and no new one could be had");
+            _identity.NotMet("the certificate expired and could not be renewed");
         }
     }
 }

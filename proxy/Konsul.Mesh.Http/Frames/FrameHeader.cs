@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 
 namespace Konsul.Mesh.Http.Frames;
 
-/// <summary>The nine bytes before everything that is sent (RFC 9113 section 4.1).</summary>
+/// <summary>The nine-byte header of an HTTP/2 frame (RFC 9113 section 4.1).</summary>
 public readonly record struct FrameHeader(FrameType Type, byte Flags, int Stream, int Length)
 {
     public const int Size = 9;

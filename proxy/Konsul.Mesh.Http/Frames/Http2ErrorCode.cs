@@ -1,6 +1,6 @@
 namespace Konsul.Mesh.Http.Frames;
 
-/// <summary>Why a stream or a connection ends (RFC 9113 section 7).</summary>
+/// <summary>HTTP/2 error codes (RFC 9113 section 7).</summary>
 internal enum Http2ErrorCode
 {
     None = 0,

@@ -53,7 +53,7 @@ internal sealed class HpackDecoder
 
     private static int SizeOf(HeaderField field) => field.Name.Length + field.Value.Length + Overhead;
 
-    private static Http2Exception Malformed() => new(Http2ErrorCode.Compression, "A header block is malformed.");
+    private static Http2Exception Malformed() => new(Http2ErrorCode.Compression, "Malformed HPACK header block.");
 
     private HeaderField ReadField(ref ReadOnlySpan<byte> block)
     {

@@ -2,7 +2,7 @@ using Konsul.Mesh.Http.Messages;
 
 namespace Konsul.Mesh.Http.Hpack;
 
-/// <summary>The fields that both ends know from the start (RFC 7541 appendix A).</summary>
+/// <summary>The HPACK static table (RFC 7541 appendix A).</summary>
 public static class HpackStaticTable
 {
     public const int Authority = 1;

@@ -76,7 +76,7 @@ internal static class Huffman
             var symbol = Symbols[(int)(ahead >> (Longest - length)) + offset];
             if (length > left || symbol == EndOfString)
             {
-                throw new Http2Exception(Http2ErrorCode.Compression, "A header's Huffman code is malformed.");
+                throw new Http2Exception(Http2ErrorCode.Compression, "Invalid Huffman code in HPACK string.");
             }
 
             left -= length;

@@ -72,7 +72,7 @@ internal sealed class ChunkedDecoder(ResponseHead trailers)
         var end = bytes.IndexOf((byte)'\n');
         if (end < 0 ? bytes.Length > MaxLine : end > MaxLine)
         {
-            throw ResponseErrors.TooLarge("A chunk line is too long.");
+            throw ResponseErrors.TooLarge("Chunk size line is too long.");
         }
 
         if (end < 0)
@@ -82,7 +82,7 @@ internal sealed class ChunkedDecoder(ResponseHead trailers)
 
         if (end == 0 || bytes[end - 1] != '\r')
         {
-            throw ResponseErrors.Invalid("A chunk line ends with LF alone.");
+            throw ResponseErrors.Invalid("Chunk size line ends with a bare LF.");
         }
 
         _left = Size(bytes[..(end - 1)]);
@@ -106,7 +106,7 @@ internal sealed class ChunkedDecoder(ResponseHead trailers)
         if (number.IsEmpty || number.Length > MaxSizeDigits || (!rest.IsEmpty && rest[0] != ';') || rest.ContainsAnyInRange((byte)0, (byte)8)
             || rest.ContainsAnyInRange((byte)10, (byte)31))
         {
-            throw ResponseErrors.Invalid("A chunk size is malformed.");
+            throw ResponseErrors.Invalid("Invalid chunk size.");
         }
 
         var size = 0L;
@@ -114,7 +114,7 @@ internal sealed class ChunkedDecoder(ResponseHead trailers)
         {
             if (!char.IsAsciiHexDigit((char)digit))
             {
-                throw ResponseErrors.Invalid("A chunk size is malformed.");
+                throw ResponseErrors.Invalid("Invalid chunk size.");
             }
 
             size = (size << 4) | (uint)(digit <= '9' ? digit - '0' : (digit | 0x20) - 'a' + 10);
@@ -128,7 +128,7 @@ internal sealed class ChunkedDecoder(ResponseHead trailers)
         consumed = 0;
         if (!"\r\n"u8.StartsWith(bytes[..Math.Min(2, bytes.Length)]))
         {
-            throw ResponseErrors.Invalid("A chunk is longer than its size.");
+            throw ResponseErrors.Invalid("Chunk data exceeds the chunk size.");
         }
 
         if (bytes.Length < 2)

@@ -10,11 +10,11 @@ using Konsul.Mesh.Transport.Sockets;
 namespace Konsul.Mesh.Http.Http1;
 
 /// <summary>
-/// One connection to the app and what was received on it. Used by one exchange at a time; only <see cref="Abort"/> may be called
-/// by anyone. While it is idle a receive is pending, so that it is known without a system call whether the app closed it.
+/// One upstream HTTP/1.1 connection and its receive buffer. Used by one exchange at a time; only <see cref="Abort"/> is thread-safe. While
+/// idle it keeps a receive pending, which detects a close without a system call.
 /// </summary>
 /// <param name="stream">Plain to the app, or TLS to a peer; owned.</param>
-/// <param name="maxHeadBytes">Of an answer.</param>
+/// <param name="maxHeadBytes">Of a response.</param>
 public sealed class Http1Connection(Stream stream, int maxHeadBytes)
 {
     /// <summary>Null where there is TLS.</summary>
@@ -41,20 +41,23 @@ public sealed class Http1Connection(Stream stream, int maxHeadBytes)
     /// <summary>Reused from exchange to exchange.</summary>
     public ResponseHead Head { get; } = new(maxHeadBytes);
 
-    /// <summary>Since when a request without a timer of its own waits for its answer, timestamp; 0 when none does. See <see cref="ResponseTimeoutMonitor"/>.</summary>
+    /// <summary>
+    /// Since when a request without a timer of its own waits for its response, timestamp; 0 when none does. See
+    /// <see cref="ResponseTimeoutMonitor"/>.
+    /// </summary>
     public long WaitingSince
     {
         get => Volatile.Read(ref _waitsSince);
         set => Volatile.Write(ref _waitsSince, value);
     }
 
-    /// <summary>The event loop that brings its answers; null where there is none, or nobody knows.</summary>
+    /// <summary>The event loop that brings its responses; null where there is none, or nobody knows.</summary>
     public EventLoop? Home => _ofLink is not null ? _ofLink.Loop : (stream as LoopStream)?.Loop;
 
     /// <summary>Whether the watch knows it.</summary>
     public bool IsWatched { get; set; }
 
-    /// <summary>Whether it was ended because the answer did not come in time.</summary>
+    /// <summary>Whether it was ended because the response did not come in time.</summary>
     public bool IsTimedOut { get; private set; }
 
     public bool IsClosed { get; private set; }

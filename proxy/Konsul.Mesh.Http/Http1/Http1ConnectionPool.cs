@@ -5,14 +5,13 @@ using Konsul.Mesh.Transport.Loops;
 namespace Konsul.Mesh.Http.Http1;
 
 /// <summary>
-/// HTTP/1.1 below the forwarder, to the local app, on the links to a peer and, for a <see cref="Http.WholeMessage"/>, to one without: a pool of connections to one address.
-/// Request and answer flow at the same time, so an app may answer while it still reads. Nothing here times a request: the caller's token
-/// does, and ends the connection at once.
+/// A pool of HTTP/1.1 connections to one address: the local app, an external service, or a peer over kmux streams. Request and response
+/// bodies flow concurrently. Timeouts come from the caller's token, which aborts the connection.
 /// </summary>
 /// <remarks>
-/// A request that fails on a connection used before, without a byte of the answer, is sent once more on a new one, if nothing can have acted
-/// on it: either its method is idempotent and without content, or the app had closed the connection before it (RFC 9110 section 9.2.2). With
-/// content that was asked for already, only the caller can do that: it is told by an <see cref="UnprocessedException"/>.
+/// A request that fails on a connection used before, without a byte of the response, is sent once more on a new one, if nothing can have
+/// acted on it: either its method is idempotent and without content, or the app had closed the connection before it (RFC 9110 section
+/// 9.2.2). With content that was asked for already, only the caller can do that: it is told by an <see cref="UnprocessedException"/>.
 /// </remarks>
 public sealed class Http1ConnectionPool : HttpMessageHandler
 {
@@ -50,8 +49,6 @@ public sealed class Http1ConnectionPool : HttpMessageHandler
 
     public TimeSpan ContinueTimeout => _options.ContinueTimeout;
 
-    public int IdleCount => _idle.Count;
-
     /// <summary>What an event loop can do alone wakes no other thread. Where connections are few, any will do.</summary>
     private EventLoop? Home => _permits is null ? Nearest() : null;
 
@@ -61,7 +58,9 @@ public sealed class Http1ConnectionPool : HttpMessageHandler
     /// <summary>Closes unused connections whose other end wants nothing new.</summary>
     public void CloseStale() => _idle.Sweep();
 
-    /// <summary>A request that was begun on a connection goes on as a message: its answer, or its failure, becomes that of the message.</summary>
+    /// <summary>
+    /// A request that was begun on a connection goes on as a message: its response, or its failure, becomes that of the message.
+    /// </summary>
     public static void Resume(HttpRequestMessage request, Http1Exchange begun) => request.Options.Set(BegunKey, begun);
 
     /// <summary>An exchange for a request that is there as a whole, on a connection that needs no waiting.</summary>
@@ -78,7 +77,9 @@ public sealed class Http1ConnectionPool : HttpMessageHandler
     /// <returns>Null when there are places to wait for.</returns>
     /// <exception cref="IOException">It cannot be opened.</exception>
     public async ValueTask<Http1Exchange?> DialAsync(CancellationToken cancellation) =>
-        _permits is null ? Begin(new Http1Connection(await _dial(cancellation).ConfigureAwait(false), _options.MaxResponseHeadBytes), cancellation) : null;
+        _permits is null
+            ? Begin(new Http1Connection(await _dial(cancellation).ConfigureAwait(false), _options.MaxResponseHeadBytes), cancellation)
+            : null;
 
     public void Return(Http1Connection connection)
     {
@@ -98,7 +99,8 @@ public sealed class Http1ConnectionPool : HttpMessageHandler
         request.Options.TryGetValue(BegunKey, out var begun);
         while (true)
         {
-            var exchange = begun ?? new Http1Exchange(this, await TakeAsync(request, fresh, cancellationToken).ConfigureAwait(false), cancellationToken);
+            var exchange = begun
+                ?? new Http1Exchange(this, await TakeAsync(request, fresh, cancellationToken).ConfigureAwait(false), cancellationToken);
             try
             {
                 if (begun?.Failure is { } failure)
@@ -139,7 +141,8 @@ public sealed class Http1ConnectionPool : HttpMessageHandler
                     // Whoever closed one idle connection has closed the others too, or is about to.
                     _idle.Clear();
                     throw new HttpRequestException(
-                        HttpRequestError.ConnectionError, told.Message, new UnprocessedException("The app had closed the connection.", told));
+                        HttpRequestError.ConnectionError, told.Message,
+                        new UnprocessedException("The upstream closed the connection before receiving the request.", told));
                 }
 
                 throw told is HttpIOException io ? new HttpRequestException(io.HttpRequestError, io.Message, io) : told;
@@ -175,7 +178,8 @@ public sealed class Http1ConnectionPool : HttpMessageHandler
             await _permits.WaitAsync(cancellation).ConfigureAwait(false);
         }
 
-        if (!fresh && _idle.TryTake(HttpSyntax.IsIdempotent(request.Method) ? _options.IdleTimeout : SafeReuseWindow, Home, out var connection))
+        if (!fresh
+            && _idle.TryTake(HttpSyntax.IsIdempotent(request.Method) ? _options.IdleTimeout : SafeReuseWindow, Home, out var connection))
         {
             return connection;
         }

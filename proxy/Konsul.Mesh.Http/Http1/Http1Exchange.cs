@@ -6,12 +6,12 @@ using Konsul.Mesh.Http.Messages;
 namespace Konsul.Mesh.Http.Http1;
 
 /// <summary>
-/// One request and its answer on one connection, both directions at the same time. The connection goes back to the pool, or is closed, exactly
-/// once: when the answer has ended and the request too. An answer that ends before the request stops the request's body.
+/// One request and its response on an HTTP/1.1 connection, in full duplex. The connection is returned to the pool or closed exactly once,
+/// when both have ended. A response that ends first stops the request body.
 /// </summary>
 public sealed class Http1Exchange(Http1ConnectionPool pool, Http1Connection connection, CancellationToken cancellation)
 {
-    /// <summary>100, 102 and 103 before the answer itself.</summary>
+    /// <summary>100, 102 and 103 before the response itself.</summary>
     private const int MaxInterim = 32;
     private readonly Lock _lock = connection.Gate;
     private CancellationTokenRegistration _registration;
@@ -38,13 +38,13 @@ public sealed class Http1Exchange(Http1ConnectionPool pool, Http1Connection conn
     /// <summary>Ends the connection when it is cancelled, for as long as the exchange runs.</summary>
     public CancellationToken Cancellation => cancellation;
 
-    /// <summary>Whether the head of the final answer was read.</summary>
+    /// <summary>Whether the head of the final response was read.</summary>
     public bool HasHead { get; private set; }
 
     /// <summary>What ended it before; for who goes on with it.</summary>
     public Exception? Failure { get; set; }
 
-    /// <summary>Whether a byte of the answer came.</summary>
+    /// <summary>Whether a byte of the response came.</summary>
     public bool HasResponseStarted { get; private set; }
 
     /// <summary>Whether the content was asked for its bytes: it gives them only once.</summary>
@@ -88,10 +88,10 @@ public sealed class Http1Exchange(Http1ConnectionPool pool, Http1Connection conn
         return connection.SendAsync(request);
     }
 
-    /// <summary>Reads until the head of the final answer; begun already if the body had to wait for it.</summary>
+    /// <summary>Reads until the head of the final response; begun already if the body had to wait for it.</summary>
     public ValueTask HeadAsync() => _reading is { } begun ? new ValueTask(begun) : ReadHeadAsync();
 
-    /// <summary>More of the answer came.</summary>
+    /// <summary>More of the response came.</summary>
     /// <exception cref="HttpIOException">It was the end of the connection.</exception>
     public void Received(int count)
     {
@@ -125,7 +125,7 @@ public sealed class Http1Exchange(Http1ConnectionPool pool, Http1Connection conn
 
             if (head.Status == (int)HttpStatusCode.SwitchingProtocols)
             {
-                throw ResponseErrors.Invalid("It switches protocols without being asked.");
+                throw ResponseErrors.Invalid("Unexpected 101 response to a request without Upgrade.");
             }
 
             if (head.Status == (int)HttpStatusCode.Continue)
@@ -140,10 +140,10 @@ public sealed class Http1Exchange(Http1ConnectionPool pool, Http1Connection conn
             head.Begin();
         }
 
-        throw ResponseErrors.TooLarge($"More than {MaxInterim} interim answers.");
+        throw ResponseErrors.TooLarge($"More than {MaxInterim} informational responses.");
     }
 
-    /// <summary>The body of the answer if all of it is here already; <see cref="EndWhole"/> must follow.</summary>
+    /// <summary>The body of the response if all of it is here already; <see cref="EndWhole"/> must follow.</summary>
     /// <exception cref="HttpIOException">The framing is ambiguous.</exception>
     public bool TryTakeWhole(bool isHead, out ReadOnlySpan<byte> body)
     {
@@ -155,7 +155,7 @@ public sealed class Http1Exchange(Http1ConnectionPool pool, Http1Connection conn
         return isWhole;
     }
 
-    /// <summary>The rest of the answer was taken: the connection is free for the next request.</summary>
+    /// <summary>The rest of the response was taken: the connection is free for the next request.</summary>
     public void EndWhole(int length, bool keepsAlive)
     {
         connection.Consume(length);
@@ -202,7 +202,7 @@ public sealed class Http1Exchange(Http1ConnectionPool pool, Http1Connection conn
         return response;
     }
 
-    /// <summary>The answer was read to its end, or nobody reads it any more. Only the first call counts.</summary>
+    /// <summary>The response was read to its end, or nobody reads it any more. Only the first call counts.</summary>
     public void ResponseEnded(bool whole)
     {
         bool reuse;
@@ -281,7 +281,7 @@ public sealed class Http1Exchange(Http1ConnectionPool pool, Http1Connection conn
     {
         if (cancellation.IsCancellationRequested || _limit.Token.IsCancellationRequested || connection.IsTimedOut)
         {
-            return new OperationCanceledException("The request was given up.", e, cancellation);
+            return new OperationCanceledException("The request was canceled.", e, cancellation);
         }
 
         return e switch
@@ -291,7 +291,8 @@ public sealed class Http1Exchange(Http1ConnectionPool pool, Http1Connection conn
         };
     }
 
-    private CancellationTokenRegistration AbortAt(CancellationToken token) => token.UnsafeRegister(static c => ((Http1Connection)c!).Abort(), connection);
+    private CancellationTokenRegistration AbortAt(CancellationToken token) =>
+        token.UnsafeRegister(static c => ((Http1Connection)c!).Abort(), connection);
 
     private void Release(bool reuse)
     {
@@ -318,7 +319,7 @@ public sealed class Http1Exchange(Http1ConnectionPool pool, Http1Connection conn
         }
     }
 
-    /// <summary>RFC 9110 section 10.1.1: the body waits for 100, but not for ever; a final answer spares it.</summary>
+    /// <summary>RFC 9110 section 10.1.1: the body waits for 100, but not for ever; a final response spares it.</summary>
     private async ValueTask SendAfterContinueAsync(byte[] head, int count, HttpContent content, (long?, Func<byte[]>?) end, TimeProvider time)
     {
         _continue = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -359,7 +360,7 @@ public sealed class Http1Exchange(Http1ConnectionPool pool, Http1Connection conn
         }
         catch (Exception) when (body.IsRefused)
         {
-            // The app may have answered without wanting the rest: the answer decides.
+            // The app may have answered without wanting the rest: the response decides.
         }
         catch (Exception)
         {

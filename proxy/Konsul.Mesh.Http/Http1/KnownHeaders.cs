@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Konsul.Mesh.Http.Http1;
 
-/// <summary>Names of header fields that apps send often, so that reading one allocates nothing. Immutable.</summary>
+/// <summary>Common response header names, so that parsing them does not allocate.</summary>
 internal static class KnownHeaders
 {
     private const int MaxLength = 32;

@@ -3,7 +3,7 @@ using Konsul.Mesh.Http.Messages;
 
 namespace Konsul.Mesh.Http.Http1;
 
-/// <summary>The last chunk of a chunked body and the trailers behind it (RFC 9112 section 7.1.2).</summary>
+/// <summary>Serializes the last chunk of a chunked body and its trailers (RFC 9112 section 7.1.2).</summary>
 internal static class LastChunk
 {
     public static byte[] Of(IEnumerable<(string Name, string Value)> trailers)

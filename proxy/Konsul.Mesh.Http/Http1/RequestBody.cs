@@ -9,7 +9,8 @@ namespace Konsul.Mesh.Http.Http1;
 /// What a request's content is copied into, while the answer is read beside it. At first it gathers behind the head, so that head and small
 /// body leave in one send; after <see cref="OpenAsync"/> each write goes to the socket. Used by one writer; <see cref="Stop"/> by anyone.
 /// </summary>
-internal sealed class RequestBody(Http1Exchange exchange, Http1Connection connection, long? length, Func<byte[]>? lastChunk) : WriteOnlyStream
+internal sealed class RequestBody(Http1Exchange exchange, Http1Connection connection, long? length, Func<byte[]>? lastChunk)
+    : WriteOnlyStream
 {
     private const int GatherUpTo = 16 * 1024;
 
@@ -210,7 +211,7 @@ internal sealed class RequestBody(Http1Exchange exchange, Http1Connection connec
         {
             IsRefused = true;
             exchange.RequestEnded(whole: false);
-            throw new IOException("The app takes no more of the request.", e);
+            throw new IOException("The upstream stopped reading the request body.", e);
         }
 
         if (isLast)

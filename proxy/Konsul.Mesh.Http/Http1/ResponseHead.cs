@@ -82,7 +82,7 @@ public sealed class ResponseHead(int maxBytes)
             var end = _scanned + found;
             if (end == _lineStart || bytes[end - 1] != Cr)
             {
-                throw ResponseErrors.Invalid("A line of the head ends with LF alone.");
+                throw ResponseErrors.Invalid("Response header line ends with a bare LF.");
             }
 
             var line = bytes[_lineStart..(end - 1)];
@@ -110,7 +110,9 @@ public sealed class ResponseHead(int maxBytes)
     {
         if (_chunked && (_length >= 0 || IsHttp10))
         {
-            throw ResponseErrors.Invalid(IsHttp10 ? "Transfer-Encoding in HTTP/1.0." : "Both Transfer-Encoding and Content-Length.");
+            throw ResponseErrors.Invalid(IsHttp10
+                ? "HTTP/1.0 response has Transfer-Encoding."
+                : "Response has both Transfer-Encoding and Content-Length.");
         }
 
         return isHead || Status is < 200 or 204 or 304 ? BodyFraming.None
@@ -131,13 +133,13 @@ public sealed class ResponseHead(int maxBytes)
     {
         if (_scanned > maxBytes)
         {
-            throw ResponseErrors.TooLarge($"The head is larger than {maxBytes} bytes.");
+            throw ResponseErrors.TooLarge($"Response headers exceed {maxBytes} bytes.");
         }
 
         var start = "HTTP/1."u8;
         if (!_inFields && !start.StartsWith(bytes[..Math.Min(bytes.Length, start.Length)]))
         {
-            throw ResponseErrors.Invalid("It is not HTTP/1.");
+            throw ResponseErrors.Invalid("Response is not HTTP/1.x.");
         }
     }
 
@@ -146,7 +148,7 @@ public sealed class ResponseHead(int maxBytes)
         // HTTP/1.1 200 OK; the space before an empty reason is often left out.
         if (line.Length < 12 || line[7] is not ((byte)'0' or (byte)'1') || line[8] != ' ' || !IsStatus(line[9..12]) || (line.Length > 12 && line[12] != ' '))
         {
-            throw ResponseErrors.Invalid("The status line is malformed.");
+            throw ResponseErrors.Invalid("Malformed status line.");
         }
 
         IsHttp10 = line[7] == '0';
@@ -154,7 +156,7 @@ public sealed class ResponseHead(int maxBytes)
         var reason = line.Length > 13 ? line[13..] : [];
         if (reason.ContainsAnyExcept(ValueBytes))
         {
-            throw ResponseErrors.Invalid("A control character in the status line.");
+            throw ResponseErrors.Invalid("Control character in the status line.");
         }
 
         Reason = reason.IsEmpty || (Status == 200 && reason.SequenceEqual("OK"u8)) ? null : Encoding.Latin1.GetString(reason);
@@ -167,19 +169,19 @@ public sealed class ResponseHead(int maxBytes)
     {
         if (line[0] is (byte)' ' or (byte)'\t')
         {
-            throw ResponseErrors.Invalid("A folded header line.");
+            throw ResponseErrors.Invalid("Obsolete line folding in a response header.");
         }
 
         var colon = line.IndexOf((byte)':');
         if (colon <= 0 || line[..colon].ContainsAnyExcept(TokenBytes))
         {
-            throw ResponseErrors.Invalid("A header line without a valid name.");
+            throw ResponseErrors.Invalid("Invalid response header name.");
         }
 
         var value = line[(colon + 1)..].Trim(" \t"u8);
         if (value.ContainsAnyExcept(ValueBytes))
         {
-            throw ResponseErrors.Invalid("A control character in a header.");
+            throw ResponseErrors.Invalid("Control character in a response header value.");
         }
 
         var known = KnownHeaders.Find(line[..colon], out var name);
@@ -190,7 +192,7 @@ public sealed class ResponseHead(int maxBytes)
 
         if (_fields.Count == MaxFields)
         {
-            throw ResponseErrors.TooLarge($"More than {MaxFields} headers.");
+            throw ResponseErrors.TooLarge($"More than {MaxFields} response headers.");
         }
 
         _fields.Add(new HeaderField(name, Text(known, value)));
@@ -217,7 +219,7 @@ public sealed class ResponseHead(int maxBytes)
             case "Transfer-Encoding":
                 if (!_isTrailer && (_chunked || !Ascii.EqualsIgnoreCase(value, "chunked"u8)))
                 {
-                    throw ResponseErrors.Invalid("A Transfer-Encoding other than chunked.");
+                    throw ResponseErrors.Invalid("Unsupported Transfer-Encoding; only chunked is allowed.");
                 }
 
                 _chunked = true;
@@ -255,7 +257,7 @@ public sealed class ResponseHead(int maxBytes)
 
         if (_length >= 0 && _length != length)
         {
-            throw ResponseErrors.Invalid("Two different Content-Lengths.");
+            throw ResponseErrors.Invalid("Conflicting Content-Length values.");
         }
 
         var isFirst = _length < 0;

@@ -1,8 +1,6 @@
 namespace Konsul.Mesh.Http.Http1;
 
-/// <summary>
-/// Ends connections on which an answer does not begin in time, without a timer for each request: once a second it looks at all that wait.
-/// </summary>
+/// <summary>Aborts connections whose response does not start in time. One periodic check replaces a timer per request.</summary>
 internal sealed class ResponseTimeoutMonitor : IDisposable
 {
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(1);

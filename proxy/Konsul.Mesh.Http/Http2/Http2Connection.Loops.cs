@@ -253,7 +253,9 @@ internal sealed partial class Http2Connection
             var unseenFrom = isUnseen ? _lastFlushFrom : _notFlushedFrom;
             foreach (var stream in _open.Values.ToList())
             {
-                Fail(stream, stream.Id >= unseenFrom || MayRepeat(stream) ? new UnprocessedException("The app had closed the connection.") : ResponseErrors.Truncated());
+                Fail(stream, stream.Id >= unseenFrom || MayRepeat(stream)
+                    ? new UnprocessedException("The upstream closed the connection before receiving the request.")
+                    : ResponseErrors.Truncated());
             }
 
             after = Settle();
@@ -261,7 +263,7 @@ internal sealed partial class Http2Connection
 
         _timer.Dispose();
         _stream.Dispose();
-        _ready.TrySetException(new UnprocessedException("The app closed the connection before it said anything."));
+        _ready.TrySetException(new UnprocessedException("The upstream closed the connection before sending SETTINGS."));
         RunDeferred(after);
     }
 

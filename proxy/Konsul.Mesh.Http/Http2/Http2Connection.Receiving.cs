@@ -31,12 +31,12 @@ internal sealed partial class Http2Connection
             var frame = FrameHeader.Read(bytes[taken..]);
             if (!_hasSettings && frame.Type != FrameType.Settings)
             {
-                throw Violation("It does not speak HTTP/2.");
+                throw Violation("The upstream did not begin with an HTTP/2 SETTINGS frame.");
             }
 
             if (frame.Length > FrameHeader.MaxLength)
             {
-                throw new Http2Exception(Http2ErrorCode.FrameSize, "A frame is larger than allowed.");
+                throw new Http2Exception(Http2ErrorCode.FrameSize, "Frame exceeds the maximum frame size.");
             }
 
             if (bytes.Length - taken < FrameHeader.Size + frame.Length)
@@ -58,7 +58,7 @@ internal sealed partial class Http2Connection
     {
         if (_block is not null && (frame.Type != FrameType.Continuation || frame.Stream != _blockHead.Stream))
         {
-            throw Violation("A header block is interrupted.");
+            throw Violation("Expected a CONTINUATION frame.");
         }
 
         switch (frame.Type)
@@ -80,7 +80,7 @@ internal sealed partial class Http2Connection
                 ReceiveSettings(frame, payload);
                 break;
             case FrameType.PushPromise:
-                throw Violation("It pushes although it was told not to.");
+                throw Violation("PUSH_PROMISE received although push is disabled.");
             case FrameType.Ping when !frame.Has(FrameHeader.Ack):
                 Behind(payload, 8);
                 payload[..8].CopyTo(PutAck(FrameType.Ping, 8));
@@ -95,7 +95,7 @@ internal sealed partial class Http2Connection
     }
 
     private static ReadOnlySpan<byte> Behind(ReadOnlySpan<byte> payload, int count) =>
-        payload.Length >= count ? payload[count..] : throw new Http2Exception(Http2ErrorCode.FrameSize, "A frame is too short.");
+        payload.Length >= count ? payload[count..] : throw new Http2Exception(Http2ErrorCode.FrameSize, "Frame payload is too short.");
 
     private static int ReadInt(ReadOnlySpan<byte> payload)
     {
@@ -111,12 +111,12 @@ internal sealed partial class Http2Connection
         }
 
         var data = Behind(payload, 1);
-        return payload[0] <= data.Length ? data[..^payload[0]] : throw Violation("A frame has more padding than bytes.");
+        return payload[0] <= data.Length ? data[..^payload[0]] : throw Violation("Padding exceeds the frame payload.");
     }
 
     /// <returns>Null when it is over.</returns>
     private Http2Stream? Find(int id) =>
-        id % 2 == 1 && id < _nextId ? _open.GetValueOrDefault(id) : throw Violation("A frame is for a stream that nobody opened.");
+        id % 2 == 1 && id < _nextId ? _open.GetValueOrDefault(id) : throw Violation("Frame received on an idle stream.");
 
     private void ReceiveData(FrameHeader frame, ReadOnlySpan<byte> payload)
     {
@@ -131,14 +131,14 @@ internal sealed partial class Http2Connection
 
         if (stream.ResponseHead is null || stream.HasPeerEnded)
         {
-            throw Violation("A body is where none can be.");
+            throw Violation("DATA frame before the response headers or after END_STREAM.");
         }
 
         stream.Window.Receive(payload.Length);
         if (stream.Promised >= 0 && (stream.Promised -= data.Length) < 0)
         {
             GiveCredit(null, payload.Length);
-            Reset(stream, Http2ErrorCode.Protocol, ResponseErrors.Invalid("Its body is longer than its Content-Length."));
+            Reset(stream, Http2ErrorCode.Protocol, ResponseErrors.Invalid("Response body exceeds its Content-Length."));
             return;
         }
 
@@ -175,12 +175,12 @@ internal sealed partial class Http2Connection
         const int MostFrames = 256;
         if (_block is not { } block)
         {
-            throw Violation("A header block goes on that never began.");
+            throw Violation("CONTINUATION frame without a HEADERS frame.");
         }
 
         if (++_blockFrames > MostFrames || block.WrittenCount + payload.Length > 4 * _maxHeadBytes)
         {
-            throw new Http2Exception(Http2ErrorCode.EnhanceYourCalm, "A head is far too large.");
+            throw new Http2Exception(Http2ErrorCode.EnhanceYourCalm, "Header block is too large.");
         }
 
         block.Write(payload);
@@ -202,14 +202,14 @@ internal sealed partial class Http2Connection
 
         if (stream.HasPeerEnded)
         {
-            throw Violation("An answer goes on after its end.");
+            throw Violation("HEADERS frame after END_STREAM.");
         }
 
         try
         {
             if (!fits)
             {
-                throw ResponseErrors.TooLarge($"The head is larger than {_maxHeadBytes} bytes.");
+                throw ResponseErrors.TooLarge($"Response headers exceed {_maxHeadBytes} bytes.");
             }
 
             Take(stream, frame.Has(FrameHeader.EndStream));
@@ -225,7 +225,7 @@ internal sealed partial class Http2Connection
         var block = ResponseHeaderBlock.Read(_fields, isTrailer: stream.ResponseHead is not null);
         if (stream.ResponseHead is not null)
         {
-            stream.Trailers = isLast ? block : throw ResponseErrors.Invalid("It has two heads.");
+            stream.Trailers = isLast ? block : throw ResponseErrors.Invalid("Trailers without END_STREAM.");
         }
         else if (block.Status >= 200)
         {
@@ -234,7 +234,7 @@ internal sealed partial class Http2Connection
         }
         else if (isLast || ++stream.InterimCount > MaxInterim)
         {
-            throw ResponseErrors.Invalid("It is nothing but interim answers.");
+            throw ResponseErrors.Invalid("Informational responses without a final response.");
         }
         else if (block.Status == 100 || stream.Interim is null)
         {
@@ -272,8 +272,8 @@ internal sealed partial class Http2Connection
         if (stream is not null)
         {
             Fail(stream, code == Http2ErrorCode.RefusedStream
-                ? new UnprocessedException("The app refused the request before it looked at it.")
-                : new HttpIOException(HttpRequestError.ResponseEnded, $"The app took its answer back: {code}."));
+                ? new UnprocessedException("The upstream refused the stream (REFUSED_STREAM).")
+                : new HttpIOException(HttpRequestError.ResponseEnded, $"The upstream reset the stream: {code}."));
         }
     }
 
@@ -287,7 +287,7 @@ internal sealed partial class Http2Connection
 
         if (payload.Length % ItemSize != 0)
         {
-            throw new Http2Exception(Http2ErrorCode.FrameSize, "Settings are cut off.");
+            throw new Http2Exception(Http2ErrorCode.FrameSize, "Invalid SETTINGS frame length.");
         }
 
         for (; !payload.IsEmpty; payload = payload[ItemSize..])
@@ -325,7 +325,7 @@ internal sealed partial class Http2Connection
         _isLeaving = true;
         foreach (var stream in _open.Values.Where(s => s.Id > last).ToList())
         {
-            Fail(stream, new UnprocessedException("The app went away before it looked at the request."));
+            Fail(stream, new UnprocessedException("The upstream sent GOAWAY before processing the request."));
         }
     }
 
@@ -343,7 +343,9 @@ internal sealed partial class Http2Connection
     }
 
     private static long Sum(long credit, long more) =>
-        credit + more <= int.MaxValue ? credit + more : throw new Http2Exception(Http2ErrorCode.FlowControl, "It wants more than can be sent.");
+        credit + more <= int.MaxValue
+            ? credit + more
+            : throw new Http2Exception(Http2ErrorCode.FlowControl, "Flow-control window overflow.");
 
     /// <param name="stream">Null for one that is over.</param>
     /// <param name="count">Bytes that were read, or that nobody will.</param>
@@ -377,5 +379,6 @@ internal sealed partial class Http2Connection
     }
 
     private Span<byte> PutAck(FrameType type, int length) =>
-        _output.Count <= FloodAt ? Put(type, FrameHeader.Ack, 0, length) : throw new Http2Exception(Http2ErrorCode.EnhanceYourCalm, "It wants answers that it does not take.");
+        _output.Count <= FloodAt ? Put(type, FrameHeader.Ack, 0, length)
+            : throw new Http2Exception(Http2ErrorCode.EnhanceYourCalm, "Too many unread PING and SETTINGS acknowledgements.");
 }

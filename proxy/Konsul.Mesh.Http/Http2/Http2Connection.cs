@@ -67,7 +67,8 @@ internal sealed partial class Http2Connection : IDisposable, IThreadPoolWorkItem
     public bool IsUseless => _nextId == 1 && (_isLeaving || _maxStreams == 0);
 
     /// <summary>Why a write fails when it is not the writer's fault.</summary>
-    public static IOException RequestBodyRefused(Http2Stream stream) => new("The app takes no more of the request.", stream.Failure);
+    public static IOException RequestBodyRefused(Http2Stream stream) =>
+        new("The upstream stopped reading the request body.", stream.Failure);
 
     /// <summary>Begins to receive. Called once; done when the other end has said what it takes.</summary>
     /// <exception cref="IOException">It does not speak HTTP/2, or is gone.</exception>

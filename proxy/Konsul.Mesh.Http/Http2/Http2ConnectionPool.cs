@@ -5,8 +5,8 @@ using Konsul.Mesh.Transport.Loops;
 namespace Konsul.Mesh.Http.Http2;
 
 /// <summary>
-/// HTTP/2 below the forwarder: few connections to one address, many streams on each. An event loop prefers its own connection, and opens another when the peer takes
-/// no more streams on it. Nothing here times a request: the caller's token does, and takes the request back at once.
+/// A pool of HTTP/2 connections to one address. Each event loop uses its own connection and opens another at the peer's stream limit.
+/// Timeouts come from the caller's token, which resets the stream.
 /// </summary>
 /// <remarks>
 /// What was provably not looked at, or has no body and may be done twice, is sent once more; with a body only the caller can do that. It is told by an
@@ -83,7 +83,9 @@ public sealed class Http2ConnectionPool : HttpMessageHandler
         };
         var connection = TryOpen(stream, outgoing) ?? await OpenAsync(stream, outgoing, cancellation).ConfigureAwait(false);
         stream.CancelWith(cancellation);
-        var sending = content is null ? Task.CompletedTask : new Http2RequestBody(connection, stream).RunAsync(content, trailers, _options.ContinueTimeout, _time);
+        var sending = content is null
+            ? Task.CompletedTask
+            : new Http2RequestBody(connection, stream).RunAsync(content, trailers, _options.ContinueTimeout, _time);
         try
         {
             await stream.HeadAsync().ConfigureAwait(false);
@@ -148,7 +150,7 @@ public sealed class Http2ConnectionPool : HttpMessageHandler
 
             if (made.IsUseless)
             {
-                throw new UnprocessedException("The app takes connections, but no requests.");
+                throw new UnprocessedException("The upstream accepts connections but no streams.");
             }
         }
     }

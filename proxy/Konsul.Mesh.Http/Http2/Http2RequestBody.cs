@@ -4,7 +4,7 @@ using Konsul.Mesh.Http.Streams;
 
 namespace Konsul.Mesh.Http.Http2;
 
-/// <summary>What a request's content is copied into, while the answer is read beside it. Nothing is held back but by the other end's window.</summary>
+/// <summary>Writes a request body as DATA frames while the response is being read. Only flow control delays it.</summary>
 internal sealed class Http2RequestBody(Http2Connection connection, Http2Stream stream) : WriteOnlyStream
 {
     private readonly CancellationTokenSource _stop = new();
@@ -12,7 +12,7 @@ internal sealed class Http2RequestBody(Http2Connection connection, Http2Stream s
     /// <summary>Nobody wants the rest: the copy into this ends as cancelled.</summary>
     public void Stop() => _stop.Cancel();
 
-    /// <summary>Sends all of it, and the end. Never throws: the answer decides.</summary>
+    /// <summary>Sends all of it, and the end. Never throws: the response decides.</summary>
     /// <param name="content">Copied once.</param>
     /// <param name="trailers">Asked when it was; null for none.</param>
     /// <param name="continueTimeout">How long to wait for a word of the other end, where the client wants that (RFC 9110 section 10.1.1).</param>

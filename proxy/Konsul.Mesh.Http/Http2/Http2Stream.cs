@@ -102,7 +102,7 @@ internal sealed class Http2Stream : ReadOnlyStream, IValueTaskSource<int>, IValu
     }
 
     public void Cancel(CancellationToken cancellation) =>
-        _connection.Close(this, Http2ErrorCode.Cancel, new OperationCanceledException("The request was given up.", cancellation));
+        _connection.Close(this, Http2ErrorCode.Cancel, new OperationCanceledException("The request was canceled.", cancellation));
 
     /// <summary>Waits for <see cref="ResponseHead"/>, or for one in <see cref="Interim"/>.</summary>
     public ValueTask<int> HeadAsync() => _connection.TryReadHead(this) ? new ValueTask<int>(0) : new ValueTask<int>(this, _reading.Version);

@@ -21,7 +21,7 @@ internal sealed class ReceiveWindow
         _left -= count;
         if (_left < 0)
         {
-            throw new Http2Exception(Http2ErrorCode.FlowControl, "It sends more than it may.");
+            throw new Http2Exception(Http2ErrorCode.FlowControl, "The upstream exceeded the flow-control window.");
         }
     }
 

@@ -5,7 +5,7 @@ using Konsul.Mesh.Http.Messages;
 
 namespace Konsul.Mesh.Http.Http2;
 
-/// <summary>A request's head, and its trailers, as HTTP/2 has them (RFC 9113 section 8.3).</summary>
+/// <summary>Encodes the headers and trailers of an HTTP/2 request (RFC 9113 section 8.3).</summary>
 internal static class RequestHeaderBlock
 {
     /// <param name="request">What to send.</param>
@@ -25,7 +25,8 @@ internal static class RequestHeaderBlock
 
         block.WriteKnown(request.RequestUri!.Scheme == Uri.UriSchemeHttps ? HpackStaticTable.Https : HpackStaticTable.Http);
         block.WriteKnown(HpackStaticTable.Path, HttpSyntax.TargetOf(request));
-        block.WriteKnown(HpackStaticTable.Authority, request.Headers.NonValidated.TryGetValues("Host", out var host) ? host.ToString() : request.RequestUri.Authority);
+        var authority = request.Headers.NonValidated.TryGetValues("Host", out var host) ? host.ToString() : request.RequestUri.Authority;
+        block.WriteKnown(HpackStaticTable.Authority, authority);
         Write(block, request.Headers);
         if (request.Content is not null)
         {

@@ -4,10 +4,14 @@ using Konsul.Mesh.Http.Messages;
 
 namespace Konsul.Mesh.Http.Http2;
 
-/// <summary>A head of an answer, or its trailers. Strict: what HTTP/1.1 could not say, or two readers could understand differently, is refused (RFC 9113 section 8.2).</summary>
+/// <summary>
+/// The decoded headers or trailers of an HTTP/2 response. Fields that are ambiguous or invalid in HTTP/1.1 are rejected (RFC 9113 section
+/// 8.2).
+/// </summary>
 internal sealed class ResponseHeaderBlock
 {
-    private static readonly SearchValues<char> NameChars = SearchValues.Create([.. HttpSyntax.TokenChars.Where(c => !char.IsAsciiLetterUpper(c))]);
+    private static readonly SearchValues<char> NameChars = SearchValues.Create(
+        [.. HttpSyntax.TokenChars.Where(c => !char.IsAsciiLetterUpper(c))]);
 
     /// <summary>Control characters but for the tab (RFC 9110 section 5.5).</summary>
     private static readonly SearchValues<char> NoValueChars = SearchValues.Create([.. Enumerable.Range(0, 0x20).Append(0x7F).Where(c => c != '\t').Select(c => (char)c)]);
@@ -35,7 +39,7 @@ internal sealed class ResponseHeaderBlock
             var (name, value) = fields[i];
             if (name.Length == 0 || name.AsSpan().ContainsAnyExcept(NameChars) || value.AsSpan().ContainsAny(NoValueChars))
             {
-                throw ResponseErrors.Invalid("A header of it has characters that it must not have.");
+                throw ResponseErrors.Invalid("Invalid character in a response header.");
             }
 
             if (name == "content-length")
@@ -61,7 +65,7 @@ internal sealed class ResponseHeaderBlock
         // Whatever else begins with a colon has a character that a name must not have.
         var status = fields.Count > 0 && fields[0].Name == ":status" && fields[0].Value.Length == 3
             && int.TryParse(fields[0].Value, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : 0;
-        return status is < 100 or 101 ? throw ResponseErrors.Invalid("It has no valid status.") : status;
+        return status is < 100 or 101 ? throw ResponseErrors.Invalid("Missing or invalid :status.") : status;
     }
 
     /// <returns>False when the same length was named before.</returns>
@@ -69,7 +73,7 @@ internal sealed class ResponseHeaderBlock
     {
         if (!long.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out var number) || (length >= 0 && length != number))
         {
-            throw ResponseErrors.Invalid("Its Content-Length is no number, or there are two.");
+            throw ResponseErrors.Invalid("Invalid or conflicting Content-Length.");
         }
 
         var isFirst = length < 0;

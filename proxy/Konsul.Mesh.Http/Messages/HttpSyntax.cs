@@ -21,10 +21,10 @@ public static class HttpSyntax
     /// <exception cref="HttpRequestException">It cannot be written.</exception>
     public static ReadOnlySpan<char> TargetOf(HttpRequestMessage request)
     {
-        var uri = request.RequestUri ?? throw InvalidRequest("no address");
+        var uri = request.RequestUri ?? throw InvalidRequest("missing request URI");
         var prefix = uri.OriginalString.IndexOf('/', "http://".Length);
         var target = prefix > 0 ? uri.OriginalString.AsSpan(prefix) : uri.PathAndQuery;
-        return !IsValidTarget(target) ? throw InvalidRequest("a character that a request target must not hold") : target;
+        return !IsValidTarget(target) ? throw InvalidRequest("invalid character in the request target") : target;
     }
 
     /// <exception cref="HttpRequestException">It would end where it must not.</exception>
@@ -32,7 +32,7 @@ public static class HttpSyntax
     {
         if (!IsValidValue(value))
         {
-            throw InvalidRequest($"a line end in the header {name}");
+            throw InvalidRequest($"CR, LF or NUL in header {name}");
         }
     }
 

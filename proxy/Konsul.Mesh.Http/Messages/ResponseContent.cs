@@ -2,28 +2,10 @@ using System.Net;
 
 namespace Konsul.Mesh.Http.Messages;
 
-/// <summary>The body of an answer, read straight from the connection.</summary>
-internal sealed class ResponseContent(Stream body) : HttpContent
+/// <summary>A response body that is read directly from the connection.</summary>
+internal sealed class ResponseContent(Stream body) : StreamedContent<Stream>(body)
 {
-    protected override Task<Stream> CreateContentReadStreamAsync() => Task.FromResult(body);
+    protected override Task<Stream> CreateContentReadStreamAsync(CancellationToken cancellationToken) => Task.FromResult(Source);
 
-    protected override Task<Stream> CreateContentReadStreamAsync(CancellationToken cancellationToken) => Task.FromResult(body);
-
-    protected override Task SerializeToStreamAsync(Stream stream, TransportContext? context) => body.CopyToAsync(stream);
-
-    protected override bool TryComputeLength(out long length)
-    {
-        length = 0;
-        return false;
-    }
-
-    protected override void Dispose(bool disposing)
-    {
-        if (disposing)
-        {
-            body.Dispose();
-        }
-
-        base.Dispose(disposing);
-    }
+    protected override Task SerializeToStreamAsync(Stream stream, TransportContext? context) => Source.CopyToAsync(stream);
 }

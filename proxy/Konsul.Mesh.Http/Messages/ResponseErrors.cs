@@ -1,6 +1,6 @@
 namespace Konsul.Mesh.Http.Messages;
 
-/// <summary>Why an answer of the app is refused. The connection is not usable after it.</summary>
+/// <summary>Creates the exceptions for an invalid, oversized or truncated upstream response.</summary>
 internal static class ResponseErrors
 {
     public static HttpIOException Invalid(string reason) => new(HttpRequestError.InvalidResponse, reason);
@@ -8,5 +8,5 @@ internal static class ResponseErrors
     public static HttpIOException TooLarge(string what) => new(HttpRequestError.ConfigurationLimitExceeded, what);
 
     public static HttpIOException Truncated(Exception? inner = null) =>
-        new(HttpRequestError.ResponseEnded, "The app ended the connection before its answer was complete.", inner);
+        new(HttpRequestError.ResponseEnded, "The upstream closed the connection before the response was complete.", inner);
 }

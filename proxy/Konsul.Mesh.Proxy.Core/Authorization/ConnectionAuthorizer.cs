@@ -8,8 +8,8 @@ using Konsul.Mesh.Proxy.Core.Requests;
 namespace Konsul.Mesh.Proxy.Core.Authorization;
 
 /// <summary>
-/// Decides about inbound connections: once when they are admitted and again whenever the rules change. A connection is registered before it
-/// is judged, and rules are published before open connections are judged again, so whichever comes later sees the other.
+/// Evaluates intentions for inbound connections, on accept and again whenever the intentions change. A connection is registered before it
+/// is evaluated, and a policy is published before open connections are re-evaluated, so neither can miss the other.
 /// </summary>
 internal sealed class ConnectionAuthorizer(IdentityState identity, TimeProvider time)
 {
@@ -94,7 +94,9 @@ internal sealed class ConnectionAuthorizer(IdentityState identity, TimeProvider 
         lock (connection)
         {
             // The policy is read under the lock, so a slow judge cannot overwrite a newer verdict with an older one.
-            var policy = connection.ExternalService is null ? _policy : _outside.GetValueOrDefault(connection.Service) ?? IntentionPolicy.DenyAll;
+            var policy = connection.ExternalService is null
+                ? _policy
+                : _outside.GetValueOrDefault(connection.Service) ?? IntentionPolicy.DenyAll;
             var decision = connection.Peer?.Service is { } service ? policy.Decide(service) : IntentionDecision.Refused;
             connection.SetDecision(decision);
         }

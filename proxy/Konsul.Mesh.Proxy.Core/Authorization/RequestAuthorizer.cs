@@ -7,7 +7,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace Konsul.Mesh.Proxy.Core.Authorization;
 
-/// <summary>Holds single requests against the permissions of an intention.</summary>
+/// <summary>Evaluates the L7 permissions of an intention for one request.</summary>
 internal static class RequestAuthorizer
 {
     /// <param name="permissions">Of the intention.</param>
@@ -17,7 +17,10 @@ internal static class RequestAuthorizer
     {
         // An app sees the WebSocket of HTTP/2 as what it was before.
         var (method, path) = (HttpMethods.IsConnect(request.Method) ? HttpMethods.Get : request.Method, request.Path);
-        var judged = new PermissionRequest(method, path, PathNormalizer.MostPermissive(path)) { Tokens = tokens is null ? static _ => default : tokens.Of };
+        var judged = new PermissionRequest(method, path, PathNormalizer.MostPermissive(path))
+        {
+            Tokens = tokens is null ? static _ => default : tokens.Of,
+        };
         foreach (var (name, values) in request.Headers)
         {
             foreach (var value in values)

@@ -6,8 +6,8 @@ using Konsul.Mesh.Proxy.Core.LoadBalancing;
 namespace Konsul.Mesh.Proxy.Core.Clusters;
 
 /// <summary>
-/// From one model of a cluster to the next. Endpoints that stayed at both ends of the list are taken over as blocks, so that one change among
-/// thousands costs a look at each and no new object for any but the changed one.
+/// Builds the next <see cref="ClusterModel"/> from the previous one. The unchanged prefix and suffix of the endpoint list are copied as
+/// blocks, so only changed endpoints get new state.
 /// </summary>
 /// <param name="own">Where the proxy runs.</param>
 /// <param name="proxy">Tells this proxy from others, for subsets.</param>
@@ -96,7 +96,8 @@ internal sealed class ClusterModelBuilder(Place own, ulong proxy, RoundRobinCoun
                 end++;
             }
 
-            tiers[i] = new LocalityTier(start, end - start, LoadBalancingPolicies.Create(balancing, loads.AsSpan(start..end), weights.AsSpan(start..end), turns));
+            tiers[i] = new LocalityTier(
+                start, end - start, LoadBalancingPolicies.Create(balancing, loads.AsSpan(start..end), weights.AsSpan(start..end), turns));
             start = end;
         }
 

@@ -61,7 +61,8 @@ internal partial class ClusterState
 
             Publish(_model);
             _log.LogInformation(
-                "{Cluster}: {Endpoint} {Change}.", _model.Config.Name, endpoint.Endpoint.Id, healthy ? "passes its health checks again" : "fails its health checks");
+                "{Cluster}: {Endpoint} {Change}.", _model.Config.Name, endpoint.Endpoint.Id,
+                healthy ? "passed its active health check" : "failed its active health check");
         }
     }
 
@@ -77,7 +78,8 @@ internal partial class ClusterState
                 Compare(now);
             }
 
-            foreach (var endpoint in _out.Where(e => e.Load.Exclusion.HasFlag(ExclusionReason.Ejected) && e.Failures.OutUntil <= now).ToList())
+            foreach (var endpoint in _out.Where(e => e.Load.Exclusion.HasFlag(ExclusionReason.Ejected) && e.Failures.OutUntil <= now)
+                .ToList())
             {
                 Return(endpoint, ExclusionReason.Ejected);
                 endpoint.Load.Add(ExclusionReason.OnProbation);
@@ -108,7 +110,7 @@ internal partial class ClusterState
 
         foreach (var outlier in SuccessRates.Outliers(counts, rules))
         {
-            Eject(model.Endpoints[outlier], "much worse than the others", now);
+            Eject(model.Endpoints[outlier], "success rate outlier", now);
         }
     }
 
@@ -116,7 +118,8 @@ internal partial class ClusterState
     {
         var rules = _model.Config.OutlierDetection;
         var ejected = _out.Count(e => e.Load.Exclusion.HasFlag(ExclusionReason.Ejected));
-        if (endpoint.IsGone || endpoint.Load.Exclusion.HasFlag(ExclusionReason.Ejected) || !EjectionRules.MayEject(rules, ejected, _model.Endpoints.Length))
+        if (endpoint.IsGone || endpoint.Load.Exclusion.HasFlag(ExclusionReason.Ejected)
+            || !EjectionRules.MayEject(rules, ejected, _model.Endpoints.Length))
         {
             return;
         }
@@ -131,7 +134,8 @@ internal partial class ClusterState
         Publish(_model);
         Upstream.Ejections.Inc();
         _log.LogInformation(
-            "{Cluster}: {Endpoint} is out for {Seconds:0.#} s: {Reason}.", _model.Config.Name, endpoint.Endpoint.Id, time.TotalSeconds, reason);
+            "{Cluster}: ejected {Endpoint} for {Seconds:0.#} s: {Reason}.", _model.Config.Name, endpoint.Endpoint.Id, time.TotalSeconds,
+            reason);
     }
 
     private void Return(EndpointState endpoint, ExclusionReason reason)

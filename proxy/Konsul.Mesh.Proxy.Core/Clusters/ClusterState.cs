@@ -14,7 +14,7 @@ using Endpoint = Konsul.Mesh.Model.Snapshots.Endpoint;
 
 namespace Konsul.Mesh.Proxy.Core.Clusters;
 
-/// <summary>A destination while it is known. Requests read <see cref="Model"/> and take no lock; whoever changes it does.</summary>
+/// <summary>The runtime state of an upstream cluster. Requests read <see cref="Model"/> without a lock; updates take one.</summary>
 internal partial class ClusterState
 {
     /// <summary>Endpoints looked at to tell where a newcomer stands.</summary>

@@ -61,7 +61,9 @@ internal sealed class EndpointState(
     /// <summary>Takes note of the head of an answer. A gRPC call that fails says so there, unless it had begun to answer.</summary>
     public void Observe(HttpResponseMessage response, long now) => cluster.Observe(
         this,
-        response.Headers.NonValidated.TryGetValues("grpc-status", out var status) ? Outcomes.OfGrpc(status.ToString()) : Outcomes.Of(response.StatusCode),
+        response.Headers.NonValidated.TryGetValues("grpc-status", out var status)
+            ? Outcomes.OfGrpc(status.ToString())
+            : Outcomes.Of(response.StatusCode),
         now);
 
     /// <summary>The head of a good answer came.</summary>

@@ -2,7 +2,7 @@ using Konsul.Mesh.Model.Snapshots;
 
 namespace Konsul.Mesh.Proxy.Core.Clusters;
 
-/// <summary>Answers of one instance to health checks. It counts as healthy until it has failed often enough in a row, and the other way round.</summary>
+/// <summary>Applies the healthy and unhealthy thresholds to the active health check results of one endpoint.</summary>
 internal sealed class HealthCheckCounter
 {
     private int _against;

@@ -59,7 +59,8 @@ internal sealed class HealthChecker : IDisposable
         bool healthy;
         try
         {
-            healthy = await HealthProbe.ProbeAsync(endpoint, _cluster.Model.Config, _check, credentials, either.Token).ConfigureAwait(false);
+            healthy = await HealthProbe.ProbeAsync(endpoint, _cluster.Model.Config, _check, credentials, either.Token)
+                .ConfigureAwait(false);
         }
         catch (Exception e) when (e is IOException or HttpRequestException or OperationCanceledException or ObjectDisposedException)
         {

@@ -30,7 +30,9 @@ internal static class HealthProbe
         var link = endpoint.AcquireLink(credentials);
         try
         {
-            using var request = check.Kind == HealthCheckKind.Grpc ? Grpc(check.Target) : new HttpRequestMessage(HttpMethod.Get, PeerLink.PeerPrefix + check.Target);
+            using var request = check.Kind == HealthCheckKind.Grpc
+                ? Grpc(check.Target)
+                : new HttpRequestMessage(HttpMethod.Get, PeerLink.PeerPrefix + check.Target);
             request.Headers.Host = cluster.Service;
             request.Version = HttpVersion.Version20;
             request.VersionPolicy = HttpVersionPolicy.RequestVersionExact;
@@ -65,7 +67,10 @@ internal static class HealthProbe
         var body = new byte[FrameHead + message.Length];
         BinaryPrimitives.WriteInt32BigEndian(body.AsSpan(1), (int)message.Length);
         message.ToArray().CopyTo(body, FrameHead);
-        var request = new HttpRequestMessage(HttpMethod.Post, PeerLink.PeerPrefix + "/grpc.health.v1.Health/Check") { Content = new ByteArrayContent(body) };
+        var request = new HttpRequestMessage(HttpMethod.Post, PeerLink.PeerPrefix + "/grpc.health.v1.Health/Check")
+        {
+            Content = new ByteArrayContent(body),
+        };
         request.Content.Headers.ContentType = new MediaTypeHeaderValue("application/grpc");
         request.Headers.TE.Add(new TransferCodingWithQualityHeaderValue("trailers"));
         return request;

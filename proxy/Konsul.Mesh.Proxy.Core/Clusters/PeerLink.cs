@@ -41,7 +41,8 @@ internal sealed class PeerLink
         {
             var slots = options.ConnectionsPerPeer == 1 ? 1 : Math.Max(options.EventLoops, options.ConnectionsPerPeer);
             var links = Links(slots, TlsRules.Kmux, fallback: SslApplicationProtocol.Http2);
-            var streams = new Http1ConnectionPool(pool with { MaxConnections = int.MaxValue, MaxIdleConnections = int.MaxValue }, links.OpenAsync, time)
+            var streams = new Http1ConnectionPool(
+                pool with { MaxConnections = int.MaxValue, MaxIdleConnections = int.MaxValue }, links.OpenAsync, time)
             {
                 Nearest = () => links.Nearest,
                 TryOpen = links.TryOpenNearest,
@@ -70,7 +71,8 @@ internal sealed class PeerLink
             h.ConnectCallback = (_, c) => ConnectHttp1Async(c);
             h.PooledConnectionLifetime = lifetime;
         }));
-        _whole = new Lazy<HttpMessageInvoker>(() => new HttpMessageInvoker(new Http1ConnectionPool(pool, c => DialAsync(SslApplicationProtocol.Http11, c), time)));
+        _whole = new Lazy<HttpMessageInvoker>(() =>
+            new HttpMessageInvoker(new Http1ConnectionPool(pool, c => DialAsync(SslApplicationProtocol.Http11, c), time)));
 
         MuxLinks Links(int slots, SslApplicationProtocol protocol, SslApplicationProtocol fallback) =>
             new(slots, protocol, c => DialAsync(fallback, c, protocol), sockets, options.EventLoops, time);

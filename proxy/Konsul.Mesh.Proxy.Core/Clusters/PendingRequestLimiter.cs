@@ -3,7 +3,7 @@ using Konsul.Mesh.Proxy.Core.Resilience;
 
 namespace Konsul.Mesh.Proxy.Core.Clusters;
 
-/// <summary>Counts the requests that begin while their instance has no open connection, until they are answered, and refuses them past the limit.</summary>
+/// <summary>Counts requests that start while their endpoint has no open connection, and rejects those beyond the pending limit.</summary>
 internal sealed class PendingRequestLimiter(HttpMessageHandler inner, PeerLink link, CircuitBreaker circuit) : DelegatingHandler(inner)
 {
     protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken) =>
@@ -13,7 +13,7 @@ internal sealed class PendingRequestLimiter(HttpMessageHandler inner, PeerLink l
     {
         if (!circuit.TryWait())
         {
-            throw new DialException("Too many requests wait for a connection.") { IsOverflow = true };
+            throw new DialException("Too many requests are pending a connection.") { IsOverflow = true };
         }
 
         try

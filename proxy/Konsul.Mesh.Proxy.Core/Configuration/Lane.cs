@@ -1,8 +1,8 @@
 namespace Konsul.Mesh.Proxy.Core.Configuration;
 
 /// <summary>
-/// The ways of an HTTP request through a proxy (docs/lanes.md). They differ in cost and in nothing that app or client may rely on; a request
-/// that turns out to need more goes on in a slower one from where it is.
+/// The ways of an HTTP request through a proxy (docs/internals/data-paths.md). They differ in cost and in nothing that app or client may
+/// rely on; a request that turns out to need more goes on in a slower one from where it is.
 /// </summary>
 public enum Lane
 {

@@ -69,7 +69,9 @@ public sealed record ProxyEngineOptions
     /// <summary>How long an unused connection to a peer is kept. Default 90 s.</summary>
     public TimeSpan PeerIdleTimeout { get; init; } = TimeSpan.FromSeconds(90);
 
-    /// <summary>Whether kmux/1 is spoken with sidecars that know it (docs/kmux.md); with all others HTTP/2 is. Default yes.</summary>
+    /// <summary>
+    /// Whether kmux/1 is spoken with sidecars that know it (docs/internals/kmux.md); with all others HTTP/2 is. Default yes.
+    /// </summary>
     public bool UseKmux { get; init; } = true;
 
     /// <summary>No request takes a faster lane than this, which changes nothing but what it costs. Default <see cref="Lane.Fast"/>.</summary>

@@ -1,6 +1,6 @@
 namespace Konsul.Mesh.Proxy.Core.HttpRules;
 
-/// <summary>The elements of X-Forwarded-Client-Cert, one for each proxy that wrote there, the nearest one last. Pure.</summary>
+/// <summary>Parses and extends X-Forwarded-Client-Cert, which has one element per proxy, the nearest last.</summary>
 internal static class ForwardedClientCert
 {
     /// <summary>The last elements. Read from the right: half a quote of the caller's must not swallow what trusted proxies appended.</summary>

@@ -38,7 +38,9 @@ internal static class HeaderRules
     /// <param name="certificateHops">Proxies in front whose word about client certificates is taken.</param>
     public static void Clean(IHeaderDictionary headers, int certificateHops)
     {
-        var believed = certificateHops == 0 ? "" : ForwardedClientCert.Last(headers[ForwardedClientCertificate].ToString(), certificateHops);
+        var believed = certificateHops == 0
+            ? ""
+            : ForwardedClientCert.Last(headers[ForwardedClientCertificate].ToString(), certificateHops);
         headers.Remove(ForwardedClientCertificate);
         if (believed.Length > 0)
         {
@@ -58,9 +60,9 @@ internal static class HeaderRules
     {
         var coding = request.Headers.TransferEncoding;
         return coding.Count == 0 ? null
-            : coding.Count > 1 || !Is(coding.ToString(), "chunked") ? "a transfer coding other than chunked"
-            : request.Protocol == "HTTP/1.0" ? "a chunked body in HTTP/1.0"
-            : request.Headers.ContainsKey(DroppedLength) ? "two lengths of one body"
+            : coding.Count > 1 || !Is(coding.ToString(), "chunked") ? "unsupported transfer coding; only chunked is allowed"
+            : request.Protocol == "HTTP/1.0" ? "Transfer-Encoding is not allowed in HTTP/1.0"
+            : request.Headers.ContainsKey(DroppedLength) ? "request has both Transfer-Encoding and Content-Length"
             : null;
     }
 
@@ -90,7 +92,8 @@ internal static class HeaderRules
 
     /// <summary>What was routed, judged and forwarded by the head of a request: a trailer of that name must not say something else afterwards.</summary>
     public static bool IsDecidedByHead(string name) =>
-        HttpSyntax.IsFraming(name) || Is(name, "authorization") || Is(name, "cookie") || Is(name, "te") || Is(name, "expect") || Is(name, "upgrade")
+        HttpSyntax.IsFraming(name) || Is(name, "authorization") || Is(name, "cookie") || Is(name, "te") || Is(name, "expect")
+            || Is(name, "upgrade")
         || name.Replace('_', '-').StartsWith("x-forwarded-", StringComparison.OrdinalIgnoreCase);
 
     /// <summary>Makes a header say what the mesh knows, and be the only one of its name: some apps take '_' for '-'.</summary>

@@ -2,7 +2,7 @@ using Konsul.Mesh.Model.Text;
 
 namespace Konsul.Mesh.Proxy.Core.HttpRules;
 
-/// <summary>The target of a request in normal form, or why there is none.</summary>
+/// <summary>A normalized request target, or the reason why it is invalid.</summary>
 /// <param name="Text">Path and query; empty when refused.</param>
 internal readonly record struct NormalizedTarget(string Text)
 {

@@ -7,8 +7,8 @@ using Microsoft.AspNetCore.Http;
 namespace Konsul.Mesh.Proxy.Core.HttpRules;
 
 /// <summary>
-/// Brings the path of a request to one form, which is the one that is routed, judged and forwarded: letters and digits are not escaped, no dot
-/// segments (RFC 3986 section 6.2.2). Whatever two readers might take for different paths and nobody needs is refused. Pure.
+/// Normalizes a request path before routing, authorization and forwarding: decodes unreserved characters and removes dot segments (RFC 3986
+/// section 6.2.2). Ambiguous paths are rejected.
 /// </summary>
 internal sealed class PathNormalizer
 {
@@ -70,7 +70,9 @@ internal sealed class PathNormalizer
         var origin = OriginForm(raw);
         if (origin.Contains('#') || !origin.StartsWith('/'))
         {
-            return NormalizedTarget.Invalid(origin.Contains('#') ? "a request target must not hold '#'" : "a request target must begin with '/'");
+            return NormalizedTarget.Invalid(origin.Contains('#')
+                ? "request target must not contain '#'"
+                : "request target must begin with '/'");
         }
 
         var end = origin.IndexOf('?');
@@ -84,7 +86,7 @@ internal sealed class PathNormalizer
         var (refusal, redirect) = Unescape(path, text);
         return refusal is null && RemoveDots(text.ToString(), _mergeSlashes) is { } normal
             ? new NormalizedTarget(end < 0 ? normal : string.Concat(normal, origin[end..])) { IsRedirect = redirect }
-            : NormalizedTarget.Invalid(refusal ?? "a dot segment with parameters");
+            : NormalizedTarget.Invalid(refusal ?? "path contains a dot segment with parameters");
     }
 
     /// <summary>The widest sense in which an app may take a path of normal form: everything unescaped, no parameters, slashes merged.</summary>
@@ -99,7 +101,9 @@ internal sealed class PathNormalizer
         return RemoveDots(string.Join('/', plain), mergeSlashes: true) ?? path;
     }
 
-    /// <summary>RFC 9112 section 3.2.2: a proxy is sent whole addresses. The authority is in the Host header too, the HTTP engine sees to that.</summary>
+    /// <summary>
+    /// RFC 9112 section 3.2.2: a proxy is sent whole addresses. The authority is in the Host header too, Kestrel sees to that.
+    /// </summary>
     private static ReadOnlySpan<char> OriginForm(string raw)
     {
         if (raw.StartsWith('/'))
@@ -130,7 +134,7 @@ internal sealed class PathNormalizer
             {
                 if (path[i] == '\\')
                 {
-                    return ("a path must not hold '\\'", false);
+                    return ("path must not contain '\\'", false);
                 }
 
                 text.Append(path[i]);
@@ -139,13 +143,13 @@ internal sealed class PathNormalizer
 
             if (i + 2 >= path.Length || !byte.TryParse(path.Slice(i + 1, 2), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var value))
             {
-                return ("a '%' in a path that is no escape", false);
+                return ("invalid percent-encoding in path", false);
             }
 
             var isSlash = value is (byte)'/' or (byte)'\\';
             if (value is < 0x20 or 0x7F || (isSlash && _escapedSlashes == EscapedSlashes.Refuse))
             {
-                return (isSlash ? "an escaped slash in a path" : "an escaped control character in a path", false);
+                return (isSlash ? "path contains an escaped slash" : "path contains an escaped control character", false);
             }
 
             if (isSlash && _escapedSlashes != EscapedSlashes.Keep)

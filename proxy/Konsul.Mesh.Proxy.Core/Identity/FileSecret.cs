@@ -39,7 +39,7 @@ internal sealed class FileSecret<T>(string[] paths, Func<string[], T> read) : IF
         {
             if (Load())
             {
-                log.LogInformation("{Path} was replaced.", paths[0]);
+                log.LogInformation("Reloaded {Path}.", paths[0]);
             }
 
             _trouble = "";
@@ -48,7 +48,7 @@ internal sealed class FileSecret<T>(string[] paths, Func<string[], T> read) : IF
         {
             if (_trouble != e.Message)
             {
-                log.LogWarning("{Path} is not what it should be, what it held before stays in use: {Reason}", paths[0], e.Message);
+                log.LogWarning("Failed to reload {Path}; keeping its previous contents: {Reason}", paths[0], e.Message);
             }
 
             _trouble = e.Message;

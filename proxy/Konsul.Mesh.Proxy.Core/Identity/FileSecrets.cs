@@ -29,7 +29,7 @@ internal sealed class FileSecrets(ILogger log)
     {
         X509Certificate2Collection all = [];
         all.ImportFromPem(texts[0]);
-        return all.Count > 0 ? all : throw new CryptographicException($"{path} holds no certificate.");
+        return all.Count > 0 ? all : throw new CryptographicException($"{path} contains no certificate.");
     }));
 
     public void Refresh()

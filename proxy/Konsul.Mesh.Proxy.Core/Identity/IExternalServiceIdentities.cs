@@ -2,7 +2,7 @@ using Konsul.Mesh.Model.Identity;
 
 namespace Konsul.Mesh.Proxy.Core.Identity;
 
-/// <summary>Where a terminating gateway has the certificates of the services that it stands for.</summary>
+/// <summary>Supplies a terminating gateway with the certificates of its linked services.</summary>
 public interface IExternalServiceIdentities
 {
     /// <summary>Waits for the first one of a service that is new.</summary>

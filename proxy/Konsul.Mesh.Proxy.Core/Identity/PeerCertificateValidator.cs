@@ -4,7 +4,7 @@ using Konsul.Mesh.Model.Identity;
 
 namespace Konsul.Mesh.Proxy.Core.Identity;
 
-/// <summary>Judges the peer of one handshake and keeps what was proven.</summary>
+/// <summary>Validates the peer's SPIFFE certificate during one TLS handshake and keeps the verified identity.</summary>
 internal sealed class PeerCertificateValidator(TrustBundle bundle, SvidUsage usage, SpiffeId? expected, TimeProvider time)
 {
     public SpiffeId? Id { get; private set; }
@@ -14,7 +14,7 @@ internal sealed class PeerCertificateValidator(TrustBundle bundle, SvidUsage usa
     public X509Certificate2Collection? Intermediates { get; private set; }
 
     /// <summary>For operators; empty when accepted.</summary>
-    public string FailureReason { get; private set; } = "The handshake ended before the peer showed a certificate.";
+    public string FailureReason { get; private set; } = "The handshake ended before the peer presented a certificate.";
 
     public TrustBundle Bundle => bundle;
 

@@ -11,7 +11,7 @@ internal static class TlsRules
 {
     public static SslApplicationProtocol KonsulTcp { get; } = new("konsul-tcp/1");
 
-    /// <summary>docs/kmux.md.</summary>
+    /// <summary>docs/internals/kmux.md.</summary>
     public static SslApplicationProtocol Kmux { get; } = new("kmux/1");
 
     /// <summary>The same, with TCP connections for streams.</summary>

@@ -49,7 +49,7 @@ internal sealed class AppPool(ProxyEngineOptions options, SocketTransport socket
         catch (Exception e) when (e is SocketException or OperationCanceledException)
         {
             cancellation.ThrowIfCancellationRequested();
-            throw new DialException($"The app at {target} cannot be reached: {(limit.IsCancellationRequested ? "timeout" : e.Message)}", e);
+            throw new DialException($"Cannot connect to the app at {target}: {(limit.IsCancellationRequested ? "timeout" : e.Message)}", e);
         }
     }
 
@@ -84,11 +84,13 @@ internal sealed class AppPool(ProxyEngineOptions options, SocketTransport socket
             Direct = new Http1ConnectionPool(options.ToPoolOptions(), DialAsync, time);
             Http11 = new HttpMessageInvoker(Direct);
             var idle = options.LocalIdleTimeout;
-            Upgrades = SocketsInvoker.Invoker(options, idle, h => h.ConnectCallback = async (_, c) => await pool.ConnectAsync(address, port, c).ConfigureAwait(false));
+            Upgrades = SocketsInvoker.Invoker(options, idle, h => h.ConnectCallback = async (_, c) =>
+                await pool.ConnectAsync(address, port, c).ConfigureAwait(false));
             Http2 = new HttpMessageInvoker(
                 new Http2ConnectionPool(options.ToPoolOptions(), options.EventLoops, DialAsync, time) { IdleTimeout = idle });
 
-            async ValueTask<Stream> DialAsync(CancellationToken cancellation) => LoopAffinity.Stay(await pool.ConnectAsync(address, port, cancellation).ConfigureAwait(false));
+            async ValueTask<Stream> DialAsync(CancellationToken cancellation) =>
+                LoopAffinity.Stay(await pool.ConnectAsync(address, port, cancellation).ConfigureAwait(false));
         }
 
         public string Address { get; }

@@ -7,7 +7,7 @@ using Yarp.ReverseProxy.Forwarder;
 
 namespace Konsul.Mesh.Proxy.Core.Inbound;
 
-/// <summary>Requests without mTLS for the few paths of the app that are open to everybody: what probes and monitoring ask for.</summary>
+/// <summary>Forwards requests for the paths that are exposed without mTLS, such as health probes and metrics.</summary>
 /// <param name="forwarder">Sends them on.</param>
 /// <param name="app">Connections for these requests alone: their ports may be others than the one that peers' requests go to.</param>
 /// <param name="config">Of the forwarder.</param>
@@ -20,7 +20,8 @@ internal sealed class ExposedPathForwarder(IHttpForwarder forwarder, AppPool app
         var path = context.Target.Path;
         if (context.Connection.Listener.Model.Exposed.FirstOrDefault(e => e.Path == path).App is not { } open)
         {
-            await LocalReply.WriteAsync(context, StatusCodes.Status404NotFound, ResponseFlag.NR, "this path is not open here").ConfigureAwait(false);
+            await LocalReply.WriteAsync(context, StatusCodes.Status404NotFound, ResponseFlag.NR, "path is not exposed")
+                .ConfigureAwait(false);
             return;
         }
 

@@ -14,7 +14,7 @@ using Konsul.Mesh.Telemetry.Families;
 
 namespace Konsul.Mesh.Proxy.Core.Inbound;
 
-/// <summary>Plain requests of one peer: authorised, held to rate limits, and sent to an app that speaks HTTP/1.1.</summary>
+/// <summary>The fast path for requests from one peer: authorizes them, applies rate limits and sends them to an HTTP/1.1 app.</summary>
 internal sealed class InboundFastPath(
     ConnectionState peer, AppPool app, TokenProviders tokens, RateLimiter rateLimiter, AuthorizationMetrics metrics, TimeProvider time)
     : FastPathUpstream
@@ -25,7 +25,8 @@ internal sealed class InboundFastPath(
 
     public override async ValueTask BeginAsync(PlainRequestView request, FastPathProgress begun, CancellationToken cancellation)
     {
-        if (peer is not { ExternalService: null, Listener.Model.Inbound: { Protocol: not (ServiceProtocol.Http2 or ServiceProtocol.Grpc) } inbound }
+        if (peer is not { ExternalService: null, Listener.Model.Inbound: { } inbound }
+            || inbound.Protocol is ServiceProtocol.Http2 or ServiceProtocol.Grpc
             || tokens.ByName.Count > 0 || !IsAllowed(request))
         {
             return;

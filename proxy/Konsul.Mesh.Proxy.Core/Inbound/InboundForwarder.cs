@@ -14,7 +14,9 @@ using Yarp.ReverseProxy.Forwarder;
 
 namespace Konsul.Mesh.Proxy.Core.Inbound;
 
-/// <summary>Requests of peers: authorise, forward to the local app, or on a terminating gateway to the service outside.</summary>
+/// <summary>
+/// Authorizes and rate limits requests from peers and forwards them to the local app or, on a terminating gateway, to the external service.
+/// </summary>
 internal sealed class InboundForwarder(
     IHttpForwarder forwarder, ForwarderConfigs config, AppPool app, OutboundForwarder outside, RateLimiter rateLimiter,
     ProxyEngineOptions options, AuthorizationMetrics metrics, TimeProvider time)
@@ -29,7 +31,8 @@ internal sealed class InboundForwarder(
         var decision = connection.Decision!;
         if (!decision.Allowed && !IsAllowed(context, decision))
         {
-            await AuthorizationReply.WriteAsync(context, $"{connection.Peer!.Service} may not call {connection.Service}").ConfigureAwait(false);
+            await AuthorizationReply.WriteAsync(
+                context, $"access denied: {connection.Peer!.Service} may not call {connection.Service}").ConfigureAwait(false);
             return;
         }
 
@@ -48,19 +51,23 @@ internal sealed class InboundForwarder(
         if (connection.Listener.Model.Inbound is not { } inbound)
         {
             await LocalReply.WriteAsync(
-                context, StatusCodes.Status404NotFound, ResponseFlag.NR, "this service is no longer here").ConfigureAwait(false);
+                context, StatusCodes.Status404NotFound, ResponseFlag.NR, "the service was removed from this proxy").ConfigureAwait(false);
             return;
         }
 
         var isGrpc = HeaderRules.IsGrpc(context.Http.Request);
         var upgrade = Upgrade.IsAskedFor(context.Http);
-        var h2 = !upgrade && context.StartedExchange is null && (isGrpc || inbound.Protocol is ServiceProtocol.Http2 or ServiceProtocol.Grpc);
+        var h2 = !upgrade && context.StartedExchange is null
+            && (isGrpc || inbound.Protocol is ServiceProtocol.Http2 or ServiceProtocol.Grpc);
         context.ClientCertificateHeader = options.CertificateHops == 0 ? connection.ClientCertificateHeader
-            : ForwardedClientCert.Append(context.Http.Request.Headers[HeaderRules.ForwardedClientCertificate].ToString(), connection.ClientCertificateHeader!);
-        using var limits = context.FastPath?.Timeouts ?? (upgrade ? null : RequestTimeouts.Of(inbound.RequestTimeout, TimeSpan.Zero, time.OnCurrentLoop()));
+            : ForwardedClientCert.Append(
+                context.Http.Request.Headers[HeaderRules.ForwardedClientCertificate].ToString(), connection.ClientCertificateHeader!);
+        using var limits = context.FastPath?.Timeouts
+            ?? (upgrade ? null : RequestTimeouts.Of(inbound.RequestTimeout, TimeSpan.Zero, time.OnCurrentLoop()));
         var limit = (context.FastPath?.Timeouts is null ? limits?.Begin() : limits!.Attempt) ?? CancellationToken.None;
         context.Lane = Lane.Pipeline;
-        if (!h2 && !upgrade && DirectForwarder.CanForward(context, options) && await DirectForwarder.TryForwardAsync(context, app.Direct(inbound), limit).ConfigureAwait(false))
+        if (!h2 && !upgrade && DirectForwarder.CanForward(context, options)
+            && await DirectForwarder.TryForwardAsync(context, app.Direct(inbound), limit).ConfigureAwait(false))
         {
             return;
         }
@@ -92,7 +99,8 @@ internal sealed class InboundForwarder(
     /// <summary>For whom no connection as a whole is allowed; a single request may be.</summary>
     private bool IsAllowed(RequestContext context, IntentionDecision decision)
     {
-        // One that the fast lane has let in is judged again, since the intention may have changed on its way here, but is not counted again.
+        // One that the fast path has let in is judged again, since the intention may have changed on its way here, but is not counted
+        // again.
         var isAllowed = decision.Permissions is { } permissions && context.Authorize(permissions);
         if (context.FastPath is not { IsAdmitted: true })
         {

@@ -21,9 +21,9 @@ namespace Konsul.Mesh.Proxy.Core.Inbound;
 
 /// <summary>Handles connections from peers: mTLS handshake, authorization, then HTTP or TCP to the local app.</summary>
 internal sealed class InboundHandler(
-    InboundTls handshakes, ConnectionAuthorizer authorizer, RateLimiter rateLimiter, KestrelHost http, Func<ConnectionState, FastPathUpstream> createLane,
-    AppPool app, TcpProxy tcp, PermissiveInbound permissive, IdentityState identity, ProxyEngineOptions options, MeshMetrics metrics,
-    TimeProvider time) : IConnectionHandler
+    InboundTls handshakes, ConnectionAuthorizer authorizer, RateLimiter rateLimiter, IdentityState identity,
+    KestrelHost http, Func<ConnectionState, FastPathUpstream> createLane, AppPool app, TcpProxy tcp, PermissiveInbound permissive,
+    ProxyEngineOptions options, MeshMetrics metrics, TimeProvider time) : IConnectionHandler
 {
     private readonly ConcurrentDictionary<(SpiffeId Peer, string Service), TrafficRecorders> _traffic = new();
     private long _lastId;

@@ -17,7 +17,8 @@ namespace Konsul.Mesh.Proxy.Core.Inbound;
 /// <summary>The server side of the mTLS handshake with a peer: selects the certificate, negotiates ALPN and validates the peer.</summary>
 /// <remarks>On a terminating gateway, <c>identities</c> supplies the certificate of the external service that SNI names.</remarks>
 internal sealed class InboundTls(
-    IdentityState identity, IExternalServiceIdentities? identities, ProxyEngineOptions options, BoundMetrics bounds, TimeProvider time, ILogger log)
+    IdentityState identity, IExternalServiceIdentities? identities, ProxyEngineOptions options, BoundMetrics bounds, TimeProvider time,
+    ILogger log)
     : IDisposable
 {
     private static readonly List<SslApplicationProtocol> TcpAlone = [TlsRules.KonsulTcp];
@@ -30,11 +31,12 @@ internal sealed class InboundTls(
 
     public void Dispose() => _handshakes.Dispose();
 
-    public async Task<(SslStream Tls, PeerCertificateValidator Judge, RoutedCluster? Outside)> HandshakeAsync(ListenerState listener, NetworkStream client)
+    public async Task<(SslStream Tls, PeerCertificateValidator Validator, RoutedCluster? ExternalService)> HandshakeAsync(
+        ListenerState listener, NetworkStream client)
     {
         using var limit = new CancellationTokenSource(options.HandshakeTimeout, time);
         using var place = await _handshakes.AcquireAsync(client, limit.Token).ConfigureAwait(false);
-        var credentials = identity.Current ?? throw new AuthenticationException("There is no certificate yet.");
+        var credentials = identity.Current ?? throw new AuthenticationException("No workload certificate has been issued yet.");
         var validator = new PeerCertificateValidator(credentials.Bundle, SvidUsage.Client, null, time);
         RoutedCluster? outside = null;
         var tls = new TlsStream(client);
@@ -45,23 +47,27 @@ internal sealed class InboundTls(
                 await tls.AuthenticateAsServerAsync(
                     async (_, hello, _, cancellation) =>
                     {
-                        outside = services.Find(hello.ServerName) ?? throw new AuthenticationException($"This gateway does not stand for \"{hello.ServerName}\".");
+                        outside = services.Find(hello.ServerName)
+                            ?? throw new AuthenticationException($"No linked service matches SNI \"{hello.ServerName}\".");
                         var service = outside.Model.Config;
-                        var identity = await identities!.GetAsync(service.Service, cancellation).ConfigureAwait(false);
-                        return TlsRules.Server(credentials with { Identity = identity }, Protocols(service.Protocol, isCounted: false), validator.Validate);
+                        var serviceIdentity = await identities!.GetAsync(service.Service, cancellation).ConfigureAwait(false);
+                        return TlsRules.Server(
+                            credentials with { Identity = serviceIdentity },
+                            Protocols(service.Protocol, isCounted: false), validator.Validate);
                     },
                     null,
                     limit.Token).ConfigureAwait(false);
             }
             else
             {
-                var rules = TlsRules.Server(credentials, Protocols(listener.Model.Protocol, listener.Model.Inbound?.MaxConnections > 0), validator.Validate);
+                var rules = TlsRules.Server(
+                    credentials, Protocols(listener.Model.Protocol, listener.Model.Inbound?.MaxConnections > 0), validator.Validate);
                 await tls.AuthenticateAsServerAsync(rules, limit.Token).ConfigureAwait(false);
             }
 
             return validator.Id is not null && tls.NegotiatedApplicationProtocol != default
                 ? (tls, validator, outside)
-                : throw new AuthenticationException("The peer named no protocol.");
+                : throw new AuthenticationException("The peer did not negotiate an ALPN protocol.");
         }
         catch (Exception e)
         {
@@ -73,7 +79,8 @@ internal sealed class InboundTls(
 
             if (log.IsEnabled(LogLevel.Debug))
             {
-                log.LogDebug("Inbound handshake refused: {Reason}", validator.FailureReason.Length > 0 ? validator.FailureReason : e.Message);
+                var reason = validator.FailureReason.Length > 0 ? validator.FailureReason : e.Message;
+                log.LogDebug("Inbound TLS handshake failed: {Reason}", reason);
             }
 
             throw;

@@ -8,7 +8,7 @@ using Konsul.Mesh.Transport.Mux;
 
 namespace Konsul.Mesh.Proxy.Core.Inbound;
 
-/// <summary>Serves a peer's link: each of its streams is a connection of its own to the HTTP engine, and all are the one peer's.</summary>
+/// <summary>Serves a peer's kmux/1 link: each stream is one HTTP/1.1 connection, and all share the peer's identity.</summary>
 internal sealed class MuxHttpServer : IDisposable
 {
     private readonly KestrelHost _http;

@@ -4,7 +4,7 @@ using Konsul.Mesh.Transport.Mux;
 
 namespace Konsul.Mesh.Proxy.Core.Inbound;
 
-/// <summary>Serves a peer's link each of whose streams is a TCP connection.</summary>
+/// <summary>Serves a peer's kmux-tcp/1 link: each stream is one TCP connection.</summary>
 internal sealed class MuxTcpServer : IDisposable
 {
     private readonly KestrelHost _http;

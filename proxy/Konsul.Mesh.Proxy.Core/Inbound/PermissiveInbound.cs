@@ -8,8 +8,10 @@ using Konsul.Mesh.Telemetry.Families;
 
 namespace Konsul.Mesh.Proxy.Core.Inbound;
 
-/// <summary>While a service moves into the mesh, callers outside of it may still come as they did: captured connections to the app's own port reach it as they are.
-/// No intention is asked, since nobody there proves who he is.</summary>
+/// <summary>
+/// Permissive mTLS mode: relays redirected plaintext connections to the app's port. Intentions do not apply, because these clients have no
+/// identity.
+/// </summary>
 internal sealed class PermissiveInbound(AppPool app, OpenTcpConnections relays, MeshMetrics metrics)
 {
     private TrafficRecorders? _traffic;

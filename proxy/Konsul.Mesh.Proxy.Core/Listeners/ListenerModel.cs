@@ -14,7 +14,8 @@ namespace Konsul.Mesh.Proxy.Core.Listeners;
 /// <param name="Protocol">What clients speak; <see cref="ServiceProtocol.Auto"/> looks at the first bytes.</param>
 /// <param name="Inbound">Set on the inbound listener only.</param>
 /// <param name="Cluster">The destination of an upstream's listener; null on the inbound one and where the Host decides.</param>
-internal sealed record ListenerModel(string Name, string Service, ServiceProtocol Protocol, InboundListener? Inbound, RoutedCluster? Cluster)
+internal sealed record ListenerModel(
+    string Name, string Service, ServiceProtocol Protocol, InboundListener? Inbound, RoutedCluster? Cluster)
 {
     /// <summary>A removed listener: connections that are still open are told that nothing is here any more.</summary>
     public static ListenerModel Removed { get; } = new("removed", "", ServiceProtocol.Auto, null, null);

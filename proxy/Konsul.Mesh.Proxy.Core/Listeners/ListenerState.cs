@@ -13,7 +13,9 @@ using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Proxy.Core.Listeners;
 
-/// <summary>A bound socket and its accept loop. What it does with connections is in <see cref="Model"/>, which may change while it runs.</summary>
+/// <summary>
+/// A listening socket and its accept loop. <see cref="Model"/> decides how connections are handled and may change at any time.
+/// </summary>
 internal sealed class ListenerState
 {
     private static readonly TimeSpan AcceptPause = TimeSpan.FromMilliseconds(50);
@@ -214,11 +216,11 @@ internal sealed class ListenerState
         catch (Exception e) when (
             e is IOException or SocketException or AuthenticationException or OperationCanceledException or ObjectDisposedException)
         {
-            _log.LogDebug(e, "Listener {Listener}: a connection ended: {Reason}", _model.Name, e.Message);
+            _log.LogDebug(e, "Listener {Listener}: connection closed: {Reason}", _model.Name, e.Message);
         }
         catch (Exception e)
         {
-            _log.LogError(e, "Listener {Listener}: a connection failed unexpectedly", _model.Name);
+            _log.LogError(e, "Listener {Listener}: unhandled connection error", _model.Name);
         }
     }
 

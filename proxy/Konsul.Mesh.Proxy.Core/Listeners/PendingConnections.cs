@@ -1,8 +1,8 @@
 namespace Konsul.Mesh.Proxy.Core.Listeners;
 
 /// <summary>
-/// Connections that were accepted and have brought no request yet: their handshake is under way, or their first bytes. Who stops waits for them. Their
-/// clients have an open connection, and many requests may wait for it; closed before it said anything, it would fail all of them.
+/// Counts accepted connections that have not sent a request yet. A drain waits for them, because their clients may already have queued
+/// requests that closing would fail.
 /// </summary>
 internal sealed class PendingConnections
 {

@@ -3,7 +3,7 @@ using Konsul.Mesh.Proxy.Core.Routing;
 
 namespace Konsul.Mesh.Proxy.Core.Listeners;
 
-/// <summary>What a terminating or mesh gateway leads to, by the server name with which sidecars ask for it.</summary>
+/// <summary>Maps the SNI that a sidecar sends to a terminating or mesh gateway to a cluster.</summary>
 /// <param name="services">Several may come under one name, as those of services that differ in case only: the first has it.</param>
 internal sealed class SniRouteTable(IEnumerable<(string Name, RoutedCluster Service)> services)
 {

@@ -1,8 +1,8 @@
 namespace Konsul.Mesh.Proxy.Core.LoadBalancing;
 
 /// <summary>
-/// The same endpoint for the same key, on every proxy, with nothing shared between them. While that one is out or, with a bound, has its
-/// fill, its keys jump to others, each to its own.
+/// Consistent hashing (ring hash or Maglev) with bounded loads: every proxy maps a key to the same endpoint. Keys of an excluded or
+/// overloaded endpoint are rehashed to others.
 /// </summary>
 /// <remarks>The bound is Mirrokni's (arXiv 1608.01350), the jumps instead of steps along the ring are from arXiv 1908.08762.</remarks>
 /// <param name="table">Keys to endpoints.</param>

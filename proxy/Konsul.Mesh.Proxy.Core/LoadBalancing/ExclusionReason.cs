@@ -1,6 +1,6 @@
 namespace Konsul.Mesh.Proxy.Core.LoadBalancing;
 
-/// <summary>Why an endpoint gets no requests, or fewer.</summary>
+/// <summary>Why an endpoint is excluded from load balancing or gets reduced traffic.</summary>
 [Flags]
 internal enum ExclusionReason
 {

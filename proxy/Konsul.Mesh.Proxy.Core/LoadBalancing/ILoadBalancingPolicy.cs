@@ -1,6 +1,6 @@
 namespace Konsul.Mesh.Proxy.Core.LoadBalancing;
 
-/// <summary>One way to choose among the endpoints it was made for. Any number of threads; takes no lock and allocates nothing.</summary>
+/// <summary>Picks one of the endpoints that the policy was built for. Thread-safe, lock-free and allocation-free.</summary>
 internal interface ILoadBalancingPolicy
 {
     /// <param name="from">The endpoints that the policy was made for, in the same order; never empty.</param>

@@ -1,6 +1,8 @@
 namespace Konsul.Mesh.Proxy.Core.LoadBalancing;
 
-/// <summary>Of some endpoints drawn by weight, the one with the fewest pending requests for its weight.</summary>
+/// <summary>
+/// Least request load balancing: of a few weighted random endpoints, picks the one with the fewest active requests per weight.
+/// </summary>
 internal sealed class LeastRequestPolicy(WeightedRandom draw, int choices) : ILoadBalancingPolicy
 {
     public int Pick(in Candidates from)

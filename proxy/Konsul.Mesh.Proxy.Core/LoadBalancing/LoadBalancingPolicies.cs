@@ -2,14 +2,15 @@ using Konsul.Mesh.Model.Snapshots;
 
 namespace Konsul.Mesh.Proxy.Core.LoadBalancing;
 
-/// <summary>From a setting to the policy for some endpoints.</summary>
+/// <summary>Creates the load balancing policy that a cluster is configured with.</summary>
 internal static class LoadBalancingPolicies
 {
     /// <param name="balancing">The cluster's setting.</param>
     /// <param name="loads">The endpoints to choose from.</param>
     /// <param name="weights">In the same order.</param>
     /// <param name="turns">Of the cluster.</param>
-    public static ILoadBalancingPolicy Create(Balancing balancing, ReadOnlySpan<EndpointLoad> loads, ReadOnlySpan<int> weights, RoundRobinCounter turns)
+    public static ILoadBalancingPolicy Create(
+        Balancing balancing, ReadOnlySpan<EndpointLoad> loads, ReadOnlySpan<int> weights, RoundRobinCounter turns)
     {
         if (balancing.Algorithm == BalancingAlgorithm.RoundRobin)
         {
@@ -24,7 +25,8 @@ internal static class LoadBalancingPolicies
             BalancingAlgorithm.Random => new RandomPolicy(draw),
             BalancingAlgorithm.RingHash => new ConsistentHashPolicy(
                 new HashRing(Keys(loads), weights, balancing.MinimumRingSize, balancing.MaximumRingSize), draw.Mean, balancing.HashBalancePercent),
-            BalancingAlgorithm.Maglev => new ConsistentHashPolicy(new MaglevTable(Keys(loads), weights), draw.Mean, balancing.HashBalancePercent),
+            BalancingAlgorithm.Maglev =>
+                new ConsistentHashPolicy(new MaglevTable(Keys(loads), weights), draw.Mean, balancing.HashBalancePercent),
             _ => new PowerOfTwoChoicesPolicy(draw),
         };
     }

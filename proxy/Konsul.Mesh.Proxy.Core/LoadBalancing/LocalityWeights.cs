@@ -1,10 +1,9 @@
 namespace Konsul.Mesh.Proxy.Core.LoadBalancing;
 
 /// <summary>
-/// How much of the requests each tier gets, nearest first. What is called from within a zone stays there as long as its instances can bear it, and so
-/// for a region: they bear 1.4 times what one would have if all were fit and had the same (Envoy's overprovisioning factor). With as many callers in each
-/// zone as instances that is until fewer than 72 % of them are fit. What was lost is lost at once, and comes back only after a time without a further loss,
-/// so that a flapping zone does not throw the requests about.
+/// Zone-aware routing: the share of requests for each locality tier, nearest first. Traffic stays local while the healthy local endpoints
+/// can carry it, with Envoy's overprovisioning factor of 1.4. A tier loses share at once but regains it only after a hold time, which damps
+/// flapping.
 /// </summary>
 /// <param name="hold">That time, in timestamp units.</param>
 internal sealed class LocalityWeights(long hold)

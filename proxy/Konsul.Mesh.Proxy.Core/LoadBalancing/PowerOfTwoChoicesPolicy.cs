@@ -1,13 +1,12 @@
 namespace Konsul.Mesh.Proxy.Core.LoadBalancing;
 
 /// <summary>
-/// Power of two choices: two distinct candidates at random, the one of lower latency × (pending + 1) wins (a weight w counts pending as
-/// pending / w), and one that hangs loses. Where as much is pending on both and their latencies are of the same order, the one that had less of
-/// its share wins, so that instances that are alike take turns instead of the luckier one taking all.
+/// Power of two choices over peak EWMA: of two random endpoints, picks the one with the lower latency × (active requests / weight + 1). An
+/// unresponsive endpoint loses. Between similar endpoints, the one that is behind on its share wins.
 /// </summary>
 internal sealed class PowerOfTwoChoicesPolicy(WeightedRandom draw) : ILoadBalancingPolicy
 {
-    /// <summary>Latencies within this factor say nothing about the next answer.</summary>
+    /// <summary>Latencies within this factor say nothing about the next response.</summary>
     private const double Alike = 4;
 
     private const int Tries = 3;

@@ -1,6 +1,6 @@
 namespace Konsul.Mesh.Proxy.Core.LoadBalancing;
 
-/// <summary>Any endpoint, as often as it weighs.</summary>
+/// <summary>Weighted random load balancing.</summary>
 internal sealed class RandomPolicy(WeightedRandom draw) : ILoadBalancingPolicy
 {
     private const int Tries = 8;

@@ -1,6 +1,6 @@
 namespace Konsul.Mesh.Proxy.Core.LoadBalancing;
 
-/// <summary>Counts the turns of a cluster's round robin, over all changes of its endpoints.</summary>
+/// <summary>The round robin position of a cluster, which survives endpoint changes.</summary>
 internal sealed class RoundRobinCounter(int first)
 {
     private long _last = first;

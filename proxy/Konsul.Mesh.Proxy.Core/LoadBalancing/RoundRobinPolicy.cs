@@ -1,6 +1,6 @@
 namespace Konsul.Mesh.Proxy.Core.LoadBalancing;
 
-/// <summary>Endpoints in turn, each as often as it weighs and evenly spread over the time, without a queue to lock.</summary>
+/// <summary>Weighted round robin load balancing without a lock.</summary>
 /// <remarks>
 /// Static stride scheduling, as gRPC's weighted round robin has it (gRFC A58): in round r an endpoint of weight w has its turn when
 /// w·r passes a multiple of the greatest weight. Which round that is differs by endpoint, so that light ones do not come all at once.

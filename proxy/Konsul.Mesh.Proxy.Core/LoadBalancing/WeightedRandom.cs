@@ -2,7 +2,7 @@ using Konsul.Mesh.Model;
 
 namespace Konsul.Mesh.Proxy.Core.LoadBalancing;
 
-/// <summary>Draws endpoints at random, each as often as it weighs.</summary>
+/// <summary>Samples endpoint indexes in proportion to their weights.</summary>
 internal sealed class WeightedRandom
 {
     private readonly int _count;

@@ -42,7 +42,8 @@ internal sealed class ClusterCompiler(Func<Cluster, string, RoutedCluster> creat
             var endpoints = next.Endpoints.GetValueOrDefault(name);
             state.Failover = config.Failover.IsEmpty
                 ? []
-                : [.. config.Failover.Where(other => other != name).Select(other => clusters.GetValueOrDefault(other)).OfType<RoutedCluster>()];
+                : [.. config.Failover.Where(other => other != name).Select(other => clusters.GetValueOrDefault(other))
+                    .OfType<RoutedCluster>()];
             state.Update(config, endpoints.IsDefault ? [] : endpoints, own);
         }
     }

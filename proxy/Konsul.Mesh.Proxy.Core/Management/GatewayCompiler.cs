@@ -27,7 +27,7 @@ internal sealed class GatewayCompiler(ProxyEngineOptions options, FileSecrets fi
         {
             if (own.Outside.FirstOrDefault(c => !clusters.ContainsKey(c)) is { } missing)
             {
-                return (null, $"The gateway leads to cluster {missing}, which the snapshot does not have.");
+                return (null, $"The gateway references unknown cluster {missing}.");
             }
 
             models.Add((own.Port, new ListenerModel("inbound", snapshot.Service, ServiceProtocol.Auto, null, null)
@@ -42,7 +42,7 @@ internal sealed class GatewayCompiler(ProxyEngineOptions options, FileSecrets fi
         {
             if (port.Hosts.FirstOrDefault(h => !clusters.ContainsKey(h.Cluster)) is { } lost)
             {
-                return (null, $"Port {port.Port} leads to cluster {lost.Cluster}, which the snapshot does not have.");
+                return (null, $"Port {port.Port} references unknown cluster {lost.Cluster}.");
             }
 
             try
@@ -99,7 +99,7 @@ internal sealed class GatewayCompiler(ProxyEngineOptions options, FileSecrets fi
         }
         catch (Exception e) when (FileSecrets.IsUnusable(e))
         {
-            throw new NotSupportedException($"The certificate {path} with the key {key} cannot be used: {e.Message}", e);
+            throw new NotSupportedException($"Cannot load certificate {path} with key {key}: {e.Message}", e);
         }
     }
 }

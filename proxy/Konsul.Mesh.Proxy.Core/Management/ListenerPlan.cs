@@ -27,7 +27,10 @@ internal sealed record ListenerPlan(IReadOnlyList<(string Key, IPEndPoint Addres
         var addresses = new Dictionary<IPEndPoint, string>();
         if (snapshot.Inbound is { } inbound)
         {
-            var model = new ListenerModel("inbound", snapshot.Service, inbound.Protocol, inbound, null) { Normalizer = PathNormalizer.Of(inbound.Normalization) };
+            var model = new ListenerModel("inbound", snapshot.Service, inbound.Protocol, inbound, null)
+            {
+                Normalizer = PathNormalizer.Of(inbound.Normalization),
+            };
             if (Add(model.Name, inbound.Address, inbound.Port, model) is { } refusal)
             {
                 return (null, refusal);
@@ -53,7 +56,7 @@ internal sealed record ListenerPlan(IReadOnlyList<(string Key, IPEndPoint Addres
             RoutedCluster? cluster = null;
             if (outbound.Cluster.Length > 0 && !clusters.TryGetValue(outbound.Cluster, out cluster))
             {
-                return (null, $"Listener {outbound.Name} leads to cluster {outbound.Cluster}, which the snapshot does not have.");
+                return (null, $"Listener {outbound.Name} references unknown cluster {outbound.Cluster}.");
             }
 
             var model = new ListenerModel(outbound.Name, snapshot.Service, outbound.Protocol, null, cluster)
@@ -63,7 +66,7 @@ internal sealed record ListenerPlan(IReadOnlyList<(string Key, IPEndPoint Addres
             };
             if (cluster is null && !model.IsHttp)
             {
-                return (null, $"Listener {outbound.Name} has no cluster, so it routes by host and must be http.");
+                return (null, $"Listener {outbound.Name} routes by Host and must use an HTTP protocol.");
             }
 
             if (Add(outbound.Name, outbound.Address, outbound.Port, model) is { } refusal)
@@ -87,13 +90,13 @@ internal sealed record ListenerPlan(IReadOnlyList<(string Key, IPEndPoint Addres
             address = address == "localhost" ? "127.0.0.1" : address == "::" && !Socket.OSSupportsIPv6 ? "0.0.0.0" : address;
             if (!IPAddress.TryParse(address, out var ip) || port is < 0 or > IPEndPoint.MaxPort)
             {
-                return $"Listener {name}: {address}:{port} is not an address to listen on.";
+                return $"Listener {name}: invalid listen address {address}:{port}.";
             }
 
             var endPoint = new IPEndPoint(ip, port);
             if (port != 0 && !addresses.TryAdd(endPoint, name))
             {
-                return $"Listeners {addresses[endPoint]} and {name} want the same address {endPoint}.";
+                return $"Listeners {addresses[endPoint]} and {name} have the same address {endPoint}.";
             }
 
             wanted.Add((KeyOf(name, endPoint), endPoint, model));

@@ -74,7 +74,7 @@ internal sealed class ListenerSet(Func<Socket, ListenerModel, ListenerState> cre
                     catch (SocketException e) when (!model.Exposed.IsEmpty)
                     {
                         // Another instance on this machine may have it. Probes fail then, and nothing else.
-                        log.LogWarning("Port {Port} for paths that are open to everybody cannot be bound: {Reason}", address.Port, e.Message);
+                        log.LogWarning("Cannot bind port {Port} for exposed paths: {Reason}", address.Port, e.Message);
                         continue;
                     }
                     catch (SocketException e)
@@ -123,7 +123,8 @@ internal sealed class ListenerSet(Func<Socket, ListenerModel, ListenerState> cre
     }
 
     /// <summary>The same in the next process: the inbound listener by its port, since registrations know that, the others by their key.</summary>
-    private static string NameOf(string key, ListenerState listener) => listener.Model.AcceptsPeers ? InboundName(listener.Address.Port) : key;
+    private static string NameOf(string key, ListenerState listener) =>
+        listener.Model.AcceptsPeers ? InboundName(listener.Address.Port) : key;
 
     private static string InboundName(int port) => string.Create(CultureInfo.InvariantCulture, $"{InboundPrefix}{port}");
 

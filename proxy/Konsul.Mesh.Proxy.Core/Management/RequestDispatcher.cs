@@ -44,7 +44,8 @@ internal sealed class RequestDispatcher(
         if (HttpMethods.IsConnect(context.Http.Request.Method) && !Upgrade.IsWebSocketOverHttp2(context.Http))
         {
             return LocalReply.WriteAsync(
-                context, StatusCodes.Status405MethodNotAllowed, ResponseFlag.DPE, "CONNECT is carried for a service of protocol tcp, and here for WebSocket over HTTP/2 only");
+                context, StatusCodes.Status405MethodNotAllowed, ResponseFlag.DPE,
+                "CONNECT is supported only for WebSocket over HTTP/2; use protocol tcp for tunnels");
         }
 
         if (context.Target.Error is { } refusal)

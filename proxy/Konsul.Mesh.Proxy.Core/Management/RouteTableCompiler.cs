@@ -15,7 +15,8 @@ internal static class RouteTableCompiler
     /// <param name="models">By cluster; null when nothing changed.</param>
     /// <returns>Null, or why the snapshot makes no sense; nothing is in force yet in either case.</returns>
     public static string? Compile(
-        ProxySnapshot old, ProxySnapshot next, ImmutableDictionary<string, RoutedCluster> clusters, out Dictionary<string, RouteTableModel>? models)
+        ProxySnapshot old, ProxySnapshot next, ImmutableDictionary<string, RoutedCluster> clusters,
+        out Dictionary<string, RouteTableModel>? models)
     {
         models = null;
         if (ReferenceEquals(old.RouteTables, next.RouteTables) && ReferenceEquals(old.Clusters, next.Clusters))
@@ -28,7 +29,7 @@ internal static class RouteTableCompiler
         {
             if (table.Clusters.FirstOrDefault(c => !clusters.ContainsKey(c)) is { } missing)
             {
-                return $"The route table of {name} leads to cluster {missing}, which the snapshot does not have.";
+                return $"The route table of {name} references unknown cluster {missing}.";
             }
 
             var isSame = ReferenceEquals(old.RouteTables.GetValueOrDefault(name), table);

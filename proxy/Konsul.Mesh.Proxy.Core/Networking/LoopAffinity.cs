@@ -4,7 +4,7 @@ using Konsul.Mesh.Transport.Sockets;
 
 namespace Konsul.Mesh.Proxy.Core.Networking;
 
-/// <summary>For connections whose users neither block nor take long.</summary>
+/// <summary>Controls the event loop on which a connection's continuations run. Code on a loop must not block.</summary>
 internal static class LoopAffinity
 {
     /// <summary>Where there are event loops, what the connection brings is handled upon its loop from here on.</summary>

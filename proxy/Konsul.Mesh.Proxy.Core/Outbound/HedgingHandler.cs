@@ -6,8 +6,8 @@ using Konsul.Mesh.Proxy.Core.Routing;
 namespace Konsul.Mesh.Proxy.Core.Outbound;
 
 /// <summary>
-/// The first attempt of a request that does no harm when it is made twice: has its instance not answered for a while, another one is asked as well. Who
-/// answers first is heard and the other request ended; a failure is heard only when nothing better comes.
+/// Request hedging: if the first attempt of a safe request has no response after a delay, sends a second one to another endpoint. The first
+/// successful response wins and the other attempt is canceled.
 /// </summary>
 internal sealed class HedgingHandler : HttpMessageHandler
 {
@@ -28,7 +28,8 @@ internal sealed class HedgingHandler : HttpMessageHandler
     public HttpMessageInvoker Invoker { get; }
 
     /// <returns>Null when the attempt on <paramref name="link"/> is not to be hedged.</returns>
-    public static HedgingHandler? Of(RequestContext context, RoutePolicy policy, PeerLink link, PeerCredentials credentials, TimeProvider time)
+    public static HedgingHandler? Of(
+        RequestContext context, RoutePolicy policy, PeerLink link, PeerCredentials credentials, TimeProvider time)
     {
         var (attempts, delay) = (context.Attempts, policy.Retry.HedgeDelay);
         if (delay == TimeSpan.Zero && attempts.IsProbe)
@@ -96,7 +97,7 @@ internal sealed class HedgingHandler : HttpMessageHandler
     private static async ValueTask<bool> IsGoodAsync(Task<HttpResponseMessage> response) =>
         response.IsCompletedSuccessfully && (int)(await response.ConfigureAwait(false)).StatusCode < 500;
 
-    /// <summary>An answer that came all the same is not left open.</summary>
+    /// <summary>A response that came all the same is not left open.</summary>
     private static async Task ForgetAsync(Task<HttpResponseMessage> unheard)
     {
         await ((Task)unheard).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

@@ -2,7 +2,7 @@ using Konsul.Mesh.Http.Streams;
 
 namespace Konsul.Mesh.Proxy.Core.Outbound;
 
-/// <summary>A request's body that keeps what is read from it, up to a limit.</summary>
+/// <summary>A request body that records what is read from it, up to a limit.</summary>
 internal sealed class MirroredBody(Stream body, int limit) : ReadOnlyStream
 {
     private readonly MemoryStream _kept = new();

@@ -7,7 +7,9 @@ using Yarp.ReverseProxy.Forwarder;
 
 namespace Konsul.Mesh.Proxy.Core.Outbound;
 
-/// <summary>A request that is being copied. Holds one of the places that its rule has until it is sent or disposed.</summary>
+/// <summary>
+/// A request that is being copied for a mirror. It counts against the rule's concurrency limit until it is sent or disposed.
+/// </summary>
 /// <param name="mirrors">Sends it.</param>
 /// <param name="mirror">Where the copy goes, and whose place it holds.</param>
 /// <param name="body">Null for a request without one.</param>
@@ -30,7 +32,8 @@ internal sealed class MirroredRequest(RequestMirror mirrors, MirrorStep mirror, 
             VersionPolicy = HttpVersionPolicy.RequestVersionExact,
             Content = body is null ? null : new ReadOnlyMemoryContent(body.Kept),
         };
-        await HttpTransformer.Default.TransformRequestAsync(http, request, PeerLink.PeerPrefix, CancellationToken.None).ConfigureAwait(false);
+        await HttpTransformer.Default.TransformRequestAsync(http, request, PeerLink.PeerPrefix, CancellationToken.None)
+            .ConfigureAwait(false);
         request.RequestUri = RequestTarget.Of(PeerLink.PeerPrefix, http);
         _sent = true;
         _ = mirrors.SendAsync(mirror, request);

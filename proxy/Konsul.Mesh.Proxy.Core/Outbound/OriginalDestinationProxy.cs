@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Proxy.Core.Outbound;
 
-/// <summary>Captured connections to what is no service of the mesh: byte by byte to where they were meant to go.</summary>
+/// <summary>Relays redirected connections whose destination is outside the mesh to that original destination.</summary>
 internal sealed class OriginalDestinationProxy(TimeSpan connectTimeout, TimeProvider time, ILogger log)
 {
     /// <summary>Local ports of the connections that it has opened.</summary>
@@ -24,7 +24,7 @@ internal sealed class OriginalDestinationProxy(TimeSpan connectTimeout, TimeProv
             // It would go round for ever.
             if (Interlocked.Exchange(ref _told, 1) == 0)
             {
-                log.LogError("The rules redirect this proxy's own connections: they must leave out the user that it runs as.");
+                log.LogError("Redirect loop: the traffic redirection rules must exclude the user that the proxy runs as.");
             }
 
             Refuse(client.Socket);
@@ -55,6 +55,6 @@ internal sealed class OriginalDestinationProxy(TimeSpan connectTimeout, TimeProv
         }
     }
 
-    /// <summary>The client is told by a reset, not by an answer that ends before it began.</summary>
+    /// <summary>The client is told by a reset, not by a response that ends before it began.</summary>
     public static void Refuse(Socket client) => client.LingerState = new LingerOption(enable: true, seconds: 0);
 }

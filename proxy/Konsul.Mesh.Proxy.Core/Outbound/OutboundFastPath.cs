@@ -7,7 +7,10 @@ using Konsul.Mesh.Proxy.Core.Routing;
 
 namespace Konsul.Mesh.Proxy.Core.Outbound;
 
-/// <summary>Plain requests of the local app: routed, balanced, and sent to an instance to which a link is open. All later attempts are the engine's.</summary>
+/// <summary>
+/// The fast path for requests from the local app: routes them, picks an endpoint and sends them over an open kmux link. Retries run in
+/// <see cref="RetryingForwarder"/>.
+/// </summary>
 internal sealed class OutboundFastPath(RequestRouter router, IdentityState identity, TimeProvider time) : FastPathUpstream
 {
     public override ValueTask BeginAsync(PlainRequestView request, FastPathProgress begun, CancellationToken cancellation)
@@ -43,7 +46,8 @@ internal sealed class OutboundFastPath(RequestRouter router, IdentityState ident
 
     public override void End(FastPathProgress begun) => begun.Endpoint!.EndRequest();
 
-    private bool TryBegin(in RequestPlan plan, PeerCredentials credentials, FastPathProgress begun, bool hasBody, CancellationToken cancellation)
+    private bool TryBegin(
+        in RequestPlan plan, PeerCredentials credentials, FastPathProgress begun, bool hasBody, CancellationToken cancellation)
     {
         begun.Endpoint = plan.Cluster.Pick(null, []);
         if (begun.Endpoint is not { } endpoint || endpoint.Load.IsInDoubt(begun.Started))

@@ -7,7 +7,7 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace Konsul.Mesh.Proxy.Core.Outbound;
 
-/// <summary>Requests of the local app: route, do what the route says, then try instances until one answers.</summary>
+/// <summary>Routes requests from the local app, applies the route's actions and forwards them with retries.</summary>
 internal sealed class OutboundForwarder(
     RequestRouter router, RetryingForwarder attempts, RequestMirror mirrors, IdentityState identity, TimeProvider time)
 {
@@ -15,7 +15,7 @@ internal sealed class OutboundForwarder(
     {
         return (context.FastPath?.Plan ?? router.Plan(context)) is { } plan
             ? ForwardAsync(context, plan)
-            : LocalReply.WriteAsync(context, StatusCodes.Status404NotFound, ResponseFlag.NR, "no service answers for this host");
+            : LocalReply.WriteAsync(context, StatusCodes.Status404NotFound, ResponseFlag.NR, "no route for this host");
     }
 
     /// <summary>For a request whose destination is known.</summary>
@@ -59,7 +59,7 @@ internal sealed class OutboundForwarder(
 
     private Task SendAsync(RequestContext context, RequestPlan plan) => identity.Current is { } credentials
         ? attempts.RunAsync(context, plan, credentials)
-        : LocalReply.WriteAsync(context, StatusCodes.Status503ServiceUnavailable, ResponseFlag.NI, "this sidecar has no certificate yet");
+        : LocalReply.WriteAsync(context, StatusCodes.Status503ServiceUnavailable, ResponseFlag.NI, "the proxy has no certificate yet");
 
     /// <returns>True when the request has ended.</returns>
     private async ValueTask<bool> InjectFaultAsync(RequestContext context, FaultStep fault)
@@ -79,7 +79,7 @@ internal sealed class OutboundForwarder(
             return false;
         }
 
-        await LocalReply.WriteAsync(context, status, ResponseFlag.FI, "aborted on purpose, by a fault of the route").ConfigureAwait(false);
+        await LocalReply.WriteAsync(context, status, ResponseFlag.FI, "aborted by fault injection").ConfigureAwait(false);
         return true;
     }
 }

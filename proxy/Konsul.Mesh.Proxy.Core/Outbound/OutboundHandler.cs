@@ -54,11 +54,13 @@ internal sealed class OutboundHandler(
     /// <param name="stream">The plain or decrypted view of it.</param>
     /// <param name="protocol">What the client speaks.</param>
     /// <param name="pending">Over when it is known what the client wants.</param>
-    public Task ServeAsync(ListenerState listener, NetworkStream client, Stream stream, DetectedProtocol protocol, PendingConnections.Entry pending) =>
+    public Task ServeAsync(
+        ListenerState listener, NetworkStream client, Stream stream, DetectedProtocol protocol, PendingConnections.Entry pending) =>
         ServeAsync(listener, client, stream, protocol, listener.Model.Cluster, destination: null, pending);
 
     private async Task ServeAsync(
-        ListenerState listener, NetworkStream client, Stream stream, DetectedProtocol protocol, RoutedCluster? cluster, IPEndPoint? destination, PendingConnections.Entry pending)
+        ListenerState listener, NetworkStream client, Stream stream, DetectedProtocol protocol, RoutedCluster? cluster,
+        IPEndPoint? destination, PendingConnections.Entry pending)
     {
         switch (protocol)
         {
@@ -89,7 +91,7 @@ internal sealed class OutboundHandler(
     {
         if (capture.MeshOnly)
         {
-            log.LogDebug("{Destination} is no service of the mesh; the connection is refused.", destination);
+            log.LogDebug("Rejected a connection to {Destination}: not a mesh destination.", destination);
             OriginalDestinationProxy.Refuse(client.Socket);
             return;
         }
@@ -113,7 +115,8 @@ internal sealed class OutboundHandler(
         }
     }
 
-    private Task ServeHttpAsync(ListenerState listener, NetworkStream client, Stream stream, bool isHttp2, IPEndPoint? destination, PendingConnections.Entry pending)
+    private Task ServeHttpAsync(ListenerState listener, NetworkStream client, Stream stream, bool isHttp2, IPEndPoint? destination,
+        PendingConnections.Entry pending)
     {
         var id = string.Create(CultureInfo.InvariantCulture, $"out-{Interlocked.Increment(ref _lastId)}");
         var isFromOutside = listener.Model.Ingress is not null;

@@ -8,8 +8,10 @@ using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Proxy.Core.Outbound;
 
-/// <summary>Sends copies of requests and forgets them. A copy goes out when its request has been answered, so that it never holds one up; how many
-/// there are at a time, and how large, is bounded.</summary>
+/// <summary>
+/// Request mirroring. The copy is sent after the original request has completed and its response is discarded. The number and size of
+/// copies are limited.
+/// </summary>
 internal sealed class RequestMirror(IdentityState identity, MirrorMetrics metrics, TimeProvider time, ILogger log)
 {
     /// <summary>Keeps the body of a request from here on. Null when it is not to be copied.</summary>
@@ -65,7 +67,7 @@ internal sealed class RequestMirror(IdentityState identity, MirrorMetrics metric
         }
         catch (Exception e) when (e is HttpRequestException or IOException or OperationCanceledException)
         {
-            log.LogDebug("The copy for {Cluster} was lost: {Reason}", cluster.Model.Config.Name, e.Message);
+            log.LogDebug("Mirrored request to {Cluster} failed: {Reason}", cluster.Model.Config.Name, e.Message);
         }
         finally
         {

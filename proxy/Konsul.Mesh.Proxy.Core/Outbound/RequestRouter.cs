@@ -4,8 +4,10 @@ using Konsul.Mesh.Proxy.Core.Routing;
 
 namespace Konsul.Mesh.Proxy.Core.Outbound;
 
-/// <summary>Requests of the local app → where they go. An upstream's own listener knows its destination, the shared one asks where a captured
-/// connection was meant to go, else the Host; a destination with a route table sends them on by it.</summary>
+/// <summary>
+/// Selects the cluster and route of an outbound request: by the listener, the original destination or the Host header, then by the
+/// destination's route table.
+/// </summary>
 /// <param name="byHost">The cluster of a normalised host.</param>
 /// <param name="defaultPolicy">For destinations without a route table.</param>
 internal sealed class RequestRouter(Func<string, RoutedCluster?> byHost, RoutePolicy defaultPolicy)

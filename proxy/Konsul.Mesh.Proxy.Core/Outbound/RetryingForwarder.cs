@@ -15,7 +15,7 @@ using Yarp.ReverseProxy.Forwarder;
 
 namespace Konsul.Mesh.Proxy.Core.Outbound;
 
-/// <summary>Forwards a request to one instance after the other until one answers, as far as sending it again is safe.</summary>
+/// <summary>Forwards a request to a cluster within its circuit breaker limits, retrying on other endpoints where that is safe.</summary>
 internal sealed class RetryingForwarder(IHttpForwarder forwarder, ForwarderConfigs config, ProxyEngineOptions options, TimeProvider time)
 {
     public Task RunAsync(RequestContext context, RequestPlan plan, PeerCredentials credentials)
@@ -40,7 +40,8 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, ForwarderConfi
     public static Task RefuseRequestAsync(RequestContext context) => RefuseAsync(context, context.Cluster!, "requests");
 
     private static Task RefuseAsync(RequestContext context, ClusterState cluster, string what) => LocalReply.WriteAsync(
-        context, StatusCodes.Status503ServiceUnavailable, ResponseFlag.UO, $"{NameOf(context, cluster)} has as many {what} as its limit allows");
+        context, StatusCodes.Status503ServiceUnavailable, ResponseFlag.UO,
+        $"circuit breaker open: too many {what} to {NameOf(context, cluster)}");
 
     /// <summary>What the mesh calls its services is nothing for callers from outside.</summary>
     private static string NameOf(RequestContext context, ClusterState cluster) =>
@@ -54,7 +55,8 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, ForwarderConfi
             if (!attempts.TryBegin(cluster, policy))
             {
                 await LocalReply.WriteAsync(
-                    context, StatusCodes.Status503ServiceUnavailable, ResponseFlag.UH, $"{NameOf(context, cluster)} has no healthy instance").ConfigureAwait(false);
+                    context, StatusCodes.Status503ServiceUnavailable, ResponseFlag.UH,
+                    $"no healthy upstream for {NameOf(context, cluster)}").ConfigureAwait(false);
                 return;
             }
 
@@ -68,7 +70,8 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, ForwarderConfi
 
                 if (!attempts.IsResponseDiscarded && !attempts.TryRetry(AttemptFailure.OutcomeOf(context, error, attempts.Timeouts)))
                 {
-                    await UpstreamErrorReply.WriteAsync(context, error, NameOf(context, cluster), attempts.Timeouts?.IsAttemptTimedOut == true).ConfigureAwait(false);
+                    await UpstreamErrorReply.WriteAsync(
+                        context, error, NameOf(context, cluster), attempts.Timeouts?.IsAttemptTimedOut == true).ConfigureAwait(false);
                     return;
                 }
 
@@ -104,11 +107,14 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, ForwarderConfi
         var limit = (context.StartedExchange is null ? attempts.Timeouts?.Begin() : attempts.Timeouts?.Attempt) ?? CancellationToken.None;
         var isHttp1 = upgrade || (endpoint.Target.Outside is not null && !SpeaksHttp2(context, endpoint));
         var whole = TrailersAndHints.IsNeeded(context.Http);
-        using var hedge = isHttp1 || whole || context.StartedExchange is not null ? null : HedgingHandler.Of(context, policy, link, credentials, time);
+        using var hedge = isHttp1 || whole || context.StartedExchange is not null
+            ? null
+            : HedgingHandler.Of(context, policy, link, credentials, time);
         try
         {
             context.Lane = Lane.Pipeline;
-            if (!isHttp1 && hedge is null && policy.Lane >= Lane.Direct && link.Direct is { } direct && DirectForwarder.CanForward(context, options)
+            if (!isHttp1 && hedge is null && policy.Lane >= Lane.Direct && link.Direct is { } direct
+                && DirectForwarder.CanForward(context, options)
                 && await DirectForwarder.TryForwardAsync(context, direct, limit).ConfigureAwait(false))
             {
                 return ForwarderError.None;
@@ -119,7 +125,9 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, ForwarderConfi
                 : await forwarder.SendAsync(
                     context.Http,
                     PeerLink.PeerPrefix,
-                    context.StartedExchange is not null ? link.Begun! : isHttp1 ? (whole ? link.Whole : link.Upgrades) : hedge?.Invoker ?? link.Streams,
+                    context.StartedExchange is not null ? link.Begun!
+                        : isHttp1 ? (whole ? link.Whole : link.Upgrades)
+                        : hedge?.Invoker ?? link.Streams,
                     config.For(isHttp1, policy.IdleTimeout),
                     context,
                     limit).ConfigureAwait(false);

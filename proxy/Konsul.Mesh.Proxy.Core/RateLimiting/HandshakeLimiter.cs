@@ -2,7 +2,7 @@ using Konsul.Mesh.Proxy.Core.Configuration;
 
 namespace Konsul.Mesh.Proxy.Core.RateLimiting;
 
-/// <summary>Bounds how many handshakes are under way at a time, and how many begin in a second. The others wait, in the order in which they came.</summary>
+/// <summary>Limits the concurrency and rate of TLS handshakes. Excess handshakes wait in arrival order.</summary>
 internal sealed class HandshakeLimiter(ProxyEngineOptions options, TimeProvider time) : IDisposable
 {
     private readonly SemaphoreSlim _permits = new(options.MaxConcurrentHandshakes);

@@ -1,6 +1,6 @@
 namespace Konsul.Mesh.Proxy.Core.RateLimiting;
 
-/// <summary>Kept by this proxy alone.</summary>
+/// <summary>A rate limit budget that this proxy enforces alone.</summary>
 internal sealed class LocalBudget(LimitState limit) : KeyBudget(limit)
 {
     public override ValueTask<RateLimitResult> TakeAsync(double units)

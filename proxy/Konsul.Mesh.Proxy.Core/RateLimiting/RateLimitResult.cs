@@ -1,6 +1,6 @@
 namespace Konsul.Mesh.Proxy.Core.RateLimiting;
 
-/// <summary>What a budget says to one request.</summary>
+/// <summary>The result of a rate limit check.</summary>
 /// <param name="Wait">Seconds until it is worth trying again; 0 for one that passes.</param>
 /// <param name="IsUnknown">The store is out of reach, and nothing passes without it.</param>
 internal readonly record struct RateLimitResult(double Wait, bool IsUnknown = false)

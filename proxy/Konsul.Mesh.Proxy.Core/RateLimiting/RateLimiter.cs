@@ -34,7 +34,7 @@ internal sealed class RateLimiter(IBudgetStore? store, TimeProvider time, MeshMe
             foreach (var limit in store is null ? _services.Values.SelectMany(s => s.All).Where(l => l.Model.Mode != LimitMode.Local && before.Values.All(s => !s.All.Contains(l))) : [])
             {
                 log.LogWarning(
-                    "The limit {Limit} of {Service} holds for this proxy alone, as for each of its {Instances}: no --redis is given.",
+                    "Rate limit {Limit} of {Service} is enforced separately by each of {Instances} proxies because --redis is not set.",
                     limit.Model.Config.Name, limit.Model.Service, limit.Model.Instances);
             }
         }

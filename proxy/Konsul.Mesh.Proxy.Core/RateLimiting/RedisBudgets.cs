@@ -20,7 +20,7 @@ internal sealed class RedisBudgets(RedisLink redis, IRandom random) : IBudgetSto
             ? [Text(request.Window * Microseconds), Text(request.Budget.PerSecond * request.Window), Text(request.Least), $"{_name}{Interlocked.Increment(ref _asked)}:"]
             : [Text(Microseconds / request.Budget.PerSecond), Text(request.Budget.Burst), Text(request.Least), Text(request.Most)];
         var script = isLog ? BudgetScripts.Log : BudgetScripts.Gcra;
-        var (isAnswered, response) = await redis.ExecuteAsync(Kind, request.Key, async (d, key) =>
+        var (succeeded, response) = await redis.ExecuteAsync(Kind, request.Key, async (d, key) =>
         {
             if (request.Mode == LimitMode.Leased)
             {
@@ -30,7 +30,7 @@ internal sealed class RedisBudgets(RedisLink redis, IRandom random) : IBudgetSto
 
             return await d.ScriptEvaluateAsync(script, [key], arguments).ConfigureAwait(false);
         }).ConfigureAwait(false);
-        return isAnswered && (string[]?)response is [var units, var wait, var kept]
+        return succeeded && (string[]?)response is [var units, var wait, var kept]
             ? new BudgetGrant(Number(units), Number(wait) / Microseconds, Number(kept) / Microseconds)
             : null;
     }

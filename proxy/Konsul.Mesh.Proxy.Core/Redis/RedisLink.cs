@@ -52,8 +52,8 @@ internal sealed class RedisLink : IAsyncDisposable
     /// <param name="kind">Of what is kept.</param>
     /// <param name="name">Of one of them.</param>
     /// <param name="command">Asks about its key.</param>
-    /// <returns>Not answered: it is out of reach now, or was already.</returns>
-    public ValueTask<(bool IsAnswered, T? Answer)> ExecuteAsync<T>(string kind, string name, Func<IDatabase, RedisKey, Task<T>> command)
+    /// <returns>Not succeeded: it is out of reach now, or was already.</returns>
+    public ValueTask<(bool Succeeded, T? Result)> ExecuteAsync<T>(string kind, string name, Func<IDatabase, RedisKey, Task<T>> command)
     {
         if (_connection is not { } connection)
         {
@@ -70,7 +70,7 @@ internal sealed class RedisLink : IAsyncDisposable
     {
         if (!IsUp)
         {
-            throw new InvalidOperationException("Redis is out of reach.");
+            throw new InvalidOperationException("Redis is unreachable.");
         }
 
         var pattern = $"{Escaped($"{_options.Prefix}{kind}:{{{beginning}")}*";
@@ -86,7 +86,7 @@ internal sealed class RedisLink : IAsyncDisposable
         }
         catch (Exception e) when (RedisNode.IsFailure(e))
         {
-            throw new InvalidOperationException($"Redis is out of reach: {e.Message}", e);
+            throw new InvalidOperationException($"Redis is unreachable: {e.Message}", e);
         }
     }
 
@@ -118,7 +118,9 @@ internal sealed class RedisLink : IAsyncDisposable
     {
         var owner = _cluster?.GetBySlot(key);
         var id = owner?.NodeId ?? Unknown;
-        return _nodes.TryGetValue(id, out var known) ? known : _nodes.GetOrAdd(id, Node(owner?.EndPoint?.ToString() ?? Addresses, name => ProbeAsync(_connection!, name)));
+        return _nodes.TryGetValue(id, out var known)
+            ? known
+            : _nodes.GetOrAdd(id, Node(owner?.EndPoint?.ToString() ?? Addresses, name => ProbeAsync(_connection!, name)));
     }
 
     private RedisNode Node(string address, Func<string, Task<bool>> probe) => new(address, _options.Timeout, probe, _time, _random, _metrics, _log, _stop.Token);
@@ -131,7 +133,8 @@ internal sealed class RedisLink : IAsyncDisposable
         }
         catch (TimeoutException)
         {
-            _log.LogWarning("Redis {Addresses} is out of reach: until it answers, limits and sessions do without it. {Reason}", Addresses, _problem);
+            _log.LogWarning("Redis {Addresses} is unreachable; rate limits and sessions run without it until it responds. {Reason}",
+                Addresses, _problem);
         }
         catch (OperationCanceledException)
         {
@@ -155,7 +158,7 @@ internal sealed class RedisLink : IAsyncDisposable
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {
-            _log.LogError("Redis cannot be used: {Reason}", e.Message);
+            _log.LogError("Cannot set up the Redis client: {Reason}", e.Message);
         }
     }
 

@@ -57,13 +57,14 @@ internal sealed class RedisNode : IDisposable
     public TimeSpan LastLatency => TimeSpan.FromTicks(Volatile.Read(ref _lastAnswer));
 
     /// <summary>A tenth of the usual is enough for one that is near, four times its best for one that is far away.</summary>
-    private TimeSpan ProbationTimeout => TimeSpan.FromTicks(Math.Min(_timeout.Ticks, Math.Max(_timeout.Ticks / 10, 4 * Volatile.Read(ref _fastest))));
+    private TimeSpan ProbationTimeout =>
+        TimeSpan.FromTicks(Math.Min(_timeout.Ticks, Math.Max(_timeout.Ticks / 10, 4 * Volatile.Read(ref _fastest))));
 
     /// <summary>Never throws.</summary>
     /// <param name="name">What it is about.</param>
     /// <param name="command">Asks.</param>
-    /// <returns>Not answered: it is out of reach now, or was already, or is just back and slow.</returns>
-    public async ValueTask<(bool IsAnswered, T? Answer)> ExecuteAsync<T>(string name, Func<Task<T>> command)
+    /// <returns>Not succeeded: it is out of reach now, or was already, or is just back and slow.</returns>
+    public async ValueTask<(bool Succeeded, T? Result)> ExecuteAsync<T>(string name, Func<Task<T>> command)
     {
         if (Volatile.Read(ref _open) is not { } open)
         {
@@ -94,7 +95,7 @@ internal sealed class RedisNode : IDisposable
             answered = await _probe(name).ConfigureAwait(false) ? answered + 1 : 0;
             if (answered >= _probes)
             {
-                _log.LogInformation("Redis {Address} answers.", _address);
+                _log.LogInformation("Redis {Address} is available.", _address);
                 Volatile.Write(ref _opened, _time.GetTimestamp());
                 Volatile.Write(ref _open, new CancellationTokenSource());
                 return;
@@ -113,7 +114,7 @@ internal sealed class RedisNode : IDisposable
 
     public static bool IsFailure(Exception e) => e is RedisException or RedisCommandException or TimeoutException;
 
-    private async Task<(bool IsAnswered, T? Answer)> ExecuteAsync<T>(CancellationTokenSource open, string name, Func<Task<T>> command)
+    private async Task<(bool Succeeded, T? Result)> ExecuteAsync<T>(CancellationTokenSource open, string name, Func<Task<T>> command)
     {
         var began = _time.GetTimestamp();
         try
@@ -160,7 +161,7 @@ internal sealed class RedisNode : IDisposable
 
         // One that answers now and then would else make somebody wait each time.
         _probes = _time.GetElapsedTime(Volatile.Read(ref _opened)) < Settled ? Math.Min(_probes * 2, MostProbes) : 1;
-        _log.LogWarning("Redis {Address} is out of reach: {Reason}", _address, reason);
+        _log.LogWarning("Redis {Address} is unreachable: {Reason}", _address, reason);
         _ = open.CancelAsync();
         _ = ProbeAsync(name);
     }

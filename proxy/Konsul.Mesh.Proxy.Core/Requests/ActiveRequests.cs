@@ -1,8 +1,8 @@
 namespace Konsul.Mesh.Proxy.Core.Requests;
 
 /// <summary>
-/// The requests of one connection that run just now. The HTTP engine gives a stream to the next request as soon as the last one has left, so
-/// an abort must never come after that: leaving waits for an abort that has begun.
+/// The in-flight requests of one connection. Kestrel reuses a stream as soon as its request has left, so leaving waits for an abort that
+/// has already begun.
 /// </summary>
 internal sealed class ActiveRequests
 {

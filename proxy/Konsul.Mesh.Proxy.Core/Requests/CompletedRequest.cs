@@ -4,18 +4,18 @@ using Konsul.Mesh.Telemetry.Families;
 
 namespace Konsul.Mesh.Proxy.Core.Requests;
 
-/// <summary>What is counted and logged of a request that has just ended.</summary>
+/// <summary>The data of a completed request for metrics and the access log.</summary>
 /// <param name="Request">Good until the next one of its connection or stream.</param>
 /// <param name="Lane">In which it ended.</param>
 /// <param name="Duration">Since it came.</param>
-/// <param name="Status">Of its answer.</param>
+/// <param name="Status">Of its response.</param>
 /// <param name="Flag">What the proxy has to say about that.</param>
 internal readonly record struct CompletedRequest(IRequestView Request, Lane Lane, TimeSpan Duration, int Status, ResponseFlag Flag)
 {
     /// <summary>Its Content-Length; 0 without one.</summary>
     public long BytesReceived { get; init; }
 
-    /// <summary>The same of its answer.</summary>
+    /// <summary>The same of its response.</summary>
     public long BytesSent { get; init; }
 
     /// <summary>Null unless it is gRPC.</summary>

@@ -9,7 +9,7 @@ using Konsul.Mesh.Proxy.Core.Routing;
 
 namespace Konsul.Mesh.Proxy.Core.Requests;
 
-/// <summary>One open connection of a client: who it is and whether it may.</summary>
+/// <summary>One downstream connection: its listener, peer identity and authorization decision.</summary>
 internal sealed class ConnectionState
 {
     /// <summary>A client that has called a request its last may end its side for so long after it, and is still answered.</summary>
@@ -37,7 +37,7 @@ internal sealed class ConnectionState
 
     public bool IsHttp { get; }
 
-    /// <summary>Whether it is a peer's link of kmux/1, whose streams are connections of their own to the HTTP engine.</summary>
+    /// <summary>Whether it is a peer's link of kmux/1, whose streams are connections of their own to Kestrel.</summary>
     public bool IsLink { get; init; }
 
     /// <summary>Over with the first request.</summary>

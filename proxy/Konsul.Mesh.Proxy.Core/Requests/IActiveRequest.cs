@@ -2,7 +2,7 @@ using Konsul.Mesh.Model.Intentions;
 
 namespace Konsul.Mesh.Proxy.Core.Requests;
 
-/// <summary>A request that can be ended from outside while it runs.</summary>
+/// <summary>An in-flight request that an intention change can abort.</summary>
 internal interface IActiveRequest
 {
     /// <summary>Where <see cref="ActiveRequests"/> keeps it; nobody else's affair.</summary>

@@ -3,9 +3,8 @@ using Konsul.Mesh.Model;
 namespace Konsul.Mesh.Proxy.Core.Resilience;
 
 /// <summary>
-/// How many requests at a time a cluster bears, found out from its latency (Envoy's gradient controller). Now and then few requests are let
-/// through, and the median of their latencies is what an answer takes without a queue. From then on every 100 ms the limit follows
-/// limit · unqueued · 1.25 / median + √limit: it grows while answers stay that fast, and shrinks as they wait. Pure: time comes in as a timestamp.
+/// Adaptive concurrency after Envoy's gradient controller. It periodically measures the minimum latency at low concurrency, then every 100
+/// ms sets limit = limit × minimum × 1.25 / median + √limit.
 /// </summary>
 internal sealed class AdaptiveConcurrencyLimit
 {
@@ -34,7 +33,7 @@ internal sealed class AdaptiveConcurrencyLimit
     /// <summary>Requests that may be under way.</summary>
     public int Current => Volatile.Read(ref _isMeasuring) ? Least : (int)Volatile.Read(ref _limit);
 
-    /// <param name="latency">Of one answer, in timestamp units.</param>
+    /// <param name="latency">Of one response, in timestamp units.</param>
     /// <param name="now">When it came.</param>
     public void Add(long latency, long now)
     {

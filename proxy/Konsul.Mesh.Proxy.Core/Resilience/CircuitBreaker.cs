@@ -4,7 +4,9 @@ using Konsul.Mesh.Telemetry.Families;
 
 namespace Konsul.Mesh.Proxy.Core.Resilience;
 
-/// <summary>How much is under way to one cluster, against its limits. Every Try that returned true is followed by its End.</summary>
+/// <summary>
+/// Limits the active requests, pending requests, retries and connections of one cluster. Every successful Try must be paired with its End.
+/// </summary>
 internal sealed class CircuitBreaker(UpstreamSeries metrics, long frequency, IRandom random)
 {
     private readonly RetryBudget _retries = new();
@@ -40,7 +42,7 @@ internal sealed class CircuitBreaker(UpstreamSeries metrics, long frequency, IRa
 
     public void EndRetry() => _retries.Return();
 
-    /// <param name="latency">Of one answer, in timestamp units.</param>
+    /// <param name="latency">Of one response, in timestamp units.</param>
     /// <param name="now">When it came.</param>
     public void RecordLatency(long latency, long now) => _adaptive?.Add(latency, now);
 

@@ -1,6 +1,6 @@
 namespace Konsul.Mesh.Proxy.Core.Resilience;
 
-/// <summary>What doing a request twice may do (RFC 9110 section 9.2).</summary>
+/// <summary>Whether a request may safely be sent twice (RFC 9110 section 9.2).</summary>
 internal enum Idempotency
 {
     /// <summary>Perhaps harm: POST, PATCH and what nobody knows.</summary>

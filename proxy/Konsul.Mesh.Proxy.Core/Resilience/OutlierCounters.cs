@@ -2,7 +2,7 @@ using Konsul.Mesh.Model.Snapshots;
 
 namespace Konsul.Mesh.Proxy.Core.Resilience;
 
-/// <summary>How the requests to one instance went, as outlier detection counts them. Any number of threads; a success costs one addition.</summary>
+/// <summary>The outlier detection counters of one endpoint. Thread-safe; a success costs one increment.</summary>
 internal sealed class OutlierCounters
 {
     private readonly SuccessWindow _window = new();
@@ -38,7 +38,9 @@ internal sealed class OutlierCounters
         Interlocked.Increment(ref _failed);
         if (outcome == Outcome.LocalFailure)
         {
-            return Reaches(ref _localFailures, rules.ConsecutiveLocalFailures, onProbation) ? "no answers" : Window(isSlipping);
+            return Reaches(ref _localFailures, rules.ConsecutiveLocalFailures, onProbation)
+                ? "consecutive local origin failures"
+                : Window(isSlipping);
         }
 
         Clear(ref _localFailures);
@@ -52,7 +54,7 @@ internal sealed class OutlierCounters
             Clear(ref _gatewayFailures);
         }
 
-        return isOver ? "failures in a row" : Window(isSlipping);
+        return isOver ? "consecutive failures" : Window(isSlipping);
     }
 
     /// <summary>The counts since the last call.</summary>
@@ -77,7 +79,7 @@ internal sealed class OutlierCounters
     private static bool Reaches(ref int count, int limit, bool onProbation) =>
         Interlocked.Increment(ref count) >= (onProbation ? 1 : limit) && limit > 0;
 
-    /// <summary>Written only when there is something to clear, so that good answers leave the others' caches alone.</summary>
+    /// <summary>Written only when there is something to clear, so that good responses leave the others' caches alone.</summary>
     private static void Clear(ref int count)
     {
         if (Volatile.Read(ref count) != 0)

@@ -1,6 +1,6 @@
 namespace Konsul.Mesh.Proxy.Core.Resilience;
 
-/// <summary>The time limits of one request that a rule sets: for all of it, and for each attempt until its answer begins.</summary>
+/// <summary>The request timeout and the per-try timeout of one request.</summary>
 internal sealed class RequestTimeouts : IDisposable
 {
     private readonly TimeProvider _time;
@@ -37,7 +37,7 @@ internal sealed class RequestTimeouts : IDisposable
         return _attempt.Token;
     }
 
-    /// <summary>The answer has begun: from now on only the request's own limit holds.</summary>
+    /// <summary>The response has begun: from now on only the request's own limit holds.</summary>
     public void ResponseStarted() => _attempt.CancelAfter(Timeout.InfiniteTimeSpan);
 
     public void Dispose()

@@ -1,8 +1,8 @@
 namespace Konsul.Mesh.Proxy.Core.Resilience;
 
 /// <summary>
-/// Bounds what retries add to a cluster that is in trouble: at any moment at most a fifth of its requests are retries, but always up to three.
-/// Attempts of which nothing was done do not count. Shared by all threads without a lock.
+/// Limits concurrent retries to 20 % of a cluster's active requests, with a minimum of three. Retries of requests that were never processed
+/// are exempt. Lock-free.
 /// </summary>
 internal sealed class RetryBudget
 {

@@ -87,7 +87,8 @@ internal sealed class RetryRules
 
         return request switch
         {
-            Idempotency.Grpc => _grpc.Count > 0 && _grpc.Contains(GrpcStatus(response)) ? AttemptOutcome.RetriableResponse : AttemptOutcome.Final,
+            Idempotency.Grpc =>
+                _grpc.Count > 0 && _grpc.Contains(GrpcStatus(response)) ? AttemptOutcome.RetriableResponse : AttemptOutcome.Final,
             Idempotency.Never => AttemptOutcome.Final,
             _ => IsRetriableStatus((int)response.StatusCode) ? AttemptOutcome.RetriableResponse : AttemptOutcome.Final,
         };

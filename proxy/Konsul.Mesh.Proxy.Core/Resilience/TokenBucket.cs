@@ -1,6 +1,6 @@
 namespace Konsul.Mesh.Proxy.Core.Resilience;
 
-/// <summary>How often a client may do what is of no use to anybody but fits no attack in small numbers: so often at once, then a tenth of that a second.</summary>
+/// <summary>A token bucket that limits abusive client behavior. It refills by a tenth of its capacity per second.</summary>
 /// <param name="capacity">At least 1.</param>
 /// <param name="time">The clock.</param>
 internal sealed class TokenBucket(int capacity, TimeProvider time)

@@ -6,7 +6,7 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace Konsul.Mesh.Proxy.Core.Routing;
 
-/// <summary>A rule's own answer: a redirect or a fixed one.</summary>
+/// <summary>The redirect or fixed response of a route rule.</summary>
 internal sealed class DirectResponse(RouteRule rule)
 {
     private readonly byte[] _body = Encoding.UTF8.GetBytes(rule.Response?.Body ?? "");

@@ -2,7 +2,7 @@ using Konsul.Mesh.Model.ConfigEntries.Parts;
 
 namespace Konsul.Mesh.Proxy.Core.Routing;
 
-/// <summary>Failures made on purpose for exact shares of a rule's requests.</summary>
+/// <summary>Fault injection: delays or aborts an exact percentage of a rule's requests.</summary>
 internal sealed class FaultStep(ServiceRouteFault fault)
 {
     private readonly WeylSequence _delays = new(WeylSequence.Delay);

@@ -3,8 +3,8 @@ using Konsul.Mesh.Model.Snapshots;
 namespace Konsul.Mesh.Proxy.Core.Routing;
 
 /// <summary>
-/// Numbers that fall evenly over a whole at every length, so that shares are kept without chance: any 10,000 in a row hold each hundredth of a
-/// percent exactly once. The step is coprime to 10,000; near the golden ratio of it, neighbours lie far apart (a Weyl sequence).
+/// A low-discrepancy (Weyl) sequence that keeps traffic percentages exact without randomness: any 10,000 consecutive values cover each
+/// hundredth of a percent once. The step is coprime to 10,000 and near its golden ratio.
 /// </summary>
 /// <param name="step">Different ones for decisions about the same request, which would else fall together.</param>
 internal sealed class WeylSequence(uint step)

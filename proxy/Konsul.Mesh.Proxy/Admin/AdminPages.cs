@@ -12,7 +12,8 @@ namespace Konsul.Mesh.Proxy.Admin;
 internal static class AdminPages
 {
     public static void Map(
-        AdminEndpoint admin, ProxyEngine engine, Func<DiscoveryState> discovery, IIdentitySource identity, ExternalServiceIdentities outside, TimeProvider time)
+        AdminEndpoint admin, ProxyEngine engine, Func<DiscoveryState> discovery, IIdentitySource identity,
+        ExternalServiceIdentities outside, TimeProvider time)
     {
         admin.MapGet("/config_dump", context => context.Response.WriteAsJsonAsync(ConfigDump.Create(engine.Current, discovery()), AdminJson.Pages.JsonObject));
         admin.MapGet("/ratelimits", context => context.Response.WriteAsJsonAsync(engine.DescribeLimits(), AdminJson.Pages.LimitsDescription));

@@ -44,7 +44,7 @@ internal sealed class AgentEndpoint(HostPort address, AgentRelay relay, LoggingS
 
         var bound = ((IApplicationBuilder)_app).ServerFeatures.Get<IServerAddressesFeature>()!.Addresses.First();
         Port = int.Parse(bound.AsSpan(bound.LastIndexOf(':') + 1), NumberStyles.None, CultureInfo.InvariantCulture);
-        logging.Factory.CreateLogger<AgentEndpoint>().LogInformation("Agent API listens on {Address}.", bound);
+        logging.Factory.CreateLogger<AgentEndpoint>().LogInformation("Agent API listening on {Address}.", bound);
     }
 
     public async ValueTask DisposeAsync()

@@ -30,13 +30,13 @@ internal sealed class AgentRelay(ServerPool servers, Func<bool> isConnected, ILo
         if (context.Request.Headers.Origin.Count > 0 && !HttpMethods.IsGet(method) && !HttpMethods.IsHead(method))
         {
             // A page in a browser on this machine could write with the proxy's token; programs send no Origin.
-            await WriteAsync(context, StatusCodes.Status403Forbidden, "Requests from web pages are refused.");
+            await WriteAsync(context, StatusCodes.Status403Forbidden, "Write requests with an Origin header are not allowed.");
             return;
         }
 
         if (!AgentRoute.TryMatch(method, rawTarget, out var route))
         {
-            await WriteAsync(context, StatusCodes.Status404NotFound, "The agent does not offer this path.");
+            await WriteAsync(context, StatusCodes.Status404NotFound, "Unknown agent API path.");
             return;
         }
 
@@ -103,7 +103,7 @@ internal sealed class AgentRelay(ServerPool servers, Func<bool> isConnected, ILo
         catch (HttpRequestException e) when (!context.Response.HasStarted)
         {
             log.LogDebug("Request to {Target} failed: {Reason}", rawTarget, e.Message);
-            await WriteAsync(context, StatusCodes.Status503ServiceUnavailable, $"No server can be reached: {e.Message}");
+            await WriteAsync(context, StatusCodes.Status503ServiceUnavailable, $"No server is reachable: {e.Message}");
         }
         catch (Exception e) when (e is OperationCanceledException or HttpRequestException or IOException)
         {

@@ -35,7 +35,7 @@ internal static class ShortRegistration
         }
         catch (JsonException e)
         {
-            return $"The body is not JSON: {e.Message}";
+            return $"The body is not valid JSON: {e.Message}";
         }
 
         if (node is not JsonObject given)
@@ -52,13 +52,13 @@ internal static class ShortRegistration
                 given.Remove(key);
                 if (!translated.TryAdd(name, value))
                 {
-                    return $"The field \"{name}\" is there twice.";
+                    return $"Duplicate field \"{name}\".";
                 }
             }
         }
         catch (ArgumentException)
         {
-            return "A field is there twice.";
+            return "Duplicate field.";
         }
 
         body = translated.ToJsonString();

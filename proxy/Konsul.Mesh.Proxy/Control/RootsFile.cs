@@ -18,13 +18,13 @@ internal static class RootsFile
         {
             if (roots.Count == 0)
             {
-                throw new InvalidDataException("There is no certificate in it.");
+                throw new InvalidDataException("The file contains no certificate.");
             }
 
             var domains = roots.Select(DomainOf).Distinct().ToList();
             return domains is [{ } domain]
                 ? new TrustBundle(domain, [.. roots.Select(root => (ReadOnlyMemory<byte>)root.RawData)])
-                : throw new InvalidDataException("Its certificates do not name one SPIFFE trust domain.");
+                : throw new InvalidDataException("The certificates must belong to exactly one SPIFFE trust domain.");
         }
         finally
         {

@@ -75,7 +75,7 @@ internal sealed class ServerApi(ServerPool servers, TimeProvider time)
         }
         catch (HttpRequestException e)
         {
-            return new ApiResult(null, $"{link.Address} cannot be reached: {e.Message}");
+            return new ApiResult(null, $"{link.Address} is unreachable: {e.Message}");
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {

@@ -144,7 +144,7 @@ internal sealed class ServerPool(IReadOnlyList<HostPort> servers, ServerTrust tr
 
     private async Task<string?> MeetAsync(string address, CancellationToken cancellation)
     {
-        string? refusal = "No certificate was shown.";
+        string? refusal = "The server presented no certificate.";
         X509Certificate2? leaf = null;
         X509Certificate2Collection others = [];
         using var link = new ServerLink(address, (_, certificate, chain, _) =>
@@ -158,7 +158,7 @@ internal sealed class ServerPool(IReadOnlyList<HostPort> servers, ServerTrust tr
         var response = await call.ResponseAsync;
         if (leaf is null || !TrustDomain.TryParse(response.TrustDomain, out var domain))
         {
-            return leaf is null ? refusal : "Its trust domain is not one.";
+            return leaf is null ? refusal : "The server's trust domain is invalid.";
         }
 
         var bundle = new TrustBundle(domain, [.. response.Roots.Select(root => (ReadOnlyMemory<byte>)root.ToByteArray())]);
@@ -169,7 +169,8 @@ internal sealed class ServerPool(IReadOnlyList<HostPort> servers, ServerTrust tr
         {
             trust.Pin(bundle);
             var level = IsLoopback(address) ? LogLevel.Information : LogLevel.Warning;
-            log.Log(level, "The roots of {Server} (trust domain {Domain}) are taken on trust; give --ca-cert to check them.", address, domain);
+            log.Log(level, "Trusting the CA roots of {Server} (trust domain {Domain}) on first use; set --ca-cert to verify them.", address,
+                domain);
         }
 
         return refusal;

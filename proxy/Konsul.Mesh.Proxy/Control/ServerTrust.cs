@@ -35,7 +35,7 @@ internal sealed class ServerTrust
     {
         var result = SvidVerifier.For(bundle).Verify(
             certificate as X509Certificate2, chain?.ChainPolicy.ExtraStore, _time.GetUtcNow(), SvidUsage.Server);
-        return !result.Accepted ? result.Reason : result.Id.IsServer ? null : $"The peer is {result.Id}, which is no server.";
+        return !result.Accepted ? result.Reason : result.Id.IsServer ? null : $"The peer identity {result.Id} is not a server identity.";
     }
 
     /// <summary>For the handler of a connection to a server. Nobody passes before anything is pinned.</summary>
@@ -49,7 +49,7 @@ internal sealed class ServerTrust
         var refusal = LastRefusal = Refusal(certificate, chain, bundle);
         if (refusal is not null)
         {
-            _log.LogError("The server's certificate is refused: {Reason}", refusal);
+            _log.LogError("Rejected the server certificate: {Reason}", refusal);
         }
 
         return refusal is null;
@@ -78,7 +78,7 @@ internal sealed class ServerTrust
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException or InvalidDataException)
         {
-            _log.LogWarning("The pinned roots in {Path} are not used: {Reason}", _path, e.Message);
+            _log.LogWarning("Ignoring the cached CA roots in {Path}: {Reason}", _path, e.Message);
             return null;
         }
     }
@@ -98,7 +98,7 @@ internal sealed class ServerTrust
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            _log.LogWarning("The roots cannot be kept in {Path}: {Reason}", _path, e.Message);
+            _log.LogWarning("Cannot cache the CA roots in {Path}: {Reason}", _path, e.Message);
         }
     }
 }

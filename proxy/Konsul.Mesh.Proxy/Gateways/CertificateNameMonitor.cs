@@ -5,8 +5,8 @@ using Konsul.Mesh.Identity;
 namespace Konsul.Mesh.Proxy.Gateways;
 
 /// <summary>
-/// Has a gateway's certificate renewed when it lacks a name that it should have. The server that signs may hear of a new name later than this
-/// proxy: asked again after 1, 2, 4, … s, at most every 5 min.
+/// Renews a gateway's certificate when it lacks a required DNS name. The signing server may learn the name later than the proxy, so renewal
+/// is retried with exponential backoff up to 5 minutes.
 /// </summary>
 internal sealed class CertificateNameMonitor(TimeProvider time)
 {

@@ -8,7 +8,7 @@ using Konsul.Mesh.Wire.Mapping;
 
 namespace Konsul.Mesh.Proxy.Gateways;
 
-/// <summary>On a terminating gateway: one certificate for each service that it stands for, asked for and renewed like its own.</summary>
+/// <summary>Obtains and renews one certificate for each service linked to a terminating gateway.</summary>
 /// <param name="create">A client for one service.</param>
 /// <param name="stop">Ends them all.</param>
 internal sealed class ExternalServiceIdentities(Func<string, IdentityClient> create, CancellationToken stop) : IExternalServiceIdentities
@@ -19,7 +19,7 @@ internal sealed class ExternalServiceIdentities(Func<string, IdentityClient> cre
     {
         if (!_known.TryGetValue(service, out var known))
         {
-            throw new AuthenticationException($"This gateway no longer stands for {service}.");
+            throw new AuthenticationException($"Service {service} is no longer linked to this gateway.");
         }
 
         return known.Client.Current is { } identity ? ValueTask.FromResult(identity) : new ValueTask<WorkloadIdentity>(known.Client.WaitAsync(cancellation));

@@ -50,28 +50,28 @@ internal sealed record GatewayOptions(string KindWord, HostPort Listen)
     /// <exception cref="StartupException">Usage (64).</exception>
     public static ServiceOptions Read(OptionValues values)
     {
-        var kind = values.TextOrNull("kind") ?? throw SidecarOptions.Usage("option --kind is missing: mesh, ingress or terminating");
+        var kind = values.TextOrNull("kind") ?? throw SidecarOptions.Usage("option --kind is required: mesh, ingress or terminating");
 
         if (values.TextOrNull("service") is null)
         {
-            throw SidecarOptions.Usage("option --service is missing: the name of the gateway and of its config entry");
+            throw SidecarOptions.Usage("option --service is required: the name of the gateway and its config entry");
         }
 
         var gateway = new GatewayOptions(
             $"{kind}-gateway", TryParse(values.TextOrNull("listen") ?? "0.0.0.0", kind == "ingress" ? 0 : DefaultPort, out var listen) ? listen : default);
         if (gateway.Inbound is not null && OfIngress.FirstOrDefault(values.IsSet) is { } stray)
         {
-            throw SidecarOptions.Usage($"option --{stray} goes with --kind ingress");
+            throw SidecarOptions.Usage($"option --{stray} requires --kind ingress");
         }
 
         if (values.Duration("session-ttl") > TimeSpan.Zero && !values.IsSet("redis"))
         {
-            throw SidecarOptions.Usage("option --session-ttl needs --redis");
+            throw SidecarOptions.Usage("option --session-ttl requires --redis");
         }
 
         if (values.IsSet("cert-file") != values.IsSet("key-file"))
         {
-            throw SidecarOptions.Usage("options --cert-file and --key-file go together");
+            throw SidecarOptions.Usage("options --cert-file and --key-file must be set together");
         }
 
         gateway = gateway with

@@ -6,68 +6,83 @@ namespace Konsul.Mesh.Proxy.Options;
 /// <summary>The options of konsul-proxy, as users, the environment and the file name them.</summary>
 internal static class ProxySchema
 {
-    public static OptionSchema Create() => new OptionSchema("konsul-proxy", "Carries the traffic of one workload over the mesh.", Version)
+    public static OptionSchema Create() => new OptionSchema("konsul-proxy", "Runs a Konsul Mesh sidecar proxy or gateway.", Version)
         .AddCommon()
         .Add(
-            OptionSpec.List("server", "Control plane servers", "127.0.0.1:8503") with
+            OptionSpec.List("server", "Control plane server addresses", "127.0.0.1:8503") with
             {
                 Placeholder = "HOST:PORT,…",
                 Check = CheckServer,
             },
-            OptionSpec.Secret("token", "Token sent to the control plane"),
-            OptionSpec.Text("node", "Catalog node; default: the host name, or with --sidecar-for the server's node that has the service"),
-            OptionSpec.Text("ca-cert", "Roots that vouch for the servers; without it the first server's roots are taken on trust") with { Placeholder = "FILE" },
-            OptionSpec.Listen("admin-addr", "Metrics, readiness and what is in force", "127.0.0.1:9090"),
-            OptionSpec.Listen("agent-addr", "Agent API for the workload; loopback only", "127.0.0.1:8502") with { Check = CheckLoopback },
-            OptionSpec.Text("cache-dir", "Keep the last configuration and certificate here, to start without a control plane") with { Placeholder = "DIR" },
-            OptionSpec.Text("hot-restart", "Unix socket at which a new process of the same command takes over this one's ports") with { Placeholder = "FILE" },
-            OptionSpec.List("redis", "Redis in which proxies share rate limits and sessions; without it each proxy keeps limits by itself") with
+            OptionSpec.Secret("token", "ACL token for the control plane"),
+            OptionSpec.Text(
+                "node", "Catalog node name; default: the host name, or with --sidecar-for the server's node that has the service"),
+            OptionSpec.Text("ca-cert", "CA certificates that verify the servers; default: trust the first server's roots on first use")
+                with { Placeholder = "FILE" },
+            OptionSpec.Listen("admin-addr", "Admin API address: metrics, readiness and config dump", "127.0.0.1:9090"),
+            OptionSpec.Listen("agent-addr", "Local agent API address; loopback only", "127.0.0.1:8502") with { Check = CheckLoopback },
+            OptionSpec.Text("cache-dir",
+                "Cache the last configuration and certificate here, so the proxy can start without the control plane")
+                with { Placeholder = "DIR" },
+            OptionSpec.Text("hot-restart",
+                "Unix socket for hot restart: a new process started with the same path takes over the listeners")
+                with { Placeholder = "FILE" },
+            OptionSpec.List("redis", "Redis addresses for global rate limits and sessions; without Redis, limits apply per proxy") with
             {
                 Placeholder = "HOST:PORT,…",
                 Check = CheckServer,
             },
-            OptionSpec.Flag("redis-tls", "Speak TLS with Redis"),
-            OptionSpec.Text("redis-ca-cert", "Roots that vouch for Redis; default: the system's") with { Placeholder = "FILE" },
-            OptionSpec.Text("redis-user", "ACL user for Redis; default: its default user") with { Placeholder = "NAME" },
-            OptionSpec.Secret("redis-password", "Password for Redis"),
-            OptionSpec.Text("redis-prefix", "Begins the names of the keys in Redis", "konsul:") with { Placeholder = "TEXT" },
-            OptionSpec.Integer("redis-db", "Database in Redis; a Redis Cluster has none but 0", 0, 0, ushort.MaxValue),
-            OptionSpec.Duration("redis-timeout", "Longest wait for an answer of Redis", "50ms"),
-            OptionSpec.Choice("fastest-lane", "No request takes a faster lane; changes nothing but what it costs", "fast", "fast", "direct", "pipeline"),
-            OptionSpec.Flag("pin-event-loops", "Keep each event loop on one core; for a proxy that has its cores to itself"),
-            OptionSpec.Choice("kmux", "Whether kmux/1 is spoken instead of HTTP/2 with sidecars that know it", "true", "true", "false"),
-            OptionSpec.Duration("drain-timeout", "Longest wait for traffic in flight at the end", "30s"))
+            OptionSpec.Flag("redis-tls", "Connect to Redis over TLS"),
+            OptionSpec.Text("redis-ca-cert", "CA certificates that verify Redis; default: the system trust store")
+                with { Placeholder = "FILE" },
+            OptionSpec.Text("redis-user", "Redis ACL user; default: the default user") with { Placeholder = "NAME" },
+            OptionSpec.Secret("redis-password", "Redis password"),
+            OptionSpec.Text("redis-prefix", "Prefix of Redis keys", "konsul:") with { Placeholder = "TEXT" },
+            OptionSpec.Integer("redis-db", "Redis database number; must be 0 for Redis Cluster", 0, 0, ushort.MaxValue),
+            OptionSpec.Duration("redis-timeout", "Redis command timeout", "50ms"),
+            OptionSpec.Choice(
+                "fastest-lane", "Fastest data path that requests may take; affects performance only", "fast", "fast", "direct", "pipeline"),
+            OptionSpec.Flag("pin-event-loops", "Pin each event loop to a CPU core; use only with dedicated cores"),
+            OptionSpec.Choice("kmux", "Use kmux/1 instead of HTTP/2 with peers that support it", "true", "true", "false"),
+            OptionSpec.Duration("drain-timeout", "Maximum time to drain in-flight traffic on shutdown", "30s"))
         .Add(LimitOptions.Options)
-        .Verb("sidecar", "Stand beside one service",
-            OptionSpec.Text("sidecar-for", "The service id whose sidecar this is; its registration is in the catalog") with { Placeholder = "SERVICE_ID" },
-            OptionSpec.Text("service", "Register this service, and deregister it at the end") with { Placeholder = "NAME" },
-            OptionSpec.Integer("service-port", "Where the app listens on this machine", null, 1, ushort.MaxValue),
-            OptionSpec.Text("service-id", "Id of the service; default NAME-ADDRESS-PORT") with { Placeholder = "ID" },
-            OptionSpec.Text("service-address", "Address announced to peers; default: the inbound listener's, else the one that reaches the server"),
-            OptionSpec.Choice("protocol", "What the app speaks", "auto", "auto", "tcp", "http", "http2", "grpc"),
-            OptionSpec.List("upstream", "A service that the app calls, and the local port for it; may be repeated") with
+        .Verb("sidecar", "Run a sidecar proxy for a service",
+            OptionSpec.Text("sidecar-for", "ID of a registered service instance to proxy for") with { Placeholder = "SERVICE_ID" },
+            OptionSpec.Text("service", "Register a service with this name, and deregister it on shutdown") with { Placeholder = "NAME" },
+            OptionSpec.Integer("service-port", "Local port of the app", null, 1, ushort.MaxValue),
+            OptionSpec.Text("service-id", "Service instance ID; default: NAME-ADDRESS-PORT") with { Placeholder = "ID" },
+            OptionSpec.Text("service-address",
+                "Address advertised to peers; default: the inbound address, else the local address that reaches the server"),
+            OptionSpec.Choice("protocol", "Protocol of the app", "auto", "auto", "tcp", "http", "http2", "grpc"),
+            OptionSpec.List("upstream", "Upstream service and the local port that exposes it; may be repeated") with
             {
                 Placeholder = "NAME:LOCAL_PORT[:DATACENTER]",
                 Check = text => UpstreamOption.TryParse(text, out _, out var reason) ? null : reason,
             },
-            OptionSpec.Listen("inbound-addr", "Where peers connect; default: allotted by the server"),
-            OptionSpec.Listen("outbound-addr", "Listener that routes by Host", DefaultOutbound),
-            TrustedHops("Entries at the end of X-Forwarded-For that are believed in the app's requests"),
+            OptionSpec.Listen("inbound-addr", "Address of the inbound mTLS listener; default: assigned by the server"),
+            OptionSpec.Listen("outbound-addr", "Address of the outbound listener, which routes by Host header", DefaultOutbound),
+            TrustedHops("Number of trailing X-Forwarded-For entries to trust in the app's requests"),
             ForwardClientCertificate)
-        .Verb("gateway", "Stand at the mesh's border: let callers in (ingress), stand for services outside (terminating), or lead to other datacenters (mesh)",
-            OptionSpec.Choice("kind", "Kind of gateway", null, "mesh", "ingress", "terminating"),
-            OptionSpec.Text("service", "Name of the gateway's service and of its config entry") with { Placeholder = "NAME" },
-            OptionSpec.Text("listen", "Where to listen; default 0.0.0.0. Terminating and mesh: port 8443. Ingress: the ports are the entry's, one given here is announced") with
+        .Verb("gateway", "Run an ingress, terminating or mesh gateway",
+            OptionSpec.Choice("kind", "Gateway kind", null, "mesh", "ingress", "terminating"),
+            OptionSpec.Text("service", "Name of the gateway service and its config entry") with { Placeholder = "NAME" },
+            OptionSpec.Text("listen",
+                "Bind address; default: 0.0.0.0:8443. Ingress binds its config entry's ports and only advertises a port given here") with
             {
                 Placeholder = "ADDR[:PORT]",
-                Check = text => GatewayOptions.TryParse(text, 0, out _) ? null : $"must be an IP address or a name of this machine, with or without a port, not \"{text}\"",
+                Check = text => GatewayOptions.TryParse(text, 0, out _)
+                    ? null
+                    : $"must be an IP address or a local host name, with an optional port, not \"{text}\"",
             },
-            OptionSpec.Text("service-id", "Id of the gateway; default NAME, its address, PORT") with { Placeholder = "ID" },
-            OptionSpec.Text("service-address", "Address announced in the catalog; default: the one listened on, else the one that reaches the server"),
-            OptionSpec.Text("cert-file", "Ingress: certificate for TLS ports whose entry names none, PEM with its chain; default: one of the mesh's own CA") with { Placeholder = "FILE" },
-            OptionSpec.Text("key-file", "The key of --cert-file, PEM") with { Placeholder = "FILE" },
-            OptionSpec.Duration("session-ttl", "Ingress: keep sessions of callers in --redis for so long after their last request; default: none", "0s"),
-            TrustedHops("Ingress: proxies in front whose X-Forwarded-For is believed"),
+            OptionSpec.Text("service-id", "Gateway instance ID; default: NAME-ADDRESS-PORT") with { Placeholder = "ID" },
+            OptionSpec.Text("service-address",
+                "Address advertised in the catalog; default: the bind address, else the local address that reaches the server"),
+            OptionSpec.Text("cert-file",
+                "Ingress: PEM certificate chain for TLS listeners that configure none; default: a certificate from the mesh CA")
+                with { Placeholder = "FILE" },
+            OptionSpec.Text("key-file", "Ingress: PEM private key for --cert-file") with { Placeholder = "FILE" },
+            OptionSpec.Duration("session-ttl", "Ingress: idle lifetime of client sessions stored in --redis; 0s disables sessions", "0s"),
+            TrustedHops("Ingress: number of trusted proxies in front that append to X-Forwarded-For"),
             ForwardClientCertificate);
 
     public const string DefaultOutbound = "127.0.0.1:15001";
@@ -76,7 +91,8 @@ internal static class ProxySchema
         typeof(ProxySchema).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion ?? "0";
 
     private static OptionSpec ForwardClientCertificate { get; } =
-        OptionSpec.Flag("forward-client-cert", "Keep what those of --trusted-hops say in X-Forwarded-Client-Cert, instead of removing it");
+        OptionSpec.Flag(
+            "forward-client-cert", "Keep the X-Forwarded-Client-Cert entries of the --trusted-hops proxies instead of removing them");
 
     private static OptionSpec TrustedHops(string help) => OptionSpec.Integer("trusted-hops", help, 0, 0, 100);
 
@@ -86,5 +102,5 @@ internal static class ProxySchema
     private static string? CheckLoopback(string text) =>
         HostPort.TryParse(text, out var address) && address is { IsListenable: true, Host.Length: > 0 } && System.Net.IPAddress.IsLoopback(address.ToEndPoint().Address)
             ? null
-            : $"must be a loopback address and a port, because whoever reaches it acts with this proxy's token, not \"{text}\"";
+            : $"must be a loopback address and port (its clients use the proxy's ACL token), not \"{text}\"";
 }

@@ -18,18 +18,20 @@ internal static class RedisOptionsReader
         var addresses = values.List("redis");
         if (addresses.Count == 0)
         {
-            return Others.FirstOrDefault(values.IsSet) is { } stray ? throw SidecarOptions.Usage($"option --{stray} goes with --redis") : null;
+            return Others.FirstOrDefault(values.IsSet) is { } stray
+                ? throw SidecarOptions.Usage($"option --{stray} requires --redis")
+                : null;
         }
 
         if (values.IsSet("redis-ca-cert") && !values.Flag("redis-tls"))
         {
-            throw SidecarOptions.Usage("option --redis-ca-cert goes with --redis-tls");
+            throw SidecarOptions.Usage("option --redis-ca-cert requires --redis-tls");
         }
 
         var timeout = values.Duration("redis-timeout");
         if (timeout < ShortestTimeout || timeout > LongestTimeout)
         {
-            throw SidecarOptions.Usage("option --redis-timeout must be from 1ms to 10s");
+            throw SidecarOptions.Usage("option --redis-timeout must be between 1ms and 10s");
         }
 
         return new RedisOptions

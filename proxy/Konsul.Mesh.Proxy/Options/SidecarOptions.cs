@@ -91,7 +91,7 @@ internal sealed record SidecarOptions
     {
         if (values.List("server").Count == 0)
         {
-            throw Usage("option --server names no server");
+            throw Usage("option --server must list at least one server");
         }
 
         if (values.Verb == "gateway")
@@ -108,7 +108,7 @@ internal sealed record SidecarOptions
 
         if (sidecarFor is not null && OfRegistration.FirstOrDefault(values.IsSet) is { } stray)
         {
-            throw Usage($"option --{stray} goes with --service; with --sidecar-for the catalog has it");
+            throw Usage($"option --{stray} requires --service; with --sidecar-for it comes from the catalog");
         }
 
         if (sidecarFor is not null && Names.CheckId(sidecarFor) is { } reason)
@@ -144,7 +144,7 @@ internal sealed record SidecarOptions
         PinEventLoops = values.Flag("pin-event-loops"),
         TrustedHops = values.Integer("trusted-hops"),
         ForwardClientCertificate = values.Flag("forward-client-cert") && values.Integer("trusted-hops") == 0
-            ? throw Usage("option --forward-client-cert goes with --trusted-hops")
+            ? throw Usage("option --forward-client-cert requires --trusted-hops")
             : values.Flag("forward-client-cert"),
     };
 
@@ -157,13 +157,13 @@ internal sealed record SidecarOptions
             .ToImmutableArray();
         if (upstreams.GroupBy(u => u.LocalPort).FirstOrDefault(g => g.Count() > 1) is { } twice)
         {
-            throw Usage($"option --upstream has the local port {twice.Key} twice");
+            throw Usage($"option --upstream uses local port {twice.Key} twice");
         }
 
         return new ServiceOptions(
             name,
             id,
-            values.IntegerOrNull("service-port") ?? throw Usage("option --service-port is missing; --service needs it"),
+            values.IntegerOrNull("service-port") ?? throw Usage("option --service-port is required with --service"),
             address,
             values.Text("protocol"),
             upstreams);

@@ -26,7 +26,7 @@ internal sealed record UpstreamOption(string Service, int LocalPort, string Data
 
         if (!int.TryParse(parts[1], NumberStyles.None, CultureInfo.InvariantCulture, out var port) || port is 0 or > ushort.MaxValue)
         {
-            reason = $"has a local port that is not from 1 to {ushort.MaxValue}: \"{text}\"";
+            reason = $"has a local port that is not between 1 and {ushort.MaxValue}: \"{text}\"";
             return false;
         }
 

@@ -29,7 +29,7 @@ internal static class AppProbe
             {
                 if (isLast)
                 {
-                    return $"127.0.0.1:{port}: no connection within {ConnectTimeout.TotalSeconds:0} s, twice";
+                    return $"127.0.0.1:{port}: two connection attempts timed out after {ConnectTimeout.TotalSeconds:0} s";
                 }
             }
         }

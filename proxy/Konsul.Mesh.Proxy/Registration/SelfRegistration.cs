@@ -10,7 +10,7 @@ using Microsoft.Extensions.Logging;
 namespace Konsul.Mesh.Proxy.Registration;
 
 /// <summary>
-/// The proxy side of anti-entropy (docs/registration.md): keeps the service in the catalog for as long as the proxy runs. Heartbeats
+/// The proxy side of anti-entropy (docs/guides/registration.md): keeps the service in the catalog for as long as the proxy runs. Heartbeats
 /// carry the app's health, and the service is registered again whenever the catalog has lost or changed it. A deregistration through
 /// the API holds until the proxy restarts.
 /// </summary>
@@ -131,7 +131,7 @@ internal sealed class SelfRegistration(
 
     private async Task HeartbeatAsync(string status, string? problem, CancellationToken cancellation)
     {
-        var output = problem ?? (_service.Gateway is null ? "The app accepts connections." : "The gateway takes traffic.");
+        var output = problem ?? (_service.Gateway is null ? "The app accepts connections." : "The gateway is ready.");
         var result = await api.HeartbeatAsync(RegistrationBody.CheckId(id), status, output, _version, cancellation);
         if (result.IsSuccess && (result.Version is not null || IsOnServerNode))
         {
@@ -164,7 +164,7 @@ internal sealed class SelfRegistration(
         if (result.Status == HttpStatusCode.Gone)
         {
             (IsDeregistered, Rejection) = (true, "deregistered through the API; restart the proxy to register again");
-            log.LogWarning("{Id} was deregistered by somebody else; it stays so until this sidecar is started again.", id);
+            log.LogWarning("{Id} was deregistered through the API; restart the proxy to register it again.", id);
             return;
         }
 

@@ -6,8 +6,8 @@ using Microsoft.Extensions.Logging;
 namespace Konsul.Mesh.Proxy.Restart;
 
 /// <summary>
-/// Hot restart: this process may follow another one of the same sidecar, and be followed. The older one serves until the younger can; the sockets
-/// that both listen on are the same, so that no client is refused in between.
+/// Hot restart: takes over the listening sockets of the previous process and later passes them to the next one. The old process serves
+/// until the new one is ready, and both accept on the same sockets, so no connection is refused.
 /// </summary>
 /// <param name="path">Where processes of this sidecar meet; null: each starts and ends alone.</param>
 internal sealed class HotRestart(string? path, TimeProvider time, ILogger log) : IDisposable
@@ -47,7 +47,7 @@ internal sealed class HotRestart(string? path, TimeProvider time, ILogger log) :
             return;
         }
 
-        log.LogInformation("Follows the process at {Path}, which serves until this one can.", path);
+        log.LogInformation("Hot restart: taking over from the process at {Path}, which serves until this one is ready.", path);
         Inherit(AdminPort, Admin);
         Inherit(AgentPort, Agent);
     }
@@ -98,11 +98,11 @@ internal sealed class HotRestart(string? path, TimeProvider time, ILogger log) :
         try
         {
             parent.SendReady();
-            log.LogInformation("Serves; the process before it ends.");
+            log.LogInformation("Hot restart complete; the previous process is draining.");
         }
         catch (IOException e)
         {
-            log.LogWarning("Serves; the process before it is gone already: {Reason}", e.Message);
+            log.LogWarning("Hot restart complete; the previous process has already exited: {Reason}", e.Message);
         }
     }
 

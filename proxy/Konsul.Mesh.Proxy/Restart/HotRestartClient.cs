@@ -3,7 +3,7 @@ using Konsul.Mesh.Hosting.Lifecycle;
 
 namespace Konsul.Mesh.Proxy.Restart;
 
-/// <summary>The process before this one, which serves until this one can.</summary>
+/// <summary>The new process's connection to the previous process during a hot restart.</summary>
 internal sealed class HotRestartClient : IDisposable
 {
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(10);
@@ -38,7 +38,7 @@ internal sealed class HotRestartClient : IDisposable
             while (true)
             {
                 channel.Send(HotRestartMessages.Next);
-                var (name, listening) = await channel.ReceiveAsync(either.Token) ?? throw new IOException("it ended");
+                var (name, listening) = await channel.ReceiveAsync(either.Token) ?? throw new IOException("connection closed");
                 if (listening is null)
                 {
                     return new HotRestartClient(channel, sockets);
@@ -56,7 +56,8 @@ internal sealed class HotRestartClient : IDisposable
 
             channel.Dispose();
             throw new StartupException(
-                ExitCode.Unavailable, $"the process at --hot-restart {path} does not hand over its ports: {(e is IOException ? e.Message : "it does not answer")}", e);
+                ExitCode.Unavailable,
+                $"the process at --hot-restart {path} did not send its sockets: {(e is IOException ? e.Message : "timeout")}", e);
         }
     }
 

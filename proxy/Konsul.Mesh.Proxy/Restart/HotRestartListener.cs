@@ -4,7 +4,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Proxy.Restart;
 
-/// <summary>Where the process that is to follow this one asks for the listening sockets. Only the user of this process can connect.</summary>
+/// <summary>The Unix socket on which the next process requests the listening sockets. Only this process's user can connect.</summary>
 internal sealed class HotRestartListener : IDisposable
 {
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
@@ -19,7 +19,8 @@ internal sealed class HotRestartListener : IDisposable
         (_path, _log) = (path, log);
         if (IsOrdinaryFile(path))
         {
-            throw new StartupException(ExitCode.Usage, $"option --hot-restart must name a Unix socket or nothing that exists, not the file {path}");
+            throw new StartupException(
+                ExitCode.Usage, $"option --hot-restart must be a Unix socket or an unused path, but {path} is a regular file");
         }
 
         try
@@ -52,7 +53,7 @@ internal sealed class HotRestartListener : IDisposable
         while (!_isReplaced)
         {
             using var channel = new DescriptorChannel(await _socket.AcceptAsync(cancellation));
-            _log.LogInformation("Another process asks for the ports of this one.");
+            _log.LogInformation("Hot restart: a new process requested the listening sockets.");
             var offered = await offer();
             try
             {
@@ -60,12 +61,12 @@ internal sealed class HotRestartListener : IDisposable
             }
             catch (IOException e)
             {
-                _log.LogWarning("It broke off: {Reason}", e.Message);
+                _log.LogWarning("Hot restart: lost the connection to the new process: {Reason}", e.Message);
             }
 
             if (!_isReplaced)
             {
-                _log.LogWarning("It went away without taking over; this process goes on.");
+                _log.LogWarning("Hot restart aborted; this process keeps serving.");
                 await keep();
             }
         }
@@ -80,7 +81,8 @@ internal sealed class HotRestartListener : IDisposable
         }
     }
 
-    private static async Task<bool> SendSocketsAsync(DescriptorChannel channel, IReadOnlyDictionary<string, Socket> offered, CancellationToken cancellation)
+    private static async Task<bool> SendSocketsAsync(
+        DescriptorChannel channel, IReadOnlyDictionary<string, Socket> offered, CancellationToken cancellation)
     {
         using var sockets = offered.GetEnumerator();
         while (await channel.ReceiveAsync(cancellation) is var (word, _))
@@ -96,7 +98,7 @@ internal sealed class HotRestartListener : IDisposable
                 case HotRestartMessages.Ready:
                     return true;
                 default:
-                    throw new IOException($"it said {word}, which is not known here");
+                    throw new IOException($"unknown hot restart message {word}");
             }
         }
 

@@ -1,6 +1,9 @@
 namespace Konsul.Mesh.Proxy.Restart;
 
-/// <summary>What processes say to each other: the younger asks for one socket after the other and gets it with its name, then it takes over.</summary>
+/// <summary>
+/// The hot restart wire protocol: the new process requests the sockets one by one, then reports that it is ready. The values are shared
+/// with other versions and must not change.
+/// </summary>
 internal static class HotRestartMessages
 {
     public const string Next = "next";
@@ -8,6 +11,6 @@ internal static class HotRestartMessages
     /// <summary>There are no more sockets. Not empty: an empty message cannot be told from the end of the connection.</summary>
     public const string End = "end";
 
-    /// <summary>The younger one serves. Who ends the connection without it leaves everything as it was.</summary>
+    /// <summary>The new process is serving. Closing the connection without this message aborts the restart.</summary>
     public const string Ready = "follow";
 }

@@ -1,8 +1,8 @@
 namespace Konsul.Mesh.Transport.Buffers;
 
 /// <summary>
-/// Says when the process has more memory than it should, so that new connections are refused and open ones go on, instead of all ending with
-/// the process. Gives back to the system what a peak has left behind.
+/// Rejects new connections while the process is over its memory limit, so that open ones survive. Also returns memory to the OS after a
+/// peak.
 /// </summary>
 /// <param name="maxBytes">Bytes; <see cref="long.MaxValue"/> for no bound.</param>
 /// <param name="memory">Of the process.</param>

@@ -15,7 +15,7 @@ internal sealed partial class PrefetchPipeReader
     /// <summary>The parser has ended a request, and nothing else of it will be read: what it reads next is the head of another one.</summary>
     public void ExpectRequest() => _isBetweenRequests = true;
 
-    /// <summary>The taker has answered the first bytes that it was shown.</summary>
+    /// <summary>The interceptor has answered the first bytes that it was shown.</summary>
     /// <param name="count">How many.</param>
     /// <param name="isLast">Whether the parser is to find the end behind them, whatever else has come.</param>
     public void CompleteIntercepted(long count, bool isLast)
@@ -42,7 +42,7 @@ internal sealed partial class PrefetchPipeReader
         }
     }
 
-    /// <summary>The taker does not want what it was shown.</summary>
+    /// <summary>The interceptor does not want what it was shown.</summary>
     public void DeclineIntercepted()
     {
         ReadResult result;
@@ -58,8 +58,8 @@ internal sealed partial class PrefetchPipeReader
         Wake(result, error);
     }
 
-    /// <summary>If the taker still waits for the rest of a request, the parser gets what there is.</summary>
-    /// <returns>False when the taker looks at bytes just now: it is to be asked again.</returns>
+    /// <summary>If the interceptor still waits for the rest of a request, the parser gets what there is.</summary>
+    /// <returns>False when the interceptor looks at bytes just now: it is to be asked again.</returns>
     public bool TryStopGathering()
     {
         lock (_lock)
@@ -76,7 +76,9 @@ internal sealed partial class PrefetchPipeReader
         return true;
     }
 
-    /// <summary>Under the lock. Once the parser has seen the beginning of a request, the taker must not take its rest for another one.</summary>
+    /// <summary>
+    /// Under the lock. Once the parser has seen the beginning of a request, the interceptor must not take its rest for another one.
+    /// </summary>
     private ReadResult Canceled()
     {
         _canceled = false;

@@ -15,7 +15,8 @@ namespace Konsul.Mesh.Transport.Connections;
 /// </summary>
 /// <remarks>
 /// Invariants, under the lock: at most one receive is in flight; it writes only behind what the last block
-/// holds, which is therefore never released before it ended; a waiting reader implies a receive in flight; while the taker has something, the reader waits.
+/// holds, which is therefore never released before it ended; a waiting reader implies a receive in flight; while the interceptor has
+/// something, the reader waits.
 /// </remarks>
 internal sealed partial class PrefetchPipeReader : PipeReader, IValueTaskSource<ReadResult>, IThreadPoolWorkItem
 {

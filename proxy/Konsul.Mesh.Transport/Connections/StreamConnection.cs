@@ -199,16 +199,16 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
     /// <summary>The engine has ended a request and read all of it: what it reads next is the head of another one.</summary>
     public void ExpectRequest() => _input.ExpectRequest();
 
-    /// <summary>The taker has answered the first bytes that it was shown.</summary>
+    /// <summary>The interceptor has answered the first bytes that it was shown.</summary>
     /// <param name="count">How many.</param>
     /// <param name="isLast">Whether the connection ends with this answer.</param>
     public void CompleteIntercepted(long count, bool isLast) => _input.CompleteIntercepted(count, isLast);
 
-    /// <summary>The taker waits no longer for the rest of a request. From any thread, at any time.</summary>
+    /// <summary>The interceptor waits no longer for the rest of a request. From any thread, at any time.</summary>
     /// <returns>False when it is being shown more just now: to be asked again.</returns>
     public bool TryStopGathering() => _input.TryStopGathering();
 
-    /// <summary>The taker leaves what it was shown to the engine.</summary>
+    /// <summary>The interceptor leaves what it was shown to the engine.</summary>
     public void DeclineIntercepted() => _input.DeclineIntercepted();
 
     void IThreadPoolWorkItem.Execute() => _closed.Cancel();

@@ -144,7 +144,7 @@ public sealed class EventLoop : PipeScheduler, IAsyncDisposable
         Libc.AskForShortSlices();
         if (isPinned && !CoreAffinity.TryPin(Index))
         {
-            _log.LogWarning("{Loop} cannot be pinned to a core; it runs on any", Name);
+            _log.LogWarning("{Loop} cannot be pinned to a core and runs unpinned", Name);
         }
 
         while (!_isStopping)
@@ -219,7 +219,7 @@ public sealed class EventLoop : PipeScheduler, IAsyncDisposable
         }
         catch (Exception e)
         {
-            _log.LogError(e, "{Loop}: a connection failed unexpectedly", Name);
+            _log.LogError(e, "{Loop}: unhandled connection error", Name);
         }
     }
 

@@ -61,7 +61,8 @@ internal sealed class LoopStallMonitor(string loop, TimeSpan limit, TimeProvider
     {
         if (_running is { } callback && time.GetElapsedTime(Volatile.Read(ref _since)) is var elapsed && elapsed > Pause)
         {
-            log.LogError("{Loop} has been kept by {Callback} for {Elapsed:0} ms; its connections wait", loop, NameOf(callback), elapsed.TotalMilliseconds);
+            log.LogError("{Loop} has been blocked by {Callback} for {Elapsed:0} ms; its connections are stalled", loop, NameOf(callback),
+                elapsed.TotalMilliseconds);
         }
     }
 
@@ -119,7 +120,8 @@ internal sealed class LoopStallMonitor(string loop, TimeSpan limit, TimeProvider
         }
 
         log.Log(
-            level, "{Loop} was kept by {Callback} for {Elapsed:0.0} ms; {Untold} such reports were left out before", loop, NameOf(_running), elapsed.TotalMilliseconds, _untold);
+            level, "{Loop} was blocked by {Callback} for {Elapsed:0.0} ms; {Untold} earlier reports were suppressed", loop,
+            NameOf(_running), elapsed.TotalMilliseconds, _untold);
         (_lastReport, _untold) = (now, 0);
     }
 }

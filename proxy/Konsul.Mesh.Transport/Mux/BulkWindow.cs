@@ -1,9 +1,9 @@
 namespace Konsul.Mesh.Transport.Mux;
 
 /// <summary>
-/// Keeps a bulk transfer from queueing up in front of the small messages of its link (docs/kmux.md, "Fairness"). Taking turns at the sender is not
-/// enough: all that a stream has credit for may lie in the kernel's buffers, and the next frame behind it. So while others use the link, the window
-/// of a bulk stream is what one round trip needs. Pure.
+/// Keeps a bulk transfer from queueing up in front of the small messages of its link (docs/internals/kmux.md, "Fairness"). Taking turns at
+/// the sender is not enough: all that a stream has credit for may lie in the kernel's buffers, and the next frame behind it. So while
+/// others use the link, the window of a bulk stream is what one round trip needs. Pure.
 /// </summary>
 internal sealed class BulkWindow
 {

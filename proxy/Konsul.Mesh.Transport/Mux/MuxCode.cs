@@ -1,6 +1,6 @@
 namespace Konsul.Mesh.Transport.Mux;
 
-/// <summary>Why a stream or a link is over. The numbers are those of docs/kmux.md.</summary>
+/// <summary>Why a stream or a link is over. The numbers are those of docs/internals/kmux.md.</summary>
 public enum MuxCode : byte
 {
     /// <summary>A stream: the other end wants no more of it. A link: it is to end when its streams have.</summary>

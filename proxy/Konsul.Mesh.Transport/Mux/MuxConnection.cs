@@ -158,7 +158,7 @@ public sealed partial class MuxConnection : IDisposable, IThreadPoolWorkItem
 
             if (state.HasEnded || !state.Unsent.IsEmpty)
             {
-                throw new InvalidOperationException(state.HasEnded ? "The stream was ended." : "A write is in progress.");
+                throw new InvalidOperationException(state.HasEnded ? "The stream is closed for writing." : "A write is in progress.");
             }
 
             isDone = _state.Write(state, data);

@@ -7,9 +7,9 @@ public sealed class MuxException(MuxCode code) : IOException(Explain(code))
 
     private static string Explain(MuxCode code) => code switch
     {
-        MuxCode.None => "The other end has closed the stream.",
-        MuxCode.Refused => "The other end has not looked at the stream.",
-        MuxCode.Lost => "The link was lost.",
-        _ => $"The link was ended: {code}.",
+        MuxCode.None => "The peer closed the stream.",
+        MuxCode.Refused => "The peer refused the stream without processing it.",
+        MuxCode.Lost => "The kmux connection was lost.",
+        _ => $"The kmux connection was closed: {code}.",
     };
 }

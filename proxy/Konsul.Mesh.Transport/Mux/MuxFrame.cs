@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 
 namespace Konsul.Mesh.Transport.Mux;
 
-/// <summary>The eight bytes before everything that is sent; docs/kmux.md.</summary>
+/// <summary>The eight bytes before everything that is sent; docs/internals/kmux.md.</summary>
 internal readonly record struct MuxFrame(MuxFrameType Type, byte Detail, ushort Length, ushort Slot, ushort Generation)
 {
     public const int HeadLength = 8;

@@ -4,8 +4,9 @@ using Konsul.Mesh.Transport.Buffers;
 namespace Konsul.Mesh.Transport.Mux;
 
 /// <summary>
-/// One end of a link of kmux/1 (docs/kmux.md): what came and what is wanted goes in, events and what is to be sent come out. No clock, socket, lock or
-/// task; used by one thread at a time. Events are added to the list that the caller brings, who must tell them before the next call.
+/// One end of a link of kmux/1 (docs/internals/kmux.md): what came and what is wanted goes in, events and what is to be sent come out. No
+/// clock, socket, lock or task; used by one thread at a time. Events are added to the list that the caller brings, who must tell them
+/// before the next call.
 /// </summary>
 internal sealed partial class MuxState
 {

@@ -1,4 +1,3 @@
-using System.Net;
 using System.Net.Sockets;
 using Konsul.Mesh.Transport.Loops;
 
@@ -9,6 +8,7 @@ internal sealed class LoopAccept : LoopOperation, IReadinessHandler, ISocketAcce
 {
     /// <summary>Connections that are taken at once, before the open ones of the loop have their turn.</summary>
     private const int Burst = 16;
+    private readonly EventLoop _loop;
     private readonly Socket _listening;
     private readonly ulong _key;
     private volatile int _isDisposed;
@@ -18,18 +18,11 @@ internal sealed class LoopAccept : LoopOperation, IReadinessHandler, ISocketAcce
     /// <param name="listening">Owned.</param>
     public LoopAccept(EventLoop loop, Socket listening)
     {
-        Owner = loop;
+        _loop = loop;
         _listening = listening;
-        EndPoint = listening.LocalEndPoint!;
         Libc.SetBlocking(listening.SafeHandle, false);
         _key = loop.Register(listening.SafeHandle, this, Readiness.Input);
     }
-
-    public EndPoint EndPoint { get; }
-
-    public EventLoop Owner { get; }
-
-    public bool IsClosed => _isDisposed != 0;
 
     protected override bool IsCall => _taken % Burst == 0;
 
@@ -52,7 +45,7 @@ internal sealed class LoopAccept : LoopOperation, IReadinessHandler, ISocketAcce
     {
         if (Interlocked.Exchange(ref _isDisposed, 1) == 0)
         {
-            Owner.Unregister(_listening.SafeHandle, _key);
+            _loop.Unregister(_listening.SafeHandle, _key);
             Close();
             _listening.Dispose();
         }

@@ -168,7 +168,7 @@ internal abstract class LoopOperation : IValueTaskSource<int>, IValueTaskSource,
     {
         if (_isWaiting)
         {
-            throw new InvalidOperationException("Another one is under way.");
+            throw new InvalidOperationException("Another socket operation is in progress.");
         }
 
         var gatherer = IsCall ? EventLoop.Current : null;

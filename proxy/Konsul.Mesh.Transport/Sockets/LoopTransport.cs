@@ -9,8 +9,6 @@ namespace Konsul.Mesh.Transport.Sockets;
 /// <summary>Connections on event loops.</summary>
 internal sealed class LoopTransport(EventLoopOptions options, ILogger log) : SocketTransport
 {
-    private const int SolSocket = 1;
-    private const int ReusePort = 15;
     private readonly EventLoops _loops = new(options, log);
 
     public override NetworkStream Take(Socket connected, bool ownsSocket = true) => new LoopStream(_loops.Next(), connected, ownsSocket);
@@ -30,34 +28,6 @@ internal sealed class LoopTransport(EventLoopOptions options, ILogger log) : Soc
     }
 
     public override LoopSwitch SwitchToLoop(int index) => new(_loops.All[index % _loops.All.Count]);
-
-    public override SocketListener Listen(EndPoint endPoint, int backlog)
-    {
-        var sockets = new List<Socket>();
-        try
-        {
-            foreach (var _ in endPoint is IPEndPoint ? _loops.All : _loops.All.Take(1))
-            {
-                // The first one finds out the port if any will do.
-                sockets.Add(Bind(sockets.Count == 0 ? endPoint : sockets[0].LocalEndPoint!, backlog, Share));
-            }
-
-            return new LoopListener([.. sockets.Zip(_loops.All, (socket, loop) => new LoopAccept(loop, socket))]);
-        }
-        catch
-        {
-            sockets.ForEach(s => s.Dispose());
-            throw;
-        }
-
-        static void Share(Socket socket)
-        {
-            if (socket.AddressFamily != AddressFamily.Unix)
-            {
-                socket.SetRawSocketOption(SolSocket, ReusePort, BitConverter.GetBytes(1));
-            }
-        }
-    }
 
     /// <remarks>On the first loop, the one that is in use under any load.</remarks>
     public override ISocketAcceptor AcceptFrom(Socket listening) => new LoopAccept(_loops.All[0], listening) { StaysOnLoop = true };

@@ -31,8 +31,6 @@ internal sealed class RuntimeTransport : SocketTransport
         }
     }
 
-    public override SocketListener Listen(EndPoint endPoint, int backlog) => new RuntimeListener(Bind(endPoint, backlog));
-
     public override ISocketAcceptor AcceptFrom(Socket listening) => new Acceptor(listening);
 
     public override ValueTask DisposeAsync() => ValueTask.CompletedTask;

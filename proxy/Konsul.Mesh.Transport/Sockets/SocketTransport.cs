@@ -27,35 +27,9 @@ public abstract class SocketTransport : IAsyncDisposable
     /// <param name="index">Of the loop; beyond the last one it begins with the first again.</param>
     public virtual LoopSwitch SwitchToLoop(int index) => default;
 
-    /// <summary>Binds and listens. Each event loop accepts for itself (SO_REUSEPORT).</summary>
-    /// <exception cref="SocketException">The address is taken, or not of this machine.</exception>
-    public abstract SocketListener Listen(EndPoint endPoint, int backlog);
-
     /// <summary>Takes over a socket that listens already, with those who wait there.</summary>
     public abstract ISocketAcceptor AcceptFrom(Socket listening);
 
     /// <summary>Closes what is still open.</summary>
     public abstract ValueTask DisposeAsync();
-
-    private protected static Socket Bind(EndPoint endPoint, int backlog, Action<Socket>? prepare = null)
-    {
-        var socket = new Socket(endPoint.AddressFamily, SocketType.Stream, endPoint is IPEndPoint ? ProtocolType.Tcp : ProtocolType.Unspecified);
-        try
-        {
-            if (endPoint is IPEndPoint { Address: var address } && address.Equals(IPAddress.IPv6Any))
-            {
-                socket.DualMode = true;
-            }
-
-            prepare?.Invoke(socket);
-            socket.Bind(endPoint);
-            socket.Listen(backlog);
-            return socket;
-        }
-        catch
-        {
-            socket.Dispose();
-            throw;
-        }
-    }
 }

@@ -81,7 +81,7 @@ public sealed class GatewayTests
             using var refused = await http.GetAsync($"http://127.0.0.1:{bad}/");
             Assert.Equal(HttpStatusCode.ServiceUnavailable, refused.StatusCode);
             var text = await refused.Content.ReadAsStringAsync();
-            return text.Contains("its certificate is not for localhost", StringComparison.Ordinal) ? null : text;
+            return text.Contains("server certificate is not valid for localhost", StringComparison.Ordinal) ? null : text;
         });
 
         await mesh.Server.SetIntentionAsync("web", "billing", "deny");

@@ -41,7 +41,6 @@ internal sealed class Sidecar : IAsyncDisposable
         Identity = new StaticIdentitySource(certs.Identity(service));
         Metrics = new MeshMetrics(_registry);
         options ??= Patient;
-        options = options with { EventLoops = Loops };
         Engine = new ProxyEngine(options, Identity, NullLoggerFactory.Instance, Metrics, time, outside: outside);
         _snapshot = new ProxySnapshot { Version = 0, Service = service };
     }
@@ -50,6 +49,7 @@ internal sealed class Sidecar : IAsyncDisposable
     public static ProxyEngineOptions Patient { get; } = new()
     {
         DetectionTimeout = Long,
+        EventLoops = Loops,
         HandshakeTimeout = Long,
         LocalConnectTimeout = Long,
         LocalIdleTimeout = Long,
@@ -75,7 +75,8 @@ internal sealed class Sidecar : IAsyncDisposable
     /// <param name="outside">For a terminating gateway.</param>
     /// <param name="time">The engine's clock. A manual one begins now, since certificates count by it.</param>
     public static async Task<Sidecar> StartAsync(
-        CertFactory certs, string service, ProxyEngineOptions? options = null, IExternalServiceIdentities? outside = null, TimeProvider? time = null)
+        CertFactory certs, string service, ProxyEngineOptions? options = null, IExternalServiceIdentities? outside = null,
+        TimeProvider? time = null)
     {
         var sidecar = new Sidecar(certs, service, options, outside, time);
         await sidecar.Engine.StartAsync();

@@ -31,12 +31,14 @@ public sealed class OptionReloadTests : IDisposable
 
         await WriteAsync("upstream: [api:7001, db:7002]\ntoken: new\ntrusted_hops: 1");
         await server.RequestAsync("PUT /v1/agent/service/register", r => r.Token == "new" && Upstreams(r) == "api db");
-        await Eventually.TrueAsync(() => proxy.Log.Contains("from the next start on: --trusted-hops", StringComparison.Ordinal), () => proxy.Log);
+        await Eventually.TrueAsync(
+            () => proxy.Log.Contains("require a restart: --trusted-hops", StringComparison.Ordinal), () => proxy.Log);
 
         await WriteAsync("upstream: [api:7001, db:7001]");
-        await Eventually.TrueAsync(() => proxy.Log.Contains("is refused, the old one is kept: option --upstream has the local port 7001 twice", StringComparison.Ordinal), () => proxy.Log);
+        await Eventually.TrueAsync(() => proxy.Log.Contains(
+            "keeping the previous configuration: option --upstream uses local port 7001 twice", StringComparison.Ordinal), () => proxy.Log);
         await WriteAsync("token: newer\nupstream: [db:9002\nprotocol: http\n");
-        await Eventually.TrueAsync(() => proxy.Log.Contains("proxy.yaml line 2: not valid YAML", StringComparison.Ordinal), () => proxy.Log);
+        await Eventually.TrueAsync(() => proxy.Log.Contains("proxy.yaml line 2: invalid YAML", StringComparison.Ordinal), () => proxy.Log);
         Assert.DoesNotContain(server.Requests, r => r.Token == "newer");
         Assert.False(proxy.Exit.IsCompleted);
     }

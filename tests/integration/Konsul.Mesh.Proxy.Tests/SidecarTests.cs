@@ -135,7 +135,7 @@ public sealed class SidecarTests : IDisposable
         await using var proxy = await StartAsync(server);
 
         await server.RequestAsync("STREAM");
-        await server.RequestAsync("PUT /v1/agent/check/update/", r => r.Body.Contains("cannot take traffic yet", StringComparison.Ordinal));
+        await server.RequestAsync("PUT /v1/agent/check/update/", r => r.Body.Contains("is not ready yet", StringComparison.Ordinal));
 
         Assert.DoesNotContain(server.Requests, r => r.Body.Contains("\"passing\"", StringComparison.Ordinal));
     }
@@ -151,7 +151,7 @@ public sealed class SidecarTests : IDisposable
         };
         await using var proxy = await StartAsync(server);
 
-        await Eventually.TrueAsync(() => proxy.Log.Contains("was deregistered by somebody else", StringComparison.Ordinal), () => proxy.Log);
+        await Eventually.TrueAsync(() => proxy.Log.Contains("was deregistered through the API", StringComparison.Ordinal), () => proxy.Log);
 
         var since = server.Requests.SkipWhile(r => !r.Line.Contains("/check/update/", StringComparison.Ordinal)).ToList();
         Assert.DoesNotContain(since, r => r.Line.Contains("/service/register", StringComparison.Ordinal));
@@ -190,7 +190,7 @@ public sealed class SidecarTests : IDisposable
         await using var server = await FakeServer.StartAsync(_certificates);
         await using var proxy = await StartAsync(server, "--ca-cert", WriteRoots(foreign));
 
-        await Eventually.TrueAsync(() => proxy.Log.Contains("certificate is refused", StringComparison.Ordinal), () => proxy.Log);
+        await Eventually.TrueAsync(() => proxy.Log.Contains("Rejected the server certificate", StringComparison.Ordinal), () => proxy.Log);
 
         Assert.Empty(server.Requests);
     }
@@ -201,7 +201,7 @@ public sealed class SidecarTests : IDisposable
         await using var server = await FakeServer.StartAsync(_certificates, id: _certificates.Id("web"));
         await using var proxy = await StartAsync(server);
 
-        await Eventually.TrueAsync(() => proxy.Log.Contains("which is no server", StringComparison.Ordinal), () => proxy.Log);
+        await Eventually.TrueAsync(() => proxy.Log.Contains("is not a server identity", StringComparison.Ordinal), () => proxy.Log);
 
         Assert.Empty(server.Requests);
     }
@@ -251,7 +251,7 @@ public sealed class SidecarTests : IDisposable
 
         using var impostor = _certificates.Impostor();
         await using var other = await FakeServer.StartAsync(impostor, port);
-        await Eventually.TrueAsync(() => proxy.Log.Contains("certificate is refused", StringComparison.Ordinal), () => proxy.Log);
+        await Eventually.TrueAsync(() => proxy.Log.Contains("Rejected the server certificate", StringComparison.Ordinal), () => proxy.Log);
 
         Assert.Empty(other.Requests);
         Assert.Equal(HttpStatusCode.OK, (await proxy.AdminAsync("/ready")).StatusCode);

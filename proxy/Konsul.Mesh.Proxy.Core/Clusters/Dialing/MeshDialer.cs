@@ -55,7 +55,7 @@ internal sealed class MeshDialer(SocketTransport sockets, TimeSpan ackTimeout, T
             await tls.AuthenticateAsClientAsync(rules, either.Token).ConfigureAwait(false);
             if (tls.NegotiatedApplicationProtocol != protocol && tls.NegotiatedApplicationProtocol != better)
             {
-                throw new DialException($"{target} does not speak {protocol}.");
+                throw new DialException($"{target} did not negotiate ALPN protocol {protocol}.");
             }
 
             LoopAffinity.Stay(plain);
@@ -81,14 +81,14 @@ internal sealed class MeshDialer(SocketTransport sockets, TimeSpan ackTimeout, T
 
             throw new DialException(Explain(e, target, validator, limit.IsCancellationRequested), e)
             {
-                Reason = target.Outside is null ? "" : limit.IsCancellationRequested ? "it does not answer in time" : "no connection can be opened",
+                Reason = target.Outside is null ? "" : limit.IsCancellationRequested ? "connect timeout" : "connection failed",
             };
         }
     }
 
     private static string Explain(Exception e, PeerTarget target, PeerCertificateValidator validator, bool timedOut) => e switch
     {
-        _ when timedOut => $"{target} did not answer within {target.ConnectTimeout.TotalMilliseconds:0} ms.",
+        _ when timedOut => $"{target}: connect timeout after {target.ConnectTimeout.TotalMilliseconds:0} ms.",
         SocketException socket => $"{target}: {socket.Message}.",
         AuthenticationException when validator.Id is null && validator.FailureReason.Length > 0 => $"{target}: {validator.FailureReason}",
         _ => $"{target}: {e.Message}",

@@ -69,7 +69,7 @@ internal sealed class MuxLinks : IDisposable
 
             if (!await ConnectAsync(slot, link, cancellation).ConfigureAwait(false))
             {
-                throw new UnprocessedException("The peer does not know links by now.");
+                throw new UnprocessedException("The peer no longer supports kmux.");
             }
         }
     }
@@ -154,7 +154,8 @@ internal sealed class MuxLinks : IDisposable
             return false;
         }
 
-        Use(slot, new MuxConnection(stream, MuxOptions.Default, _time) { Leaving = Leaving, Kind = _protocol == TlsRules.Kmux ? MuxStream.Http : MuxStream.Tcp });
+        var kind = _protocol == TlsRules.Kmux ? MuxStream.Http : MuxStream.Tcp;
+        Use(slot, new MuxConnection(stream, MuxOptions.Default, _time) { Leaving = Leaving, Kind = kind });
         return true;
     }
 

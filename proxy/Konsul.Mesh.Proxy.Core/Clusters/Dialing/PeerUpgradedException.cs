@@ -1,4 +1,4 @@
 namespace Konsul.Mesh.Proxy.Core.Clusters.Dialing;
 
-/// <summary>A peer that spoke HTTP/2 until now speaks kmux/1: nothing was sent, and it is to be asked so.</summary>
-internal sealed class PeerUpgradedException() : IOException("The peer speaks kmux/1 by now.");
+/// <summary>A peer that used HTTP/2 has negotiated kmux/1. Nothing was sent, so the request can use the new link.</summary>
+internal sealed class PeerUpgradedException() : IOException("The peer now supports kmux/1.");

@@ -7,8 +7,10 @@ using Konsul.Mesh.Transport.Streams;
 
 namespace Konsul.Mesh.Proxy.Core.Clusters.Dialing;
 
-/// <summary>TLS with a service outside of the mesh. Its certificate must come from the given roots and have the expected name among its alternative
-/// names; the common name and the operating system's roots have no say.</summary>
+/// <summary>
+/// TLS origination to an external service. Its certificate must chain to the configured CA and list the expected name as a SAN; the common
+/// name and the system trust store are ignored.
+/// </summary>
 internal sealed class TlsOrigination(FileSecrets files)
 {
     /// <returns>The connection itself where the service is spoken to in plain.</returns>
@@ -35,12 +37,13 @@ internal sealed class TlsOrigination(FileSecrets files)
                     ApplicationProtocols = protocol == TlsRules.KonsulTcp ? null : [protocol],
                     CertificateRevocationCheckMode = X509RevocationMode.NoCheck,
                     CertificateChainPolicy = Policy(files.Roots(rules.CaFile).Current),
-                    RemoteCertificateValidationCallback = (_, certificate, chain, errors) => (refusal = Validate(certificate as X509Certificate2, chain, errors, name)).Length == 0,
+                    RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
+                        (refusal = Validate(certificate as X509Certificate2, chain, errors, name)).Length == 0,
                 },
                 cancellation).ConfigureAwait(false);
             return protocol != SslApplicationProtocol.Http2 || tls.NegotiatedApplicationProtocol == protocol
                 ? tls
-                : throw new DialException($"{target} does not speak HTTP/2.") { Reason = "it does not speak HTTP/2" };
+                : throw new DialException($"{target} did not negotiate HTTP/2.") { Reason = "HTTP/2 was not negotiated" };
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {
@@ -52,7 +55,8 @@ internal sealed class TlsOrigination(FileSecrets files)
 
             var reason = refusal.Length > 0 ? refusal
                 : e is AuthenticationException ? "the TLS handshake failed"
-                : FileSecrets.IsUnusable(e) ? "the gateway cannot use the certificate files of its config entry" : "the connection broke in the TLS handshake";
+                : FileSecrets.IsUnusable(e) ? "the gateway cannot use the certificate files of its config entry"
+                : "the connection was closed during the TLS handshake";
             throw new DialException($"{target}: {reason}: {e.Message}", e) { Reason = reason };
         }
     }
@@ -74,15 +78,19 @@ internal sealed class TlsOrigination(FileSecrets files)
     {
         if (certificate is null || errors.HasFlag(SslPolicyErrors.RemoteCertificateNotAvailable))
         {
-            return "it shows no certificate";
+            return "no server certificate was presented";
         }
 
         if (errors.HasFlag(SslPolicyErrors.RemoteCertificateChainErrors))
         {
             var isOld = chain?.ChainStatus.Any(s => s.Status == X509ChainStatusFlags.NotTimeValid) == true;
-            return isOld ? "its certificate is expired or not valid yet" : "its certificate does not come from the expected authority";
+            return isOld
+                ? "the server certificate is expired or not yet valid"
+                : "the server certificate is not signed by the configured CA";
         }
 
-        return certificate.MatchesHostname(name, allowWildcards: !IPAddress.TryParse(name, out _), allowCommonName: false) ? "" : $"its certificate is not for {name}";
+        return certificate.MatchesHostname(name, allowWildcards: !IPAddress.TryParse(name, out _), allowCommonName: false)
+            ? ""
+            : $"the server certificate is not valid for {name}";
     }
 }

@@ -41,7 +41,8 @@ internal sealed class FastPathConnection(
 
     /// <summary>Whether every request that is plain is within the bounds that the HTTP engine would hold it to.</summary>
     public static bool IsEnabled(ProxyEngineOptions options) =>
-        options is { FastestLane: Lane.Fast, MaxRequestHeadBytes: >= PlainRequest.MaxHeadBytes, MaxRequestLineBytes: >= PlainRequest.MaxHeadBytes }
+        options is { FastestLane: Lane.Fast, MaxRequestHeadBytes: >= PlainRequest.MaxHeadBytes }
+            and { MaxRequestLineBytes: >= PlainRequest.MaxHeadBytes }
             and { MaxResponseHeadBytes: >= MaxResponseHeadBytes, MaxRequestHeaderCount: >= PlainFields.MaxFields };
 
     public InterceptResult Intercept(ReadOnlySequence<byte> bytes)
@@ -110,7 +111,8 @@ internal sealed class FastPathConnection(
                 await upstream.BeginAsync(_request, _progress, client.ConnectionClosed).ConfigureAwait(false);
                 if (_progress.Exchange is { } begun)
                 {
-                    await begun.BeginAsync(message.Memory[..length], _request.Plain.HasBody, _progress.Timeouts?.Attempt ?? default).ConfigureAwait(false);
+                    var timeout = _progress.Timeouts?.Attempt ?? default;
+                    await begun.BeginAsync(message.Memory[..length], _request.Plain.HasBody, timeout).ConfigureAwait(false);
                     begun.RequestEnded(whole: true);
                 }
             }
@@ -155,7 +157,9 @@ internal sealed class FastPathConnection(
         var bytes = exchange.Connection.Unread;
 
         // There must be room for what the head gains; and what nearly fills the first block most likely goes on.
-        var block = BlockPool.Instance.Rent(bytes.Length < MaxResponseHeadBytes - PlainResponse.MaxAddedBytes ? BlockPool.SmallBlock : BlockPool.BulkBlock);
+        var block = BlockPool.Instance.Rent(bytes.Length < MaxResponseHeadBytes - PlainResponse.MaxAddedBytes
+            ? BlockPool.SmallBlock
+            : BlockPool.BulkBlock);
         var isPlain = PlainResponse.TryCopy(bytes, _request.Method == "HEAD", block.Memory.Span, out var response);
         if (response.Status != 0)
         {
@@ -189,7 +193,8 @@ internal sealed class FastPathConnection(
             if (response.Framing == BodyFraming.Chunked || length > exchange.Connection.Unread.Length)
             {
                 var body = exchange.Body(response.Framing, length, keepsAlive: !response.Head.Closes);
-                flag = await new BodyRelay(body, response.Head.IsChunked, client.Stream, _timers).RunAsync(block, head).ConfigureAwait(false);
+                flag = await new BodyRelay(body, response.Head.IsChunked, client.Stream, _timers)
+                    .RunAsync(block, head).ConfigureAwait(false);
                 return;
             }
 
@@ -216,7 +221,9 @@ internal sealed class FastPathConnection(
     {
         if (flag != ResponseFlag.None)
         {
-            flag = _progress.Flag != ResponseFlag.None ? _progress.Flag : _progress.Timeouts is { IsRequestTimedOut: true } ? ResponseFlag.UT : flag;
+            flag = _progress.Flag != ResponseFlag.None ? _progress.Flag
+                : _progress.Timeouts is { IsRequestTimedOut: true } ? ResponseFlag.UT
+                : flag;
             client.Abort();
         }
 

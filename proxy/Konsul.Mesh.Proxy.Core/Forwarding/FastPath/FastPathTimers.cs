@@ -5,8 +5,8 @@ using Konsul.Mesh.Transport.Connections;
 namespace Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
 
 /// <summary>
-/// The time limits of one connection in the fast lane. Requests only note when something happened; the timer looks when the limit could be
-/// reached at the earliest. The wait for the head of an answer is <see cref="ResponseTimeoutMonitor"/>'s.
+/// The idle timeouts of one fast path connection. Requests only record a timestamp, and one timer checks it.
+/// <see cref="ResponseTimeoutMonitor"/> covers the wait for response headers.
 /// </summary>
 internal sealed class FastPathTimers : IDisposable
 {
@@ -23,7 +23,8 @@ internal sealed class FastPathTimers : IDisposable
     public FastPathTimers(StreamConnection client, ProxyEngineOptions options, TimeProvider time)
     {
         (_client, _options, _time, _since) = (client, options, time, time.GetTimestamp());
-        _timer = time.OnCurrentLoop().CreateTimer(static t => ((FastPathTimers)t!).Check(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        _timer = time.OnCurrentLoop()
+            .CreateTimer(static t => ((FastPathTimers)t!).Check(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         Check();
     }
 
@@ -35,7 +36,8 @@ internal sealed class FastPathTimers : IDisposable
     }
 
     /// <summary>A part of a request is there.</summary>
-    public void Gathers() => _gathering ??= _time.OnCurrentLoop().CreateTimer(static t => ((FastPathTimers)t!).StopGathering(), this, Gathering, Gathering);
+    public void Gathers() =>
+        _gathering ??= _time.OnCurrentLoop().CreateTimer(static t => ((FastPathTimers)t!).StopGathering(), this, Gathering, Gathering);
 
     /// <summary>Somebody else keeps the time from here on.</summary>
     public void Pause()
@@ -45,7 +47,9 @@ internal sealed class FastPathTimers : IDisposable
         _gathering = null;
     }
 
-    /// <summary>A part of an answer goes out. After <see cref="ProxyEngineOptions.RequestIdleTimeout"/> without another the connection is cut.</summary>
+    /// <summary>
+    /// A part of a response goes out. After <see cref="ProxyEngineOptions.RequestIdleTimeout"/> without another the connection is cut.
+    /// </summary>
     public void Streams() => Enter(Phase.Streaming, _time.GetTimestamp());
 
     /// <summary>A request has ended. After <see cref="ProxyEngineOptions.ClientKeepAlive"/> without another, who waits for the next is interrupted.</summary>
@@ -75,7 +79,9 @@ internal sealed class FastPathTimers : IDisposable
     {
         var (idle, silent, phase) = (_options.ClientKeepAlive, _options.RequestIdleTimeout, _phase);
         var shortest = idle < silent ? idle : silent;
-        var left = phase == Phase.Untimed ? shortest : (phase == Phase.Idle ? idle : silent) - _time.GetElapsedTime(Volatile.Read(ref _since));
+        var left = phase == Phase.Untimed
+            ? shortest
+            : (phase == Phase.Idle ? idle : silent) - _time.GetElapsedTime(Volatile.Read(ref _since));
         _timer.Change(left > TimeSpan.Zero && left < shortest ? left : shortest, Timeout.InfiniteTimeSpan);
         if (left > TimeSpan.Zero)
         {

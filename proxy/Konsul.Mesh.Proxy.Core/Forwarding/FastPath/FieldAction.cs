@@ -1,6 +1,6 @@
 namespace Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
 
-/// <summary>What becomes of a header field upon its name.</summary>
+/// <summary>How the fast path treats a header field.</summary>
 internal enum FieldAction
 {
     /// <summary>Left out: it is about the hop behind and says nothing new.</summary>

@@ -16,7 +16,8 @@ internal sealed class PlainFields
     private const int MostDigits = 18;
 
     /// <summary>A name with '_' is taken for another one by some (RFC 9110 section 5.6.2 allows it).</summary>
-    private static readonly SearchValues<byte> NameBytes = SearchValues.Create(Encoding.ASCII.GetBytes(HttpSyntax.TokenChars.Replace("_", "", StringComparison.Ordinal)));
+    private static readonly SearchValues<byte> NameBytes = SearchValues.Create(
+        Encoding.ASCII.GetBytes(HttpSyntax.TokenChars.Replace("_", "", StringComparison.Ordinal)));
 
     /// <summary>What most hosts are made of. Others are left to the HTTP engine to judge.</summary>
     private static readonly SearchValues<byte> HostBytes = SearchValues.Create(".-0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"u8);

@@ -28,11 +28,14 @@ internal readonly record struct PlainRequest(string Method, int TargetLength, Pl
         (FieldAction.Connection, ["connection"]),
         (FieldAction.Dropped, ["upgrade-insecure-requests"]),
         (FieldAction.FetchMode, ["sec-fetch-mode"]),
-        (FieldAction.Special, [.. HeaderRules.HopByHopNames, "expect", "trailer", HeaderRules.ForwardedClientCertificate, "x-content-length"]),
+        (FieldAction.Special,
+            [.. HeaderRules.HopByHopNames, "expect", "trailer", HeaderRules.ForwardedClientCertificate, "x-content-length"]),
     ];
 
-    private static readonly PlainFields BareFields = new([.. CommonUses, (FieldAction.Special, ["content-length", "content-type", "content-encoding"])]);
-    private static readonly PlainFields BodyFields = new([.. CommonUses, (FieldAction.Length, ["content-length"]), (FieldAction.Type, ["content-type"])]);
+    private static readonly PlainFields BareFields = new(
+        [.. CommonUses, (FieldAction.Special, ["content-length", "content-type", "content-encoding"])]);
+    private static readonly PlainFields BodyFields = new(
+        [.. CommonUses, (FieldAction.Length, ["content-length"]), (FieldAction.Type, ["content-type"])]);
 
     /// <summary>Also for an empty one.</summary>
     public bool HasBody => Head.Length >= 0;

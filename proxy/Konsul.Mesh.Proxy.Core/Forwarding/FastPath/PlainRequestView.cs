@@ -8,7 +8,7 @@ using Microsoft.Extensions.Primitives;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
 
-/// <summary>The present request of a lane, read from its bytes only as far as somebody asks.</summary>
+/// <summary>The current fast path request, parsed lazily from its bytes.</summary>
 internal sealed class PlainRequestView(ConnectionState connection) : IRequestView
 {
     private ReadOnlyMemory<byte> _head;
@@ -51,7 +51,8 @@ internal sealed class PlainRequestView(ConnectionState connection) : IRequestVie
 
     /// <param name="plain">What it is.</param>
     /// <param name="bytes">As they came; they stay until it ends.</param>
-    public void Reset(in PlainRequest plain, ReadOnlyMemory<byte> bytes) => (Plain, _head, _target, ResponseHead) = (plain, bytes, null, null);
+    public void Reset(in PlainRequest plain, ReadOnlyMemory<byte> bytes) =>
+        (Plain, _head, _target, ResponseHead) = (plain, bytes, null, null);
 
     public StringValues Header(string name) => Find(_head.Span, name);
 

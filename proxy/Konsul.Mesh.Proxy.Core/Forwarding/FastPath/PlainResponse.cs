@@ -8,7 +8,7 @@ using Microsoft.AspNetCore.WebUtilities;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
 
-/// <summary>An answer that is passed on as it is: a usual status, one clear end, and nothing that is about the hop behind.</summary>
+/// <summary>A response that the fast path can copy verbatim: an ordinary status, unambiguous framing and no hop-by-hop semantics.</summary>
 /// <param name="Status">From 200 to 499; 0 before its head is whole.</param>
 /// <param name="Framing">Never by the end of the connection.</param>
 /// <param name="Head">What it says.</param>

@@ -3,7 +3,7 @@ using Prometheus;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Kestrel;
 
-/// <summary>What an HTTP/2 client from outside sends, until it sends too much that is idle.</summary>
+/// <summary>Passes the input of an untrusted HTTP/2 client through an <see cref="Http2FloodGuard"/>.</summary>
 /// <param name="stream">Not owned.</param>
 /// <param name="guard">Judges it.</param>
 /// <param name="floods">Counts who was cut off.</param>
@@ -19,6 +19,6 @@ internal sealed class FloodGuardStream(Stream stream, Http2FloodGuard guard, Cou
         }
 
         floods.Inc();
-        throw new IOException("The client floods the connection with idle frames.");
+        throw new IOException("HTTP/2 flood: too many resets, control frames or empty frames.");
     }
 }

@@ -5,9 +5,8 @@ using Konsul.Mesh.Proxy.Core.Resilience;
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Kestrel;
 
 /// <summary>
-/// Bounds the frames of an HTTP/2 client that keep the proxy busy for nothing: resets, pings, settings, priorities and empty data (CVE-2019-9512 to 9518).
-/// Requests that are taken back at once (CVE-2023-44487), which is within one to two seconds, have a lower bound of their own: each costs the proxy as much as an answered one.
-/// Window updates and what carries something are free.
+/// Limits the resets, pings, settings, priority and empty DATA frames of an HTTP/2 client (CVE-2019-9512 to 9518). Streams reset within one
+/// to two seconds of opening (rapid reset, CVE-2023-44487) have a lower limit of their own.
 /// </summary>
 internal sealed class Http2FloodGuard(ProxyEngineOptions options, TimeProvider time)
 {

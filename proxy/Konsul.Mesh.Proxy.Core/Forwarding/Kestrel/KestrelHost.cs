@@ -18,7 +18,9 @@ using Microsoft.Extensions.Options;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Kestrel;
 
-/// <summary>One Kestrel for all listeners, without sockets of its own: connections are handed to it, one of two parsers each.</summary>
+/// <summary>
+/// One Kestrel server for all listeners. It owns no sockets: handlers pass it connections that are already accepted and decrypted.
+/// </summary>
 internal sealed class KestrelHost : IAsyncDisposable
 {
     /// <summary>A client that has paused for so long hardly begins again in the very moment in which its connection is closed.</summary>
@@ -41,7 +43,7 @@ internal sealed class KestrelHost : IAsyncDisposable
     private readonly TimeProvider _time;
     private readonly PendingConnections _http1 = new();
 
-    /// <summary>Connections of which only the fast lane knows. Kestrel must be there as long as one of them may need it.</summary>
+    /// <summary>Connections of which only the fast path knows. Kestrel must be there as long as one of them may need it.</summary>
     private readonly PendingConnections _fastPathOnly = new();
 
     /// <summary>Connections end after their present requests.</summary>
@@ -53,7 +55,8 @@ internal sealed class KestrelHost : IAsyncDisposable
     private int _stopped;
 
     public KestrelHost(
-        ProxyEngineOptions options, DrainState drain, PendingConnections pending, RequestReporter reporter, TimeProvider time, ILoggerFactory loggers)
+        ProxyEngineOptions options, DrainState drain, PendingConnections pending, RequestReporter reporter, TimeProvider time,
+        ILoggerFactory loggers)
     {
         (_options, _drain, _pending, _reporter, _time) = (options, drain, pending, reporter, time);
 
@@ -105,8 +108,8 @@ internal sealed class KestrelHost : IAsyncDisposable
     /// <param name="state">Whose it is.</param>
     /// <param name="isHttp2">Which parser it needs.</param>
     /// <param name="upstream">
-    /// Set where plain requests may take the fast lane. Kestrel gets such a connection with the first request that needs it, and most never: it
-    /// would cost 5 KB and two changes of threads.
+    /// Set where plain requests may take the fast path. Kestrel gets such a connection with the first request that needs it, and most
+    /// never: it would cost 5 KB and two changes of threads.
     /// </param>
     public async Task ServeAsync(StreamConnection connection, ConnectionState state, bool isHttp2, FastPathUpstream? upstream = null)
     {
@@ -149,8 +152,8 @@ internal sealed class KestrelHost : IAsyncDisposable
 
     /// <summary>
     /// No new connection, GOAWAY and Connection: close on the open ones; what is left at <paramref name="limit"/> is cut. Whoever closes a connection
-    /// of HTTP/1.1 between two requests cannot know whether the next one is on its way. So its next answer says that it ends, and only what
-    /// had none for a second is closed without. Who has just connected is served first.
+    /// of HTTP/1.1 between two requests cannot know whether the next one is on its way. So its next response says that it ends, and only
+    /// what had none for a second is closed without. Who has just connected is served first.
     /// </summary>
     public async Task StopAsync(CancellationToken limit)
     {
@@ -178,7 +181,7 @@ internal sealed class KestrelHost : IAsyncDisposable
         }
     }
 
-    /// <summary>Waits in the parser's place while the fast lane answers.</summary>
+    /// <summary>Waits in the parser's place while the fast path answers.</summary>
     /// <returns>False when the connection is over, was idle for too long, or is to be closed.</returns>
     private async ValueTask<bool> NeedsKestrelAsync(StreamConnection connection)
     {
@@ -206,8 +209,8 @@ internal sealed class KestrelHost : IAsyncDisposable
         // Else its first request would open links and connections for another loop than all later ones need.
         await new LoopSwitch(((StreamConnection)connection).Loop);
 
-        // Kestrel would close it only when it stops, which waits for the fast lane's last request. It is told once it has begun to read: a request
-        // that the fast lane has sent already would else be lost.
+        // Kestrel would close it only when it stops, which waits for the fast path's last request. It is told once it has begun to read: a
+        // request that the fast path has sent already would else be lost.
         var lifetime = connection.Features.GetRequiredFeature<IConnectionLifetimeNotificationFeature>();
         var serving = serve(connection);
         using var closing = _closing.Token.UnsafeRegister(static l => ((IConnectionLifetimeNotificationFeature)l!).RequestClose(), lifetime);

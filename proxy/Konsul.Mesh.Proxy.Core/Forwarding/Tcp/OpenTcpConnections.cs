@@ -2,7 +2,7 @@ using System.Net.Sockets;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Tcp;
 
-/// <summary>The TCP connections of the local app that are open, so that a drain can wait for them and in the end cut them.</summary>
+/// <summary>Tracks proxied TCP connections so that a drain can wait for them and abort them at its deadline.</summary>
 internal sealed class OpenTcpConnections
 {
     private readonly HashSet<NetworkStream> _open = [];

@@ -42,7 +42,8 @@ internal sealed class TcpProxy(IdentityState identity, RateLimiter rateLimiter, 
 
             try
             {
-                flag = await RelayAsync(cluster, client, from, traffic, caller is null ? null : rateLimiter.PaceOf(caller), read).ConfigureAwait(false);
+                var pace = caller is null ? null : rateLimiter.PaceOf(caller);
+                flag = await RelayAsync(cluster, client, from, traffic, pace, read).ConfigureAwait(false);
             }
             finally
             {

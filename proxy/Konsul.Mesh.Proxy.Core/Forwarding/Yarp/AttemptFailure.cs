@@ -30,7 +30,8 @@ internal static class AttemptFailure
     }
 
     /// <summary>The next one would say the same, or the request itself is at fault.</summary>
-    public static bool IsInvalid(Exception? exception) => ExceptionChain.Find<BadHttpRequestException>(exception) is not null || IsResponseInvalid(exception);
+    public static bool IsInvalid(Exception? exception) =>
+        ExceptionChain.Find<BadHttpRequestException>(exception) is not null || IsResponseInvalid(exception);
 
     public static bool IsResponseInvalid(Exception? exception) => ExceptionChain.Find<HttpIOException>(exception) is
     {

@@ -3,7 +3,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 
-/// <summary>The answer to who is not let in: 401 for who may come back with a better token, 403 for who need not.</summary>
+/// <summary>The local reply to a denied request: 401 if a valid JWT could change the result, otherwise 403.</summary>
 internal static class AuthorizationReply
 {
     /// <param name="context">Judged.</param>
@@ -16,6 +16,6 @@ internal static class AuthorizationReply
         }
 
         context.Http.Response.Headers.WWWAuthenticate = "Bearer";
-        return LocalReply.WriteAsync(context, StatusCodes.Status401Unauthorized, ResponseFlag.INT, $"{reason} like this: {missing}");
+        return LocalReply.WriteAsync(context, StatusCodes.Status401Unauthorized, ResponseFlag.INT, $"{reason}: {missing}");
     }
 }

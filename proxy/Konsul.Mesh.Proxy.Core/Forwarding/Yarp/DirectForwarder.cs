@@ -12,8 +12,8 @@ using Microsoft.Net.Http.Headers;
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 
 /// <summary>
-/// <see cref="Lane.Direct"/>. Most requests have no body, can be sent again and get a short answer. Those go from the HTTP engine's headers to the bytes of an open connection
-/// and back, without message objects and without the forwarder. Whatever turns out to be more than that goes on with the forwarder from where it is.
+/// <see cref="Lane.Direct"/>: writes an idempotent request without a body from Kestrel's headers straight to a pooled connection, bypassing
+/// YARP. If the response is not short and complete, YARP resumes the same exchange.
 /// </summary>
 internal static class DirectForwarder
 {

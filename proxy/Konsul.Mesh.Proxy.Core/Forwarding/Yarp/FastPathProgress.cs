@@ -7,8 +7,8 @@ using Konsul.Mesh.Telemetry.Families;
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 
 /// <summary>
-/// How far the fast lane has come with a request. If the request turns out not to be plain, the HTTP engine goes on from here: nothing that
-/// counts (a split's turn, an instance's turn, a rate limit's units) is done twice. Null stands for a step that was not reached.
+/// What the fast path has already done for a request. Kestrel resumes from here, so routing, load balancing and rate limiting are not
+/// applied twice. A null member is a step that was not reached.
 /// </summary>
 internal sealed class FastPathProgress
 {
@@ -32,7 +32,7 @@ internal sealed class FastPathProgress
     /// <summary>Running, the first attempt's too; null also where there are none.</summary>
     public RequestTimeouts? Timeouts { get; set; }
 
-    /// <summary>The request was sent on it. The engine finds the head of the answer there, or why there is none.</summary>
+    /// <summary>The request was sent on it. The engine finds the head of the response there, or why there is none.</summary>
     public Http1Exchange? Exchange { get; set; }
 
     /// <summary>Why the proxy has broken it off.</summary>

@@ -3,7 +3,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 
-/// <summary>Reads through, and sends the head of the answer when the first read has to wait.</summary>
+/// <summary>Flushes the response headers when the first read of the body has to wait.</summary>
 internal sealed class HeaderFlushingStream(Stream inner, HttpResponse response) : ReadOnlyStream
 {
     private bool _passed;

@@ -12,8 +12,8 @@ using Microsoft.AspNetCore.WebUtilities;
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 
 /// <summary>
-/// Sends answers before the answer (RFC 8297) to one client. The HTTP engine knows none, so they are written here, below it and between what it
-/// writes: for HTTP/2 as a frame whose fields refer to no table, so that the engine's own compression does not notice.
+/// Sends 1xx responses such as 103 Early Hints (RFC 8297) to a client. Kestrel has no API for them, so they are written directly to the
+/// connection; over HTTP/2 without the dynamic table, which leaves Kestrel's HPACK state intact.
 /// </summary>
 internal sealed class InformationalResponseWriter : IInformationalResponseWriter
 {
@@ -31,7 +31,8 @@ internal sealed class InformationalResponseWriter : IInformationalResponseWriter
 
     public ValueTask SendAsync(int status, IEnumerable<HeaderField> fields)
     {
-        var passed = fields.Where(f => !HttpSyntax.IsFraming(f.Name) && !f.Name.Equals(HeaderRules.ResponseFlags, StringComparison.OrdinalIgnoreCase));
+        var passed = fields.Where(f =>
+            !HttpSyntax.IsFraming(f.Name) && !f.Name.Equals(HeaderRules.ResponseFlags, StringComparison.OrdinalIgnoreCase));
         var bytes = _stream == 0 ? Text(status, passed) : Frame(_stream, status, passed);
         return bytes.Length <= FrameHeader.Size + FrameHeader.MaxLength ? _connection.InterjectAsync(bytes) : ValueTask.CompletedTask;
     }

@@ -7,8 +7,9 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 
-/// <summary>What a client gets when the proxy answers itself: one line that names the reason and the upstream, and the flag in a header.
-/// gRPC clients get a status without a body, as they expect it.</summary>
+/// <summary>
+/// Writes a response that the proxy generates itself: a one-line reason and the response flag. gRPC clients get a trailers-only response.
+/// </summary>
 internal static class LocalReply
 {
     private const int GrpcPermissionDenied = 7;

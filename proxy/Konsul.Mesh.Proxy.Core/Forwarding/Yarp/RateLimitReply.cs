@@ -20,7 +20,8 @@ internal static class RateLimitReply
         if (verdict.IsUnknown)
         {
             return LocalReply.WriteAsync(
-                context, StatusCodes.Status503ServiceUnavailable, ResponseFlag.RL, $"the limit {limit.Config.Name} of {limit.Service} cannot be checked now");
+                context, StatusCodes.Status503ServiceUnavailable, ResponseFlag.RL,
+                $"rate limit {limit.Config.Name} of {limit.Service} cannot be checked: Redis is unavailable");
         }
 
         headers["RateLimit-Limit"] = limit.Config.Limit.ToString(CultureInfo.InvariantCulture);

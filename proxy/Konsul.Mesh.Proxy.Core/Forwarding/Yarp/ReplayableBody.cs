@@ -8,8 +8,8 @@ using Microsoft.AspNetCore.Http.Features;
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 
 /// <summary>
-/// The body of a request, whose beginning is kept until the request is answered, so that it can be sent again to somebody else. A body that
-/// grows past the limit is let go, and the request with it is sent once. Reused with its request's context; read by one reader at a time.
+/// A request body that buffers what has been read until the response starts, so that a retry can replay it. A body that exceeds the limit
+/// is no longer buffered and cannot be retried. Reused with its request context; one reader at a time.
 /// </summary>
 /// <param name="limit">Bytes.</param>
 internal sealed class ReplayableBody(int limit) : ReadOnlyStream
@@ -54,7 +54,7 @@ internal sealed class ReplayableBody(int limit) : ReadOnlyStream
     {
         lock (_lock)
         {
-            _position = _isBufferingStopped ? throw new InvalidOperationException("The beginning of the body is gone.") : 0;
+            _position = _isBufferingStopped ? throw new InvalidOperationException("The request body is no longer buffered.") : 0;
         }
     }
 

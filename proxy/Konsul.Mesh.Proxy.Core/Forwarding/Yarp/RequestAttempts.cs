@@ -14,8 +14,8 @@ using Microsoft.AspNetCore.Http.Features;
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 
 /// <summary>
-/// The attempts of one request: whose turn it is, whether the answer is taken, whether there is a further attempt. Reused with the request's
-/// context. Invariant: once <see cref="TryRetry"/> has said yes, the next attempt is certain, so an answer may be thrown away for it.
+/// The retry state of one request: the current endpoint, the endpoints already tried and the timeouts. Once <see cref="TryRetry"/> has
+/// returned true the next attempt is certain, so the current response may be discarded.
 /// </summary>
 internal sealed class RequestAttempts(RequestContext context, int maxAttempts, RetryMetrics metrics, TimeProvider time, IRandom random)
 {
@@ -31,7 +31,7 @@ internal sealed class RequestAttempts(RequestContext context, int maxAttempts, R
 
     public EndpointState Endpoint { get; private set; } = null!;
 
-    /// <summary>What the fast lane has begun: the first attempt is to go on with it.</summary>
+    /// <summary>What the fast path has begun: the first attempt is to go on with it.</summary>
     public FastPathProgress? FastPath { get; set; }
 
     /// <summary>When the attempt began, timestamp.</summary>
@@ -43,7 +43,7 @@ internal sealed class RequestAttempts(RequestContext context, int maxAttempts, R
     /// <summary>Null when the policy sets no limit.</summary>
     public RequestTimeouts? Timeouts { get; private set; }
 
-    /// <summary>Whether the last answer was thrown away for another attempt.</summary>
+    /// <summary>Whether the last response was thrown away for another attempt.</summary>
     public bool IsResponseDiscarded { get; private set; }
 
     /// <summary>Pause before the attempt that comes.</summary>
@@ -73,7 +73,8 @@ internal sealed class RequestAttempts(RequestContext context, int maxAttempts, R
 
     /// <summary>Whether somebody else may be asked at the same time: a first attempt that does nothing when it is made twice.</summary>
     public bool MayHedge =>
-        _tried.Count == 1 && _request == Idempotency.Safe && context.Http.Features.Get<IHttpRequestBodyDetectionFeature>() is { CanHaveBody: false };
+        _tried.Count == 1 && _request == Idempotency.Safe
+            && context.Http.Features.Get<IHttpRequestBodyDetectionFeature>() is { CanHaveBody: false };
 
     /// <returns>Who; null when there is nobody, or the budget of retries is used up. It had its turn then.</returns>
     public EndpointState? TryHedge()
@@ -96,7 +97,10 @@ internal sealed class RequestAttempts(RequestContext context, int maxAttempts, R
         return other;
     }
 
-    /// <summary>The answer comes from who was asked as well. How slow the first one is, is known by now as well as it will be; who was silent before still is.</summary>
+    /// <summary>
+    /// The response comes from who was asked as well. How slow the first one is, is known by now as well as it will be; who was silent
+    /// before still is.
+    /// </summary>
     public void UseHedge(EndpointState other, PeerLink link, int dials, long started)
     {
         if (!IsProbe)
@@ -122,7 +126,7 @@ internal sealed class RequestAttempts(RequestContext context, int maxAttempts, R
         return _link;
     }
 
-    /// <summary>The head of an answer came.</summary>
+    /// <summary>The head of a response came.</summary>
     /// <returns>False when it is thrown away and another attempt follows.</returns>
     public bool Accepts(HttpResponseMessage response, long now)
     {
@@ -140,7 +144,7 @@ internal sealed class RequestAttempts(RequestContext context, int maxAttempts, R
         return true;
     }
 
-    /// <summary>The same for a whole answer, if nothing about it needs a closer look.</summary>
+    /// <summary>The same for a whole response, if nothing about it needs a closer look.</summary>
     /// <returns>False when it does: nothing has happened yet.</returns>
     public bool AcceptsSuccess(ResponseHead head, long now)
     {

@@ -21,8 +21,8 @@ using Yarp.ReverseProxy.Forwarder;
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 
 /// <summary>
-/// One request while it runs; reused for the following ones of its connection (HTTP/1.1) or stream slot (HTTP/2). It is the forwarder's
-/// transformer itself, so that nothing has to be looked up or allocated to get from the forwarder back to here.
+/// The state of one request in Kestrel, reused for later requests on the same connection or stream slot. It is also YARP's transformer,
+/// which avoids a lookup and an allocation per request.
 /// </summary>
 internal sealed class RequestContext : HttpTransformer, IActiveRequest, IRequestView
 {
@@ -42,7 +42,8 @@ internal sealed class RequestContext : HttpTransformer, IActiveRequest, IRequest
         (_providers, _drain, _time) = (tokens, drain, time);
         _certificateHops = options.CertificateHops;
         Body = new ReplayableBody(options.RetryBufferBytes);
-        Connection = features.Get<ConnectionState>() ?? throw new InvalidOperationException("A connection came in without its state.");
+        Connection = features.Get<ConnectionState>()
+            ?? throw new InvalidOperationException("The connection has no ConnectionState feature.");
         _lifetime = features.GetRequiredFeature<IHttpRequestLifetimeFeature>();
         _carrier = features.Get<StreamConnection>();
         _fastPath = _carrier?.Interceptor as IFastPathHandoff;
@@ -56,16 +57,16 @@ internal sealed class RequestContext : HttpTransformer, IActiveRequest, IRequest
 
     public DefaultHttpContext Http { get; }
 
-    /// <summary>What the proxy itself has to say about the answer; none when the answer is the upstream's.</summary>
+    /// <summary>What the proxy itself has to say about the response; none when the response is the upstream's.</summary>
     public ResponseFlag Flag { get; set; }
 
     /// <summary>When the request came, timestamp.</summary>
     public long Started { get; private set; }
 
-    /// <summary>When the head of the upstream's answer came, timestamp; 0 before.</summary>
+    /// <summary>When the head of the upstream's response came, timestamp; 0 before.</summary>
     public long ResponseStarted { get; private set; }
 
-    /// <summary>Whether the upstream's answer came to its end, body and trailers.</summary>
+    /// <summary>Whether the upstream's response came to its end, body and trailers.</summary>
     public bool IsResponseComplete { get; private set; }
 
     /// <summary>Set on the inbound side: what the app is told about the peer.</summary>
@@ -96,7 +97,7 @@ internal sealed class RequestContext : HttpTransformer, IActiveRequest, IRequest
     /// <summary>Set on the outbound side once the request was routed.</summary>
     public ClusterState? Cluster { get; set; }
 
-    /// <summary>What the fast lane has done about the request before it came here; null for nothing.</summary>
+    /// <summary>What the fast path has done about the request before it came here; null for nothing.</summary>
     public FastPathProgress? FastPath { get; private set; }
 
     /// <summary>The one that it has taken so far.</summary>
@@ -138,7 +139,7 @@ internal sealed class RequestContext : HttpTransformer, IActiveRequest, IRequest
         _carrier?.BeginRequest(HeaderRules.IsLast(request) ? ConnectionState.HalfCloseGrace : TimeSpan.Zero);
         Target = HeaderRules.Ambiguity(request) is { } ambiguity ? NormalizedTarget.Invalid(ambiguity)
             : normal.TryClean(request.Headers) ? normal.Normalize(request.RawTarget)
-            : NormalizedTarget.Invalid("a header name must not hold '_'");
+            : NormalizedTarget.Invalid("header names must not contain '_'");
         request.RawTarget = Target.Text;
         Body.Begin(Http);
         Connection.Requests.Enter(this);
@@ -186,7 +187,7 @@ internal sealed class RequestContext : HttpTransformer, IActiveRequest, IRequest
         Clear();
     }
 
-    /// <summary>Makes the answer empty again, for another one.</summary>
+    /// <summary>Makes the response empty again, for another one.</summary>
     public void Clear()
     {
         Http.Response.Clear();
@@ -195,7 +196,7 @@ internal sealed class RequestContext : HttpTransformer, IActiveRequest, IRequest
         IsResponseComplete = false;
     }
 
-    /// <summary>The head of a whole answer is here.</summary>
+    /// <summary>The head of a whole response is here.</summary>
     /// <returns>False when it is not simply passed on.</returns>
     public bool TryBeginResponse(ResponseHead head)
     {
@@ -295,7 +296,8 @@ internal sealed class RequestContext : HttpTransformer, IActiveRequest, IRequest
 
     private void CloseIfDraining()
     {
-        if (_drain.IsDraining && HttpProtocol.IsHttp11(Http.Request.Protocol) && Http.Response.StatusCode != StatusCodes.Status101SwitchingProtocols)
+        if (_drain.IsDraining && HttpProtocol.IsHttp11(Http.Request.Protocol)
+            && Http.Response.StatusCode != StatusCodes.Status101SwitchingProtocols)
         {
             Http.Response.Headers.Connection = "close";
         }

@@ -6,8 +6,8 @@ using Microsoft.AspNetCore.Http.Features;
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 
 /// <summary>
-/// What .NET's HTTP client does not carry, and our own do: trailers of a request, and answers before the answer (103). Who has trailers announces them; who
-/// wants hints is a browser that opens a page, since other clients have been known to take a 103 for the answer.
+/// Forwards request trailers and 103 Early Hints, which YARP does not. Trailers must be announced in the Trailer header. Hints go only to
+/// browser navigations, because other clients may mistake a 103 for the final response.
 /// </summary>
 internal static class TrailersAndHints
 {

@@ -56,7 +56,8 @@ internal static class Upgrade
 
             // The connection stays ours: .NET's client would close it at the end of what it reads.
             await using var below = await dial(either.Token).ConfigureAwait(false);
-            using var invoker = SocketsInvoker.Invoker(options, options.LocalIdleTimeout, h => h.ConnectCallback = (_, _) => new(Far(below, below)));
+            using var invoker = SocketsInvoker.Invoker(options, options.LocalIdleTimeout, h => h.ConnectCallback = (_, _) =>
+                new(Far(below, below)));
             using var response = await invoker.SendAsync(request, either.Token).WaitAsync(either.Token).ConfigureAwait(false);
             http.Response.StatusCode = (int)response.StatusCode;
             if (!await context.TransformResponseAsync(http, response, http.RequestAborted).ConfigureAwait(false))

@@ -6,7 +6,7 @@ using Yarp.ReverseProxy.Forwarder;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 
-/// <summary>What a client is told when a request could not be forwarded, or not to its end.</summary>
+/// <summary>Maps a forwarding failure to a status code, a response flag and a local reply.</summary>
 internal static class UpstreamErrorReply
 {
     public static Exception? ExceptionOf(RequestContext context) => context.Http.Features.Get<IForwarderErrorFeature>()?.Exception;
@@ -31,25 +31,29 @@ internal static class UpstreamErrorReply
 
         if (context.IsResponseComplete)
         {
-            // The whole answer is there, only the request did not end: nobody wanted the rest of it.
+            // The whole response is there, only the request did not end: nobody wanted the rest of it.
             return Task.CompletedTask;
         }
 
         var (status, flag, reason) = error switch
         {
-            _ when ExceptionChain.Find<BadHttpRequestException>(cause) is { } bad => (bad.StatusCode, ResponseFlag.DPE, "the request is malformed"),
-            ForwarderError.RequestBodyClient => (StatusCodes.Status400BadRequest, ResponseFlag.DPE, "the request's body is malformed"),
+            _ when ExceptionChain.Find<BadHttpRequestException>(cause) is { } bad =>
+                (bad.StatusCode, ResponseFlag.DPE, "malformed request"),
+            ForwarderError.RequestBodyClient => (StatusCodes.Status400BadRequest, ResponseFlag.DPE, "malformed request body"),
             _ when ExceptionChain.Find<DialException>(cause) is { } dial => dial.IsOverflow
-                ? (StatusCodes.Status503ServiceUnavailable, ResponseFlag.UO, $"{upstream} has as many waiting requests as its limit allows")
-                : (StatusCodes.Status503ServiceUnavailable, ResponseFlag.UF, $"{upstream} cannot be reached{(dial.Reason.Length > 0 ? ": " : "")}{dial.Reason}"),
+                ? (StatusCodes.Status503ServiceUnavailable, ResponseFlag.UO,
+                    $"circuit breaker open: too many pending requests to {upstream}")
+                : (StatusCodes.Status503ServiceUnavailable, ResponseFlag.UF,
+                    $"cannot connect to {upstream}{(dial.Reason.Length > 0 ? ": " : "")}{dial.Reason}"),
             _ when AttemptFailure.IsResponseInvalid(cause) =>
-                (StatusCodes.Status502BadGateway, ResponseFlag.UC, $"{upstream} gave an answer that is not valid"),
-            _ when timedOut || error == ForwarderError.RequestTimedOut => (StatusCodes.Status504GatewayTimeout, ResponseFlag.UT, $"{upstream} did not answer in time"),
+                (StatusCodes.Status502BadGateway, ResponseFlag.UC, $"invalid response from {upstream}"),
+            _ when timedOut || error == ForwarderError.RequestTimedOut =>
+                (StatusCodes.Status504GatewayTimeout, ResponseFlag.UT, $"request to {upstream} timed out"),
             ForwarderError.RequestCanceled or ForwarderError.RequestBodyCanceled or ForwarderError.ResponseBodyCanceled
                 or ForwarderError.ResponseBodyClient or ForwarderError.UpgradeRequestClient or ForwarderError.UpgradeResponseClient
                 or ForwarderError.UpgradeRequestCanceled or ForwarderError.UpgradeResponseCanceled =>
-                (StatusCodes.Status502BadGateway, ResponseFlag.DC, "the client ended the request"),
-            _ => (StatusCodes.Status502BadGateway, ResponseFlag.UC, $"{upstream} ended the connection before its answer was complete"),
+                (StatusCodes.Status502BadGateway, ResponseFlag.DC, "the client canceled the request"),
+            _ => (StatusCodes.Status502BadGateway, ResponseFlag.UC, $"{upstream} closed the connection before the response was complete"),
         };
         if (context.Http.Response.HasStarted)
         {

@@ -31,8 +31,9 @@ internal sealed class GatewaySessions(RedisLink redis, TimeSpan life, SessionMet
         var id = RequestCookies.Take(headers, Cookie);
         if (id is not null)
         {
-            var (isAnswered, data) = await redis.ExecuteAsync(Kind, HashedName.Of(id), (d, key) => d.StringGetSetExpiryAsync(key, life)).ConfigureAwait(false);
-            (data.HasValue ? metrics.Continued : isAnswered ? metrics.Unknown : metrics.Unreachable).Inc();
+            var (succeeded, data) = await redis.ExecuteAsync(Kind, HashedName.Of(id), (d, key) =>
+                d.StringGetSetExpiryAsync(key, life)).ConfigureAwait(false);
+            (data.HasValue ? metrics.Continued : succeeded ? metrics.Unknown : metrics.Unreachable).Inc();
             if (data.HasValue)
             {
                 headers[Header] = data.ToString();
@@ -70,7 +71,9 @@ internal sealed class GatewaySessions(RedisLink redis, TimeSpan life, SessionMet
         }
 
         var kept = id ?? Base64Url.EncodeToString(RandomNumberGenerator.GetBytes(IdBytes));
-        if ((await redis.ExecuteAsync(Kind, HashedName.Of(kept), (d, key) => d.StringSetAsync(key, data, life)).ConfigureAwait(false)).IsAnswered && id is null)
+        var saved = await redis.ExecuteAsync(Kind, HashedName.Of(kept), (d, key) => d.StringSetAsync(key, data, life))
+            .ConfigureAwait(false);
+        if (saved.Succeeded && id is null)
         {
             response.Cookies.Append(Cookie, kept, options);
             metrics.Begun.Inc();

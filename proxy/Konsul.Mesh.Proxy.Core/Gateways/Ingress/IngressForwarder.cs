@@ -10,7 +10,9 @@ using Microsoft.AspNetCore.Http;
 
 namespace Konsul.Mesh.Proxy.Core.Gateways.Ingress;
 
-/// <summary>Requests from outside: find the service by the host, say who called, then as any other request of the mesh.</summary>
+/// <summary>
+/// Handles ingress requests: matches the host, authorizes, sets the X-Forwarded headers, then forwards them like outbound requests.
+/// </summary>
 internal sealed class IngressForwarder(
     OutboundForwarder peers, RateLimiter rateLimiter, TokenProviders tokens, GatewaySessions? sessions, int trustedHops)
 {
@@ -19,7 +21,8 @@ internal sealed class IngressForwarder(
         var request = context.Http.Request;
         if (ingress.Hosts.Find(HostName.Of(request.Host.Value)) is not { } service)
         {
-            await LocalReply.WriteAsync(context, StatusCodes.Status404NotFound, ResponseFlag.NR, "no service answers for this host").ConfigureAwait(false);
+            await LocalReply.WriteAsync(context, StatusCodes.Status404NotFound, ResponseFlag.NR, "no route for this host")
+                .ConfigureAwait(false);
             return;
         }
 
@@ -27,14 +30,15 @@ internal sealed class IngressForwarder(
         if (context.Connection.ServerName is { Length: > 0 } asked && !ReferenceEquals(ingress.Hosts.Find(HostName.Of(asked)), service))
         {
             await LocalReply.WriteAsync(
-                context, StatusCodes.Status421MisdirectedRequest, ResponseFlag.NR, "this connection was opened for another host than the request names").ConfigureAwait(false);
+                context, StatusCodes.Status421MisdirectedRequest, ResponseFlag.NR,
+                "the request host does not match the TLS server name (SNI)").ConfigureAwait(false);
             return;
         }
 
         if (service.Permissions is { } permissions && !context.Authorize(permissions))
         {
             context.Cluster = service.Cluster;
-            await AuthorizationReply.WriteAsync(context, "this may not be called").ConfigureAwait(false);
+            await AuthorizationReply.WriteAsync(context, "access denied").ConfigureAwait(false);
             return;
         }
 

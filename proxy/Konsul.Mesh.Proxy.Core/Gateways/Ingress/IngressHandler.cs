@@ -40,7 +40,7 @@ internal sealed class IngressHandler(OutboundHandler outbound, IdentityState ide
     {
         using var limit = new CancellationTokenSource(options.HandshakeTimeout, time);
         using var place = await _places.AcquireAsync(client, limit.Token).ConfigureAwait(false);
-        var own = identity.Current ?? throw new AuthenticationException("There is no certificate yet.");
+        var own = identity.Current ?? throw new AuthenticationException("No workload certificate has been issued yet.");
         var tls = new TlsStream(client);
         try
         {

@@ -26,7 +26,7 @@ internal static class ClientHello
         {
             if (!start.IsEmpty && start[0] != HandshakeRecord)
             {
-                throw new InvalidDataException("The client does not speak TLS.");
+                throw new InvalidDataException("The client did not send a TLS handshake.");
             }
 
             if (start.Length <= RecordHeader)
@@ -46,14 +46,14 @@ internal static class ClientHello
         }
         catch (ArgumentOutOfRangeException)
         {
-            throw new InvalidDataException("The client's first message ends too early.");
+            throw new InvalidDataException("Truncated ClientHello.");
         }
     }
 
     private static int LengthOf(ReadOnlySpan<byte> message) => (message[1] << 16) | (message[2] << 8) | message[3];
 
     private static bool IsWhole(ReadOnlySpan<byte> message) => !message.IsEmpty && message[0] != Hello
-        ? throw new InvalidDataException("The client does not begin with a hello.")
+        ? throw new InvalidDataException("The first TLS message is not a ClientHello.")
         : message.Length >= MessageHeader && message.Length >= MessageHeader + LengthOf(message);
 
     private static string Read(ReadOnlySpan<byte> hello)

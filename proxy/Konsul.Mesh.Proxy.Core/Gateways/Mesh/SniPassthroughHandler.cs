@@ -7,11 +7,11 @@ using Microsoft.Extensions.Logging;
 namespace Konsul.Mesh.Proxy.Core.Gateways.Mesh;
 
 /// <summary>
-/// The port of a mesh gateway. It reads which server a connection asks for, opens one there and passes on bytes; who may do what is between the two ends.
-/// The name is nobody's word: it leads to what the snapshot has, and is never looked up elsewhere. Where nothing can be reached the connection is closed,
-/// which a caller sees before its handshake.
+/// The listener of a mesh gateway: reads the SNI of the ClientHello and relays the connection without terminating TLS. SNI is untrusted, so
+/// it is matched against configured clusters only. Without a reachable endpoint the connection is closed.
 /// </summary>
-internal sealed class SniPassthroughHandler(TcpProxy tcp, OpenTcpConnections relays, TimeSpan handshakeTimeout, TimeProvider time, ILogger log)
+internal sealed class SniPassthroughHandler(
+    TcpProxy tcp, OpenTcpConnections relays, TimeSpan handshakeTimeout, TimeProvider time, ILogger log)
     : IConnectionHandler
 {
     public async Task HandleAsync(ListenerState listener, NetworkStream client, PendingConnections.Entry pending)
@@ -28,7 +28,7 @@ internal sealed class SniPassthroughHandler(TcpProxy tcp, OpenTcpConnections rel
             }
             else
             {
-                log.LogDebug("There is no service \"{Name}\" here; the connection is closed.", name);
+                log.LogDebug("No cluster matches SNI \"{Name}\"; closing the connection.", name);
             }
         }
         catch (InvalidDataException e)
@@ -51,7 +51,7 @@ internal sealed class SniPassthroughHandler(TcpProxy tcp, OpenTcpConnections rel
             var count = await client.ReadAsync(buffer[length..], deadline.Token).ConfigureAwait(false);
             if (count == 0)
             {
-                throw new InvalidDataException("The client left before its first message ended.");
+                throw new InvalidDataException("The client disconnected during the ClientHello.");
             }
 
             length += count;
@@ -61,6 +61,6 @@ internal sealed class SniPassthroughHandler(TcpProxy tcp, OpenTcpConnections rel
             }
         }
 
-        throw new InvalidDataException("The client's first message is too long.");
+        throw new InvalidDataException("The ClientHello is too large.");
     }
 }

@@ -20,7 +20,7 @@ internal sealed record IngressTls(FileSecret<SslStreamCertificateContext>? Certi
     {
         if (written.TlsMaxVersion is "TLSv1_0" or "TLSv1_1")
         {
-            throw new NotSupportedException($"{written.TlsMaxVersion} is not offered; the oldest version is TLSv1_2.");
+            throw new NotSupportedException($"{written.TlsMaxVersion} is not supported; the minimum version is TLSv1_2.");
         }
 
         var versions = (written.TlsMinVersion == "TLSv1_3" ? SslProtocols.None : SslProtocols.Tls12)
@@ -30,7 +30,7 @@ internal sealed record IngressTls(FileSecret<SslStreamCertificateContext>? Certi
         {
             if (!Enum.TryParse<TlsCipherSuite>(name, out var suite))
             {
-                throw new NotSupportedException($"There is no cipher suite {name}.");
+                throw new NotSupportedException($"Unknown cipher suite {name}.");
             }
 
             suites.Add(suite);

@@ -79,7 +79,7 @@ public sealed class TransparentTests
         await Eventually.HoldsAsync("the proxy says what is wrong", async () =>
         {
             Assert.Equal("", await CurlAsync(web, folder, $"http://{control.At(8500)}/v1/status/leader"));
-            return sidecar.Output.Contains("The rules redirect this proxy's own connections", StringComparison.Ordinal) ? null : sidecar.Output;
+            return sidecar.Output.Contains("Redirect loop: the traffic redirection rules", StringComparison.Ordinal) ? null : sidecar.Output;
         });
 
         await DoAsync(web, Programs.Ctl, "connect", "redirect-traffic", "--remove");

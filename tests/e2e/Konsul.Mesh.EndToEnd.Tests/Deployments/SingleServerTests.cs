@@ -28,7 +28,7 @@ public sealed class SingleServerTests
         var api = new { Name = "api", Address = "api.test", Port = 8080, Connect = new { SidecarService = new { Checks = Array.Empty<int>() } } };
         (await http.PutAsJsonAsync("/v1/agent/service/register", api)).EnsureSuccessStatusCode();
         hosts.Start("api", $"{Sidecar} --sidecar-for api");
-        await web.WaitForLineAsync("No server's address is known");
+        await web.WaitForLineAsync("Cannot determine the local address");
 
         hosts.SetRecords("control.test", "fd00::1", hosts["dead"].Address, hosts["s0"].Address);
         await UntilAsync(hosts, "api", 9090, "/ready", "ready");

@@ -26,8 +26,8 @@ public sealed class KmuxTests
     public async Task Request_BetweenSidecarsOfWhichOneMayNotKnowIt_IsAnswered(bool caller, bool called)
     {
         await using var app = await FakeApp.StartAsync(c => c.Request.Body.CopyToAsync(c.Response.Body));
-        await using var api = await Sidecar.ForAppAsync(_certs, "api", app.Port, options: new ProxyEngineOptions { UseKmux = called });
-        await using var web = await Sidecar.StartAsync(_certs, "web", new ProxyEngineOptions { UseKmux = caller });
+        await using var api = await Sidecar.ForAppAsync(_certs, "api", app.Port, options: Sidecar.Patient with { UseKmux = called });
+        await using var web = await Sidecar.StartAsync(_certs, "web", Sidecar.Patient with { UseKmux = caller });
         using var client = Sidecar.Client(await web.AddUpstreamAsync("api", ServiceProtocol.Http, ("a", api.InboundPort)));
 
         var answers = await Task.WhenAll(Enumerable.Range(0, 20).Select(async i =>

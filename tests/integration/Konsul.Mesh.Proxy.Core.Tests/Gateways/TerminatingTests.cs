@@ -56,8 +56,8 @@ public sealed class TerminatingTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("other.example.com", false, "its certificate is not for localhost")]
-    [InlineData("localhost", true, "its certificate does not come from the expected authority")]
+    [InlineData("other.example.com", false, "the server certificate is not valid for localhost")]
+    [InlineData("localhost", true, "the server certificate is not signed by the configured CA")]
     public async Task Request_ToAServiceWithAWrongCertificate_Gets503WithTheReason(string name, bool foreign, string reason)
     {
         await using var billing = await OutsideAsync(foreign ? _certs : _public, name);
@@ -158,6 +158,7 @@ public sealed class TerminatingTests : IAsyncLifetime
 
     private sealed class Identities(CertFactory certs) : IExternalServiceIdentities
     {
-        public ValueTask<WorkloadIdentity> GetAsync(string service, CancellationToken cancellation) => ValueTask.FromResult(certs.Identity(service));
+        public ValueTask<WorkloadIdentity> GetAsync(string service, CancellationToken cancellation) =>
+            ValueTask.FromResult(certs.Identity(service));
     }
 }

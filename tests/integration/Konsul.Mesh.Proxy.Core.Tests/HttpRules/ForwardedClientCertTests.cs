@@ -10,12 +10,14 @@ public sealed class ForwardedClientCertTests
     [InlineData("By=lb;Subject=\"CN=a,O=b\"", 1, "By=lb;Subject=\"CN=a,O=b\"")]
     [InlineData("URI=liar,By=lb;Subject=\"CN=\\\"x\\\",O=b\"", 1, "By=lb;Subject=\"CN=\\\"x\\\",O=b\"")]
     [InlineData("URI=liar,By=lb;Subject=\"CN=x\\\\\";URI=a", 1, "By=lb;Subject=\"CN=x\\\\\";URI=a")]
-    public void Last_KeepsWhatTrustedProxiesAppended(string all, int count, string kept) => Assert.Equal(kept, ForwardedClientCert.Last(all, count));
+    public void Last_KeepsWhatTrustedProxiesAppended(string all, int count, string kept) =>
+        Assert.Equal(kept, ForwardedClientCert.Last(all, count));
 
     [Theory]
     [InlineData("URI=liar;Subject=\",By=lb;URI=a", "By=lb;URI=a")]
     [InlineData("URI=liar;Subject=\"", "")]
-    public void Last_HalfAQuoteOfTheCallers_SwallowsNothing(string all, string kept) => Assert.Equal(kept, ForwardedClientCert.Last(all, 1));
+    public void Last_HalfAQuoteOfTheCallers_SwallowsNothing(string all, string kept) =>
+        Assert.Equal(kept, ForwardedClientCert.Last(all, 1));
 
     [Theory]
     [InlineData("", 1)]

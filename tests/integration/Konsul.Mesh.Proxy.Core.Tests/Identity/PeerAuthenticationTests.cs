@@ -165,7 +165,8 @@ public sealed class PeerAuthenticationTests
     public async Task Handshake_ThatDoesNotGoOn_IsEndedAtItsDeadline(int bytes)
     {
         await using var api = await Sidecar.ForAppAsync(
-            _certs, "api", FreePorts.Closed, options: new ProxyEngineOptions { HandshakeTimeout = TimeSpan.FromMilliseconds(300), MaxConcurrentHandshakes = 1 });
+            _certs, "api", FreePorts.Closed,
+            options: Sidecar.Patient with { HandshakeTimeout = TimeSpan.FromMilliseconds(300), MaxConcurrentHandshakes = 1 });
         using var slow = await ConnectAsync(api.InboundPort);
         using var next = await ConnectAsync(api.InboundPort);
         await slow.GetStream().WriteAsync(new byte[] { 22, 3, 1 }.AsMemory(0, bytes));

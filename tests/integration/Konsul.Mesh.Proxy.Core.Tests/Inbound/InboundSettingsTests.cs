@@ -38,8 +38,8 @@ public sealed class InboundSettingsTests : IAsyncLifetime
     [Theory]
     [InlineData("/health", "200", "/health ")]
     [InlineData("/a/../health", "200", "/health ")]
-    [InlineData("/health/x", "404", "not open here")]
-    [InlineData("/", "404", "not open here")]
+    [InlineData("/health/x", "404", "path is not exposed")]
+    [InlineData("/", "404", "path is not exposed")]
     public async Task ExposedPath_IsAnsweredWithoutACertificate_AndNoOther(string path, string status, string text)
     {
         var port = FreePorts.Next();
@@ -77,7 +77,7 @@ public sealed class InboundSettingsTests : IAsyncLifetime
         using var late = await client.GetAsync("/hang");
 
         Assert.Equal(HttpStatusCode.GatewayTimeout, late.StatusCode);
-        Assert.Contains("the app did not answer in time (UT)", await late.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+        Assert.Contains("request to the app timed out (UT)", await late.Content.ReadAsStringAsync(), StringComparison.Ordinal);
     }
 
     [Fact]

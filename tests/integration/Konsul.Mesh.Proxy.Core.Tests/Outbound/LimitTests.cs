@@ -32,7 +32,7 @@ public sealed class LimitTests
         using var second = await client.GetAsync("/");
         release.SetResult();
 
-        await ShowsOverflowAsync(second, $"{Name} has as many requests as its limit allows (UO)\n");
+        await ShowsOverflowAsync(second, $"circuit breaker open: too many requests to {Name} (UO)\n");
         using var done = await first;
         Assert.Equal(HttpStatusCode.OK, done.StatusCode);
         await Eventually.HoldsAsync("the place is given back, once the answer was sent", async () =>
@@ -53,7 +53,7 @@ public sealed class LimitTests
 
         using var refused = await client.GetAsync("/");
 
-        await ShowsOverflowAsync(refused, $"{Name} has as many waiting requests as its limit allows (UO)\n");
+        await ShowsOverflowAsync(refused, $"circuit breaker open: too many pending requests to {Name} (UO)\n");
     }
 
     [Fact]

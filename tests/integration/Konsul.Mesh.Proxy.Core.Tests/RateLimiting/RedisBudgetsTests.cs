@@ -356,7 +356,7 @@ public sealed class RedisBudgetsTests : IAsyncLifetime, ILogger
 
         await _links[^1].Started;
 
-        Assert.Contains(_said, s => s.Contains("until it answers, limits and sessions do without it", StringComparison.Ordinal));
+        Assert.Contains(_said, s => s.Contains("rate limits and sessions run without it until it responds", StringComparison.Ordinal));
     }
 
     /// <summary>The reason was "InternalFailure on [1]:SETEX".</summary>

@@ -49,7 +49,7 @@ public sealed class RedisNodeTests : IDisposable
         for (var i = 0; i < 4; i++)
         {
             _probes = 0;
-            Assert.False((await _node.ExecuteAsync("x", () => Task.FromException<int>(new TimeoutException()))).IsAnswered);
+            Assert.False((await _node.ExecuteAsync("x", () => Task.FromException<int>(new TimeoutException()))).Succeeded);
             await Eventually.HoldsAsync("the way is open", () =>
             {
                 _time.Advance(TimeSpan.FromMilliseconds(100));
@@ -66,8 +66,8 @@ public sealed class RedisNodeTests : IDisposable
     [Fact]
     public async Task Ask_OfANodeThatIsBackAndSlow_IsLetGoSoonAndKeepsTheWayOpen()
     {
-        Assert.True((await _node.ExecuteAsync("x", () => Task.FromResult(5))).IsAnswered);
-        Assert.False((await _node.ExecuteAsync("x", () => Task.FromException<int>(new TimeoutException()))).IsAnswered);
+        Assert.True((await _node.ExecuteAsync("x", () => Task.FromResult(5))).Succeeded);
+        Assert.False((await _node.ExecuteAsync("x", () => Task.FromException<int>(new TimeoutException()))).Succeeded);
         await _time.AdvanceUntilAsync("the way is open", TimeSpan.FromMilliseconds(100), () => _node.IsOpen);
 
         var late = HangAsync();
@@ -99,7 +99,7 @@ public sealed class RedisNodeTests : IDisposable
     private RedisNode Node(TimeProvider time) =>
         new("there", TimeSpan.FromMilliseconds(50), _ => Task.FromResult(++_probes > 0), time, SystemRandom.Instance, new MeshMetrics(_registry).Redis, NullLogger.Instance, _stop.Token);
 
-    private async Task<bool> HangAsync() => (await _node.ExecuteAsync("x", () => new TaskCompletionSource<int>().Task)).IsAnswered;
+    private async Task<bool> HangAsync() => (await _node.ExecuteAsync("x", () => new TaskCompletionSource<int>().Task)).Succeeded;
 
     /// <summary>Its timers ring 50 ms after their time.</summary>
     private sealed class LateTime(ManualTimeProvider time) : TimeProvider

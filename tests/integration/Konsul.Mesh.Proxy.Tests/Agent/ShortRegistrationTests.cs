@@ -17,12 +17,12 @@ public sealed class ShortRegistrationTests
     }
 
     [Theory]
-    [InlineData("", "not JSON")]
-    [InlineData("{", "not JSON")]
+    [InlineData("", "not valid JSON")]
+    [InlineData("{", "not valid JSON")]
     [InlineData("[]", "must be a JSON object")]
     [InlineData("null", "must be a JSON object")]
-    [InlineData("""{"name":"a","Name":"b"}""", "twice")]
-    [InlineData("""{"name":"a","name":"b"}""", "twice")]
+    [InlineData("""{"name":"a","Name":"b"}""", "Duplicate field")]
+    [InlineData("""{"name":"a","name":"b"}""", "Duplicate field")]
     public void TryTranslate_Bad_SaysWhy(string given, string part) =>
         Assert.Contains(part, ShortRegistration.TryTranslate(Encoding.UTF8.GetBytes(given), out _), StringComparison.Ordinal);
 }

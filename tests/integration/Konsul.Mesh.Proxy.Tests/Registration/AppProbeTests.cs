@@ -44,7 +44,7 @@ public sealed class AppProbeTests : IDisposable
         var check = AppProbe.CheckAsync(Port, _time, TestContext.Current.CancellationToken);
         await _time.AdvanceUntilAsync("it is given up", TimeSpan.FromSeconds(1), () => check.IsCompleted);
 
-        Assert.Equal($"127.0.0.1:{Port}: no connection within 1 s, twice", await check);
+        Assert.Equal($"127.0.0.1:{Port}: two connection attempts timed out after 1 s", await check);
     }
 
     /// <summary>Until the kernel accepts no more in the app's place.</summary>

@@ -69,7 +69,7 @@ public sealed class HotRestartTests : IDisposable
             }
         }
 
-        await Eventually.TrueAsync(() => first.Log.Contains("this process goes on", StringComparison.Ordinal), () => first.Log);
+        await Eventually.TrueAsync(() => first.Log.Contains("this process keeps serving", StringComparison.Ordinal), () => first.Log);
         await first.ReadyAsync();
         await using var second = await StartAsync(server.Address);
         Assert.Equal(0, await first.Exit.WaitAsync(Eventually.DefaultTimeout));

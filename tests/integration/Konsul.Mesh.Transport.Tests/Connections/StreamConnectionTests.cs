@@ -1,4 +1,3 @@
-using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using Konsul.Mesh.TestKit;
@@ -74,14 +73,14 @@ public sealed class StreamConnectionTests
     public async Task Read_OnALoopThatIsNotNeeded_GoesOnUponAnotherWithAllBytes()
     {
         await using var transport = Pair.Transport("loops");
-        using var listener = transport.Listen(new IPEndPoint(IPAddress.Loopback, 0), 100);
+        using var listener = new TestListener(transport);
         var moved = 0;
         while (moved < 3)
         {
-            // The kernel chooses the loop.
+            // Connections alternate between the loops.
             using var peer = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
             await peer.ConnectAsync(listener.EndPoint);
-            var stream = (LoopStream)(await listener.AcceptAsync())!;
+            var stream = (LoopStream)await listener.AcceptAsync();
             var before = stream.Loop.Index;
             await using var connection = new StreamConnection(stream, stream, "1", shared: false, TimeProvider.System);
             for (var i = 0; i < 3; i++)

@@ -149,7 +149,7 @@ public sealed class EventLoopTests : IAsyncDisposable
         Assert.Equal(2, _log.Lines.Count);
         Assert.Matches(@" for [1-4]\d\d\.\d ms", _log.Lines.First());
         Assert.Contains("; 2 ", _log.Lines.Last(), StringComparison.Ordinal);
-        Assert.All(_log.Lines, line => Assert.StartsWith("loop 0 was kept by Work", line, StringComparison.Ordinal));
+        Assert.All(_log.Lines, line => Assert.StartsWith("loop 0 was blocked by Work", line, StringComparison.Ordinal));
 
         void KeepLoop()
         {
@@ -177,7 +177,7 @@ public sealed class EventLoopTests : IAsyncDisposable
         _time.Advance(TimeSpan.FromSeconds(3));
         end.Set();
 
-        Assert.Contains(_log.Lines, line => line.StartsWith("loop 0 has been kept by Work", StringComparison.Ordinal));
+        Assert.Contains(_log.Lines, line => line.StartsWith("loop 0 has been blocked by Work", StringComparison.Ordinal));
     }
 
     [Fact]

@@ -1,4 +1,3 @@
-using System.Net;
 using System.Net.Sockets;
 using Konsul.Mesh.Transport.Loops;
 using Konsul.Mesh.Transport.Sockets;
@@ -19,10 +18,10 @@ internal sealed class Pair(SocketTransport transport, NetworkStream own, Socket 
     public static async Task<Pair> OpenAsync(string kind)
     {
         var transport = Transport(kind);
-        using var listener = transport.Listen(new IPEndPoint(IPAddress.Loopback, 0), 10);
+        using var listener = new TestListener(transport);
         var peer = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         await peer.ConnectAsync(listener.EndPoint);
-        return new Pair(transport, (await listener.AcceptAsync())!, peer);
+        return new Pair(transport, await listener.AcceptAsync(), peer);
     }
 
     public ValueTask CloseTransportAsync() => transport.DisposeAsync();

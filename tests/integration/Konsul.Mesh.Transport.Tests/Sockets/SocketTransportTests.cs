@@ -183,7 +183,7 @@ public sealed class SocketTransportTests
     public async Task ConnectAsync_ByNameAndByAddress_Connects(string kind)
     {
         await using var transport = Pair.Transport(kind);
-        using var listener = transport.Listen(new IPEndPoint(IPAddress.Loopback, 0), 10);
+        using var listener = new TestListener(transport);
         var port = ((IPEndPoint)listener.EndPoint).Port;
         foreach (var to in new EndPoint[] { listener.EndPoint, new DnsEndPoint("localhost", port) })
         {
@@ -192,7 +192,7 @@ public sealed class SocketTransportTests
 
             await client.WriteAsync("x"u8.ToArray());
 
-            Assert.Equal(1, await server!.ReadAsync(new byte[5]));
+            Assert.Equal(1, await server.ReadAsync(new byte[5]));
             Assert.Equal(port, ((IPEndPoint)client.Socket.RemoteEndPoint!).Port);
         }
     }
@@ -203,11 +203,11 @@ public sealed class SocketTransportTests
     {
         using var folder = new TemporaryFolder();
         await using var transport = Pair.Transport(kind);
-        using var listener = transport.Listen(new UnixDomainSocketEndPoint(Path.Combine(folder.Path, "app")), 10);
+        using var listener = new TestListener(transport, new UnixDomainSocketEndPoint(Path.Combine(folder.Path, "app")));
 
         await using var client = await transport.ConnectAsync(listener.EndPoint, default);
         await using var server = await listener.AcceptAsync();
-        await server!.WriteAsync("x"u8.ToArray());
+        await server.WriteAsync("x"u8.ToArray());
 
         Assert.Equal(1, await client.ReadAsync(new byte[5]));
     }
@@ -264,10 +264,10 @@ public sealed class SocketTransportTests
     }
 
     [Fact]
-    public async Task Listen_WithSeveralLoops_AcceptsOnEach()
+    public async Task Take_WithSeveralLoops_UsesEach()
     {
         await using var transport = Pair.Transport("loops");
-        using var listener = transport.Listen(new IPEndPoint(IPAddress.Loopback, 0), 100);
+        using var listener = new TestListener(transport);
         var loops = new HashSet<string>();
 
         await Eventually.HoldsAsync("both loops have accepted", async () =>
@@ -275,7 +275,7 @@ public sealed class SocketTransportTests
             using var client = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
             await client.ConnectAsync(listener.EndPoint);
             await using var accepted = await listener.AcceptAsync();
-            loops.Add(((LoopStream)accepted!).Loop.Name);
+            loops.Add(((LoopStream)accepted).Loop.Name);
             return loops.Count == 2;
         });
     }

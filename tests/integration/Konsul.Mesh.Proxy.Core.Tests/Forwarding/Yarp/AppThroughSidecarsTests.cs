@@ -136,9 +136,9 @@ public sealed class AppThroughSidecarsTests
     }
 
     [Theory]
-    [InlineData("garbage\r\n\r\n", "the app gave an answer that is not valid (UC)\n")]
-    [InlineData("HTTP/1.1 200 OK\r\nX: a\r\n b\r\nContent-Length: 0\r\n\r\n", "the app gave an answer that is not valid (UC)\n")]
-    [InlineData("HTTP/1.1 200 OK\r\n", "the app ended the connection before its answer was complete (UC)\n")]
+    [InlineData("garbage\r\n\r\n", "invalid response from the app (UC)\n")]
+    [InlineData("HTTP/1.1 200 OK\r\nX: a\r\n b\r\nContent-Length: 0\r\n\r\n", "invalid response from the app (UC)\n")]
+    [InlineData("HTTP/1.1 200 OK\r\n", "the app closed the connection before the response was complete (UC)\n")]
     public async Task Answer_ThatIsNoHttp_Is502(string answer, string expected)
     {
         using var app = RawApp.Answering(answer, close: true);

@@ -202,7 +202,7 @@ public sealed class HttpForwardingTests
 
         Assert.Equal(HttpStatusCode.ServiceUnavailable, response.StatusCode);
         Assert.Equal("UH", response.Headers.GetValues("x-konsul-response-flags").Single());
-        Assert.Equal("api.default.dc1 has no healthy instance (UH)\n", await response.Content.ReadAsStringAsync());
+        Assert.Equal("no healthy upstream for api.default.dc1 (UH)\n", await response.Content.ReadAsStringAsync());
     }
 
     [Fact]
@@ -233,7 +233,7 @@ public sealed class HttpForwardingTests
         using var response = await client.GetAsync("/");
 
         Assert.Equal(HttpStatusCode.ServiceUnavailable, response.StatusCode);
-        Assert.Equal("the app cannot be reached (UF)\n", await response.Content.ReadAsStringAsync());
+        Assert.Equal("cannot connect to the app (UF)\n", await response.Content.ReadAsStringAsync());
     }
 
     [Fact]

@@ -60,7 +60,8 @@ public sealed class HpackDecoderTests
     [InlineData("00016184ffffffff")] // the end of a string as one of its symbols
     [InlineData("0001618100")] // padding of zeroes
     public void Block_ThatIsMalformed_IsRefused(string block) =>
-        Assert.Equal(Http2ErrorCode.Compression, Assert.Throws<Http2Exception>(() => new HpackDecoder(Large).Decode(Convert.FromHexString(block), [])).Code);
+        Assert.Equal(Http2ErrorCode.Compression,
+            Assert.Throws<Http2Exception>(() => new HpackDecoder(Large).Decode(Convert.FromHexString(block), [])).Code);
 
     [Fact]
     public void SmallBlock_WithALargeFieldManyTimes_TakesNoMoreThanTheLimit()

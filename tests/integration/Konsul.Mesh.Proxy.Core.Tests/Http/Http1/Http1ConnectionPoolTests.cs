@@ -268,7 +268,8 @@ public sealed partial class Http1ConnectionPoolTests
     }
 
     /// <summary>By default one whose time stands still: however long a test is held up, no connection counts as idle.</summary>
-    private static HttpMessageInvoker Client(RawApp app, ProxyEngineOptions? options = null, TimeProvider? time = null) => new(new Http1ConnectionPool(
+    private static HttpMessageInvoker Client(RawApp app, ProxyEngineOptions? options = null, TimeProvider? time = null) =>
+        new(new Http1ConnectionPool(
         (options ?? new ProxyEngineOptions()).ToPoolOptions(),
         async cancellation =>
         {
