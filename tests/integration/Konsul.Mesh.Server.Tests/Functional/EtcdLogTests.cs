@@ -95,7 +95,7 @@ public sealed class EtcdLogTests
 
         Assert.Equal(ExitCode.BadFile, refused.ExitCode);
         Assert.Contains("--ca-kek-file", refused.Message, StringComparison.Ordinal);
-        Assert.Contains("copy there the file of the server that made the CA", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("copy it from the server that created the CA", refused.Message, StringComparison.Ordinal);
     }
 
     [Fact]
