@@ -56,6 +56,18 @@ public sealed class ManualTimeProvider : TimeProvider
 
     public void SetUtcNow(DateTimeOffset now) => Advance(now - GetUtcNow());
 
+    /// <summary>Skips ahead like a suspended process: a delay loop wakes once, not once per interval, so long spans are cheap.</summary>
+    public void Jump(TimeSpan by)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(by, TimeSpan.Zero);
+        lock (_lock)
+        {
+            _now += by;
+        }
+
+        Advance(TimeSpan.Zero);
+    }
+
     public void Advance(TimeSpan by)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(by, TimeSpan.Zero);

@@ -59,9 +59,10 @@ public sealed class RotationTests
         await using var server = await TestServer.StartAsync(time, change: s => s with { Ca = s.Ca with { RootTtl = TimeSpan.FromHours(100), LeafTtl = hour, PublishWait = hour, Skew = hour } });
         var old = ActiveRoot(await server.GetAsync(Roots));
 
-        time.Advance(TimeSpan.FromHours(79));
+        time.Jump(TimeSpan.FromHours(79));
+        time.Advance(TimeSpan.FromMinutes(1));
         Assert.Equal("idle", Stage(await server.GetAsync(Rotation)));
-        time.Advance(TimeSpan.FromHours(1.5));
+        time.Jump(TimeSpan.FromHours(1.5));
         await UntilAsync(server, time, TimeSpan.FromSeconds(1), Roots, r => ActiveRoot(r) != old);
 
         Assert.Equal("retiring", Stage(await server.GetAsync(Rotation)));

@@ -91,7 +91,7 @@ public sealed class CaImportTests
         Assert.True(status.GetProperty("ActiveIsIntermediate").GetBoolean());
         Assert.Equal(TimeSpan.FromMinutes(130), mesh.Certificate.NotAfter.ToUniversalTime() - rotatesAt);
 
-        _time.SetUtcNow(rotatesAt);
+        _time.Jump(rotatesAt - _time.GetUtcNow());
         await UntilActiveAsync(server, "Name", AuthorityName.Root);
     }
 
