@@ -81,29 +81,36 @@ internal static class IssuerChain
             $"the name constraints must permit URIs with the host {domain}",
         X509ChainStatusFlags.NotValidForUsage => "the extended key usage must allow both serverAuth and clientAuth",
         X509ChainStatusFlags.InvalidBasicConstraints => "an issuer's path length constraint is exceeded",
+        X509ChainStatusFlags.NotSignatureValid => "a signature in the chain is invalid",
         _ => status.StatusInformation.Trim(),
     };
 
-    private static string? CheckKeyStrength(X509Certificate2 certificate) => Parse(certificate).GetPublicKey() switch
-    {
-        RsaKeyParameters { Modulus.BitLength: < 2048 and var bits } => $"has a weak key (RSA, {bits} bits)",
-        ECPublicKeyParameters { Parameters.Curve.FieldSize: < 256 and var bits } => $"has a weak key (EC, {bits} bits)",
-        DsaPublicKeyParameters => "has a weak key (DSA)",
-        _ => null,
-    };
-
-    private static bool IsIssuedBy(X509Certificate2 certificate, X509Certificate2 issuer)
+    private static string? CheckKeyStrength(X509Certificate2 certificate)
     {
         try
         {
-            var (child, parent) = (Parse(certificate), Parse(issuer));
-            return child.IssuerDN.Equivalent(parent.SubjectDN, inOrder: true) && child.IsSignatureValid(parent.GetPublicKey());
+            return Parse(certificate).GetPublicKey() switch
+            {
+                RsaKeyParameters { Modulus.BitLength: < 2048 and var bits } => $"has a weak key (RSA, {bits} bits)",
+                ECPublicKeyParameters { Parameters.Curve.FieldSize: < 256 and var bits } => $"has a weak key (EC, {bits} bits)",
+                DsaPublicKeyParameters => "has a weak key (DSA)",
+                _ => null,
+            };
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            // A malformed signature, or a key of another algorithm. BouncyCastle reports these with many unrelated exception types.
-            return false;
+            // BouncyCastle reports bad input with many unrelated exception types.
+            return "has a malformed or unsupported public key";
         }
+    }
+
+    /// <summary>By name and key identifier. <see cref="CheckLeaf"/> verifies the signatures, with the library that peers use.</summary>
+    private static bool IsIssuedBy(X509Certificate2 certificate, X509Certificate2 issuer)
+    {
+        var wanted = certificate.Extensions.OfType<X509AuthorityKeyIdentifierExtension>().FirstOrDefault()?.KeyIdentifier;
+        var keyId = CertificateText.KeyId(issuer);
+        return Parse(certificate).IssuerDN.Equivalent(Parse(issuer).SubjectDN, inOrder: true)
+            && (wanted is null || keyId.Length == 0 || CertificateText.Hex(wanted.Value.Span) == keyId);
     }
 
     private static ParsedCertificate Parse(X509Certificate2 certificate) => new(certificate.RawData);

@@ -24,7 +24,8 @@ public sealed class ExternalCaTests
         await mesh.AddSidecarAsync("api-1", "api", mesh.Keep(await EchoApp.StartAsync("api-1")).Port, "--protocol", "http");
         await mesh.ConnectPatientlyAsync("api");
         var port = FreePorts.Next();
-        await mesh.AddSidecarAsync("web-1", "web", mesh.Keep(await FakeApp.SayingAsync("web")).Port, "--upstream", $"api:{port}");
+        var web = mesh.Keep(await FakeApp.SayingAsync("web"));
+        await mesh.AddSidecarAsync("web-1", "web", web.Port, "--protocol", "http", "--upstream", $"api:{port}");
         using var client = new HttpClient { BaseAddress = new Uri($"http://127.0.0.1:{port}") };
         await Eventually.HoldsAsync("api responds", async () => (await client.GetStringAsync("/")).StartsWith("api-", StringComparison.Ordinal));
 
@@ -103,6 +104,7 @@ public sealed class ExternalCaTests
         await tls.AuthenticateAsClientAsync(new SslClientAuthenticationOptions
         {
             TargetHost = sidecar,
+            ApplicationProtocols = [SslApplicationProtocol.Http11],
             AllowTlsResume = false,
             ClientCertificateContext = SslStreamCertificateContext.Create(leaf, chain, offline: true),
             RemoteCertificateValidationCallback = (_, peer, sent, _) => SvidVerifier.For(bundle)

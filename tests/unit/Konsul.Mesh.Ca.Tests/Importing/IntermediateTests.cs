@@ -149,6 +149,7 @@ public sealed class IntermediateTests : CaFixture
     [InlineData("other curve", "not on the named curve P-256 or P-384")]
     [InlineData("root missing", "no certificate \"CN=Example Root, O=Example\" that signed \"CN=Mesh, O=Example\"")]
     [InlineData("root of the same name", "the chain is incomplete")]
+    [InlineData("signed by another key", "a signature in the chain is invalid")]
     [InlineData("path length", "path length constraint is exceeded")]
     [InlineData("name constraints", "name constraints must permit URIs with the host")]
     [InlineData("server use only", "must allow both serverAuth and clientAuth")]
@@ -170,6 +171,7 @@ public sealed class IntermediateTests : CaFixture
             "other curve" => _root.Issue("Mesh", new() { Key = ECDsa.Create(ECCurve.NamedCurves.nistP521) }),
             "root missing" => _root.Issue("Mesh") with { Issuer = null },
             "root of the same name" => _root.Issue("Mesh") with { Issuer = ExternalCa.Root(options: new() { Key = RSA.Create(2048) }) },
+            "signed by another key" => (_root with { Key = ExternalCa.Root().Key }).Issue("Mesh"),
             "path length" => _root.Issue("Policy").Issue("Mesh"),
             "name constraints" => _root.Issue("Policy", new() { Extension = PermitUris(".example.com") }).Issue("Mesh"),
             "server use only" => _root.Issue("Mesh", new() { Extension = new X509EnhancedKeyUsageExtension([new("1.3.6.1.5.5.7.3.1")], false) }),
@@ -183,15 +185,30 @@ public sealed class IntermediateTests : CaFixture
     [Fact]
     public async Task Import_Sha1Signature_IsRejected()
     {
-        var mesh = _root.Issue("Mesh");
-        var resigned = await OpenSsl.RunAsync(
-            "req", "-x509", "-key", Write(mesh.KeyPem), "-subj", "/CN=Mesh", "-addext", "keyUsage=keyCertSign",
-            "-CA", Write(_root.Pem), "-CAkey", Write(_root.KeyPem), "-sha1");
-        Assert.Contains("BEGIN CERTIFICATE", resigned, StringComparison.Ordinal);
+        var (chain, key) = await IssueWithOpenSslAsync(_root, "-sha1");
 
-        var error = Assert.Throws<FormatException>(() => Import(resigned + _root.Pem, mesh.KeyPem));
+        Assert.Contains("has a weak signature", Assert.Throws<FormatException>(() => Import(chain, key)).Message, StringComparison.Ordinal);
+    }
 
-        Assert.Contains("has a weak signature", error.Message, StringComparison.Ordinal);
+    [Fact]
+    public async Task Import_RsaPssSignature_IsAccepted()
+    {
+        var root = ExternalCa.Root(options: new() { Key = RSA.Create(2048) });
+        var (chain, key) = await IssueWithOpenSslAsync(root, "-sigopt", "rsa_padding_mode:pss", "-sigopt", "rsa_pss_saltlen:max");
+
+        await AssertOpenSslVerifiesAsync(Present(Import(chain, key)), root.Pem);
+    }
+
+    private async Task<(string Chain, string Key)> IssueWithOpenSslAsync(ExternalCa root, params string[] options)
+    {
+        var key = root.Issue("Only its key is used").KeyPem;
+        var certificate = await OpenSsl.RunAsync(
+        [
+            "req", "-x509", "-key", Write(key), "-subj", "/CN=Mesh", "-addext", "keyUsage=critical,keyCertSign",
+            "-CA", Write(root.Pem), "-CAkey", Write(root.KeyPem), .. options,
+        ]);
+        Assert.Contains("BEGIN CERTIFICATE", certificate, StringComparison.Ordinal);
+        return (certificate + root.Pem, key);
     }
 
 #pragma warning disable CA5385 // The import must reject this key.

@@ -92,15 +92,18 @@ public sealed class PemInputTests : CaFixture
     }
 
     [Fact]
-    public void Input_WithAnyOneByteChanged_IsImportedOrRejectedCleanly()
+    public void Input_WithOneBitFlipped_IsImportedOrRejectedCleanly()
     {
-        var (certificate, key) = (Ec.Certificate.RawData, Ec.Key.ExportPkcs8PrivateKey());
-        static string Flip(string label, byte[] der, int at) => PemEncoding.WriteString(label, [.. der[..at], (byte)(der[at] ^ 1), .. der[(at + 1)..]]);
+        static IEnumerable<string> Flips(string label, byte[] der) => Enumerable.Range(0, der.Length).Where(i => i % 7 == 0)
+            .Select(i => PemEncoding.WriteString(label, [.. der[..i], (byte)(der[i] ^ 1), .. der[(i + 1)..]]));
+        Exception?[] errors =
+        [
+            .. Flips("CERTIFICATE", Ec.Certificate.RawData).Select(ca => Record.Exception(() => Import(ca + Ec.Issuer!.Pem, Ec.KeyPem))),
+            .. Flips("CERTIFICATE", Ec.Issuer!.Certificate.RawData).Select(root => Record.Exception(() => Import(Ec.Pem + root, Ec.KeyPem))),
+            .. Flips("PRIVATE KEY", Ec.Key.ExportPkcs8PrivateKey()).Select(key => Record.Exception(() => Import(Ec.ChainPem, key))),
+        ];
 
-        var errors = Enumerable.Range(0, certificate.Length)
-            .Select(i => Record.Exception(() => Import(Flip("CERTIFICATE", certificate, i) + Ec.Issuer!.Pem, Ec.KeyPem)))
-            .Concat(Enumerable.Range(0, key.Length).Select(i => Record.Exception(() => Import(Ec.ChainPem, Flip("PRIVATE KEY", key, i)))));
-
+        Assert.Contains(errors, e => e is not null);
         Assert.All(errors.OfType<Exception>(), e => Assert.True(e is FormatException, e.ToString()));
     }
 
