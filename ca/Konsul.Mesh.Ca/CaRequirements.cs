@@ -31,7 +31,8 @@ internal static class CaRequirements
         }
 
         var names = certificate.Extensions.Where(e => e.Oid?.Value == SubjectAlternativeNames.Oid).ToList();
-        return names is [var san] && SubjectAlternativeNames.TryReadUris(san.RawData, out var uris) && uris.SequenceEqual([$"spiffe://{domain}"])
+        return names is [var san] && SubjectAlternativeNames.TryReadUris(san.RawData, out var uris)
+            && uris.SequenceEqual([$"spiffe://{domain}"])
             ? null
             : $"is self-signed and must have exactly one URI SAN, spiffe://{domain}";
     }
@@ -54,7 +55,9 @@ internal static class CaRequirements
             : now > until ? $"expired at {until:u}"
             : now + LeafPolicy.DefaultLifetime > until ? $"expires at {until:u}"
             : null;
-        return problem is null ? null : $"{problem}; it must be valid now and for at least {LeafPolicy.DefaultLifetime.TotalHours} more hours";
+        return problem is null
+            ? null
+            : $"{problem}; it must be valid now and for at least {LeafPolicy.DefaultLifetime.TotalHours} more hours";
     }
 
     private static X509BasicConstraintsExtension? BasicConstraints(X509Certificate2 certificate) =>

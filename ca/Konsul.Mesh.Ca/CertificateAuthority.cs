@@ -41,7 +41,9 @@ public sealed class CertificateAuthority : IDisposable
     /// <summary>A trust bundle with only this root.</summary>
     public TrustBundle Bundle { get; }
 
-    /// <summary>Generates a key and a self-signed root. The subject includes the start of the key id, so each root has its own name.</summary>
+    /// <summary>
+    /// Generates a key and a self-signed root. The subject includes the start of the key id, so each root has its own name.
+    /// </summary>
     /// <param name="clusterId">Names the trust domain.</param>
     /// <param name="keyEncryptionKey">Encrypts the private key.</param>
     /// <param name="now">The time of issue.</param>
@@ -59,9 +61,11 @@ public sealed class CertificateAuthority : IDisposable
         using var key = SigningKey.Generate(keySpec ?? KeySpec.Default);
         var ttl = lifetime ?? DefaultRootLifetime;
         var keyId = CertificateProfiles.KeyIdOf(key.PublicKey);
-        var name = new X500DistinguishedName($"CN={AuthorityName.For(datacenter)}, OU={Convert.ToHexStringLower(keyId, 0, KeyIdBytesInName)}");
+        var name = new X500DistinguishedName(
+            $"CN={AuthorityName.For(datacenter)}, OU={Convert.ToHexStringLower(keyId, 0, KeyIdBytesInName)}");
         var subject = new CaSubject(name, key.PublicKey, keyId);
-        var root = CertificateProfiles.Authority(subject, subject, TrustDomain.ForCluster(clusterId)).Sign(key, now - Backdate(ttl), now + ttl);
+        var root = CertificateProfiles.Authority(subject, subject, TrustDomain.ForCluster(clusterId))
+            .Sign(key, now - Backdate(ttl), now + ttl);
         return SealedRoot.Seal(clusterId, root.GetEncoded(), key, [], keyEncryptionKey);
     }
 
@@ -79,10 +83,10 @@ public sealed class CertificateAuthority : IDisposable
     /// <param name="now">The time of issue.</param>
     public SigningResult Sign(ReadOnlyMemory<byte> csr, SpiffeId id, LeafPolicy policy, DateTimeOffset now)
     {
-        var refusal = CsrPolicy.Check(csr, id, out var key, out var reason);
-        return refusal == SigningRefusal.None
+        var error = CsrPolicy.Check(csr, id, out var key, out var reason);
+        return error == SigningError.None
             ? Issue(key!.ExportSubjectPublicKeyInfo(), id, policy, now)
-            : SigningResult.Refuse(refusal, reason);
+            : SigningResult.Reject(error, reason);
     }
 
     /// <summary>Issues a leaf for a key generated in this process.</summary>
@@ -151,17 +155,18 @@ public sealed class CertificateAuthority : IDisposable
     {
         if (id.TrustDomain != TrustDomain)
         {
-            return SigningResult.Refuse(SigningRefusal.ForeignTrustDomain, $"{id} is not in this CA's trust domain, {TrustDomain}.");
+            return SigningResult.Reject(SigningError.ForeignTrustDomain, $"{id} is not in this CA's trust domain, {TrustDomain}.");
         }
 
         if (!CanSignAt(now))
         {
-            return SigningResult.Refuse(SigningRefusal.IssuerNotValid, NotValid(now));
+            return SigningResult.Reject(SigningError.IssuerNotValid, NotValid(now));
         }
 
         var notAfter = Earlier(now + policy.Lifetime, _notAfter);
         var notBefore = Later(now - Backdate(notAfter - now), _notBefore);
-        var leaf = CertificateProfiles.Leaf(SubjectPublicKeyInfo.GetInstance(publicKey), _subject, id, policy).Sign(_key, notBefore, notAfter);
+        var leaf = CertificateProfiles.Leaf(SubjectPublicKeyInfo.GetInstance(publicKey), _subject, id, policy)
+            .Sign(_key, notBefore, notAfter);
         return new SigningResult(
             new IssuedCertificate
             {
@@ -171,7 +176,7 @@ public sealed class CertificateAuthority : IDisposable
                 NotAfter = leaf.NotAfter,
                 Chain = [leaf.GetEncoded(), .. IntermediatesFor(id)],
             },
-            SigningRefusal.None,
+            SigningError.None,
             "");
     }
 

@@ -7,8 +7,8 @@ using Konsul.Mesh.Model.Identity;
 namespace Konsul.Mesh.Ca;
 
 /// <summary>
-/// Reads a certificate signing request (PKCS#10, RFC 2986) from a peer. Only its public key is used. Subject and extensions are ignored, with
-/// one exception: a URI name must be the only one and must be the caller's id, as a caller that expects another id would be misled.
+/// Reads a certificate signing request (PKCS#10, RFC 2986) from a peer. Only its public key is used. Subject and extensions are ignored,
+/// with one exception: a URI name must be the only one and must be the caller's id, as a caller that expects another id would be misled.
 /// </summary>
 internal static class CsrPolicy
 {
@@ -21,64 +21,65 @@ internal static class CsrPolicy
     private const string RsaKeyOid = "1.2.840.113549.1.1.1";
     private static readonly ImmutableArray<string> Curves = ["1.2.840.10045.3.1.7", "1.3.132.0.34"];
 
-    public static SigningRefusal Check(ReadOnlyMemory<byte> der, SpiffeId id, out PublicKey? key, out string reason)
+    public static SigningError Check(ReadOnlyMemory<byte> der, SpiffeId id, out PublicKey? key, out string reason)
     {
         key = null;
         if (der.Length > MaxSize)
         {
             reason = $"The CSR is {der.Length} bytes long; the limit is {MaxSize}.";
-            return SigningRefusal.TooLarge;
+            return SigningError.TooLarge;
         }
 
         // The key is judged before the signature, so that an outsized key costs no arithmetic.
-        var request = TryLoad(der, CertificateRequestLoadOptions.SkipSignatureValidation | CertificateRequestLoadOptions.UnsafeLoadCertificateExtensions);
+        var request = TryLoad(
+            der, CertificateRequestLoadOptions.SkipSignatureValidation | CertificateRequestLoadOptions.UnsafeLoadCertificateExtensions);
         if (request is null)
         {
             reason = "The CSR is not valid DER-encoded PKCS#10.";
-            return SigningRefusal.Malformed;
+            return SigningError.Malformed;
         }
 
         if (!IsAllowed(request.PublicKey))
         {
             reason = $"The CSR's key must be EC P-256, EC P-384 or RSA of {MinRsaBits} to {MaxRsaBits} bits.";
-            return SigningRefusal.KeyNotAllowed;
+            return SigningError.KeyNotAllowed;
         }
 
         if (TryLoad(der, CertificateRequestLoadOptions.Default) is not { } proven)
         {
             reason = "The CSR's signature does not match its public key.";
-            return SigningRefusal.BadSignature;
+            return SigningError.BadSignature;
         }
 
-        var refusal = CheckNames(request, id, out reason);
-        key = refusal == SigningRefusal.None ? proven.PublicKey : null;
-        return refusal;
+        var error = CheckNames(request, id, out reason);
+        key = error == SigningError.None ? proven.PublicKey : null;
+        return error;
     }
 
-    private static SigningRefusal CheckNames(CertificateRequest request, SpiffeId id, out string reason)
+    private static SigningError CheckNames(CertificateRequest request, SpiffeId id, out string reason)
     {
         var names = request.CertificateExtensions.Where(e => e.Oid?.Value == SubjectAlternativeNames.Oid).ToList();
         var uris = ImmutableArray<string>.Empty;
         if (names.Count > 1 || (names.Count == 1 && !SubjectAlternativeNames.TryReadUris(names[0].RawData, out uris)))
         {
             reason = "The CSR's subject alternative names are malformed.";
-            return SigningRefusal.Malformed;
+            return SigningError.Malformed;
         }
 
         if (uris.Length > 1)
         {
             reason = $"The CSR has {uris.Length} URI SANs; at most one is allowed.";
-            return SigningRefusal.SeveralIds;
+            return SigningError.SeveralIds;
         }
 
         if (uris is [var uri] && !(SpiffeId.TryParse(uri, out var asked) && asked.Equals(id)))
         {
             reason = $"The CSR's URI SAN does not match the caller's identity, {id}.";
-            return SigningRefusal.OtherId;
+            return SigningError.OtherId;
         }
 
         reason = "";
-        return SigningRefusal.None;
+        return SigningError.None;
     }
 
     private static CertificateRequest? TryLoad(ReadOnlyMemory<byte> der, CertificateRequestLoadOptions options)
@@ -101,7 +102,8 @@ internal static class CsrPolicy
         {
             return key.Oid.Value switch
             {
-                EcKeyOid => key.EncodedParameters is { } curve && Curves.Contains(AsnDecoder.ReadObjectIdentifier(curve.RawData, AsnEncodingRules.DER, out _)),
+                EcKeyOid => key.EncodedParameters is { } curve
+                    && Curves.Contains(AsnDecoder.ReadObjectIdentifier(curve.RawData, AsnEncodingRules.DER, out _)),
                 RsaKeyOid => RsaBits(key) is >= MinRsaBits and <= MaxRsaBits,
                 _ => false,
             };

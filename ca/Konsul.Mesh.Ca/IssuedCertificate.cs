@@ -5,7 +5,9 @@ using Konsul.Mesh.Model.Identity;
 
 namespace Konsul.Mesh.Ca;
 
-/// <summary>A leaf as issued; <see cref="SerialNumber"/>, <see cref="Id"/> and <see cref="NotAfter"/> are what an audit log needs.</summary>
+/// <summary>
+/// A leaf as issued; <see cref="SerialNumber"/>, <see cref="Id"/> and <see cref="NotAfter"/> are what an audit log needs.
+/// </summary>
 public sealed record IssuedCertificate
 {
     public required SpiffeId Id { get; init; }

@@ -46,7 +46,8 @@ public static class SealedKey
         {
             using var aes = new AesGcm(keyEncryptionKey, TagSize);
             aes.Decrypt(
-                envelope.Slice(1, NonceSize), envelope[HeaderSize..], envelope.Slice(1 + NonceSize, TagSize), secret, [Version, .. context]);
+                envelope.Slice(1, NonceSize), envelope[HeaderSize..], envelope.Slice(1 + NonceSize, TagSize), secret,
+                [Version, .. context]);
             return secret;
         }
         catch (CryptographicException e)
@@ -60,7 +61,8 @@ public static class SealedKey
     {
         if (keyEncryptionKey.Length != KeyEncryptionKeySize)
         {
-            throw new CryptographicException($"The key-encryption key has {keyEncryptionKey.Length} bytes; it needs {KeyEncryptionKeySize}.");
+            throw new CryptographicException(
+                $"The key-encryption key has {keyEncryptionKey.Length} bytes; it needs {KeyEncryptionKeySize}.");
         }
     }
 }

@@ -23,7 +23,9 @@ public sealed record SealedRoot(Guid ClusterId, ReadOnlyMemory<byte> Certificate
     /// <summary>The root's name and key signed by the previous root (DER), for peers that trust only that one. Empty if none.</summary>
     public ReadOnlyMemory<byte> CrossSigned { get; init; }
 
-    /// <summary>The imported intermediate CA and its issuers up to, but excluding, the organisation's root (DER). Otherwise empty.</summary>
+    /// <summary>
+    /// The imported intermediate CA and its issuers up to, but excluding, the organisation's root (DER). Otherwise empty.
+    /// </summary>
     public ImmutableArray<ReadOnlyMemory<byte>> Chain => ChainOf(Key);
 
     /// <summary>Reads <see cref="Chain"/> from a stored <see cref="Key"/> without decrypting it.</summary>
@@ -61,7 +63,8 @@ public sealed record SealedRoot(Guid ClusterId, ReadOnlyMemory<byte> Certificate
         }
     }
 
-    private static byte[] Context(ReadOnlySpan<byte> certificate, ReadOnlySpan<byte> header) => [.. SHA256.HashData(certificate), .. header];
+    private static byte[] Context(ReadOnlySpan<byte> certificate, ReadOnlySpan<byte> header) =>
+        [.. SHA256.HashData(certificate), .. header];
 
     private static byte[] Encode(IReadOnlyList<byte[]> chain)
     {

@@ -2,13 +2,13 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace Konsul.Mesh.Ca;
 
-/// <param name="Certificate">Null when refused.</param>
-/// <param name="Refusal"><see cref="SigningRefusal.None"/> when issued.</param>
+/// <param name="Certificate">Null if rejected.</param>
+/// <param name="Error"><see cref="SigningError.None"/> when issued.</param>
 /// <param name="Reason">A sentence fit for the requester and the log; empty when issued.</param>
-public sealed record SigningResult(IssuedCertificate? Certificate, SigningRefusal Refusal, string Reason)
+public sealed record SigningResult(IssuedCertificate? Certificate, SigningError Error, string Reason)
 {
     [MemberNotNullWhen(true, nameof(Certificate))]
     public bool Issued => Certificate is not null;
 
-    internal static SigningResult Refuse(SigningRefusal refusal, string reason) => new(null, refusal, reason);
+    internal static SigningResult Reject(SigningError error, string reason) => new(null, error, reason);
 }

@@ -9,7 +9,9 @@ using Org.BouncyCastle.X509;
 
 namespace Konsul.Mesh.Ca.Import;
 
-/// <summary>Validates an operator's CA, either a self-signed root or an intermediate with its chain, and makes it a root of the mesh.</summary>
+/// <summary>
+/// Validates an operator's CA, either a self-signed root or an intermediate with its chain, and makes it a root of the mesh.
+/// </summary>
 /// <remarks>
 /// The organisation's root must not become a trust anchor: every other CA under it could then issue mesh identities. The anchor of an
 /// imported intermediate is a new self-signed certificate with the intermediate's name, key and key identifier. One leaf therefore verifies
@@ -74,7 +76,8 @@ public static class CaImport
             : SealedRoot.Seal(clusterId, ca.RawData, key, [], kek);
 
     private static SealedRoot ImportIntermediate(
-        Guid clusterId, X509Certificate2 ca, List<X509Certificate2> certificates, SigningKey key, ReadOnlySpan<byte> kek, DateTimeOffset now)
+        Guid clusterId, X509Certificate2 ca, List<X509Certificate2> certificates, SigningKey key, ReadOnlySpan<byte> kek,
+        DateTimeOffset now)
     {
         if (CaRequirements.CheckSigner(ca, now) is { } error)
         {
@@ -124,7 +127,8 @@ public static class CaImport
         var key = PrivateKeyFactory.CreateKey(pkcs8);
         var problem = key switch
         {
-            RsaKeyParameters { Modulus.BitLength: var bits } => new KeySpec(KeySpec.Rsa, bits).IsSupported ? null : $"an RSA key of {bits} bits",
+            RsaKeyParameters { Modulus.BitLength: var bits } =>
+                new KeySpec(KeySpec.Rsa, bits).IsSupported ? null : $"an RSA key of {bits} bits",
             ECKeyParameters { PublicKeyParamSet: var curve } when SecObjectIdentifiers.SecP256r1.Equals(curve)
                 || SecObjectIdentifiers.SecP384r1.Equals(curve) => null,
             _ => "an EC key that is not on the named curve P-256 or P-384",

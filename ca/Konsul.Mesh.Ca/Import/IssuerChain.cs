@@ -51,7 +51,9 @@ internal static class IssuerChain
         return path;
     }
 
-    /// <summary>Validates a sample leaf as a client that trusts only the organisation's root would, with all constraints of the path.</summary>
+    /// <summary>
+    /// Validates a sample leaf as a client that trusts only the organisation's root would, with all constraints of the path.
+    /// </summary>
     /// <exception cref="FormatException">The path does not permit the mesh's leaves.</exception>
     public static void CheckLeaf(IssuedCertificate sample, List<X509Certificate2> path, DateTimeOffset now)
     {
@@ -73,7 +75,8 @@ internal static class IssuerChain
         }
     }
 
-    public static FormatException Invalid(X509Certificate2 certificate, string error) => new($"RootCert: \"{certificate.Subject}\" {error}.");
+    public static FormatException Invalid(X509Certificate2 certificate, string error) =>
+        new($"RootCert: \"{certificate.Subject}\" {error}.");
 
     private static string Explain(X509ChainStatus status, TrustDomain domain) => status.Status switch
     {

@@ -9,7 +9,9 @@ namespace Konsul.Mesh.Ca.Import;
 internal sealed partial record PemBlock(string Label, IReadOnlyList<string> Headers, byte[] Content)
 {
     /// <summary>Ignores text between blocks, byte order marks, indentation and the style of line ends.</summary>
-    /// <exception cref="FormatException">A block is truncated or not base64. The message names the field and never quotes content.</exception>
+    /// <exception cref="FormatException">
+    /// A block is truncated or not base64. The message names the field and never quotes content.
+    /// </exception>
     public static List<PemBlock> ReadAll(string text, string field)
     {
         var blocks = new List<PemBlock>();

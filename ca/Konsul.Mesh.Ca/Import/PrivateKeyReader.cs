@@ -41,7 +41,8 @@ internal static class PrivateKeyReader
         {
             null when encrypted => throw new FormatException("Cannot decrypt PrivateKey: wrong password, or an unsupported cipher."),
             null => throw new FormatException($"PrivateKey is not a valid PKCS#8, PKCS#1 or SEC 1 key (its PEM label is {block.Label})."),
-            var key and (RsaPrivateCrtKeyParameters or ECPrivateKeyParameters) => PrivateKeyInfoFactory.CreatePrivateKeyInfo(key).GetEncoded(),
+            var key and (RsaPrivateCrtKeyParameters or ECPrivateKeyParameters) =>
+                PrivateKeyInfoFactory.CreatePrivateKeyInfo(key).GetEncoded(),
             _ => throw new FormatException($"PrivateKey has an unsupported algorithm; use {KeySpec.Supported}."),
         };
     }
@@ -73,7 +74,9 @@ internal static class PrivateKeyReader
         try
         {
             var scheme = EncryptedPrivateKeyInfo.GetInstance(encryptedKey).EncryptionAlgorithm;
-            var kdf = PkcsObjectIdentifiers.IdPbeS2.Equals(scheme.Algorithm) ? PbeS2Parameters.GetInstance(scheme.Parameters).KeyDerivationFunc : null;
+            var kdf = PkcsObjectIdentifiers.IdPbeS2.Equals(scheme.Algorithm)
+                ? PbeS2Parameters.GetInstance(scheme.Parameters).KeyDerivationFunc
+                : null;
             parameters = kdf is null ? scheme.Parameters
                 : PkcsObjectIdentifiers.IdPbkdf2.Equals(kdf.Algorithm) ? kdf.Parameters
                 : throw new FormatException("PrivateKey uses an unsupported key derivation function; re-encrypt it with PBKDF2.");

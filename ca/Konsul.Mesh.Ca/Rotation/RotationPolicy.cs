@@ -15,10 +15,14 @@ public sealed record RotationPolicy
     /// <summary>How long a published root waits for those who have not taken it. Default 5 min.</summary>
     public TimeSpan PublishWait { get; init; } = DefaultPublishWait;
 
-    /// <summary>Added to the life of the last leaf: clocks that are apart, a server that hears of the activation late. Default 5 min.</summary>
+    /// <summary>
+    /// Added to the life of the last leaf: clocks that are apart, a server that hears of the activation late. Default 5 min.
+    /// </summary>
     public TimeSpan Skew { get; init; } = DefaultSkew;
 
-    /// <summary>When the old root may go, if the next one becomes active now: no leaf outlives it, and it does not outlive itself.</summary>
+    /// <summary>
+    /// When the old root may go, if the next one becomes active now: no leaf outlives it, and it does not outlive itself.
+    /// </summary>
     public DateTimeOffset TrustUntil(RotationRoot old, DateTimeOffset now)
     {
         var lapsed = now + LeafLifetime + Skew;
@@ -27,7 +31,8 @@ public sealed record RotationPolicy
 
     /// <summary>
     /// When automatic rotation starts: with a fifth of the lifetime left, or earlier if publishing and two leaf lifetimes need longer, but
-    /// never in the first half. Replacing an intermediate CA takes the mesh out of its organisation's PKI, so that waits as long as is safe.
+    /// never in the first half. Replacing an intermediate CA takes the mesh out of its organisation's PKI, so that waits as long as is
+    /// safe.
     /// </summary>
     public DateTimeOffset RenewAt(RotationRoot active) => Before(active, active.IsIntermediate ? 0 : ShareLeft);
 

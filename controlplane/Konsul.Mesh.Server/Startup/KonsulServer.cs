@@ -259,7 +259,8 @@ internal sealed partial class KonsulServer : IAsyncDisposable
             node => new HealthCheckService(state, node, RemoteCheckPolicy.CanRun, parts.Time, parts.Random, loggers),
             AutopilotPlan.DeadAfter, parts.Time, loggers.CreateLogger<OrphanCheckRunner>()));
         var rotation = Own(new RootRotation(
-            state, authority, roots, spread, Certificates, () => links.Directory.Others.Any(), parts.Time, loggers.CreateLogger<RootRotation>()));
+            state, authority, roots, spread, Certificates, () => links.Directory.Others.Any(), parts.Time,
+            loggers.CreateLogger<RootRotation>()));
         var connected = new ConnectedSidecars(discovery, _heartbeats, others, parts.Time, loggers.CreateLogger<ConnectedSidecars>());
         var liveness = Own(new LivenessMonitor(
             state, new ServerNodes(identity.IsServers), _workloads, () => others.Alive(LivenessMonitor.DeadAfter), connected.AskAsync,

@@ -3,7 +3,9 @@ using Konsul.Mesh.State.Commands;
 
 namespace Konsul.Mesh.State.Authority;
 
-/// <summary>The stages of a rotation and the configuration. Each compares the revision, so that one decided on an older state does nothing.</summary>
+/// <summary>
+/// The stages of a rotation and the configuration. Each compares the revision, so that one decided on an older state does nothing.
+/// </summary>
 internal static partial class CaCommands
 {
     /// <summary>Roots that may be trusted at once; every proxy gets all of them.</summary>
@@ -13,7 +15,8 @@ internal static partial class CaCommands
     {
         if (ca.Rotation is not null)
         {
-            return ApplyResult.Fail(ApplyFailure.Conflict, $"A rotation is in progress: root {ca.Rotation.RootId} is waiting for activation.");
+            return ApplyResult.Fail(
+                ApplyFailure.Conflict, $"A rotation is in progress: root {ca.Rotation.RootId} is waiting for activation.");
         }
 
         if (ca.Roots.Length >= MaxRoots)
@@ -37,13 +40,15 @@ internal static partial class CaCommands
         return Put(draft, ca, [.. ca.Roots, command.Root], rotation);
     });
 
-    public static ApplyResult Apply(StateDraft draft, ActivateRoot command) => With(draft, command.Cas, ca => ca.Rotation?.RootId != command.RootId
-        ? NotPending(command.RootId)
-        : Put(draft, ca, [.. ca.Roots.Select(root => Activated(root, ca, command))], null));
+    public static ApplyResult Apply(StateDraft draft, ActivateRoot command) =>
+        With(draft, command.Cas, ca => ca.Rotation?.RootId != command.RootId
+            ? NotPending(command.RootId)
+            : Put(draft, ca, [.. ca.Roots.Select(root => Activated(root, ca, command))], null));
 
-    public static ApplyResult Apply(StateDraft draft, AbandonRoot command) => With(draft, command.Cas, ca => ca.Rotation?.RootId != command.RootId
-        ? NotPending(command.RootId)
-        : Put(draft, ca, ca.Roots.RemoveAll(r => r.Id == command.RootId), null));
+    public static ApplyResult Apply(StateDraft draft, AbandonRoot command) =>
+        With(draft, command.Cas, ca => ca.Rotation?.RootId != command.RootId
+            ? NotPending(command.RootId)
+            : Put(draft, ca, ca.Roots.RemoveAll(r => r.Id == command.RootId), null));
 
     public static ApplyResult Apply(StateDraft draft, RemoveRoot command) => With(draft, command.Cas, ca =>
     {
@@ -64,7 +69,8 @@ internal static partial class CaCommands
     public static ApplyResult Apply(StateDraft draft, SetCaConfig command) => With(draft, command.Cas, ca =>
     {
         var (old, config) = (ca.Config, command.Config);
-        if (config.LeafCertTtl <= TimeSpan.Zero || config.RootCertTtl <= TimeSpan.Zero || config.CsrMaxPerSecond < 0 || config.CsrMaxConcurrent < 0)
+        if (config.LeafCertTtl <= TimeSpan.Zero || config.RootCertTtl <= TimeSpan.Zero
+            || config.CsrMaxPerSecond < 0 || config.CsrMaxConcurrent < 0)
         {
             return ApplyResult.Fail(ApplyFailure.Invalid, "TTLs must be positive and limits must not be negative.");
         }
@@ -79,7 +85,8 @@ internal static partial class CaCommands
     private static ApplyResult With(StateDraft draft, ulong cas, Func<CaTable, ApplyResult> change) => draft.Ca switch
     {
         null => ApplyResult.Fail(ApplyFailure.NotFound, "The CA is not initialised."),
-        { } ca when ca.Revision != cas => ApplyResult.Fail(ApplyFailure.Conflict, $"The CA was modified: its index is {ca.Revision}, not {cas}."),
+        { } ca when ca.Revision != cas =>
+            ApplyResult.Fail(ApplyFailure.Conflict, $"The CA was modified: its index is {ca.Revision}, not {cas}."),
         { } ca => change(ca),
     };
 
@@ -99,7 +106,8 @@ internal static partial class CaCommands
         : root.Active ? root with { Active = false, RotatedOutAt = command.At, TrustedUntil = command.OldTrustedUntil }
         : root;
 
-    private static ApplyResult NotPending(string id) => ApplyResult.Fail(ApplyFailure.Conflict, $"Root {id} is not waiting for activation.");
+    private static ApplyResult NotPending(string id) =>
+        ApplyResult.Fail(ApplyFailure.Conflict, $"Root {id} is not waiting for activation.");
 
     private static TimeSpan Longest(TimeSpan? one, TimeSpan two, TimeSpan? three) =>
         TimeSpan.FromTicks(Math.Max(Math.Max(one?.Ticks ?? 0, two.Ticks), three?.Ticks ?? 0));

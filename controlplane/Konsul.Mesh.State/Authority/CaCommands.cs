@@ -44,7 +44,8 @@ internal static partial class CaCommands
         }
 
         var olds = draft.Ca?.Roots ?? [];
-        var indexed = roots.OrderByDescending(r => r.Active).Select(root => Indexed(root, olds.FirstOrDefault(o => o.Id == root.Id), draft.Index));
+        var indexed = roots.OrderByDescending(r => r.Active)
+            .Select(root => Indexed(root, olds.FirstOrDefault(o => o.Id == root.Id), draft.Index));
         var table = new CaTable(clusterId, [.. indexed], draft.Index) { Config = draft.Ca?.Config };
         if (draft.Ca is not null && StateDraft.Same(draft.Ca, table with { Index = draft.Ca.Index }, StateJson.Default.CaTable))
         {

@@ -27,7 +27,9 @@ public sealed record CaRoot
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public DateTimeOffset? TrustedUntil { get; init; }
 
-    /// <summary>The longest life of leaves that it has signed, as far as the configuration changed that; null: as the servers' options say.</summary>
+    /// <summary>
+    /// The longest life of leaves that it has signed, as far as the configuration changed that; null: as the servers' options say.
+    /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public TimeSpan? LongestLeaf { get; init; }
 

@@ -10,7 +10,9 @@ public sealed record CaTable(Guid ClusterId, ImmutableArray<CaRoot> Roots, ulong
 {
     public CaRoot Active => Roots[0];
 
-    /// <summary>Null until an operator sets it. Absent fields are not written, so that a table from before they were reads and counts the same.</summary>
+    /// <summary>
+    /// Null until an operator sets it. Absent fields are not written, so that a table from before they were reads and counts the same.
+    /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public CaConfig? Config { get; init; }
 

@@ -3,8 +3,8 @@ using System.Security.Cryptography.X509Certificates;
 namespace Konsul.Mesh.Model.Identity;
 
 /// <summary>
-/// How the mesh's own authorities are called. That of a secondary datacenter has the datacenter in its name, and vouches for nobody elsewhere: name
-/// constraints (RFC 5280 section 4.2.1.10) end at the trust domain, which all datacenters share.
+/// How the mesh's own authorities are called. That of a secondary datacenter has the datacenter in its name, and vouches for nobody
+/// elsewhere: name constraints (RFC 5280 section 4.2.1.10) end at the trust domain, which all datacenters share.
 /// </summary>
 public static class AuthorityName
 {

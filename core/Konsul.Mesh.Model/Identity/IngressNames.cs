@@ -3,7 +3,9 @@ using Konsul.Mesh.Model.ConfigEntries;
 
 namespace Konsul.Mesh.Model.Identity;
 
-/// <summary>The DNS names for which an ingress gateway gets a certificate of the mesh: the hosts of its entry, and those that services have anyway.</summary>
+/// <summary>
+/// The DNS names for which an ingress gateway gets a certificate of the mesh: the hosts of its entry, and those that services have anyway.
+/// </summary>
 public static class IngressNames
 {
     /// <summary>A certificate goes over the wire in every handshake.</summary>

@@ -1,6 +1,8 @@
 namespace Konsul.Mesh.Model.Identity;
 
-/// <summary>The server name that sidecars send each other: <c>[subset.]service.namespace.dc.internal.trust-domain</c>, as Consul's.</summary>
+/// <summary>
+/// The server name that sidecars send each other: <c>[subset.]service.namespace.dc.internal.trust-domain</c>, as Consul's.
+/// </summary>
 public static class ServiceSni
 {
     /// <summary>What all names of a datacenter end with.</summary>

@@ -45,7 +45,8 @@ public sealed record SpiffeId
     public static SpiffeId ForService(TrustDomain trustDomain, string ns, string datacenter, string service) =>
         new(trustDomain, $"/ns/{Segment(ns)}/dc/{Segment(datacenter)}/svc/{Segment(service)}");
 
-    public static SpiffeId ForServer(TrustDomain trustDomain, string datacenter) => new(trustDomain, $"/agent/server/dc/{Segment(datacenter)}");
+    public static SpiffeId ForServer(TrustDomain trustDomain, string datacenter) =>
+        new(trustDomain, $"/agent/server/dc/{Segment(datacenter)}");
 
     public static bool TryParse([NotNullWhen(true)] string? text, [NotNullWhen(true)] out SpiffeId? id)
     {

@@ -3,7 +3,10 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Konsul.Mesh.Model.Identity;
 
-/// <summary>The rules of X509-SVID sections 2-5 that a leaf shows by itself, without its issuers. Throws <see cref="CryptographicException"/> for what cannot be read.</summary>
+/// <summary>
+/// The rules of X509-SVID sections 2-5 that a leaf shows by itself, without its issuers. Throws <see cref="CryptographicException"/> for
+/// what cannot be read.
+/// </summary>
 internal static class SvidProfile
 {
     private const string BasicConstraintsOid = "2.5.29.19";
@@ -27,7 +30,8 @@ internal static class SvidProfile
         var keyUsage = (Single(extensions, KeyUsageOid) as X509KeyUsageExtension)?.KeyUsages ?? X509KeyUsageFlags.None;
         if ((keyUsage & X509KeyUsageFlags.DigitalSignature) == 0 || (keyUsage & Signing) != 0)
         {
-            return SvidResult.Refuse(SvidRefusal.KeyUsage, $"The key usage is {keyUsage}; it needs DigitalSignature, without KeyCertSign and CrlSign.");
+            return SvidResult.Refuse(
+                SvidRefusal.KeyUsage, $"The key usage is {keyUsage}; it needs DigitalSignature, without KeyCertSign and CrlSign.");
         }
 
         if (Single(extensions, ExtendedKeyUsageOid) is X509EnhancedKeyUsageExtension extended
@@ -66,7 +70,9 @@ internal static class SvidProfile
     private static readonly Oid ServerAuthentication = new("1.3.6.1.5.5.7.3.1");
     private static readonly Oid ClientAuthentication = new("1.3.6.1.5.5.7.3.2");
 
-    /// <summary>The extension, or null; two of a kind are forbidden (RFC 5280 section 4.2) because readers differ in which one they believe.</summary>
+    /// <summary>
+    /// The extension, or null; two of a kind are forbidden (RFC 5280 section 4.2) because readers differ in which one they believe.
+    /// </summary>
     private static X509Extension? Single(X509ExtensionCollection extensions, string oid)
     {
         X509Extension? found = null;

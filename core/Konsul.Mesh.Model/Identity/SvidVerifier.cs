@@ -14,9 +14,9 @@ namespace Konsul.Mesh.Model.Identity;
 /// </summary>
 /// <remarks>
 /// The full check builds a chain. A peer reconnects with the same leaf many times, so leaves that passed are remembered by their SHA-256,
-/// role and the interval in which every certificate of their chain is valid. A hit repeats the checks that depend on the call (time, expected
-/// id); the others depend on nothing but the leaf's bytes and this bundle's roots, so a hit is as strict as the full check. Only accepted
-/// leaves are remembered: what fills the memory has been signed by our own CA. A new bundle starts with an empty memory.
+/// role and the interval in which every certificate of their chain is valid. A hit repeats the checks that depend on the call (time,
+/// expected id); the others depend on nothing but the leaf's bytes and this bundle's roots, so a hit is as strict as the full check. Only
+/// accepted leaves are remembered: what fills the memory has been signed by our own CA. A new bundle starts with an empty memory.
 /// </remarks>
 public sealed class SvidVerifier
 {
@@ -39,7 +39,9 @@ public sealed class SvidVerifier
     public static SvidVerifier For(TrustBundle bundle) => Verifiers.GetValue(bundle, static b => new SvidVerifier(b));
 
     /// <param name="leaf">The peer's certificate; null if it sent none.</param>
-    /// <param name="others">What else the peer sent, in any order (in a TLS callback: the chain policy's ExtraStore); null for nothing.</param>
+    /// <param name="others">
+    /// What else the peer sent, in any order (in a TLS callback: the chain policy's ExtraStore); null for nothing.
+    /// </param>
     /// <param name="now">The time at which every certificate of the chain must be valid.</param>
     /// <param name="usage">The peer's role in this connection.</param>
     /// <param name="expected">The only id to accept; null accepts every workload of the trust domain.</param>
@@ -101,16 +103,20 @@ public sealed class SvidVerifier
     {
         if (id.TrustDomain != _bundle.TrustDomain)
         {
-            return SvidResult.Refuse(SvidRefusal.ForeignTrustDomain, $"The peer is {id}, which is outside trust domain {_bundle.TrustDomain}.");
+            return SvidResult.Refuse(
+                SvidRefusal.ForeignTrustDomain, $"The peer is {id}, which is outside trust domain {_bundle.TrustDomain}.");
         }
 
         if (now < From(leaf))
         {
-            return SvidResult.Refuse(SvidRefusal.NotYetValid, $"The certificate of {id} is not valid before {From(leaf):u}; the current time is {now.UtcDateTime:u}.");
+            return SvidResult.Refuse(
+                SvidRefusal.NotYetValid,
+                $"The certificate of {id} is not valid before {From(leaf):u}; the current time is {now.UtcDateTime:u}.");
         }
 
         return now > Until(leaf)
-            ? SvidResult.Refuse(SvidRefusal.Expired, $"The certificate of {id} expired at {Until(leaf):u}; the current time is {now.UtcDateTime:u}.")
+            ? SvidResult.Refuse(
+                SvidRefusal.Expired, $"The certificate of {id} expired at {Until(leaf):u}; the current time is {now.UtcDateTime:u}.")
             : null;
     }
 
@@ -121,7 +127,8 @@ public sealed class SvidVerifier
         if (others?.Count > MaxOtherCertificates)
         {
             return SvidResult.Refuse(
-                SvidRefusal.TooManyCertificates, $"The peer sent {others.Count} intermediate certificates; the limit is {MaxOtherCertificates}.");
+                SvidRefusal.TooManyCertificates,
+                $"The peer sent {others.Count} intermediate certificates; the limit is {MaxOtherCertificates}.");
         }
 
         using var chain = new X509Chain();

@@ -11,7 +11,9 @@ using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.EndToEnd.Tests;
 
-/// <summary>A running mesh moves from EC to RSA, back to EC and on to an imported intermediate without a failed request or handshake.</summary>
+/// <summary>
+/// A running mesh moves from EC to RSA, back to EC and on to an imported intermediate without a failed request or handshake.
+/// </summary>
 public sealed class ExternalCaTests
 {
     private const string Roots = "/v1/connect/ca/roots";
@@ -27,7 +29,8 @@ public sealed class ExternalCaTests
         var web = mesh.Keep(await FakeApp.SayingAsync("web"));
         await mesh.AddSidecarAsync("web-1", "web", web.Port, "--protocol", "http", "--upstream", $"api:{port}");
         using var client = new HttpClient { BaseAddress = new Uri($"http://127.0.0.1:{port}") };
-        await Eventually.HoldsAsync("api responds", async () => (await client.GetStringAsync("/")).StartsWith("api-", StringComparison.Ordinal));
+        await Eventually.HoldsAsync(
+            "api responds", async () => (await client.GetStringAsync("/")).StartsWith("api-", StringComparison.Ordinal));
 
         var root = ExternalCa.Root();
         var intermediate = root.Issue("Policy", new()).Issue("Mesh");
@@ -96,7 +99,8 @@ public sealed class ExternalCaTests
         var roots = await mesh.Server.Http.GetFromJsonAsync<JsonElement>(Roots);
         var bundle = new TrustBundle(
             TrustDomain.Parse(roots.GetProperty("TrustDomain").GetString()!),
-            [.. roots.GetProperty("Roots").EnumerateArray().Select(r => X509Certificate2.CreateFromPem(r.GetProperty("RootCert").GetString()).RawData)]);
+            [.. roots.GetProperty("Roots").EnumerateArray()
+                .Select(r => X509Certificate2.CreateFromPem(r.GetProperty("RootCert").GetString()).RawData)]);
 
         using var socket = new TcpClient();
         await socket.ConnectAsync(IPAddress.Loopback, mesh.Sidecars[sidecar].Ports["inbound"]);

@@ -19,7 +19,8 @@ public sealed record ExternalCa(X509Certificate2 Certificate, AsymmetricAlgorith
     public ExternalCa Issue(string name, Options? options = null) => Create(name, options ?? new Options { PathLength = 0 }, this);
 
     public string EncryptedKeyPem(string password) =>
-        Key.ExportEncryptedPkcs8PrivateKeyPem(password, new PbeParameters(PbeEncryptionAlgorithm.Aes256Cbc, HashAlgorithmName.SHA256, 2048)) + "\n";
+        Key.ExportEncryptedPkcs8PrivateKeyPem(
+            password, new PbeParameters(PbeEncryptionAlgorithm.Aes256Cbc, HashAlgorithmName.SHA256, 2048)) + "\n";
 
     /// <summary>A well-formed X.509-SVID for any SPIFFE id.</summary>
     public X509Certificate2 IssueLeaf(string id)
@@ -35,9 +36,11 @@ public sealed record ExternalCa(X509Certificate2 Certificate, AsymmetricAlgorith
     private static ExternalCa Create(string name, Options options, ExternalCa? issuer)
     {
         var key = options.Key ?? ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        var request = new CertificateRequest(new X500DistinguishedName($"CN={name}, O=Example"), new PublicKey(key), HashAlgorithmName.SHA256);
+        var request = new CertificateRequest(
+            new X500DistinguishedName($"CN={name}, O=Example"), new PublicKey(key), HashAlgorithmName.SHA256);
         var extensions = request.CertificateExtensions;
-        extensions.Add(new X509BasicConstraintsExtension(options.IsCa, options.PathLength is not null, options.PathLength ?? 0, critical: true));
+        extensions.Add(
+            new X509BasicConstraintsExtension(options.IsCa, options.PathLength is not null, options.PathLength ?? 0, critical: true));
         extensions.Add(new X509KeyUsageExtension(options.Usage, critical: true));
         extensions.Add(new X509SubjectKeyIdentifierExtension(options.KeyId ?? RandomNumberGenerator.GetBytes(20), critical: false));
         if (issuer is not null)

@@ -60,10 +60,12 @@ public abstract class CaFixture : IDisposable
     protected async Task AssertOpenSslVerifiesAsync(SslStreamCertificateContext peer, string rootPem)
     {
         var leaf = Write(peer.TargetCertificate.ExportCertificatePem());
-        var sent = Write(string.Join('\n', peer.IntermediateCertificates.Prepend(peer.TargetCertificate).Select(c => c.ExportCertificatePem())));
+        var sent = Write(
+            string.Join('\n', peer.IntermediateCertificates.Prepend(peer.TargetCertificate).Select(c => c.ExportCertificatePem())));
         foreach (var purpose in new[] { "sslclient", "sslserver" })
         {
-            var output = await OpenSsl.RunAsync("verify", "-x509_strict", "-purpose", purpose, "-CAfile", Write(rootPem), "-untrusted", sent, leaf);
+            var output = await OpenSsl.RunAsync(
+                "verify", "-x509_strict", "-purpose", purpose, "-CAfile", Write(rootPem), "-untrusted", sent, leaf);
             Assert.Equal($"{leaf}: OK\n", output);
         }
     }

@@ -135,7 +135,7 @@ public sealed class CertificateAuthorityTests : IDisposable
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
 
-        Assert.Equal(SigningRefusal.IssuerNotValid, _ca.Sign(key, _web, LeafPolicy.Default, Start.AddSeconds(seconds)).Refusal);
+        Assert.Equal(SigningError.IssuerNotValid, _ca.Sign(key, _web, LeafPolicy.Default, Start.AddSeconds(seconds)).Error);
     }
 
     [Fact]
@@ -145,7 +145,7 @@ public sealed class CertificateAuthorityTests : IDisposable
 
         var result = _ca.Sign(key, SpiffeId.Parse("spiffe://elsewhere.org/web"), LeafPolicy.Default, Start);
 
-        Assert.Equal(SigningRefusal.ForeignTrustDomain, result.Refusal);
+        Assert.Equal(SigningError.ForeignTrustDomain, result.Error);
         Assert.False(result.Issued);
     }
 

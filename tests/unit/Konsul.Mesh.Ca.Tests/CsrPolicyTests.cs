@@ -42,7 +42,7 @@ public sealed class CsrPolicyTests : IDisposable
     {
         using var key = RSA.Create(1024);
 
-        Assert.Equal(SigningRefusal.KeyNotAllowed, Sign(Csr.For(key)).Refusal);
+        Assert.Equal(SigningError.KeyNotAllowed, Sign(Csr.For(key)).Error);
     }
 
     [Fact]
@@ -50,7 +50,7 @@ public sealed class CsrPolicyTests : IDisposable
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP521);
 
-        Assert.Equal(SigningRefusal.KeyNotAllowed, Sign(Csr.For(key)).Refusal);
+        Assert.Equal(SigningError.KeyNotAllowed, Sign(Csr.For(key)).Error);
     }
 
     [Fact]
@@ -72,7 +72,7 @@ public sealed class CsrPolicyTests : IDisposable
     {
         using var key = P256();
 
-        Assert.Equal(SigningRefusal.OtherId, Sign(Csr.For(key, uri)).Refusal);
+        Assert.Equal(SigningError.OtherId, Sign(Csr.For(key, uri)).Error);
     }
 
     [Fact]
@@ -82,7 +82,7 @@ public sealed class CsrPolicyTests : IDisposable
 
         var result = Sign(Csr.For(key, _certs.Id("admin").ToString()));
 
-        Assert.Equal(SigningRefusal.OtherId, result.Refusal);
+        Assert.Equal(SigningError.OtherId, result.Error);
         Assert.DoesNotContain("admin", result.Reason, StringComparison.Ordinal);
     }
 
@@ -91,8 +91,8 @@ public sealed class CsrPolicyTests : IDisposable
     {
         using var key = P256();
 
-        Assert.Equal(SigningRefusal.SeveralIds, Sign(Csr.For(key, _web.ToString(), _certs.Id("admin").ToString())).Refusal);
-        Assert.Equal(SigningRefusal.SeveralIds, Sign(Csr.For(key, _web.ToString(), _web.ToString())).Refusal);
+        Assert.Equal(SigningError.SeveralIds, Sign(Csr.For(key, _web.ToString(), _certs.Id("admin").ToString())).Error);
+        Assert.Equal(SigningError.SeveralIds, Sign(Csr.For(key, _web.ToString(), _web.ToString())).Error);
     }
 
     [Fact]
@@ -100,7 +100,7 @@ public sealed class CsrPolicyTests : IDisposable
     {
         using var key = P256();
 
-        Assert.Equal(SigningRefusal.Malformed, Sign(Csr.For(key, _web + "\0")).Refusal);
+        Assert.Equal(SigningError.Malformed, Sign(Csr.For(key, _web + "\0")).Error);
     }
 
     [Fact]
@@ -132,7 +132,7 @@ public sealed class CsrPolicyTests : IDisposable
         other.ExportSubjectPublicKeyInfo().AsSpan()[^64..].CopyTo(csr.AsSpan(csr.AsSpan().IndexOf(point)));
 
         Assert.True(Sign(foreign).Issued);
-        Assert.Equal(SigningRefusal.BadSignature, Sign(csr).Refusal);
+        Assert.Equal(SigningError.BadSignature, Sign(csr).Error);
     }
 
     [Fact]
@@ -151,7 +151,7 @@ public sealed class CsrPolicyTests : IDisposable
     {
         using var key = P256();
 
-        Assert.Equal(SigningRefusal.Malformed, Sign([.. Csr.For(key), 0]).Refusal);
+        Assert.Equal(SigningError.Malformed, Sign([.. Csr.For(key), 0]).Error);
     }
 
     [Fact]
@@ -160,7 +160,7 @@ public sealed class CsrPolicyTests : IDisposable
         using var key = P256();
         var csr = Csr.For(key, _web.ToString());
 
-        Assert.All(Enumerable.Range(0, csr.Length), length => Assert.Equal(SigningRefusal.Malformed, Sign(csr[..length]).Refusal));
+        Assert.All(Enumerable.Range(0, csr.Length), length => Assert.Equal(SigningError.Malformed, Sign(csr[..length]).Error));
     }
 
     [Fact]
@@ -178,7 +178,7 @@ public sealed class CsrPolicyTests : IDisposable
     }
 
     [Fact]
-    public void Sign_Megabyte_IsRefusedUnread() => Assert.Equal(SigningRefusal.TooLarge, Sign(new byte[1024 * 1024]).Refusal);
+    public void Sign_Megabyte_IsRefusedUnread() => Assert.Equal(SigningError.TooLarge, Sign(new byte[1024 * 1024]).Error);
 
     [Fact]
     public void Sign_AnyBytes_IsRefusedNotThrown() =>
@@ -206,7 +206,7 @@ public sealed class CsrPolicyTests : IDisposable
     private SigningResult Sign(byte[] csr)
     {
         var result = _certs.Authority.Sign(csr, _web, LeafPolicy.Default, _time.GetUtcNow());
-        Assert.Equal(result.Issued, result.Refusal == SigningRefusal.None);
+        Assert.Equal(result.Issued, result.Error == SigningError.None);
         Assert.Equal(result.Issued, result.Reason.Length == 0);
         return result;
     }

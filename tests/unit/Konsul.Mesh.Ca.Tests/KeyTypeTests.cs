@@ -29,5 +29,6 @@ public sealed class KeyTypeTests : CaFixture
     [InlineData("rsa", 256)]
     [InlineData("ec", 2048)]
     [InlineData("ed25519", 256)]
-    public void CreateRoot_UnsupportedKey_Throws(string type, int bits) => Assert.Throws<ArgumentException>(() => Generate(new KeySpec(type, bits)));
+    public void CreateRoot_UnsupportedKey_Throws(string type, int bits) =>
+        Assert.Throws<ArgumentException>(() => Generate(new KeySpec(type, bits)));
 }

@@ -59,9 +59,9 @@ public sealed class OpenSslTests : IDisposable
     }
 
     [Theory]
-    [InlineData("named_curve", SigningRefusal.None)]
-    [InlineData("explicit", SigningRefusal.KeyNotAllowed)]
-    public async Task Sign_RequestMadeByOpenSsl_NeedsANamedCurve(string encoding, SigningRefusal refusal)
+    [InlineData("named_curve", SigningError.None)]
+    [InlineData("explicit", SigningError.KeyNotAllowed)]
+    public async Task Sign_RequestMadeByOpenSsl_NeedsANamedCurve(string encoding, SigningError refusal)
     {
         var (key, csr) = (Path.Combine(_directory, "key.pem"), Path.Combine(_directory, "csr.der"));
         await OpenSsl.RunAsync(
@@ -70,7 +70,7 @@ public sealed class OpenSslTests : IDisposable
 
         var result = _certs.Authority.Sign(await File.ReadAllBytesAsync(csr), _certs.Id("web"), LeafPolicy.Default, TimeProvider.System.GetUtcNow());
 
-        Assert.Equal(refusal, result.Refusal);
+        Assert.Equal(refusal, result.Error);
     }
 
     public void Dispose()

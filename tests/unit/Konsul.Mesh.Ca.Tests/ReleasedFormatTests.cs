@@ -111,7 +111,8 @@ public sealed class ReleasedFormatTests
         var keyId = RootDescription.FromDer(root.Span).SigningKeyId.Replace(":", "", StringComparison.Ordinal);
         string[] derived =
         [
-            certificate.GetPublicKeyString(), keyId.ToUpperInvariant(), Convert.ToHexString(System.Text.Encoding.ASCII.GetBytes(keyId[..16])),
+            certificate.GetPublicKeyString(), keyId.ToUpperInvariant(),
+            Convert.ToHexString(System.Text.Encoding.ASCII.GetBytes(keyId[..16])),
         ];
         return derived.Aggregate(string.Join(' ', WithoutSerial(root)), (text, part) => text.Replace(part, "*", StringComparison.Ordinal));
     }

@@ -34,7 +34,8 @@ public sealed class CaVerbTests : IAsyncLifetime
 
         Assert.Equal(0, run.Code);
         Assert.True(Sent["Merge"]!.GetValue<bool>());
-        Assert.Equal([$"{Certificate}\n{Certificate}\n", Key, " pass word "], Sent["Config"]!.AsObject().Select(p => p.Value!.GetValue<string>()));
+        Assert.Equal(
+            [$"{Certificate}\n{Certificate}\n", Key, " pass word "], Sent["Config"]!.AsObject().Select(p => p.Value!.GetValue<string>()));
         Assert.Contains("already active", run.Error, StringComparison.Ordinal);
         Assert.DoesNotContain("pass word", run.Out + run.Error, StringComparison.Ordinal);
     }
@@ -58,7 +59,8 @@ public sealed class CaVerbTests : IAsyncLifetime
     {
         string[] keyOption = key is null ? [] : ["--key", Write(key)];
 
-        var run = await RunAsync(["import", "--cert", certificate is null ? Path.Combine(_directory, "missing") : Write(certificate), .. keyOption]);
+        var run = await RunAsync(
+            ["import", "--cert", certificate is null ? Path.Combine(_directory, "missing") : Write(certificate), .. keyOption]);
 
         Assert.Equal(code, run.Code);
         Assert.Contains(error, run.Error, StringComparison.Ordinal);
@@ -77,7 +79,8 @@ public sealed class CaVerbTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Rotate_AbortWithAKeyType_IsAUsageError() => Assert.Equal(64, (await RunAsync("rotate", "--abort", "--key-type", "rsa")).Code);
+    public async Task Rotate_AbortWithAKeyType_IsAUsageError() =>
+        Assert.Equal(64, (await RunAsync("rotate", "--abort", "--key-type", "rsa")).Code);
 
     private string Write(string text, Encoding? encoding = null)
     {

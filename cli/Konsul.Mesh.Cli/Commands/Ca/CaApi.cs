@@ -15,7 +15,8 @@ internal static class CaApi
         Description = "Rotate even if the active root cannot cross-sign the new one; peers that miss the new root fail their handshakes",
     };
 
-    public static async Task<JsonNode> GetRotationAsync(Invocation run) => (await run.Api.GetAsync(RotationPath, run.Cancellation)).Object();
+    public static async Task<JsonNode> GetRotationAsync(Invocation run) =>
+        (await run.Api.GetAsync(RotationPath, run.Cancellation)).Object();
 
     /// <summary>Changes the given CA settings and keeps the others. Returns the id of the root that this published, if any.</summary>
     public static async Task<string?> ConfigureAsync(Invocation run, JsonObject config)

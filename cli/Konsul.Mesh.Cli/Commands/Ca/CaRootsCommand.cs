@@ -15,7 +15,8 @@ internal static class CaRootsCommand
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
         var response = (await run.Api.GetAsync("/v1/connect/ca/roots", run.Cancellation)).Object();
-        var roots = response.Items("Roots").OrderByDescending(r => r.IsTrue("Active")).ThenBy(r => r.Text("ID"), StringComparer.Ordinal).ToArray();
+        var roots = response.Items("Roots").OrderByDescending(r => r.IsTrue("Active")).ThenBy(r => r.Text("ID"), StringComparer.Ordinal)
+            .ToArray();
         return new CommandResult
         {
             Data = response,
@@ -27,7 +28,8 @@ internal static class CaRootsCommand
                 roots.Select(r => new[]
                 {
                     r.Text("ID"), r.Text("Name"), r.IsTrue("Active") ? "yes" : "no", r.Text("NotAfter"),
-                    $"{r.Text("PrivateKeyType")}-{r.Text("PrivateKeyBits")}".Trim('-'), response.Text("TrustDomain"), r.Text("SerialNumber"),
+                    $"{r.Text("PrivateKeyType")}-{r.Text("PrivateKeyBits")}".Trim('-'), response.Text("TrustDomain"),
+                    r.Text("SerialNumber"),
                 })),
             Names = [.. roots.Select(r => r.Text("ID"))],
         };

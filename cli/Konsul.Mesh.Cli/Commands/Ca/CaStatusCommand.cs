@@ -22,7 +22,8 @@ internal static class CaStatusCommand
             rows.Add([pending.Text("RootID"), "published", "", $"{behind}; active by {pending.Text("WaitUntil")}"]);
         }
 
-        rows.AddRange(status.Items("Retiring").Select(r => new[] { r.Text("RootID"), "retiring", "", $"trusted until {r.Text("TrustedUntil")}" }));
+        rows.AddRange(
+            status.Items("Retiring").Select(r => new[] { r.Text("RootID"), "retiring", "", $"trusted until {r.Text("TrustedUntil")}" }));
         return new CommandResult
         {
             Data = status,

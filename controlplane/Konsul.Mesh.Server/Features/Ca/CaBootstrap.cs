@@ -14,12 +14,12 @@ using Microsoft.Extensions.Logging;
 namespace Konsul.Mesh.Server.Features.Ca;
 
 /// <summary>
-/// Opens the CA from the replicated state or, on the leader of a new cluster, creates it. A server without the key-encryption key fetches it
-/// from its peers. The root of a secondary datacenter joins the primary's trust domain and is cross-signed by it.
+/// Opens the CA from the replicated state or, on the leader of a new cluster, creates it. A server without the key-encryption key fetches
+/// it from its peers. The root of a secondary datacenter joins the primary's trust domain and is cross-signed by it.
 /// </summary>
 internal sealed class CaBootstrap(
-    ReplicatedState state, string kekFile, Func<CaSettings> settings, IPrimaryCa? primary, Func<bool> isAlone, Func<CancellationToken, Task<byte[]?>> askOthers,
-    TimeProvider time, ILogger log)
+    ReplicatedState state, string kekFile, Func<CaSettings> settings, IPrimaryCa? primary, Func<bool> isAlone,
+    Func<CancellationToken, Task<byte[]?>> askOthers, TimeProvider time, ILogger log)
 {
     private static readonly TimeSpan AskEvery = TimeSpan.FromMilliseconds(200);
     private string _told = "";
@@ -44,7 +44,8 @@ internal sealed class CaBootstrap(
                 return;
             }
 
-            throw new StartupException(ExitCode.BadFile, $"cannot decrypt the CA key with the key-encryption key in {kekFile}: {e.Message}", e);
+            throw new StartupException(
+                ExitCode.BadFile, $"cannot decrypt the CA key with the key-encryption key in {kekFile}: {e.Message}", e);
         }
         finally
         {
@@ -124,7 +125,8 @@ internal sealed class CaBootstrap(
         var trust = primary is null ? null : await primary.GetTrustAsync(cancellationToken).ConfigureAwait(false);
         var kek = KeyEncryptionKey.LoadOrCreate(kekFile);
         var now = time.GetUtcNow();
-        var made = CertificateAuthority.CreateRoot(trust?.ClusterId ?? Guid.NewGuid(), kek, now, settings().RootTtl, datacenter: primary?.Datacenter);
+        var made = CertificateAuthority.CreateRoot(
+            trust?.ClusterId ?? Guid.NewGuid(), kek, now, settings().RootTtl, datacenter: primary?.Datacenter);
         CryptographicOperations.ZeroMemory(kek);
         var description = RootDescription.FromDer(made.Certificate.Span);
         var root = new CaRoot

@@ -11,14 +11,15 @@ using Konsul.Mesh.State.Commands;
 namespace Konsul.Mesh.Server.Features.Ca;
 
 /// <summary>
-/// Consul's <c>/v1/connect/ca/configuration</c>, and <c>/v1/connect/ca/rotation</c> to inspect (GET), start (PUT) or abort (DELETE) a rotation.
+/// Consul's <c>/v1/connect/ca/configuration</c>, and <c>/v1/connect/ca/rotation</c> to inspect (GET), start (PUT) or abort (DELETE) a
+/// rotation.
 /// </summary>
 internal sealed class CaEndpoints(
     ReplicatedState state, RootPublisher roots, BundlePropagation propagation, CaSettings options, TimeProvider time) : IEndpoints
 {
     private const string Provider = "consul";
     private static readonly TimeSpan ShortestLeaf = TimeSpan.FromHours(1);
-    private readonly RotationState _rotation = new();
+    private readonly RotationStatusReader _rotation = new();
 
     public IEnumerable<ApiRoute> Routes =>
     [
@@ -58,7 +59,8 @@ internal sealed class CaEndpoints(
         }
 
         await state.ProposeAsync(
-            new SetCaConfig { Config = config, LeafCertTtlBefore = before.LeafTtl, Cas = Ca.Revision }, context.Aborted).ConfigureAwait(false);
+            new SetCaConfig { Config = config, LeafCertTtlBefore = before.LeafTtl, Cas = Ca.Revision },
+            context.Aborted).ConfigureAwait(false);
         await context.EmptyAsync().ConfigureAwait(false);
     }
 
@@ -88,7 +90,9 @@ internal sealed class CaEndpoints(
         return CaImport.IsSame(imported, CaManager.Sealed(ca)) ? null : imported;
     }
 
-    /// <summary>Reading the configuration and writing it back starts no rotation, even if an imported root has another kind of key.</summary>
+    /// <summary>
+    /// Reading the configuration and writing it back starts no rotation, even if an imported root has another kind of key.
+    /// </summary>
     private static bool ChangesKey(CaConfig requested, CaTable ca, CaSettings before, CaSettings wanted)
     {
         var active = RootDescription.FromDer(ca.Active.Certificate.Span).Key;
@@ -102,15 +106,19 @@ internal sealed class CaEndpoints(
             await state.BarrierAsync(context.Aborted).ConfigureAwait(false);
         var ca = Ca;
         var missing = ca.Rotation is null ? (0, 0) : await propagation.MissingAsync(ca.Index, context.Aborted).ConfigureAwait(false);
-        var facts = _rotation.Facts(ca, time.GetUtcNow());
-        await context.JsonAsync(w => RotationResponse.WriteRotation(w, ca, facts, Settings.PolicyFor(ca.Active), missing)).ConfigureAwait(false);
+        var status = _rotation.Read(ca, time.GetUtcNow());
+        await context.JsonAsync(w => RotationResponse.WriteRotation(w, ca, status, Settings.PolicyFor(ca.Active), missing))
+            .ConfigureAwait(false);
     }
 
     private async Task RotateAsync(ApiContext context)
     {
-        var body = (await context.BodyAsync().ConfigureAwait(false)) is { IsEmpty: false } given ? RotationRequest.Shape.Decode(given.Span) : new RotationRequest();
+        var body = (await context.BodyAsync().ConfigureAwait(false)) is { IsEmpty: false } given
+            ? RotationRequest.Shape.Decode(given.Span)
+            : new RotationRequest();
         await state.BarrierAsync(context.Aborted).ConfigureAwait(false);
-        var id = await roots.PublishAsync(Settings, "an operator asked for it", body.ForceWithoutCrossSigning, null, context.Aborted).ConfigureAwait(false);
+        var id = await roots.PublishAsync(Settings, "an operator asked for it", body.ForceWithoutCrossSigning, null, context.Aborted)
+            .ConfigureAwait(false);
         await RespondAsync(context, id).ConfigureAwait(false);
     }
 

@@ -36,7 +36,8 @@ internal sealed class CaManager(ReplicatedState state, string kekFile, ILogger<C
     /// <summary>Index of the roots that are in force here; 0 before any.</summary>
     public ulong Index => _opened?.Index ?? 0;
 
-    private Opened Now => _opened ?? throw ApiException.Failed("CA is uninitialized and unable to sign certificates yet: no root certificate");
+    private Opened Now =>
+        _opened ?? throw ApiException.Failed("CA is uninitialized and unable to sign certificates yet: no root certificate");
 
     /// <summary>As a sealed root that <see cref="CertificateAuthority.Open"/> takes.</summary>
     public static SealedRoot Sealed(CaTable ca) => new(
@@ -72,7 +73,8 @@ internal sealed class CaManager(ReplicatedState state, string kekFile, ILogger<C
     {
         lock (_following)
         {
-            if (_opened is not { } before || state.View.Ca is not { } ca || (ca.Index == before.Index && TrustDomain.ForCluster(ca.ClusterId) == before.Bundle.TrustDomain))
+            if (_opened is not { } before || state.View.Ca is not { } ca
+                || (ca.Index == before.Index && TrustDomain.ForCluster(ca.ClusterId) == before.Bundle.TrustDomain))
                 return;
 
             // The replaced CA is left to the GC, because it may still be signing.
@@ -100,7 +102,8 @@ internal sealed class CaManager(ReplicatedState state, string kekFile, ILogger<C
         }
         catch (Exception e) when (e is CryptographicException or StartupException)
         {
-            log.LogCritical("Cannot decrypt the key of CA root {RootId}; still signing with the previous root: {Reason}", ca.Active.Id, e.Message);
+            log.LogCritical(
+                "Cannot decrypt the key of CA root {RootId}; still signing with the previous root: {Reason}", ca.Active.Id, e.Message);
             return null;
         }
         finally

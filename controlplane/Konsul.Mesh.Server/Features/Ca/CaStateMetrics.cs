@@ -6,13 +6,14 @@ namespace Konsul.Mesh.Server.Features.Ca;
 /// <summary>Exports the rotation stage and the remaining lifetime of this server's certificate until disposed.</summary>
 internal sealed class CaStateMetrics : IDisposable
 {
-    private readonly RotationState _rotation = new();
+    private readonly RotationStatusReader _rotation = new();
     private readonly IDisposable[] _observed;
 
     public CaStateMetrics(ReplicatedState state, ServerCertificate certificate, CaMetrics metrics, TimeProvider time) => _observed =
     [
         metrics.ObserveLeafExpiry(() => certificate.RemainingLife),
-        .. metrics.ObserveRotation(() => state.View.Ca is { } ca ? ((int)_rotation.Facts(ca, time.GetUtcNow()).Stage, ca.Roots.Length) : (0, 0)),
+        .. metrics.ObserveRotation(
+            () => state.View.Ca is { } ca ? ((int)_rotation.Read(ca, time.GetUtcNow()).Stage, ca.Roots.Length) : (0, 0)),
     ];
 
     public void Dispose() => Array.ForEach(_observed, o => o.Dispose());

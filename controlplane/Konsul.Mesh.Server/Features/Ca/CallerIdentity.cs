@@ -14,8 +14,8 @@ namespace Konsul.Mesh.Server.Features.Ca;
 
 /// <summary>
 /// Whether the caller of a gRPC method is the proxy that it says it is. Its identity is what the catalog registers for that id, never what
-/// the request asks for. With ACLs a token that may write the service proves it, or for who brings none a current certificate of the same service; without,
-/// being registered does. A token that is brought decides alone: to end it must end what was obtained with it.
+/// the request asks for. With ACLs a token that may write the service proves it, or for who brings none a current certificate of the same
+/// service; without, being registered does. A token that is brought decides alone: to end it must end what was obtained with it.
 /// </summary>
 internal sealed class CallerIdentity(ReplicatedState state, ServerCertificate certificate, IAclResolver acl)
 {
@@ -43,7 +43,9 @@ internal sealed class CallerIdentity(ReplicatedState state, ServerCertificate ce
     }
 
     /// <summary>Asks once more, for a caller who stays. Its instances are filtered by the result.</summary>
-    /// <exception cref="RpcException">PERMISSION_DENIED: the token is gone or allows less, or the proxy stands for another service by now.</exception>
+    /// <exception cref="RpcException">
+    /// PERMISSION_DENIED: the token is gone or allows less, or the proxy stands for another service by now.
+    /// </exception>
     public AclFilter Renew(AuthorizedCaller caller, string proxyId, string node)
     {
         if (state.View.Catalog.Instance(node, proxyId) is { } instance && ServiceOf(instance) != caller.Service)
@@ -68,7 +70,8 @@ internal sealed class CallerIdentity(ReplicatedState state, ServerCertificate ce
     {
         var instance = state.View.Catalog.Instance(node, proxyId) ??
             throw Refusal(StatusCode.NotFound, $"Service instance \"{proxyId}\" is not registered on node \"{node}\"");
-        return ServiceOf(instance) ?? throw Refusal(StatusCode.InvalidArgument, $"\"{proxyId}\" is neither a proxy nor a Connect-native service");
+        return ServiceOf(instance)
+            ?? throw Refusal(StatusCode.InvalidArgument, $"\"{proxyId}\" is neither a proxy nor a Connect-native service");
     }
 
     /// <summary>Whom a gateway speaks for is its config entry's to say, as whom a sidecar speaks for is its registration's.</summary>

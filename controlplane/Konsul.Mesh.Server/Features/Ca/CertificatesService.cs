@@ -27,7 +27,7 @@ internal sealed class CertificatesService(LeafIssuer issuer, CallerIdentity call
         var result = issuer.TrySign(request.Csr.Memory, issuer.IdOf(service), requester, callers.IngressOf(request.ProxyId, node)) ??
             throw new RpcException(new Status(StatusCode.ResourceExhausted, "CSR rate limit exceeded; try again later."));
         if (result.Certificate is not { } issued)
-            throw new RpcException(new Status(StatusOf(result.Refusal), result.Reason));
+            throw new RpcException(new Status(StatusOf(result.Error), result.Reason));
 
         var response = new SignResponse { TrustDomain = issuer.Authority.TrustDomain.Name };
         response.Chain.AddRange(issued.Chain.Select(der => ByteString.CopyFrom(der.Span)));
@@ -44,10 +44,10 @@ internal sealed class CertificatesService(LeafIssuer issuer, CallerIdentity call
 
     private IEnumerable<ByteString> Roots() => issuer.Bundle.Roots.Select(der => ByteString.CopyFrom(der.Span));
 
-    private static StatusCode StatusOf(SigningRefusal refusal) => refusal switch
+    private static StatusCode StatusOf(SigningError error) => error switch
     {
-        SigningRefusal.OtherId or SigningRefusal.ForeignTrustDomain => StatusCode.PermissionDenied,
-        SigningRefusal.IssuerNotValid => StatusCode.FailedPrecondition,
+        SigningError.OtherId or SigningError.ForeignTrustDomain => StatusCode.PermissionDenied,
+        SigningError.IssuerNotValid => StatusCode.FailedPrecondition,
         _ => StatusCode.InvalidArgument,
     };
 }

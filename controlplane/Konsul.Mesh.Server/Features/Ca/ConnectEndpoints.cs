@@ -15,7 +15,8 @@ using Konsul.Mesh.State.Events;
 namespace Konsul.Mesh.Server.Features.Ca;
 
 /// <summary>Roots, leaves and the decision for one client certificate.</summary>
-internal sealed class ConnectEndpoints(ReplicatedState state, BlockingQueries queries, LeafStore leaves, IntentionAction defaultAction) : IEndpoints
+internal sealed class ConnectEndpoints(
+    ReplicatedState state, BlockingQueries queries, LeafStore leaves, IntentionAction defaultAction) : IEndpoints
 {
     public IEnumerable<ApiRoute> Routes =>
     [
@@ -27,7 +28,8 @@ internal sealed class ConnectEndpoints(ReplicatedState state, BlockingQueries qu
 
     private async Task RootsAsync(ApiContext context)
     {
-        var ca = await queries.ReadAsync(context, [Topic.CaRoots], view => new BlockingResult<CaTable?>(view.Ca?.Index ?? 1, view.Ca)).ConfigureAwait(false);
+        var ca = await queries.ReadAsync(context, [Topic.CaRoots], view => new BlockingResult<CaTable?>(view.Ca?.Index ?? 1, view.Ca))
+            .ConfigureAwait(false);
         if (ca is null)
             throw ApiException.Failed("The CA is not ready yet");
         if (context.Query.Has("pem"))

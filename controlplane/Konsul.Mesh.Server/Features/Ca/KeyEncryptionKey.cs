@@ -4,8 +4,8 @@ using Konsul.Mesh.Hosting.Lifecycle;
 namespace Konsul.Mesh.Server.Features.Ca;
 
 /// <summary>
-/// The key that the CA's key is sealed under, in a file outside the data directory, so that a copy of the data (a backup, a snapshot) does not
-/// hold what opens it. 32 random bytes in base64, readable by the owner alone.
+/// The key that the CA's key is sealed under, in a file outside the data directory, so that a copy of the data (a backup, a snapshot) does
+/// not hold what opens it. 32 random bytes in base64, readable by the owner alone.
 /// </summary>
 internal static class KeyEncryptionKey
 {
@@ -30,7 +30,9 @@ internal static class KeyEncryptionKey
         }
     }
 
-    /// <summary>The key in the file; a new one when there is no file. Only for a server without a CA yet: a new key would open nothing.</summary>
+    /// <summary>
+    /// The key in the file; a new one when there is no file. Only for a server without a CA yet: a new key would open nothing.
+    /// </summary>
     public static byte[] LoadOrCreate(string path)
     {
         if (File.Exists(path))

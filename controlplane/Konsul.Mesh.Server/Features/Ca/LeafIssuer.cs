@@ -11,7 +11,8 @@ namespace Konsul.Mesh.Server.Features.Ca;
 
 /// <summary>Every leaf that leaves this server is signed here: limited, counted and logged with its serial number and for whom.</summary>
 internal sealed class LeafIssuer(
-    CaManager holder, string datacenter, Func<CaSettings> settings, IssueLimiter limiter, CaMetrics metrics, TimeProvider time, ILogger<LeafIssuer> log)
+    CaManager holder, string datacenter, Func<CaSettings> settings, IssueLimiter limiter, CaMetrics metrics, TimeProvider time,
+    ILogger<LeafIssuer> log)
 {
     private const string Limited = "limited";
 
@@ -53,7 +54,8 @@ internal sealed class LeafIssuer(
     }
 
     /// <summary>The server's own leaf; not limited, for without it nobody could be served.</summary>
-    public IssuedCertificate SignOwn(ECDsa key, LeafPolicy policy) => SignOwn(key, SpiffeId.ForServer(Authority.TrustDomain, datacenter), policy);
+    public IssuedCertificate SignOwn(ECDsa key, LeafPolicy policy) =>
+        SignOwn(key, SpiffeId.ForServer(Authority.TrustDomain, datacenter), policy);
 
     /// <summary>The server's own leaf under another name than its gRPC port's.</summary>
     public IssuedCertificate SignOwn(ECDsa key, SpiffeId id, LeafPolicy policy)
@@ -91,11 +93,12 @@ internal sealed class LeafIssuer(
         {
             metrics.Issued.Inc();
             log.LogInformation(
-                "Issued certificate {Serial} for {Id}, valid until {NotAfter:u}, to {Requester}", issued.SerialNumber, id, issued.NotAfter, requester);
+                "Issued certificate {Serial} for {Id}, valid until {NotAfter:u}, to {Requester}", issued.SerialNumber, id, issued.NotAfter,
+                requester);
         }
         else
         {
-            Refused(result.Refusal.ToString(), requester, result.Reason);
+            Refused(result.Error.ToString(), requester, result.Reason);
         }
 
         return result;

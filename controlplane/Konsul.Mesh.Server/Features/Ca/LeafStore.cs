@@ -10,8 +10,8 @@ using Konsul.Mesh.State.Events;
 namespace Konsul.Mesh.Server.Features.Ca;
 
 /// <summary>
-/// The leaves of <c>/v1/agent/connect/ca/leaf/:svc</c>: one per service, in memory only, made when first asked for and again between 50 % and
-/// 70 % of its life, when somebody asks or waits; within <see cref="RenewalSchedule.RootSpread"/> when another root signs.
+/// The leaves of <c>/v1/agent/connect/ca/leaf/:svc</c>: one per service, in memory only, made when first asked for and again between 50 %
+/// and 70 % of its life, when somebody asks or waits; within <see cref="RenewalSchedule.RootSpread"/> when another root signs.
 /// </summary>
 internal sealed class LeafStore : IDisposable
 {
@@ -129,7 +129,8 @@ internal sealed class LeafStore : IDisposable
         if (result.Certificate is not { } issued)
             throw ApiException.Failed(result.Reason);
         _index = Math.Max(_stateIndex(), _index + 1);
-        return new LeafEntry(service, issued, LeafEntry.Pem(key), RenewalSchedule.RenewAt(issued.NotBefore, issued.NotAfter, _random), _index, signer);
+        return new LeafEntry(
+            service, issued, LeafEntry.Pem(key), RenewalSchedule.RenewAt(issued.NotBefore, issued.NotAfter, _random), _index, signer);
     }
 
     private static TimeSpan Max(TimeSpan a, TimeSpan b) => a > b ? a : b;

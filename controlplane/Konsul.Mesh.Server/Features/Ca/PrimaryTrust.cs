@@ -11,7 +11,9 @@ namespace Konsul.Mesh.Server.Features.Ca;
 internal sealed class PrimaryTrust
 {
     public static JsonShape<PrimaryTrust> Shape { get; } = new JsonShape<PrimaryTrust>(() => new PrimaryTrust())
-        .Add("ClusterID", static (ref r, d, p) => d.ClusterId = Guid.TryParseExact(JsonValues.String(ref r, p), "D", out var id) ? id : throw new DecodeException($"field \"{p}\" is no UUID"))
+        .Add("ClusterID", static (ref r, d, p) => d.ClusterId = Guid.TryParseExact(JsonValues.String(ref r, p), "D", out var id)
+            ? id
+            : throw new DecodeException($"field \"{p}\" must be a UUID"))
         .Add("Roots", static (ref r, d, p) => d.Roots = JsonValues.List(ref r, p, JsonValues.Bytes))
         .Add("CrossSigned", static (ref r, d, p) => d.CrossSigned = JsonValues.Bytes(ref r, p))
         .Open();

@@ -68,7 +68,8 @@ internal sealed class RootPublisher(
             // Read again: generating an RSA key can take longer than the minimum publication time, which counts from here.
             CreatedAt = time.GetUtcNow(),
         };
-        var publish = new PublishRoot { Root = root, WaitUntil = root.CreatedAt + settings.PublishWait, Reason = reason, Cas = ca.Revision };
+        var publish =
+            new PublishRoot { Root = root, WaitUntil = root.CreatedAt + settings.PublishWait, Reason = reason, Cas = ca.Revision };
         await state.ProposeAsync(publish, cancellationToken).ConfigureAwait(false);
         log.LogInformation("Published CA root {RootId} ({Reason}); it becomes active by {Until:u}", root.Id, reason, publish.WaitUntil);
         return root.Id;

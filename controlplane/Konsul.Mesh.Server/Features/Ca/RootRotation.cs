@@ -21,7 +21,7 @@ internal sealed class RootRotation : IAsyncDisposable
     private static readonly TimeSpan WarningInterval = TimeSpan.FromHours(1);
 
     private readonly CancellationTokenSource _stopping = new();
-    private readonly RotationState _facts = new();
+    private readonly RotationStatusReader _status = new();
     private readonly ReplicatedState _state;
     private readonly CaManager _authority;
     private readonly RootPublisher _roots;
@@ -96,45 +96,49 @@ internal sealed class RootRotation : IAsyncDisposable
         var acknowledged = await IsAcknowledgedAsync(ca).ConfigureAwait(false);
         var settings = _settings();
         var policy = settings.PolicyFor(ca.Active);
-        var facts = _facts.Facts(ca, _time.GetUtcNow(), acknowledged);
-        WarnOfExpiry(facts, policy);
-        var step = RotationPlanner.Next(facts, policy);
+        var status = _status.Read(ca, _time.GetUtcNow(), acknowledged);
+        WarnOfExpiry(status, policy);
+        var step = RotationPlanner.Next(status, policy);
         switch (step.Action)
         {
             case RotationAction.Publish:
-                await _roots.PublishAsync(settings, step.Reason, force: facts.Now >= facts.Active.NotAfter, null, _stopping.Token).ConfigureAwait(false);
+                await _roots.PublishAsync(settings, step.Reason, force: status.Now >= status.Active.NotAfter, null, _stopping.Token)
+                    .ConfigureAwait(false);
                 break;
             case RotationAction.Activate:
-                var until = policy.TrustUntil(facts.Active, facts.Now);
+                var until = policy.TrustUntil(status.Active, status.Now);
                 await _state.ProposeAsync(
-                    new ActivateRoot { RootId = step.RootId, At = facts.Now, OldTrustedUntil = until, Cas = ca.Revision }, _stopping.Token).ConfigureAwait(false);
+                    new ActivateRoot { RootId = step.RootId, At = status.Now, OldTrustedUntil = until, Cas = ca.Revision },
+                    _stopping.Token).ConfigureAwait(false);
                 _log.LogInformation(
                     "Activated CA root {RootId} ({Reason}); root {OldId} is trusted until {Until:u}",
                     step.RootId, step.Reason, ca.Active.Id, until);
                 break;
             case RotationAction.Remove:
-                await _state.ProposeAsync(new RemoveRoot { RootId = step.RootId, At = facts.Now, Cas = ca.Revision }, _stopping.Token).ConfigureAwait(false);
+                await _state.ProposeAsync(new RemoveRoot { RootId = step.RootId, At = status.Now, Cas = ca.Revision }, _stopping.Token)
+                    .ConfigureAwait(false);
                 _log.LogInformation("Removed CA root {RootId} from the trust bundle: {Reason}", step.RootId, step.Reason);
                 break;
         }
     }
 
     /// <summary>
-    /// Other datacenters poll for roots and do not acknowledge them. The leaves of an imported intermediate carry no cross-signed certificate
-    /// to bridge that delay, so in a federation it waits for the whole publication period.
+    /// Other datacenters poll for roots and do not acknowledge them. The leaves of an imported intermediate carry no cross-signed
+    /// certificate to bridge that delay, so in a federation it waits for the whole publication period.
     /// </summary>
     private async Task<bool> IsAcknowledgedAsync(CaTable ca) =>
         ca.Rotation is { } rotation
         && !(_isFederated() && ca.Roots.Any(r => r.Id == rotation.RootId && !SealedRoot.ChainOf(r.SealedKey).IsEmpty))
         && await _propagation.MissingAsync(ca.Index, _stopping.Token).ConfigureAwait(false) is (0, 0);
 
-    private void WarnOfExpiry(RotationFacts facts, RotationPolicy policy)
+    private void WarnOfExpiry(RotationStatus status, RotationPolicy policy)
     {
-        if (!facts.Active.IsIntermediate || facts.Pending is not null || facts.Now < policy.WarnAt(facts.Active) || facts.Now < _nextWarning)
+        if (!status.Active.IsIntermediate || status.Pending is not null
+            || status.Now < policy.WarnAt(status.Active) || status.Now < _nextWarning)
             return;
-        _nextWarning = facts.Now + WarningInterval;
+        _nextWarning = status.Now + WarningInterval;
         _log.LogWarning(
             "The imported CA expires at {NotAfter:u}. Import its successor before {Until:u}, or a generated root will replace it",
-            facts.Active.NotAfter, policy.RenewAt(facts.Active));
+            status.Active.NotAfter, policy.RenewAt(status.Active));
     }
 }

@@ -23,24 +23,26 @@ internal static class RotationResponse
         writer.WriteEndObject();
         writer.WriteNull("State");
         writer.WriteBoolean("ForceWithoutCrossSigning", false);
-        writer.WriteIndexes(ca.Config?.CreateIndex ?? ca.Roots.Min(r => r.CreateIndex), ca.Config?.ModifyIndex ?? ca.Roots.Min(r => r.CreateIndex));
+        writer.WriteIndexes(
+            ca.Config?.CreateIndex ?? ca.Roots.Min(r => r.CreateIndex), ca.Config?.ModifyIndex ?? ca.Roots.Min(r => r.CreateIndex));
         writer.WriteEndObject();
     }
 
-    public static void WriteRotation(Utf8JsonWriter writer, CaTable ca, RotationFacts facts, RotationPolicy policy, (int Servers, int Proxies) missing)
+    public static void WriteRotation(
+        Utf8JsonWriter writer, CaTable ca, RotationStatus status, RotationPolicy policy, (int Servers, int Proxies) missing)
     {
         writer.WriteStartObject();
-        writer.WriteString("Stage", facts.Stage switch
+        writer.WriteString("Stage", status.Stage switch
         {
             RotationStage.Publishing => "publishing",
             RotationStage.Retiring => "retiring",
             _ => "idle",
         });
-        writer.WriteString("ActiveRootID", facts.Active.Id);
-        writer.WriteTime("ActiveNotAfter", facts.Active.NotAfter);
-        if (facts.Active.IsIntermediate)
+        writer.WriteString("ActiveRootID", status.Active.Id);
+        writer.WriteTime("ActiveNotAfter", status.Active.NotAfter);
+        if (status.Active.IsIntermediate)
             writer.WriteBoolean("ActiveIsIntermediate", true);
-        writer.WriteTime("RotatesAt", policy.RenewAt(facts.Active));
+        writer.WriteTime("RotatesAt", policy.RenewAt(status.Active));
         if (ca.Rotation is { } rotation)
         {
             writer.WriteStartObject("Publishing");

@@ -39,7 +39,8 @@ internal sealed class ServerCertificate : IDisposable
                 .Where(n => Uri.CheckHostName(n) == UriHostNameType.Dns).Distinct()],
             Addresses = [.. addresses],
         };
-        _renewal = time.CreateTimer(static state => ((ServerCertificate)state!).Renew(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        _renewal = time.CreateTimer(
+            static state => ((ServerCertificate)state!).Renew(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
     /// <exception cref="AuthenticationException">The CA is not open yet: the connection ends.</exception>
@@ -63,7 +64,8 @@ internal sealed class ServerCertificate : IDisposable
         ClientCertificateRequired = true,
         AllowTlsResume = false,
         CertificateChainPolicy = ChainPolicy(),
-        RemoteCertificateValidationCallback = (_, certificate, chain, _) => certificate is null || MayConnect(certificate as X509Certificate2, chain),
+        RemoteCertificateValidationCallback = (_, certificate, chain, _) =>
+            certificate is null || MayConnect(certificate as X509Certificate2, chain),
     };
 
     /// <summary>

@@ -10,8 +10,8 @@ using Microsoft.Extensions.Logging;
 namespace Konsul.Mesh.Server.Features.Ca;
 
 /// <summary>
-/// Who this server is towards the other servers: a leaf of the mesh's own CA that names its id, from when the CA is open; replaced between 50 %
-/// and 70 % of its life.
+/// Who this server is towards the other servers: a leaf of the mesh's own CA that names its id, from when the CA is open; replaced between
+/// 50 % and 70 % of its life.
 /// </summary>
 internal sealed class ServerPeerIdentity : IPeerIdentity, IDisposable
 {
@@ -29,7 +29,8 @@ internal sealed class ServerPeerIdentity : IPeerIdentity, IDisposable
     public ServerPeerIdentity(LeafIssuer issuer, CaManager authority, IRandom random, TimeProvider time, ILogger<ServerPeerIdentity> log)
     {
         (_issuer, _authority, _random, _time, _log) = (issuer, authority, random, time, log);
-        _renewal = time.CreateTimer(static state => ((ServerPeerIdentity)state!).Renew(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        _renewal = time.CreateTimer(
+            static state => ((ServerPeerIdentity)state!).Renew(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
     public SslStreamCertificateContext? Current => _current;

@@ -174,7 +174,8 @@ public sealed class IntermediateTests : CaFixture
             "signed by another key" => (_root with { Key = ExternalCa.Root().Key }).Issue("Mesh"),
             "path length" => _root.Issue("Policy").Issue("Mesh"),
             "name constraints" => _root.Issue("Policy", new() { Extension = PermitUris(".example.com") }).Issue("Mesh"),
-            "server use only" => _root.Issue("Mesh", new() { Extension = new X509EnhancedKeyUsageExtension([new("1.3.6.1.5.5.7.3.1")], false) }),
+            "server use only" =>
+                _root.Issue("Mesh", new() { Extension = new X509EnhancedKeyUsageExtension([new("1.3.6.1.5.5.7.3.1")], false) }),
             "too long" => Enumerable.Range(0, 6).Aggregate(_root, (issuer, tier) => issuer.Issue($"Tier {tier}", new())),
             _ => _root,
         };

@@ -38,7 +38,8 @@ public sealed class PemInputTests : CaFixture
     public async Task KeyAndChain_ExportedFromPkcs12_AreReadFromOneText()
     {
         var archive = Write("");
-        await OpenSsl.RunAsync("pkcs12", "-export", "-in", Write(Rsa.ChainPem), "-inkey", Write(Rsa.KeyPem), "-passout", "pass:x", "-out", archive);
+        await OpenSsl.RunAsync(
+            "pkcs12", "-export", "-in", Write(Rsa.ChainPem), "-inkey", Write(Rsa.KeyPem), "-passout", "pass:x", "-out", archive);
         var text = await OpenSsl.RunAsync("pkcs12", "-in", archive, "-passin", "pass:x", "-passout", "pass:other");
 
         Assert.Contains("Bag Attributes", text, StringComparison.Ordinal);
@@ -51,7 +52,8 @@ public sealed class PemInputTests : CaFixture
 
     [Fact]
     public async Task Key_AfterEcParameters_IsRead() =>
-        AssertImported(Ec, Import(Ec.ChainPem, await OpenSsl.RunAsync("ecparam", "-name", "prime256v1") + ((ECDsa)Ec.Key).ExportECPrivateKeyPem()));
+        AssertImported(
+            Ec, Import(Ec.ChainPem, await OpenSsl.RunAsync("ecparam", "-name", "prime256v1") + ((ECDsa)Ec.Key).ExportECPrivateKeyPem()));
 
     [Theory]
     [InlineData("\n", "\r\n")]
@@ -99,7 +101,8 @@ public sealed class PemInputTests : CaFixture
         Exception?[] errors =
         [
             .. Flips("CERTIFICATE", Ec.Certificate.RawData).Select(ca => Record.Exception(() => Import(ca + Ec.Issuer!.Pem, Ec.KeyPem))),
-            .. Flips("CERTIFICATE", Ec.Issuer!.Certificate.RawData).Select(root => Record.Exception(() => Import(Ec.Pem + root, Ec.KeyPem))),
+            .. Flips("CERTIFICATE", Ec.Issuer!.Certificate.RawData)
+                .Select(root => Record.Exception(() => Import(Ec.Pem + root, Ec.KeyPem))),
             .. Flips("PRIVATE KEY", Ec.Key.ExportPkcs8PrivateKey()).Select(key => Record.Exception(() => Import(Ec.ChainPem, key))),
         ];
 

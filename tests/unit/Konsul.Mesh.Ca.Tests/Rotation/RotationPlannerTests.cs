@@ -122,7 +122,7 @@ public sealed class RotationPlannerTests
         Assert.InRange(most, 2, 3);
     }
 
-    private RotationFacts Facts() => new() { Now = _time.GetUtcNow(), Active = _active, Pending = _pending, Retired = _retired, Acknowledged = _everybody };
+    private RotationStatus Facts() => new() { Now = _time.GetUtcNow(), Active = _active, Pending = _pending, Retired = _retired, Acknowledged = _everybody };
 
     private RotationStep Next() => RotationPlanner.Next(Facts(), Policy);
 

@@ -37,7 +37,8 @@ public sealed class CaImportTests
             }
 
             var stored = Directory.EnumerateFiles(directory, "*", SearchOption.AllDirectories).SelectMany(File.ReadAllBytes).ToArray();
-            Assert.All([Password, "PRIVATE KEY"], text => Assert.Equal(-1, stored.AsSpan().IndexOf(System.Text.Encoding.UTF8.GetBytes(text))));
+            Assert.All(
+                [Password, "PRIVATE KEY"], text => Assert.Equal(-1, stored.AsSpan().IndexOf(System.Text.Encoding.UTF8.GetBytes(text))));
 
             await using var second = await TestServer.StartAsync(_time, directory: directory);
             var active = (await second.GetAsync(Roots)).Json.GetProperty("Roots")[0];
@@ -104,7 +105,8 @@ public sealed class CaImportTests
         await one.UntilAsync("/v1/catalog/datacenters", r => r.Json.GetArrayLength() == 2);
         var mesh = _root.Issue("Mesh");
 
-        Assert.Contains("only be imported in the primary", (await two.PutAsync(Configuration, Import(mesh))).Text, StringComparison.Ordinal);
+        Assert.Contains(
+            "only be imported in the primary", (await two.PutAsync(Configuration, Import(mesh))).Text, StringComparison.Ordinal);
         var started = DateTimeOffset.UtcNow;
         await one.MustPutAsync(Configuration, Import(mesh));
 
@@ -148,13 +150,16 @@ public sealed class CaImportTests
         }
 
         await cluster.StartAsync(stopped);
-        await Eventually.HoldsAsync("RSA is accepted", async () => (await cluster[leader].PutAsync(Configuration, Rsa)).Status == HttpStatusCode.OK);
-        await cluster[stopped].UntilAsync(Roots + "?stale", r => r.Json.GetProperty("Roots")[0].GetProperty("PrivateKeyType").GetString() == "rsa");
+        await Eventually.HoldsAsync(
+            "RSA is accepted", async () => (await cluster[leader].PutAsync(Configuration, Rsa)).Status == HttpStatusCode.OK);
+        await cluster[stopped].UntilAsync(
+            Roots + "?stale", r => r.Json.GetProperty("Roots")[0].GetProperty("PrivateKeyType").GetString() == "rsa");
     }
 
     [Fact]
     public void TrustReport_OfAReleasedServer_ConfirmsNoSupport() =>
-        Assert.Equal(new TrustReport(4, 2, 1, ExtendedCa: false), TrustReport.TryRead("""{"Index":4,"Proxies":2,"Behind":1}"""u8.ToArray()));
+        Assert.Equal(
+            new TrustReport(4, 2, 1, ExtendedCa: false), TrustReport.TryRead("""{"Index":4,"Proxies":2,"Behind":1}"""u8.ToArray()));
 
     private static string Import(ExternalCa ca, object? password = null) => JsonSerializer.Serialize(new
     {

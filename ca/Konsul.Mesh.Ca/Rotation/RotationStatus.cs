@@ -2,8 +2,8 @@ using System.Collections.Immutable;
 
 namespace Konsul.Mesh.Ca.Rotation;
 
-/// <summary>What the next step depends on. Times are the caller's clock.</summary>
-public sealed record RotationFacts
+/// <summary>The state of the roots from which the planner decides the next step.</summary>
+public sealed record RotationStatus
 {
     public required DateTimeOffset Now { get; init; }
 
@@ -19,5 +19,6 @@ public sealed record RotationFacts
     /// <summary>Whether all servers and connected proxies have acknowledged the trust bundle with the pending root.</summary>
     public bool Acknowledged { get; init; }
 
-    public RotationStage Stage => Pending is not null ? RotationStage.Publishing : Retired.IsEmpty ? RotationStage.Idle : RotationStage.Retiring;
+    public RotationStage Stage =>
+        Pending is not null ? RotationStage.Publishing : Retired.IsEmpty ? RotationStage.Idle : RotationStage.Retiring;
 }

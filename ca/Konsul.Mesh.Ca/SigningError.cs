@@ -1,7 +1,7 @@
 namespace Konsul.Mesh.Ca;
 
 /// <summary>Why no certificate was issued; a closed set, fit for a metric label.</summary>
-public enum SigningRefusal
+public enum SigningError
 {
     None,
 
