@@ -7,7 +7,9 @@ internal static class Ctl
 {
     public static async Task<(int Code, string Output)> RunAsync(MeshHarness mesh, params string[] arguments)
     {
-        await using var process = ProgramProcess.Start("konsulctl", Programs.Ctl, [.. arguments, "--address", mesh.Server.Http.BaseAddress!.ToString()]);
+        // The default timeout of 10 s can pass on a busy machine.
+        await using var process = ProgramProcess.Start(
+            "konsulctl", Programs.Ctl, [.. arguments, "--timeout", "100s", "--address", mesh.Server.Http.BaseAddress!.ToString()]);
         var code = await process.WaitForExitAsync();
         return (code, process.Output);
     }

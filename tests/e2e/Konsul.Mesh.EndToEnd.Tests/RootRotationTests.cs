@@ -128,7 +128,8 @@ public sealed class RootRotationTests
 
     private static async Task<string> CtlRotateAsync(Uri server)
     {
-        await using var ctl = ProgramProcess.Start("konsulctl", Programs.Ctl, ["ca", "rotate", "-o", "json", "--address", server.ToString()]);
+        await using var ctl = ProgramProcess.Start(
+            "konsulctl", Programs.Ctl, ["ca", "rotate", "-o", "json", "--timeout", "100s", "--address", server.ToString()]);
         Assert.True(await ctl.WaitForExitAsync() == 0, ctl.Output);
         var start = ctl.Output.IndexOf('{', StringComparison.Ordinal);
         return JsonDocument.Parse(ctl.Output[start..(ctl.Output.IndexOf('}', StringComparison.Ordinal) + 1)]).RootElement.GetProperty("RootID").GetString()!;

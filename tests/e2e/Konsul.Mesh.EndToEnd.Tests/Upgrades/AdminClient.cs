@@ -25,7 +25,7 @@ internal sealed class AdminClient(ClusterProcesses cluster, int server) : IDispo
     public async Task<string> FieldAsync(string field, HttpMethod method, string path, string body = "") =>
         (string)JsonNode.Parse(await SendAsync(method, path, body))![field]!;
 
-    /// <summary>Retries while the cluster has no leader, which means that the request had no effect. Any other error fails.</summary>
+    /// <summary>Retries while the cluster has no leader. Any other error fails the test.</summary>
     public async Task<string> SendAsync(HttpMethod method, string path, string body = "")
     {
         var (status, text) = (default(HttpStatusCode), "");
@@ -35,7 +35,7 @@ internal sealed class AdminClient(ClusterProcesses cluster, int server) : IDispo
             using var request = new HttpRequestMessage(method, path) { Content = new ByteArrayContent(Encoding.UTF8.GetBytes(body)) };
             using var response = await Http.SendAsync(request);
             (status, text) = (response.StatusCode, await response.Content.ReadAsStringAsync());
-            return text == "No cluster leader" ? text : null;
+            return text.StartsWith("No cluster leader", StringComparison.Ordinal) ? text : null;
         });
         Assert.True(status == HttpStatusCode.OK, $"{method} {path} at server {server}: {(int)status} {text}");
         return text;

@@ -10,6 +10,7 @@ namespace Konsul.Mesh.TestKit.Processes;
 public sealed partial class ProgramProcess : IAsyncDisposable
 {
     private const int KeptLines = 5_000;
+    private const int NoSuchProcess = 3;
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(10);
     private readonly Process _process;
     private readonly ConcurrentQueue<string> _lines = new();
@@ -76,7 +77,8 @@ public sealed partial class ProgramProcess : IAsyncDisposable
 
     public void Send(Signal signal)
     {
-        if (!_process.HasExited && Kill(_process.Id, (int)signal) != 0)
+        // The process may exit between the check and the signal.
+        if (!_process.HasExited && Kill(_process.Id, (int)signal) != 0 && Marshal.GetLastPInvokeError() != NoSuchProcess)
         {
             throw new InvalidOperationException($"kill({_process.Id}, {signal}) failed: {Marshal.GetLastPInvokeErrorMessage()}");
         }
