@@ -24,20 +24,20 @@ internal static class SvidProfile
     {
         if (Single(extensions, BasicConstraintsOid) is X509BasicConstraintsExtension { CertificateAuthority: true })
         {
-            return SvidResult.Refuse(SvidRefusal.IsAuthority, "The certificate is a CA certificate; a leaf must have cA=false.");
+            return SvidResult.Reject(SvidError.IsAuthority, "The certificate is a CA certificate; a leaf must have cA=false.");
         }
 
         var keyUsage = (Single(extensions, KeyUsageOid) as X509KeyUsageExtension)?.KeyUsages ?? X509KeyUsageFlags.None;
         if ((keyUsage & X509KeyUsageFlags.DigitalSignature) == 0 || (keyUsage & Signing) != 0)
         {
-            return SvidResult.Refuse(
-                SvidRefusal.KeyUsage, $"The key usage is {keyUsage}; it needs DigitalSignature, without KeyCertSign and CrlSign.");
+            return SvidResult.Reject(
+                SvidError.KeyUsage, $"The key usage is {keyUsage}; it needs DigitalSignature, without KeyCertSign and CrlSign.");
         }
 
         if (Single(extensions, ExtendedKeyUsageOid) is X509EnhancedKeyUsageExtension extended
             && !extended.EnhancedKeyUsages.Cast<Oid>().Any(o => o.Value == OidOf(usage).Value))
         {
-            return SvidResult.Refuse(SvidRefusal.ExtendedKeyUsage, $"The extended key usage does not allow the role {usage}.");
+            return SvidResult.Reject(SvidError.ExtendedKeyUsage, $"The extended key usage does not allow the role {usage}.");
         }
 
         return null;
@@ -48,20 +48,20 @@ internal static class SvidProfile
         var names = Single(extensions, SubjectAlternativeNames.Oid);
         if (names is null)
         {
-            return SvidResult.Refuse(SvidRefusal.NoUriName, "The certificate has no subject alternative name.");
+            return SvidResult.Reject(SvidError.NoUriName, "The certificate has no subject alternative name.");
         }
 
         if (!SubjectAlternativeNames.TryReadUris(names.RawData, out var uris))
         {
-            return SvidResult.Refuse(SvidRefusal.Malformed, "The subject alternative names are malformed.");
+            return SvidResult.Reject(SvidError.Malformed, "The subject alternative names are malformed.");
         }
 
         return uris switch
         {
-            [] => SvidResult.Refuse(SvidRefusal.NoUriName, "The certificate has no URI SAN."),
+            [] => SvidResult.Reject(SvidError.NoUriName, "The certificate has no URI SAN."),
             [var uri] when SpiffeId.TryParse(uri, out var id) => SvidResult.Accept(id),
-            [var uri] => SvidResult.Refuse(SvidRefusal.BadId, $"\"{uri}\" is not a valid SPIFFE ID."),
-            _ => SvidResult.Refuse(SvidRefusal.SeveralUriNames, $"The certificate has {uris.Length} URI SANs; exactly one is allowed."),
+            [var uri] => SvidResult.Reject(SvidError.BadId, $"\"{uri}\" is not a valid SPIFFE ID."),
+            _ => SvidResult.Reject(SvidError.SeveralUriNames, $"The certificate has {uris.Length} URI SANs; exactly one is allowed."),
         };
     }
 

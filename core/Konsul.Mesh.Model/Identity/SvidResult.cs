@@ -4,11 +4,11 @@ namespace Konsul.Mesh.Model.Identity;
 
 /// <summary>What <see cref="SvidVerifier"/> found.</summary>
 /// <param name="Id">The proven id; null when refused, so that nobody can take an unproven id for a proven one.</param>
-/// <param name="Refusal"><see cref="SvidRefusal.None"/> when accepted.</param>
+/// <param name="Error"><see cref="SvidError.None"/> when accepted.</param>
 /// <param name="Reason">
 /// A sentence for the log; empty when accepted. It may quote the certificate, so it is for operators, not for the peer.
 /// </param>
-public readonly record struct SvidResult(SpiffeId? Id, SvidRefusal Refusal, string Reason)
+public readonly record struct SvidResult(SpiffeId? Id, SvidError Error, string Reason)
 {
     [MemberNotNullWhen(true, nameof(Id))]
     public bool Accepted => Id is not null;
@@ -18,7 +18,7 @@ public readonly record struct SvidResult(SpiffeId? Id, SvidRefusal Refusal, stri
     /// </summary>
     public string? BoundTo { get; init; }
 
-    internal static SvidResult Accept(SpiffeId id) => new(id, SvidRefusal.None, "");
+    internal static SvidResult Accept(SpiffeId id) => new(id, SvidError.None, "");
 
-    internal static SvidResult Refuse(SvidRefusal refusal, string reason) => new(null, refusal, reason);
+    internal static SvidResult Reject(SvidError error, string reason) => new(null, error, reason);
 }

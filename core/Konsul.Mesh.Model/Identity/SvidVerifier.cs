@@ -50,7 +50,7 @@ public sealed class SvidVerifier
     {
         if (leaf is null)
         {
-            return SvidResult.Refuse(SvidRefusal.NoCertificate, "The peer sent no certificate.");
+            return SvidResult.Reject(SvidError.NoCertificate, "The peer sent no certificate.");
         }
 
         var key = Leaf.Of(leaf, usage);
@@ -67,7 +67,7 @@ public sealed class SvidVerifier
         catch (Exception e) when (e is CryptographicException or ArgumentException)
         {
             // Dates and names are decoded on first use; what they throw for garbage differs by field.
-            return SvidResult.Refuse(SvidRefusal.Malformed, $"The certificate cannot be read: {e.Message}");
+            return SvidResult.Reject(SvidError.Malformed, $"The certificate cannot be read: {e.Message}");
         }
 
         if (!full.Accepted)
@@ -97,26 +97,26 @@ public sealed class SvidVerifier
     private static SvidResult CheckExpected(SvidResult proven, SpiffeId? expected) =>
         expected is null || proven.Id!.Equals(expected)
             ? proven
-            : SvidResult.Refuse(SvidRefusal.UnexpectedId, $"The peer is {proven.Id}; {expected} was expected.");
+            : SvidResult.Reject(SvidError.UnexpectedId, $"The peer is {proven.Id}; {expected} was expected.");
 
     private SvidResult? CheckDomainAndTime(SpiffeId id, X509Certificate2 leaf, DateTimeOffset now)
     {
         if (id.TrustDomain != _bundle.TrustDomain)
         {
-            return SvidResult.Refuse(
-                SvidRefusal.ForeignTrustDomain, $"The peer is {id}, which is outside trust domain {_bundle.TrustDomain}.");
+            return SvidResult.Reject(
+                SvidError.ForeignTrustDomain, $"The peer is {id}, which is outside trust domain {_bundle.TrustDomain}.");
         }
 
         if (now < From(leaf))
         {
-            return SvidResult.Refuse(
-                SvidRefusal.NotYetValid,
+            return SvidResult.Reject(
+                SvidError.NotYetValid,
                 $"The certificate of {id} is not valid before {From(leaf):u}; the current time is {now.UtcDateTime:u}.");
         }
 
         return now > Until(leaf)
-            ? SvidResult.Refuse(
-                SvidRefusal.Expired, $"The certificate of {id} expired at {Until(leaf):u}; the current time is {now.UtcDateTime:u}.")
+            ? SvidResult.Reject(
+                SvidError.Expired, $"The certificate of {id} expired at {Until(leaf):u}; the current time is {now.UtcDateTime:u}.")
             : null;
     }
 
@@ -126,8 +126,8 @@ public sealed class SvidVerifier
         proof = default;
         if (others?.Count > MaxOtherCertificates)
         {
-            return SvidResult.Refuse(
-                SvidRefusal.TooManyCertificates,
+            return SvidResult.Reject(
+                SvidError.TooManyCertificates,
                 $"The peer sent {others.Count} intermediate certificates; the limit is {MaxOtherCertificates}.");
         }
 
@@ -153,14 +153,14 @@ public sealed class SvidVerifier
         if (!chain.Build(leaf))
         {
             var status = string.Join(", ", chain.ChainStatus.Select(s => s.Status).Distinct());
-            return SvidResult.Refuse(SvidRefusal.Untrusted, $"No chain to a root of trust domain {_bundle.TrustDomain}: {status}.");
+            return SvidResult.Reject(SvidError.Untrusted, $"No chain to a root of trust domain {_bundle.TrustDomain}: {status}.");
         }
 
         var certificates = chain.ChainElements.Select(e => e.Certificate).ToList();
         var bound = certificates.Skip(1).Select(AuthorityName.DatacenterOf).FirstOrDefault(d => d is not null);
         if (bound is not null && id.Datacenter is { } there && there != bound)
         {
-            return SvidResult.Refuse(SvidRefusal.OtherDatacenter, $"The peer is {id}, but its CA may only issue for datacenter {bound}.");
+            return SvidResult.Reject(SvidError.OtherDatacenter, $"The peer is {id}, but its CA may only issue for datacenter {bound}.");
         }
 
         proof = new Proof(id, bound, certificates.Max(From), certificates.Min(Until));

@@ -54,8 +54,8 @@ public abstract class CaFixture : IDisposable
     protected static SvidVerifier Trusting(params SealedRoot[] roots) =>
         SvidVerifier.For(new TrustBundle(Domain, [.. roots.Select(r => r.Certificate)]));
 
-    protected static SvidRefusal Verify(SslStreamCertificateContext peer, params SealedRoot[] roots) =>
-        Trusting(roots).Verify(peer.TargetCertificate, [.. peer.IntermediateCertificates], Now, SvidUsage.Client).Refusal;
+    protected static SvidError Verify(SslStreamCertificateContext peer, params SealedRoot[] roots) =>
+        Trusting(roots).Verify(peer.TargetCertificate, [.. peer.IntermediateCertificates], Now, SvidUsage.Client).Error;
 
     protected async Task AssertOpenSslVerifiesAsync(SslStreamCertificateContext peer, string rootPem)
     {

@@ -48,8 +48,8 @@ public sealed class CrossSigningTests : IDisposable
         var (leaf, others) = Leaf(_old);
 
         Assert.True(Verify(Bundle(_new, _old), leaf, others, SvidUsage.Server).Accepted);
-        Assert.Equal(SvidRefusal.Untrusted, Verify(Bundle(_new), leaf, others, SvidUsage.Server).Refusal);
-        Assert.Equal(SvidRefusal.Untrusted, Verify(Bundle(_old), Leaf(_new).Leaf, [], SvidUsage.Server).Refusal);
+        Assert.Equal(SvidError.Untrusted, Verify(Bundle(_new), leaf, others, SvidUsage.Server).Error);
+        Assert.Equal(SvidError.Untrusted, Verify(Bundle(_old), Leaf(_new).Leaf, [], SvidUsage.Server).Error);
     }
 
     [Fact]
@@ -57,7 +57,7 @@ public sealed class CrossSigningTests : IDisposable
     {
         using var cross = X509CertificateLoader.LoadCertificate(_new.Root.CrossSigned.Span);
 
-        Assert.Equal(SvidRefusal.IsAuthority, Verify(Bundle(_old, _new), cross, [], SvidUsage.Client).Refusal);
+        Assert.Equal(SvidError.IsAuthority, Verify(Bundle(_old, _new), cross, [], SvidUsage.Client).Error);
         Assert.Equal(_old.Root.KeyId.Replace(":", "", StringComparison.Ordinal), Convert.ToHexStringLower(cross.Extensions.OfType<X509AuthorityKeyIdentifierExtension>().Single().KeyIdentifier!.Value.Span));
         Assert.Equal(Start.AddDays(3650), cross.NotAfter.ToUniversalTime());
     }
@@ -105,7 +105,7 @@ public sealed class CrossSigningTests : IDisposable
         Assert.All(new[] { Bundle(_old), Bundle(theirs) }, bundle =>
         {
             Assert.Equal("dc2", Verify(bundle, own, with, SvidUsage.Client) is { Accepted: true } result ? result.BoundTo : null);
-            Assert.Equal(SvidRefusal.OtherDatacenter, Verify(bundle, foreign, others, SvidUsage.Client).Refusal);
+            Assert.Equal(SvidError.OtherDatacenter, Verify(bundle, foreign, others, SvidUsage.Client).Error);
         });
         Assert.Throws<CryptographicException>(() => _old.CrossSign(made.Certificate, "dc3", Now));
         Assert.Throws<CryptographicException>(() => _old.CrossSign(_new.Root.Certificate, "dc2", Now));
@@ -121,7 +121,7 @@ public sealed class CrossSigningTests : IDisposable
         var (leaf, others) = Leaf(hidden);
         others.Add(X509CertificateLoader.LoadCertificate(theirs.Root.CrossSigned.Span));
 
-        Assert.Equal(SvidRefusal.Untrusted, Verify(Bundle(_old), leaf, others, SvidUsage.Client).Refusal);
+        Assert.Equal(SvidError.Untrusted, Verify(Bundle(_old), leaf, others, SvidUsage.Client).Error);
     }
 
     [Theory]

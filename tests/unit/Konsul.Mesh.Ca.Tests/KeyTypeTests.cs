@@ -19,7 +19,7 @@ public sealed class KeyTypeTests : CaFixture
         Assert.Equal(signatureOid, Present(second).TargetCertificate.SignatureAlgorithm.Value);
         foreach (var (signer, trusted) in new[] { (second, first), (second, second), (third, second), (third, third) })
         {
-            Assert.Equal(SvidRefusal.None, Verify(Present(signer), trusted));
+            Assert.Equal(SvidError.None, Verify(Present(signer), trusted));
             await AssertOpenSslVerifiesAsync(Present(signer), RootDescription.FromDer(trusted.Certificate.Span).Pem);
         }
     }

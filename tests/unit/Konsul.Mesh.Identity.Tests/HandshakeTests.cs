@@ -47,7 +47,7 @@ public sealed class HandshakeTests
 
         var (_, server) = await HandshakeAsync(impostor.Identity(impostor.Id("web"), impostor.Leaf(impostor.Id("web")), certs.Bundle), certs.Identity("api"));
 
-        Assert.Equal(SvidRefusal.Untrusted, server.Peer.Refusal);
+        Assert.Equal(SvidError.Untrusted, server.Peer.Error);
         Assert.IsType<AuthenticationException>(server.Error);
     }
 
@@ -58,7 +58,7 @@ public sealed class HandshakeTests
 
         var (client, _) = await HandshakeAsync(certs.Identity("web"), certs.Identity(certs.Id("api"), certs.ExpiredLeaf(certs.Id("api"))));
 
-        Assert.Equal(SvidRefusal.Expired, client.Peer.Refusal);
+        Assert.Equal(SvidError.Expired, client.Peer.Error);
         Assert.IsType<AuthenticationException>(client.Error);
     }
 
@@ -104,7 +104,7 @@ public sealed class HandshakeTests
             return Peer.Accepted;
         }
 
-        /// <summary>One byte each way follows the handshake: in TLS 1.3 a client learns of a refusal only when it reads.</summary>
+        /// <summary>One byte each way follows the handshake: in TLS 1.3 a client learns of a error only when it reads.</summary>
         public async Task RunAsync(TcpClient connection, Func<SslStream, Task> authenticate)
         {
             await using var tls = new SslStream(connection.GetStream());

@@ -25,7 +25,7 @@ public sealed class IntermediateTests : CaFixture
 
         var peer = Present(imported);
         Assert.Equal([mesh.Certificate.RawData, policy.Certificate.RawData], peer.IntermediateCertificates.Select(c => c.RawData));
-        Assert.Equal(SvidRefusal.None, Verify(peer, imported, previous));
+        Assert.Equal(SvidError.None, Verify(peer, imported, previous));
         await AssertOpenSslVerifiesAsync(peer, _root.Pem);
         await AssertOpenSslVerifiesAsync(peer, RootDescription.FromDer(imported.Certificate.Span).Pem);
     }
@@ -39,10 +39,10 @@ public sealed class IntermediateTests : CaFixture
         var verifier = Trusting(Import(mesh));
         X509Certificate2Collection others = [sibling.Certificate, mesh.Certificate, _root.Certificate];
 
-        SvidRefusal RefusalOf(ExternalCa issuer) => verifier.Verify(issuer.IssueLeaf($"{Web}"), others, Now, SvidUsage.Client).Refusal;
+        SvidError ErrorOf(ExternalCa issuer) => verifier.Verify(issuer.IssueLeaf($"{Web}"), others, Now, SvidUsage.Client).Error;
 
-        Assert.Equal((SvidRefusal.Untrusted, SvidRefusal.Untrusted), (RefusalOf(sibling), RefusalOf(_root)));
-        Assert.Equal(SvidRefusal.None, RefusalOf(mesh));
+        Assert.Equal((SvidError.Untrusted, SvidError.Untrusted), (ErrorOf(sibling), ErrorOf(_root)));
+        Assert.Equal(SvidError.None, ErrorOf(mesh));
     }
 
     [Fact]
@@ -53,7 +53,7 @@ public sealed class IntermediateTests : CaFixture
 
         var server = Present(imported, SpiffeId.ForServer(Domain, "dc1"));
 
-        Assert.Equal((SvidRefusal.None, SvidRefusal.None), (Verify(server, previous), Verify(server, imported)));
+        Assert.Equal((SvidError.None, SvidError.None), (Verify(server, previous), Verify(server, imported)));
     }
 
     [Fact]
@@ -64,8 +64,8 @@ public sealed class IntermediateTests : CaFixture
         var secondary = CertificateAuthority.CreateRoot(Cluster, Kek, Now, datacenter: "dc2");
         secondary = secondary with { CrossSigned = ca.CrossSign(secondary.Certificate, "dc2", Now) };
 
-        Assert.Equal(SvidRefusal.None, Verify(Present(secondary, SpiffeId.ForService(Domain, "default", "dc2", "web")), imported));
-        Assert.Equal(SvidRefusal.None, Verify(Present(CrossSign(Generate(), by: imported)), imported));
+        Assert.Equal(SvidError.None, Verify(Present(secondary, SpiffeId.ForService(Domain, "default", "dc2", "web")), imported));
+        Assert.Equal(SvidError.None, Verify(Present(CrossSign(Generate(), by: imported)), imported));
     }
 
     [Fact]
@@ -75,9 +75,9 @@ public sealed class IntermediateTests : CaFixture
         var next = CrossSign(Import(_root.Issue("Mesh")), by: old);
 
         Assert.False(CaImport.IsSame(old, next));
-        Assert.Equal(SvidRefusal.None, Verify(Present(next, SpiffeId.ForServer(Domain, "dc1")), old));
+        Assert.Equal(SvidError.None, Verify(Present(next, SpiffeId.ForServer(Domain, "dc1")), old));
         Assert.All([old, next], signer =>
-            Assert.Equal((SvidRefusal.None, SvidRefusal.None), (Verify(Present(signer), old, next), Verify(Present(signer), next, old))));
+            Assert.Equal((SvidError.None, SvidError.None), (Verify(Present(signer), old, next), Verify(Present(signer), next, old))));
     }
 
     [Fact]
@@ -91,7 +91,7 @@ public sealed class IntermediateTests : CaFixture
 
         Assert.True(ca.IsRenewedBy(next.Certificate));
         Assert.Equal((true, false), (CaImport.IsSame(old, Import(first)), CaImport.IsSame(old, next)));
-        Assert.Equal(SvidRefusal.None, Verify(peer, old));
+        Assert.Equal(SvidError.None, Verify(peer, old));
         Assert.True(Trusting(old, next).Verify(peer.TargetCertificate, [second.Certificate], Now.AddDays(5), SvidUsage.Client).Accepted);
     }
 
@@ -166,8 +166,8 @@ public sealed class IntermediateTests : CaFixture
             "about to expire" => _root.Issue("Mesh", new() { UntilDay = 1 }),
             "issuer expired" => _root.Issue("Policy", new() { FromDay = -9, UntilDay = -1 }).Issue("Mesh"),
             "issuer not a CA" => _root.Issue("Policy", new() { IsCa = false }).Issue("Mesh"),
-            "issuer weak" => _root.Issue("Policy", new() { Key = WeakKey() }).Issue("Mesh"),
-            "weak" => _root.Issue("Mesh", new() { Key = WeakKey() }),
+            "issuer weak" => _root.Issue("Policy", new() { Key = RsaKey(1024) }).Issue("Mesh"),
+            "weak" => _root.Issue("Mesh", new() { Key = RsaKey(1024) }),
             "other curve" => _root.Issue("Mesh", new() { Key = ECDsa.Create(ECCurve.NamedCurves.nistP521) }),
             "root missing" => _root.Issue("Mesh") with { Issuer = null },
             "root of the same name" => _root.Issue("Mesh") with { Issuer = ExternalCa.Root(options: new() { Key = RSA.Create(2048) }) },
@@ -212,9 +212,7 @@ public sealed class IntermediateTests : CaFixture
         return (certificate + root.Pem, key);
     }
 
-#pragma warning disable CA5385 // The import must reject this key.
-    private static RSA WeakKey() => RSA.Create(1024);
-#pragma warning restore CA5385
+    private static RSA RsaKey(int bits) => RSA.Create(bits);
 
     private static X509Extension PermitUris(string host)
     {

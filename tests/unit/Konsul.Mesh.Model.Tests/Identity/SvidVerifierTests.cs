@@ -27,7 +27,7 @@ public sealed class SvidVerifierTests : IDisposable
         var result = Verify(_certs.Leaf(_web), usage: usage, expected: _web);
 
         Assert.Equal(_web, result.Id);
-        Assert.Equal((SvidRefusal.None, ""), (result.Refusal, result.Reason));
+        Assert.Equal((SvidError.None, ""), (result.Error, result.Reason));
     }
 
     [Fact]
@@ -36,34 +36,34 @@ public sealed class SvidVerifierTests : IDisposable
         var intermediate = _certs.Intermediate();
         var leaf = _certs.Leaf(Good, intermediate);
 
-        Assert.Equal(SvidRefusal.Untrusted, Verify(leaf).Refusal);
+        Assert.Equal(SvidError.Untrusted, Verify(leaf).Error);
         Assert.Equal(_web, Verify(leaf, [intermediate]).Id);
     }
 
     [Fact]
-    public void Verify_NoCertificate_IsRefused() => Assert.Equal(SvidRefusal.NoCertificate, Verify(null).Refusal);
+    public void Verify_NoCertificate_IsRefused() => Assert.Equal(SvidError.NoCertificate, Verify(null).Error);
 
     [Fact]
     public void Verify_TwoUris_IsRefused() =>
-        Assert.Equal(SvidRefusal.SeveralUriNames, Verify(_certs.Leaf(Good with { Uris = [_web.ToString(), _certs.Id("api").ToString()] })).Refusal);
+        Assert.Equal(SvidError.SeveralUriNames, Verify(_certs.Leaf(Good with { Uris = [_web.ToString(), _certs.Id("api").ToString()] })).Error);
 
     [Fact]
     public void Verify_SameUriTwice_IsRefused() =>
-        Assert.Equal(SvidRefusal.SeveralUriNames, Verify(_certs.Leaf(Good with { Uris = [_web.ToString(), _web.ToString()] })).Refusal);
+        Assert.Equal(SvidError.SeveralUriNames, Verify(_certs.Leaf(Good with { Uris = [_web.ToString(), _web.ToString()] })).Error);
 
     [Fact]
     public void Verify_MoreDnsNames_AreAllowed() => Assert.Equal(_web, Verify(_certs.Leaf(Good with { DnsNames = ["web.local", "x"] })).Id);
 
     [Fact]
     public void Verify_DnsNameOnly_IsRefused() =>
-        Assert.Equal(SvidRefusal.NoUriName, Verify(_certs.Leaf(new LeafShape { DnsNames = ["web.local"] })).Refusal);
+        Assert.Equal(SvidError.NoUriName, Verify(_certs.Leaf(new LeafShape { DnsNames = ["web.local"] })).Error);
 
     [Fact]
-    public void Verify_NoNames_IsRefused() => Assert.Equal(SvidRefusal.NoUriName, Verify(_certs.Leaf(new LeafShape { Subject = "CN=web" })).Refusal);
+    public void Verify_NoNames_IsRefused() => Assert.Equal(SvidError.NoUriName, Verify(_certs.Leaf(new LeafShape { Subject = "CN=web" })).Error);
 
     [Fact]
     public void Verify_DnsNameThatLooksLikeAnId_IsNotAUri() =>
-        Assert.Equal(SvidRefusal.NoUriName, Verify(_certs.Leaf(new LeafShape { DnsNames = [_web.ToString()] })).Refusal);
+        Assert.Equal(SvidError.NoUriName, Verify(_certs.Leaf(new LeafShape { DnsNames = [_web.ToString()] })).Error);
 
     [Theory]
     [InlineData("spiffe://{0}/ns/default/dc/dc1/svc/w%65b")]
@@ -74,19 +74,19 @@ public sealed class SvidVerifierTests : IDisposable
     [InlineData("https://{0}/ns/default/dc/dc1/svc/web")]
     [InlineData("")]
     public void Verify_UriThatIsNoWorkloadId_IsRefused(string uri) =>
-        Assert.Equal(SvidRefusal.BadId, Verify(_certs.Leaf(Good with { Uris = [uri.Replace("{0}", _certs.TrustDomain.Name, StringComparison.Ordinal)] })).Refusal);
+        Assert.Equal(SvidError.BadId, Verify(_certs.Leaf(Good with { Uris = [uri.Replace("{0}", _certs.TrustDomain.Name, StringComparison.Ordinal)] })).Error);
 
     [Fact]
     public void Verify_NulInTheUri_IsRefused() =>
-        Assert.Equal(SvidRefusal.Malformed, Verify(_certs.Leaf(Good with { Uris = [_web + "\0.evil"] })).Refusal);
+        Assert.Equal(SvidError.Malformed, Verify(_certs.Leaf(Good with { Uris = [_web + "\0.evil"] })).Error);
 
     [Fact]
     public void Verify_GarbageAsNames_IsRefused() =>
-        Assert.Equal(SvidRefusal.Malformed, Verify(_certs.Leaf(Good with { RawNames = [0x30, 0x7F, 0x86, 1, 2, 3] })).Refusal);
+        Assert.Equal(SvidError.Malformed, Verify(_certs.Leaf(Good with { RawNames = [0x30, 0x7F, 0x86, 1, 2, 3] })).Error);
 
     [Fact]
     public void Verify_TrailingDataAfterNames_IsRefused() =>
-        Assert.Equal(SvidRefusal.Malformed, Verify(_certs.Leaf(Good with { RawNames = [.. CertFactory.Names((6, _web.ToString())), 5, 0] })).Refusal);
+        Assert.Equal(SvidError.Malformed, Verify(_certs.Leaf(Good with { RawNames = [.. CertFactory.Names((6, _web.ToString())), 5, 0] })).Error);
 
     [Theory]
     [InlineData("2.5.29.15")]
@@ -96,7 +96,7 @@ public sealed class SvidVerifierTests : IDisposable
     {
         var garbage = new X509Extension(oid, [0xFF, 0x01, 0x02], critical: true);
 
-        Assert.Equal(SvidRefusal.Malformed, Verify(_certs.BareLeaf(Good with { Extensions = [garbage] })).Refusal);
+        Assert.Equal(SvidError.Malformed, Verify(_certs.BareLeaf(Good with { Extensions = [garbage] })).Error);
     }
 
     [Fact]
@@ -109,7 +109,7 @@ public sealed class SvidVerifierTests : IDisposable
 
         var result = Verify(X509CertificateLoader.LoadCertificate(der));
 
-        Assert.Equal(SvidRefusal.Malformed, result.Refusal);
+        Assert.Equal(SvidError.Malformed, result.Error);
         Assert.Contains("twice", result.Reason, StringComparison.Ordinal);
     }
 
@@ -118,31 +118,31 @@ public sealed class SvidVerifierTests : IDisposable
     {
         var unknown = new X509Extension("1.3.6.1.4.1.99999.1", [5, 0], critical: true);
 
-        Assert.Equal(SvidRefusal.Untrusted, Verify(_certs.Leaf(Good with { Extensions = [unknown] })).Refusal);
+        Assert.Equal(SvidError.Untrusted, Verify(_certs.Leaf(Good with { Extensions = [unknown] })).Error);
     }
 
     [Fact]
-    public void Verify_CaAsLeaf_IsRefused() => Assert.Equal(SvidRefusal.IsAuthority, Verify(_certs.Leaf(Good with { IsAuthority = true })).Refusal);
+    public void Verify_CaAsLeaf_IsRefused() => Assert.Equal(SvidError.IsAuthority, Verify(_certs.Leaf(Good with { IsAuthority = true })).Error);
 
     [Fact]
-    public void Verify_RootItselfAsLeaf_IsRefused() => Assert.Equal(SvidRefusal.IsAuthority, Verify(_certs.Root).Refusal);
+    public void Verify_RootItselfAsLeaf_IsRefused() => Assert.Equal(SvidError.IsAuthority, Verify(_certs.Root).Error);
 
     [Theory]
     [InlineData(X509KeyUsageFlags.DigitalSignature | X509KeyUsageFlags.KeyCertSign)]
     [InlineData(X509KeyUsageFlags.DigitalSignature | X509KeyUsageFlags.CrlSign)]
     [InlineData(X509KeyUsageFlags.KeyEncipherment)]
     public void Verify_WrongKeyUsage_IsRefused(X509KeyUsageFlags usage) =>
-        Assert.Equal(SvidRefusal.KeyUsage, Verify(_certs.Leaf(Good with { KeyUsage = usage })).Refusal);
+        Assert.Equal(SvidError.KeyUsage, Verify(_certs.Leaf(Good with { KeyUsage = usage })).Error);
 
     [Fact]
-    public void Verify_NoKeyUsage_IsRefused() => Assert.Equal(SvidRefusal.KeyUsage, Verify(_certs.Leaf(Good with { KeyUsage = null })).Refusal);
+    public void Verify_NoKeyUsage_IsRefused() => Assert.Equal(SvidError.KeyUsage, Verify(_certs.Leaf(Good with { KeyUsage = null })).Error);
 
     [Theory]
     [InlineData(LeafShape.ServerAuthentication, SvidUsage.Client)]
     [InlineData(LeafShape.ClientAuthentication, SvidUsage.Server)]
     [InlineData("1.3.6.1.5.5.7.3.3", SvidUsage.Server)]
     public void Verify_ExtendedKeyUsageOfAnotherRole_IsRefused(string oid, SvidUsage usage) =>
-        Assert.Equal(SvidRefusal.ExtendedKeyUsage, Verify(_certs.Leaf(Good with { ExtendedKeyUsages = [oid] }), usage: usage).Refusal);
+        Assert.Equal(SvidError.ExtendedKeyUsage, Verify(_certs.Leaf(Good with { ExtendedKeyUsages = [oid] }), usage: usage).Error);
 
     [Fact]
     public void Verify_AcceptedAsServer_IsStillRefusedAsClient()
@@ -150,17 +150,17 @@ public sealed class SvidVerifierTests : IDisposable
         var leaf = _certs.Leaf(Good with { ExtendedKeyUsages = [LeafShape.ServerAuthentication] });
 
         Assert.True(Verify(leaf, usage: SvidUsage.Server).Accepted);
-        Assert.Equal(SvidRefusal.ExtendedKeyUsage, Verify(leaf, usage: SvidUsage.Client).Refusal);
+        Assert.Equal(SvidError.ExtendedKeyUsage, Verify(leaf, usage: SvidUsage.Client).Error);
     }
 
     [Fact]
     public void Verify_NoExtendedKeyUsage_IsAccepted() => Assert.True(Verify(_certs.Leaf(Good with { ExtendedKeyUsages = [] })).Accepted);
 
     [Fact]
-    public void Verify_Expired_IsRefused() => Assert.Equal(SvidRefusal.Expired, Verify(_certs.ExpiredLeaf(_web)).Refusal);
+    public void Verify_Expired_IsRefused() => Assert.Equal(SvidError.Expired, Verify(_certs.ExpiredLeaf(_web)).Error);
 
     [Fact]
-    public void Verify_NotYetValid_IsRefused() => Assert.Equal(SvidRefusal.NotYetValid, Verify(_certs.FutureLeaf(_web)).Refusal);
+    public void Verify_NotYetValid_IsRefused() => Assert.Equal(SvidError.NotYetValid, Verify(_certs.FutureLeaf(_web)).Error);
 
     [Fact]
     public void Verify_LeafSeenBefore_IsRefusedOnceExpired()
@@ -170,7 +170,7 @@ public sealed class SvidVerifierTests : IDisposable
 
         _time.Advance(TimeSpan.FromHours(1) + TimeSpan.FromSeconds(1));
 
-        Assert.Equal(SvidRefusal.Expired, Verify(leaf).Refusal);
+        Assert.Equal(SvidError.Expired, Verify(leaf).Error);
     }
 
     [Fact]
@@ -189,7 +189,7 @@ public sealed class SvidVerifierTests : IDisposable
 
         _time.Advance(TimeSpan.FromMinutes(6));
 
-        Assert.Equal(SvidRefusal.Untrusted, Verify(leaf, [soon]).Refusal);
+        Assert.Equal(SvidError.Untrusted, Verify(leaf, [soon]).Error);
     }
 
     [Fact]
@@ -199,7 +199,7 @@ public sealed class SvidVerifierTests : IDisposable
         var leaf = _certs.Leaf(_web);
         Assert.True(Verify(leaf).Accepted);
 
-        Assert.Equal(SvidRefusal.Untrusted, Verify(leaf, bundle: next.Bundle).Refusal);
+        Assert.Equal(SvidError.Untrusted, Verify(leaf, bundle: next.Bundle).Error);
     }
 
     [Fact]
@@ -207,9 +207,9 @@ public sealed class SvidVerifierTests : IDisposable
     {
         var leaf = _certs.Leaf(_web);
 
-        Assert.Equal(SvidRefusal.UnexpectedId, Verify(leaf, expected: _certs.Id("api")).Refusal);
+        Assert.Equal(SvidError.UnexpectedId, Verify(leaf, expected: _certs.Id("api")).Error);
         Assert.True(Verify(leaf, expected: _web).Accepted);
-        Assert.Equal(SvidRefusal.UnexpectedId, Verify(leaf, expected: _certs.Id("api")).Refusal);
+        Assert.Equal(SvidError.UnexpectedId, Verify(leaf, expected: _certs.Id("api")).Error);
     }
 
     [Fact]
@@ -227,9 +227,9 @@ public sealed class SvidVerifierTests : IDisposable
         using var leaf = _certs.Leaf(new LeafShape { Uris = [_web.ToString()] }, forged);
 
         Assert.Equal(forged.SubjectName.RawData, _certs.Root.SubjectName.RawData);
-        Assert.Equal(SvidRefusal.Untrusted, Verify(leaf).Refusal);
-        Assert.Equal(SvidRefusal.Untrusted, Verify(leaf, [forged]).Refusal);
-        Assert.Equal(SvidRefusal.Untrusted, Verify(leaf, [forged, impostor.Root]).Refusal);
+        Assert.Equal(SvidError.Untrusted, Verify(leaf).Error);
+        Assert.Equal(SvidError.Untrusted, Verify(leaf, [forged]).Error);
+        Assert.Equal(SvidError.Untrusted, Verify(leaf, [forged, impostor.Root]).Error);
     }
 
     [Fact]
@@ -248,12 +248,12 @@ public sealed class SvidVerifierTests : IDisposable
         var leaf = _certs.Leaf(_web);
         var forged = _certs.Leaf(Good with { Uris = [_certs.Id("admin").ToString()] }, leaf);
 
-        Assert.Equal(SvidRefusal.Untrusted, Verify(forged, [leaf]).Refusal);
+        Assert.Equal(SvidError.Untrusted, Verify(forged, [leaf]).Error);
     }
 
     [Fact]
     public void Verify_OtherTrustDomain_IsRefusedEvenUnderOurRoot() =>
-        Assert.Equal(SvidRefusal.ForeignTrustDomain, Verify(_certs.Leaf(Good with { Uris = ["spiffe://elsewhere.org/web"] })).Refusal);
+        Assert.Equal(SvidError.ForeignTrustDomain, Verify(_certs.Leaf(Good with { Uris = ["spiffe://elsewhere.org/web"] })).Error);
 
     [Fact]
     public void Verify_ChangedByte_IsRefused()
@@ -268,7 +268,7 @@ public sealed class SvidVerifierTests : IDisposable
     public void Verify_EmptyBundle_TrustsNobody()
     {
         Assert.False(Verify(_certs.Leaf(_web), bundle: TrustBundle.Empty).Accepted);
-        Assert.Equal(SvidRefusal.Untrusted, Verify(_certs.Leaf(_web), bundle: new TrustBundle(_certs.TrustDomain, [])).Refusal);
+        Assert.Equal(SvidError.Untrusted, Verify(_certs.Leaf(_web), bundle: new TrustBundle(_certs.TrustDomain, [])).Error);
     }
 
     [Fact]
@@ -276,7 +276,7 @@ public sealed class SvidVerifierTests : IDisposable
     {
         ImmutableArray<ReadOnlyMemory<byte>> roots = [new byte[] { 1, 2, 3 }];
 
-        Assert.Equal(SvidRefusal.Untrusted, Verify(_certs.Leaf(_web), bundle: new TrustBundle(_certs.TrustDomain, roots)).Refusal);
+        Assert.Equal(SvidError.Untrusted, Verify(_certs.Leaf(_web), bundle: new TrustBundle(_certs.TrustDomain, roots)).Error);
         Assert.True(Verify(_certs.Leaf(_web), bundle: new TrustBundle(_certs.TrustDomain, [.. roots, .. _certs.Bundle.Roots])).Accepted);
     }
 
@@ -285,7 +285,7 @@ public sealed class SvidVerifierTests : IDisposable
     {
         X509Certificate2Collection heap = [.. Enumerable.Range(0, SvidVerifier.MaxOtherCertificates + 1).Select(_ => _certs.Intermediate())];
 
-        Assert.Equal(SvidRefusal.TooManyCertificates, Verify(_certs.Leaf(_web), heap).Refusal);
+        Assert.Equal(SvidError.TooManyCertificates, Verify(_certs.Leaf(_web), heap).Error);
     }
 
     public void Dispose() => _certs.Dispose();

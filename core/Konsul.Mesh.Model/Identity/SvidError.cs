@@ -1,7 +1,7 @@
 namespace Konsul.Mesh.Model.Identity;
 
 /// <summary>Why a peer's certificate was refused; a closed set, fit for a metric label.</summary>
-public enum SvidRefusal
+public enum SvidError
 {
     None,
     NoCertificate,
