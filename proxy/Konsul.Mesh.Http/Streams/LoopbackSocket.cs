@@ -17,7 +17,8 @@ internal static class LoopbackSocket
     public static bool WasClosedByPeer(Stream connection)
     {
         Span<byte> error = stackalloc byte[sizeof(int)];
-        return OperatingSystem.IsLinux() && connection is NetworkStream { Socket: var socket } && socket.GetRawSocketOption(SolSocket, SoError, error) == sizeof(int)
+        return OperatingSystem.IsLinux() && connection is NetworkStream { Socket: var socket }
+            && socket.GetRawSocketOption(SolSocket, SoError, error) == sizeof(int)
             && BitConverter.ToInt32(error) == BrokenPipe;
     }
 }

@@ -88,7 +88,7 @@ internal sealed class InboundTls(
     }
 
     /// <param name="protocol">Of the service.</param>
-    /// <param name="isCounted">Whether connections beyond some are refused: then each must be one, since who is refused by its handshake goes elsewhere.</param>
+    /// <param name="isCounted">A connection limit applies: TCP is not multiplexed, so a rejected client can try another endpoint.</param>
     private List<SslApplicationProtocol> Protocols(ServiceProtocol protocol, bool isCounted) =>
     [
         .. protocol == ServiceProtocol.Tcp ? [] : _httpProtocols,

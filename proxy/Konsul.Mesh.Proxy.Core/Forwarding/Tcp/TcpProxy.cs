@@ -21,7 +21,8 @@ internal sealed class TcpProxy(IdentityState identity, RateLimiter rateLimiter, 
     /// <param name="from">Its other end.</param>
     /// <param name="caller">Who is to be held to rate limits; null for nobody.</param>
     /// <param name="read">What was read of it already.</param>
-    public async Task RelayAsync(ClusterState cluster, Stream client, EndPoint? from, ConnectionState? caller = null, ReadOnlyMemory<byte> read = default)
+    public async Task RelayAsync(
+        ClusterState cluster, Stream client, EndPoint? from, ConnectionState? caller = null, ReadOnlyMemory<byte> read = default)
     {
         var traffic = cluster.Traffic.Tcp;
         traffic.Opened();
@@ -57,7 +58,8 @@ internal sealed class TcpProxy(IdentityState identity, RateLimiter rateLimiter, 
     }
 
     private async Task<ResponseFlag> RelayAsync(
-        ClusterState cluster, Stream client, EndPoint? from, TcpRecorder traffic, Func<int, CancellationToken, ValueTask>? pace, ReadOnlyMemory<byte> read)
+        ClusterState cluster, Stream client, EndPoint? from, TcpRecorder traffic,
+        Func<int, CancellationToken, ValueTask>? pace, ReadOnlyMemory<byte> read)
     {
         var (endpoint, upstream, noEndpoint) = await DialAsync(cluster, from).ConfigureAwait(false);
         if (endpoint is null || upstream is null)

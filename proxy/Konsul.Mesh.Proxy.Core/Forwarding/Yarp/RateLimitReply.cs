@@ -27,8 +27,10 @@ internal static class RateLimitReply
         headers["RateLimit-Limit"] = limit.Config.Limit.ToString(CultureInfo.InvariantCulture);
         headers["RateLimit-Remaining"] = "0";
         headers["RateLimit-Reset"] = seconds;
-        headers["RateLimit-Policy"] = string.Create(CultureInfo.InvariantCulture, $"{limit.Config.Limit};w={Math.Max(1, Math.Ceiling(limit.Config.Window.TotalSeconds))}");
+        var window = Math.Max(1, Math.Ceiling(limit.Config.Window.TotalSeconds));
+        headers["RateLimit-Policy"] = string.Create(CultureInfo.InvariantCulture, $"{limit.Config.Limit};w={window}");
         return LocalReply.WriteAsync(
-            context, StatusCodes.Status429TooManyRequests, ResponseFlag.RL, $"too many requests: limit {limit.Config.Name} of {limit.Service}");
+            context, StatusCodes.Status429TooManyRequests, ResponseFlag.RL,
+            $"too many requests: limit {limit.Config.Name} of {limit.Service}");
     }
 }

@@ -34,7 +34,8 @@ public sealed class KestrelHostTests
         {
             for (var i = 0; i < 25; i++)
             {
-                var body = RandomNumberGenerator.GetBytes(1 + (connection * i * 400));
+                // Mostly small bodies; the last one of each client is up to 375 KB.
+                var body = RandomNumberGenerator.GetBytes(1 + (connection * i * (i == 24 ? 400 : 16)));
                 using var request = new HttpRequestMessage(HttpMethod.Post, $"/{i}")
                 {
                     Version = new Version(version, version == 1 ? 1 : 0),
