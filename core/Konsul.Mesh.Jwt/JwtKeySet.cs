@@ -101,7 +101,7 @@ public sealed class JwtKeySet
         try
         {
             if (!pem.Contains("BEGIN CERTIFICATE", StringComparison.Ordinal))
-                return TryImport(RSA.Create(), pem) is { } key ? new RsaSecurityKey(key) : new ECDsaSecurityKey(Import(ECDsa.Create(), pem));
+                return FromKeyPem(pem);
             using var certificate = X509Certificate2.CreateFromPem(pem);
             return certificate.GetRSAPublicKey() is { } rsa
                 ? new RsaSecurityKey(rsa)
@@ -113,23 +113,20 @@ public sealed class JwtKeySet
         }
     }
 
-    private static RSA? TryImport(RSA key, string pem)
+    private static SecurityKey FromKeyPem(string pem)
     {
+        var rsa = RSA.Create();
         try
         {
-            return Import(key, pem);
+            rsa.ImportFromPem(pem);
+            return new RsaSecurityKey(rsa);
         }
         catch (Exception e) when (e is CryptographicException or ArgumentException)
         {
-            key.Dispose();
-            return null;
+            rsa.Dispose();
+            var ec = ECDsa.Create();
+            ec.ImportFromPem(pem);
+            return new ECDsaSecurityKey(ec);
         }
-    }
-
-    private static T Import<T>(T key, string pem)
-        where T : AsymmetricAlgorithm
-    {
-        key.ImportFromPem(pem);
-        return key;
     }
 }

@@ -63,7 +63,8 @@ public static class JwtValidator
             _ = (jwt.Alg, jwt.Kid, jwt.Issuer, jwt.ValidFrom, jwt.ValidTo);
             return jwt;
         }
-        catch (Exception e) when (e is ArgumentException or FormatException or JsonException or InvalidOperationException or OverflowException)
+        catch (Exception e) when (e is ArgumentException or FormatException or JsonException or InvalidOperationException
+            or OverflowException)
         {
             return null;
         }

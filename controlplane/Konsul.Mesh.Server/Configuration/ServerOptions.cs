@@ -105,5 +105,7 @@ internal static class ServerOptions
         .Add(DnsSettings.Options);
 
     private static string? WanRefusal(string text) =>
-        HostPort.TryParse(text, out var address) && address is { Host.Length: > 0, Port: > 0 } ? null : $"must be HOST:PORT, not \"{text}\"";
+        HostPort.TryParse(text, out var address) && address is { Host.Length: > 0, Port: > 0 }
+            ? null
+            : $"must be HOST:PORT, not \"{text}\"";
 }

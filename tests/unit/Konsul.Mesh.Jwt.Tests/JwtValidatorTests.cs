@@ -113,8 +113,8 @@ public sealed class JwtValidatorTests
         var random = new Random(21);
         string[] values = ["null", "7", "1e400", "-1e30", "true", "{}", "[]", "[1,{}]", "\"\"", "\"x\"", "\"\\ud800\""];
         var signature = Sign(P256, "ES256", Claims).Split('.')[2];
-        string Json(string first, params string[] names) =>
-            Encode($"{{{first}{string.Concat(names.Where(_ => random.Next(3) == 0).Select(n => $",\"{n}\":{random.GetItems(values, 1)[0]}"))}}}");
+        string Member(string name) => random.Next(3) == 0 ? $",\"{name}\":{random.GetItems(values, 1)[0]}" : "";
+        string Json(string first, params string[] names) => Encode($"{{{first}{string.Concat(names.Select(Member))}}}");
 
         for (var i = 0; i < 500; i++)
         {

@@ -65,7 +65,8 @@ public sealed class JwksRefreshTests : IDisposable
             Interlocked.Increment(ref fetches);
             return context.Response.WriteAsync(published);
         });
-        Start(new JsonWebKeySetConfig { Remote = new RemoteKeySet { Uri = $"http://127.0.0.1:{issuer.Port}/", RequestTimeoutMs = 60_000 } });
+        var remote = new RemoteKeySet { Uri = $"http://127.0.0.1:{issuer.Port}/", RequestTimeoutMs = 60_000 };
+        Start(new JsonWebKeySetConfig { Remote = remote });
         await Eventually.TrueAsync(() => _provider!.Source.Keys is not null, () => "no keys");
 
         published = Jwks("new");
@@ -104,12 +105,14 @@ public sealed class JwksRefreshTests : IDisposable
 
     private bool Accepts(string keyId) => _provider!.Validate(Token(keyId), _time.GetUtcNow()).Token is not null;
 
-    private string Jwks(string keyId) => _signers[keyId].KeySet.Replace("\"kty\"", $"\"kid\":\"{keyId}\",\"kty\"", StringComparison.Ordinal);
+    private string Jwks(string keyId) =>
+        _signers[keyId].KeySet.Replace("\"kty\"", $"\"kid\":\"{keyId}\",\"kty\"", StringComparison.Ordinal);
 
     private string Token(string keyId)
     {
         static string Encode(string json) => Base64Url.EncodeToString(Encoding.UTF8.GetBytes(json));
         var text = $"{Encode($$"""{"alg":"ES256","kid":"{{keyId}}"}""")}.{Encode("""{"exp":9999999999}""")}";
-        return $"{text}.{Base64Url.EncodeToString(_signers[keyId].Curve.SignData(Encoding.ASCII.GetBytes(text), HashAlgorithmName.SHA256))}";
+        var signature = _signers[keyId].Curve.SignData(Encoding.ASCII.GetBytes(text), HashAlgorithmName.SHA256);
+        return $"{text}.{Base64Url.EncodeToString(signature)}";
     }
 }
