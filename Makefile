@@ -34,10 +34,10 @@ test-fast: ## unit tests
 test-integration: ## components on real sockets and disks, and a sample of the simulation
 	@eng/test.sh integration
 
-test-smoke: ## mTLS, intentions and routing through real programs
+test-smoke: ## mTLS, load balancing and intentions through real programs
 	@eng/test.sh smoke
 
-test-e2e: ## gateways, restarts, CA rotation, datacenters and multi-host deployments
+test-e2e: ## routing, gateways, restarts, CA rotation, datacenters and multi-host deployments
 	@eng/test.sh e2e
 
 test-cluster: ## server clusters under crashes, partitions and disk faults

@@ -12,9 +12,19 @@ public sealed partial class ProgramProcess : IAsyncDisposable
     private const int KeptLines = 5_000;
     private const int NoSuchProcess = 3;
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(10);
+    private static readonly ConcurrentDictionary<ProgramProcess, bool> Undisposed = new();
     private readonly Process _process;
     private readonly ConcurrentQueue<string> _lines = new();
     private bool _disposed;
+
+    // xunit does not dispose a fixture whose initialization failed.
+    static ProgramProcess() => AppDomain.CurrentDomain.ProcessExit += (_, _) =>
+    {
+        foreach (var program in Undisposed.Keys)
+        {
+            program.Send(Signal.Kill);
+        }
+    };
 
     private ProgramProcess(Process process, string name)
     {
@@ -69,6 +79,7 @@ public sealed partial class ProgramProcess : IAsyncDisposable
 
         var process = Process.Start(start) ?? throw new InvalidOperationException($"{file} did not start.");
         var program = new ProgramProcess(process, name);
+        Undisposed[program] = true;
         process.BeginOutputReadLine();
         process.BeginErrorReadLine();
         program.Feed(input);
@@ -137,6 +148,7 @@ public sealed partial class ProgramProcess : IAsyncDisposable
         }
 
         _disposed = true;
+        Undisposed.TryRemove(this, out _);
         if (!_process.HasExited)
         {
             _ = Kill(_process.Id, (int)Signal.Continue);

@@ -3,7 +3,7 @@ using Konsul.Mesh.TestKit;
 using Konsul.Mesh.TestKit.Apps;
 using Konsul.Mesh.TestKit.Processes;
 
-namespace Konsul.Mesh.EndToEnd.Tests.Smoke;
+namespace Konsul.Mesh.EndToEnd.Tests;
 
 /// <summary>Config entries are written, and requests of a running app follow.</summary>
 public sealed class RoutingTests : IAsyncLifetime
