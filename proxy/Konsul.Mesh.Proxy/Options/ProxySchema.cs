@@ -17,24 +17,32 @@ internal static class ProxySchema
             OptionSpec.Secret("token", "ACL token for the control plane"),
             OptionSpec.Text(
                 "node", "Catalog node name; default: the host name, or with --sidecar-for the server's node that has the service"),
-            OptionSpec.Text("ca-cert", "CA certificates that verify the servers; default: trust the first server's roots on first use")
-                with { Placeholder = "FILE" },
+            OptionSpec.Text("ca-cert", "CA certificates that verify the servers; default: trust the first server's roots on first use") with
+            {
+                Placeholder = "FILE",
+            },
             OptionSpec.Listen("admin-addr", "Admin API address: metrics, readiness and config dump", "127.0.0.1:9090"),
             OptionSpec.Listen("agent-addr", "Local agent API address; loopback only", "127.0.0.1:8502") with { Check = CheckLoopback },
             OptionSpec.Text("cache-dir",
-                "Cache the last configuration and certificate here, so the proxy can start without the control plane")
-                with { Placeholder = "DIR" },
+                "Cache the last configuration and certificate here, so the proxy can start without the control plane") with
+            {
+                Placeholder = "DIR",
+            },
             OptionSpec.Text("hot-restart",
-                "Unix socket for hot restart: a new process started with the same path takes over the listeners")
-                with { Placeholder = "FILE" },
+                "Unix socket for hot restart: a new process started with the same path takes over the listeners") with
+            {
+                Placeholder = "FILE",
+            },
             OptionSpec.List("redis", "Redis addresses for global rate limits and sessions; without Redis, limits apply per proxy") with
             {
                 Placeholder = "HOST:PORT,…",
                 Check = CheckServer,
             },
             OptionSpec.Flag("redis-tls", "Connect to Redis over TLS"),
-            OptionSpec.Text("redis-ca-cert", "CA certificates that verify Redis; default: the system trust store")
-                with { Placeholder = "FILE" },
+            OptionSpec.Text("redis-ca-cert", "CA certificates that verify Redis; default: the system trust store") with
+            {
+                Placeholder = "FILE",
+            },
             OptionSpec.Text("redis-user", "Redis ACL user; default: the default user") with { Placeholder = "NAME" },
             OptionSpec.Secret("redis-password", "Redis password"),
             OptionSpec.Text("redis-prefix", "Prefix of Redis keys", "konsul:") with { Placeholder = "TEXT" },
@@ -78,8 +86,10 @@ internal static class ProxySchema
             OptionSpec.Text("service-address",
                 "Address advertised in the catalog; default: the bind address, else the local address that reaches the server"),
             OptionSpec.Text("cert-file",
-                "Ingress: PEM certificate chain for TLS listeners that configure none; default: a certificate from the mesh CA")
-                with { Placeholder = "FILE" },
+                "Ingress: PEM certificate chain for TLS listeners that configure none; default: a certificate from the mesh CA") with
+            {
+                Placeholder = "FILE",
+            },
             OptionSpec.Text("key-file", "Ingress: PEM private key for --cert-file") with { Placeholder = "FILE" },
             OptionSpec.Duration("session-ttl", "Ingress: idle lifetime of client sessions stored in --redis; 0s disables sessions", "0s"),
             TrustedHops("Ingress: number of trusted proxies in front that append to X-Forwarded-For"),

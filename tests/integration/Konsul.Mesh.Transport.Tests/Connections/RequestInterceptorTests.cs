@@ -16,7 +16,8 @@ public sealed class RequestInterceptorTests : IRequestInterceptor
     private readonly PrefetchPipeReader _reader;
 
     public RequestInterceptorTests() => _reader = new PrefetchPipeReader(
-        _wire.Reader.AsStream(), waitsWithoutBlock: false, BlockPool.Instance, _ => { }) { Interceptor = this };
+        _wire.Reader.AsStream(), waitsWithoutBlock: false, BlockPool.Instance, _ => { })
+    { Interceptor = this };
 
     [Fact]
     public async Task Request_InPieces_IsShownAsAWholeAndNothingIsReadAfterTheLast()

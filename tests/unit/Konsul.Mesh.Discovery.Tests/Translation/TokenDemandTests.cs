@@ -1,8 +1,7 @@
 using System.Text;
+using System.Text.Json;
 using Konsul.Mesh.Discovery.Translation;
 using Konsul.Mesh.Model.Intentions;
-using Konsul.Mesh.Model.Tokens;
-using Konsul.Mesh.TestKit;
 using Konsul.Mesh.Wire.Mapping;
 using Konsul.Mesh.Wire.V1;
 
@@ -30,10 +29,7 @@ public sealed class TokenDemandTests
     [InlineData("anybody", "/", "", false, false)]
     public void Caller_IsLetIn_OnlyWithTheTokenOfTheEntry(string source, string path, string tokens, bool byDefaultDenied, bool byDefaultAllowed)
     {
-        using var jwt = new TestJwt();
-        using var keys = new VerificationKeys();
-        keys.AddSet(jwt.KeySet);
-        Assert.True(SignedToken.TryVerify(jwt.Sign("ES256", """{"exp":9}"""), keys, new TokenRules(), DateTimeOffset.UnixEpoch, out var token, out _));
+        var token = new VerifiedJwt(JsonElement.Parse("{}"), "e30", DateTimeOffset.MaxValue);
         var request = new PermissionRequest("GET", path) { Tokens = name => tokens.Split(' ').Contains(name) ? new TokenReading(token, true) : default };
 
         Assert.Equal(byDefaultDenied, IsLetIn(Policy(defaultAllow: false), source, request));
