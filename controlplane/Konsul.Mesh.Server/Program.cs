@@ -1,7 +1,9 @@
 using Konsul.Mesh.Hosting.Options;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Server.ConsulAgent;
 using Konsul.Mesh.Server.Startup;
 
+HomeDirectory.EnsureSet();
 var environment = ProcessEnvironment.FromProcess(args);
 return args switch
 {
