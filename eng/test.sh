@@ -67,6 +67,7 @@ run() {
     fi
     grep -v '^\s*$' "$out.log" | grep -A 40 -E '\[(FAIL|ERROR|FATAL ERROR)\]|Cleanup Failure' | head -n 400
     sed -nE '/\[SKIP\]$/{N; s/^ *Konsul\.Mesh\.(.*) \[SKIP\]\n */SKIP \1: /p}' "$out.log"
+    grep -soE '<test [^>]*result="NotRun"' "$out.xml" | sed -E 's/.* name="Konsul\.Mesh\.([^"]*)".*/SKIP \1: runs only with -explicit on/'
     printf '%-20s %4d s  %4d passed, %d failed, %d skipped\n' "$1" $((SECONDS - began)) "$p" "$f" "$s"
   } >"$out.report"
   cat "$out.report"

@@ -90,6 +90,12 @@ public sealed class DiscoveryService : Wire.V1.Discovery.DiscoveryBase, IAsyncDi
         {
             throw new RpcException(new Status(StatusCode.Unavailable, "The server is shutting down."));
         }
+        catch (Exception e) when (e is IOException
+            || (e is InvalidOperationException && context.CancellationToken.IsCancellationRequested))
+        {
+            // The proxy went away during a read or a write, which is not a server error.
+            throw new RpcException(Status.DefaultCancelled);
+        }
         finally
         {
             _context.Meter.StreamClosed();

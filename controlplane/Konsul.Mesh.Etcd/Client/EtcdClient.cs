@@ -65,7 +65,7 @@ internal sealed class EtcdClient : IDisposable
         try
         {
             using var call = endpoint.Leases.LeaseKeepAlive(Options(timeout, stop, needsLeader: true));
-            await call.RequestStream.WriteAsync(new LeaseKeepAliveRequest { ID = lease }, stop).ConfigureAwait(false);
+            await WriteAsync(call.RequestStream, new LeaseKeepAliveRequest { ID = lease }).ConfigureAwait(false);
             if (!await call.ResponseStream.MoveNext(stop).ConfigureAwait(false))
             {
                 throw new RpcException(new Status(StatusCode.Unavailable, "The stream ended without a response."));
@@ -79,10 +79,6 @@ internal sealed class EtcdClient : IDisposable
             await AfterFailureAsync(endpoint, e, stop).ConfigureAwait(false);
             throw;
         }
-        catch (InvalidOperationException e) when (!stop.IsCancellationRequested)
-        {
-            throw new RpcException(new Status(StatusCode.Unavailable, "The stream ended before the request was sent.", e));
-        }
     }
 
     /// <summary>Watches until the stream breaks; each answer is handled before the next is read. Always ends with an exception.</summary>
@@ -94,7 +90,7 @@ internal sealed class EtcdClient : IDisposable
             using var call = new Watch.WatchClient(endpoint.Invoker).Watch(Options(null, stop, needsLeader: true));
             foreach (var create in watches)
             {
-                await call.RequestStream.WriteAsync(new WatchRequest { CreateRequest = create }, stop).ConfigureAwait(false);
+                await WriteAsync(call.RequestStream, new WatchRequest { CreateRequest = create }).ConfigureAwait(false);
             }
 
             while (await call.ResponseStream.MoveNext(stop).ConfigureAwait(false))
@@ -110,16 +106,25 @@ internal sealed class EtcdClient : IDisposable
             await AfterFailureAsync(endpoint, e, stop).ConfigureAwait(false);
             throw;
         }
-        catch (InvalidOperationException e) when (!stop.IsCancellationRequested)
-        {
-            throw new RpcException(new Status(StatusCode.Unavailable, "The stream ended before the request was sent.", e));
-        }
     }
 
     public void Dispose()
     {
         Array.ForEach(_endpoints, e => e.Dispose());
         _login.Dispose();
+    }
+
+    /// <summary>Grpc.Net.Client throws the transport's own exception from a write that fails. Callers expect a status.</summary>
+    private static async Task WriteAsync<T>(IClientStreamWriter<T> stream, T message)
+    {
+        try
+        {
+            await stream.WriteAsync(message).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is not RpcException)
+        {
+            throw new RpcException(new Status(StatusCode.Unavailable, $"The stream ended before the request was sent: {e.Message}", e));
+        }
     }
 
     private async Task<T> CallAsync<T>(

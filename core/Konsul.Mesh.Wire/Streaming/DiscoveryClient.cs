@@ -271,8 +271,17 @@ public sealed class DiscoveryClient
         }
     }
 
-    private Task SendAsync(AsyncDuplexStreamingCall<DeltaRequest, DeltaResponse> call, DeltaRequest request) =>
-        call.RequestStream.WriteAsync(request).WaitAsync(_options.ProbeInterval, _options.Time);
+    private async Task SendAsync(AsyncDuplexStreamingCall<DeltaRequest, DeltaResponse> call, DeltaRequest request)
+    {
+        try
+        {
+            await call.RequestStream.WriteAsync(request).WaitAsync(_options.ProbeInterval, _options.Time);
+        }
+        catch (Exception e) when (e is IOException or HttpRequestException or InvalidOperationException)
+        {
+            // The stream has ended. The next read reports its status, which may be the server's reason for rejecting this proxy.
+        }
+    }
 
     private static TaskCompletionSource NewHint() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 

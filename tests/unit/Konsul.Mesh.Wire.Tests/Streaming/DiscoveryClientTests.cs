@@ -54,6 +54,25 @@ public sealed class DiscoveryClientTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Run_StreamRejectedDuringAWrite_ReportsTheStatus()
+    {
+        ScriptedServer.Stream? stream = null;
+        _refuse = _ =>
+        {
+            stream!.Reject(new Status(StatusCode.PermissionDenied, "the token was deleted"));
+            return null;
+        };
+        var client = Start();
+        stream = await _server.AcceptAsync();
+        await stream.ReadSubscriptionsAsync();
+
+        Samples.Everything().ToList().ForEach(stream.Send);
+
+        await Eventually.TrueAsync(() => client.State.Disconnects == 1, () => client.State);
+        Assert.Equal("the token was deleted", client.State.Denial);
+    }
+
+    [Fact]
     public async Task Run_ConsumerRefuses_SendsANackWithItsWords()
     {
         _refuse = _ => "the port is taken";

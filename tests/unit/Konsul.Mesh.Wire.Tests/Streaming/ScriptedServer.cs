@@ -51,6 +51,7 @@ internal sealed class ScriptedServer(ManualTimeProvider time) : CallInvoker
         private readonly Channel<DeltaRequest> _up = Channel.CreateUnbounded<DeltaRequest>();
         private readonly Channel<DeltaResponse> _down = Channel.CreateUnbounded<DeltaResponse>();
         private volatile int _timersBefore;
+        private Status? _rejection;
 
         public WriteOptions? WriteOptions { get; set; }
 
@@ -65,7 +66,9 @@ internal sealed class ScriptedServer(ManualTimeProvider time) : CallInvoker
         public Task WriteAsync(DeltaRequest message)
         {
             _timersBefore = time.CreatedTimers;
-            return _up.Writer.WriteAsync(message.Clone(), cancelled).AsTask();
+            return _rejection is null
+                ? _up.Writer.WriteAsync(message.Clone(), cancelled).AsTask()
+                : Task.FromException(new IOException("The request was aborted."));
         }
 
         public Task WriteAsync(DeltaRequest message, CancellationToken cancellationToken) => WriteAsync(message);
@@ -76,7 +79,7 @@ internal sealed class ScriptedServer(ManualTimeProvider time) : CallInvoker
         {
             if (!await _down.Reader.WaitToReadAsync(cancelled))
             {
-                return false;
+                return _rejection is { } status ? throw new RpcException(status) : false;
             }
 
             Current = await _down.Reader.ReadAsync(cancelled);
@@ -84,6 +87,13 @@ internal sealed class ScriptedServer(ManualTimeProvider time) : CallInvoker
         }
 
         public void Send(DeltaResponse response) => _down.Writer.TryWrite(response);
+
+        /// <summary>As in Grpc.Net.Client, writes then fail in the transport and only a read has the status.</summary>
+        public void Reject(Status status)
+        {
+            _rejection = status;
+            End();
+        }
 
         public void End() => _down.Writer.TryComplete();
 
