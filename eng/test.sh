@@ -96,7 +96,14 @@ done
 if [ -z "${NO_BUILD:-}" ]; then
   if wants 'integration|smoke|e2e|cluster|clients|upgrade'; then eng/install-test-tools.sh & fi
   echo "Building"
-  dotnet build Konsul.Mesh.sln -c Release -v q -nologo -clp:NoSummary || abort build
+  solution=Konsul.Mesh.sln
+  if [ "${suites[*]}" = unit ]; then
+    solution=artifacts/unit-tests.slnf
+    projects=$(printf '"%s",' tests/unit/*/*.csproj)
+    mkdir -p artifacts
+    echo "{\"solution\": {\"path\": \"../Konsul.Mesh.sln\", \"projects\": [${projects%,}]}}" >$solution
+  fi
+  dotnet build $solution -c Release -v q -nologo -clp:NoSummary || abort build
   wait
 fi
 if [ -z "${KONSUL_BIN:-}" ]; then
