@@ -54,11 +54,8 @@ internal sealed class CaManager(ReplicatedState state, string kekFile, ILogger<C
         Follow();
     }
 
-    public void Dispose()
-    {
-        state.Changed -= OnChanged;
-        _opened?.Signer.Dispose();
-    }
+    /// <summary>The signer is left to the GC: a renewal on a timer or pool thread may still be using it.</summary>
+    public void Dispose() => state.Changed -= OnChanged;
 
     private static TrustBundle BundleOf(CaTable ca) => new(TrustDomain.ForCluster(ca.ClusterId), [.. ca.Roots.Select(r => r.Certificate)]);
 
