@@ -1,16 +1,24 @@
 using System.Text.RegularExpressions;
 using Konsul.Mesh.TestKit;
+using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.EndToEnd.Tests.Upgrades;
 
 /// <summary>What a dashboard depends on in a Prometheus page: sample names, their labels and the types of their families.</summary>
 internal static partial class MetricNames
 {
-    /// <summary>These series appear with their first event, which no scenario causes on purpose.</summary>
+    /// <summary>
+    /// These series appear with their first event, which no scenario causes on purpose and which may happen to one release only. When
+    /// absent, they must be in the metrics reference, which is generated from the declared families.
+    /// </summary>
     private static readonly string[] Incidental =
     [
         "konsul_raft_proposals_refused_total", "konsul_raft_peer_dropped", "konsul_raft_peer_refused", "konsul_raft_peer_faults",
-        "konsul_raft_peer_snapshot_bytes",
+        "konsul_raft_peer_snapshot_bytes", "konsul_raft_forwarded_total", "konsul_raft_elections_total", "konsul_ca_rejected_total",
+        "konsul_discovery_nacks_total", "konsul_log_dropped_total", "konsul_proxy_retries_total", "konsul_proxy_retries_refused_total",
+        "konsul_proxy_hedges_total", "konsul_proxy_hedges_heard_total", "konsul_proxy_bounds_reached_total",
+        "konsul_proxy_snapshot_rejected_total", "konsul_proxy_upstream_connect_failures_total", "konsul_proxy_upstream_ejections_total",
+        "konsul_proxy_upstream_overflows_total",
     ];
 
     public static HashSet<string> Parse(string page)
@@ -37,6 +45,8 @@ internal static partial class MetricNames
     public static Task AssertExposedAsync(IReadOnlySet<string> expected, Func<Task<string>> scrape)
     {
         Assert.Contains(expected, name => name.StartsWith("konsul_", StringComparison.Ordinal));
+        var reference = File.ReadAllText(Path.Combine(Programs.Root, "docs", "reference", "metrics.md"));
+        Assert.All(Incidental, prefix => Assert.Contains($"| `{prefix}", reference, StringComparison.Ordinal));
         return Eventually.HoldsAsync("every metric of the previous release is exposed", async () =>
         {
             var page = await scrape();
