@@ -1,3 +1,4 @@
+using System.Net;
 using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Server.Configuration;
 
@@ -14,6 +15,10 @@ public sealed class TwoDatacenters : IAsyncLifetime
     {
         Primary = await TestServer.StartAsync(change: s => s with { Dns = DnsTests.Options });
         Secondary = await TestServer.StartAsync(change: s => SecondaryOf(Primary, s) with { Dns = DnsTests.Options with { Datacenter = "dc2" } });
+
+        // Servers are ready before they have found each other.
+        await Primary.UntilAsync("/v1/status/leader?dc=dc2", r => r.Status == HttpStatusCode.OK);
+        await Secondary.UntilAsync("/v1/status/leader?dc=dc1", r => r.Status == HttpStatusCode.OK);
     }
 
     public async ValueTask DisposeAsync()
