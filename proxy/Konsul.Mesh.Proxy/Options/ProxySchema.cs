@@ -32,22 +32,9 @@ internal static class ProxySchema
                 "Unix socket for hot restart: a new process started with the same path takes over the listeners") with
             {
                 Placeholder = "FILE",
-            },
-            OptionSpec.List("redis", "Redis addresses for global rate limits and sessions; without Redis, limits apply per proxy") with
-            {
-                Placeholder = "HOST:PORT,…",
-                Check = CheckServer,
-            },
-            OptionSpec.Flag("redis-tls", "Connect to Redis over TLS"),
-            OptionSpec.Text("redis-ca-cert", "CA certificates that verify Redis; default: the system trust store") with
-            {
-                Placeholder = "FILE",
-            },
-            OptionSpec.Text("redis-user", "Redis ACL user; default: the default user") with { Placeholder = "NAME" },
-            OptionSpec.Secret("redis-password", "Redis password"),
-            OptionSpec.Text("redis-prefix", "Prefix of Redis keys", "konsul:") with { Placeholder = "TEXT" },
-            OptionSpec.Integer("redis-db", "Redis database number; must be 0 for Redis Cluster", 0, 0, ushort.MaxValue),
-            OptionSpec.Duration("redis-timeout", "Redis command timeout", "50ms"),
+            })
+        .Add(RedisOptionsReader.Options)
+        .Add(
             OptionSpec.Choice(
                 "fastest-lane", "Fastest data path that requests may take; affects performance only", "fast", "fast", "direct", "pipeline"),
             OptionSpec.Flag("pin-event-loops", "Pin each event loop to a CPU core; use only with dedicated cores"),

@@ -11,6 +11,25 @@ internal static class RedisOptionsReader
     private static readonly TimeSpan ShortestTimeout = TimeSpan.FromMilliseconds(1);
     private static readonly TimeSpan LongestTimeout = TimeSpan.FromSeconds(10);
 
+    public static OptionSpec[] Options =>
+    [
+        OptionSpec.List("redis", "Redis addresses for global rate limits and sessions; without Redis, limits apply per proxy") with
+        {
+            Placeholder = "HOST:PORT,…",
+            Check = text => HostPort.TryParse(text, out var address) && address is { Host.Length: > 0, Port: > 0 } ? null : "must be HOST:PORT",
+        },
+        OptionSpec.Flag("redis-tls", "Connect to Redis over TLS"),
+        OptionSpec.Text("redis-ca-cert", "CA certificates that verify Redis; default: the system trust store") with
+        {
+            Placeholder = "FILE",
+        },
+        OptionSpec.Text("redis-user", "Redis ACL user; default: the default user") with { Placeholder = "NAME" },
+        OptionSpec.Secret("redis-password", "Redis password"),
+        OptionSpec.Text("redis-prefix", "Prefix of Redis keys", "konsul:") with { Placeholder = "TEXT" },
+        OptionSpec.Integer("redis-db", "Redis database number; must be 0 for Redis Cluster", 0, 0, ushort.MaxValue),
+        OptionSpec.Duration("redis-timeout", "Redis command timeout", "50ms"),
+    ];
+
     /// <returns>Null without --redis.</returns>
     /// <exception cref="StartupException">Usage (64).</exception>
     public static RedisOptions? Read(OptionValues values)
