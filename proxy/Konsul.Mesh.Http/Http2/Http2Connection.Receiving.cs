@@ -271,9 +271,10 @@ internal sealed partial class Http2Connection
     {
         if (stream is not null)
         {
+            var reason = $"The upstream reset the stream: {code}.";
             Fail(stream, code == Http2ErrorCode.RefusedStream
                 ? new UnprocessedException("The upstream refused the stream (REFUSED_STREAM).")
-                : new HttpIOException(HttpRequestError.ResponseEnded, $"The upstream reset the stream: {code}."));
+                : new HttpIOException(HttpRequestError.ResponseEnded, reason, new HttpProtocolException((uint)code, reason, null)));
         }
     }
 

@@ -38,6 +38,17 @@ public sealed class Http2ConnectionPool : HttpMessageHandler
     /// <summary>Where there are no loops, one core's requests share one.</summary>
     private LoopConnections Own => _perLoop[(EventLoop.Current?.Index ?? Thread.GetCurrentProcessorId()) % _perLoop.Length];
 
+    /// <summary>Completes once the calling event loop has a connection on which the upstream has sent its SETTINGS.</summary>
+    /// <exception cref="IOException">The upstream closed the connection or responded with something else.</exception>
+    public Task EnsureConnectedAsync(CancellationToken cancellation)
+    {
+        var own = Own;
+        var connections = own.Connections;
+        return Array.Exists(connections, static c => !c.IsLeaving)
+            ? Task.CompletedTask
+            : own.ConnectAsync(connections, ConnectAsync).WaitAsync(cancellation);
+    }
+
     protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
         var trailers = request.GetTrailers();

@@ -33,6 +33,8 @@ internal sealed class AppPool(ProxyEngineOptions options, SocketTransport socket
 
     public HttpMessageInvoker Http2(InboundListener inbound) => For(inbound).Http2;
 
+    public Http2Probe Http2Probe(InboundListener inbound) => For(inbound).Http2Probe;
+
     /// <exception cref="DialException">Nothing listens there, or it does not answer in time.</exception>
     public async ValueTask<NetworkStream> ConnectAsync(string address, int port, CancellationToken cancellation)
     {
@@ -86,8 +88,9 @@ internal sealed class AppPool(ProxyEngineOptions options, SocketTransport socket
             var idle = options.LocalIdleTimeout;
             Upgrades = SocketsInvoker.Invoker(options, idle, h => h.ConnectCallback = async (_, c) =>
                 await pool.ConnectAsync(address, port, c).ConfigureAwait(false));
-            Http2 = new HttpMessageInvoker(
-                new Http2ConnectionPool(options.ToPoolOptions(), options.EventLoops, DialAsync, time) { IdleTimeout = idle });
+            var http2 = new Http2ConnectionPool(options.ToPoolOptions(), options.EventLoops, DialAsync, time) { IdleTimeout = idle };
+            Http2 = new HttpMessageInvoker(http2);
+            Http2Probe = new Http2Probe(http2, time);
 
             async ValueTask<Stream> DialAsync(CancellationToken cancellation) =>
                 LoopAffinity.Stay(await pool.ConnectAsync(address, port, cancellation).ConfigureAwait(false));
@@ -104,6 +107,8 @@ internal sealed class AppPool(ProxyEngineOptions options, SocketTransport socket
         public HttpMessageInvoker Upgrades { get; }
 
         public HttpMessageInvoker Http2 { get; }
+
+        public Http2Probe Http2Probe { get; }
 
         public void Retire() => Direct.Retire();
 

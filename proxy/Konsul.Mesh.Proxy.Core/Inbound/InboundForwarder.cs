@@ -58,7 +58,9 @@ internal sealed class InboundForwarder(
         var isGrpc = HeaderRules.IsGrpc(context.Http.Request);
         var upgrade = Upgrade.IsAskedFor(context.Http);
         var h2 = !upgrade && context.StartedExchange is null
-            && (isGrpc || inbound.Protocol is ServiceProtocol.Http2 or ServiceProtocol.Grpc);
+            && (isGrpc || inbound.Protocol is ServiceProtocol.Http2 or ServiceProtocol.Grpc
+                || (inbound.Protocol == ServiceProtocol.Auto && Http2Hint.IsIn(context.Http.Request)
+                    && await app.Http2Probe(inbound).IsSupportedAsync(context.Http.RequestAborted).ConfigureAwait(false)));
         context.ClientCertificateHeader = options.CertificateHops == 0 ? connection.ClientCertificateHeader
             : ForwardedClientCert.Append(
                 context.Http.Request.Headers[HeaderRules.ForwardedClientCertificate].ToString(), connection.ClientCertificateHeader!);

@@ -92,7 +92,7 @@ internal sealed class RequestDispatcher(
         {
             BytesReceived = http.Request.ContentLength ?? 0,
             BytesSent = http.Response.ContentLength ?? 0,
-            GrpcStatus = HeaderRules.IsGrpc(http.Request) ? LocalReply.GrpcStatus(http) : null,
+            GrpcStatus = HeaderRules.IsGrpc(http.Request) ? GrpcStatus.OfResponse(http) : null,
             Cluster = context.Cluster,
             Endpoint = context.Cluster is null || context.Lane == Lane.Reject ? null : context.Attempts.Endpoint,
         });

@@ -114,7 +114,7 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, ForwarderConfi
         {
             context.Lane = Lane.Pipeline;
             if (!isHttp1 && hedge is null && policy.Lane >= Lane.Direct && link.Direct is { } direct
-                && DirectForwarder.CanForward(context, options)
+                && !context.NeedsHttp2Hint && DirectForwarder.CanForward(context, options)
                 && await DirectForwarder.TryForwardAsync(context, direct, limit).ConfigureAwait(false))
             {
                 return ForwarderError.None;

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Net;
 using Konsul.Mesh.Http.Http1;
 using Konsul.Mesh.Model;
+using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.Model.Text;
 using Konsul.Mesh.Proxy.Core.Authorization;
@@ -96,6 +97,11 @@ internal sealed class RequestContext : HttpTransformer, IActiveRequest, IRequest
 
     /// <summary>Set on the outbound side once the request was routed.</summary>
     public ClusterState? Cluster { get; set; }
+
+    /// <summary>Whether the local app speaks HTTP/2 with prior knowledge to a mesh service that declares no protocol.</summary>
+    public bool NeedsHttp2Hint =>
+        Cluster is { Model.Config.Protocol: ServiceProtocol.Auto } && HttpProtocol.IsHttp2(Protocol)
+        && Connection.Listener.Model.Ingress is null && Attempts.Endpoint.Target.Outside is null && !HeaderRules.IsGrpc(Http.Request);
 
     /// <summary>What the fast path has done about the request before it came here; null for nothing.</summary>
     public FastPathProgress? FastPath { get; private set; }
@@ -232,6 +238,11 @@ internal sealed class RequestContext : HttpTransformer, IActiveRequest, IRequest
             proxyRequest.Headers.Host = isUsual ? host.Host : string.Create(CultureInfo.InvariantCulture, $"{host.Host}:{host.Port}");
         }
 
+        if (NeedsHttp2Hint)
+        {
+            Http2Hint.AddTo(proxyRequest);
+        }
+
         if (StartedExchange is { } begun)
         {
             Http1ConnectionPool.Resume(proxyRequest, begun);
@@ -279,6 +290,11 @@ internal sealed class RequestContext : HttpTransformer, IActiveRequest, IRequest
         }
 
         CloseIfDraining();
+
+        if (GrpcResponseContent.Suits(this, proxyResponse))
+        {
+            proxyResponse.Content = new GrpcResponseContent(this, proxyResponse, proxyResponse.Content);
+        }
 
         if (TrailerContent.Suits(httpContext, proxyResponse))
         {

@@ -62,6 +62,6 @@ internal static class UpstreamErrorReply
         }
 
         context.Clear();
-        return LocalReply.WriteAsync(context, status, flag, reason);
+        return LocalReply.WriteAsync(context, status, flag, reason, flag == ResponseFlag.UC ? GrpcStatus.OfReset(cause) : null);
     }
 }

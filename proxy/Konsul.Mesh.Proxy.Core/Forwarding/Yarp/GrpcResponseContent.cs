@@ -1,0 +1,65 @@
+using System.Net;
+using System.Runtime.CompilerServices;
+using Konsul.Mesh.Http.Messages;
+using Konsul.Mesh.Http.Streams;
+using Konsul.Mesh.Proxy.Core.HttpRules;
+using Konsul.Mesh.Telemetry.Families;
+
+namespace Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
+
+/// <summary>
+/// A gRPC response body that turns an upstream failure into the status a direct client would see. YARP alone would reset the stream, which
+/// clients report as CANCELLED or INTERNAL and do not retry.
+/// </summary>
+internal sealed class GrpcResponseContent(RequestContext context, HttpResponseMessage response, HttpContent content)
+    : StreamedContent<HttpContent>(content)
+{
+    public static bool Suits(RequestContext context, HttpResponseMessage response) =>
+        HeaderRules.IsGrpc(context.Http.Request) && HeaderRules.WantsTrailers(context.Http.Request.Headers)
+        && response.StatusCode == HttpStatusCode.OK && response.Content.Headers.ContentLength is null
+        && !GrpcStatus.IsTrailersOnly(response);
+
+    protected override async Task<Stream> CreateContentReadStreamAsync(CancellationToken cancellationToken) =>
+        new Body(context, response, await Source.ReadAsStreamAsync(cancellationToken).ConfigureAwait(false));
+
+    protected override Task SerializeToStreamAsync(Stream stream, TransportContext? context) => throw new NotSupportedException();
+
+    private sealed class Body(RequestContext context, HttpResponseMessage response, Stream inner) : ReadOnlyStream
+    {
+        private bool _hasFailed;
+
+        [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+        public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
+        {
+            try
+            {
+                return _hasFailed ? 0 : await inner.ReadAsync(buffer, cancellationToken).ConfigureAwait(false);
+            }
+            catch (Exception e) when (e is IOException or OperationCanceledException && CanSendStatus)
+            {
+                _hasFailed = true;
+                var (flag, status, reason) = cancellationToken.IsCancellationRequested
+                    ? (ResponseFlag.UT, GrpcStatus.DeadlineExceeded, "upstream request timed out")
+                    : (ResponseFlag.UC, GrpcStatus.OfReset(e) ?? GrpcStatus.Unavailable, "upstream closed the stream");
+                context.Flag = flag;
+                response.TrailingHeaders.TryAddWithoutValidation(GrpcStatus.Header, status);
+                response.TrailingHeaders.TryAddWithoutValidation(GrpcStatus.MessageHeader, $"{reason} ({flag})");
+                return 0;
+            }
+        }
+
+        /// <summary>Until the response has started, the failure can still be retried. A flag means that the proxy aborted the request.</summary>
+        private bool CanSendStatus =>
+            context is { Flag: ResponseFlag.None, Http: { Response.HasStarted: true, RequestAborted.IsCancellationRequested: false } };
+
+        protected override void Dispose(bool disposing)
+        {
+            if (disposing)
+            {
+                inner.Dispose();
+            }
+
+            base.Dispose(disposing);
+        }
+    }
+}

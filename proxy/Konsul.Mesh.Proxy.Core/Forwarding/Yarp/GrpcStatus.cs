@@ -1,0 +1,55 @@
+using System.Globalization;
+using Konsul.Mesh.Http.Messages;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+
+namespace Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
+
+/// <summary>Values of the grpc-status field, and how HTTP statuses and stream resets map to them (gRPC's PROTOCOL-HTTP2.md).</summary>
+internal static class GrpcStatus
+{
+    public const string Header = "grpc-status";
+    public const string MessageHeader = "grpc-message";
+    public const string DeadlineExceeded = "4";
+    public const string Unavailable = "14";
+    private const string Cancelled = "1";
+    private const string PermissionDenied = "7";
+    private const string ResourceExhausted = "8";
+    private const string Unimplemented = "12";
+    private const string Internal = "13";
+    private const string Unauthenticated = "16";
+    private const int Unknown = 2;
+
+    /// <summary>A trailers-only response must reach the client as one HEADERS frame that ends the stream.</summary>
+    public static bool IsTrailersOnly(HttpResponseMessage response) => response.Headers.NonValidated.Contains(Header);
+
+    /// <summary>The status of a finished response: a trailer, or a header if it is trailers-only.</summary>
+    public static int OfResponse(HttpContext http)
+    {
+        var trailers = http.Features.Get<IHttpResponseTrailersFeature>()?.Trailers;
+        var text = trailers is not null && trailers.TryGetValue(Header, out var trailer) ? trailer : http.Response.Headers[Header];
+        return int.TryParse(text.ToString(), NumberStyles.None, CultureInfo.InvariantCulture, out var code) ? code : Unknown;
+    }
+
+    public static string OfHttpStatus(int status) => status switch
+    {
+        StatusCodes.Status400BadRequest => Internal,
+        StatusCodes.Status401Unauthorized => Unauthenticated,
+        StatusCodes.Status403Forbidden => PermissionDenied,
+        StatusCodes.Status429TooManyRequests => ResourceExhausted,
+        StatusCodes.Status504GatewayTimeout => DeadlineExceeded,
+        StatusCodes.Status404NotFound => Unimplemented,
+        _ => Unavailable,
+    };
+
+    /// <returns>Null unless the failure is an RST_STREAM from the upstream.</returns>
+    public static string? OfReset(Exception? failure) => ExceptionChain.Find<HttpProtocolException>(failure)?.ErrorCode switch
+    {
+        null => null,
+        0x7 => Unavailable, // REFUSED_STREAM
+        0x8 => Cancelled, // CANCEL
+        0xb => ResourceExhausted, // ENHANCE_YOUR_CALM
+        0xc => PermissionDenied, // INADEQUATE_SECURITY
+        _ => Internal,
+    };
+}
