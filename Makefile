@@ -49,7 +49,7 @@ test-clients: ## third-party Consul, etcd and DNS clients
 test-upgrade: ## data, servers and sidecars of the previous release (PREVIOUS_DIST=its programs)
 	@eng/test.sh upgrade
 
-test-package: ## the release tarball, make install, and the demo in a fresh clone
+test-package: ## the release tarball and make install
 	@eng/test-package.sh
 
 test-manifests: ## the Kubernetes manifests, with kustomize and a real API server

@@ -3,13 +3,14 @@
 # They run on the SDK's runtime; eng/dist.sh publishes standalone programs.
 #   eng/build.sh [SOLUTION]   builds a solution or solution filter that includes the programs
 #   NO_BUILD=1                only writes the launchers, for an existing Release build
+#   ANALYZERS=true            runs the analyzers, so that a later make build reuses the output
 set -euo pipefail
 cd "$(dirname "$0")/.."
 command -v dotnet >/dev/null || { echo "build: dotnet is not on PATH; install the .NET 10 SDK" >&2; exit 69; }
 
 if [ -z "${NO_BUILD:-}" ]; then
   echo "Restoring packages and compiling"
-  dotnet build "${1:-eng/programs.slnf}" -c Release -nologo -v m -tl:off -clp:NoSummary -p:RunAnalyzers=false |
+  dotnet build "${1:-eng/programs.slnf}" -c Release -nologo -v m -tl:off -clp:NoSummary "-p:RunAnalyzers=${ANALYZERS:-false}" |
     sed -uE '/^ *(Restored |Determining |.* up-to-date for restore|$|Build succeeded|0 Warning|0 Error|Time Elapsed)/d; s/^ *([^ ]+) -> .*/  built \1/'
 fi
 

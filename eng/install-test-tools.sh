@@ -3,13 +3,18 @@
 set -uo pipefail
 PATH=$PATH:/usr/sbin
 
+# Debian has no Consul.
+# shellcheck source=eng/k8s/tools.sh
+. "$(dirname "$0")/k8s/tools.sh"
+conda_tool consul consul consul=1.7.3 || echo "Tests that need Consul will be skipped."
+
 declare -A package=(
   [redis-server]=redis-server [redis-cli]=redis-tools [openssl]=openssl [curl]=curl [promtool]=prometheus
   [ip]=iproute2 [nft]=nftables [strace]=strace
   [h2load]=nghttp2-client [wrk]=wrk [node]=nodejs [npm]=npm [etcd]=etcd-server [etcdctl]=etcd-client
   [dig]=bind9-dnsutils [delv]=bind9-dnsutils [haproxy]=haproxy [nginx]=nginx-light [unbound]=unbound
   [patroni]=patroni [psql]=postgresql [slowhttptest]=slowhttptest [shellcheck]=shellcheck
-  [jq]=jq [systemd-analyze]=systemd [python3]=python3
+  [jq]=jq [systemd-analyze]=systemd [python3]=python3 [javac]=default-jdk-headless
 )
 missing=()
 for tool in "${!package[@]}"; do

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# Builds the server and proxy of the last release from the git history, once, and prints their folder.
+# Builds the server and proxy of the last release from the git history into the user's cache, once, and prints their folder.
 # Prints nothing when the history lacks that commit; the upgrade tests are then skipped.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 release=64895f8
-out=$PWD/artifacts/release-$release
+out=${XDG_CACHE_HOME:-$HOME/.cache}/konsul-mesh/release-$release-$(dotnet --version)
 
 if [ ! -d "$out" ]; then
   if ! git cat-file -e "$release^{commit}" 2>/dev/null; then
@@ -12,13 +12,14 @@ if [ ! -d "$out" ]; then
     exit 0
   fi
   source=$(mktemp -d)
-  trap 'rm -rf "$source" "$out.partial"' EXIT
+  partial=$out.$$
+  trap 'rm -rf "$source" "$partial"' EXIT
   git archive "$release" | tar -x -C "$source"
   for project in controlplane/Konsul.Mesh.Server proxy/Konsul.Mesh.Proxy; do
     dotnet build "$source/$project" -c Release -v q -nologo -clp:NoSummary -p:RunAnalyzers=false >&2
-    mkdir -p "$out.partial"
-    cp -R "$source/artifacts/bin/${project#*/}/release/." "$out.partial"
+    mkdir -p "$partial"
+    cp -R "$source/artifacts/bin/${project#*/}/release/." "$partial"
   done
-  mv "$out.partial" "$out"
+  [ -d "$out" ] || mv "$partial" "$out"
 fi
 echo "$out"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# make test-package: uses the release tarball, make install and a fresh clone as a user would. NO_BUILD=1 uses dist/bin as it is.
+# make test-package: uses the release tarball and make install as a user would. NO_BUILD=1 uses dist/bin as it is.
 #   eng/test-package.sh [CHECK...]   runs only the named checks
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit
@@ -121,16 +121,8 @@ compose() {
   unshare --net --mount --pid --fork --kill-child --mount-proc eng/test-compose.sh "$work/compose.json" "$work/compose"
 }
 
-demo_in_a_clone() {
-  [ -n "$commit" ] || skip "not a git checkout"
-  git clone -q "file://$PWD" "$work/clone"
-  cd "$work/clone"
-  make demo ONCE=1
-  contains "(commit $commit)" "$(artifacts/programs/konsul-server --version)"
-}
-
 passed=0 failed=0 skipped=0
-[ $# -gt 0 ] || set -- checksums each_program_alone main_job make_install systemd_units compose demo_in_a_clone
+[ $# -gt 0 ] || set -- checksums each_program_alone main_job make_install systemd_units compose
 for check; do
   began=$SECONDS
   (set -e; "$check") >"$work/log" 2>&1

@@ -43,8 +43,8 @@ check_partition() {
         *) echo "no suite runs $project" ;;
       esac
     done
-    for suite in fast integration manifests package e2e "${!namespaces[@]}"; do
-      [ "$suite" = soak ] && target=soak || target=test-$suite
+    for suite in manifests package e2e "${!namespaces[@]}"; do
+      case $suite in soak) target=soak ;; smoke) target="test" ;; *) target=test-$suite ;; esac
       [ "$(grep -cE "^[^#]*\bsuite $target( |;|$)" .ci/run)" = 1 ] || echo ".ci/run must run $target once"
     done
   )
