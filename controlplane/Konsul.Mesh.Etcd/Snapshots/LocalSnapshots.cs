@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
+using Konsul.Mesh.Raft.Host.Files;
 
 namespace Konsul.Mesh.Etcd.Snapshots;
 
@@ -21,17 +22,11 @@ internal sealed class LocalSnapshots : IDisposable
     public LocalSnapshots(string directory)
     {
         _directory = directory;
-        if (OperatingSystem.IsWindows())
-        {
-            throw new PlatformNotSupportedException("The etcd log requires a POSIX system.");
-        }
-
-        // Snapshots hold secrets (KV values, sealed keys): nobody else's to read.
-        Directory.CreateDirectory(directory, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+        PrivateFiles.CreateDirectory(directory);
         var path = Path.Combine(directory, "lock");
         try
         {
-            _lock = new FileStream(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
+            _lock = PrivateFiles.Lock(path);
         }
         catch (IOException e)
         {
@@ -58,7 +53,7 @@ internal sealed class LocalSnapshots : IDisposable
         return Encoding.UTF8.GetString(text, 0, file.ReadAtLeast(text, LongestId, throwOnEndOfStream: false)).Trim();
     }
 
-    public void SetClusterId(string id) => File.WriteAllText(ClusterFile, id + "\n");
+    public void SetClusterId(string id) => PrivateFiles.WriteLines(ClusterFile, [id]);
 
     /// <summary>The newest file, whatever is in it.</summary>
     public (string Path, ulong Index)? Newest() =>
@@ -124,7 +119,7 @@ internal sealed class LocalSnapshots : IDisposable
         var temporary = path + Temporary;
         try
         {
-            var file = new FileStream(temporary, FileMode.Create, FileAccess.Write, FileShare.None, 256 * 1024);
+            var file = PrivateFiles.Create(temporary, 256 * 1024);
             await using (file.ConfigureAwait(false))
             {
                 await write(file).ConfigureAwait(false);

@@ -1,3 +1,4 @@
+using Konsul.Mesh.Raft.Host.Files;
 using Konsul.Mesh.Raft.Host.Peers;
 
 namespace Konsul.Mesh.Raft.Host.Cluster;
@@ -82,7 +83,7 @@ internal sealed class AddressBook
     private void Save()
     {
         var temporary = _path + ".new";
-        File.WriteAllLines(temporary, _addresses.OrderBy(a => a.Key).Select(a => $"{ServerId.Format(a.Key)} {a.Value}"));
+        PrivateFiles.WriteLines(temporary, _addresses.OrderBy(a => a.Key).Select(a => $"{ServerId.Format(a.Key)} {a.Value}"));
         File.Move(temporary, _path, overwrite: true);
     }
 }

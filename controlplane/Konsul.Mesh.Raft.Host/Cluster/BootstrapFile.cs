@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Konsul.Mesh.Raft.Host.Files;
 
 namespace Konsul.Mesh.Raft.Host.Cluster;
 
@@ -20,7 +21,7 @@ internal static class BootstrapFile
     public static void Save(string path, BootstrapView view)
     {
         var temporary = path + ".new";
-        using (var file = new FileStream(temporary, FileMode.Create))
+        using (var file = PrivateFiles.Create(temporary))
         {
             file.Write(view.Encode());
             file.Flush(flushToDisk: true);

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Konsul.Mesh.Raft.Host.Consensus;
+using Konsul.Mesh.Raft.Host.Files;
 using Konsul.Mesh.Raft.Host.Peers;
 using Konsul.Mesh.Raft.Host.Peers.Calls;
 using Konsul.Mesh.Raft.Host.Storage;
@@ -39,7 +40,7 @@ public sealed partial class ClusterNode : IAsyncDisposable
     {
         (_options, _host, _time, _logger) = (options, host, time, logger);
         var folder = options.Log.Storage.Directory;
-        Directory.CreateDirectory(folder);
+        PrivateFiles.CreateDirectory(folder);
         var identity = RaftStorage.ReadIdentity(folder);
         NodeId = identity?.NodeId ?? ServerIdFile.LoadOrDraw(folder + ".id");
         _cluster = identity is null ? Guid.Empty : Guid.Parse(identity.ClusterId);

@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using Konsul.Mesh.Raft.Host.Files;
 
 namespace Konsul.Mesh.Raft.Host.Cluster;
 
@@ -24,7 +25,7 @@ internal static class ServerIdFile
         while (!ServerId.TryParse(text, out drawn));
 
         var temporary = path + ".new";
-        using (var file = new FileStream(temporary, FileMode.Create))
+        using (var file = PrivateFiles.Create(temporary))
         {
             file.Write(System.Text.Encoding.ASCII.GetBytes(text + "\n"));
             file.Flush(flushToDisk: true);

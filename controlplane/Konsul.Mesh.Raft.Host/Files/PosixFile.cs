@@ -2,9 +2,9 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Konsul.Mesh.Raft.Host.Files;
 
-internal sealed class PosixFile(string path, FileMode mode) : ILogFile
+internal sealed class PosixFile(string path) : ILogFile
 {
-    private readonly SafeFileHandle _handle = File.OpenHandle(path, mode, FileAccess.ReadWrite, FileShare.ReadWrite);
+    private readonly SafeFileHandle _handle = File.OpenHandle(path, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite);
 
     public long Length => RandomAccess.GetLength(_handle);
 

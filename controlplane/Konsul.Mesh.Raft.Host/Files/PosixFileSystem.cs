@@ -9,27 +9,26 @@ internal sealed class PosixFileSystem : ILogFileSystem
             return;
         }
 
-        if (OperatingSystem.IsWindows())
-        {
-            throw new PlatformNotSupportedException("The Raft log requires a POSIX system.");
-        }
-
-        // The log holds secrets (KV values, sealed keys): nobody else's to read.
-        Directory.CreateDirectory(path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+        PrivateFiles.CreateDirectory(path);
         if (Path.GetDirectoryName(Path.GetFullPath(path)) is { Length: > 0 } parent)
         {
             Posix.SyncDirectory(parent);
         }
     }
 
-    public IDisposable Lock(string path) => new FileStream(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
+    public IDisposable Lock(string path) => PrivateFiles.Lock(path);
 
     public IReadOnlyList<string> List(string directory) =>
         [.. Directory.EnumerateFiles(directory).Select(f => Path.GetFileName(f)!).Order(StringComparer.Ordinal)];
 
-    public ILogFile Create(string path) => new PosixFile(path, FileMode.Create);
+    public ILogFile Create(string path)
+    {
+        // File.OpenHandle cannot set the mode of a new file.
+        PrivateFiles.Create(path, bufferSize: 0).Dispose();
+        return Open(path);
+    }
 
-    public ILogFile Open(string path) => new PosixFile(path, FileMode.Open);
+    public ILogFile Open(string path) => new PosixFile(path);
 
     public void Rename(string from, string to) => File.Move(from, to, overwrite: true);
 

@@ -23,6 +23,19 @@ internal static class AdvertisedAddress
         return settings.Advertise ?? (isLocal && IsWildcard(settings.Raft.ToEndPoint().Address) ? "127.0.0.1" : Of(settings.Raft));
     }
 
+    /// <summary>Every host name and address by which clients may reach this server's TLS listeners.</summary>
+    public static IEnumerable<string> SubjectNames(ServerSettings settings)
+    {
+        HostPort[] listeners = [settings.Http, settings.Grpc, settings.Https?.Address ?? settings.Grpc];
+        string[] names =
+        [
+            "localhost", "127.0.0.1", "::1", Environment.MachineName, settings.Advertise ?? "localhost",
+            .. listeners.Select(Of), .. listeners.Select(l => l.ToEndPoint().Address).Where(a => !IsWildcard(a)).Select(a => a.ToString()),
+            .. settings.SubjectNames,
+        ];
+        return names.Select(n => n.TrimEnd('.')).Where(HttpsSettings.IsSubjectName).Distinct(StringComparer.OrdinalIgnoreCase);
+    }
+
     public static bool IsWildcard(IPAddress address) => address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any);
 
     private static IPAddress? First() => NetworkInterface.GetAllNetworkInterfaces()

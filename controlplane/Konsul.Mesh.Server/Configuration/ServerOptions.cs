@@ -35,6 +35,7 @@ internal static class ServerOptions
             {
                 EnvironmentAliases = ["KONSUL_ADDRESS"],
             },
+            OptionSpec.Flag("https-only", "Do not listen on --http-addr; requires --https-addr"),
             OptionSpec.List("http-also", "Additional HTTP API listen addresses: IP:PORT or unix:///PATH") with
             {
                 Check = text => HttpSocket.Parse(text) is null ? $"must be IP:PORT or unix:///PATH, not \"{text}\"" : null,
@@ -101,6 +102,7 @@ internal static class ServerOptions
                 "File containing the key-encryption key for the CA's private key (default: the data directory's path plus .kek)"),
             OptionSpec.Integer("csr-max-per-second", "Maximum certificates signed per second; 0: no limit", 50),
             OptionSpec.Duration("drain-timeout", "How long to wait for in-flight requests after SIGTERM", "10s"))
+        .Add(HttpsSettings.Options)
         .Add(ProtectionSettings.Options)
         .Add(DnsSettings.Options);
 

@@ -24,7 +24,16 @@ internal sealed record ServerSettings
 
     public string PrimaryDatacenter { get; init; } = "dc1";
 
+    /// <summary>The API address that this server advertises: the HTTPS one unless <see cref="HttpEnabled"/>.</summary>
     public required HostPort Http { get; init; }
+
+    public bool HttpEnabled { get; init; } = true;
+
+    /// <summary>Null: no HTTPS listener.</summary>
+    public HttpsSettings? Https { get; init; }
+
+    /// <summary>Additional DNS names and IP addresses for the certificate from the mesh CA.</summary>
+    public ImmutableArray<string> SubjectNames { get; init; } = [];
 
     /// <summary>Where else the HTTP API listens: IP addresses and Unix sockets.</summary>
     public ImmutableArray<EndPoint> HttpAlso { get; init; } = [];
@@ -120,6 +129,11 @@ internal sealed record ServerSettings
         var wan = values.List("retry-join-wan").Select(text => HostPort.TryParse(text, out var address) ? address : default).ToImmutableArray();
         if (primary != datacenter && wan.IsEmpty)
             throw Usage($"--primary-datacenter {primary} requires --retry-join-wan with the gRPC addresses of its servers");
+        var (https, httpsOnly) = (HttpsSettings.From(values), values.Flag("https-only"));
+        if (httpsOnly && https is null)
+            throw Usage("--https-only requires --https-addr");
+        if (httpsOnly && values.HostPortOrNull("http-addr") is not null)
+            throw Usage("--https-only cannot be used with --http-addr");
         if (!dev && values.TextOrNull("data-dir") is null)
             throw Usage("--data-dir is required (or use --dev for a temporary data directory)");
 
@@ -133,7 +147,10 @@ internal sealed record ServerSettings
             KekFile = Path.GetFullPath(values.TextOrNull("ca-kek-file") ?? data.TrimEnd(Path.DirectorySeparatorChar) + ".kek"),
             Datacenter = datacenter,
             PrimaryDatacenter = primary,
-            Http = values.HostPortOrNull("http-addr") ?? new HostPort(host, 8500),
+            Http = httpsOnly ? https!.Address : values.HostPortOrNull("http-addr") ?? new HostPort(host, 8500),
+            HttpEnabled = !httpsOnly,
+            Https = https,
+            SubjectNames = [.. values.List("tls-san")],
             HttpAlso = [.. values.List("http-also").Select(text => HttpSocket.Parse(text)!)],
             HttpSocketMode = SocketMode(values.TextOrNull("http-socket-mode") ?? "600"),
             Grpc = values.HostPortOrNull("grpc-addr") ?? new HostPort(host, 8503),

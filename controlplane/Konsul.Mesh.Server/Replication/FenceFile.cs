@@ -1,3 +1,5 @@
+using Konsul.Mesh.Raft.Host.Files;
+
 namespace Konsul.Mesh.Server.Replication;
 
 /// <summary>Says in the data directory that what it holds must not be served any more, and why; it goes with the directory.</summary>
@@ -24,7 +26,7 @@ internal static class FenceFile
 
     public static void Write(string dataDirectory, string reason)
     {
-        using var file = new FileStream(In(dataDirectory), FileMode.Create);
+        using var file = PrivateFiles.Create(In(dataDirectory));
         file.Write(System.Text.Encoding.UTF8.GetBytes(reason + "\n"));
         file.Flush(flushToDisk: true);
     }

@@ -51,7 +51,8 @@ internal sealed partial class KonsulServer
         var renewal = new SessionRenewal(state, ends, parts.Time);
         var aclApi = new AclApi(state, queries, acl);
         _etcd = Own(new EtcdApi(state, renewal));
-        Task ReloadAsync(CancellationToken c) => parts.Reload() is { } refused ? throw ApiException.Failed(refused) : Declared.EnsureAsync(c);
+        Task ReloadAsync(CancellationToken c) =>
+            (parts.Reload() ?? ReloadTls()) is { } refused ? throw ApiException.Failed(refused) : Declared.EnsureAsync(c);
         var scope = new AgentScope(state, _workloads);
         var workloads = new WorkloadRegistry(state, _heartbeats, identity.Datacenter);
         IEndpoints[] endpoints =

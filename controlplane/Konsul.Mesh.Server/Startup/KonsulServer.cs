@@ -49,6 +49,7 @@ internal sealed partial class KonsulServer : IAsyncDisposable
     private IServerPeers? _peers;
     private OrphanCheckRunner? _orphans;
     private ServerListeners? _listeners;
+    private HttpsCredentials? _https;
     private IReplicatedLog? _log;
     private ServerLog? _serverLog;
     private Membership? _membership;
@@ -70,6 +71,9 @@ internal sealed partial class KonsulServer : IAsyncDisposable
     }
 
     public int HttpPort => _listeners!.HttpPort;
+
+    /// <summary>0 without an HTTPS listener.</summary>
+    public int HttpsPort => _listeners!.HttpsPort;
 
     public int GrpcPort => _listeners!.GrpcPort;
 
@@ -136,6 +140,9 @@ internal sealed partial class KonsulServer : IAsyncDisposable
         }
     }
 
+    /// <summary>Reads the HTTPS certificate files again; returns the error, or null.</summary>
+    public string? ReloadTls() => _https?.Reload();
+
     /// <summary>Takes a snapshot of the state now.</summary>
     public Task SnapshotAsync() => _log!.SnapshotAsync();
 
@@ -166,6 +173,8 @@ internal sealed partial class KonsulServer : IAsyncDisposable
         var started = parts.Time.GetTimestamp();
         var ready = parts.Readiness.Add("state", "loading the log");
         var loggers = parts.Logging.Factory;
+        if (_settings.Https is { } https)
+            _https = Own(new HttpsCredentials(https, parts.Time, loggers.CreateLogger<HttpsCredentials>()));
         var identity = ServerIdentity.Of(_settings);
         var state = new ReplicatedState(_store, identity.NodeName, parts.Mesh.Log, parts.Time);
         Own(new StateMetrics(state, parts.Mesh.Log));
@@ -176,8 +185,7 @@ internal sealed partial class KonsulServer : IAsyncDisposable
         var issuer = new LeafIssuer(
             authority, identity.Datacenter, Certificates, limiter, parts.Mesh.Ca, parts.Time, loggers.CreateLogger<LeafIssuer>());
         var certificate = Own(new ServerCertificate(
-            issuer, _settings.Grpc.ToEndPoint().Address, _settings.Advertise ?? _settings.Grpc.Host,
-            parts.Random, parts.Time, loggers.CreateLogger<ServerCertificate>()));
+            issuer, AdvertisedAddress.SubjectNames(_settings), parts.Random, parts.Time, loggers.CreateLogger<ServerCertificate>()));
         var peers = Own(new ServerPeerIdentity(issuer, authority, parts.Random, parts.Time, loggers.CreateLogger<ServerPeerIdentity>()));
         var links = Own(new DatacenterLinks(
             _settings, state, certificate, _tokens, parts.Metrics, parts.Time, loggers.CreateLogger<DatacenterLinks>(), _clients.Closing));
@@ -217,7 +225,8 @@ internal sealed partial class KonsulServer : IAsyncDisposable
         var protection = new ProtectionMetrics(parts.Metrics);
         var gate = new RequestGate(_settings.Protection, () => state.Log.Status.Role == LogRole.Leader, protection, parts.Time, loggers.CreateLogger<RequestGate>());
         _listeners = Own(await ServerListeners.StartAsync(
-            _settings, parts, certificate, protection, gate, api, new CertificatesService(issuer, callers), streams, _clients, cancellationToken).ConfigureAwait(false));
+            _settings, parts, certificate, _https, protection, gate, api, new CertificatesService(issuer, callers), streams, _clients,
+            cancellationToken).ConfigureAwait(false));
 
         if (_settings.EtcdAddress is { } etcdAddress)
         {

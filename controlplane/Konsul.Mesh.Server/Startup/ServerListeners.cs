@@ -8,7 +8,6 @@ using Konsul.Mesh.Server.Http.Protection;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;
-using Microsoft.AspNetCore.Hosting.Server.Features;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
@@ -17,8 +16,8 @@ using Microsoft.Extensions.DependencyInjection;
 namespace Konsul.Mesh.Server.Startup;
 
 /// <summary>
-/// The two ports: HTTP/1.1 in the clear, and TLS with HTTP/2 (or 1.1) where gRPC and the same HTTP API live, so that a proxy needs one
-/// connection for its discovery stream, its certificates and what its local agent API relays.
+/// The API's ports: plaintext HTTP/1.1, optionally HTTPS, and the gRPC port. The latter also serves the HTTP API, so that a proxy needs
+/// one connection for its discovery stream, its certificates and what its local agent API relays.
 /// </summary>
 internal sealed class ServerListeners : IAsyncDisposable
 {
@@ -36,10 +35,13 @@ internal sealed class ServerListeners : IAsyncDisposable
 
     public int HttpPort { get; private init; }
 
+    public int HttpsPort { get; private init; }
+
     public int GrpcPort { get; private init; }
 
     public static async Task<ServerListeners> StartAsync(
-        ServerSettings settings, ServerParts parts, ServerCertificate certificate, ProtectionMetrics protection, RequestGate gate, ApiMiddleware api, Wire.V1.Certificates.CertificatesBase certificates,
+        ServerSettings settings, ServerParts parts, ServerCertificate certificate, HttpsCredentials? credentials,
+        ProtectionMetrics protection, RequestGate gate, ApiMiddleware api, Wire.V1.Certificates.CertificatesBase certificates,
         Wire.V1.Discovery.DiscoveryBase discovery, ConnectionDrain clients, CancellationToken cancellationToken)
     {
         var builder = BareHost.CreateBuilder(parts.Logging);
@@ -49,15 +51,36 @@ internal sealed class ServerListeners : IAsyncDisposable
         builder.Services.AddSingleton(parts.Time);
         builder.Services.AddSingleton(clients);
         builder.Services.AddGrpc();
+        ListenOptions? plain = null, secure = null, grpc = null;
         builder.WebHost.ConfigureKestrel(kestrel =>
         {
             Limit(kestrel);
-            kestrel.Listen(settings.Http.ToEndPoint(), listen =>
+            if (settings.HttpEnabled)
             {
-                clients.Watch(listen);
-                connections.Watch(listen);
-                listen.Protocols = HttpProtocols.Http1;
-            });
+                kestrel.Listen(settings.Http.ToEndPoint(), listen =>
+                {
+                    clients.Watch(plain = listen);
+                    connections.Watch(listen);
+                    listen.Protocols = HttpProtocols.Http1;
+                });
+            }
+
+            if (settings.Https is { } https)
+            {
+                kestrel.Listen(https.Address.ToEndPoint(), listen =>
+                {
+                    clients.Watch(secure = listen);
+                    listen.Protocols = HttpProtocols.Http1AndHttp2;
+                    listen.UseHttps(new TlsHandshakeCallbackOptions
+                    {
+                        OnConnection = _ => ValueTask.FromResult(credentials!.Handshake(() => certificate.Current)),
+                    });
+
+                    // Inside TLS, where the client can read the 429.
+                    connections.Watch(listen);
+                });
+            }
+
             foreach (var also in settings.HttpAlso)
             {
                 kestrel.Listen(also, listen =>
@@ -71,7 +94,7 @@ internal sealed class ServerListeners : IAsyncDisposable
 
             kestrel.Listen(settings.Grpc.ToEndPoint(), listen =>
             {
-                clients.Watch(listen);
+                clients.Watch(grpc = listen);
                 listen.Protocols = HttpProtocols.Http1AndHttp2;
                 listen.UseHttps(new TlsHandshakeCallbackOptions { OnConnection = _ => ValueTask.FromResult(certificate.Handshake()) });
             });
@@ -94,14 +117,16 @@ internal sealed class ServerListeners : IAsyncDisposable
         catch (Exception e) when (e is IOException or SocketException)
         {
             await app.DisposeAsync().ConfigureAwait(false);
-            throw new StartupException(ExitCode.Unavailable, $"cannot listen on {string.Join(", ", settings.HttpAlso.Prepend(settings.Http.ToEndPoint()))} and {settings.Grpc}: {e.Message.TrimEnd('.')}", e);
+            var addresses = string.Join(", ", new[] { plain?.EndPoint, secure?.EndPoint }.OfType<EndPoint>().Concat(settings.HttpAlso));
+            throw new StartupException(
+                ExitCode.Unavailable, $"cannot listen on {addresses} and {settings.Grpc}: {e.Message.TrimEnd('.')}", e);
         }
 
-        var bound = ((IApplicationBuilder)app).ServerFeatures.Get<IServerAddressesFeature>()!.Addresses.Select(a => new Uri(a)).ToList();
         return new ServerListeners(app, clients, parts.Drain.Forced)
         {
-            HttpPort = bound.First(a => a.Scheme == Uri.UriSchemeHttp).Port,
-            GrpcPort = bound.First(a => a.Scheme == Uri.UriSchemeHttps).Port,
+            HttpPort = (plain ?? secure)!.IPEndPoint!.Port,
+            HttpsPort = secure?.IPEndPoint!.Port ?? 0,
+            GrpcPort = grpc!.IPEndPoint!.Port,
         };
     }
 
@@ -132,6 +157,7 @@ internal sealed class ServerListeners : IAsyncDisposable
 
         // Bodies are counted by the API, which answers with its own text; nothing may be larger than the largest of its limits by much.
         limits.MaxRequestBodySize = 4 * 1024 * 1024;
+        limits.MaxRequestLineSize = 8 * 1024;
         limits.MaxRequestHeadersTotalSize = 32 * 1024;
         limits.RequestHeadersTimeout = HeadersTimeout;
         limits.Http2.MaxStreamsPerConnection = 1000;

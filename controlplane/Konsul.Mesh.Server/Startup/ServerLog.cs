@@ -50,7 +50,7 @@ internal sealed class ServerLog : IAsyncDisposable
     /// <summary>Listens for other servers; nothing is read yet.</summary>
     public Task ListenAsync(ServerAddresses addresses, IPeerIdentity identity) => GuardAsync(async () =>
     {
-        Directory.CreateDirectory(_settings.DataDirectory);
+        DataDirectory.Prepare(_settings.DataDirectory, _settings.KekFile, _parts.Logging.Factory.CreateLogger<ServerLog>());
         if (FenceFile.Read(_settings.DataDirectory) is { } reason)
             throw new StartupException(ExitCode.BadFile, $"{FenceFile.In(_settings.DataDirectory)}: {reason.TrimEnd('.')}");
         if (_settings.Etcd is not null)

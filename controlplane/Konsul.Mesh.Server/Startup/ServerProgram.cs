@@ -32,10 +32,14 @@ internal static class ServerProgram
     private static async Task<int> ServeAsync(ProgramContext context, ServerSettings settings, Func<StaticDefinitions> declared)
     {
         var log = context.Logging.Factory.CreateLogger("Konsul.Mesh.Server");
-        foreach (var warning in BootstrapSettings.Warnings(context.Values))
+        foreach (var warning in BootstrapSettings.Warnings(context.Values).Concat(SecurityWarnings.Of(settings, context.Values)))
             log.LogWarning("{Warning}", warning);
         KonsulServer? bound = null;
-        using var signals = context.WatchSignals(settings.DrainTimeout, _ => bound?.Declared.FollowAsync());
+        using var signals = context.WatchSignals(settings.DrainTimeout, _ =>
+        {
+            bound?.ReloadTls();
+            bound?.Declared.FollowAsync();
+        });
 
         // Until it is disposed of: time is up only for a drain that somebody holds open.
         using var work = context.Drain.Watch();
@@ -62,7 +66,10 @@ internal static class ServerProgram
         {
             bound = server;
             log.LogInformation("Version {Version}, node {Node}, datacenter {Datacenter}", ServerOptions.ProgramVersion, settings.NodeName, settings.Datacenter);
-            log.LogInformation("HTTP API listening on {Address}", settings.Http with { Port = server.HttpPort });
+            if (settings.HttpEnabled)
+                log.LogInformation("HTTP API listening on {Address}", settings.Http with { Port = server.HttpPort });
+            if (settings.Https is { } https)
+                log.LogInformation("HTTPS API listening on {Address}", https.Address with { Port = server.HttpsPort });
             log.LogInformation("gRPC (TLS) listening on {Address}", settings.Grpc with { Port = server.GrpcPort });
             if (settings.Etcd is null)
                 log.LogInformation("Raft listening on {Address}", settings.Raft with { Port = server.RaftPort });
@@ -70,7 +77,10 @@ internal static class ServerProgram
                 log.LogInformation("etcd gRPC API listening on {Address}", etcd with { Port = server.EtcdPort });
             if (server.Dns is { } dns)
                 log.LogInformation("DNS listening on {Address} (UDP and TCP)", dns);
-            context.Ports.Add("http", server.HttpPort);
+            if (settings.HttpEnabled)
+                context.Ports.Add("http", server.HttpPort);
+            if (settings.Https is not null)
+                context.Ports.Add("https", server.HttpsPort);
             context.Ports.Add("grpc", server.GrpcPort);
             if (server.EtcdPort != 0)
                 context.Ports.Add("etcd", server.EtcdPort);

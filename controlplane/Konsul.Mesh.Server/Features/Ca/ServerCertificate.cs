@@ -27,17 +27,14 @@ internal sealed class ServerCertificate : IDisposable
     private SslStreamCertificateContext? _current;
 
     public ServerCertificate(
-        LeafIssuer issuer, IPAddress bound, string advertised, IRandom random, TimeProvider time, ILogger<ServerCertificate> log)
+        LeafIssuer issuer, IEnumerable<string> subjectNames, IRandom random, TimeProvider time, ILogger<ServerCertificate> log)
     {
         (_issuer, _random, _time, _log) = (issuer, random, time, log);
-        var addresses = new HashSet<IPAddress> { IPAddress.Loopback, IPAddress.IPv6Loopback };
-        if (!bound.Equals(IPAddress.Any) && !bound.Equals(IPAddress.IPv6Any))
-            addresses.Add(bound);
+        var names = subjectNames.ToLookup(name => IPAddress.TryParse(name, out _));
         _policy = LeafPolicy.Default with
         {
-            DnsNames = [.. new[] { "localhost", Environment.MachineName, advertised.TrimEnd('.') }
-                .Where(n => Uri.CheckHostName(n) == UriHostNameType.Dns).Distinct()],
-            Addresses = [.. addresses],
+            DnsNames = [.. names[false]],
+            Addresses = [.. names[true].Select(IPAddress.Parse).Distinct()],
         };
         _renewal = time.CreateTimer(
             static state => ((ServerCertificate)state!).Renew(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);

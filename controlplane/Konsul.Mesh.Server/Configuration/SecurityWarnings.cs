@@ -1,0 +1,40 @@
+using System.Net;
+using Konsul.Mesh.Hosting.Options;
+
+namespace Konsul.Mesh.Server.Configuration;
+
+/// <summary>Startup warnings about settings that leave the API open to the network.</summary>
+internal static class SecurityWarnings
+{
+    public static IEnumerable<string> Of(ServerSettings settings, OptionValues values)
+    {
+        if (values.TextOrNull("tls-ca-file") is not null && settings.Https?.ClientCaPath is null)
+            yield return "--tls-ca-file has no effect without --tls-verify-incoming: client certificates are not checked";
+
+        var exposed = string.Join(", ", WithoutClientVerification(settings)
+            .Where(l => !IPAddress.IsLoopback(l.EndPoint.Address)).Select(l => $"{l.EndPoint} ({l.Name})"));
+        if (exposed.Length == 0)
+            yield break;
+        if (settings.Https?.ClientCaPath is not null)
+            yield return $"--tls-verify-incoming applies only to --https-addr; {exposed} can be used without a client certificate";
+        if (!settings.AclEnabled)
+        {
+            yield return $"SECURITY: ACLs are disabled and the API listens on {exposed}. Anyone who can connect can read and change all "
+                + $"data{(settings.EnableScriptChecks ? ", run commands on this host" : "")} and obtain a certificate for any service. "
+                + "Set --acl-enabled, or listen on 127.0.0.1";
+        }
+    }
+
+    private static IEnumerable<(string Name, IPEndPoint EndPoint)> WithoutClientVerification(ServerSettings settings)
+    {
+        if (settings.HttpEnabled)
+            yield return ("HTTP", settings.Http.ToEndPoint());
+        foreach (var also in settings.HttpAlso.OfType<IPEndPoint>())
+            yield return ("HTTP", also);
+        if (settings.Https is { ClientCaPath: null } https)
+            yield return ("HTTPS", https.Address.ToEndPoint());
+        yield return ("gRPC", settings.Grpc.ToEndPoint());
+        if (settings.EtcdAddress is { } etcd)
+            yield return ("etcd", etcd.ToEndPoint());
+    }
+}
