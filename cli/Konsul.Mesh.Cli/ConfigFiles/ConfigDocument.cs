@@ -1,26 +1,36 @@
 using System.Globalization;
 using Konsul.Mesh.Model.ConfigEntries;
+using Konsul.Mesh.Model.ConfigFiles;
+using Konsul.Mesh.Model.Text;
 
 namespace Konsul.Mesh.Cli.ConfigFiles;
 
-/// <summary>One entry as it stands in a file.</summary>
-/// <param name="File">As it is named in messages.</param>
-/// <param name="Json">The entry as JSON, whatever form the file has.</param>
-internal sealed record ConfigDocument(string File, byte[] Json, LineMap Lines)
+/// <summary>One config entry or Kubernetes resource in a file.</summary>
+/// <param name="file">The file's name in messages.</param>
+/// <param name="node">The parsed document.</param>
+internal sealed class ConfigDocument(string file, ConfigNode node)
 {
+    public string File => file;
+
+    private EntryDocument Entry => field ??= new EntryDocument(KubernetesResources.ToEntry(node));
+
     /// <exception cref="CliException">Names the file and the line.</exception>
     public ConfigEntry Read()
     {
         try
         {
-            return ConfigEntryReader.Read(Json);
+            return node.Members?.All(m => !m.Name.Equals("kind", StringComparison.OrdinalIgnoreCase)) == true
+                ? throw new ConfigFileException(node.Line, "not a config entry: Kind is missing")
+                : Entry.Read();
         }
-        catch (ConfigEntryException e)
+        catch (ConfigFileException e)
         {
-            throw Wrong(e.Path, e.Message);
+            throw Error(file, e.Line, e.Reason);
         }
     }
 
-    public CliException Wrong(string path, string message) => new(
-        CliExit.BadFile, string.Create(CultureInfo.InvariantCulture, $"{File}:{Lines.LineOf(path)}: {message}"));
+    public CliException Wrong(string path, string message) => Error(file, Entry.LineOf(path), message);
+
+    public static CliException Error(string file, int line, string message) =>
+        new(CliExit.BadFile, string.Create(CultureInfo.InvariantCulture, $"{file}:{line}: {message}"));
 }

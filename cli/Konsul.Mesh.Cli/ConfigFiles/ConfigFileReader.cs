@@ -1,90 +1,126 @@
-using System.Globalization;
-using YamlDotNet.Core;
+using System.Text.RegularExpressions;
+using Konsul.Mesh.Model.Text;
 
 namespace Konsul.Mesh.Cli.ConfigFiles;
 
-/// <summary>Files of config entries: YAML, of one or more documents, and JSON, of one entry or a list of them.</summary>
-internal static class ConfigFileReader
+/// <summary>Finds and parses files of config entries: HCL, JSON or YAML, as Consul's entries or as consul-k8s resources.</summary>
+internal static partial class ConfigFileReader
 {
     /// <summary>The API takes entries of 512 KiB; a file may hold several.</summary>
     private const int MaxFile = 16 << 20;
 
-    /// <summary>The files that paths name: themselves, and in directories all that end in .yaml, .yml or .json, in order.</summary>
-    public static IReadOnlyList<string> Find(IEnumerable<string> paths)
+    /// <summary>The given files, and those with a known extension in the given directories and below, in order.</summary>
+    /// <param name="paths">Files and directories.</param>
+    /// <param name="skipped">Called with a message for everything else in the directories.</param>
+    public static IReadOnlyList<string> Find(IEnumerable<string> paths, Action<string>? skipped = null) =>
+        [.. paths.SelectMany(path => Directory.Exists(path) ? Walk(path, skipped).Order(StringComparer.Ordinal) : (IEnumerable<string>)[path])];
+
+    /// <param name="path">A file.</param>
+    /// <param name="skipped">Called with a message for an empty file and for each Kubernetes resource that is unrelated to Consul.</param>
+    public static IReadOnlyList<ConfigDocument> Read(string path, Action<string>? skipped = null)
     {
-        var found = new List<string>();
-        foreach (var path in paths)
-        {
-            if (!Directory.Exists(path))
-            {
-                found.Add(path);
-                continue;
-            }
-
-            try
-            {
-                found.AddRange(Directory.EnumerateFiles(path, "*", SearchOption.AllDirectories)
-                    .Where(f => Path.GetExtension(f) is ".yaml" or ".yml" or ".json")
-                    .Order(StringComparer.Ordinal));
-            }
-            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-            {
-                throw new CliException(CliExit.BadFile, $"cannot read {path}: {e.Message}");
-            }
-        }
-
-        return found;
-    }
-
-    public static IReadOnlyList<ConfigDocument> Read(string path)
-    {
-        byte[] bytes;
         try
         {
             using var stream = File.OpenRead(path);
-            bytes = ReadAll(stream, path);
+            return Read(stream, path, skipped);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             throw new CliException(CliExit.BadFile, $"cannot read {path}: {e.Message}");
         }
-
-        return Parse(path, bytes);
     }
 
-    public static IReadOnlyList<ConfigDocument> Read(Stream stream, string name) => Parse(name, ReadAll(stream, name));
-
-    private static IReadOnlyList<ConfigDocument> Parse(string name, byte[] bytes)
+    public static IReadOnlyList<ConfigDocument> Read(Stream stream, string name, Action<string>? skipped = null)
     {
-        var text = bytes.AsSpan().TrimStart(" \t\r\n"u8);
-        if (text.Length > 0 && text[0] is (byte)'{' or (byte)'[')
+        List<ConfigNode> nodes;
+        try
         {
-            return JsonDocuments.Read(name, bytes);
+            var text = ConfigText.Read(stream, MaxFile) ?? throw new CliException(CliExit.BadFile, $"{name} is larger than {MaxFile >> 20} MiB");
+            nodes = [.. Parse(text, ExtensionOf(name)).SelectMany(KubernetesResources.Flatten)];
+        }
+        catch (ConfigFileException e)
+        {
+            throw ConfigDocument.Error(name, e.Line, e.Reason);
+        }
+
+        if (nodes.Count == 0)
+            skipped?.Invoke($"{name}: it has no config entries");
+        var documents = new List<ConfigDocument>();
+        foreach (var node in nodes)
+        {
+            if (KubernetesResources.ForeignKind(node) is { } kind)
+                skipped?.Invoke($"{name}:{node.Line}: {DisplayText.Of(kind)} is not a Consul resource");
+            else
+                documents.Add(new ConfigDocument(name, node));
+        }
+
+        return documents;
+    }
+
+    private static List<string> Walk(string directory, Action<string>? skipped)
+    {
+        var files = new List<string>();
+        try
+        {
+            foreach (var path in Directory.EnumerateFileSystemEntries(directory).Order(StringComparer.Ordinal))
+            {
+                // Kubernetes keeps a mounted ConfigMap in ..data and links each file beside it.
+                var name = Path.GetFileName(path);
+                if (name == ".git" || name.StartsWith("..", StringComparison.Ordinal))
+                    skipped?.Invoke($"{path}: it belongs to Git or Kubernetes");
+                else if (Directory.Exists(path))
+                    files.AddRange(Walk(path, skipped));
+                else if (ExtensionOf(path) is ".hcl" or ".json" or ".yaml" or ".yml")
+                    files.Add(path);
+                else
+                    skipped?.Invoke($"{path}: not a .hcl, .json, .yaml or .yml file");
+            }
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new CliException(CliExit.BadFile, $"cannot read {directory}: {e.Message}");
+        }
+
+        return files;
+    }
+
+    /// <summary>The content decides the format where the extension does not, and JSON is valid under any extension.</summary>
+    private static List<ConfigNode> Parse(string text, string extension)
+    {
+        var start = text.AsSpan(LeadingComments().Match(text).Length);
+        if (start.IsEmpty)
+            return [];
+        var isYaml = extension is ".yaml" or ".yml";
+        if (start[0] is '{' or '[' || (extension == ".json" && start[0] == '"'))
+        {
+            try
+            {
+                return [JsonFileParser.Parse(text, lenient: false)];
+            }
+            catch (ConfigFileException) when (isYaml)
+            {
+                return YamlDocuments.Parse(text);
+            }
         }
 
         try
         {
-            return YamlDocuments.Read(name, bytes);
+            if (extension == ".hcl" || (!isYaml && HclStart().IsMatch(start)))
+                return [HclParser.ParseFile(text)];
         }
-        catch (YamlException e)
+        catch (ConfigFileException e)
         {
-            throw new CliException(CliExit.BadFile, string.Create(CultureInfo.InvariantCulture, $"{name}:{e.Start.Line}: {e.Message.ReplaceLineEndings(" ")}"));
-        }
-    }
-
-    private static byte[] ReadAll(Stream stream, string name)
-    {
-        using var copy = new MemoryStream();
-        var block = new byte[64 * 1024];
-        while (stream.Read(block) is > 0 and var read)
-        {
-            copy.Write(block, 0, read);
-            if (copy.Length > MaxFile)
-            {
-                throw new CliException(CliExit.BadFile, $"{name} is larger than {MaxFile >> 20} MiB");
-            }
+            throw new ConfigFileException(e.Line, $"invalid HCL: {e.Reason}");
         }
 
-        return copy.ToArray();
+        return YamlDocuments.Parse(text);
     }
+
+    private static string ExtensionOf(string path) => Path.GetExtension(path).ToLowerInvariant();
+
+    [GeneratedRegex(@"\A(?>\s+|(?:#|//)[^\n]*|/\*.*?\*/)*", RegexOptions.Singleline)]
+    private static partial Regex LeadingComments();
+
+    [GeneratedRegex("""\A"?\w+"?[ \t]*[={]""")]
+    private static partial Regex HclStart();
 }

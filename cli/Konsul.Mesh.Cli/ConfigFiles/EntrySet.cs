@@ -16,11 +16,12 @@ internal sealed class EntrySet : IConfigEntrySet
     public void Put(ConfigEntry entry) => _entries[(entry.Kind, entry.Name)] = entry;
 
     /// <summary>Reads files and refuses two entries with one key.</summary>
-    public static IReadOnlyList<(ConfigDocument Document, ConfigEntry Entry)> ReadFiles(IEnumerable<string> paths)
+    public static IReadOnlyList<(ConfigDocument Document, ConfigEntry Entry)> ReadFiles(
+        IEnumerable<string> paths, Action<string>? skipped = null)
     {
         var read = new List<(ConfigDocument, ConfigEntry)>();
         var seen = new Dictionary<(string, string), string>();
-        foreach (var document in ConfigFileReader.Find(paths).SelectMany(ConfigFileReader.Read))
+        foreach (var document in ConfigFileReader.Find(paths, skipped).SelectMany(file => ConfigFileReader.Read(file, skipped)))
         {
             var entry = document.Read();
             if (!seen.TryAdd((entry.Kind, entry.Name), document.File))

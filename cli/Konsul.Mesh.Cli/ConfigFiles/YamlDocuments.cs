@@ -1,146 +1,137 @@
-using System.Buffers;
-using System.Globalization;
-using System.Text;
-using System.Text.Json;
+using System.Text.RegularExpressions;
+using Konsul.Mesh.Model.Text;
 using YamlDotNet.Core;
 using YamlDotNet.Core.Events;
 
 namespace Konsul.Mesh.Cli.ConfigFiles;
 
-/// <summary>Entries in a YAML file, one per document, event by event. Aliases are refused: a few of them can stand for gigabytes.</summary>
-internal static class YamlDocuments
+/// <summary>Parses the documents of a YAML file from events, because YamlDotNet's loader limits neither nesting nor aliases.</summary>
+internal sealed partial class YamlDocuments(Parser parser)
 {
-    private const int MaxDepth = 32;
+    /// <summary>What all aliases of a file may stand for: the characters of their scalars plus one per node.</summary>
+    private const int MaxAliased = 1 << 20;
 
-    public static IReadOnlyList<ConfigDocument> Read(string name, byte[] bytes)
+    private readonly Dictionary<AnchorName, (ConfigNode Node, long Size, int Height)> _anchors = [];
+    private long _size;
+    private long _aliased;
+    private int _deepest;
+
+    /// <exception cref="ConfigFileException">The text is invalid or exceeds a limit.</exception>
+    public static List<ConfigNode> Parse(string text)
     {
-        var parser = new Parser(new StringReader(Encoding.UTF8.GetString(bytes)));
+        var parser = new Parser(new StringReader(text));
         try
         {
-            return Read(name, parser);
+            return new YamlDocuments(parser).Documents();
         }
-        catch (Exception e) when (e is InvalidOperationException or ArgumentException)
+        catch (YamlException e)
+        {
+            throw YamlError.Of(text, e.Start.Line, e.Message);
+        }
+        catch (Exception e) when (e is InvalidOperationException or ArgumentException or OverflowException)
         {
             // The scanner reports some syntax errors this way, without a position.
-            var position = parser.Current?.Start ?? Mark.Empty;
-            throw new YamlException(position, position, "syntax error; look for an unclosed bracket or quote", e);
+            throw YamlError.Of(text, parser.Current?.Start.Line ?? 1, "syntax error; look for an unclosed bracket or quote");
         }
     }
 
-    private static List<ConfigDocument> Read(string name, Parser parser)
+    private List<ConfigNode> Documents()
     {
-        var documents = new List<ConfigDocument>();
+        var documents = new List<ConfigNode>();
         while (parser.MoveNext())
         {
-            if (parser.Current is not DocumentStart)
-            {
-                continue;
-            }
-
-            parser.MoveNext();
-            if (parser.Current is Scalar { Value.Length: 0 })
-            {
-                // Nothing between two separators.
-                continue;
-            }
-
-            var map = new LineMap((int)parser.Current!.Start.Line);
-            var json = new ArrayBufferWriter<byte>(512);
-            using (var writer = new Utf8JsonWriter(json))
-            {
-                Write(parser, writer, map, "", 0);
-            }
-
-            documents.Add(new ConfigDocument(name, json.WrittenSpan.ToArray(), map));
+            if (parser.Current is DocumentStart && parser.MoveNext() && Node(0) is { IsNull: false } document)
+                documents.Add(document);
         }
 
         return documents;
     }
 
-    private static void Write(Parser parser, Utf8JsonWriter writer, LineMap map, string path, int depth)
+    private ConfigNode Node(int depth)
     {
         var current = parser.Current!;
-        map.Add(path, (int)current.Start.Line);
-        if (depth > MaxDepth)
+        var line = (int)current.Start.Line;
+        if (current is AnchorAlias alias)
+            return Alias(alias.Value, line, depth);
+        var (start, deepest) = (_size++, _deepest);
+        _deepest = 0;
+        Reach(current is Scalar ? depth : depth + 1, line);
+        var node = current switch
         {
-            throw new YamlException(current.Start, current.End, $"more than {MaxDepth} levels of nesting");
-        }
-
-        switch (current)
-        {
-            case MappingStart:
-                writer.WriteStartObject();
-                while (parser.MoveNext() && parser.Current is not MappingEnd)
-                {
-                    var key = parser.Current as Scalar
-                        ?? throw new YamlException(parser.Current!.Start, parser.Current.End, "mapping keys must be scalars");
-                    var member = path.Length == 0 ? key.Value : $"{path}.{key.Value}";
-                    map.Add(member, (int)key.Start.Line);
-                    writer.WritePropertyName(key.Value);
-                    parser.MoveNext();
-                    Write(parser, writer, map, member, depth + 1);
-                }
-
-                writer.WriteEndObject();
-                break;
-            case SequenceStart:
-                writer.WriteStartArray();
-                for (var i = 0; parser.MoveNext() && parser.Current is not SequenceEnd; i++)
-                {
-                    Write(parser, writer, map, string.Create(CultureInfo.InvariantCulture, $"{path}[{i}]"), depth + 1);
-                }
-
-                writer.WriteEndArray();
-                break;
-            case Scalar scalar:
-                WriteScalar(scalar, writer);
-                break;
-            default:
-                throw new YamlException(current.Start, current.End, "aliases are not supported");
-        }
+            Scalar scalar => ScalarOf(scalar, line),
+            MappingStart => new ConfigNode(line) { Members = Members(depth + 1) },
+            _ => new ConfigNode(line) { Items = Items(depth + 1) },
+        };
+        if (current is NodeEvent { Anchor.IsEmpty: false } anchored)
+            _anchors[anchored.Anchor] = (node, _size - start, _deepest - depth);
+        _deepest = Math.Max(_deepest, deepest);
+        return node;
     }
 
-    /// <summary>Quoted text is text; plain text is null, a truth value or a number where it looks like one in JSON.</summary>
-    private static void WriteScalar(Scalar scalar, Utf8JsonWriter writer)
+    private ConfigNode Alias(AnchorName name, int line, int depth)
     {
-        var text = scalar.Value;
-        if (scalar.Style != ScalarStyle.Plain)
-        {
-            writer.WriteStringValue(text);
-        }
-        else if (text is "" or "null" or "~" or "Null" or "NULL")
-        {
-            writer.WriteNullValue();
-        }
-        else if (text is "true" or "True" or "TRUE" or "false" or "False" or "FALSE")
-        {
-            writer.WriteBooleanValue(text[0] is 't' or 'T');
-        }
-        else if (IsNumber(text))
-        {
-            writer.WriteRawValue(text);
-        }
-        else
-        {
-            writer.WriteStringValue(text);
-        }
+        if (!_anchors.TryGetValue(name, out var target))
+            throw new ConfigFileException(line, $"invalid YAML: unknown anchor {DisplayText.Of(name.Value)}");
+        Reach(depth + target.Height, line);
+        _size += target.Size;
+        _aliased += target.Size;
+        return _aliased <= MaxAliased ? target.Node : throw new ConfigFileException(line, "aliases expand to over 1 MiB");
     }
 
-    private static bool IsNumber(string text)
+    private void Reach(int depth, int line) => _deepest = depth <= ConfigNode.MaxDepth
+        ? Math.Max(_deepest, depth)
+        : throw new ConfigFileException(line, $"more than {ConfigNode.MaxDepth} levels of nesting");
+
+    private List<ConfigNode> Items(int depth)
     {
-        if (!char.IsAsciiDigit(text[^1]) || !(char.IsAsciiDigit(text[0]) || text[0] == '-'))
+        var items = new List<ConfigNode>();
+        while (parser.MoveNext() && parser.Current is not SequenceEnd)
+            items.Add(Node(depth));
+        return items;
+    }
+
+    private List<(string, ConfigNode)> Members(int depth)
+    {
+        var (members, merged) = (new List<(string Name, ConfigNode Value)>(), new List<(string Name, ConfigNode Value)>());
+        var names = new HashSet<string>(StringComparer.Ordinal);
+        while (parser.MoveNext() && parser.Current is not MappingEnd)
         {
-            return false;
+            var line = (int)parser.Current!.Start.Line;
+            var key = parser.Current as Scalar ?? throw new ConfigFileException(line, "invalid YAML: mapping keys must be scalars");
+            if (!names.Add(key.Value))
+                throw new ConfigFileException(line, $"field \"{DisplayText.Of(key.Value)}\" is specified more than once");
+            _size += key.Value.Length;
+            parser.MoveNext();
+            var value = Node(depth);
+            if (key is { Value: "<<", Style: ScalarStyle.Plain })
+            {
+                merged.AddRange((value.Items ?? [value]).SelectMany(
+                    source => source.Members ?? throw new ConfigFileException(line, "invalid YAML: << requires a mapping")));
+            }
+            else
+            {
+                members.Add((key.Value, value with { Line = line }));
+            }
         }
 
-        try
-        {
-            var reader = new Utf8JsonReader(Encoding.UTF8.GetBytes(text));
-            return reader.Read() && reader.TokenType == JsonTokenType.Number && !reader.Read();
-        }
-        catch (JsonException)
-        {
-            return false;
-        }
+        members.AddRange(merged.Where(m => names.Add(m.Name)));
+        return members;
     }
+
+    /// <summary>A plain scalar is null, a boolean or a number if it looks like one in JSON.</summary>
+    private ConfigNode ScalarOf(Scalar scalar, int line)
+    {
+        _size += scalar.Value.Length;
+        return scalar.Value switch
+        {
+            _ when scalar.Style != ScalarStyle.Plain || scalar.Tag == "tag:yaml.org,2002:str" => ConfigNode.String(line, scalar.Value),
+            "" or "~" or "null" or "Null" or "NULL" => new ConfigNode(line),
+            "true" or "false" => new ConfigNode(line) { Text = scalar.Value },
+            "True" or "TRUE" or "False" or "FALSE" => new ConfigNode(line) { Text = scalar.Value.ToLowerInvariant() },
+            var text => new ConfigNode(line) { Text = text, IsString = !JsonNumber().IsMatch(text) },
+        };
+    }
+
+    [GeneratedRegex(@"\A-?(?:0|[1-9][0-9]*)(?:\.[0-9]+)?(?:[eE][-+]?[0-9]+)?\z")]
+    private static partial Regex JsonNumber();
 }

@@ -38,14 +38,14 @@ internal sealed class CommandLine
             }
             else
             {
-                i = line.ReadFlag(options, arguments, i);
+                i = line.ReadFlag(schema, options, arguments, i);
             }
         }
 
         return line;
     }
 
-    private int ReadFlag(IReadOnlyList<OptionSpec> options, IReadOnlyList<string> arguments, int at)
+    private int ReadFlag(OptionSchema schema, IReadOnlyList<OptionSpec> options, IReadOnlyList<string> arguments, int at)
     {
         var text = arguments[at][2..];
         var equals = text.IndexOf('=', StringComparison.Ordinal);
@@ -59,11 +59,16 @@ internal sealed class CommandLine
         }
         else if (option.Kind == OptionKind.Flag)
         {
-            value = "true";
+            value = at + 1 < arguments.Count && bool.TryParse(arguments[at + 1], out _) ? arguments[++at] : "true";
         }
         else
         {
             value = ++at < arguments.Count ? arguments[at] : throw new StartupException(ExitCode.Usage, $"option --{name} requires a value");
+        }
+
+        if (schema.RequiresValue(option) && option.IsEmpty(value))
+        {
+            throw new StartupException(ExitCode.Usage, $"option --{name} is empty; set a value or remove it");
         }
 
         if (option.Validate(value) is { } reason)

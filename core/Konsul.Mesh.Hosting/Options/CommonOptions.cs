@@ -18,5 +18,6 @@ public static class CommonOptions
             Check = text => LogLevels.TryParse(text, out _) ? null : $"must be one of {string.Join(", ", LogLevels.Names)}, not \"{text}\"",
         },
         OptionSpec.Choice(LogFormat, "Log format", "text", "text", "json"),
-        OptionSpec.Text(PortsFile, "Write the bound ports to this file as JSON") with { Placeholder = "FILE" });
+        OptionSpec.Text(PortsFile, "Write the bound ports to this file as JSON") with { Placeholder = "FILE" })
+        .RequireValue(Config);
 }

@@ -7,6 +7,9 @@ internal sealed class OptionParser(OptionSchema schema, ProcessEnvironment envir
 {
     private readonly List<string> _warnings = [];
 
+    /// <summary>By option name, the variable or key that was left empty.</summary>
+    private readonly Dictionary<string, string> _empty = new(StringComparer.Ordinal);
+
     public OptionParseResult Parse()
     {
         var line = CommandLine.Read(schema, environment.Arguments);
@@ -38,6 +41,11 @@ internal sealed class OptionParser(OptionSchema schema, ProcessEnvironment envir
                 : fromEnvironment.TryGetValue(option.Name, out var variable) ? (option, variable, OptionSource.Environment)
                 : fromFile.TryGetValue(option.Name, out var entry) ? (option, entry, OptionSource.File)
                 : (option, option.Default, OptionSource.Default);
+            if (schema.RequiresValue(option) && values[option.Name].Item3 == OptionSource.Default
+                && _empty.TryGetValue(option.Name, out var source))
+            {
+                throw new StartupException(ExitCode.Usage, $"{source} is empty; set a value or remove it");
+            }
         }
 
         return new OptionParseResult(new OptionValues(line.Verb, values, _warnings), null);
@@ -52,8 +60,17 @@ internal sealed class OptionParser(OptionSchema schema, ProcessEnvironment envir
         {
             foreach (var name in option.Variables.Reverse())
             {
+                if (!environment.Variables.TryGetValue(name, out var value))
+                {
+                    continue;
+                }
+
                 // An empty variable counts as unset: manifests leave them behind.
-                if (environment.Variables.TryGetValue(name, out var value) && value.Length > 0)
+                if (value.Length == 0 || (schema.RequiresValue(option) && option.IsEmpty(value)))
+                {
+                    _empty[option.Name] = $"environment variable {name}";
+                }
+                else
                 {
                     values[option.Name] = option.Validate(value) is { } reason
                         ? throw new StartupException(ExitCode.Usage, $"environment variable {name} {reason}")
@@ -82,7 +99,7 @@ internal sealed class OptionParser(OptionSchema schema, ProcessEnvironment envir
         }
 
         var path = line.Values.GetValueOrDefault(CommonOptions.Config) ?? fromEnvironment.GetValueOrDefault(CommonOptions.Config);
-        return path is null ? [] : YamlFile.Read(path, options, schema.Verbs.SelectMany(v => v.Options));
+        return path is null ? [] : YamlFile.Read(path, options, schema.Verbs.SelectMany(v => v.Options), _empty);
     }
 
     /// <summary>Kubernetes sets KONSUL_SERVER_SERVICE_HOST, KONSUL_SERVER_PORT_8500_TCP and the like for a service named

@@ -6,6 +6,7 @@ public sealed class OptionSchema(string program, string summary, string version)
 {
     private readonly List<OptionSpec> _options = [];
     private readonly List<OptionVerb> _verbs = [];
+    private readonly HashSet<string> _valueRequired = new(StringComparer.Ordinal);
 
     public string Program => program;
 
@@ -41,9 +42,30 @@ public sealed class OptionSchema(string program, string summary, string version)
         return this;
     }
 
+    /// <summary>
+    /// Marks options whose default is less safe than any value. An empty flag, variable or key for one of them is an error: it usually
+    /// comes from a template with an undefined variable.
+    /// </summary>
+    public OptionSchema RequireValue(params ReadOnlySpan<string> names)
+    {
+        foreach (var name in names)
+        {
+            if (!_options.Concat(_verbs.SelectMany(v => v.Options)).Any(o => o.Name == name))
+            {
+                throw new ArgumentException($"The option {name} does not exist.", nameof(names));
+            }
+
+            _valueRequired.Add(name);
+        }
+
+        return this;
+    }
+
     /// <exception cref="Lifecycle.StartupException">Usage (64) or an unreadable file (65); its message is the one line to
     /// print.</exception>
     public OptionParseResult Parse(ProcessEnvironment environment) => new OptionParser(this, environment).Parse();
+
+    internal bool RequiresValue(OptionSpec option) => _valueRequired.Contains(option.Name);
 
     internal IReadOnlyList<OptionSpec> OptionsOf(string verb) =>
         [.. _options, .. _verbs.Where(v => v.Name == verb).SelectMany(v => v.Options)];

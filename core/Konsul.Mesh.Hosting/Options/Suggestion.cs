@@ -1,7 +1,7 @@
 namespace Konsul.Mesh.Hosting.Options;
 
 /// <summary>"Did you mean …": the nearest known name by edits, if it is near enough to be a slip.</summary>
-internal static class Suggestion
+public static class Suggestion
 {
     public static string For(string given, IEnumerable<string> known)
     {

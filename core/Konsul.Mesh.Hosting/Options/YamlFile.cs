@@ -9,11 +9,16 @@ namespace Konsul.Mesh.Hosting.Options;
 internal static class YamlFile
 {
     private const int MaxBytes = 1 << 20;
-    private const int MaxDepth = 32;
+    private const int MaxDepth = ConfigNode.MaxDepth;
+
+    /// <summary>Each alias can add another <see cref="MaxDepth"/> levels, which the loader hashes recursively.</summary>
+    private const int MaxAliases = 64;
 
     /// <param name="options">Those that count for this verb.</param>
     /// <param name="others">Those of other verbs: legal, so that programs can share a file, but not used.</param>
-    public static Dictionary<string, string> Read(string path, IReadOnlyList<OptionSpec> options, IEnumerable<OptionSpec> others)
+    /// <param name="empty">Receives the position of each key without a value, by option name.</param>
+    public static Dictionary<string, string> Read(
+        string path, IReadOnlyList<OptionSpec> options, IEnumerable<OptionSpec> others, Dictionary<string, string> empty)
     {
         var byKey = new Dictionary<string, OptionSpec>(StringComparer.Ordinal);
         foreach (var option in options.Concat(others))
@@ -37,12 +42,23 @@ internal static class YamlFile
             }
 
             var value = ValueOf(node, option, where);
-            if (value.Length > 0 && option.Validate(value) is { } reason)
+            if (option.IsEmpty(value))
+            {
+                // [] is a deliberate value.
+                if (node is not YamlSequenceNode { Children.Count: 0 })
+                {
+                    empty[option.Name] = $"{where}: {name}";
+                }
+
+                continue;
+            }
+
+            if (option.Validate(value) is { } reason)
             {
                 throw new StartupException(ExitCode.Usage, $"{where}: {name} {reason}");
             }
 
-            if (value.Length > 0 && !values.TryAdd(option.Name, value))
+            if (!values.TryAdd(option.Name, value))
             {
                 throw new StartupException(ExitCode.Usage, $"{where}: {option.Key} is set twice, under different names");
             }
@@ -60,27 +76,47 @@ internal static class YamlFile
             ExitCode.Usage, $"{where}: {option.Key} must be {(option.Kind == OptionKind.List ? "a list of strings" : "a single value")}"),
     };
 
-    /// <summary>The loader recurses without a limit, and the scanner reports some syntax errors without a position.</summary>
+    /// <summary>The loader has no limits, and the scanner reports some syntax errors without a position.</summary>
     private static void CheckSyntax(string text)
     {
-        var (parser, position, open) = (new Parser(new StringReader(text)), Mark.Empty, new Stack<AnchorName>());
+        var (parser, position) = (new Parser(new StringReader(text)), Mark.Empty);
+        var open = new Stack<(AnchorName Anchor, long Start)>();
+        var sizes = new Dictionary<AnchorName, long>();
+        var (size, aliased, aliases) = (0L, 0L, 0);
         try
         {
             while (parser.MoveNext())
             {
                 position = parser.Current!.Start;
-                if (parser.Current is NodeEvent { NestingIncrease: > 0 } collection)
+                switch (parser.Current)
                 {
-                    open.Push(collection.Anchor);
-                }
-                else if (parser.Current is MappingEnd or SequenceEnd)
-                {
-                    open.Pop();
+                    case Scalar scalar:
+                        size += sizes[scalar.Anchor] = scalar.Value.Length + 1;
+                        break;
+                    case NodeEvent collection:
+                        open.Push((collection.Anchor, size++));
+                        break;
+                    case MappingEnd or SequenceEnd:
+                        var (anchor, start) = open.Pop();
+                        sizes[anchor] = size - start;
+                        break;
+                    case AnchorAlias alias when open.Any(o => o.Anchor == alias.Value):
+                        throw new YamlException(position, position, "an alias refers to itself");
+                    case AnchorAlias alias:
+                        size += sizes.GetValueOrDefault(alias.Value);
+                        aliased += sizes.GetValueOrDefault(alias.Value);
+                        aliases++;
+                        break;
                 }
 
-                if (open.Count > MaxDepth || (parser.Current is AnchorAlias alias && open.Contains(alias.Value)))
+                if (open.Count > MaxDepth)
                 {
                     throw new YamlException(position, position, $"more than {MaxDepth} levels of nesting");
+                }
+
+                if (aliases > MaxAliases || aliased > MaxBytes)
+                {
+                    throw new YamlException(position, position, $"more than {MaxAliases} aliases, or aliases that expand to over 1 MiB");
                 }
             }
         }
@@ -90,20 +126,17 @@ internal static class YamlFile
         }
     }
 
-    private static bool IsNull(YamlScalarNode scalar) => scalar.Style == ScalarStyle.Plain && scalar.Value is "" or "~" or "null";
+    private static bool IsNull(YamlScalarNode scalar) => scalar.Style == ScalarStyle.Plain
+        && scalar.Value is "" or "~" or "null" or "Null" or "NULL";
 
     private static IEnumerable<KeyValuePair<YamlNode, YamlNode>> Root(string path)
     {
+        var text = "";
         try
         {
             using var file = File.OpenRead(path);
-            if (file.CanSeek && file.Length > MaxBytes)
-            {
-                throw new StartupException(ExitCode.BadFile, $"the configuration file {path} is larger than {MaxBytes} bytes");
-            }
-
-            using var reader = new StreamReader(file);
-            var text = reader.ReadToEnd();
+            text = ConfigText.Read(file, MaxBytes)
+                ?? throw new StartupException(ExitCode.BadFile, $"the configuration file {path} is larger than {MaxBytes} bytes");
             CheckSyntax(text);
             var yaml = new YamlStream();
             yaml.Load(new StringReader(text));
@@ -117,7 +150,11 @@ internal static class YamlFile
         }
         catch (YamlException e)
         {
-            throw new StartupException(ExitCode.BadFile, $"{path} line {e.Start.Line}: invalid YAML: {e.Message}");
+            throw new StartupException(ExitCode.BadFile, $"{path} {YamlError.Of(text, e.Start.Line, e.Message).Message}");
+        }
+        catch (ConfigFileException e)
+        {
+            throw new StartupException(ExitCode.BadFile, $"{path} {e.Message}");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -5,34 +5,62 @@ using System.Text.Json.Nodes;
 namespace Konsul.Mesh.Model.Text;
 
 /// <summary>
-/// Reads HCL 1, as far as agents' configuration and ACL rules use it, into the same tree as JSON: <c>name = value</c>, blocks <c>name { }</c> and <c>name "label" { }</c>,
-/// lists, strings, here-documents, numbers, truth values, and comments by #, // and /* */. What comes twice is merged.
+/// Parses HCL 1: <c>name = value</c>, blocks <c>name { }</c> and <c>name "label" { }</c>, lists, strings, heredocs, numbers, booleans
+/// and comments.
 /// </summary>
 public sealed class HclParser
 {
-    private const int MaxDepth = 32;
+    private const int MaxDepth = ConfigNode.MaxDepth;
     private readonly string _text;
-    private readonly Action<JsonObject, string, JsonNode?> _put;
+    private readonly bool _isFile;
     private int _at;
     private int _depth;
+    private int _counted;
+    private int _line = 1;
 
-    private HclParser(string text, Action<JsonObject, string, JsonNode?> put) => (_text, _put) = (text, put);
+    private HclParser(string text, bool isFile) => (_text, _isFile) = (text, isFile);
 
-    /// <exception cref="FormatException">With the line.</exception>
-    public static JsonObject Parse(string text) => Parse(text, ConfigTree.Put);
-
+    /// <summary>
+    /// Parses the subset that ACL rules may use. Servers of every version parse the same stored rules, so the subset must not change.
+    /// </summary>
     /// <param name="text">HCL.</param>
-    /// <param name="put">Adds a value to a block, which may have one of that name.</param>
+    /// <param name="put">Adds a value to a block, which may have one of that name; by default repeated names are merged.</param>
     /// <exception cref="FormatException">With the line.</exception>
-    public static JsonObject Parse(string text, Action<JsonObject, string, JsonNode?> put) => new HclParser(text, put).Body(isBlock: false);
+    public static JsonObject Parse(string text, Action<JsonObject, string, JsonNode?>? put = null)
+    {
+        try
+        {
+            return (JsonObject)new HclParser(text, isFile: false).Body(isBlock: false).ToJson(put ?? ConfigTree.Put)!;
+        }
+        catch (ConfigFileException e)
+        {
+            throw new FormatException(e.Message, e);
+        }
+    }
+
+    /// <summary>Parses a file, which may also have unquoted labels, all of HCL's escapes, and quotes within <c>${ }</c>.</summary>
+    /// <exception cref="ConfigFileException">The text is invalid or nested too deeply.</exception>
+    public static ConfigNode ParseFile(string text) => new HclParser(text, isFile: true).Body(isBlock: false);
 
     private char Now => _at < _text.Length ? _text[_at] : '\0';
 
-    private JsonObject Body(bool isBlock)
+    private int Line
+    {
+        get
+        {
+            var end = Math.Min(_at, _text.Length);
+            _line += _text.AsSpan(_counted..end).Count('\n');
+            _counted = end;
+            return _line;
+        }
+    }
+
+    private ConfigNode Body(bool isBlock)
     {
         if (++_depth > MaxDepth)
             throw Wrong($"more than {MaxDepth} levels of nesting");
-        var body = new JsonObject();
+        var members = new List<(string, ConfigNode)>();
+        var body = new ConfigNode(Line) { Members = members };
         while (true)
         {
             Skip();
@@ -50,72 +78,76 @@ public sealed class HclParser
             }
 
             if (_at >= _text.Length)
-                return isBlock ? throw Wrong("unterminated block") : body;
-            Entry(body);
+                return isBlock ? throw new ConfigFileException(body.Line, "unterminated block") : body;
+            members.Add(Entry());
         }
     }
 
-    private void Entry(JsonObject body)
+    private (string, ConfigNode) Entry()
     {
-        var name = Name();
+        var (line, name) = (Line, Name());
         Skip();
         if (Now == '=')
         {
             _at++;
             Skip();
-            _put(body, name, Value());
-            return;
+            return (name, Value() with { Line = line });
         }
 
         // Each label is one more level.
         var labels = new List<string>();
-        while (Now == '"')
+        while (Now == '"' || (_isFile && char.IsLetter(Now) && Line == line))
         {
-            labels.Add(Quoted());
+            if (++_depth > MaxDepth)
+                throw Wrong($"more than {MaxDepth} levels of nesting");
+            labels.Add(Name());
             Skip();
         }
 
         if (Now != '{')
-            throw Wrong($"expected \"=\" or \"{{\" after \"{name}\"");
+            throw new ConfigFileException(line, $"expected \"=\" or \"{{\" after \"{DisplayText.Of(name)}\"");
         _at++;
-        JsonNode block = Body(isBlock: true);
+        var block = Body(isBlock: true) with { Line = line };
+        _depth -= labels.Count;
         for (var i = labels.Count - 1; i >= 0; i--)
-            block = new JsonObject { [labels[i]] = block };
-        _put(body, name, block);
+            block = new ConfigNode(line) { Members = [(labels[i], block)] };
+        return (name, block);
     }
 
-    private JsonNode? Value()
+    private ConfigNode Value()
     {
+        var line = Line;
         switch (Now)
         {
             case '"':
-                return JsonValue.Create(Quoted());
+                return ConfigNode.String(line, Quoted());
             case '[':
-                return List();
+                return new ConfigNode(line) { Items = List() };
             case '{':
                 _at++;
                 return Body(isBlock: true);
             case '<' when _text.AsSpan(_at).StartsWith("<<"):
-                return JsonValue.Create(HereDocument());
+                return ConfigNode.String(line, HereDocument());
             default:
-                var word = Word();
-                return word switch
-                {
-                    "true" => JsonValue.Create(true),
-                    "false" => JsonValue.Create(false),
-                    _ when long.TryParse(word, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var whole) => JsonValue.Create(whole),
-                    _ when double.TryParse(word, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) && double.IsFinite(number) => JsonValue.Create(number),
-                    _ => throw Wrong($"expected a value, got \"{word}\""),
-                };
+                return new ConfigNode(line) { Text = Literal(Word()) };
         }
     }
 
-    private JsonArray List()
+    private string Literal(string word)
+    {
+        var culture = CultureInfo.InvariantCulture;
+        return word is "true" or "false" ? word
+            : long.TryParse(word, NumberStyles.AllowLeadingSign, culture, out var whole) ? whole.ToString(culture)
+            : double.TryParse(word, NumberStyles.Float, culture, out var number) && double.IsFinite(number) ? number.ToString(culture)
+            : throw Wrong($"expected a value, got \"{DisplayText.Of(word)}\"");
+    }
+
+    private List<ConfigNode> List()
     {
         if (++_depth > MaxDepth)
             throw Wrong($"more than {MaxDepth} levels of nesting");
         _at++;
-        var list = new JsonArray();
+        var (list, line) = (new List<ConfigNode>(), Line);
         while (true)
         {
             Skip();
@@ -127,12 +159,13 @@ public sealed class HclParser
             }
 
             if (_at >= _text.Length)
-                throw Wrong("unterminated list");
+                throw new ConfigFileException(line, "unterminated list");
+            var needsComma = !_isFile || Now != '<';
             list.Add(Value());
             Skip();
             if (Now == ',')
                 _at++;
-            else if (Now != ']')
+            else if (Now != ']' && needsComma)
                 throw Wrong("expected \",\" or \"]\" in a list");
         }
     }
@@ -154,30 +187,55 @@ public sealed class HclParser
         {
             if (_at >= _text.Length || Now == '\n')
                 throw Wrong("unterminated string");
-            if (Now != '\\')
-            {
+            if (Now == '\\')
+                value.Append(Escape());
+            else if (_isFile && _text.AsSpan(_at).StartsWith("${") && Interpolation() is { } verbatim)
+                value.Append(verbatim);
+            else
                 value.Append(Now);
-                continue;
-            }
-
-            _at++;
-            value.Append(Now switch
-            {
-                'n' => '\n',
-                't' => '\t',
-                'r' => '\r',
-                '"' => '"',
-                '\\' => '\\',
-                _ => throw Wrong("invalid escape sequence in a string"),
-            });
         }
 
         _at++;
         return value.ToString();
     }
 
+    private string Escape()
+    {
+        _at++;
+        if ((_isFile ? "ntr\"\\abfv" : "ntr\"\\").IndexOf(Now, StringComparison.Ordinal) is >= 0 and var simple)
+            return "\n\t\r\"\\\a\b\f\v".Substring(simple, 1);
+        var digits = !_isFile ? 0 : Now switch { 'x' => 2, 'u' => 4, 'U' => 8, _ => 0 };
+        if (digits == 0 || _at + digits >= _text.Length
+            || !int.TryParse(_text.AsSpan(_at + 1, digits), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var code)
+            || !Rune.TryCreate(code, out var rune) || (digits == 2 && !rune.IsAscii))
+        {
+            throw Wrong("invalid escape sequence in a string");
+        }
+
+        _at += digits;
+        return rune.ToString();
+    }
+
+    /// <summary>HCL 1 keeps <c>${ }</c> as written, with any quotes and backslashes in it. Null if it does not close on this line.</summary>
+    private string? Interpolation()
+    {
+        const int MaxLength = 256;
+        for (var (end, open) = (_at + 1, 0); end < Math.Min(_text.Length, _at + MaxLength) && _text[end] != '\n'; end++)
+        {
+            open += _text[end] switch { '{' => 1, '}' => -1, _ => 0 };
+            if (open == 0)
+            {
+                (var start, _at) = (_at, end);
+                return _text[start..(end + 1)];
+            }
+        }
+
+        return null;
+    }
+
     private string HereDocument()
     {
+        var start = Line;
         _at += 2;
         var indented = Now == '-';
         if (indented)
@@ -191,14 +249,17 @@ public sealed class HclParser
             var line = next < 0 ? _text[_at..] : _text[_at..next];
             if (line.Trim() == mark)
             {
+                // <<- removes the closing marker's indentation, if every line has it.
                 _at += line.Length;
-                return string.Concat(lines.Select(l => $"{(indented ? l.TrimStart() : l)}\n"));
+                var indent = line[..^line.TrimStart().Length];
+                var remove = indented && lines.All(l => l.Length == 0 || l.StartsWith(indent, StringComparison.Ordinal)) ? indent.Length : 0;
+                return string.Concat(lines.Select(l => $"{l[Math.Min(remove, l.Length)..]}\n"));
             }
 
             lines.Add(line.TrimEnd('\r'));
         }
 
-        throw Wrong($"unterminated heredoc: missing {mark}");
+        throw new ConfigFileException(start, $"unterminated heredoc: missing {DisplayText.Of(mark)}");
     }
 
     private void Skip()
@@ -226,5 +287,5 @@ public sealed class HclParser
         }
     }
 
-    private FormatException Wrong(string what) => new($"line {_text.AsSpan(0, Math.Min(_at, _text.Length)).Count('\n') + 1}: {what}");
+    private ConfigFileException Wrong(string what) => new(Line, what);
 }

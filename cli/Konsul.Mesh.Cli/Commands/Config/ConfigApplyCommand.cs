@@ -5,21 +5,15 @@ using Konsul.Mesh.Cli.ConfigFiles;
 using Konsul.Mesh.Cli.Output;
 using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Model.ConfigEntries;
+using Konsul.Mesh.Model.ConfigFiles;
 
 namespace Konsul.Mesh.Cli.Commands.Config;
 
 /// <summary>Makes the server's entries say what the files of a directory say. Entries that no file mentions stay.</summary>
 internal static class ConfigApplyCommand
 {
-    private static readonly Argument<string> Folder = new("dir") { Description = "YAML or JSON file, or a directory of them" };
+    private static readonly Argument<string> Folder = new("dir") { Description = "HCL, JSON or YAML file, or a directory of them" };
     private static readonly Option<bool> DryRun = new("--dry-run") { Description = "Show the changes without applying them" };
-
-    /// <summary>What others refer to comes first, so that each write keeps the common rules.</summary>
-    private static readonly string[] Order =
-    [
-        ProxyDefaults.KindWord, MeshConfig.KindWord, ServiceDefaults.KindWord, JwtProvider.KindWord, ServiceResolver.KindWord, ServiceSplitter.KindWord,
-        ServiceRouter.KindWord, ServiceIntentions.KindWord,
-    ];
 
     private sealed record Step(string Action, ConfigEntry Entry, ulong Cas, IReadOnlyList<string> Lines)
     {
@@ -32,14 +26,14 @@ internal static class ConfigApplyCommand
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
         var folder = run.Required(Folder);
-        var wanted = EntrySet.ReadFiles([folder]);
+        var wanted = EntrySet.ReadFiles([folder], run.Environment.WarnSkipped);
         if (wanted.Count == 0)
         {
             throw new CliException(CliExit.BadFile, $"no config entries found in {folder}");
         }
 
         var current = await ConfigCommands.FetchAsync(run, ConfigEntryReader.Kinds);
-        var steps = wanted.Select(w => StepOf(current.Find(w.Entry.Kind, w.Entry.Name), w.Entry)).OrderBy(s => OrderOf(s.Entry.Kind)).ToList();
+        var steps = wanted.Select(w => StepOf(current.Find(w.Entry.Kind, w.Entry.Name), w.Entry)).OrderBy(s => EntryOrder.Of(s.Entry)).ToList();
         foreach (var (_, entry) in wanted)
         {
             current.Put(entry);
@@ -77,8 +71,6 @@ internal static class ConfigApplyCommand
         var lines = ConfigDiff.Of(before, after);
         return new Step(before is null ? "create" : lines.Count == 0 ? "unchanged" : "update", after, before?.ModifyIndex ?? 0, lines);
     }
-
-    private static int OrderOf(string kind) => Array.IndexOf(Order, kind) is >= 0 and var at ? at : Order.Length;
 
     private static async Task WriteAsync(Invocation run, Step step)
     {

@@ -9,7 +9,7 @@ internal static class ConfigWriteCommand
 {
     private static readonly Argument<string> FileName = new("file")
     {
-        Description = "YAML or JSON file with one or more entries; - reads standard input",
+        Description = "HCL, JSON or YAML file with one or more entries; - reads standard input",
     };
 
     public static Command Create(CliEnvironment environment) =>
@@ -21,7 +21,9 @@ internal static class ConfigWriteCommand
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
         var file = run.Required(FileName);
-        var documents = file == "-" ? ConfigFileReader.Read(run.Environment.In, "standard input") : ConfigFileReader.Read(file);
+        var documents = file == "-"
+            ? ConfigFileReader.Read(run.Environment.In, "standard input", run.Environment.WarnSkipped)
+            : ConfigFileReader.Read(file, run.Environment.WarnSkipped);
         var cas = run.Number(ConfigCommands.Cas);
         if (documents.Count == 0)
         {

@@ -1,4 +1,4 @@
-namespace Konsul.Mesh.Cli.ConfigFiles;
+namespace Konsul.Mesh.Model.ConfigFiles;
 
 /// <summary>On which line of a file each member of a document stands, by its path, such as <c>Routes[0].Match</c>.</summary>
 internal sealed class LineMap(int start)

@@ -1,0 +1,87 @@
+using Konsul.Mesh.Model.ConfigEntries;
+using Konsul.Mesh.Model.Text;
+
+namespace Konsul.Mesh.Cli.ConfigFiles;
+
+/// <summary>Converts the custom resources of consul-k8s to config entries. A resource's spec has the fields of its entry.</summary>
+internal static class KubernetesResources
+{
+    private const string ApiVersion = "consul.hashicorp.com/v1alpha1";
+
+    private static readonly string[] ResourceFields = ["apiVersion", "kind", "metadata", "spec", "status"];
+
+    private static readonly string[] MetadataFields =
+    [
+        "name", "namespace", "labels", "annotations", "finalizers", "uid", "resourceVersion", "generation", "generateName", "selfLink",
+        "creationTimestamp", "deletionTimestamp", "deletionGracePeriodSeconds", "ownerReferences", "managedFields",
+    ];
+
+    /// <summary>The items of a top-level list or of a <c>List</c> as kubectl prints it; otherwise the document itself.</summary>
+    public static IEnumerable<ConfigNode> Flatten(ConfigNode document) =>
+        document.Items is { } items ? items.SelectMany(Flatten)
+        : document.Find("kind")?.Text?.EndsWith("List", StringComparison.Ordinal) == true && document.Find("items") is { Items: not null } list
+            ? Flatten(list)
+            : [document];
+
+    /// <summary>The kind of a resource that is unrelated to Consul, such as a Deployment; otherwise null.</summary>
+    public static string? ForeignKind(ConfigNode document) =>
+        document.Find("apiVersion")?.Text is { } version && !version.Contains("consul", StringComparison.OrdinalIgnoreCase)
+        && document.Find("kind")?.Text is { } kind && EntryKind(kind) is null
+            ? kind
+            : null;
+
+    /// <summary>Returns a document without <c>apiVersion</c> unchanged.</summary>
+    /// <exception cref="ConfigFileException">The resource is malformed or has no equivalent.</exception>
+    public static ConfigNode ToEntry(ConfigNode resource)
+    {
+        if (resource.Find("apiVersion") is not { } version)
+            return resource;
+        if (version.Text != ApiVersion)
+            throw new ConfigFileException(version.Line, $"apiVersion must be {ApiVersion}");
+        RejectUnknown(resource, "", ResourceFields);
+        var kindNode = resource.Find("kind")!;
+        var kind = EntryKind(kindNode.Text ?? "")
+            ?? throw new ConfigFileException(kindNode.Line, $"resource kind {DisplayText.Of(kindNode.Text ?? "")} is not supported");
+        var metadata = Child(resource, "metadata");
+        RejectUnknown(metadata, "metadata.", MetadataFields);
+        var spec = Child(resource, "spec");
+        List<(string Name, ConfigNode Value)> fields = [("Kind", ConfigNode.String(kindNode.Line, kind)), .. spec.Members!];
+        if (spec.Find("kind") is { } nested)
+            throw new ConfigFileException(nested.Line, "unknown field \"spec.kind\"");
+        if (kind == ServiceIntentions.KindWord)
+        {
+            var destination = Child(spec, "destination");
+            RejectUnknown(destination, "spec.destination.", ["name", "namespace"]);
+            fields.RemoveAll(f => f.Name == "destination");
+            fields.Add(("Name", NameOf(destination, "spec.destination")));
+            fields.AddRange(destination.Members!.Where(m => m.Name == "namespace"));
+        }
+        else
+        {
+            fields.Add(("Name", NameOf(metadata, "metadata")));
+        }
+
+        return resource with { Members = fields };
+    }
+
+    private static string? EntryKind(string resourceKind) => ConfigEntryReader.Kinds.FirstOrDefault(
+        kind => string.Equals(Unhyphenated(kind), Unhyphenated(resourceKind), StringComparison.OrdinalIgnoreCase));
+
+    private static string Unhyphenated(string kind) => kind.Replace("-", "", StringComparison.Ordinal);
+
+    private static ConfigNode Child(ConfigNode parent, string name) => parent.Find(name) switch
+    {
+        null or { IsNull: true } => new ConfigNode(parent.Line) { Members = [] },
+        { Members: not null } child => child,
+        var other => throw new ConfigFileException(other.Line, $"field \"{name}\" must be an object"),
+    };
+
+    private static ConfigNode NameOf(ConfigNode parent, string path) =>
+        parent.Find("name") is { IsNull: false } name ? name : throw new ConfigFileException(parent.Line, $"{path}.name is required");
+
+    private static void RejectUnknown(ConfigNode node, string prefix, string[] known)
+    {
+        if (node.Members!.FirstOrDefault(m => !known.Contains(m.Name)) is ({ } name, var value))
+            throw new ConfigFileException(value.Line, $"unknown field \"{prefix}{DisplayText.Of(name)}\"");
+    }
+}

@@ -1,0 +1,123 @@
+using System.Buffers;
+using System.Globalization;
+using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
+using System.Text.RegularExpressions;
+using Konsul.Mesh.Model.ConfigEntries;
+using Konsul.Mesh.Model.Text;
+
+namespace Konsul.Mesh.Model.ConfigFiles;
+
+/// <summary>
+/// A config entry in a file, converted to JSON for <see cref="ConfigEntryReader"/>. HCL does not distinguish a block from a list of one
+/// block, so the field's type decides. As in Consul, scalars convert between strings, numbers and booleans.
+/// </summary>
+public sealed partial class EntryDocument
+{
+    private readonly ArrayBufferWriter<byte> _json = new();
+    private readonly LineMap _lines;
+
+    public EntryDocument(ConfigNode node)
+    {
+        _lines = new LineMap(node.Line);
+        var kind = node.Members?.FirstOrDefault(m => Key(m.Name) == "kind").Value?.Text;
+        using var writer = new Utf8JsonWriter(_json);
+        Write(writer, [node], ConfigEntryKind.All.GetValueOrDefault(kind ?? "")?.Type, "");
+    }
+
+    /// <exception cref="ConfigFileException">The entry is invalid.</exception>
+    public ConfigEntry Read()
+    {
+        try
+        {
+            return ConfigEntryReader.Read(_json.WrittenSpan);
+        }
+        catch (ConfigEntryException e)
+        {
+            throw new ConfigFileException(LineOf(e.Path), e.Message);
+        }
+    }
+
+    /// <summary>The line of a field such as <c>Routes[0].Match</c>, or of its nearest parent.</summary>
+    public int LineOf(string path) => _lines.LineOf(path);
+
+    /// <param name="writer">Receives one value.</param>
+    /// <param name="values">Every occurrence of the field; more than one only for repeated HCL blocks or lists.</param>
+    /// <param name="type">Null for an unknown field and within free-form values.</param>
+    /// <param name="path">The field's full name.</param>
+    private void Write(Utf8JsonWriter writer, List<ConfigNode> values, JsonTypeInfo? type, string path)
+    {
+        var first = values[0];
+        _lines.Add(path, first.Line);
+        var items = values.SelectMany(v => v.Items ?? [v]).ToList();
+        var wantsObject = type?.Kind is JsonTypeInfoKind.Object or JsonTypeInfoKind.Dictionary;
+
+        // Separate objects in one list are not parts of the same object.
+        var isObject = wantsObject ? values.All(v => v.Members is not null || v.Items is [{ Members: not null }]) : values is [{ Members: not null }];
+        var wantsList = type?.Kind == JsonTypeInfoKind.Enumerable && !first.IsNull;
+        if (isObject && !wantsList)
+        {
+            WriteObject(writer, items, type, path);
+        }
+        else if (wantsList || first.Items is not null || values.Count > 1)
+        {
+            writer.WriteStartArray();
+            for (var i = 0; i < items.Count; i++)
+                Write(writer, [items[i]], wantsList ? ElementOf(type!) : null, string.Create(CultureInfo.InvariantCulture, $"{path}[{i}]"));
+            writer.WriteEndArray();
+        }
+        else
+        {
+            WriteScalar(writer, first, type?.Type);
+        }
+    }
+
+    private void WriteObject(Utf8JsonWriter writer, List<ConfigNode> blocks, JsonTypeInfo? type, string path)
+    {
+        writer.WriteStartObject();
+        foreach (var member in blocks.SelectMany(b => b.Members!).GroupBy(m => m.Name, m => m.Value, StringComparer.Ordinal))
+        {
+            var (name, values) = (member.Key, member.ToList());
+            var full = path.Length == 0 ? DisplayText.Of(name) : $"{path}.{DisplayText.Of(name)}";
+            if (values.Count > 1 && values.Exists(v => v.Text is not null))
+                throw new ConfigFileException(values[1].Line, $"field \"{full}\" is specified more than once");
+            writer.WritePropertyName(name);
+            Write(writer, values, TypeOf(type, Key(name)), full);
+        }
+
+        writer.WriteEndObject();
+    }
+
+    private static void WriteScalar(Utf8JsonWriter writer, ConfigNode node, Type? type)
+    {
+        var wanted = type is null ? null : Nullable.GetUnderlyingType(type) ?? type;
+        if (node.Text is not { } text)
+        {
+            writer.WriteNullValue();
+            return;
+        }
+
+        var isString = wanted == typeof(string) || (node.IsString && !(wanted == typeof(bool)
+            ? text is "true" or "false"
+            : wanted is { IsPrimitive: true } && Decimal().IsMatch(text)));
+        if (isString)
+            writer.WriteStringValue(text);
+        else
+            writer.WriteRawValue(text);
+    }
+
+    private static JsonTypeInfo? TypeOf(JsonTypeInfo? parent, string key) => parent?.Kind switch
+    {
+        JsonTypeInfoKind.Dictionary => ElementOf(parent),
+        JsonTypeInfoKind.Object when parent.Properties.FirstOrDefault(p => Key(p.Name) == key) is { } property =>
+            parent.Options.GetTypeInfo(property.PropertyType),
+        _ => null,
+    };
+
+    private static JsonTypeInfo ElementOf(JsonTypeInfo type) => type.Options.GetTypeInfo(type.ElementType!);
+
+    private static string Key(string name) => name.Replace("_", "", StringComparison.Ordinal).ToLowerInvariant();
+
+    [GeneratedRegex(@"\A-?(?:0|[1-9][0-9]*)(?:\.[0-9]+)?\z")]
+    private static partial Regex Decimal();
+}

@@ -1,0 +1,41 @@
+using System.Text.Json.Nodes;
+
+namespace Konsul.Mesh.Model.Text;
+
+/// <summary>A value in an HCL, JSON or YAML file: an object, a list, a scalar, or null if it is none of them.</summary>
+/// <param name="Line">Where the value starts; for an object's member, the line of its name.</param>
+public sealed record ConfigNode(int Line)
+{
+    /// <summary>The deepest nesting that any parser of configuration files accepts.</summary>
+    public const int MaxDepth = 32;
+
+    /// <summary>In file order. HCL may repeat a name.</summary>
+    public IReadOnlyList<(string Name, ConfigNode Value)>? Members { get; init; }
+
+    public IReadOnlyList<ConfigNode>? Items { get; init; }
+
+    /// <summary>A string's value, or the JSON text of a number or boolean.</summary>
+    public string? Text { get; init; }
+
+    public bool IsString { get; init; }
+
+    public bool IsNull => Members is null && Items is null && Text is null;
+
+    public static ConfigNode String(int line, string text) => new(line) { Text = text, IsString = true };
+
+    /// <summary>The first member with this name, or null.</summary>
+    public ConfigNode? Find(string name) => Members?.FirstOrDefault(m => m.Name == name).Value;
+
+    /// <param name="put">Adds a member to an object that may already have one with that name.</param>
+    public JsonNode? ToJson(Action<JsonObject, string, JsonNode?> put)
+    {
+        if (Items is not null)
+            return new JsonArray([.. Items.Select(item => item.ToJson(put))]);
+        if (Members is null)
+            return Text is null ? null : IsString ? JsonValue.Create(Text) : JsonNode.Parse(Text);
+        var json = new JsonObject();
+        foreach (var (name, value) in Members)
+            put(json, name, value.ToJson(put));
+        return json;
+    }
+}
