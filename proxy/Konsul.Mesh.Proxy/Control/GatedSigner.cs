@@ -17,12 +17,6 @@ internal sealed class GatedSigner(ServerPool servers, Task registered, ProxyNode
         {
             return await new GrpcCertificateSigner(client, node.ProxyId, node.Node, servers.Headers, service).SignAsync(csr, cancellationToken);
         }
-        catch (RpcException e) when (e.StatusCode is StatusCode.PermissionDenied && servers.Token is null && service.Length == 0)
-        {
-            // Without a token the leaf is the credential, and this connection may have begun with one that has expired since.
-            servers.Reset(link);
-            throw;
-        }
         catch (RpcException e) when (e.StatusCode is not (StatusCode.InvalidArgument or StatusCode.PermissionDenied or StatusCode.NotFound))
         {
             // A server that is away, or signs too many already: the next attempt goes elsewhere. A refusal would be the same there.

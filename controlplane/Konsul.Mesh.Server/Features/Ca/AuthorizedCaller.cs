@@ -4,5 +4,5 @@ namespace Konsul.Mesh.Server.Features.Ca;
 
 /// <summary>A caller of gRPC who is the proxy that it says it is.</summary>
 /// <param name="Service">The service that it stands for.</param>
-/// <param name="Access">What its token allows; for who came with a certificate, everything that a proxy is told.</param>
+/// <param name="Access">What its token allows.</param>
 internal sealed record AuthorizedCaller(string Service, RequestAccess Access);

@@ -4,7 +4,6 @@ using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.ConfigEntries;
-using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Server.Authorization;
 using Konsul.Mesh.Server.Errors;
 using Konsul.Mesh.Server.Replication;
@@ -13,13 +12,18 @@ using Konsul.Mesh.State.Queries;
 namespace Konsul.Mesh.Server.Features.Ca;
 
 /// <summary>
-/// Whether the caller of a gRPC method is the proxy that it says it is. Its identity is what the catalog registers for that id, never what
-/// the request asks for. With ACLs a token that may write the service proves it, or for who brings none a current certificate of the same
-/// service; without, being registered does. A token that is brought decides alone: to end it must end what was obtained with it.
+/// Authorizes the caller of a gRPC method as the proxy that it names. Its identity comes from the catalog, never from the request. With
+/// ACLs it needs a token that may write the service. A client certificate is no credential here: it would outlive a deleted token and
+/// could renew itself forever.
 /// </summary>
-internal sealed class CallerIdentity(ReplicatedState state, ServerCertificate certificate, IAclResolver acl)
+internal sealed class CallerIdentity(ReplicatedState state, IAclResolver acl)
 {
     private const string TokenKey = "x-consul-token";
+
+    public CallerIdentity(ReplicatedState state, ServerCertificate _, IAclResolver acl)
+        : this(state, acl)
+    {
+    }
 
     /// <param name="context">Of the call.</param>
     /// <param name="proxyId">Who it says it is.</param>
@@ -31,12 +35,9 @@ internal sealed class CallerIdentity(ReplicatedState state, ServerCertificate ce
         if (Names.CheckId(proxyId) is { } wrong)
             throw Refusal(StatusCode.InvalidArgument, $"proxy_id {wrong}");
         var service = outside.Length == 0 ? ServiceOf(proxyId, node) : Outside(proxyId, node, outside);
-        var token = context.RequestHeaders.GetValue(TokenKey);
-        if (!acl.Enabled || (string.IsNullOrEmpty(token) && HoldsLeafOf(context, service)))
-            return new AuthorizedCaller(service, RequestAccess.Unchecked);
         return Asking(() =>
         {
-            var access = RequestAccess.Of(acl, token);
+            var access = RequestAccess.Of(acl, context.RequestHeaders.GetValue(TokenKey));
             access.Require(AclResource.Service, AclAccess.Write, service);
             return new AuthorizedCaller(service, access);
         });
@@ -90,12 +91,6 @@ internal sealed class CallerIdentity(ReplicatedState state, ServerCertificate ce
         { Kind: ServiceKind.Typical, ConnectNative: false } => null,
         _ => instance.Name,
     };
-
-    private bool HoldsLeafOf(ServerCallContext context, string service)
-    {
-        var presented = context.GetHttpContext().Connection.ClientCertificate;
-        return presented is not null && certificate.Verify(presented) is { Accepted: true, Id: { Service: { } held } } && held == service;
-    }
 
     /// <summary>What the HTTP API refuses with 403 is PERMISSION_DENIED here, with the same sentence.</summary>
     private static T Asking<T>(Func<T> ask)

@@ -82,7 +82,7 @@ public sealed class GrpcTests
     }
 
     [Fact]
-    public async Task Sign_AclsOn_WantsTheTokenOrAnOwnLeaf()
+    public async Task Sign_AclsOn_WantsATokenEvenWithAnOwnLeaf()
     {
         await using var server = await TestServer.StartAsync(change: s => s with { ManagementToken = Management });
         foreach (var name in (string[])["web", "api"])
@@ -100,7 +100,9 @@ public sealed class GrpcTests
         using var leaf = X509CertificateLoader.LoadCertificate(signed.Chain[0].Span);
         using var withLeaf = Dial(server, leaf.CopyWithPrivateKey(key));
 
-        Assert.NotEmpty((await new Wire.V1.Certificates.CertificatesClient(withLeaf).SignAsync(Request(key, "web-sidecar-proxy"))).Chain);
+        var own = await Assert.ThrowsAsync<RpcException>(
+            async () => await new Wire.V1.Certificates.CertificatesClient(withLeaf).SignAsync(Request(key, "web-sidecar-proxy")));
+        Assert.Equal(StatusCode.PermissionDenied, own.StatusCode);
         var other = await Assert.ThrowsAsync<RpcException>(async () => await new Wire.V1.Certificates.CertificatesClient(withLeaf).SignAsync(Request(key, "api-sidecar-proxy")));
         Assert.Equal(StatusCode.PermissionDenied, other.StatusCode);
     }
