@@ -26,6 +26,7 @@ x-sidecar: &sidecar
     KONSUL_PROTOCOL: http
     KONSUL_INBOUND_ADDR: 0.0.0.0:21000
     KONSUL_ADMIN_ADDR: 0.0.0.0:9090
+    KONSUL_ADMIN_ALLOW_WRITE_FROM: 127.0.0.0/8
   volumes: [*programs]
   depends_on: [server, redis]
 

@@ -53,16 +53,24 @@ internal sealed class Sidecar : IAsyncDisposable
     {
         (_context, _options) = (context, options);
         _log = context.Logging.Factory.CreateLogger<Sidecar>();
+        if (options.CacheDirectory is { } cache)
+        {
+            CacheDirectory.Protect(cache, _log);
+        }
+
         _trust = new ServerTrust(options.ServerRoots, options.CacheDirectory, context.Time, _log);
         _servers = new ServerPool(options.Servers, _trust, options.Token, context.Time, _log) { Node = options.RegistrationNode };
         _api = new ServerApi(_servers, context.Time);
         _state = new SidecarState(context, _trust);
         _hotRestart = new HotRestart(options.HotRestart, context.Time, _log);
-        _admin = new AdminEndpoint(context.Admin(options.AdminAddress, options.DrainTimeout));
+        var browsers = new BrowserGuard([.. options.AllowedHosts, options.AdminAddress.Host, options.AgentAddress.Host]);
+        _admin = new AdminEndpoint(
+            context.Admin(options.AdminAddress, options.DrainTimeout) with { WriteFrom = options.AdminWriteFrom, Browsers = browsers });
         _admin.MapGet("/healthz", http => _state.LivenessFailure is { } reason
             ? PlainResponse.WriteAsync(http, 503, $"not live: {reason}\n")
             : PlainResponse.WriteAsync(http, "alive\n"));
-        _agent = new AgentEndpoint(options.AgentAddress, new AgentRelay(_servers, () => _state.Discovery.Connected, _log), context.Logging);
+        var relay = new AgentRelay(_servers, () => _state.Discovery.Connected, browsers, _log);
+        _agent = new AgentEndpoint(options.AgentAddress, relay, context.Logging);
     }
 
     /// <summary>Until a signal or POST /drain ended it. The exit code.</summary>

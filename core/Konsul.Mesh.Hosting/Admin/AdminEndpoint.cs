@@ -13,7 +13,7 @@ namespace Konsul.Mesh.Hosting.Admin;
 
 /// <summary>
 /// <c>/metrics</c>, <c>/healthz</c>, <c>/ready</c>, <c>POST /drain</c>, <c>POST /log-level</c>, and what the program adds. It has no
-/// authentication: bind it where only operators reach it. It answers until the very end of a drain.
+/// authentication; <see cref="AdminOptions.WriteFrom"/> restricts the POST routes. It keeps serving until the end of a drain.
 /// </summary>
 public sealed class AdminEndpoint : IAsyncDisposable
 {
@@ -105,10 +105,9 @@ public sealed class AdminEndpoint : IAsyncDisposable
             return;
         }
 
-        // A page in a browser on this machine could post here; programs do not send Origin.
-        if (!isGet && context.Request.Headers.Origin.Count > 0)
+        if (Refusal(context, path, isGet) is { } refusal)
         {
-            await PlainResponse.WriteAsync(context, 403, "requests with an Origin header are forbidden\n").ConfigureAwait(false);
+            await PlainResponse.WriteAsync(context, 403, refusal + "\n").ConfigureAwait(false);
             return;
         }
 
@@ -122,6 +121,22 @@ public sealed class AdminEndpoint : IAsyncDisposable
             _log.LogError(e, "Admin request to {Path} failed.", path);
             await PlainResponse.WriteAsync(context, 500, "internal error\n").ConfigureAwait(false);
         }
+    }
+
+    private string? Refusal(HttpContext context, string path, bool isGet)
+    {
+        // Probes and scrapes come under any name.
+        if (isGet && path is "/metrics" or "/healthz" or "/ready")
+        {
+            return null;
+        }
+
+        var client = context.Connection.RemoteIpAddress is { IsIPv4MappedToIPv6: true } mapped
+            ? mapped.MapToIPv4()
+            : context.Connection.RemoteIpAddress;
+        return isGet || _options.WriteFrom.IsEmpty || (client is not null && _options.WriteFrom.Any(network => network.Contains(client)))
+            ? _options.Browsers.Refusal(context)
+            : $"POST {path} is not allowed from {client}; see the proxy's --admin-allow-write-from";
     }
 
     private async Task SetLogLevelAsync(HttpContext context)

@@ -1,3 +1,5 @@
+using System.Collections.Immutable;
+using System.Net;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Telemetry.Logging;
@@ -9,4 +11,10 @@ namespace Konsul.Mesh.Hosting.Admin;
 /// <param name="Address">Where to listen; port 0 asks for a free one.</param>
 /// <param name="DrainTimeout">For <c>POST /drain</c>.</param>
 public sealed record AdminOptions(
-    HostPort Address, MetricRegistry Metrics, Readiness Readiness, Drain Drain, TimeSpan DrainTimeout, LoggingSetup Logging);
+    HostPort Address, MetricRegistry Metrics, Readiness Readiness, Drain Drain, TimeSpan DrainTimeout, LoggingSetup Logging)
+{
+    /// <summary>The networks that may use the POST routes; empty for any.</summary>
+    public ImmutableArray<IPNetwork> WriteFrom { get; init; } = [];
+
+    public BrowserGuard Browsers { get; init; } = new([]);
+}

@@ -65,7 +65,13 @@ public sealed class SnapshotCache(string directory, ProxyNode node)
         {
             Directory.CreateDirectory(directory);
             var next = _path + ".new";
-            using (var file = new FileStream(next, FileMode.Create, FileAccess.Write, FileShare.None))
+            var options = new FileStreamOptions { Mode = FileMode.Create, Access = FileAccess.Write, Share = FileShare.None };
+            if (!OperatingSystem.IsWindows())
+            {
+                options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+            }
+
+            using (var file = new FileStream(next, options))
             {
                 file.Write(bytes);
                 file.Flush(flushToDisk: true);

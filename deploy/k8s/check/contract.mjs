@@ -15,6 +15,7 @@ export const options = {
   'konsul-proxy': [
     ...common, 'sidecar-for', 'service', 'service-port', 'protocol', 'upstream', 'server', 'token', 'admin-addr', 'agent-addr', 'inbound-addr', 'cache-dir',
     'drain-timeout', 'ca-cert', 'service-id', 'service-address', 'node', 'outbound-addr', 'kind', 'listen',
+    'admin-allow-write-from', 'allowed-hosts',
   ],
 };
 

@@ -82,6 +82,8 @@ spec:
             - --server=konsul-server.konsul-system.svc:8503
             - --inbound-addr=$(POD_IP):21000
             - --admin-addr=0.0.0.0:9090
+            # Probes and scrapes come from outside the pod; the preStop hook and kubectl port-forward use loopback.
+            - --admin-allow-write-from=127.0.0.0/8
             - --agent-addr=127.0.0.1:8502
             - --cache-dir=/var/lib/konsul
             - --drain-timeout=30s

@@ -1,5 +1,6 @@
 using System.Net.Http.Headers;
 using System.Text.Json.Nodes;
+using Konsul.Mesh.Hosting.Admin;
 using Konsul.Mesh.Proxy.Admin;
 using Konsul.Mesh.Proxy.Control;
 using Microsoft.AspNetCore.Http;
@@ -9,7 +10,7 @@ using Microsoft.Extensions.Logging;
 namespace Konsul.Mesh.Proxy.Agent;
 
 /// <summary>Passes the workload's requests on to a server and the answer back, streaming both ways; blocking queries wait as long as they like.</summary>
-internal sealed class AgentRelay(ServerPool servers, Func<bool> isConnected, ILogger log)
+internal sealed class AgentRelay(ServerPool servers, Func<bool> isConnected, BrowserGuard browsers, ILogger log)
 {
     private static readonly HashSet<string> HopByHop = new(StringComparer.OrdinalIgnoreCase)
     {
@@ -27,10 +28,9 @@ internal sealed class AgentRelay(ServerPool servers, Func<bool> isConnected, ILo
             return;
         }
 
-        if (context.Request.Headers.Origin.Count > 0 && !HttpMethods.IsGet(method) && !HttpMethods.IsHead(method))
+        if (browsers.Refusal(context) is { } refusal)
         {
-            // A page in a browser on this machine could write with the proxy's token; programs send no Origin.
-            await WriteAsync(context, StatusCodes.Status403Forbidden, "Write requests with an Origin header are not allowed.");
+            await WriteAsync(context, StatusCodes.Status403Forbidden, refusal);
             return;
         }
 

@@ -94,6 +94,11 @@ internal sealed class ServerTrust
         {
             Directory.CreateDirectory(Path.GetDirectoryName(_path)!);
             File.WriteAllText(_path + ".new", RootsFile.ToPem(bundle));
+            if (!OperatingSystem.IsWindows())
+            {
+                File.SetUnixFileMode(_path + ".new", UnixFileMode.UserRead | UnixFileMode.UserWrite);
+            }
+
             File.Move(_path + ".new", _path, overwrite: true);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

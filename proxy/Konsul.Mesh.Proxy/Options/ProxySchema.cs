@@ -22,6 +22,22 @@ internal static class ProxySchema
                 Placeholder = "FILE",
             },
             OptionSpec.Listen("admin-addr", "Admin API address: metrics, readiness and config dump", "127.0.0.1:9090"),
+            OptionSpec.List("admin-allow-write-from",
+                "CIDR ranges allowed to use the admin API's POST routes, such as 127.0.0.0/8; default: any") with
+            {
+                Placeholder = "CIDR,…",
+                Check = text => System.Net.IPNetwork.TryParse(text, out _)
+                    ? null
+                    : $"must be a CIDR range such as 10.0.0.0/8, not \"{text}\"",
+            },
+            OptionSpec.List("allowed-hosts",
+                "Host names that the admin and agent APIs accept besides IP addresses, localhost and the machine's name") with
+            {
+                Placeholder = "NAME,…",
+                Check = text => Uri.CheckHostName(text) == UriHostNameType.Dns
+                    ? null
+                    : $"must be a host name without a port, not \"{text}\"",
+            },
             OptionSpec.Listen("agent-addr", "Local agent API address; loopback only", "127.0.0.1:8502") with { Check = CheckLoopback },
             OptionSpec.Text("cache-dir",
                 "Cache the last configuration and certificate here, so the proxy can start without the control plane") with

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Net;
 using System.Security.Cryptography;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Hosting.Options;
@@ -46,6 +47,12 @@ internal sealed record SidecarOptions
     public TrustBundle? ServerRoots { get; private init; }
 
     public required HostPort AdminAddress { get; init; }
+
+    /// <summary>The networks that may use the admin API's POST routes; empty for any.</summary>
+    public ImmutableArray<IPNetwork> AdminWriteFrom { get; private init; } = [];
+
+    /// <summary>Additional Host header values for the admin and agent APIs.</summary>
+    public ImmutableArray<string> AllowedHosts { get; private init; } = [];
 
     public required HostPort AgentAddress { get; init; }
 
@@ -133,6 +140,8 @@ internal sealed record SidecarOptions
         Node = values.Text("node"),
         ServerRoots = values.TextOrNull("ca-cert") is { } path ? ReadRoots(path) : null,
         AdminAddress = values.HostPort("admin-addr"),
+        AdminWriteFrom = [.. values.List("admin-allow-write-from").Select(text => IPNetwork.Parse(text))],
+        AllowedHosts = [.. values.List("allowed-hosts")],
         AgentAddress = values.HostPort("agent-addr"),
         CacheDirectory = values.TextOrNull("cache-dir"),
         HotRestart = values.TextOrNull("hot-restart"),

@@ -168,7 +168,7 @@ public sealed class AdminEndpointTests : IAsyncLifetime
         {
             "LONGHEADER" => "GET /metrics HTTP/1.1\r\nHost: x\r\nX: " + new string('a', 20_000) + "\r\n\r\n",
             "LONGLINE" => "GET /" + new string('a', 5_000) + " HTTP/1.1\r\nHost: x\r\n\r\n",
-            "BIGBODY" => "POST /log-level HTTP/1.1\r\nHost: x\r\nConnection: close\r\nContent-Length: 100000\r\n\r\n",
+            "BIGBODY" => "POST /log-level HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nContent-Length: 100000\r\n\r\n",
             _ => what,
         };
         using var client = new TcpClient();
