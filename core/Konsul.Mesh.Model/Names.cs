@@ -45,6 +45,10 @@ public static class Names
             : "must start and end with a letter or a digit";
     }
 
+    /// <summary>Whether a name is usable in SNI or a certificate: labels of 1 to 63 characters, 253 in all (RFC 1035).</summary>
+    public static bool IsHostName(string name) => name.Length <= 253
+        && name.Split('.').All(label => label.Length is > 0 and <= 63 && label.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_'));
+
     /// <summary>Ids of service instances and checks: any printable characters, as Consul allows (Patroni uses '/').</summary>
     public static string? CheckId(string? id)
     {

@@ -24,7 +24,7 @@ public static class IngressNames
 
         var own = Zones.SelectMany(zone => (string[])[$"*.ingress.{zone}", $"*.ingress.{datacenter.ToLowerInvariant()}.{zone}"]);
         var hosts = shown.SelectMany(l => l.Services).SelectMany(s => s.Hosts).Select(WithoutPort).Where(IsDnsName);
-        return [.. own.Concat(hosts).Distinct(StringComparer.Ordinal).Take(Most)];
+        return [.. own.Where(name => Names.IsHostName(name[2..])).Concat(hosts).Distinct(StringComparer.Ordinal).Take(Most)];
     }
 
     /// <summary>A host of an entry in lower case; its port says nothing that the listener's does not.</summary>

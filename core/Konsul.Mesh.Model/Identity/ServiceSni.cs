@@ -1,16 +1,44 @@
+using System.Security.Cryptography;
+using System.Text;
+
 namespace Konsul.Mesh.Model.Identity;
 
 /// <summary>
 /// The server name that sidecars send each other: <c>[subset.]service.namespace.dc.internal.trust-domain</c>, as Consul's.
+/// A part that would not make a valid host name is replaced by a digest. SNI only routes; the SPIFFE ID carries the full name.
 /// </summary>
 public static class ServiceSni
 {
+    private const int MaxLength = 253;
+
+    /// <summary>Characters kept free for each part that may be put in front: enough for a digest and its dot.</summary>
+    private const int Reserved = 30;
+
     /// <summary>What all names of a datacenter end with.</summary>
-    public static string For(string datacenter, TrustDomain trustDomain) => $"{datacenter}.internal.{trustDomain}".ToLowerInvariant();
+    public static string For(string datacenter, TrustDomain trustDomain) => Suffix(datacenter, $"{trustDomain}");
 
     public static string For(string service, string ns, string datacenter, TrustDomain trustDomain, string? subset = null) =>
         For(service, ns, datacenter, $"{trustDomain}", subset);
 
-    public static string For(string service, string ns, string datacenter, string trustDomain, string? subset = null) =>
-        $"{(subset is null ? "" : subset + ".")}{service}.{ns}.{datacenter}.internal.{trustDomain}".ToLowerInvariant();
+    public static string For(string service, string ns, string datacenter, string trustDomain, string? subset = null)
+    {
+        // Gateways match by suffix, so each part depends only on what follows it.
+        var name = Prepend(service, $"{ns}.{Suffix(datacenter, trustDomain)}", MaxLength - Reserved);
+        return subset is null ? name : Prepend(subset, name, MaxLength);
+    }
+
+    private static string Suffix(string datacenter, string trustDomain) =>
+        Prepend(datacenter, $"internal.{trustDomain}", MaxLength - (3 * Reserved));
+
+    private static string Prepend(string part, string suffix, int limit)
+    {
+        (part, suffix) = (part.ToLowerInvariant(), suffix.ToLowerInvariant());
+        if (Names.IsHostName(part) && part.Length + 1 + suffix.Length <= limit)
+        {
+            return $"{part}.{suffix}";
+        }
+
+        var readable = string.Concat(part.Where(char.IsAsciiLetterOrDigit).Take(12));
+        return $"{readable}-{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(part)), 0, 8)}.{suffix}";
+    }
 }
