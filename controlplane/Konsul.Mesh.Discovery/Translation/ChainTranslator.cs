@@ -20,7 +20,7 @@ internal static class ChainTranslator
             Service = target.Service,
             Datacenter = target.Datacenter,
             ConnectTimeout = target.ConnectTimeout > TimeSpan.Zero ? target.ConnectTimeout : DefaultConnectTimeout,
-        };
+        }.Disambiguate(asked);
         DiscoveryChain chain;
         try
         {
@@ -40,7 +40,7 @@ internal static class ChainTranslator
             return new UpstreamChain(protocol, common, [own], null, asked);
         }
 
-        var clusters = chain.Targets.Values.ToDictionary(t => t.Id, ClusterTarget.Of, StringComparer.Ordinal);
+        var clusters = chain.Targets.Values.ToDictionary(t => t.Id, t => ClusterTarget.Of(t).Disambiguate(asked), StringComparer.Ordinal);
         foreach (var resolver in chain.Nodes.Values.OfType<ResolverNode>().Where(r => !r.FailoverTargets.IsEmpty))
         {
             clusters[resolver.Target] = clusters[resolver.Target] with { Failover = [.. resolver.FailoverTargets.Select(id => clusters[id].Name)] };

@@ -1,3 +1,4 @@
+using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
@@ -23,9 +24,6 @@ internal sealed record ClusterRules(ServiceResolver? Resolver, UpstreamSettings?
 
     public bool PrefersNear => (Resolver?.PrioritizeByLocality ?? Locality)?.Mode == "failover";
 
-    /// <summary>What the caller says of the way to other datacenters; empty for nothing.</summary>
-    public string MeshGateway => Named?.MeshGateway is { Mode.Length: > 0 } own ? own.Mode : Defaults?.MeshGateway?.Mode ?? "";
-
     public static ClusterRules Of(IConfigEntrySet entries, string caller, string service)
     {
         var settings = entries.Defaults(caller)?.UpstreamConfig;
@@ -38,6 +36,28 @@ internal sealed record ClusterRules(ServiceResolver? Resolver, UpstreamSettings?
     [
         Topic.ConfigEntry(ServiceResolver.KindWord, service), Topic.ConfigEntry(ServiceDefaults.KindWord, caller), Topic.ConfigEntry(ProxyDefaults.KindWord, "global"),
     ];
+
+    /// <summary>Fills in the protocol and mesh gateway mode that an upstream's registration leaves unset.</summary>
+    /// <param name="target">The upstream.</param>
+    /// <param name="proxyMode">The mesh gateway mode of the whole proxy registration; empty if unset.</param>
+    public UpstreamTarget Complete(UpstreamTarget target, string proxyMode) => target with
+    {
+        MeshGateway = FirstSet(target.MeshGateway, Named?.MeshGateway?.Mode, proxyMode, Defaults?.MeshGateway?.Mode),
+        Protocol = target.Protocol == ServiceProtocol.Auto
+            && Enum.TryParse<ServiceProtocol>(FirstSet(Named?.Protocol, Defaults?.Protocol), ignoreCase: true, out var protocol)
+                ? protocol
+                : target.Protocol,
+    };
+
+    /// <summary>The <c>Config</c> of an upstream's registration takes precedence over config entries.</summary>
+    public ClusterRules With(UpstreamSettings? registered) => registered is null ? this : this with
+    {
+        Named = (Named ?? registered) with
+        {
+            Limits = registered.Limits ?? Named?.Limits,
+            PassiveHealthCheck = registered.PassiveHealthCheck ?? Named?.PassiveHealthCheck,
+        },
+    };
 
     /// <summary>A connect timeout that the upstream's registration gave stays.</summary>
     public Cluster Apply(Cluster cluster) => cluster with
@@ -130,6 +150,8 @@ internal sealed record ClusterRules(ServiceResolver? Resolver, UpstreamSettings?
             UnhealthyThreshold = Or(check.UnhealthyThreshold, standard.UnhealthyThreshold),
         };
     }
+
+    private static string FirstSet(params string?[] values) => values.FirstOrDefault(value => value is { Length: > 0 }) ?? "";
 
     private static int Or(int value, int standard) => value > 0 ? value : standard;
 

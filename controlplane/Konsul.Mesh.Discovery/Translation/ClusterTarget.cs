@@ -30,6 +30,9 @@ internal sealed record ClusterTarget
     /// <summary>Which mesh gateways lead there from another datacenter: local, remote, or none or empty for none.</summary>
     public string MeshGateway { get; init; } = "";
 
+    /// <summary>Replaces the mesh's own SNI; null for none.</summary>
+    public string? ExternalSni { get; init; }
+
     public required TimeSpan ConnectTimeout { get; init; }
 
     /// <summary>Names of other clusters, in the order in which they stand in for this one.</summary>
@@ -44,9 +47,12 @@ internal sealed record ClusterTarget
     /// <summary>All instances of the service, not some of them.</summary>
     public bool IsWhole => SubsetName.Length == 0;
 
+    /// <summary>Set if the dots in the service's name make it read as another service's subset, like "v1.api" and v1 of "api".</summary>
+    public bool IsAmbiguous { get; private init; }
+
     public string Name => Peer.Length > 0
         ? ResourceNames.Cluster(Service, "external", Peer, SubsetName)
-        : ResourceNames.Cluster(Service, Names.DefaultNamespace, Datacenter, SubsetName);
+        : ResourceNames.Cluster(IsAmbiguous ? Service.Replace('.', '~') : Service, Names.DefaultNamespace, Datacenter, SubsetName);
 
     /// <summary>By what other datacenters are asked for it.</summary>
     public RemoteService Remote => new(Datacenter, Service, Subset);
@@ -60,7 +66,23 @@ internal sealed record ClusterTarget
         SubsetName = target.ServiceSubset,
         ConnectTimeout = target.ConnectTimeout,
         MeshGateway = target.MeshGatewayMode,
+        ExternalSni = target.IsExternal && Names.IsHostName(target.Sni) ? target.Sni : null,
     };
+
+    /// <summary>Gives the cluster a distinct name if it would share one with another service's subset.</summary>
+    public ClusterTarget Disambiguate(IConfigEntrySet entries)
+    {
+        var prefix = IsWhole ? "" : $"{SubsetName}.";
+        for (var dot = Service.IndexOf('.'); dot >= 0; dot = Service.IndexOf('.', dot + 1))
+        {
+            if (entries.Resolver(Service[(dot + 1)..])?.Subsets.ContainsKey(prefix + Service[..dot]) == true)
+            {
+                return this with { IsAmbiguous = true };
+            }
+        }
+
+        return this;
+    }
 
     /// <summary>Other datacenters' and peers' instances are not in this catalog; the latter are not known at all.</summary>
     public bool IsIn(string ownDatacenter) => Peer.Length == 0 && Datacenter == ownDatacenter;

@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Model.ConfigEntries;
@@ -29,9 +28,7 @@ internal static class InboundSettings
         };
 
         // A value that is not a positive integer falls through to the next layer.
-        int Number(string name) => settings.Where(s => s.Key == name).Select(s => Integer(s.Value)).LastOrDefault(n => n > 0);
+        int Number(string name) =>
+            settings.Where(s => s.Key == name).Select(s => ProxyConfigValues.Integer(s.Value) ?? 0).LastOrDefault(n => n > 0);
     }
-
-    private static int Integer(JsonElement value) =>
-        value.ValueKind == JsonValueKind.Number && value.TryGetInt32(out var number) ? number : 0;
 }

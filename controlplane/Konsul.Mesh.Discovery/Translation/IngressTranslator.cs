@@ -46,7 +46,7 @@ internal static class IngressTranslator
         var links = GatewayLink.Of(view, gateway.Name).ToLookup(l => l.Port);
         var side = new Gateway
         {
-            Address = ListenerTranslator.BindAddress(gateway, gateway.Proxy!),
+            Address = ListenerTranslator.BindAddress(view, gateway),
             Normalization = (view.Config.Find(MeshConfig.KindWord, MeshConfig.KindWord) as MeshConfig)?.Http?.Incoming?.RequestNormalization,
             Names = IngressNames.Of(entry, options.Datacenter),
             Place = LocalityTranslator.OfGateway(view, gateway),
@@ -80,11 +80,12 @@ internal static class IngressTranslator
                     continue;
                 }
 
-                reached.Add(cache.Chain(view, target, domain), protocol);
+                var chain = cache.Chain(view, target, domain);
+                reached.Add(chain, protocol);
                 var written = listener.Services.First(s => s.Name == (link.FromWildcard ? Any : link.Service));
                 foreach (var host in HostsOf(link, protocol))
                 {
-                    yield return new IngressHost(host, target.Cluster)
+                    yield return new IngressHost(host, chain.Cluster)
                     {
                         CertFile = written.Tls?.CertFile ?? "",
                         KeyFile = written.Tls?.KeyFile ?? "",

@@ -1,6 +1,8 @@
 using System.Net;
 using System.Text.Json;
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.Chains;
+using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.State;
 using Konsul.Mesh.Wire.Mapping;
@@ -23,8 +25,8 @@ internal static class ListenerTranslator
             ? null
             : new InboundListener
             {
-                Address = BindAddress(sidecar, proxy),
-                Port = sidecar.Port,
+                Address = BindAddress(view, sidecar),
+                Port = BindPort(sidecar),
                 Protocol = proxy.Protocol,
                 LocalAddress = proxy.LocalServiceAddress,
                 LocalPort = proxy.IsOnSocket ? 0 : localPort,
@@ -41,13 +43,22 @@ internal static class ListenerTranslator
         Cluster = cluster,
     };
 
-    /// <summary>Config.bind_address as in Consul, else the announced address, else any.</summary>
-    internal static string BindAddress(ServiceInstance sidecar, ProxyRegistration proxy)
+    /// <summary>Config.bind_port, else the advertised port. They differ behind a port mapping, as in Nomad's bridge mode.</summary>
+    internal static int BindPort(ServiceInstance sidecar) =>
+        ProxyConfigValues.Integer(Registered(sidecar, "bind_port")) is int port and > 0 and <= ushort.MaxValue ? port : sidecar.Port;
+
+    /// <summary>Config.bind_address of the registration or of proxy-defaults, else the advertised address, else any.</summary>
+    internal static string BindAddress(StateView view, ServiceInstance sidecar)
     {
-        var address = ProxyConfigMap.Registered(proxy).LastOrDefault(s => s.Key == "bind_address").Value;
-        if (address.ValueKind == JsonValueKind.String && address.GetString() is { Length: > 0 } text)
+        if (Registered(sidecar, "bind_address") is { ValueKind: JsonValueKind.String } own && own.GetString() is { Length: > 0 } text)
         {
-            return text;
+            return text == "localhost" ? "127.0.0.1" : text;
+        }
+
+        if (view.Config.ProxyDefaults()?.Config.GetValueOrDefault("bind_address") is { ValueKind: JsonValueKind.String } common
+            && IPAddress.TryParse(common.ValueEquals("localhost") ? "127.0.0.1" : common.GetString(), out var address))
+        {
+            return address.ToString();
         }
 
         return sidecar.Address switch
@@ -59,4 +70,7 @@ internal static class ListenerTranslator
             var host => IPAddress.TryParse(host, out _) ? host : "::",
         };
     }
+
+    private static JsonElement Registered(ServiceInstance sidecar, string key) =>
+        sidecar.Proxy is { } proxy ? ProxyConfigValues.Of(proxy).LastOrDefault(s => s.Key == key).Value : default;
 }

@@ -31,6 +31,7 @@ internal static class MeshGatewayTranslator
         var topics = new HashSet<Topic>(ProxyTranslator.RegistrationTopics(gateway.Node, gateway.Id))
         {
             Topic.Services, Topic.ConfigEntries(ServiceResolver.KindWord), Topic.Remote("", ""),
+            Topic.ConfigEntry(ProxyDefaults.KindWord, "global"),
         };
         topics.UnionWith(IntentionsTranslator.Topics(gateway.Name));
         List<EncodedResource> resources = [cache.TrustBundle(view, domain), cache.Intentions(view, gateway.Name, options.DefaultAllow)];
@@ -51,8 +52,8 @@ internal static class MeshGatewayTranslator
 
         var side = new Gateway
         {
-            Address = ListenerTranslator.BindAddress(gateway, gateway.Proxy ?? new ProxyRegistration()),
-            Port = gateway.Port,
+            Address = ListenerTranslator.BindAddress(view, gateway),
+            Port = ListenerTranslator.BindPort(gateway),
             PassesOn = true,
             Outside = [.. clusters],
         };
@@ -82,6 +83,7 @@ internal static class MeshGatewayTranslator
     {
         var whole = new ClusterTarget { Service = service, Datacenter = options.Datacenter, ConnectTimeout = TimeSpan.FromSeconds(5) };
         var subsets = view.Config.Resolver(service)?.Subsets ?? ImmutableSortedDictionary<string, ServiceSubset>.Empty;
-        return subsets.Select(s => whole with { SubsetName = s.Key, Subset = s.Value }).Prepend(whole);
+        return subsets.Select(s => whole with { SubsetName = s.Key, Subset = s.Value }).Prepend(whole)
+            .Select(target => target.Disambiguate(view.Config));
     }
 }

@@ -18,7 +18,7 @@ public static class ProxyConfigMap
         AddNumber("max_inbound_connections", own?.MaxInboundConnections);
         AddNumber("local_connect_timeout_ms", own?.LocalConnectTimeoutMs);
         AddNumber("local_request_timeout_ms", own?.LocalRequestTimeoutMs);
-        settings.AddRange(Registered(proxy));
+        settings.AddRange(ProxyConfigValues.Of(proxy));
         return settings;
 
         void AddText(string name, string? value)
@@ -31,21 +31,6 @@ public static class ProxyConfigMap
         {
             if (value is > 0 and var number)
                 settings.Add(new(name, JsonElement.Parse(number.ToString(CultureInfo.InvariantCulture))));
-        }
-    }
-
-    /// <summary>The registration's own settings. A malformed map counts as empty, so that it cannot block the rest.</summary>
-    internal static IEnumerable<Setting> Registered(ProxyRegistration proxy)
-    {
-        try
-        {
-            return proxy.ConfigJson.Length > 0 && JsonElement.Parse(proxy.ConfigJson) is { ValueKind: JsonValueKind.Object } map
-                ? map.EnumerateObject().Select(member => new Setting(member.Name, member.Value))
-                : [];
-        }
-        catch (JsonException)
-        {
-            return [];
         }
     }
 }

@@ -3,6 +3,7 @@ using Konsul.Mesh.Discovery.Remote;
 using Konsul.Mesh.Discovery.Resources;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.ConfigEntries;
+using Konsul.Mesh.Model.ConfigEntries.Parts;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Events;
@@ -67,10 +68,13 @@ public static class ProxyTranslator
         }
 
         var reached = new ReachableServices(service);
-        foreach (var upstream in proxy.Upstreams.Where(UpstreamTarget.IsUsable))
+        var gatewayMode = ProxyConfigValues.MeshGatewayMode(proxy);
+        var configs = ProxyConfigValues.Upstreams(proxy).ToList();
+        foreach (var (i, upstream) in proxy.Upstreams.Index().Where(u => UpstreamTarget.IsUsable(u.Item)))
         {
             var target = UpstreamTarget.Of(upstream, options.Datacenter);
-            var listener = ListenerTranslator.Outbound(upstream, target.Cluster, Reach(target)) with { Normalization = normalization };
+            var (cluster, protocol) = Reach(target, configs.ElementAtOrDefault(i));
+            var listener = ListenerTranslator.Outbound(upstream, cluster, protocol) with { Normalization = normalization };
             Add(new EncodedResource(ResourceType.Listener, listener.Name, ListenerMapping.ToWire(listener)));
         }
 
@@ -105,18 +109,19 @@ public static class ProxyTranslator
         return new ProxyTranslation(service, new ResourceSet(resources.Values), topics) { Remote = reached.Remote(options) };
 
         // All that requests to a service need; what callers speak there.
-        ServiceProtocol Reach(UpstreamTarget target)
+        (string Cluster, ServiceProtocol Protocol) Reach(UpstreamTarget target, UpstreamSettings? registered = null)
         {
-            var chain = cache.Chain(view, target.MeshGateway.Length > 0 ? target : target with { MeshGateway = ClusterRules.Of(view.Config, service, target.Service).MeshGateway }, domain);
+            var rules = ClusterRules.Of(view.Config, service, target.Service);
+            var chain = cache.Chain(view, rules.Complete(target, gatewayMode), domain);
             var protocol = new[] { chain.Protocol, target.RegisteredProtocol(view, options.Datacenter), chain.CommonProtocol }
                 .FirstOrDefault(p => p != ServiceProtocol.Auto);
-            reached.Add(chain, protocol);
-            foreach (var route in RouteTranslator.Translate(target, options.Datacenter))
+            reached.Add(chain, protocol, registered);
+            foreach (var route in RouteTranslator.Translate(target, chain.Cluster, options.Datacenter))
             {
                 Add(cache.Route(route));
             }
 
-            return protocol;
+            return (chain.Cluster, protocol);
         }
     }
 

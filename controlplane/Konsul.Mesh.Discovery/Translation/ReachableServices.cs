@@ -3,6 +3,7 @@ using Konsul.Mesh.Discovery.Configuration;
 using Konsul.Mesh.Discovery.Remote;
 using Konsul.Mesh.Discovery.Resources;
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.ConfigEntries.Parts;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.State;
@@ -15,13 +16,19 @@ namespace Konsul.Mesh.Discovery.Translation;
 internal sealed class ReachableServices(string caller)
 {
     private readonly Dictionary<string, ClusterTarget> _clusters = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, UpstreamSettings> _registered = new(StringComparer.Ordinal);
     private readonly List<RouteTable> _tables = [];
     private readonly HashSet<Topic> _entries = [];
 
-    public void Add(UpstreamChain chain, ServiceProtocol protocol)
+    public void Add(UpstreamChain chain, ServiceProtocol protocol, UpstreamSettings? registered = null)
     {
         foreach (var cluster in chain.Clusters)
         {
+            if (registered is { Limits: not null } or { PassiveHealthCheck: not null })
+            {
+                _registered.TryAdd(cluster.Name, registered);
+            }
+
             // Where a cluster only stands in for others, it is not said who stands in for it.
             if (!_clusters.TryGetValue(cluster.Name, out var known) || (known.Failover.IsEmpty && !cluster.Failover.IsEmpty))
             {
@@ -45,7 +52,7 @@ internal sealed class ReachableServices(string caller)
         RemoteView remote,
         Func<string, ClusterRules, ClusterRules>? adapt = null) => _tables.Select(cache.RouteTable).Concat(_clusters.Values.SelectMany(cluster =>
         {
-            var rules = ClusterRules.Of(view.Config, caller, cluster.Service);
+            var rules = ClusterRules.Of(view.Config, caller, cluster.Service).With(_registered.GetValueOrDefault(cluster.Name));
             if (cluster.IsWhole && cluster.IsIn(options.Datacenter))
             {
                 cluster = cluster with { VirtualAddress = view.Catalog.MeshAddress(cluster.Service), ManualAddresses = view.Catalog.ManualAddresses(cluster.Service) };

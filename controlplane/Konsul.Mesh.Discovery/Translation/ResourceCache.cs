@@ -127,7 +127,7 @@ public sealed class ResourceCache
             Name = target.Name,
             Service = target.Service,
             Datacenter = target.Datacenter,
-            Sni = ServiceSni.For(
+            Sni = target.ExternalSni ?? ServiceSni.For(
                 target.Service, Names.DefaultNamespace, target.Datacenter, domain, target.SubsetName.Length > 0 ? target.SubsetName : null),
             Identity = SpiffeId.ForService(domain, Names.DefaultNamespace, target.Datacenter, target.Service),
             Protocol = target.Protocol,

@@ -38,8 +38,8 @@ internal static class TerminatingTranslator
         List<EncodedResource> resources = [cache.TrustBundle(view, domain), cache.Intentions(view, gateway.Name, options.DefaultAllow)];
         var side = new Gateway
         {
-            Address = ListenerTranslator.BindAddress(gateway, gateway.Proxy!),
-            Port = gateway.Port,
+            Address = ListenerTranslator.BindAddress(view, gateway),
+            Port = ListenerTranslator.BindPort(gateway),
             Place = LocalityTranslator.OfGateway(view, gateway),
             AccessLogs = view.Config.ProxyDefaults()?.AccessLogs,
             Outside = [.. links.Select(l => NameOf(l.Service, options))],

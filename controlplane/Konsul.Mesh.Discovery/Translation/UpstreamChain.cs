@@ -12,4 +12,8 @@ namespace Konsul.Mesh.Discovery.Translation;
 /// <param name="Entries">What this depends on.</param>
 internal sealed record UpstreamChain(
     ServiceProtocol Protocol, ServiceProtocol CommonProtocol, ImmutableArray<ClusterTarget> Clusters, RouteTable? Table,
-    TrackedEntries Entries);
+    TrackedEntries Entries)
+{
+    /// <summary>The cluster that the upstream's listener and hosts lead to, before any routing.</summary>
+    public string Cluster => Clusters[0].Name;
+}

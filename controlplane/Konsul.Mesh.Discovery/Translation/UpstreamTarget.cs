@@ -1,7 +1,6 @@
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.State;
-using Konsul.Mesh.Wire.Mapping;
 
 namespace Konsul.Mesh.Discovery.Translation;
 
@@ -17,9 +16,6 @@ internal sealed record UpstreamTarget(string Service, string Datacenter, Service
 
     /// <summary>What registrations have that say nothing, milliseconds.</summary>
     private const int DefaultConnectTimeout = 5000;
-
-    /// <summary>The cluster that its listener and hosts lead to, whatever becomes of the requests from there on.</summary>
-    public string Cluster => ResourceNames.Cluster(Service, Names.DefaultNamespace, Datacenter);
 
     /// <summary>The registration's own checks are the server's; here a bad upstream must only not harm the good ones beside it.</summary>
     public static bool IsUsable(Upstream upstream) =>

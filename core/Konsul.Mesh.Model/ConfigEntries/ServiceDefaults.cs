@@ -48,6 +48,6 @@ public sealed record ServiceDefaults : ConfigEntry
 
     public InstanceRateLimits? RateLimits { get; init; }
 
-    /// <summary>Kept and given back; nothing here interprets them.</summary>
+    /// <summary>Never run; see <see cref="SupportedSettings"/>.</summary>
     public ImmutableArray<EnvoyExtension> EnvoyExtensions { get; init => field = value.IsDefault ? [] : value; } = [];
 }
