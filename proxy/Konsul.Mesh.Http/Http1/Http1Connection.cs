@@ -65,6 +65,9 @@ public sealed class Http1Connection(Stream stream, int maxHeadBytes)
     /// <summary>Since when it is idle, timestamp.</summary>
     public long IdleSince { get; set; }
 
+    /// <summary>Set when the connection belongs to one client and must never enter the shared pool.</summary>
+    public ConnectionPin? Pin { get; init; }
+
     /// <summary>Whether it carried a request before this one.</summary>
     public bool IsReused { get; set; }
 
@@ -157,11 +160,29 @@ public sealed class Http1Connection(Stream stream, int maxHeadBytes)
         Abort();
     }
 
-    /// <summary>Ends it; called once by whoever uses it.</summary>
-    public void Close()
+    /// <summary>Gives up the stream after a 101 response, in place of <see cref="Close"/>.</summary>
+    public UpgradedContent Detach()
     {
         IsClosed = true;
-        Abort();
+        var content = new UpgradedContent(stream, Unread.ToArray());
+        _block.Dispose();
+        return content;
+    }
+
+    /// <summary>Ends it; called once by whoever uses it.</summary>
+    /// <param name="abort">False lets the upstream read the rest of what was sent.</param>
+    public void Close(bool abort = false)
+    {
+        IsClosed = true;
+        if (abort)
+        {
+            Abort();
+        }
+        else
+        {
+            stream.Dispose();
+        }
+
         if (!_receiving)
         {
             _block.Dispose();

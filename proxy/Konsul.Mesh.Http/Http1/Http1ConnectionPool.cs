@@ -21,6 +21,7 @@ public sealed class Http1ConnectionPool : HttpMessageHandler
     /// </summary>
     private static readonly TimeSpan SafeReuseWindow = TimeSpan.FromSeconds(1);
     private static readonly HttpRequestOptionsKey<Http1Exchange> BegunKey = new("konsul.begun");
+    private static readonly HttpRequestOptionsKey<ConnectionPin> PinKey = new("konsul.pin");
     private readonly HttpPoolOptions _options;
     private readonly Func<CancellationToken, ValueTask<Stream>> _dial;
     private readonly TimeProvider _time;
@@ -49,6 +50,8 @@ public sealed class Http1ConnectionPool : HttpMessageHandler
 
     public TimeSpan ContinueTimeout => _options.ContinueTimeout;
 
+    internal bool IsRetired => _idle.IsDisposed;
+
     /// <summary>What an event loop can do alone wakes no other thread. Where connections are few, any will do.</summary>
     private EventLoop? Home => _permits is null ? Nearest() : null;
 
@@ -62,6 +65,9 @@ public sealed class Http1ConnectionPool : HttpMessageHandler
     /// A request that was begun on a connection goes on as a message: its response, or its failure, becomes that of the message.
     /// </summary>
     public static void Resume(HttpRequestMessage request, Http1Exchange begun) => request.Options.Set(BegunKey, begun);
+
+    /// <summary>Sends the request on the pin's connection, or on a new one that becomes the pin's.</summary>
+    public static void Pin(HttpRequestMessage request, ConnectionPin pin) => request.Options.Set(PinKey, pin);
 
     /// <summary>An exchange for a request that is there as a whole, on a connection that needs no waiting.</summary>
     /// <param name="onlyOnce">Whether the request is not simply sent again.</param>
@@ -83,14 +89,29 @@ public sealed class Http1ConnectionPool : HttpMessageHandler
 
     public void Return(Http1Connection connection)
     {
-        _idle.Put(connection);
+        if (connection.Pin is { } pin)
+        {
+            pin.Put(this, connection);
+        }
+        else
+        {
+            _idle.Put(connection);
+        }
+
         _permits?.Release();
     }
 
-    public void Discard(Http1Connection connection)
+    public void Discard(Http1Connection connection, bool abort)
     {
-        connection.Close();
+        connection.Close(abort);
         _permits?.Release();
+    }
+
+    /// <summary>An upgraded connection no longer counts against the pool's limit.</summary>
+    internal UpgradedContent Detach(Http1Connection connection)
+    {
+        _permits?.Release();
+        return connection.Detach();
     }
 
     protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
@@ -119,7 +140,9 @@ public sealed class Http1ConnectionPool : HttpMessageHandler
                     await sent.CopyToAsync(Stream.Null, cancellationToken).ConfigureAwait(false);
                 }
 
-                return exchange.CreateResponse(request);
+                return exchange.Connection.Head.Status == 101
+                    ? await exchange.SwitchProtocolsAsync(request).ConfigureAwait(false)
+                    : exchange.CreateResponse(request);
             }
             catch (Exception e)
             {
@@ -178,7 +201,13 @@ public sealed class Http1ConnectionPool : HttpMessageHandler
             await _permits.WaitAsync(cancellation).ConfigureAwait(false);
         }
 
-        if (!fresh
+        request.Options.TryGetValue(PinKey, out var pin);
+        if (!fresh && pin?.Take(this) is { } pinned)
+        {
+            return pinned;
+        }
+
+        if (!fresh && pin is null
             && _idle.TryTake(HttpSyntax.IsIdempotent(request.Method) ? _options.IdleTimeout : SafeReuseWindow, Home, out var connection))
         {
             return connection;
@@ -186,7 +215,7 @@ public sealed class Http1ConnectionPool : HttpMessageHandler
 
         try
         {
-            return new Http1Connection(await _dial(cancellation).ConfigureAwait(false), _options.MaxResponseHeadBytes);
+            return new Http1Connection(await _dial(cancellation).ConfigureAwait(false), _options.MaxResponseHeadBytes) { Pin = pin };
         }
         catch (IOException e)
         {

@@ -7,9 +7,9 @@ namespace Konsul.Mesh.Http.Http1;
 
 /// <summary>
 /// One request and its response on an HTTP/1.1 connection, in full duplex. The connection is returned to the pool or closed exactly once,
-/// when both have ended. A response that ends first stops the request body.
+/// when both have ended. An error response that ends first stops the request body.
 /// </summary>
-public sealed class Http1Exchange(Http1ConnectionPool pool, Http1Connection connection, CancellationToken cancellation)
+public sealed partial class Http1Exchange(Http1ConnectionPool pool, Http1Connection connection, CancellationToken cancellation)
 {
     /// <summary>100, 102 and 103 before the response itself.</summary>
     private const int MaxInterim = 32;
@@ -19,10 +19,14 @@ public sealed class Http1Exchange(Http1ConnectionPool pool, Http1Connection conn
     private Action? _stopBody;
     private TaskCompletionSource? _continue;
     private Task? _reading;
+    private Task? _upload;
     private IInformationalResponseWriter? _interim;
     private RequestPart _request = RequestPart.Going;
     private bool _keepAlive;
+    private bool _offersUpgrade;
+    private bool _finishesUpload;
     private bool _responseEnded;
+    private bool _isResponseWhole;
     private bool _released;
 
     private enum RequestPart
@@ -58,11 +62,14 @@ public sealed class Http1Exchange(Http1ConnectionPool pool, Http1Connection conn
         _registration = AbortAt(cancellation);
         connection.BeginRequest(onlyOnce: request.Content is not null || !HttpSyntax.IsIdempotent(request.Method));
         _interim = request.GetInformationalWriter();
+        _offersUpgrade = request.GetUpgrade() is not null;
 
         // Trailers come behind chunks only.
         Func<byte[]>? lastChunk = request.GetTrailers() is { } trailers ? () => LastChunk.Of(trailers()) : null;
+        var declaresLength = request.Content?.Headers.NonValidated.Contains("Content-Length") is true;
         var length = lastChunk is null ? request.Content?.Headers.ContentLength : null;
-        var head = RequestHead.Write(request, length, out var count);
+        var hasBody = request.Content is not null && (declaresLength || length != 0);
+        var head = RequestHead.Write(request, length, hasBody, out var count);
         if (request.Content is not { } content || length == 0)
         {
             return SendHeadAsync(head, count, isWhole: true);
@@ -117,7 +124,7 @@ public sealed class Http1Exchange(Http1ConnectionPool pool, Http1Connection conn
             }
 
             connection.Consume(consumed);
-            if (head.Status >= 200)
+            if (head.Status >= 200 || (_offersUpgrade && head.Status == (int)HttpStatusCode.SwitchingProtocols))
             {
                 HasHead = true;
                 return;
@@ -170,38 +177,6 @@ public sealed class Http1Exchange(Http1ConnectionPool pool, Http1Connection conn
         return new ResponseBody(this, framing, length, response: null);
     }
 
-    /// <summary>Makes the message of the head that was read.</summary>
-    public HttpResponseMessage CreateResponse(HttpRequestMessage request)
-    {
-        var head = connection.Head;
-        var framing = head.Framing(request.Method == HttpMethod.Head);
-        _keepAlive = head.KeepsAlive && framing != BodyFraming.UntilClose;
-        var response = new HttpResponseMessage((HttpStatusCode)head.Status) { RequestMessage = request, Version = HttpVersion.Version11 };
-        if (head.Reason is not null)
-        {
-            response.ReasonPhrase = head.Reason;
-        }
-
-        var body = new ResponseBody(this, framing, head.Length, response);
-        var content = new ResponseContent(body);
-        response.Content = content;
-        for (var i = 0; i < head.Fields.Count; i++)
-        {
-            var (name, value) = head.Fields[i];
-            if (!response.Headers.TryAddWithoutValidation(name, value))
-            {
-                content.Headers.TryAddWithoutValidation(name, value);
-            }
-        }
-
-        if (framing == BodyFraming.None)
-        {
-            ResponseEnded(whole: true);
-        }
-
-        return response;
-    }
-
     /// <summary>The response was read to its end, or nobody reads it any more. Only the first call counts.</summary>
     public void ResponseEnded(bool whole)
     {
@@ -214,11 +189,18 @@ public sealed class Http1Exchange(Http1ConnectionPool pool, Http1Connection conn
                 return;
             }
 
-            _responseEnded = true;
+            (_responseEnded, _isResponseWhole) = (true, whole);
             _keepAlive &= whole;
             if (_request == RequestPart.LastGoesOut && whole)
             {
                 // A matter of microseconds; whoever sends it releases the connection.
+                return;
+            }
+
+            if (_request == RequestPart.Going && whole && _finishesUpload)
+            {
+                // Another client's request would queue behind whatever the upstream has not read yet.
+                _keepAlive &= connection.Pin is not null;
                 return;
             }
 
@@ -249,7 +231,7 @@ public sealed class Http1Exchange(Http1ConnectionPool pool, Http1Connection conn
         lock (_lock)
         {
             _request = RequestPart.Going;
-            release = _responseEnded && !_released;
+            release = _responseEnded && !_released && !_finishesUpload;
             _released |= release;
         }
 
@@ -294,17 +276,18 @@ public sealed class Http1Exchange(Http1ConnectionPool pool, Http1Connection conn
     private CancellationTokenRegistration AbortAt(CancellationToken token) =>
         token.UnsafeRegister(static c => ((Http1Connection)c!).Abort(), connection);
 
+    /// <returns>False when a callback runs, or ran, and so has closed the socket.</returns>
+    private bool Unregister() => (!cancellation.CanBeCanceled || _registration.Unregister()) & (_limit == default || _limit.Unregister());
+
     private void Release(bool reuse)
     {
-        // A callback that runs, or ran, has closed the socket.
-        var intact = (!cancellation.CanBeCanceled || _registration.Unregister()) & (_limit == default || _limit.Unregister());
-        if (reuse && intact && connection.Unread.IsEmpty)
+        if (Unregister() && reuse && connection.Unread.IsEmpty)
         {
             pool.Return(connection);
         }
         else
         {
-            pool.Discard(connection);
+            pool.Discard(connection, abort: !_isResponseWhole || _request != RequestPart.Whole);
         }
     }
 
@@ -328,7 +311,9 @@ public sealed class Http1Exchange(Http1ConnectionPool pool, Http1Connection conn
         using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         await Task.WhenAny(_reading, _continue.Task, Task.Delay(pool.ContinueTimeout, time, either.Token)).ConfigureAwait(false);
         await either.CancelAsync().ConfigureAwait(false);
-        if (!_reading.IsCompleted)
+
+        // A pinned connection must stay usable, which it is only after the body.
+        if (!_reading.IsCompleted || (connection.Pin is not null && _reading.IsCompletedSuccessfully && connection.Head.KeepsAlive))
         {
             StartBody(content, null, 0, end);
         }
@@ -343,7 +328,7 @@ public sealed class Http1Exchange(Http1ConnectionPool pool, Http1Connection conn
             body.Gather(head, count);
         }
 
-        _ = PumpAsync(body, content.CopyToAsync(body, null, body.Stopped));
+        _upload = PumpAsync(body, content.CopyToAsync(body, null, body.Stopped));
     }
 
     private async Task PumpAsync(RequestBody body, Task copying)
@@ -366,6 +351,7 @@ public sealed class Http1Exchange(Http1ConnectionPool pool, Http1Connection conn
         {
             // The client broke off. The app must not take what it has for the whole.
             connection.Abort();
+            RequestEnded(whole: false);
         }
     }
 }

@@ -24,6 +24,8 @@ internal sealed class IdleConnections : IDisposable
         _sweep = time.CreateTimer(static s => ((IdleConnections)s!).Sweep(), this, SweepPeriod, SweepPeriod);
     }
 
+    public bool IsDisposed => _disposed;
+
     /// <param name="longest">Connections that were idle for longer are left where they are.</param>
     /// <param name="home">None of another event loop than this; null: any.</param>
     /// <param name="connection">The one used last.</param>

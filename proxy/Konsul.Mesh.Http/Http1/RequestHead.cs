@@ -20,19 +20,32 @@ public ref struct RequestHead
 
     /// <param name="request">What to send.</param>
     /// <param name="length">Of the body; null is chunked if there is content.</param>
+    /// <param name="hasBody">False also for content that only holds headers such as Content-Type.</param>
     /// <param name="count">Bytes written.</param>
     /// <returns>From the shared array pool.</returns>
     /// <exception cref="HttpRequestException">It cannot be written as it is.</exception>
-    public static byte[] Write(HttpRequestMessage request, long? length, out int count)
+    public static byte[] Write(HttpRequestMessage request, long? length, bool hasBody, out int count)
     {
-        var head = Begin(request.Method.Method, HttpSyntax.TargetOf(request));
+        var target = HttpSyntax.TargetOf(request);
+        var head = Begin(request.Method.Method, request.GetTarget() is { } original ? original : target);
         head.WriteFields(request.Headers);
         if (!request.Headers.NonValidated.Contains("Host"))
         {
             head.WriteField("Host", request.RequestUri!.Authority);
         }
 
-        head.WriteFraming(request, length);
+        if (request.GetUpgrade() is { } protocols)
+        {
+            head.WriteField("Connection", "Upgrade");
+            head.WriteField("Upgrade", protocols);
+        }
+
+        if (request.GetKeepAlive() is { } keepAlive)
+        {
+            head.WriteField("Keep-Alive", keepAlive);
+        }
+
+        head.WriteFraming(request, length, hasBody);
         return head.End(out count);
     }
 
@@ -108,9 +121,14 @@ public ref struct RequestHead
         }
     }
 
-    private void WriteFraming(HttpRequestMessage request, long? length)
+    private void WriteFraming(HttpRequestMessage request, long? length, bool hasBody)
     {
-        if (request.Content is not { } content)
+        if (request.Content is { } content)
+        {
+            WriteFields(content.Headers);
+        }
+
+        if (!hasBody)
         {
             // Who gets one of these without a length may wait for a body (RFC 9110 section 8.6).
             if (request.Method == HttpMethod.Post || request.Method == HttpMethod.Put || request.Method == HttpMethod.Patch)
@@ -121,7 +139,6 @@ public ref struct RequestHead
             return;
         }
 
-        WriteFields(content.Headers);
         if (length is null)
         {
             Append("Transfer-Encoding: chunked\r\n");

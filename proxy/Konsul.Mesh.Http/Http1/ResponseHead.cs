@@ -44,8 +44,8 @@ public sealed class ResponseHead(int maxBytes)
 
     public bool Has(string name) => _fields.Exists(f => f.Name.Equals(name, StringComparison.OrdinalIgnoreCase));
 
-    /// <summary>RFC 9112 section 9.3.</summary>
-    public bool KeepsAlive => !_close && (!IsHttp10 || _keepAlive);
+    /// <summary>RFC 9112 section 9.3. A 204 that announces a body may still send it, where the next response would be read.</summary>
+    public bool KeepsAlive => !_close && (!IsHttp10 || _keepAlive) && !(Status == 204 && (_length > 0 || _chunked));
 
     /// <summary>Content-Length, or -1.</summary>
     public long Length => _length;
@@ -233,8 +233,10 @@ public sealed class ResponseHead(int maxBytes)
                 }
 
                 return true;
-            case "Keep-Alive" or "Upgrade":
+            case "Keep-Alive":
                 return true;
+            case "Upgrade":
+                return Status is not (101 or 426);
             default:
                 return false;
         }

@@ -24,7 +24,7 @@ internal static class RequestHeaderBlock
         }
 
         block.WriteKnown(request.RequestUri!.Scheme == Uri.UriSchemeHttps ? HpackStaticTable.Https : HpackStaticTable.Http);
-        block.WriteKnown(HpackStaticTable.Path, HttpSyntax.TargetOf(request));
+        block.WriteKnown(HpackStaticTable.Path, request.GetTarget() is "*" ? "*" : HttpSyntax.TargetOf(request));
         var authority = request.Headers.NonValidated.TryGetValues("Host", out var host) ? host.ToString() : request.RequestUri.Authority;
         block.WriteKnown(HpackStaticTable.Authority, authority);
         Write(block, request.Headers);

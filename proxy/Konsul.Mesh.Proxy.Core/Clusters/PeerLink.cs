@@ -26,8 +26,8 @@ internal sealed class PeerLink
     private readonly Http1ConnectionPool? _streams;
     private readonly HttpMessageInvoker? _muxed;
     private readonly Lazy<HttpMessageInvoker> _http2;
-    private readonly Lazy<HttpMessageInvoker> _whole;
-    private readonly Lazy<HttpMessageInvoker> _upgrades;
+    private readonly Lazy<HttpMessageInvoker> _http1;
+    private readonly Lazy<HttpMessageInvoker> _external;
     private int _references = 1;
     private int _dials;
     private volatile bool _isOpen;
@@ -66,13 +66,13 @@ internal sealed class PeerLink
             };
             return _links is null ? Counted(handler) : new HttpMessageInvoker(handler);
         });
-        _upgrades = new Lazy<HttpMessageInvoker>(() => SocketsInvoker.Invoker(options, options.PeerIdleTimeout, h =>
+        _external = new Lazy<HttpMessageInvoker>(() => SocketsInvoker.Invoker(options, options.PeerIdleTimeout, h =>
         {
             h.ConnectCallback = (_, c) => ConnectHttp1Async(c);
             h.PooledConnectionLifetime = lifetime;
         }));
-        _whole = new Lazy<HttpMessageInvoker>(() =>
-            new HttpMessageInvoker(new Http1ConnectionPool(pool, c => DialAsync(SslApplicationProtocol.Http11, c), time)));
+        _http1 = new Lazy<HttpMessageInvoker>(() =>
+            new HttpMessageInvoker(new Http1ConnectionPool(pool with { MaxConnections = int.MaxValue }, ConnectHttp1Async, time)));
 
         MuxLinks Links(int slots, SslApplicationProtocol protocol, SslApplicationProtocol fallback) =>
             new(slots, protocol, c => DialAsync(fallback, c, protocol), sockets, options.EventLoops, time);
@@ -95,18 +95,13 @@ internal sealed class PeerLink
     /// <summary>For ordinary requests: kmux/1 or HTTP/2.</summary>
     public HttpMessageInvoker Streams => _muxed ?? Http2;
 
-    /// <summary>For requests with trailers or early hints to an external service that speaks HTTP/1.1.</summary>
-    public HttpMessageInvoker Whole => _whole.Value;
+    /// <summary>Always HTTP/1.1: for upgrades, pinned connections, and what <see cref="External"/> cannot send.</summary>
+    public HttpMessageInvoker Http1 => _http1.Value;
 
-    /// <summary>HTTP/1.1: for upgrades, one stream or connection each, and for most services outside of the mesh.</summary>
-    public HttpMessageInvoker Upgrades => _upgrades.Value;
+    /// <summary>For ordinary HTTP/1.1 requests to a service outside the mesh.</summary>
+    public HttpMessageInvoker External => _external.Value;
 
     private HttpMessageInvoker Http2 => _http2.Value;
-
-    /// <summary>For an upgrade: a stream of a link that is open, else a connection of its own.</summary>
-    /// <exception cref="DialException">The peer cannot be reached.</exception>
-    public ValueTask<Stream> ConnectHttp1Async(CancellationToken cancellation) =>
-        _links?.TryOpen() is { } stream ? new(stream) : DialAsync(SslApplicationProtocol.Http11, cancellation);
 
     /// <summary>For a TCP connection: a stream of a link, or where the peer knows none, or there will be much to carry, a connection of its own.</summary>
     /// <exception cref="DialException">The peer cannot be reached.</exception>
@@ -158,11 +153,16 @@ internal sealed class PeerLink
         _muxed?.Dispose();
         _links?.Dispose();
         _tcp?.Dispose();
-        foreach (var invoker in new[] { _http2, _upgrades, _whole }.Where(i => i.IsValueCreated))
+        foreach (var invoker in new[] { _http2, _external, _http1 }.Where(i => i.IsValueCreated))
         {
             invoker.Value.Dispose();
         }
     }
+
+    /// <summary>A stream of a link that is open, else a connection of its own.</summary>
+    /// <exception cref="DialException">The peer cannot be reached.</exception>
+    private ValueTask<Stream> ConnectHttp1Async(CancellationToken cancellation) =>
+        _links?.TryOpen() is { } stream ? new(stream) : DialAsync(SslApplicationProtocol.Http11, cancellation);
 
     private HttpMessageInvoker Counted(HttpMessageHandler handler) => new(new PendingRequestLimiter(handler, this, _circuit));
 

@@ -51,6 +51,9 @@ public sealed record ProxyEngineOptions
     /// <summary>Silence, in both directions, after which a request in flight is given up: 504. Default 5 min.</summary>
     public TimeSpan RequestIdleTimeout { get; init; } = TimeSpan.FromMinutes(5);
 
+    /// <summary>Replaces <see cref="RequestIdleTimeout"/> for tunnels, gRPC calls and event streams. Default infinite.</summary>
+    public TimeSpan StreamIdleTimeout { get; init; } = Timeout.InfiniteTimeSpan;
+
     /// <summary>How long an unused connection to the local app is kept; below the 5 s after which Node.js closes its side. Default 4 s.</summary>
     public TimeSpan LocalIdleTimeout { get; init; } = TimeSpan.FromSeconds(4);
 

@@ -19,11 +19,10 @@ internal static class HeaderRules
     /// <summary>Under this name Kestrel keeps a Content-Length that a Transfer-Encoding overrules.</summary>
     private const string DroppedLength = "X-Content-Length";
 
-    /// <summary>What the forwarder does not carry on, either way.</summary>
+    /// <summary>RFC 9110 section 7.6.1, RFC 7540 section 3.2.1, and <see cref="Http2Hint"/>.</summary>
     private static readonly FrozenSet<string> HopByHop = FrozenSet.Create(
         StringComparer.OrdinalIgnoreCase,
-        "Connection", "Transfer-Encoding", "Keep-Alive", "Upgrade", "Proxy-Connection", "Proxy-Authenticate", "Proxy-Authentication-Info", "Proxy-Authorization",
-        "Proxy-Features", "Proxy-Instruction", "Security-Scheme", "ALPN", "Close", "HTTP2-Settings", "Upgrade-Insecure-Requests", "TE", "Alt-Svc");
+        "Connection", "Transfer-Encoding", "Keep-Alive", "Upgrade", "Proxy-Connection", "TE", "HTTP2-Settings", "ALPN");
 
     public static IEnumerable<string> HopByHopNames => HopByHop;
 
@@ -73,6 +72,9 @@ internal static class HeaderRules
     public static bool IsGrpc(HttpRequest request) =>
         request.ContentType is { } type && type.StartsWith("application/grpc", StringComparison.OrdinalIgnoreCase)
         && (type.Length == 16 || type[16] is '+' or ';');
+
+    public static bool AcceptsEventStream(HttpRequest request) =>
+        request.Headers.Accept.ToString().Contains("text/event-stream", StringComparison.OrdinalIgnoreCase);
 
     public static bool WantsTrailers(IHeaderDictionary headers)
     {

@@ -24,13 +24,6 @@ internal sealed class AppPool(ProxyEngineOptions options, SocketTransport socket
     /// <summary>What is behind <see cref="Http11"/>.</summary>
     public Http1ConnectionPool Direct(InboundListener inbound) => For(inbound).Direct;
 
-    /// <summary>HTTP/1.1 for requests that ask for another protocol on their connection.</summary>
-    public HttpMessageInvoker Upgrades(InboundListener inbound) => For(inbound).Upgrades;
-
-    /// <summary>Opens connections that belong to no pool.</summary>
-    public Func<CancellationToken, ValueTask<Stream>> Dialer(InboundListener inbound) =>
-        async cancellation => await ConnectAsync(inbound.LocalAddress, inbound.LocalPort, cancellation).ConfigureAwait(false);
-
     public HttpMessageInvoker Http2(InboundListener inbound) => For(inbound).Http2;
 
     public Http2Probe Http2Probe(InboundListener inbound) => For(inbound).Http2Probe;
@@ -86,8 +79,6 @@ internal sealed class AppPool(ProxyEngineOptions options, SocketTransport socket
             Direct = new Http1ConnectionPool(options.ToPoolOptions(), DialAsync, time);
             Http11 = new HttpMessageInvoker(Direct);
             var idle = options.LocalIdleTimeout;
-            Upgrades = SocketsInvoker.Invoker(options, idle, h => h.ConnectCallback = async (_, c) =>
-                await pool.ConnectAsync(address, port, c).ConfigureAwait(false));
             var http2 = new Http2ConnectionPool(options.ToPoolOptions(), options.EventLoops, DialAsync, time) { IdleTimeout = idle };
             Http2 = new HttpMessageInvoker(http2);
             Http2Probe = new Http2Probe(http2, time);
@@ -104,8 +95,6 @@ internal sealed class AppPool(ProxyEngineOptions options, SocketTransport socket
 
         public HttpMessageInvoker Http11 { get; }
 
-        public HttpMessageInvoker Upgrades { get; }
-
         public HttpMessageInvoker Http2 { get; }
 
         public Http2Probe Http2Probe { get; }
@@ -115,7 +104,6 @@ internal sealed class AppPool(ProxyEngineOptions options, SocketTransport socket
         public void Dispose()
         {
             Http11.Dispose();
-            Upgrades.Dispose();
             Http2.Dispose();
         }
     }

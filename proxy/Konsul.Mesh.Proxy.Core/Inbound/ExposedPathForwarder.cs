@@ -25,6 +25,8 @@ internal sealed class ExposedPathForwarder(IHttpForwarder forwarder, AppPool app
             return;
         }
 
+        // A tunnel would expose more than the path.
+        context.Http.Request.Headers.Remove("Upgrade");
         context.Lane = Lane.Pipeline;
         var isHttp2 = open.Protocol == ServiceProtocol.Http2;
         var error = await forwarder.SendAsync(

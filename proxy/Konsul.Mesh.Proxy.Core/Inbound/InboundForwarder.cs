@@ -74,12 +74,16 @@ internal sealed class InboundForwarder(
             return;
         }
 
-        var invoker = h2 ? app.Http2(inbound) : upgrade ? app.Upgrades(inbound) : app.Http11(inbound);
+        var invoker = h2 ? app.Http2(inbound) : app.Http11(inbound);
+        var settings = config.For(context.Http.Request, isHttp1: !h2, options);
         for (var attempt = 1; ; attempt++)
         {
-            var error = upgrade && !Upgrade.IsKnownToForwarder(context.Http)
-                ? await Upgrade.ForwardAsync(context, AppPrefix, options, app.Dialer(inbound)).ConfigureAwait(false)
-                : await forwarder.SendAsync(context.Http, AppPrefix, invoker, h2 ? config.Http2 : config.Http11, context, limit).ConfigureAwait(false);
+            var error = await forwarder.SendAsync(context.Http, AppPrefix, invoker, settings, context, limit).ConfigureAwait(false);
+            if (context.Tunnel is { } tunnel)
+            {
+                await Upgrade.RelayAsync(context, tunnel, options.StreamIdleTimeout, time).ConfigureAwait(false);
+            }
+
             if (error == ForwarderError.None)
             {
                 return;

@@ -1,6 +1,7 @@
 using System.Net;
 using Konsul.Mesh.Proxy.Core.Clusters;
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
+using Konsul.Mesh.Proxy.Core.HttpRules;
 using Konsul.Mesh.Proxy.Core.Routing;
 using Microsoft.AspNetCore.Http;
 using Yarp.ReverseProxy.Forwarder;
@@ -35,6 +36,7 @@ internal sealed class MirroredRequest(RequestMirror mirrors, MirrorStep mirror, 
         await HttpTransformer.Default.TransformRequestAsync(http, request, PeerLink.PeerPrefix, CancellationToken.None)
             .ConfigureAwait(false);
         request.RequestUri = RequestTarget.Of(PeerLink.PeerPrefix, http);
+        EndToEndHeaders.Copy(http.Request, request);
         _sent = true;
         _ = mirrors.SendAsync(mirror, request);
     }

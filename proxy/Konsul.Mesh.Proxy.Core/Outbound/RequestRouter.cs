@@ -1,3 +1,4 @@
+using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 using Konsul.Mesh.Proxy.Core.HttpRules;
 using Konsul.Mesh.Proxy.Core.Requests;
 using Konsul.Mesh.Proxy.Core.Routing;
@@ -25,5 +26,10 @@ internal sealed class RequestRouter(Func<string, RoutedCluster?> byHost, RoutePo
 
     /// <summary>For a request whose destination is known.</summary>
     public RequestPlan Plan(IRequestView request, RoutedCluster cluster) =>
-        cluster.Routes is { } routes ? routes.Plan(request) : new RequestPlan(cluster, defaultPolicy);
+        cluster.Routes is not { } routes ? new RequestPlan(cluster, defaultPolicy)
+        : request is RequestContext { Affinity: { } affinity } ? PlanPinned(routes.Match(request), affinity)
+        : routes.Plan(request);
+
+    private static RequestPlan PlanPinned(RuleModel rule, ConnectionAffinity affinity) =>
+        rule.Find(share => affinity.EndpointIn(share.Cluster) is not null) ?? rule.Next();
 }

@@ -105,9 +105,10 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, ForwarderConfi
         var endpoint = attempts.Endpoint;
         var link = attempts.Start(credentials);
         var limit = (context.StartedExchange is null ? attempts.Timeouts?.Begin() : attempts.Timeouts?.Attempt) ?? CancellationToken.None;
-        var isHttp1 = upgrade || (endpoint.Target.Outside is not null && !SpeaksHttp2(context, endpoint));
+        var isHttp1 = upgrade || ((endpoint.Target.Outside is not null || context.Affinity is not null) && !SpeaksHttp2(context, endpoint));
         var whole = TrailersAndHints.IsNeeded(context.Http);
-        using var hedge = isHttp1 || whole || context.StartedExchange is not null
+        var isOrdinary = !upgrade && !whole && context is { Affinity: null, OriginalTarget: null };
+        using var hedge = isHttp1 || !isOrdinary || context.StartedExchange is not null
             ? null
             : HedgingHandler.Of(context, policy, link, credentials, time);
         try
@@ -120,17 +121,18 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, ForwarderConfi
                 return ForwarderError.None;
             }
 
-            var error = upgrade && !Upgrade.IsKnownToForwarder(context.Http)
-                ? await Upgrade.ForwardAsync(context, PeerLink.PeerPrefix, options, link.ConnectHttp1Async, limit).ConfigureAwait(false)
-                : await forwarder.SendAsync(
-                    context.Http,
-                    PeerLink.PeerPrefix,
-                    context.StartedExchange is not null ? link.Begun!
-                        : isHttp1 ? (whole ? link.Whole : link.Upgrades)
-                        : hedge?.Invoker ?? link.Streams,
-                    config.For(isHttp1, policy.IdleTimeout),
-                    context,
-                    limit).ConfigureAwait(false);
+            var invoker = context.StartedExchange is not null ? link.Begun!
+                : isHttp1 ? (isOrdinary ? link.External : link.Http1)
+                : hedge?.Invoker ?? link.Streams;
+            var settings = config.For(context.Http.Request, isHttp1, options, policy.IdleTimeout);
+            var error = await forwarder.SendAsync(context.Http, PeerLink.PeerPrefix, invoker, settings, context, limit)
+                .ConfigureAwait(false);
+            if (context.Tunnel is { } tunnel)
+            {
+                var idleTimeout = policy.IdleTimeout > TimeSpan.Zero ? policy.IdleTimeout : options.StreamIdleTimeout;
+                await Upgrade.RelayAsync(context, tunnel, idleTimeout, time).ConfigureAwait(false);
+            }
+
             if (context.ResponseStarted == 0 && !context.Http.RequestAborted.IsCancellationRequested
                 && (limit.IsCancellationRequested ? Outcome.LocalFailure : Outcomes.OfNoResponse(error)) is { } outcome
                 && ExceptionChain.Find<DialException>(UpstreamErrorReply.ExceptionOf(context)) is not { IsOverflow: true })

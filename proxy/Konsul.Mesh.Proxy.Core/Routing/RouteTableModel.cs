@@ -6,17 +6,19 @@ namespace Konsul.Mesh.Proxy.Core.Routing;
 /// <summary>A route table, compiled; replaced as a whole by a new one. The last rule takes what no other does.</summary>
 internal sealed class RouteTableModel(RuleModel[] rules)
 {
-    public RequestPlan Plan(IRoutedRequest request)
+    public RequestPlan Plan(IRoutedRequest request) => Match(request).Next();
+
+    public RuleModel Match(IRoutedRequest request)
     {
         for (var i = 0; i < rules.Length - 1; i++)
         {
             if (rules[i].Matcher.Matches(request))
             {
-                return rules[i].Next();
+                return rules[i];
             }
         }
 
-        return rules[^1].Next();
+        return rules[^1];
     }
 
     /// <summary>A connection of which nothing is known but that it came: by the shares of the last rule.</summary>

@@ -11,6 +11,10 @@ internal sealed class RuleModel(RouteMatcher matcher, (int UpTo, RequestPlan Pla
 
     public RouteMatcher Matcher => matcher;
 
+    /// <summary>The first share that satisfies the condition, whatever the weights.</summary>
+    public RequestPlan? Find(Predicate<RequestPlan> condition) =>
+        Array.FindIndex(shares, s => condition(s.Plan)) is >= 0 and var index ? shares[index].Plan : null;
+
     public RequestPlan Next()
     {
         if (shares.Length == 1)

@@ -8,6 +8,7 @@ namespace Konsul.Mesh.Proxy.Options;
 /// <summary>The options for the proxy's limits and timeouts.</summary>
 internal static class LimitOptions
 {
+    private const string RequestIdleTimeout = "request-idle-timeout";
     private static readonly ProxyEngineOptions Defaults = new();
 
     private static readonly (OptionSpec Option, Func<ProxyEngineOptions, OptionValues, string, ProxyEngineOptions> Apply)[] All =
@@ -45,7 +46,8 @@ internal static class LimitOptions
             Defaults.HandshakeTimeout, (o, t) => o with { HandshakeTimeout = t }),
         Time("head-timeout", "Timeout for receiving request headers",
             Defaults.RequestHeadTimeout, (o, t) => o with { RequestHeadTimeout = t }),
-        Time("request-idle-timeout", "Idle timeout of a request whose route sets none",
+        Time(RequestIdleTimeout,
+            "Idle timeout of a request whose route sets none; applies to WebSocket, gRPC and event streams only if set explicitly",
             Defaults.RequestIdleTimeout, (o, t) => o with { RequestIdleTimeout = t }),
         Time("client-idle-timeout", "Idle timeout of client HTTP connections",
             Defaults.ClientKeepAlive, (o, t) => o with { ClientKeepAlive = t }),
@@ -59,8 +61,11 @@ internal static class LimitOptions
 
     public static OptionSpec[] Options => [.. All.Select(b => b.Option)];
 
-    public static ProxyEngineOptions Read(OptionValues values) =>
-        All.Aggregate(Defaults, (options, bound) => bound.Apply(options, values, bound.Option.Name));
+    public static ProxyEngineOptions Read(OptionValues values)
+    {
+        var read = All.Aggregate(Defaults, (options, bound) => bound.Apply(options, values, bound.Option.Name));
+        return values.IsSet(RequestIdleTimeout) ? read with { StreamIdleTimeout = read.RequestIdleTimeout } : read;
+    }
 
     private static (OptionSpec, Func<ProxyEngineOptions, OptionValues, string, ProxyEngineOptions>) Count(
         string name, string help, int? defaultValue, Func<ProxyEngineOptions, int, ProxyEngineOptions> set, params string[] aliases) => (

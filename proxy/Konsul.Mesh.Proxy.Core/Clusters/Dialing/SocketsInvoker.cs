@@ -3,7 +3,7 @@ using Konsul.Mesh.Proxy.Core.Configuration;
 
 namespace Konsul.Mesh.Proxy.Core.Clusters.Dialing;
 
-/// <summary>Creates a <see cref="SocketsHttpHandler"/> configured for proxying. Used for HTTP/1.1 upgrades and external services.</summary>
+/// <summary>Creates a <see cref="SocketsHttpHandler"/> configured for proxying. Used for external services.</summary>
 internal static class SocketsInvoker
 {
     public static HttpMessageInvoker Invoker(ProxyEngineOptions options, TimeSpan idleTimeout, Action<SocketsHttpHandler> configure)

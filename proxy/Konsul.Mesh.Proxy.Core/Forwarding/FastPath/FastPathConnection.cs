@@ -188,6 +188,7 @@ internal sealed class FastPathConnection(
         _request.ResponseHead = reporter.IsLogging ? block.Memory[..head].ToArray() : null;
         var length = response.Framing == BodyFraming.None ? 0 : response.Head.Length;
         var flag = ResponseFlag.DC;
+        _timers.IsEventStream = response.Framing == BodyFraming.Chunked && block.Memory.Span[..head].IndexOf("text/event-stream"u8) >= 0;
         try
         {
             if (response.Framing == BodyFraming.Chunked || length > exchange.Connection.Unread.Length)

@@ -32,8 +32,12 @@ internal sealed class FastPathTimers : IDisposable
     {
         Idle,
         Streaming,
+        EventStream,
         Untimed,
     }
+
+    /// <summary>Whether the current response is timed by <see cref="ProxyEngineOptions.StreamIdleTimeout"/>.</summary>
+    public bool IsEventStream { get; set; }
 
     /// <summary>A part of a request is there.</summary>
     public void Gathers() =>
@@ -50,7 +54,7 @@ internal sealed class FastPathTimers : IDisposable
     /// <summary>
     /// A part of a response goes out. After <see cref="ProxyEngineOptions.RequestIdleTimeout"/> without another the connection is cut.
     /// </summary>
-    public void Streams() => Enter(Phase.Streaming, _time.GetTimestamp());
+    public void Streams() => Enter(IsEventStream ? Phase.EventStream : Phase.Streaming, _time.GetTimestamp());
 
     /// <summary>A request has ended. After <see cref="ProxyEngineOptions.ClientKeepAlive"/> without another, who waits for the next is interrupted.</summary>
     public void Idles(long now) => Enter(Phase.Idle, now);
@@ -79,9 +83,14 @@ internal sealed class FastPathTimers : IDisposable
     {
         var (idle, silent, phase) = (_options.ClientKeepAlive, _options.RequestIdleTimeout, _phase);
         var shortest = idle < silent ? idle : silent;
-        var left = phase == Phase.Untimed
-            ? shortest
-            : (phase == Phase.Idle ? idle : silent) - _time.GetElapsedTime(Volatile.Read(ref _since));
+        var timeout = phase switch
+        {
+            Phase.Idle => idle,
+            Phase.Streaming => silent,
+            Phase.EventStream => _options.StreamIdleTimeout,
+            _ => Timeout.InfiniteTimeSpan,
+        };
+        var left = timeout == Timeout.InfiniteTimeSpan ? shortest : timeout - _time.GetElapsedTime(Volatile.Read(ref _since));
         _timer.Change(left > TimeSpan.Zero && left < shortest ? left : shortest, Timeout.InfiniteTimeSpan);
         if (left > TimeSpan.Zero)
         {

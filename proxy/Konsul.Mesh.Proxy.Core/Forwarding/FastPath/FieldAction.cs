@@ -30,6 +30,9 @@ internal enum FieldAction
     /// <summary>Sec-Fetch-Mode: passed on unless a browser opens a page, and so wants early hints.</summary>
     FetchMode,
 
+    /// <summary>Authorization: passed on unless its scheme may authenticate the connection.</summary>
+    Credentials,
+
     /// <summary>A message with one is not plain.</summary>
     Special,
 }

@@ -109,6 +109,9 @@ internal sealed class PlainFields
         FieldAction.Date => head.HasDate = true,
         FieldAction.Coding => head.IsChunked = value.SequenceEqual("chunked"u8),
         FieldAction.FetchMode => !value.SequenceEqual("navigate"u8),
+
+        // NTLM, Negotiate and Kerberos, and other schemes with those initials. ConnectionAffinity tells them apart.
+        FieldAction.Credentials => (value[0] | 0x20) is not ('n' or 'k'),
         _ => false,
     };
 

@@ -26,7 +26,7 @@ internal readonly record struct PlainRequest(string Method, int TargetLength, Pl
         (FieldAction.Host, ["host"]),
         (FieldAction.Single, ["cookie"]),
         (FieldAction.Connection, ["connection"]),
-        (FieldAction.Dropped, ["upgrade-insecure-requests"]),
+        (FieldAction.Credentials, ["authorization", "proxy-authorization"]),
         (FieldAction.FetchMode, ["sec-fetch-mode"]),
         (FieldAction.Special,
             [.. HeaderRules.HopByHopNames, "expect", "trailer", HeaderRules.ForwardedClientCertificate, "x-content-length"]),

@@ -2,6 +2,7 @@ using Konsul.Mesh.Proxy.Core.AccessLogs;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
+using Konsul.Mesh.Proxy.Core.HttpRules;
 using Konsul.Mesh.Proxy.Core.Listeners;
 using Konsul.Mesh.Proxy.Core.Requests;
 using Konsul.Mesh.Transport.Connections;
@@ -119,7 +120,10 @@ internal sealed class KestrelHost : IAsyncDisposable
         connection.Interceptor = lane;
         if (!_closing.IsCancellationRequested && (lane is null || await NeedsKestrelAsync(connection).ConfigureAwait(false)))
         {
+            using var affinity = new ConnectionAffinity(_time);
             connection.Features.Set(state);
+            connection.Features.Set(affinity);
+            connection.Transport = isHttp2 ? connection : new RequestLineReader(connection);
             if ((isHttp2 ? _transport.Http2 : _transport.Http1).TryHand(connection))
             {
                 await connection.Done.ConfigureAwait(false);

@@ -26,7 +26,7 @@ internal static class DirectForwarder
             && IsRepeatable(request.Method) && headers.Host.Count == 1 && headers.ContentLength is null && headers.ContentType.Count == 0
             && headers.TE.Count == 0 && headers.Trailer.Count == 0 && headers.Expect.Count == 0
             && context.Http.Features.Get<IHttpRequestBodyDetectionFeature>() is { CanHaveBody: false }
-            && !context.VerifiesTokens && !TrailersAndHints.IsNeeded(context.Http);
+            && context is { VerifiesTokens: false, Affinity: null, OriginalTarget: null } && !TrailersAndHints.IsNeeded(context.Http);
     }
 
     /// <returns>True when the request is answered; false when the forwarder is to go on with it.</returns>
@@ -104,7 +104,8 @@ internal static class DirectForwarder
     {
         var http = context.Http;
         var head = exchange.Connection.Head;
-        if (!exchange.TryTakeWhole(HttpMethods.IsHead(http.Request.Method), out var body) || !context.TryBeginResponse(head))
+        if (head.Status is StatusCodes.Status205ResetContent or StatusCodes.Status426UpgradeRequired
+            || !exchange.TryTakeWhole(HttpMethods.IsHead(http.Request.Method), out var body) || !context.TryBeginResponse(head))
         {
             return false;
         }
@@ -129,7 +130,7 @@ internal static class DirectForwarder
             }
         }
 
-        if (head.Status is StatusCodes.Status204NoContent or StatusCodes.Status205ResetContent && headers.ContentLength == 0)
+        if (head.Status == StatusCodes.Status204NoContent)
         {
             headers.ContentLength = null;
         }

@@ -1,4 +1,7 @@
 using System.Net;
+using Konsul.Mesh.Proxy.Core.Configuration;
+using Konsul.Mesh.Proxy.Core.HttpRules;
+using Microsoft.AspNetCore.Http;
 using Yarp.ReverseProxy.Forwarder;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
@@ -10,12 +13,17 @@ internal sealed class ForwarderConfigs(TimeSpan idleTimeout)
 
     public ForwarderRequestConfig Http11 { get; } = Of(HttpVersion.Version11, idleTimeout);
 
-    /// <param name="isHttp1">For requests that leave HTTP, which only HTTP/1.1 lets them, and who speaks nothing else.</param>
-    /// <param name="idleTimeout">Zero for the proxy's own.</param>
-    public ForwarderRequestConfig For(bool isHttp1, TimeSpan idleTimeout)
+    /// <param name="request">gRPC calls and event streams get <see cref="ProxyEngineOptions.StreamIdleTimeout"/>.</param>
+    /// <param name="isHttp1">Whether the next hop must be HTTP/1.1.</param>
+    /// <param name="options">Of the proxy.</param>
+    /// <param name="routeIdleTimeout">Zero for the proxy's own.</param>
+    public ForwarderRequestConfig For(HttpRequest request, bool isHttp1, ProxyEngineOptions options, TimeSpan routeIdleTimeout = default)
     {
         var config = isHttp1 ? Http11 : Http2;
-        return idleTimeout > TimeSpan.Zero ? config with { ActivityTimeout = idleTimeout } : config;
+        var isStream = HeaderRules.IsGrpc(request) || HeaderRules.AcceptsEventStream(request);
+        return routeIdleTimeout > TimeSpan.Zero ? config with { ActivityTimeout = routeIdleTimeout }
+            : isStream ? config with { ActivityTimeout = options.StreamIdleTimeout }
+            : config;
     }
 
     private static ForwarderRequestConfig Of(Version version, TimeSpan idleTimeout) =>

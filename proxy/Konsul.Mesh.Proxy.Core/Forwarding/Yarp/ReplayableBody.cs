@@ -49,6 +49,9 @@ internal sealed class ReplayableBody(int limit) : ReadOnlyStream
         }
     }
 
+    /// <summary>After a 101, reads what follows the request on its connection.</summary>
+    public void ContinueWith(PipeReader connection) => (_body, _ended) = (connection, false);
+
     /// <summary>Back to the first byte; only when nobody reads.</summary>
     public void Rewind()
     {

@@ -191,7 +191,7 @@ internal sealed class RequestAttempts(RequestContext context, int maxAttempts, R
     private bool TryPick(bool mayAskAgain)
     {
         var tried = CollectionsMarshal.AsSpan(_tried);
-        var picked = FastPath?.Endpoint ?? _cluster!.Pick(_hash, tried);
+        var picked = FastPath?.Endpoint ?? (tried.IsEmpty ? context.Affinity?.EndpointIn(_cluster!) : null) ?? _cluster!.Pick(_hash, tried);
         if (mayAskAgain)
         {
             picked ??= _cluster!.Pick(_hash, tried[^1..]) ?? _cluster.Pick(_hash, []);
@@ -203,6 +203,7 @@ internal sealed class RequestAttempts(RequestContext context, int maxAttempts, R
         }
 
         Endpoint = picked;
+        context.Affinity?.Remember(_cluster!, picked);
         _isFirstTurn = !_tried.Contains(picked.Load);
         _tried.Add(picked.Load);
         return true;

@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Net;
 using Konsul.Mesh.Http.Http1;
 using Konsul.Mesh.Model;
@@ -25,7 +24,7 @@ namespace Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 /// The state of one request in Kestrel, reused for later requests on the same connection or stream slot. It is also YARP's transformer,
 /// which avoids a lookup and an allocation per request.
 /// </summary>
-internal sealed class RequestContext : HttpTransformer, IActiveRequest, IRequestView
+internal sealed partial class RequestContext : HttpTransformer, IActiveRequest, IRequestView
 {
     private readonly DrainState _drain;
     private readonly TimeProvider _time;
@@ -34,6 +33,8 @@ internal sealed class RequestContext : HttpTransformer, IActiveRequest, IRequest
     private readonly int _certificateHops;
     private readonly StreamConnection? _carrier;
     private readonly IFastPathHandoff? _fastPath;
+    private readonly RequestLineReader? _requestLines;
+    private readonly ConnectionAffinity _affinity;
     private Http1Exchange? _exchange;
 
     public RequestContext(
@@ -48,6 +49,8 @@ internal sealed class RequestContext : HttpTransformer, IActiveRequest, IRequest
         _lifetime = features.GetRequiredFeature<IHttpRequestLifetimeFeature>();
         _carrier = features.Get<StreamConnection>();
         _fastPath = _carrier?.Interceptor as IFastPathHandoff;
+        _requestLines = _carrier?.Transport as RequestLineReader;
+        _affinity = features.GetRequiredFeature<ConnectionAffinity>();
         Http = new DefaultHttpContext(features);
         Attempts = new RequestAttempts(this, options.MaxAttempts, retries, time, random);
     }
@@ -75,6 +78,15 @@ internal sealed class RequestContext : HttpTransformer, IActiveRequest, IRequest
 
     /// <summary>The normal form, which has taken the place of the raw target: what is routed, judged and forwarded.</summary>
     public NormalizedTarget Target { get; private set; }
+
+    /// <summary>Set when the client's target is forwarded in another form than <see cref="Target"/>.</summary>
+    public OriginalTarget? OriginalTarget { get; private set; }
+
+    /// <summary>Set when the request must not share its upstream connection with other clients.</summary>
+    public ConnectionAffinity? Affinity { get; private set; }
+
+    /// <summary>Set after a 101 response. The forwarder then calls <see cref="Upgrade.RelayAsync"/>.</summary>
+    public UpgradedContent? Tunnel { get; private set; }
 
     /// <summary>What was read of the request's body, so that it can be read again.</summary>
     public ReplayableBody Body { get; }
@@ -139,12 +151,21 @@ internal sealed class RequestContext : HttpTransformer, IActiveRequest, IRequest
         Flag = FastPath?.Flag ?? ResponseFlag.None;
         StartedExchange = FastPath?.Exchange;
         Started = FastPath?.Started ?? _time.GetTimestamp();
-        HeaderRules.Clean(Http.Request.Headers, _certificateHops);
-        var normal = Connection.Listener.Model.Normalizer;
         var request = features.GetRequiredFeature<IHttpRequestFeature>();
+        OriginalTarget = OriginalTarget.Of(_requestLines?.BeginRequest(request) ?? request.RawTarget);
+        HeaderRules.Clean(request.Headers, _certificateHops);
+        Upgrade.RemoveHttpOffers(request.Headers);
+        Affinity = _affinity.Claims(Http.Request, isFromPeer: Connection.Peer is not null) ? _affinity : null;
+        if (_affinity.Pin.IsExclusive)
+        {
+            // The fast path knows only shared connections.
+            _carrier?.Interceptor = null;
+        }
+
+        var normal = Connection.Listener.Model.Normalizer;
         _carrier?.BeginRequest(HeaderRules.IsLast(request) ? ConnectionState.HalfCloseGrace : TimeSpan.Zero);
         Target = HeaderRules.Ambiguity(request) is { } ambiguity ? NormalizedTarget.Invalid(ambiguity)
-            : normal.TryClean(request.Headers) ? normal.Normalize(request.RawTarget)
+            : normal.TryClean(request.Headers) ? normal.Normalize(OriginalTarget?.Equivalent ?? request.RawTarget)
             : NormalizedTarget.Invalid("header names must not contain '_'");
         request.RawTarget = Target.Text;
         Body.Begin(Http);
@@ -159,12 +180,15 @@ internal sealed class RequestContext : HttpTransformer, IActiveRequest, IRequest
         // Should the forwarder not have come to it, the connection would never be free; else this does nothing.
         _exchange?.ResponseEnded(whole: false);
         _exchange = null;
+        Tunnel?.Dispose();
+        Tunnel = null;
         Connection.RequestEnded(isCanceled: !IsResponseComplete && Http.RequestAborted.IsCancellationRequested);
         Attempts.FastPath?.Release();
         Attempts.FastPath = FastPath = null;
         if (Body.IsReceived)
         {
             _carrier?.ExpectRequest();
+            _requestLines?.ExpectRequest();
         }
 
         Body.End();
@@ -214,116 +238,9 @@ internal sealed class RequestContext : HttpTransformer, IActiveRequest, IRequest
 
         ResponseStarted = now;
         Body.StopBuffering();
-        CloseIfDraining();
+        CloseIfNotReusable();
         return true;
     }
 
     public void EndResponse() => IsResponseComplete = true;
-
-    public override async ValueTask TransformRequestAsync(
-        HttpContext httpContext, HttpRequestMessage proxyRequest, string destinationPrefix, CancellationToken cancellationToken)
-    {
-        await base.TransformRequestAsync(httpContext, proxyRequest, destinationPrefix, cancellationToken).ConfigureAwait(false);
-        proxyRequest.RequestUri = RequestTarget.Of(destinationPrefix, httpContext);
-        if (httpContext.Request.Protocol == "HTTP/1.1" && HeaderRules.WantsTrailers(httpContext.Request.Headers))
-        {
-            // The forwarder says it for HTTP/2 clients only, since it has no trailers for the others.
-            proxyRequest.Headers.TryAddWithoutValidation("TE", "trailers");
-        }
-
-        if (Cluster is not null && Attempts.Endpoint.Target is { Outside: { KeepHost: false } outside, Address: DnsEndPoint host })
-        {
-            // Who answers for many names outside does not know those of the mesh.
-            var isUsual = host.Port == (outside.CaFile.Length > 0 ? 443 : 80);
-            proxyRequest.Headers.Host = isUsual ? host.Host : string.Create(CultureInfo.InvariantCulture, $"{host.Host}:{host.Port}");
-        }
-
-        if (NeedsHttp2Hint)
-        {
-            Http2Hint.AddTo(proxyRequest);
-        }
-
-        if (StartedExchange is { } begun)
-        {
-            Http1ConnectionPool.Resume(proxyRequest, begun);
-            StartedExchange = null;
-        }
-
-        if (TrailersAndHints.IsNeeded(httpContext))
-        {
-            TrailersAndHints.Attach(httpContext, proxyRequest);
-        }
-
-        if (ClientCertificateHeader is not null)
-        {
-            HeaderRules.Set(proxyRequest.Headers, HeaderRules.ForwardedClientCertificate, ClientCertificateHeader);
-            RequestTokens.Apply(_providers, Tokens, proxyRequest.Headers);
-        }
-    }
-
-    public override async ValueTask<bool> TransformResponseAsync(
-        HttpContext httpContext, HttpResponseMessage? proxyResponse, CancellationToken cancellationToken)
-    {
-        if (proxyResponse is null)
-        {
-            return await base.TransformResponseAsync(httpContext, proxyResponse, cancellationToken).ConfigureAwait(false);
-        }
-
-        ResponseStarted = _time.GetTimestamp();
-        if (Cluster is not null && Attempts.Endpoint.Target.Outside is not null)
-        {
-            // What a sidecar says of a request decides whether it is sent again; nobody else may say it.
-            proxyResponse.Headers.Remove(HeaderRules.ResponseFlags);
-        }
-
-        if (Cluster is not null && !Attempts.Accepts(proxyResponse, ResponseStarted))
-        {
-            return false;
-        }
-
-        Body.StopBuffering();
-        var goesOn = await base.TransformResponseAsync(httpContext, proxyResponse, cancellationToken).ConfigureAwait(false);
-        if (Cluster is null)
-        {
-            // What a sidecar says of a request decides whether it is sent again; an app must not say it.
-            httpContext.Response.Headers.Remove(HeaderRules.ResponseFlags);
-        }
-
-        CloseIfDraining();
-
-        if (GrpcResponseContent.Suits(this, proxyResponse))
-        {
-            proxyResponse.Content = new GrpcResponseContent(this, proxyResponse, proxyResponse.Content);
-        }
-
-        if (TrailerContent.Suits(httpContext, proxyResponse))
-        {
-            proxyResponse.Content = new TrailerContent(proxyResponse, proxyResponse.Content);
-            httpContext.Response.Headers.TransferEncoding = "chunked";
-        }
-
-        if (HeaderFlushingContent.Suits(proxyResponse))
-        {
-            proxyResponse.Content = new HeaderFlushingContent(proxyResponse.Content, httpContext.Response);
-        }
-
-        return goesOn;
-    }
-
-    private void CloseIfDraining()
-    {
-        if (_drain.IsDraining && HttpProtocol.IsHttp11(Http.Request.Protocol)
-            && Http.Response.StatusCode != StatusCodes.Status101SwitchingProtocols)
-        {
-            Http.Response.Headers.Connection = "close";
-        }
-    }
-
-    public override ValueTask TransformResponseTrailersAsync(
-        HttpContext httpContext, HttpResponseMessage proxyResponse, CancellationToken cancellationToken)
-    {
-        // The forwarder comes here only after it has copied the body.
-        EndResponse();
-        return base.TransformResponseTrailersAsync(httpContext, proxyResponse, cancellationToken);
-    }
 }

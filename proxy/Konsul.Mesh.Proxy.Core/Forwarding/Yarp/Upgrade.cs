@@ -1,24 +1,27 @@
-using System.Net;
-using Konsul.Mesh.Proxy.Core.Clusters.Dialing;
-using Konsul.Mesh.Proxy.Core.Configuration;
+using System.Diagnostics.CodeAnalysis;
+using System.Security.Cryptography;
+using System.Text;
+using Konsul.Mesh.Http.Http1;
+using Konsul.Mesh.Http.Messages;
 using Konsul.Mesh.Proxy.Core.Forwarding.Tcp;
+using Konsul.Mesh.Telemetry.Families;
 using Konsul.Mesh.Transport.Connections;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
-using Yarp.ReverseProxy.Forwarder;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 
 /// <summary>
-/// Protocol upgrades over HTTP/1.1. The forwarder carries WebSocket and SPDY itself; for every other token it drops the Upgrade header, so those
-/// are carried here: the head goes through as it is, and after a 101 both directions are copied until each has ended.
+/// Protocol upgrades. YARP forwards the request like any other, and the tunnel after a 101 runs here: YARP's own supports only WebSocket
+/// and SPDY, without a request body or half-close.
 /// </summary>
 internal static class Upgrade
 {
     private const string WebSocket = "websocket";
 
     public static bool IsAskedFor(HttpContext http) =>
-        (http.Request.Headers.Upgrade.Count > 0 && http.Features.Get<IHttpUpgradeFeature>() is { IsUpgradableRequest: true })
+        (http.Request.Headers.Upgrade.Count > 0
+            && http.Request.Headers.GetCommaSeparatedValues("Connection").Contains("upgrade", StringComparer.OrdinalIgnoreCase))
         || IsWebSocketOverHttp2(http);
 
     /// <summary>RFC 8441: a CONNECT for one stream, which goes on as an upgrade over HTTP/1.1.</summary>
@@ -26,71 +29,103 @@ internal static class Upgrade
         HttpMethods.IsConnect(http.Request.Method)
         && http.Features.Get<IHttpExtendedConnectFeature>() is { IsExtendedConnect: true, Protocol: WebSocket };
 
-    public static bool IsKnownToForwarder(HttpContext http)
+    /// <summary>Declines h2c and TLS: requests inside such a tunnel would bypass intentions and could forge an identity.</summary>
+    public static void RemoveHttpOffers(IHeaderDictionary headers)
+    {
+        if (headers.Upgrade.Count > 0 && headers.Upgrade.ToString().Split(',') is var offers && offers.Any(CarriesHttp))
+        {
+            var others = string.Join(',', offers.Where(o => !CarriesHttp(o))).Trim();
+            headers.Upgrade = others.Length > 0 ? others : null;
+        }
+    }
+
+    public static void Offer(HttpContext http, HttpRequestMessage request)
     {
         if (IsWebSocketOverHttp2(http))
         {
-            return true;
+            request.SetUpgrade(WebSocket);
+            return;
         }
 
-        var token = http.Request.Headers.Upgrade.ToString();
-        return token.Equals(WebSocket, StringComparison.OrdinalIgnoreCase) || token.StartsWith("SPDY/", StringComparison.OrdinalIgnoreCase);
+        // YARP turns WebSocket and SPDY requests into GETs.
+        request.Method = HttpMethod.Parse(http.Request.Method);
+        request.SetUpgrade(http.Request.Headers.Upgrade.ToString());
     }
 
-    public static async ValueTask<ForwarderError> ForwardAsync(
-        RequestContext context, string prefix, ProxyEngineOptions options, Func<CancellationToken, ValueTask<Stream>> dial, CancellationToken limit = default)
+    /// <summary>An HTTP/2 client sends no Sec-WebSocket-Key, so the proxy makes the client's check (RFC 6455 section 4.1).</summary>
+    /// <exception cref="HttpIOException">The upstream is not a WebSocket server.</exception>
+    [SuppressMessage("Security", "CA5350", Justification = "RFC 6455 prescribes SHA-1.")]
+    public static void VerifyAccept(HttpContext http, HttpResponseMessage response)
+    {
+        if (!IsWebSocketOverHttp2(http))
+        {
+            return;
+        }
+
+        var key = response.RequestMessage!.Headers.NonValidated["Sec-WebSocket-Key"];
+        var expected = Convert.ToBase64String(SHA1.HashData(Encoding.ASCII.GetBytes($"{key}258EAFA5-E914-47DA-95CA-C5AB0DC85B11")));
+        if (http.Response.Headers.SecWebSocketAccept != expected)
+        {
+            throw new HttpIOException(HttpRequestError.InvalidResponse, "Sec-WebSocket-Accept does not match the key.");
+        }
+    }
+
+    /// <summary>Sends the response to the client and copies both directions until each has ended.</summary>
+    /// <param name="context">Has the headers of the 101.</param>
+    /// <param name="upstream">Disposed at the end.</param>
+    /// <param name="idleTimeout">May be infinite.</param>
+    /// <param name="time">The clock.</param>
+    public static async Task RelayAsync(RequestContext context, UpgradedContent upstream, TimeSpan idleTimeout, TimeProvider time)
     {
         var http = context.Http;
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted, limit);
-        var token = http.Request.Headers.Upgrade.ToString();
-        using var request = new HttpRequestMessage(HttpMethod.Parse(http.Request.Method), (Uri?)null)
-        {
-            Version = HttpVersion.Version11,
-            VersionPolicy = HttpVersionPolicy.RequestVersionExact,
-        };
+        using var owned = upstream;
+        using var idle = new CancellationTokenSource(idleTimeout, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted, idle.Token);
         try
         {
-            await context.TransformRequestAsync(http, request, prefix, http.RequestAborted).ConfigureAwait(false);
-            request.Headers.TryAddWithoutValidation("Connection", "Upgrade");
-            request.Headers.TryAddWithoutValidation("Upgrade", token);
-
-            // The connection stays ours: .NET's client would close it at the end of what it reads.
-            await using var below = await dial(either.Token).ConfigureAwait(false);
-            using var invoker = SocketsInvoker.Invoker(options, options.LocalIdleTimeout, h => h.ConnectCallback = (_, _) =>
-                new(Far(below, below)));
-            using var response = await invoker.SendAsync(request, either.Token).WaitAsync(either.Token).ConfigureAwait(false);
-            http.Response.StatusCode = (int)response.StatusCode;
-            if (!await context.TransformResponseAsync(http, response, http.RequestAborted).ConfigureAwait(false))
-            {
-                return ForwarderError.None;
-            }
-
-            await using var upstream = await response.Content.ReadAsStreamAsync(http.RequestAborted).ConfigureAwait(false);
-            if (response.StatusCode != HttpStatusCode.SwitchingProtocols)
-            {
-                await Far(upstream, below).CopyToAsync(http.Response.Body, http.RequestAborted).ConfigureAwait(false);
-                return ForwarderError.None;
-            }
-
-            http.Response.Headers.Upgrade = token;
-            var carrier = http.Features.GetRequiredFeature<StreamConnection>();
-            carrier.BeginRequest(grace: TimeSpan.MaxValue);
-            await using var client = await http.Features.Get<IHttpUpgradeFeature>()!.UpgradeAsync().ConfigureAwait(false);
-            var near = new UpgradedStream(client, client, carrier.Stream, () => carrier.Written);
-            await TcpRelay.BetweenAsync(near, Far(upstream, below), null, http.RequestAborted).ConfigureAwait(false);
-            return ForwarderError.None;
+            var client = await (IsWebSocketOverHttp2(http) ? AcceptStreamAsync(http) : SwitchProtocolsAsync(context)).ConfigureAwait(false);
+            context.EndResponse();
+            await client.WriteAsync(upstream.Received, either.Token).ConfigureAwait(false);
+            await TcpRelay.BetweenAsync(client, upstream.Connection, null, either.Token, ResetIdleAsync).ConfigureAwait(false);
         }
-        catch (Exception e) when (e is HttpRequestException or IOException or OperationCanceledException)
+        catch (Exception e) when (e is IOException or OperationCanceledException)
         {
-            http.Features.Set<IForwarderErrorFeature>(new Failure(e));
-            return e is OperationCanceledException ? ForwarderError.RequestCanceled : ForwarderError.Request;
+            http.Abort();
+        }
+
+        if (idle.IsCancellationRequested && context.Flag == ResponseFlag.None)
+        {
+            context.Flag = ResponseFlag.UT;
+        }
+
+        ValueTask ResetIdleAsync(int bytes, CancellationToken cancellation)
+        {
+            idle.CancelAfter(idleTimeout);
+            return ValueTask.CompletedTask;
         }
     }
 
-    private static UpgradedStream Far(Stream input, Stream below) => new(input, below, below, static () => Task.CompletedTask);
+    private static bool CarriesHttp(string offer) =>
+        offer.Contains("h2c", StringComparison.OrdinalIgnoreCase)
+        || offer.Split('/')[0].Trim().ToUpperInvariant() is "H2" or "HTTP" or "TLS";
 
-    private sealed record Failure(Exception Exception) : IForwarderErrorFeature
+    private static async Task<Stream> AcceptStreamAsync(HttpContext http)
     {
-        public ForwarderError Error => ForwarderError.Request;
+        http.Response.Headers.Remove("Upgrade");
+        http.Response.Headers.Remove("Sec-WebSocket-Accept");
+        http.Response.StatusCode = StatusCodes.Status200OK;
+        return await http.Features.GetRequiredFeature<IHttpExtendedConnectFeature>().AcceptAsync().ConfigureAwait(false);
+    }
+
+    /// <summary>Does not use <see cref="IHttpUpgradeFeature"/>, which Kestrel refuses for a request with a body.</summary>
+    private static async Task<Stream> SwitchProtocolsAsync(RequestContext context)
+    {
+        var response = context.Http.Response;
+        var carrier = context.Http.Features.GetRequiredFeature<StreamConnection>();
+        carrier.BeginRequest(grace: TimeSpan.MaxValue);
+        response.Headers.Connection = "Upgrade";
+        await response.Body.FlushAsync().ConfigureAwait(false);
+        context.Body.ContinueWith(carrier.Input);
+        return new UpgradedStream(context.Body, response.Body, carrier.Stream, () => carrier.Written);
     }
 }

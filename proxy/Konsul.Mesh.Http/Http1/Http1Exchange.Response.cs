@@ -1,0 +1,68 @@
+using System.Net;
+using Konsul.Mesh.Http.Messages;
+
+namespace Konsul.Mesh.Http.Http1;
+
+/// <summary>Turns the response head that was read into an <see cref="HttpResponseMessage"/>.</summary>
+public sealed partial class Http1Exchange
+{
+    public HttpResponseMessage CreateResponse(HttpRequestMessage request)
+    {
+        var head = connection.Head;
+        var framing = head.Framing(request.Method == HttpMethod.Head);
+
+        // A server that declined an upgrade may no longer be parsing HTTP on this connection.
+        _keepAlive = head.KeepsAlive && framing != BodyFraming.UntilClose && (connection.Pin?.KeepsAfter(head) ?? !_offersUpgrade);
+        _finishesUpload = _request != RequestPart.Whole && _upload is not null && (head.Status < 400 || connection.Pin is not null)
+            && !IsGrpc(request.Content!);
+        var response = CreateMessage(request);
+        SetContent(response, new ResponseContent(new ResponseBody(this, framing, head.Length, response)));
+        if (framing == BodyFraming.None)
+        {
+            ResponseEnded(whole: true);
+        }
+
+        return response;
+    }
+
+    /// <summary>Waits for the end of the request body, where the new protocol begins, and takes the connection out of the pool.</summary>
+    internal async Task<HttpResponseMessage> SwitchProtocolsAsync(HttpRequestMessage request)
+    {
+        await (_upload ?? Task.CompletedTask).ConfigureAwait(false);
+        if (_request != RequestPart.Whole || !Unregister())
+        {
+            throw ResponseErrors.Truncated();
+        }
+
+        _responseEnded = _released = true;
+        var response = CreateMessage(request);
+        SetContent(response, pool.Detach(connection));
+        return response;
+    }
+
+    /// <summary>A gRPC call ends with its response, and a streaming client may never end its side.</summary>
+    private static bool IsGrpc(HttpContent content) =>
+        content.Headers.NonValidated.TryGetValues("Content-Type", out var type)
+        && type.ToString().StartsWith("application/grpc", StringComparison.OrdinalIgnoreCase);
+
+    private HttpResponseMessage CreateMessage(HttpRequestMessage request) => new((HttpStatusCode)connection.Head.Status)
+    {
+        RequestMessage = request,
+        Version = HttpVersion.Version11,
+        ReasonPhrase = connection.Head.Reason,
+    };
+
+    private void SetContent(HttpResponseMessage response, HttpContent content)
+    {
+        var fields = connection.Head.Fields;
+        response.Content = content;
+        for (var i = 0; i < fields.Count; i++)
+        {
+            var (name, value) = fields[i];
+            if (!response.Headers.TryAddWithoutValidation(name, value))
+            {
+                content.Headers.TryAddWithoutValidation(name, value);
+            }
+        }
+    }
+}

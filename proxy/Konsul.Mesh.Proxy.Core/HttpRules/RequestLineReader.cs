@@ -1,0 +1,113 @@
+using System.Buffers;
+using System.IO.Pipelines;
+using System.Runtime.CompilerServices;
+using System.Text;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+
+namespace Konsul.Mesh.Proxy.Core.HttpRules;
+
+/// <summary>
+/// Kestrel's input on an HTTP/1.x connection. It disguises two request lines that common servers accept and Kestrel has no option to allow:
+/// a target with non-ASCII bytes, and an HTTP/1.0 POST or PUT, for which Kestrel demands a Content-Length.
+/// </summary>
+internal sealed class RequestLineReader(IDuplexPipe connection) : PipeReader, IDuplexPipe
+{
+    private readonly PipeReader _inner = connection.Input;
+    private ReadOnlySequence<byte> _buffer;
+    private (string Method, string Target)? _sent;
+    private bool _isDisguised;
+
+    /// <summary>Bytes before the next request line; <see cref="long.MaxValue"/> while that is unknown.</summary>
+    private long _remaining;
+
+    PipeReader IDuplexPipe.Input => this;
+
+    PipeWriter IDuplexPipe.Output => connection.Output;
+
+    /// <summary>Restores the method of a request whose head Kestrel has just parsed.</summary>
+    /// <returns>The target as the client sent it.</returns>
+    public string BeginRequest(IHttpRequestFeature request)
+    {
+        _remaining = request.Headers.TransferEncoding.Count > 0 ? long.MaxValue : request.Headers.ContentLength ?? 0;
+        if (_sent is not var (method, target))
+        {
+            return request.RawTarget;
+        }
+
+        (_sent, request.Method) = (null, method);
+        return target;
+    }
+
+    /// <summary>The request body has been read to its end.</summary>
+    public void ExpectRequest() => _remaining = 0;
+
+    public override ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
+    {
+        var read = _inner.ReadAsync(cancellationToken);
+        return read.IsCompletedSuccessfully ? new(Inspect(read.Result)) : WaitAsync(read);
+    }
+
+    public override bool TryRead(out ReadResult result)
+    {
+        if (!_inner.TryRead(out result))
+        {
+            return false;
+        }
+
+        result = Inspect(result);
+        return true;
+    }
+
+    public override void AdvanceTo(SequencePosition consumed) => AdvanceTo(consumed, consumed);
+
+    public override void AdvanceTo(SequencePosition consumed, SequencePosition examined)
+    {
+        if (_isDisguised)
+        {
+            // Kestrel consumes or rejects a complete request line at once.
+            _isDisguised = false;
+            return;
+        }
+
+        _remaining -= _buffer.IsEmpty ? 0 : _buffer.Slice(_buffer.Start, consumed).Length;
+        _buffer = default;
+        _inner.AdvanceTo(consumed, examined);
+    }
+
+    public override void CancelPendingRead() => _inner.CancelPendingRead();
+
+    public override void Complete(Exception? exception = null) => _inner.Complete(exception);
+
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    private async ValueTask<ReadResult> WaitAsync(ValueTask<ReadResult> read) => Inspect(await read.ConfigureAwait(false));
+
+    private ReadResult Inspect(ReadResult result)
+    {
+        _buffer = result.Buffer;
+        if (_remaining > 0)
+        {
+            return result;
+        }
+
+        var reader = new SequenceReader<byte>(_buffer);
+        reader.AdvancePastAny((byte)'\r', (byte)'\n');
+        if (!reader.TryReadTo(out ReadOnlySpan<byte> line, (byte)'\n'))
+        {
+            return result;
+        }
+
+        _remaining = long.MaxValue;
+        var needsLength = line.EndsWith(" HTTP/1.0\r"u8) && (line.StartsWith("POST "u8) || line.StartsWith("PUT "u8));
+        if ((!needsLength && Ascii.IsValid(line))
+            || Encoding.Latin1.GetString(line).Split(' ') is not [var method, var target, var version])
+        {
+            return result;
+        }
+
+        (_sent, _isDisguised, _buffer) = ((HttpMethods.GetCanonicalizedValue(method), target), true, default);
+        _inner.AdvanceTo(reader.Position);
+        var disguised = $"{(needsLength ? "X" : "")}{method} {OriginalTarget.PercentEncode(target)} {version}\n";
+        return new ReadResult(new ReadOnlySequence<byte>(Encoding.Latin1.GetBytes(disguised)), result.IsCanceled, isCompleted: false);
+    }
+}
