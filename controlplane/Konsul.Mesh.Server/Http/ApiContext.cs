@@ -139,7 +139,7 @@ internal sealed class ApiContext(HttpContext http, ApiRoute route, string parame
         if (length > Route.MaxBody)
             throw TooLarge(length.Value);
 
-        var body = new ArrayBufferWriter<byte>(length is > 0 ? (int)length.Value : FirstChunk);
+        var body = new ArrayBufferWriter<byte>(length is > 0 and < FirstChunk ? (int)length.Value + 1 : FirstChunk);
         var stream = Http.Request.Body;
         while (true)
         {

@@ -52,7 +52,7 @@ internal static class FilteredResponse
             return items;
         try
         {
-            var filter = FilterParser.Parse(text, schema);
+            var filter = FilterParser.Parse(text, schema, new RegexBudget());
             return items.Where(item => filter(Shape(item, write))).ToList();
         }
         catch (FormatException e)

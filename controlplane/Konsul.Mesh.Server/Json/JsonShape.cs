@@ -77,6 +77,8 @@ internal sealed class JsonShape<T>(Func<T> create)
 
     private static TValue Decode<TValue>(ReadOnlySpan<byte> body, JsonValues.ItemReader<TValue> read)
     {
+        if (JsonLimits.Check(body, MaxDepth) is { } exceeded)
+            throw new DecodeException(exceeded);
         try
         {
             var reader = new Utf8JsonReader(body, new JsonReaderOptions { MaxDepth = MaxDepth });

@@ -32,6 +32,29 @@ public static class ConfigEntryReader
         }
     }
 
+    /// <summary>Like <see cref="Read"/>, with the cost limits that apply to new entries but not to stored ones.</summary>
+    /// <param name="json">A request's body.</param>
+    /// <param name="authorize">Sees the entry before it is validated, which compiles its patterns; throws to refuse it.</param>
+    /// <exception cref="ConfigEntryException">Names the member and says what is wrong.</exception>
+    public static ConfigEntry ReadNew(ReadOnlySpan<byte> json, Action<ConfigEntry>? authorize = null)
+    {
+        ConfigEntry entry;
+        try
+        {
+            entry = JsonLimits.Check(json, MaxDepth) is { } exceeded
+                ? throw ConfigEntryException.Form("", exceeded)
+                : WithName(Decode(json, KindOf(json)));
+        }
+        catch (Exception e) when (e is JsonException or InvalidOperationException)
+        {
+            throw Unreadable(e, json.IsEmpty);
+        }
+
+        authorize?.Invoke(entry);
+        new PatternLimits().Entry(entry);
+        return Check(entry);
+    }
+
     /// <summary>Reads the permissions of an intention and checks them.</summary>
     /// <param name="json">A list.</param>
     /// <param name="path">Its name, for messages.</param>
@@ -40,6 +63,7 @@ public static class ConfigEntryReader
     public static ImmutableArray<IntentionPermission> ReadPermissions(ReadOnlySpan<byte> json, string path, string destination)
     {
         var permissions = ReadForm(json, ConfigEntryJson.Default.ImmutableArrayIntentionPermission, path);
+        new PatternLimits().Permissions(path, permissions);
         IntentionRules.Permissions(path, destination, permissions);
         return permissions;
     }
@@ -78,16 +102,15 @@ public static class ConfigEntryReader
     public static ConfigEntry Check(ConfigEntry entry)
     {
         var kind = ConfigEntryKind.All[entry.Kind];
-        if (entry.Name.Length == 0)
-        {
-            // Consul's own client leaves the name of kinds out that have only one.
-            entry = entry with { Name = kind.OnlyName };
-        }
-
+        entry = WithName(entry);
         Rule.Name(kind, entry.Name);
         Rule.Meta("Meta", entry.Meta);
         return kind.Check(entry);
     }
+
+    /// <summary>Consul's client omits the name for kinds that have only one entry.</summary>
+    private static ConfigEntry WithName(ConfigEntry entry) =>
+        entry.Name.Length == 0 ? entry with { Name = ConfigEntryKind.All[entry.Kind].OnlyName } : entry;
 
     private static ConfigEntry Decode(ReadOnlySpan<byte> json, ConfigEntryKind kind) => (ConfigEntry)Decode(json, kind.Type, "");
 

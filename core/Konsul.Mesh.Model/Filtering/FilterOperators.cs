@@ -1,5 +1,4 @@
 using System.Text.Json;
-using System.Text.RegularExpressions;
 
 namespace Konsul.Mesh.Model.Filtering;
 
@@ -25,19 +24,8 @@ internal static class FilterOperators
         _ => false,
     });
 
-    /// <summary>Without backtracking: the pattern is a stranger's and must run in linear time.</summary>
-    public static Func<JsonElement, bool> Matches(string[] selector, string pattern)
-    {
-        try
-        {
-            var regex = new Regex(pattern, RegexOptions.NonBacktracking | RegexOptions.CultureInvariant);
-            return item => Select(item, selector, 0).Any(e => Text(e) is { } text && regex.IsMatch(text));
-        }
-        catch (Exception e) when (e is ArgumentException or NotSupportedException)
-        {
-            throw new FormatException($"invalid or unsupported regular expression \"{pattern}\"", e);
-        }
-    }
+    public static Func<JsonElement, bool> Matches(string[] selector, Func<string, bool> isMatch) =>
+        item => Select(item, selector, 0).Any(e => Text(e) is { } text && isMatch(text));
 
     private static IEnumerable<JsonElement> Select(JsonElement element, string[] selector, int step)
     {

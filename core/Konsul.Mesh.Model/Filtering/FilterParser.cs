@@ -1,4 +1,7 @@
 using System.Text.Json;
+using System.Text.RegularExpressions;
+using Konsul.Mesh.Model.Text;
+using Konsul.Mesh.Model.Text.Patterns;
 
 namespace Konsul.Mesh.Model.Filtering;
 
@@ -11,47 +14,61 @@ public sealed class FilterParser
     /// <summary>Deeper nesting is no filter that a person wrote.</summary>
     private const int MaxDepth = 32;
 
+    /// <summary>As much as a request line can carry.</summary>
+    private const int MaxLength = 8192;
+
+    /// <summary>For all items together; in the order of a second of CPU time.</summary>
+    private const long MaxSteps = 100_000_000;
+    private const int StepsPerComparison = 16;
+
     private readonly List<FilterToken> _tokens;
     private readonly FilterSchema? _schema;
+    private readonly RegexBudget? _budget;
+    private long _steps = MaxSteps;
     private int _at;
     private int _depth;
 
-    private FilterParser(string text, FilterSchema? schema) => (_tokens, _schema) = (FilterLexer.Cut(text), schema);
+    private FilterParser(string text, FilterSchema? schema, RegexBudget? budget) =>
+        (_tokens, _schema, _budget) = (FilterLexer.Cut(text), schema, budget);
 
     private FilterToken Now => _tokens[_at];
 
     /// <param name="text">The expression.</param>
     /// <param name="schema">What items have; null takes any selector.</param>
+    /// <param name="budget">
+    /// Given for a request's expression, which is then limited in size and in the work of evaluating it: the predicate is for one thread,
+    /// and throws <see cref="FormatException"/> when that is used up. Null for a stored expression.
+    /// </param>
     /// <exception cref="FormatException">With the reason.</exception>
-    public static Func<JsonElement, bool> Parse(string text, FilterSchema? schema = null)
+    public static Func<JsonElement, bool> Parse(string text, FilterSchema? schema = null, RegexBudget? budget = null)
     {
-        var parser = new FilterParser(text, schema);
+        if (budget is not null && text.Length > MaxLength)
+            throw new FormatException($"the expression is longer than {MaxLength} characters");
+        var parser = new FilterParser(text, schema, budget);
         var filter = parser.Or();
         return parser.Now.Kind == 'e' ? filter : throw new FormatException("unexpected text after the end of the expression");
     }
 
-    private Func<JsonElement, bool> Or()
+    private Func<JsonElement, bool> Or() => Chain("or", And, decisive: true);
+
+    private Func<JsonElement, bool> And() => Chain("and", Not, decisive: false);
+
+    /// <summary>A loop, not nested calls, so that a long chain cannot overflow the stack.</summary>
+    private Func<JsonElement, bool> Chain(string word, Func<Func<JsonElement, bool>> operand, bool decisive)
     {
-        var left = And();
-        while (Take("or"))
+        List<Func<JsonElement, bool>> operands = [operand()];
+        while (Take(word))
+            operands.Add(operand());
+        return operands is [var only] ? only : item =>
         {
-            var (a, b) = (left, And());
-            left = item => a(item) || b(item);
-        }
+            foreach (var test in operands)
+            {
+                if (test(item) == decisive)
+                    return decisive;
+            }
 
-        return left;
-    }
-
-    private Func<JsonElement, bool> And()
-    {
-        var left = Not();
-        while (Take("and"))
-        {
-            var (a, b) = (left, Not());
-            left = item => a(item) && b(item);
-        }
-
-        return left;
+            return !decisive;
+        };
     }
 
     private Func<JsonElement, bool> Not()
@@ -66,7 +83,7 @@ public sealed class FilterParser
                 return item => !inner(item);
             }
 
-            return Now.Kind == '(' ? Group() : Comparison();
+            return Now.Kind == '(' ? Group() : Metered(Comparison());
         }
         finally
         {
@@ -108,8 +125,39 @@ public sealed class FilterParser
         if (Take("contains"))
             return Negate(FilterOperators.Contains(Selector(left, not ? "Not In" : "In"), Operand().Text), not);
         if (Take("matches"))
-            return Negate(FilterOperators.Matches(Selector(left, not ? "Not Matches" : "Matches"), Operand().Text), not);
+            return Negate(FilterOperators.Matches(Selector(left, not ? "Not Matches" : "Matches"), Matcher(Operand().Text)), not);
         throw new FormatException("expected an operator: ==, !=, is empty, in, contains or matches");
+    }
+
+    private Func<JsonElement, bool> Metered(Func<JsonElement, bool> comparison) => _budget is null ? comparison : item =>
+    {
+        try
+        {
+            return (_steps -= StepsPerComparison) >= 0 ? comparison(item) : throw TooExpensive();
+        }
+        catch (RegexMatchTimeoutException)
+        {
+            throw TooExpensive();
+        }
+
+        static FormatException TooExpensive() => new($"evaluating the expression takes more than {MaxSteps} steps; simplify it");
+    };
+
+    private Func<string, bool> Matcher(string pattern)
+    {
+        try
+        {
+            var regex = _budget?.Compile(pattern) ?? new NfaRegex(pattern);
+            return text =>
+            {
+                var unlimited = long.MaxValue;
+                return regex.IsMatch(text, ref _budget is null ? ref unlimited : ref _steps);
+            };
+        }
+        catch (FormatException e)
+        {
+            throw new FormatException($"invalid or unsupported regular expression \"{DisplayText.Of(pattern)}\": it {e.Message}", e);
+        }
     }
 
     private FilterToken Operand() => Now.Kind is 'w' or 'q' ? _tokens[_at++] : throw new FormatException("expected a selector or a value");

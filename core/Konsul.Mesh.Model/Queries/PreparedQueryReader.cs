@@ -1,4 +1,5 @@
 using Konsul.Mesh.Model.ConfigEntries;
+using Konsul.Mesh.Model.ConfigEntries.Rules;
 using Konsul.Mesh.Model.Text;
 
 namespace Konsul.Mesh.Model.Queries;
@@ -6,8 +7,15 @@ namespace Konsul.Mesh.Model.Queries;
 /// <summary>Prepared queries from JSON. Total, with the same rules for names and values as <see cref="ConfigEntryReader"/>.</summary>
 public static class PreparedQueryReader
 {
+    /// <param name="json">A request's body.</param>
+    /// <param name="authorize">Sees the query before it is validated, which compiles its pattern; throws to refuse it.</param>
     /// <exception cref="ConfigEntryException">Names the member and says what is wrong.</exception>
-    public static PreparedQuery Read(ReadOnlySpan<byte> json) => Check(ConfigEntryReader.ReadForm(json, ConfigEntryJson.Default.PreparedQuery));
+    public static PreparedQuery Read(ReadOnlySpan<byte> json, Action<PreparedQuery>? authorize = null)
+    {
+        var query = ConfigEntryReader.ReadForm(json, ConfigEntryJson.Default.PreparedQuery);
+        authorize?.Invoke(query);
+        return Check(query);
+    }
 
     private static PreparedQuery Check(PreparedQuery query)
     {
@@ -27,9 +35,8 @@ public static class PreparedQueryReader
         }
         else
         {
-            Require(
-                template.Regexp.Length == 0 || SafeRegex.Check(template.Regexp) is null, "Template.Regexp",
-                $"Template.Regexp {SafeRegex.Check(template.Regexp)}");
+            new PatternLimits().Pattern("Template.Regexp", template.Regexp);
+            Rule.Pattern("Template.Regexp", template.Regexp);
             foreach (var (path, text) in Texts(service))
             {
                 Require(QueryTemplateText.Check(text) is null, path, $"Bad template in {path}: {QueryTemplateText.Check(text)}");

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
 using Konsul.Mesh.Model.Text;
+using Konsul.Mesh.Model.Text.Patterns;
 
 namespace Konsul.Mesh.Model.Queries;
 
@@ -30,8 +31,7 @@ public sealed class QueryTemplateText
         {
             try
             {
-                var match = SafeRegex.CompileAnywhere(template.Regexp).Match(name);
-                groups = match.Success ? [.. match.Groups.Values.Select(g => g.Value)] : [];
+                groups = new NfaRegex(template.Regexp, captures: true).Groups(name);
             }
             catch (Exception e) when (e is FormatException or RegexMatchTimeoutException)
             {

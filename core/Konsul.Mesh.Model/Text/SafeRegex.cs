@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using Konsul.Mesh.Model.Text.Patterns;
 
 namespace Konsul.Mesh.Model.Text;
 
@@ -9,6 +10,14 @@ namespace Konsul.Mesh.Model.Text;
 public static class SafeRegex
 {
     public const int MaxLength = 1024;
+
+    /// <summary>Distinct characters and classes in a new pattern, see <see cref="RegexBudget"/>. All of printable ASCII fits.</summary>
+    public const int MaxClasses = 128;
+
+    /// <summary>.NET's engine keeps about 5 MiB for a pattern with this many.</summary>
+    private const int MaxFastClasses = 48;
+
+    private const RegexOptions Options = RegexOptions.NonBacktracking | RegexOptions.CultureInvariant;
 
     /// <summary>RE2's bound for one counted repetition.</summary>
     private const int MaxRepeat = 1000;
@@ -31,35 +40,47 @@ public static class SafeRegex
 
         if (Atoms(pattern) > MaxAtoms)
         {
-            return "is too large after expanding its repetitions";
+            return NfaCompiler.TooLarge;
         }
 
         try
         {
-            _ = new Regex(pattern, RegexOptions.NonBacktracking | RegexOptions.CultureInvariant, MatchTimeout);
+            // Proxies of earlier releases match every pattern with .NET's engine, so it must accept new ones too.
+            if (new NfaRegex(pattern).Classes <= MaxClasses)
+            {
+                _ = new Regex(pattern, Options, MatchTimeout);
+            }
+
             return null;
         }
-        catch (RegexParseException e)
+        catch (FormatException e)
         {
-            return $"is not a valid regular expression: {e.Error} at position {e.Offset + 1}";
+            return e.Message;
         }
         catch (NotSupportedException)
         {
-            return "uses lookaround, backreferences or another backtracking construct, which is not supported";
-        }
-        catch (ArgumentException)
-        {
-            return "is not a valid regular expression";
+            return NfaCompiler.Unsupported;
         }
     }
 
-    /// <summary>Compiles a pattern that must match the whole text, as Consul's route patterns do.</summary>
+    /// <summary>
+    /// Compiles a pattern that must match the whole text, as Consul's route patterns do. Patterns on which .NET's engine can take
+    /// unbounded time and memory run on <see cref="NfaRegex"/>. Either may throw <see cref="RegexMatchTimeoutException"/>.
+    /// </summary>
     /// <exception cref="FormatException">With the reason of <see cref="Check"/>.</exception>
-    public static Regex CompileWhole(string pattern, bool ignoreCase = false) => Compile($@"\A(?:{pattern})\z", pattern, ignoreCase);
+    public static Func<string, bool> CompileWhole(string pattern, bool ignoreCase = false)
+    {
+        if (Check(pattern) is { } wrong)
+        {
+            throw new FormatException($"the pattern {wrong}");
+        }
 
-    /// <summary>Compiles a pattern that may match anywhere.</summary>
-    /// <exception cref="FormatException">With the reason of <see cref="Check"/>.</exception>
-    public static Regex CompileAnywhere(string pattern, bool ignoreCase = false) => Compile(pattern, pattern, ignoreCase);
+        var whole = $@"\A(?:{pattern})\z";
+        var nfa = new NfaRegex(whole, ignoreCase);
+        return nfa.NestsCounts || nfa.Classes > MaxFastClasses
+            ? nfa.IsMatch
+            : new Regex(whole, ignoreCase ? Options | RegexOptions.IgnoreCase : Options, MatchTimeout).IsMatch;
+    }
 
     /// <summary>Counts atoms without understanding more than groups, classes and escapes; stops early at too many.</summary>
     private static long Atoms(string pattern)
@@ -103,9 +124,4 @@ public static class SafeRegex
 
         return groups.Sum();
     }
-
-    private static Regex Compile(string text, string pattern, bool ignoreCase) => Check(pattern) is { } wrong
-        ? throw new FormatException($"the pattern {wrong}")
-        : new Regex(
-            text, RegexOptions.NonBacktracking | RegexOptions.CultureInvariant | (ignoreCase ? RegexOptions.IgnoreCase : RegexOptions.None), MatchTimeout);
 }

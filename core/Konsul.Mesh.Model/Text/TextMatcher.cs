@@ -8,9 +8,9 @@ public sealed class TextMatcher
     private readonly Form _form;
     private readonly string _text;
     private readonly StringComparison _compare;
-    private readonly Regex? _pattern;
+    private readonly Func<string, bool>? _pattern;
 
-    private TextMatcher(Form form, string text, bool ignoreCase, Regex? pattern = null)
+    private TextMatcher(Form form, string text, bool ignoreCase, Func<string, bool>? pattern = null)
     {
         (_form, _text, _pattern) = (form, text, pattern);
         _compare = ignoreCase ? StringComparison.OrdinalIgnoreCase : StringComparison.Ordinal;
@@ -54,6 +54,6 @@ public sealed class TextMatcher
         Form.Prefix => value.StartsWith(_text, _compare),
         Form.Suffix => value.EndsWith(_text, _compare),
         Form.Contains => value.Contains(_text, _compare),
-        _ => _pattern!.IsMatch(value),
+        _ => _pattern!(value),
     };
 }

@@ -24,8 +24,7 @@ internal sealed class ConfigEndpoints(ReplicatedState state, BlockingQueries que
     private async Task PutAsync(ApiContext context)
     {
         var body = await context.BodyAsync().ConfigureAwait(false);
-        var entry = Read(body.Span);
-        ConfigPermissions.RequireWrite(context.Access, entry);
+        var entry = Read(body.Span, context.Access);
         var command = new SetConfigEntry
         {
             Entry = entry,
@@ -98,11 +97,11 @@ internal sealed class ConfigEndpoints(ReplicatedState state, BlockingQueries que
         return (kind, slash < 0 ? "" : context.Parameter[(slash + 1)..]);
     }
 
-    private static ConfigEntry Read(ReadOnlySpan<byte> body)
+    private static ConfigEntry Read(ReadOnlySpan<byte> body, RequestAccess access)
     {
         try
         {
-            return ConfigEntryReader.Read(body);
+            return ConfigEntryReader.ReadNew(body, entry => ConfigPermissions.RequireWrite(access, entry));
         }
         catch (ConfigEntryException e)
         {

@@ -3,6 +3,7 @@ using System.Text.Json;
 using System.Text.RegularExpressions;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.Text.Patterns;
 using Konsul.Mesh.Server.Errors;
 using Konsul.Mesh.Server.Http;
 using Konsul.Mesh.Server.Http.Blocking;
@@ -67,27 +68,39 @@ internal sealed class EventEndpoints(ReplicatedState state, BlockingQueries quer
         return BinaryPrimitives.ReadUInt64BigEndian(id) ^ BinaryPrimitives.ReadUInt64BigEndian(id[8..]);
     }
 
+    /// <summary>An event whose filters cannot be evaluated within one match's step limit is for nobody.</summary>
     private bool IsForThisNode(UserEvent fired, StateView view)
     {
-        if (fired.NodeFilter.Length > 0 && !Matches(fired.NodeFilter, state.NodeName))
+        var steps = NfaRegex.DefaultSteps;
+        try
+        {
+            if (fired.NodeFilter.Length > 0 && !Matches(new NfaRegex(fired.NodeFilter), state.NodeName))
+                return false;
+            if (fired.ServiceFilter.Length == 0)
+                return true;
+            var (service, tag) = (new NfaRegex(fired.ServiceFilter), new NfaRegex(fired.TagFilter));
+            return view.Catalog.InstancesOn(state.NodeName).Any(
+                s => Matches(service, s.Name) && (fired.TagFilter.Length == 0 || s.Tags.Any(t => Matches(tag, t))));
+        }
+        catch (Exception e) when (e is FormatException or RegexMatchTimeoutException)
+        {
             return false;
-        return fired.ServiceFilter.Length == 0 || view.Catalog.InstancesOn(state.NodeName).Any(s =>
-            Matches(fired.ServiceFilter, s.Name) && (fired.TagFilter.Length == 0 || s.Tags.Any(t => Matches(fired.TagFilter, t))));
-    }
+        }
 
-    /// <summary>Without backtracking: the pattern is a stranger's and must run in linear time.</summary>
-    private static bool Matches(string pattern, string text) => Regex.IsMatch(text, pattern, RegexOptions.NonBacktracking | RegexOptions.CultureInvariant);
+        bool Matches(NfaRegex pattern, string text) => pattern.IsMatch(text, ref steps);
+    }
 
     private static string Pattern(string text, string what)
     {
         try
         {
-            _ = Matches(Short(text, $"{what} filter"), "");
-            return text;
+            if (text.Length > 0)
+                new RegexBudget().Compile(Short(text, $"{what} filter"));
+            return text.Length > 0 && SafeRegex.Check(text) is { } wrong ? throw new FormatException(wrong) : text;
         }
-        catch (Exception e) when (e is ArgumentException or NotSupportedException)
+        catch (FormatException e)
         {
-            throw ApiException.BadRequest($"Invalid {what} filter: it is not a pattern that can be matched");
+            throw ApiException.BadRequest($"Invalid {what} filter: it {e.Message}");
         }
     }
 

@@ -13,6 +13,8 @@ namespace Konsul.Mesh.Server.Features.Login;
 /// <param name="Roles">Ids of roles.</param>
 internal sealed record Bindings(AclGrants Grants, ImmutableArray<string> Roles)
 {
+    private const int MaxTemplateLength = 1024;
+
     public bool IsNothing => Roles.IsEmpty && Grants is { Policies.IsEmpty: true, ServiceIdentities.IsEmpty: true, NodeIdentities.IsEmpty: true, TemplatedPolicies.IsEmpty: true };
 
     /// <summary>Roles and policies that are not there, and names that cannot be ones, give nothing.</summary>
@@ -34,9 +36,11 @@ internal sealed record Bindings(AclGrants Grants, ImmutableArray<string> Roles)
             var any = (JsonObject)sample.DeepClone();
             (any["value"] as JsonObject)?.Add(FilterSchema.AnyKey, "");
             (any["list"] as JsonObject)?.Add(FilterSchema.AnyKey, new JsonArray(""));
-            FilterParser.Parse(rule.Selector, FilterSchema.Of(any, static (w, s) => s.WriteTo(w)));
+            FilterParser.Parse(rule.Selector, FilterSchema.Of(any, static (w, s) => s.WriteTo(w)), new RegexBudget());
         }
 
+        if (Math.Max(rule.BindName.Length, rule.TemplateVariable.Length) > MaxTemplateLength)
+            throw new FormatException($"BindName and BindVars.Name must not be longer than {MaxTemplateLength} characters");
         var name = Fill(rule.BindName, sample);
         if (name.Length == 0)
             throw new FormatException("BindName is missing");

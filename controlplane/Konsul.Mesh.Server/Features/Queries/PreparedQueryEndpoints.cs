@@ -41,7 +41,6 @@ internal sealed class PreparedQueryEndpoints(ReplicatedState state, BlockingQuer
         var query = await ReadAsync(context).ConfigureAwait(false);
         if (query.Id.Length > 0)
             throw ApiException.BadRequest("ID must be empty when creating a new prepared query");
-        QueryPermissions.RequireWrite(context.Access, query);
         var id = Guid.NewGuid().ToString("D");
         await state.ProposeAsync(new SetPreparedQuery { Query = query with { Id = id } }, context.Aborted).ConfigureAwait(false);
         await context.JsonAsync(w =>
@@ -57,7 +56,6 @@ internal sealed class PreparedQueryEndpoints(ReplicatedState state, BlockingQuer
         var id = IdOf(context.Parameter);
         var query = await ReadAsync(context).ConfigureAwait(false);
         await RequireWriteAsync(context, id).ConfigureAwait(false);
-        QueryPermissions.RequireWrite(context.Access, query);
         await state.ProposeAsync(new SetPreparedQuery { Query = query with { Id = id }, UpdateOnly = true }, context.Aborted).ConfigureAwait(false);
         await context.EmptyAsync().ConfigureAwait(false);
     }
@@ -159,7 +157,7 @@ internal sealed class PreparedQueryEndpoints(ReplicatedState state, BlockingQuer
         var body = await context.BodyAsync().ConfigureAwait(false);
         try
         {
-            return PreparedQueryReader.Read(body.Span);
+            return PreparedQueryReader.Read(body.Span, query => QueryPermissions.RequireWrite(context.Access, query));
         }
         catch (ConfigEntryException e)
         {

@@ -45,19 +45,20 @@ internal static class ResolverRules
     public static void Policy(string at, FailoverPolicy? policy) =>
         Rule.OneOf($"{at}.Mode", policy?.Mode ?? "", "sequential", "order-by-locality");
 
-    private static void Filter(string subset, string filter)
+    public static void Filter(string subset, string filter, RegexBudget? budget = null)
     {
         try
         {
             if (filter.Length > 0)
             {
-                _ = FilterParser.Parse(filter);
+                _ = FilterParser.Parse(filter, budget: budget);
             }
         }
         catch (FormatException e)
         {
             throw new ConfigEntryException(
-                $"Subsets.{subset}.Filter", $"Filter for subset \"{subset}\" is not a valid expression: {DisplayText.Of(e.Message)}");
+                $"Subsets.{subset}.Filter",
+                $"Filter for subset \"{DisplayText.Of(subset)}\" is not a valid expression: {DisplayText.Of(e.Message, 256)}");
         }
     }
 

@@ -26,10 +26,10 @@ public sealed class SafeRegexTests
     [Fact]
     public void CompileWhole_Alternatives_AreHeldTogether()
     {
-        var pattern = SafeRegex.CompileWhole("/a|/b");
+        var matches = SafeRegex.CompileWhole("/a|/b");
 
-        Assert.Matches(pattern, "/a");
-        Assert.DoesNotMatch(pattern, "/ax");
-        Assert.DoesNotMatch(pattern, "x/b");
+        Assert.True(matches("/a"));
+        Assert.False(matches("/ax"));
+        Assert.False(matches("x/b"));
     }
 }

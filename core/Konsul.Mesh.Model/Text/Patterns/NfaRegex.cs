@@ -1,0 +1,172 @@
+using System.Buffers;
+using System.Text.RegularExpressions;
+
+namespace Konsul.Mesh.Model.Text.Patterns;
+
+/// <summary>
+/// A regular expression matched by NFA simulation (Pike's VM): at most states × characters steps, in memory proportional to the states.
+/// .NET's NonBacktracking engine is faster on ordinary patterns, but neither its construction nor one step of it is bounded: with
+/// <c>((.{0,9}a){0,9}b){0,9}c</c> it allocates hundreds of megabytes on 256 characters and overruns its timeout. Thread-safe.
+/// </summary>
+public sealed class NfaRegex
+{
+    /// <summary>For one match of a stored pattern against a request's text.</summary>
+    public const long DefaultSteps = 10_000_000;
+
+    private static readonly CharacterClass Word = new(@"[\w\u200C\u200D]", RegexOptions.None);
+
+    private readonly NfaInstruction[] _program;
+    private readonly (string Source, RegexOptions Options)[] _sources;
+    private readonly CharacterClass?[] _classes;
+    private readonly int[] _groups;
+
+    /// <exception cref="FormatException">The reason, to follow the pattern's name ("is not a valid ...").</exception>
+    public NfaRegex(string pattern, bool ignoreCase = false, bool captures = false)
+    {
+        var compiled = new NfaCompiler(pattern, ignoreCase, captures);
+        (_program, _sources, NestsCounts) = ([.. compiled.Program], [.. compiled.Classes], compiled.NestsCounts);
+        (_classes, _groups) = (new CharacterClass?[_sources.Length], captures ? compiled.GroupNumbers : []);
+    }
+
+    public int States => _program.Length;
+
+    /// <summary>Distinct literal characters and character classes.</summary>
+    public int Classes => _sources.Length;
+
+    /// <summary>Whether a counted repetition contains another quantifier, or is inside one.</summary>
+    public bool NestsCounts { get; }
+
+    /// <param name="text">Searched for a match anywhere.</param>
+    /// <param name="steps">Decreased by the steps taken.</param>
+    /// <exception cref="RegexMatchTimeoutException">The steps ran out.</exception>
+    public bool IsMatch(string text, ref long steps) => Run(text, ref steps, out _);
+
+    /// <exception cref="RegexMatchTimeoutException">It took more than <see cref="DefaultSteps"/>.</exception>
+    public bool IsMatch(string text)
+    {
+        var steps = DefaultSteps;
+        return IsMatch(text, ref steps);
+    }
+
+    /// <summary>The groups of the leftmost match, the whole match first. Empty without a match, or if compiled without captures.</summary>
+    /// <exception cref="RegexMatchTimeoutException">It took more than a tenth of <see cref="DefaultSteps"/>.</exception>
+    public string[] Groups(string text)
+    {
+        var steps = DefaultSteps / 10;
+        if (!Run(text, ref steps, out var saved))
+        {
+            return [];
+        }
+
+        var slots = new Dictionary<int, int>();
+        for (; saved is not null; saved = saved.Previous)
+        {
+            slots.TryAdd(saved.Slot, saved.Position);
+        }
+
+        return [.. _groups.Select(g => slots.TryGetValue(2 * g, out var start) ? text[start..slots[(2 * g) + 1]] : "")];
+    }
+
+    private static bool Holds(NfaOp assertion, string text, int at) => assertion switch
+    {
+        NfaOp.TextStart => at == 0,
+        NfaOp.TextEnd => at == text.Length,
+        NfaOp.TextEndOrFinalNewline => at == text.Length || (at == text.Length - 1 && text[at] == '\n'),
+        NfaOp.LineStart => at == 0 || text[at - 1] == '\n',
+        NfaOp.LineEnd => at == text.Length || text[at] == '\n',
+        _ => (IsWord(text, at - 1) != IsWord(text, at)) == (assertion == NfaOp.WordBoundary),
+    };
+
+    private static bool IsWord(string text, int at) => at >= 0 && at < text.Length && Word.Contains(text[at]);
+
+    private CharacterClass ClassAt(int number) => _classes[number] ??= new(_sources[number].Source, _sources[number].Options);
+
+    private bool Run(string text, ref long steps, out Saved? captures)
+    {
+        var size = _program.Length + 1;
+        var (visited, threads) = (ArrayPool<int>.Shared.Rent(size), ArrayPool<Branch>.Shared.Rent(2 * size));
+        try
+        {
+            Array.Clear(visited, 0, size);
+            steps -= size / 16;
+            return Run(text, visited, threads.AsSpan(0, size), threads.AsSpan(size, size), ref steps, out captures);
+        }
+        finally
+        {
+            ArrayPool<int>.Shared.Return(visited);
+            ArrayPool<Branch>.Shared.Return(threads, clearArray: _groups.Length > 0);
+        }
+    }
+
+    /// <summary>Threads run in order of priority, so the first to reach a state owns it, and a match cuts off those after it.</summary>
+    private bool Run(string text, int[] visited, Span<Branch> stack, Span<Branch> waiting, ref long steps, out Saved? captures)
+    {
+        var (matched, count) = (false, 0);
+        captures = null;
+        for (var at = 0; at <= text.Length; at++)
+        {
+            var depth = 0;
+            if (!matched && (at == 0 || _program[0].Op != NfaOp.TextStart))
+            {
+                stack[depth++] = default;
+            }
+
+            while (count > 0)
+            {
+                stack[depth++] = waiting[--count];
+            }
+
+            if (depth == 0)
+            {
+                break;
+            }
+
+            while (depth > 0)
+            {
+                var (state, saved) = stack[--depth];
+                if (--steps < 0)
+                {
+                    throw new RegexMatchTimeoutException("The regular expression exceeded its step limit.");
+                }
+
+                if (visited[state] > at)
+                {
+                    continue;
+                }
+
+                visited[state] = at + 1;
+                var (op, x, y) = _program[state];
+                switch (op)
+                {
+                    case NfaOp.Class when at < text.Length && ClassAt(x).Contains(text[at]):
+                        waiting[count++] = new Branch(state + 1, saved);
+                        break;
+                    case NfaOp.Split:
+                        stack[depth++] = new Branch(y, saved);
+                        stack[depth++] = new Branch(x, saved);
+                        break;
+                    case NfaOp.Jump:
+                        stack[depth++] = new Branch(x, saved);
+                        break;
+                    case NfaOp.Save:
+                        stack[depth++] = new Branch(state + 1, new Saved(x, at, saved));
+                        break;
+                    case NfaOp.Match when _groups.Length == 0:
+                        return true;
+                    case NfaOp.Match:
+                        (matched, captures, depth) = (true, saved, 0);
+                        break;
+                    case >= NfaOp.TextStart when Holds(op, text, at):
+                        stack[depth++] = new Branch(state + 1, saved);
+                        break;
+                }
+            }
+        }
+
+        return matched;
+    }
+
+    private readonly record struct Branch(int State, Saved? Saved);
+
+    private sealed record Saved(int Slot, int Position, Saved? Previous);
+}

@@ -1,0 +1,38 @@
+using Konsul.Mesh.Model.Text.Patterns;
+
+namespace Konsul.Mesh.Model.Text;
+
+/// <summary>
+/// Limits what all the regular expressions of one request may cost. It applies before a write is proposed and never to stored data,
+/// which an earlier release may have accepted. Not thread-safe.
+/// </summary>
+public sealed class RegexBudget
+{
+    /// <summary>.NET's NonBacktracking engine needs time and memory quadratic in a pattern's classes: about 2 KiB per unit.</summary>
+    private const int MaxComplexity = 65_536;
+    private const int MinClasses = 8;
+
+    private int _complexity;
+    private int _states;
+
+    /// <exception cref="FormatException">The reason, to follow the pattern's name ("is longer than ...").</exception>
+    public NfaRegex Compile(string pattern)
+    {
+        if (pattern.Length > SafeRegex.MaxLength)
+        {
+            throw new FormatException($"is longer than {SafeRegex.MaxLength} characters");
+        }
+
+        var regex = new NfaRegex(pattern);
+        if (regex.Classes > SafeRegex.MaxClasses)
+        {
+            throw new FormatException($"has more than {SafeRegex.MaxClasses} distinct characters and character classes");
+        }
+
+        var classes = Math.Max(regex.Classes, MinClasses);
+        (_complexity, _states) = (_complexity + (classes * classes), _states + regex.States);
+        return _complexity <= MaxComplexity && _states <= NfaCompiler.MaxStates
+            ? regex
+            : throw new FormatException("exceeds the total complexity allowed for the regular expressions of one request");
+    }
+}
