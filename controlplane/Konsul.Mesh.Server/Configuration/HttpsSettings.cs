@@ -1,5 +1,4 @@
 using System.Net;
-using System.Security.Authentication;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Hosting.Options;
 
@@ -8,7 +7,7 @@ namespace Konsul.Mesh.Server.Configuration;
 /// <summary>The HTTPS listener. It is separate from the gRPC port, where proxies and servers expect the mesh CA's certificate.</summary>
 internal sealed record HttpsSettings(HostPort Address)
 {
-    private static readonly string[] RequireListener = ["tls-cert-file", "tls-key-file", "tls-ca-file", "tls-min-version"];
+    private static readonly string[] RequireListener = ["tls-cert-file", "tls-key-file", "tls-ca-file"];
 
     public static OptionSpec[] Options { get; } =
     [
@@ -18,7 +17,7 @@ internal sealed record HttpsSettings(HostPort Address)
         FileOption("tls-key-file", "PEM private key for --tls-cert-file, reloaded on change"),
         FileOption("tls-ca-file", "PEM file, or directory of files, with the CAs for --tls-verify-incoming, reloaded on change"),
         OptionSpec.Flag("tls-verify-incoming", "Require clients of --https-addr to present a certificate issued by --tls-ca-file"),
-        OptionSpec.Choice("tls-min-version", "Minimum TLS version on --https-addr (default TLSv1_2)", null, "TLSv1_2", "TLSv1_3"),
+        OptionSpec.Choice("tls-min-version", "Minimum TLS version on --https-addr and --grpc-addr", "TLSv1_2", "TLSv1_2", "TLSv1_3"),
         OptionSpec.List("tls-san", "Additional DNS names and IP addresses for the server's certificate from the mesh CA") with
         {
             Check = text => IsSubjectName(text) ? null : $"must be an IP address or an ASCII DNS name, not \"{text}\"",
@@ -32,10 +31,6 @@ internal sealed record HttpsSettings(HostPort Address)
 
     /// <summary>A file or a directory. If set, clients must present a certificate from one of these CAs.</summary>
     public string? ClientCaPath { get; init; }
-
-    public bool RequiresTls13 { get; init; }
-
-    public SslProtocols Protocols => RequiresTls13 ? SslProtocols.Tls13 : SslProtocols.Tls12 | SslProtocols.Tls13;
 
     /// <returns>Null without <c>--https-addr</c>.</returns>
     /// <exception cref="StartupException">Usage (64): an option that would have no effect.</exception>
@@ -53,7 +48,6 @@ internal sealed record HttpsSettings(HostPort Address)
             CertificateFile = values.TextOrNull("tls-cert-file"),
             KeyFile = values.TextOrNull("tls-key-file"),
             ClientCaPath = values.TextOrNull("tls-ca-file"),
-            RequiresTls13 = values.TextOrNull("tls-min-version") == "TLSv1_3",
         };
         if ((settings.CertificateFile is null) != (settings.KeyFile is null))
             throw Usage("--tls-cert-file and --tls-key-file must be set together");

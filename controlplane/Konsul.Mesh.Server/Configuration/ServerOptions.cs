@@ -104,7 +104,14 @@ internal static class ServerOptions
             OptionSpec.Duration("drain-timeout", "How long to wait for in-flight requests after SIGTERM", "10s"))
         .Add(HttpsSettings.Options)
         .Add(ProtectionSettings.Options)
-        .Add(DnsSettings.Options);
+        .Add(DnsSettings.Options)
+
+        // An empty value, such as an unset shell variable, must not silently turn a protection off.
+        .RequireValue(
+            "acl-enabled", "acl-key-list-policy", "initial-management-token", "default-intention-policy", "http-addr", "grpc-addr",
+            "raft-addr", "dns-addr", "allow-write-http-from", "block-endpoints", "request-limits", "read-rate", "write-rate",
+            "http-max-conns-per-client", "dns-responses-per-second", "ca-kek-file", "etcd-ca-cert", "https-only", "tls-verify-incoming",
+            "tls-ca-file", "tls-min-version");
 
     private static string? WanRefusal(string text) =>
         HostPort.TryParse(text, out var address) && address is { Host.Length: > 0, Port: > 0 }

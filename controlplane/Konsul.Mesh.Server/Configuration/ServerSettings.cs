@@ -32,6 +32,9 @@ internal sealed record ServerSettings
     /// <summary>Null: no HTTPS listener.</summary>
     public HttpsSettings? Https { get; init; }
 
+    /// <summary>On the HTTPS and gRPC ports; otherwise TLS 1.2 is accepted too.</summary>
+    public bool RequiresTls13 { get; init; }
+
     /// <summary>Additional DNS names and IP addresses for the certificate from the mesh CA.</summary>
     public ImmutableArray<string> SubjectNames { get; init; } = [];
 
@@ -150,6 +153,7 @@ internal sealed record ServerSettings
             Http = httpsOnly ? https!.Address : values.HostPortOrNull("http-addr") ?? new HostPort(host, 8500),
             HttpEnabled = !httpsOnly,
             Https = https,
+            RequiresTls13 = values.Text("tls-min-version") == "TLSv1_3",
             SubjectNames = [.. values.List("tls-san")],
             HttpAlso = [.. values.List("http-also").Select(text => HttpSocket.Parse(text)!)],
             HttpSocketMode = SocketMode(values.TextOrNull("http-socket-mode") ?? "600"),

@@ -40,7 +40,6 @@ internal sealed class HttpsCredentials : IDisposable
         var options = new SslServerAuthenticationOptions
         {
             ServerCertificateContext = _identity?.Context ?? meshCertificate(),
-            EnabledSslProtocols = _settings.Protocols,
 
             // A resumed session would outlive the removal of its CA.
             AllowTlsResume = false,

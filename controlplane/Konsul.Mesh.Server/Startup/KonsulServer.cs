@@ -217,7 +217,7 @@ internal sealed partial class KonsulServer : IAsyncDisposable
 
         var aclSettings = new AclSettings { Enabled = _settings.AclEnabled, AllowsByDefault = _settings.AclAllowsByDefault, InitialToken = links.Primary is null ? _settings.ManagementToken : null };
         var acl = new AclResolver(state, aclSettings, identity.Datacenter, parts.Time, loggers.CreateLogger<AclResolver>());
-        var callers = new CallerIdentity(state, certificate, acl);
+        var callers = new CallerIdentity(state, acl);
         var api = Api = BuildApi(
             parts, identity, state, acl, issuer, ttl, host, discovery, deadlines, links, authority,
             new CaEndpoints(state, roots, spread, _settings.Ca, parts.Time));

@@ -1,5 +1,7 @@
 using System.Net;
+using System.Net.Security;
 using System.Net.Sockets;
+using System.Security.Authentication;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Features.Ca;
@@ -71,10 +73,7 @@ internal sealed class ServerListeners : IAsyncDisposable
                 {
                     clients.Watch(secure = listen);
                     listen.Protocols = HttpProtocols.Http1AndHttp2;
-                    listen.UseHttps(new TlsHandshakeCallbackOptions
-                    {
-                        OnConnection = _ => ValueTask.FromResult(credentials!.Handshake(() => certificate.Current)),
-                    });
+                    listen.UseHttps(Tls(settings, () => credentials!.Handshake(() => certificate.Current)));
 
                     // Inside TLS, where the client can read the 429.
                     connections.Watch(listen);
@@ -96,7 +95,7 @@ internal sealed class ServerListeners : IAsyncDisposable
             {
                 clients.Watch(grpc = listen);
                 listen.Protocols = HttpProtocols.Http1AndHttp2;
-                listen.UseHttps(new TlsHandshakeCallbackOptions { OnConnection = _ => ValueTask.FromResult(certificate.Handshake()) });
+                listen.UseHttps(Tls(settings, certificate.Handshake));
             });
         });
 
@@ -149,6 +148,16 @@ internal sealed class ServerListeners : IAsyncDisposable
         await _app.StopAsync(_forced).ConfigureAwait(false);
         await _app.DisposeAsync().ConfigureAwait(false);
     }
+
+    private static TlsHandshakeCallbackOptions Tls(ServerSettings settings, Func<SslServerAuthenticationOptions> handshake) => new()
+    {
+        OnConnection = _ =>
+        {
+            var options = handshake();
+            options.EnabledSslProtocols = settings.RequiresTls13 ? SslProtocols.Tls13 : SslProtocols.Tls12 | SslProtocols.Tls13;
+            return ValueTask.FromResult(options);
+        },
+    };
 
     /// <summary>What no client may go beyond, on any port.</summary>
     internal static void Limit(KestrelServerOptions kestrel)

@@ -32,7 +32,7 @@ public static class ConfigEntryReader
         }
     }
 
-    /// <summary>Like <see cref="Read"/>, with the cost limits that apply to new entries but not to stored ones.</summary>
+    /// <summary>Like <see cref="Read"/>, plus what stored entries are exempt from: cost limits and <see cref="SupportedSettings"/>.</summary>
     /// <param name="json">A request's body.</param>
     /// <param name="authorize">Sees the entry before it is validated, which compiles its patterns; throws to refuse it.</param>
     /// <exception cref="ConfigEntryException">Names the member and says what is wrong.</exception>
@@ -52,7 +52,9 @@ public static class ConfigEntryReader
 
         authorize?.Invoke(entry);
         new PatternLimits().Entry(entry);
-        return Check(entry);
+        entry = Check(entry);
+        SupportedSettings.Require(entry);
+        return entry;
     }
 
     /// <summary>Reads the permissions of an intention and checks them.</summary>

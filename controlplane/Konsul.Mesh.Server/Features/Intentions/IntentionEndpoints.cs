@@ -41,8 +41,8 @@ internal sealed class IntentionEndpoints(ReplicatedState state, BlockingQueries 
     private async Task CreateAsync(ApiContext context)
     {
         var body = await context.DecodeAsync(IntentionRequest.Shape).ConfigureAwait(false);
+        RequireWrite(context, body.DestinationName);
         var intention = New(body, body.SourceName, body.DestinationName);
-        RequireWrite(context, intention.DestinationName);
         var result = await state.TryProposeAsync(new UpsertIntention { Intention = intention, CreateOnly = true }, context.Aborted).ConfigureAwait(false);
         if (result.Failure == ApplyFailure.Conflict)
             throw ApiException.Failed($"duplicate intention found: {body.SourceName} to {body.DestinationName}");

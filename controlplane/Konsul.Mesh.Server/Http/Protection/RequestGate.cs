@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text;
+using Konsul.Mesh.Hosting.Admin;
 using Konsul.Mesh.Server.Configuration;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
@@ -18,6 +19,8 @@ internal sealed class RequestGate(ProtectionOptions options, Func<bool> leads, P
     /// <summary>What an operator needs to see and to mend a server that has too much to do.</summary>
     private static readonly string[] Exempt = ["/v1/status/", "/v1/operator/", "/v1/agent/metrics", "/v1/agent/self", "/v1/internal/peer/"];
 
+    private static readonly BrowserGuard Browsers = new([]);
+
     private readonly TokenBucket _reads = new(options.ReadRate, time);
     private readonly TokenBucket _writes = new(options.WriteRate, time);
     private readonly TokenBucket _lines = new(1, time);
@@ -31,6 +34,12 @@ internal sealed class RequestGate(ProtectionOptions options, Func<bool> leads, P
 
     private (int Status, string Text)? Refusal(HttpContext http)
     {
+        if (Browsers.IsCrossSite(http) && !AllowsOrigin(http))
+        {
+            return (StatusCodes.Status403Forbidden,
+                "Cross-site requests are forbidden; to allow them, set Access-Control-Allow-Origin in --response-headers");
+        }
+
         if (options is { Blocked.IsEmpty: true, WriteFrom.IsEmpty: true, Mode: RequestLimitMode.Disabled })
             return null;
         var raw = RequestTarget.Parse(http.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget).Path;
@@ -43,6 +52,9 @@ internal sealed class RequestGate(ProtectionOptions options, Func<bool> leads, P
             return (StatusCodes.Status403Forbidden, "Access is restricted");
         return options.Mode == RequestLimitMode.Disabled || !IsLimited(path) ? null : RateRefusal(isRead);
     }
+
+    private static bool AllowsOrigin(HttpContext http) => http.Response.Headers.AccessControlAllowOrigin is [{ } allowed]
+        && (allowed == "*" || allowed == http.Request.Headers.Origin || allowed == $"{http.Request.Scheme}://{http.Request.Headers.Host}");
 
     private static bool IsLimited(string path) =>
         path.StartsWith("/v", StringComparison.Ordinal) && !Exempt.Any(e => path.StartsWith(e, StringComparison.Ordinal));

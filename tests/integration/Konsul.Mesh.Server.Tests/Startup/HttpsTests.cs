@@ -86,6 +86,7 @@ public sealed class HttpsTests : IDisposable
         (served, status) = await GetAsync(port, client);
         Assert.Equal(("second", "HTTP/1.1 200 OK"), (Name(served[0]), status));
         Assert.Null((await GetAsync(port, Leaf(_root.Issue("Sibling CA"), "client", ClientAuth))).Status);
+        Assert.Null((await GetAsync(port, Leaf(client, "issued by a leaf", ClientAuth))).Status);
         using var otherKey = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         Assert.Null((await GetAsync(port, Leaf(issuer with { Key = otherKey }, "forged", ClientAuth))).Status);
     }
@@ -159,11 +160,12 @@ public sealed class HttpsTests : IDisposable
     public async Task HttpsOnly_WithTls13_HasNoPlaintextPortAndRefusesTls12()
     {
         await using var server = await TestServer.StartAsync(
-            change: s => s with { HttpEnabled = false, Https = new HttpsSettings(AnyPort) { RequiresTls13 = true } });
+            change: s => s with { HttpEnabled = false, Https = new HttpsSettings(AnyPort), RequiresTls13 = true });
 
         Assert.Equal(server.Server.HttpsPort, server.Server.HttpPort);
         Assert.Equal("HTTP/1.1 200 OK", (await GetAsync(server.Server.HttpsPort)).Status);
         Assert.Null((await GetAsync(server.Server.HttpsPort, protocols: SslProtocols.Tls12)).Status);
+        Assert.Null((await GetAsync(server.Server.GrpcPort, protocols: SslProtocols.Tls12)).Status);
     }
 
     [Theory]
@@ -173,6 +175,8 @@ public sealed class HttpsTests : IDisposable
     [InlineData("--https-only --https-addr :1 --http-addr :2", "cannot be used with --http-addr")]
     [InlineData("--https-addr :1 --tls-cert-file c", "must be set together")]
     [InlineData("--https-addr :1 --tls-verify-incoming", "requires --tls-ca-file")]
+    [InlineData("--tls-verify-incoming=", "tls-verify-incoming")]
+    [InlineData("--acl-enabled=", "acl-enabled")]
     [InlineData("--tls-san https://a", "must be an IP address or an ASCII DNS name")]
     public void Options_WithoutEffectOrInvalid_AreRefused(string line, string message) => Assert.Contains(
         message, Assert.Throws<StartupException>(() => ServerSettings.From(Parse($"--data-dir d {line}"))).Message,

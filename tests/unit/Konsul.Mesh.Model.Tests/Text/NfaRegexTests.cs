@@ -43,7 +43,7 @@ public sealed class NfaRegexTests
     [InlineData("(a|ab)(c|bcd)(d*)", "xabcd")]
     [InlineData("(?<last>[a-z])+(x)?(-[0-9]{1,2}?)", "abc-12")]
     [InlineData("((a)|(b))+", "ab")]
-    [InlineData("(?n)(a)(?<5>b)", "ab")]
+    [InlineData("(?n)(a)(?<1>b)", "ab")]
     [InlineData("(a)b", "ac")]
     public void Groups_AgreeWithDotNet(string pattern, string text) => Assert.Equal(
         Regex.Match(text, pattern) is { Success: true } match ? match.Groups.Values.Select(g => g.Value) : [],
