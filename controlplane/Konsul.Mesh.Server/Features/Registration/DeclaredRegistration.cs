@@ -24,6 +24,7 @@ internal sealed class DeclaredRegistration(
         await _turn.WaitAsync(cancellationToken).ConfigureAwait(false);
         try
         {
+            await declared().Initial.EnsureAsync(state, cancellationToken).ConfigureAwait(false);
             var register = declared().On(state.OwnNode);
             ImmutableHashSet<string> now = [.. register.Services.Select(s => Service + s.Id), .. register.Checks.Select(c => Check + c.CheckId)];
             ImmutableHashSet<string> before = File.Exists(_path) ? [.. File.ReadLines(_path)] : [];
@@ -58,7 +59,7 @@ internal sealed class DeclaredRegistration(
         }
         catch (ApiException e)
         {
-            log.LogError("Failed to register the services and checks from the configuration files: {Reason}", e.Message);
+            log.LogError("Failed to apply the configuration files: {Reason}", e.Message);
         }
     }
 

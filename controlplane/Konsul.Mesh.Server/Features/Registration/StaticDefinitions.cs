@@ -9,6 +9,8 @@ internal sealed record StaticDefinitions(ImmutableArray<ServiceInstance> Service
 {
     public static StaticDefinitions Empty { get; } = new([], []);
 
+    public InitialState Initial { get; init; } = InitialState.Empty;
+
     /// <summary>Repeated, it changes nothing but what is written otherwise now; what checks have found stays.</summary>
     public Register On(Node node) => new()
     {
