@@ -13,7 +13,7 @@ internal static class ValidateCommand
     private static readonly Argument<string[]> Paths = new("path")
     {
         Arity = ArgumentArity.OneOrMore,
-        Description = "YAML or JSON files, or directories of them",
+        Description = "HCL, JSON or YAML files, or directories of them",
     };
 
     public static Command Create(CliEnvironment environment) =>
@@ -24,9 +24,9 @@ internal static class ValidateCommand
         var problems = new List<string>();
         var entries = new EntrySet();
         var count = 0;
-        foreach (var file in ConfigFileReader.Find(run.Value(Paths)!))
+        foreach (var file in ConfigFileReader.Find(run.Value(Paths)!, run.Environment.WarnSkipped))
         {
-            count += Check(file, entries, problems);
+            count += Check(file, entries, problems, run.Environment.WarnSkipped);
         }
 
         if (problems.Count == 0 && ConfigGraph.Problem(entries) is { } together)
@@ -47,11 +47,11 @@ internal static class ValidateCommand
     }
 
     /// <summary>All problems of a file, not only its first.</summary>
-    private static int Check(string file, EntrySet entries, List<string> problems)
+    private static int Check(string file, EntrySet entries, List<string> problems, Action<string> skipped)
     {
         try
         {
-            var documents = ConfigFileReader.Read(file);
+            var documents = ConfigFileReader.Read(file, skipped);
             foreach (var document in documents)
             {
                 try

@@ -12,12 +12,12 @@ internal static partial class ConfigFileReader
     /// <summary>The given files, and those with a known extension in the given directories and below, in order.</summary>
     /// <param name="paths">Files and directories.</param>
     /// <param name="skipped">Called with a message for everything else in the directories.</param>
-    public static IReadOnlyList<string> Find(IEnumerable<string> paths, Action<string>? skipped = null) =>
-        [.. paths.SelectMany(path => Directory.Exists(path) ? Walk(path, skipped).Order(StringComparer.Ordinal) : (IEnumerable<string>)[path])];
+    public static IReadOnlyList<string> Find(IEnumerable<string> paths, Action<string> skipped) =>
+        [.. paths.SelectMany(path => (Directory.Exists(path) ? Walk(path, skipped) : [path]).Order(StringComparer.Ordinal))];
 
     /// <param name="path">A file.</param>
     /// <param name="skipped">Called with a message for an empty file and for each Kubernetes resource that is unrelated to Consul.</param>
-    public static IReadOnlyList<ConfigDocument> Read(string path, Action<string>? skipped = null)
+    public static IReadOnlyList<ConfigDocument> Read(string path, Action<string> skipped)
     {
         try
         {
@@ -35,7 +35,8 @@ internal static partial class ConfigFileReader
         List<ConfigNode> nodes;
         try
         {
-            var text = ConfigText.Read(stream, MaxFile) ?? throw new CliException(CliExit.BadFile, $"{name} is larger than {MaxFile >> 20} MiB");
+            var text = ConfigText.Read(stream, MaxFile)
+                ?? throw new CliException(CliExit.BadFile, $"{name} is larger than {MaxFile >> 20} MiB");
             nodes = [.. Parse(text, ExtensionOf(name)).SelectMany(KubernetesResources.Flatten)];
         }
         catch (ConfigFileException e)
@@ -57,7 +58,7 @@ internal static partial class ConfigFileReader
         return documents;
     }
 
-    private static List<string> Walk(string directory, Action<string>? skipped)
+    private static List<string> Walk(string directory, Action<string> skipped)
     {
         var files = new List<string>();
         try
@@ -67,13 +68,13 @@ internal static partial class ConfigFileReader
                 // Kubernetes keeps a mounted ConfigMap in ..data and links each file beside it.
                 var name = Path.GetFileName(path);
                 if (name == ".git" || name.StartsWith("..", StringComparison.Ordinal))
-                    skipped?.Invoke($"{path}: it belongs to Git or Kubernetes");
+                    skipped($"{path}: it belongs to Git or Kubernetes");
                 else if (Directory.Exists(path))
                     files.AddRange(Walk(path, skipped));
                 else if (ExtensionOf(path) is ".hcl" or ".json" or ".yaml" or ".yml")
                     files.Add(path);
                 else
-                    skipped?.Invoke($"{path}: not a .hcl, .json, .yaml or .yml file");
+                    skipped($"{path}: not a .hcl, .json, .yaml or .yml file");
             }
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -91,7 +92,7 @@ internal static partial class ConfigFileReader
         if (start.IsEmpty)
             return [];
         var isYaml = extension is ".yaml" or ".yml";
-        if (start[0] is '{' or '[' || (extension == ".json" && start[0] == '"'))
+        if (start[0] is '{' or '[' || (extension == ".json" && !YamlStart().IsMatch(start)))
         {
             try
             {
@@ -123,4 +124,7 @@ internal static partial class ConfigFileReader
 
     [GeneratedRegex("""\A"?\w+"?[ \t]*[={]""")]
     private static partial Regex HclStart();
+
+    [GeneratedRegex(@"\A(?:---|\w+:\s)")]
+    private static partial Regex YamlStart();
 }

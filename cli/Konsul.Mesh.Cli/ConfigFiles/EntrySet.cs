@@ -17,7 +17,7 @@ internal sealed class EntrySet : IConfigEntrySet
 
     /// <summary>Reads files and refuses two entries with one key.</summary>
     public static IReadOnlyList<(ConfigDocument Document, ConfigEntry Entry)> ReadFiles(
-        IEnumerable<string> paths, Action<string>? skipped = null)
+        IEnumerable<string> paths, Action<string> skipped)
     {
         var read = new List<(ConfigDocument, ConfigEntry)>();
         var seen = new Dictionary<(string, string), string>();

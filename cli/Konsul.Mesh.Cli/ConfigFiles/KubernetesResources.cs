@@ -19,9 +19,9 @@ internal static class KubernetesResources
     /// <summary>The items of a top-level list or of a <c>List</c> as kubectl prints it; otherwise the document itself.</summary>
     public static IEnumerable<ConfigNode> Flatten(ConfigNode document) =>
         document.Items is { } items ? items.SelectMany(Flatten)
-        : document.Find("kind")?.Text?.EndsWith("List", StringComparison.Ordinal) == true && document.Find("items") is { Items: not null } list
-            ? Flatten(list)
-            : [document];
+        : document.Find("kind")?.Text?.EndsWith("List", StringComparison.Ordinal) == true
+            && document.Find("items") is { Items: not null } list ? Flatten(list)
+        : [document];
 
     /// <summary>The kind of a resource that is unrelated to Consul, such as a Deployment; otherwise null.</summary>
     public static string? ForeignKind(ConfigNode document) =>

@@ -15,6 +15,7 @@ internal sealed partial class YamlDocuments(Parser parser)
     private long _size;
     private long _aliased;
     private int _deepest;
+    private int _values;
 
     /// <exception cref="ConfigFileException">The text is invalid or exceeds a limit.</exception>
     public static List<ConfigNode> Parse(string text)
@@ -51,6 +52,7 @@ internal sealed partial class YamlDocuments(Parser parser)
     {
         var current = parser.Current!;
         var line = (int)current.Start.Line;
+        ConfigNode.Count(ref _values, line);
         if (current is AnchorAlias alias)
             return Alias(alias.Value, line, depth);
         var (start, deepest) = (_size++, _deepest);
@@ -126,8 +128,7 @@ internal sealed partial class YamlDocuments(Parser parser)
         {
             _ when scalar.Style != ScalarStyle.Plain || scalar.Tag == "tag:yaml.org,2002:str" => ConfigNode.String(line, scalar.Value),
             "" or "~" or "null" or "Null" or "NULL" => new ConfigNode(line),
-            "true" or "false" => new ConfigNode(line) { Text = scalar.Value },
-            "True" or "TRUE" or "False" or "FALSE" => new ConfigNode(line) { Text = scalar.Value.ToLowerInvariant() },
+            "true" or "True" or "TRUE" or "false" or "False" or "FALSE" => new ConfigNode(line) { Text = scalar.Value },
             var text => new ConfigNode(line) { Text = text, IsString = !JsonNumber().IsMatch(text) },
         };
     }

@@ -91,7 +91,8 @@ public sealed record OptionSpec
         _ => Check?.Invoke(value),
     };
 
-    internal bool IsEmpty(string value) => Kind == OptionKind.List ? ListOf(value).Length == 0 : string.IsNullOrWhiteSpace(value);
+    internal bool IsEmpty(string value) =>
+        Kind == OptionKind.List ? ListOf(value).Length == 0 : string.IsNullOrWhiteSpace(value);
 
     internal static string[] ListOf(string value) => value.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
 

@@ -30,7 +30,9 @@ public sealed partial class EntryDocument
     {
         try
         {
-            return ConfigEntryReader.Read(_json.WrittenSpan);
+            var entry = ConfigEntryReader.Read(_json.WrittenSpan);
+            SupportedSettings.Require(entry);
+            return entry;
         }
         catch (ConfigEntryException e)
         {
@@ -48,12 +50,15 @@ public sealed partial class EntryDocument
     private void Write(Utf8JsonWriter writer, List<ConfigNode> values, JsonTypeInfo? type, string path)
     {
         var first = values[0];
-        _lines.Add(path, first.Line);
+        if (type is not null)
+            _lines.Add(path, first.Line);
         var items = values.SelectMany(v => v.Items ?? [v]).ToList();
         var wantsObject = type?.Kind is JsonTypeInfoKind.Object or JsonTypeInfoKind.Dictionary;
 
         // Separate objects in one list are not parts of the same object.
-        var isObject = wantsObject ? values.All(v => v.Members is not null || v.Items is [{ Members: not null }]) : values is [{ Members: not null }];
+        var isObject = wantsObject
+            ? values.All(v => v.Members is not null || v.Items is [{ Members: not null }])
+            : values is [{ Members: not null }];
         var wantsList = type?.Kind == JsonTypeInfoKind.Enumerable && !first.IsNull;
         if (isObject && !wantsList)
         {
@@ -62,8 +67,9 @@ public sealed partial class EntryDocument
         else if (wantsList || first.Items is not null || values.Count > 1)
         {
             writer.WriteStartArray();
+            var element = wantsList ? ElementOf(type!) : null;
             for (var i = 0; i < items.Count; i++)
-                Write(writer, [items[i]], wantsList ? ElementOf(type!) : null, string.Create(CultureInfo.InvariantCulture, $"{path}[{i}]"));
+                Write(writer, [items[i]], element, wantsList ? string.Create(CultureInfo.InvariantCulture, $"{path}[{i}]") : path);
             writer.WriteEndArray();
         }
         else
@@ -81,6 +87,8 @@ public sealed partial class EntryDocument
             var full = path.Length == 0 ? DisplayText.Of(name) : $"{path}.{DisplayText.Of(name)}";
             if (values.Count > 1 && values.Exists(v => v.Text is not null))
                 throw new ConfigFileException(values[1].Line, $"field \"{full}\" is specified more than once");
+            if (type is not null)
+                _lines.Add(full, values[0].Line);
             writer.WritePropertyName(name);
             Write(writer, values, TypeOf(type, Key(name)), full);
         }
@@ -103,7 +111,7 @@ public sealed partial class EntryDocument
         if (isString)
             writer.WriteStringValue(text);
         else
-            writer.WriteRawValue(text);
+            writer.WriteRawValue(text.ToLowerInvariant());
     }
 
     private static JsonTypeInfo? TypeOf(JsonTypeInfo? parent, string key) => parent?.Kind switch

@@ -9,12 +9,15 @@ public sealed record ConfigNode(int Line)
     /// <summary>The deepest nesting that any parser of configuration files accepts.</summary>
     public const int MaxDepth = 32;
 
+    /// <summary>The most values in one file. A parsed value takes about 100 bytes, however short its text.</summary>
+    public const int MaxValues = 500_000;
+
     /// <summary>In file order. HCL may repeat a name.</summary>
     public IReadOnlyList<(string Name, ConfigNode Value)>? Members { get; init; }
 
     public IReadOnlyList<ConfigNode>? Items { get; init; }
 
-    /// <summary>A string's value, or the JSON text of a number or boolean.</summary>
+    /// <summary>A string's value, or the JSON text of a number or boolean; in YAML a boolean may have capitals.</summary>
     public string? Text { get; init; }
 
     public bool IsString { get; init; }
@@ -22,6 +25,14 @@ public sealed record ConfigNode(int Line)
     public bool IsNull => Members is null && Items is null && Text is null;
 
     public static ConfigNode String(int line, string text) => new(line) { Text = text, IsString = true };
+
+    /// <summary>Counts one more value of a file.</summary>
+    /// <exception cref="ConfigFileException">The file has too many.</exception>
+    public static void Count(ref int values, int line)
+    {
+        if (++values > MaxValues)
+            throw new ConfigFileException(line, $"more than {MaxValues} values");
+    }
 
     /// <summary>The first member with this name, or null.</summary>
     public ConfigNode? Find(string name) => Members?.FirstOrDefault(m => m.Name == name).Value;

@@ -17,6 +17,7 @@ public sealed class HclParser
     private int _depth;
     private int _counted;
     private int _line = 1;
+    private int _values;
 
     private HclParser(string text, bool isFile) => (_text, _isFile) = (text, isFile);
 
@@ -100,6 +101,7 @@ public sealed class HclParser
         {
             if (++_depth > MaxDepth)
                 throw Wrong($"more than {MaxDepth} levels of nesting");
+            CountValue();
             labels.Add(Name());
             Skip();
         }
@@ -107,6 +109,7 @@ public sealed class HclParser
         if (Now != '{')
             throw new ConfigFileException(line, $"expected \"=\" or \"{{\" after \"{DisplayText.Of(name)}\"");
         _at++;
+        CountValue();
         var block = Body(isBlock: true) with { Line = line };
         _depth -= labels.Count;
         for (var i = labels.Count - 1; i >= 0; i--)
@@ -116,6 +119,7 @@ public sealed class HclParser
 
     private ConfigNode Value()
     {
+        CountValue();
         var line = Line;
         switch (Now)
         {
@@ -131,6 +135,12 @@ public sealed class HclParser
             default:
                 return new ConfigNode(line) { Text = Literal(Word()) };
         }
+    }
+
+    private void CountValue()
+    {
+        if (_isFile)
+            ConfigNode.Count(ref _values, Line);
     }
 
     private string Literal(string word)
@@ -216,7 +226,7 @@ public sealed class HclParser
         return rune.ToString();
     }
 
-    /// <summary>HCL 1 keeps <c>${ }</c> as written, with any quotes and backslashes in it. Null if it does not close on this line.</summary>
+    /// <summary>HCL 1 keeps <c>${ }</c> as written, with its quotes and backslashes. Null if it is not closed.</summary>
     private string? Interpolation()
     {
         const int MaxLength = 256;
@@ -252,7 +262,8 @@ public sealed class HclParser
                 // <<- removes the closing marker's indentation, if every line has it.
                 _at += line.Length;
                 var indent = line[..^line.TrimStart().Length];
-                var remove = indented && lines.All(l => l.Length == 0 || l.StartsWith(indent, StringComparison.Ordinal)) ? indent.Length : 0;
+                indented &= lines.All(l => l.Length == 0 || l.StartsWith(indent, StringComparison.Ordinal));
+                var remove = indented ? indent.Length : 0;
                 return string.Concat(lines.Select(l => $"{l[Math.Min(remove, l.Length)..]}\n"));
             }
 

@@ -9,6 +9,7 @@ public sealed class JsonFileParser
     private readonly byte[] _json;
     private int _counted;
     private int _line = 1;
+    private int _values;
 
     private JsonFileParser(byte[] json) => _json = json;
 
@@ -57,6 +58,7 @@ public sealed class JsonFileParser
 
     private ConfigNode Value(ref Utf8JsonReader reader, bool lenient)
     {
+        ConfigNode.Count(ref _values, _line);
         var node = new ConfigNode(_line);
         switch (reader.TokenType)
         {

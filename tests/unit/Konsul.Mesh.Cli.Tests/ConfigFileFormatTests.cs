@@ -75,6 +75,12 @@ public sealed class ConfigFileFormatTests
         $"{Resource}kind: {resourceKind}\nmetadata:\n  name: {name}\nspec: {{{spec}}}\n");
 
     [Fact]
+    public void Read_UnquotedYamlInStringFields_KeepsItsSpelling() => AssertEntry(
+        """{"Kind":"mesh","ValidateClusters":true,"Meta":{"a":"True","b":"1.10"}}""",
+        "a.yaml",
+        "Kind: mesh\nValidateClusters: True\nMeta: {a: True, b: 1.10}");
+
+    [Fact]
     public void Read_ListsDocumentsAndAnchors_YieldEveryEntry()
     {
         var skipped = new List<string>();
@@ -121,7 +127,10 @@ public sealed class ConfigFileFormatTests
     [InlineData("a.hcl", "Kind = \"mesh\"\nMeta {\n a = \"b\"\n", "2: invalid HCL: unterminated block")]
     [InlineData("a.hcl", "Kind = \"mesh\"\nName = mesh\n", "2: invalid HCL: expected a value")]
     [InlineData("a.hcl", "Kind = \"mesh\"\nName = \"mesh\"\nName = \"mesh\"\n", "3: field \"Name\" is specified more than once")]
-    [InlineData("a.hcl", "kind = \"service-router\"\nname = \"a\"\nroutes {}\nroutes {\n mtach {}\n}", "5: unknown field \"Routes[1].mtach\"")]
+    [InlineData(
+        "a.hcl", "kind = \"service-router\"\nname = \"a\"\nroutes {}\nroutes {\n mtach {}\n}", "5: unknown field \"Routes[1].mtach\"")]
+    [InlineData("a.hcl", "Kind = \"proxy-defaults\"\nEnvoyExtensions { Name = \"builtin/lua\" Required = true }", "2: ")]
+    [InlineData("a.json", "\n\"Kind\": \"mesh\"}", "2: invalid JSON")]
     [InlineData("a.hcl", "\nservice { name = \"a\" }", "1: not a config entry: Kind is missing")]
     [InlineData("a.yaml", Resource + "kind: PeeringDialer\n", "2: resource kind PeeringDialer is not supported")]
     [InlineData("a.yaml", "apiVersion: v1\nkind: ServiceIntentions\n", "1: apiVersion must be consul.hashicorp.com/v1alpha1")]
@@ -156,6 +165,15 @@ public sealed class ConfigFileFormatTests
 
         Assert.EndsWith(message, error.Message, StringComparison.Ordinal);
     }
+
+    [Theory]
+    [InlineData("a.json", "[")]
+    [InlineData("a.hcl", "a = [")]
+    [InlineData("a.yaml", "a: [")]
+    public void Read_TooManyValues_IsRejected(string name, string start) => Assert.EndsWith(
+        "more than 500000 values",
+        Assert.Throws<CliException>(() => Read(name, start + string.Concat(Enumerable.Repeat("1,", 501_000)))).Message,
+        StringComparison.Ordinal);
 
     [Fact]
     public void Read_OversizedFile_IsRejected()

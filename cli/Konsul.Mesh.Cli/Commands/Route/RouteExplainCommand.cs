@@ -49,7 +49,7 @@ internal static class RouteExplainCommand
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
         var (service, request) = RequestOf(run);
-        var entries = run.Value(Files) is { } folder ? FromFiles(folder) : await ConfigCommands.FetchAsync(run, Kinds);
+        var entries = run.Value(Files) is { } folder ? FromFiles(run, folder) : await ConfigCommands.FetchAsync(run, Kinds);
         DiscoveryChain chain;
         try
         {
@@ -102,10 +102,10 @@ internal static class RouteExplainCommand
         };
     }
 
-    private static EntrySet FromFiles(string folder)
+    private static EntrySet FromFiles(Invocation run, string folder)
     {
         var entries = new EntrySet();
-        foreach (var (_, entry) in EntrySet.ReadFiles([folder]))
+        foreach (var (_, entry) in EntrySet.ReadFiles([folder], run.Environment.WarnSkipped))
         {
             entries.Put(entry);
         }

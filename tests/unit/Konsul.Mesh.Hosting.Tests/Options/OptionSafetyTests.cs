@@ -61,7 +61,8 @@ public sealed class OptionSafetyTests : IDisposable
     }
 
     [Fact]
-    public void Parse_OversizedFile_IsRejected() => AssertRejected(65, "larger than 1048576 bytes", () => Parse(new string('#', (1 << 20) + 1)));
+    public void Parse_OversizedFile_IsRejected() =>
+        AssertRejected(65, "larger than 1048576 bytes", () => Parse(new string('#', (1 << 20) + 1)));
 
     [Fact]
     public void Parse_TabIndentation_NamesItsLine() =>
@@ -81,7 +82,8 @@ public sealed class OptionSafetyTests : IDisposable
         Assert.Equal(exitCode, error.ExitCode);
     }
 
-    private OptionValues Parse(string yaml, string[]? arguments = null, Dictionary<string, string>? variables = null, Encoding? encoding = null)
+    private OptionValues Parse(
+        string yaml, string[]? arguments = null, Dictionary<string, string>? variables = null, Encoding? encoding = null)
     {
         File.WriteAllBytes(_file, (encoding ?? Encoding.UTF8).GetBytes(yaml));
         return new OptionSchema("test", "A test", "1").AddCommon()

@@ -18,6 +18,6 @@ public sealed class AclRuleLanguageTests
     }
 
     [Fact]
-    public void Parse_EscapeWithinBraces_IsStillDecoded() =>
-        Assert.Equal(AclRuleParser.Parse("""{"key":{"${\\}":{"policy":"deny"}}}""")[0], AclRuleParser.Parse("""key "${\\}" { policy = "deny" }""")[0]);
+    public void Parse_EscapeWithinBraces_IsStillDecoded() => Assert.Equal(
+        AclRuleParser.Parse("""{"key":{"${\\}":{"policy":"deny"}}}""")[0], AclRuleParser.Parse("""key "${\\}" { policy = "deny" }""")[0]);
 }
