@@ -10,11 +10,15 @@ namespace Konsul.Mesh.Server.ConsulAgent;
 /// <c>{{ GetInterfaceIP "eth0" }}</c>. The host's IPv4 addresses are asked.</summary>
 internal static partial class AddressTemplate
 {
+    private const int MaxLength = 1024;
+
     private static readonly IPNetwork[] Private = [IPNetwork.Parse("10.0.0.0/8"), IPNetwork.Parse("172.16.0.0/12"), IPNetwork.Parse("192.168.0.0/16")];
 
-    /// <exception cref="StartupException">Usage (64): this machine has no such address.</exception>
-    public static string Fill(string text) => Template().Replace(text, match => Find(match.Groups["what"].Value, match.Groups["name"].Value)?.ToString()
-        ?? throw new StartupException(ExitCode.Usage, $"{match.Value}: no matching address on this host"));
+    /// <exception cref="StartupException">Usage (64): the text is too long, or this machine has no such address.</exception>
+    public static string Fill(string text) => text.Length > MaxLength
+        ? throw new StartupException(ExitCode.Usage, $"an address setting is longer than {MaxLength} characters")
+        : Template().Replace(text, match => Find(match.Groups["what"].Value, match.Groups["name"].Value)?.ToString()
+            ?? throw new StartupException(ExitCode.Usage, $"{match.Value}: no matching address on this host"));
 
     private static IPAddress? Find(string what, string name) => NetworkInterface.GetAllNetworkInterfaces()
         .Where(i => i.OperationalStatus != OperationalStatus.Down && (name.Length == 0 || i.Name == name))

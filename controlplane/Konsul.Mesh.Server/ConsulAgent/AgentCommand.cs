@@ -16,10 +16,11 @@ internal static class AgentCommand
     private const string Help = """
         Usage: konsul-server agent [options]
 
-          Accepts the flags of `consul agent`: -dev, -server, -bootstrap, -bootstrap-expect, -node, -datacenter, -bind, -advertise, -client,
-          -data-dir, -http-port, -dns-port, -grpc-tls-port, -server-port, -retry-join, -config-file, -config-dir, -hcl, -log-level, -log-file,
-          -pid-file, -node-meta, -enable-script-checks and others, and its JSON or HCL configuration files. Unsupported options
-          are listed at startup and ignored. For the native options, run konsul-server --help.
+          Accepts the flags of `consul agent`: -dev, -server, -bootstrap, -bootstrap-expect, -node, -datacenter, -bind, -advertise,
+          -client, -data-dir, -http-port, -https-port, -dns-port, -grpc-tls-port, -server-port, -retry-join, -config-file, -config-dir,
+          -hcl, -log-level, -log-file, -pid-file, -node-meta, -enable-script-checks and others, and its JSON or HCL configuration files.
+          -join-token sets the secret that servers share to join each other. Harmless settings without an effect are listed at startup;
+          any other unsupported setting is an error. For the native options, run konsul-server --help.
 
         """;
 
@@ -36,6 +37,8 @@ internal static class AgentCommand
 
             if (start.Ignored.Count > 0)
                 environment.WriteErrorLine($"konsul-server agent: ignoring unsupported options: {string.Join(", ", start.Ignored)}");
+            foreach (var file in start.Skipped)
+                environment.WriteErrorLine($"konsul-server agent: skipping {file}: not a .hcl or .json file");
             var again = environment with { Arguments = start.Options, ReadArguments = () => (start = AgentStart.Read(arguments)!).Options };
             return await RunAsync(again, start.LogFile, () => start.Declared).ConfigureAwait(false);
         }

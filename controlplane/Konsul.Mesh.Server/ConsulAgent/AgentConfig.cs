@@ -1,13 +1,34 @@
 using System.Text.Json.Nodes;
 using Konsul.Mesh.Hosting.Lifecycle;
+using Konsul.Mesh.Model.Text;
 
 namespace Konsul.Mesh.Server.ConsulAgent;
 
-/// <summary>A configuration of Consul's agent, read key by key. Every key is one that means something here, one that is known and has no effect here, or
-/// refused.</summary>
-internal sealed class AgentConfig(JsonObject root)
+/// <summary>The merged configuration of Consul's agent. <see cref="UnusedKeys"/> checks the keys that are never read.</summary>
+/// <param name="root">Files and flags.</param>
+/// <param name="positions">The file and line of each key.</param>
+internal sealed class AgentConfig(JsonObject root, IReadOnlyDictionary<string, string> positions)
 {
     private readonly HashSet<string> _used = new(StringComparer.Ordinal);
+    private readonly List<string> _ignored = [];
+
+    public JsonObject Root => root;
+
+    public IReadOnlySet<string> Used => _used;
+
+    /// <summary>Keys that are set but have no effect because of other settings.</summary>
+    public IReadOnlyList<string> Ignored => _ignored;
+
+    public void Ignore(params string[] paths) => _ignored.AddRange(paths.Where(Has));
+
+    public bool Has(string path) => Find(path) is not null;
+
+    /// <summary>For keys where Consul takes an empty string as unset.</summary>
+    public string? NonEmpty(string path) => Text(path) is { Length: > 0 } text ? text : null;
+
+    public TimeSpan? Duration(string path) => Text(path) is not { } text ? null
+        : GoDuration.TryParse(text, out var duration) ? duration
+        : throw Wrong(path, "a duration such as 10s");
 
     public string? Text(string path) => Find(path) switch
     {
@@ -67,30 +88,20 @@ internal sealed class AgentConfig(JsonObject root)
         _ => throw Wrong(path, "a list of objects"),
     };
 
-    /// <summary>The keys that nobody asked for.</summary>
-    public IEnumerable<string> Unused() => root.SelectMany(e => _used.Contains(e.Key) ? []
-        : e.Value is JsonObject inner && _used.Any(u => u.StartsWith(e.Key + ".", StringComparison.Ordinal))
-            ? inner.Select(i => $"{e.Key}.{i.Key}").Where(k => !_used.Contains(k) && !_used.Any(u => u.StartsWith(k + ".", StringComparison.Ordinal)))
-            : [e.Key]);
+    public StartupException Error(string path, string message) =>
+        new(ExitCode.Usage, positions.TryGetValue(path, out var position) ? $"{position}: {message}" : message);
+
+    public StartupException Unsupported(string path, string advice) => Error(path, $"config key {path} is not supported: {advice}");
 
     private JsonNode? Find(string path)
     {
         _used.Add(path);
         JsonNode? at = root;
-        foreach (var step in path.Split('.'))
-        {
-            // HCL writes a block where JSON may have a list of one.
-            at = at is JsonArray { Count: 1 } list ? list[0] : at;
-            at = at switch
-            {
-                null => null,
-                JsonObject map => map[step],
-                _ => throw Wrong(path, "an object"),
-            };
-        }
-
+        var steps = path.Split('.');
+        for (var i = 0; i < steps.Length && at is not null; i++)
+            at = at is JsonObject block ? block[steps[i]] : throw Wrong(string.Join('.', steps[..i]), "an object");
         return at;
     }
 
-    private static StartupException Wrong(string path, string wanted) => new(ExitCode.Usage, $"config key {path} must be {wanted}");
+    private StartupException Wrong(string path, string wanted) => Error(path, $"config key {path} must be {wanted}");
 }

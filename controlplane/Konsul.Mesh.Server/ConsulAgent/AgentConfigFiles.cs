@@ -1,49 +1,147 @@
-using System.Text.Json;
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using Konsul.Mesh.Hosting.Lifecycle;
+using Konsul.Mesh.Model.ConfigEntries;
+using Konsul.Mesh.Model.ConfigFiles;
 using Konsul.Mesh.Model.Text;
 
 namespace Konsul.Mesh.Server.ConsulAgent;
 
-/// <summary>Reads the configuration files of Consul's agent, JSON or HCL.</summary>
-internal static class AgentConfigFiles
+/// <summary>The JSON and HCL files of Consul's agent and its <c>-hcl</c> flags, merged in order.</summary>
+internal sealed partial class AgentConfigFiles
 {
-    /// <summary>No agent's configuration is larger.</summary>
     private const int MaxBytes = 1024 * 1024;
 
-    private static readonly JsonDocumentOptions Lenient = new() { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true };
+    private string _source = "";
+    private bool _isJson;
 
-    /// <summary>All of them, in the order in which they were named; those of a folder in the order of their names.</summary>
-    /// <exception cref="StartupException">A file cannot be read (66) or understood (65).</exception>
-    public static JsonObject Read(IReadOnlyList<AgentFlags.Source> sources)
+    private AgentConfigFiles()
     {
-        var all = new JsonObject();
+    }
+
+    /// <summary>With deprecated keys under their current names, and with <c>config_entries.bootstrap</c> left empty.</summary>
+    public JsonObject Root { get; } = [];
+
+    /// <summary>The entries of <c>config_entries.bootstrap</c>.</summary>
+    public List<ConfigEntry> Entries { get; } = [];
+
+    /// <summary>The file and line that last set each key.</summary>
+    public Dictionary<string, string> Positions { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>What the configuration directories contain besides configuration files.</summary>
+    public List<string> Skipped { get; } = [];
+
+    /// <exception cref="StartupException">A file is unreadable or invalid (64), or too large (65).</exception>
+    public static AgentConfigFiles Read(IReadOnlyList<AgentFlags.Source> sources)
+    {
+        var files = new AgentConfigFiles();
         var format = sources.LastOrDefault(s => s.Flag == "config-format")?.Value ?? "";
-        foreach (var (flag, value) in sources)
+        if (format is not ("" or "json" or "hcl"))
+            throw new StartupException(ExitCode.Usage, "-config-format must be json or hcl");
+        foreach (var (flag, value) in sources.Where(s => s.Flag != "config-format"))
         {
-            switch (flag)
+            files._source = flag == "hcl" ? "-hcl" : value;
+            try
             {
-                case "hcl":
-                    Merge(all, Parse("-hcl", value, isJson: false));
-                    break;
-                case "config-file" or "config-dir":
-                    foreach (var file in FilesIn(value, format))
-                        Merge(all, Parse(file, ReadFile(file), format == "json" || (format.Length == 0 && file.EndsWith(".json", StringComparison.Ordinal))));
-                    break;
+                if (flag == "hcl")
+                    files.Add(value, isJson: false);
+                else
+                    files.AddPath(value, format);
+            }
+            catch (ConfigFileException e)
+            {
+                throw new StartupException(ExitCode.Usage, $"{files._source}: {e.Message}", e);
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException || (e is ArgumentException && value.Length == 0))
+            {
+                throw new StartupException(ExitCode.Usage, $"cannot read {files._source}: {e.Message.TrimEnd('.')}", e);
             }
         }
 
-        return all;
+        return files;
     }
 
-    private static void Merge(JsonObject all, JsonObject source)
+    /// <summary>Either flag takes a file or a directory.</summary>
+    private void AddPath(string path, string format)
     {
-        foreach (var (name, value) in source)
-            Put(all, name, value?.DeepClone());
+        var isDirectory = Directory.Exists(path);
+        foreach (var file in isDirectory ? Directory.GetFileSystemEntries(path).Order(StringComparer.Ordinal).ToList() : [path])
+        {
+            var extension = Path.GetExtension(file);
+            if (isDirectory && (Directory.Exists(file) || (format.Length == 0 && extension is not (".json" or ".hcl"))))
+            {
+                Skipped.Add(file);
+                continue;
+            }
+
+            _source = file;
+            using var stream = File.OpenRead(file);
+            var text = ConfigText.Read(stream, MaxBytes)
+                ?? throw new StartupException(ExitCode.BadFile, $"{file} is larger than {MaxBytes} bytes");
+            Add(text, format == "json" || (format.Length == 0 && extension == ".json"));
+        }
     }
 
-    /// <summary>Of some things there may be several: blocks of one name, or the same key in two files, are two of them.</summary>
-    private static void Put(JsonObject target, string name, JsonNode? value)
+    private void Add(string text, bool isJson)
+    {
+        if (string.IsNullOrWhiteSpace(text))
+            return;
+        _isJson = isJson || text.AsSpan().TrimStart().StartsWith('{');
+        var root = _isJson ? JsonFileParser.Parse(text, lenient: true) : HclParser.ParseFile(text);
+        var config = new JsonObject();
+        if (root.Members is null)
+            throw new ConfigFileException(root.Line, "the top-level value must be an object");
+        AddBlock(config, root, "");
+        DeprecatedKeys.Rename(config);
+        ConfigTree.Merge(Root, config);
+    }
+
+    private void AddBlock(JsonObject target, ConfigNode block, string prefix)
+    {
+        foreach (var (written, value) in block.Members!.Where(m => !m.Value.IsNull))
+        {
+            var name = prefix == "connect.ca_config." ? WordBoundary().Replace(written, "_").ToLowerInvariant() : written;
+            var path = prefix + DisplayText.Of(name);
+            if (prefix.Count(c => c == '.') < 3)
+                Positions[path] = $"{_source}: line {value.Line}";
+            var items = value.Items ?? [value];
+            if (path == "config_entries.bootstrap")
+            {
+                Entries.AddRange(items.Select(ReadEntry));
+                target[name] = new JsonArray();
+            }
+            else if (path is "service" or "services" or "check" or "checks")
+            {
+                PutDefinition(target, name, value.ToJson(_isJson ? ConfigTree.Put : PutDefinition));
+            }
+            else if (items.Count > 0 && items.All(item => item.Members is not null))
+            {
+                // A block may also be written as a list of blocks.
+                var child = target[name] as JsonObject ?? (JsonObject)(target[name] = new JsonObject());
+                foreach (var item in items)
+                    AddBlock(child, item, path + ".");
+            }
+            else
+            {
+                ConfigTree.Put(target, name, value.ToJson(ConfigTree.Put));
+            }
+        }
+    }
+
+    private static ConfigEntry ReadEntry(ConfigNode node)
+    {
+        try
+        {
+            return new EntryDocument(node).Read();
+        }
+        catch (ConfigFileException e)
+        {
+            throw new ConfigFileException(e.Line, $"config_entries.bootstrap: {e.Reason}");
+        }
+    }
+
+    /// <summary>Repeated blocks of these names form a list, also across files.</summary>
+    private static void PutDefinition(JsonObject target, string name, JsonNode? value)
     {
         var many = name is "service" or "check" ? name + "s" : name;
         if (value is JsonObject && many is "services" or "checks" or "upstreams" or "paths")
@@ -51,42 +149,7 @@ internal static class AgentConfigFiles
         ConfigTree.Put(target, value is JsonArray ? many : name, value);
     }
 
-    /// <summary>Either flag takes a file or a folder; in a folder only what ends like configuration counts.</summary>
-    private static IEnumerable<string> FilesIn(string path, string format) => !Directory.Exists(path)
-        ? [path]
-        : Directory.EnumerateFiles(path)
-            .Where(f => format.Length > 0 || f.EndsWith(".json", StringComparison.Ordinal) || f.EndsWith(".hcl", StringComparison.Ordinal))
-            .Order(StringComparer.Ordinal);
-
-    private static string ReadFile(string file)
-    {
-        try
-        {
-            return new FileInfo(file).Length <= MaxBytes
-                ? File.ReadAllText(file)
-                : throw new StartupException(ExitCode.BadFile, $"{file} is larger than {MaxBytes} bytes");
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            throw new StartupException(ExitCode.Usage, $"cannot read {file}: {e.Message.TrimEnd('.')}", e);
-        }
-    }
-
-    /// <summary>An empty file says nothing, in either language.</summary>
-    private static JsonObject Parse(string name, string text, bool isJson)
-    {
-        if (text.Length == 0)
-            return [];
-        try
-        {
-            if (!isJson)
-                return HclParser.Parse(text, Put);
-            return JsonNode.Parse(text, documentOptions: Lenient) as JsonObject ?? throw new FormatException(
-                "the top-level value must be an object");
-        }
-        catch (Exception e) when (e is FormatException or JsonException or ArgumentException)
-        {
-            throw new StartupException(ExitCode.Usage, $"{name}: {e.Message.TrimEnd('.')}", e);
-        }
-    }
+    /// <summary>The keys of <c>ca_config</c> may be written as in the HTTP API: <c>LeafCertTTL</c>.</summary>
+    [GeneratedRegex("(?<=[a-z])(?=[A-Z])|(?<=[A-Z])(?=[A-Z][a-z])")]
+    private static partial Regex WordBoundary();
 }

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
 using Konsul.Mesh.Hosting.Lifecycle;
+using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Model.Text;
 
 namespace Konsul.Mesh.Server.ConsulAgent;
@@ -22,7 +23,7 @@ internal static class AgentFlags
     {
         ["advertise"] = (Kind.Text, "advertise_addr"),
         ["advertise-wan"] = (Kind.Text, "advertise_addr_wan"),
-        ["allow-write-http-from"] = (Kind.List, "allow_write_http_from"),
+        ["allow-write-http-from"] = (Kind.List, "http_config.allow_write_http_from"),
         ["alt-domain"] = (Kind.Text, "alt_domain"),
         ["auto-reload-config"] = (Kind.Bool, "auto_reload_config"),
         ["bind"] = (Kind.Text, "bind_addr"),
@@ -46,6 +47,8 @@ internal static class AgentFlags
         ["http-port"] = (Kind.Number, "ports.http"),
         ["https-port"] = (Kind.Number, "ports.https"),
         ["join"] = (Kind.List, "retry_join"),
+        ["join-token"] = (Kind.Text, "join_token"),
+        ["join-wan"] = (Kind.List, "retry_join_wan"),
         ["log-file"] = (Kind.Text, "log_file"),
         ["log-json"] = (Kind.Bool, "log_json"),
         ["log-level"] = (Kind.Text, "log_level"),
@@ -56,10 +59,12 @@ internal static class AgentFlags
         ["node"] = (Kind.Text, "node_name"),
         ["node-id"] = (Kind.Text, "node_id"),
         ["node-meta"] = (Kind.Pair, "node_meta"),
+        ["non-voting-server"] = (Kind.Bool, "non_voting_server"),
         ["pid-file"] = (Kind.Text, "pid_file"),
         ["primary-gateway"] = (Kind.List, "primary_gateways"),
         ["protocol"] = (Kind.Number, "protocol"),
         ["raft-protocol"] = (Kind.Number, "raft_protocol"),
+        ["read-replica"] = (Kind.Bool, "read_replica"),
         ["recursor"] = (Kind.List, "recursors"),
         ["rejoin"] = (Kind.Bool, "rejoin_after_leave"),
         ["retry-interval"] = (Kind.Text, "retry_interval"),
@@ -77,7 +82,7 @@ internal static class AgentFlags
         ["serf-wan-port"] = (Kind.Number, "ports.serf_wan"),
         ["server"] = (Kind.Bool, "server"),
         ["server-port"] = (Kind.Number, "ports.server"),
-        ["syslog"] = (Kind.Bool, "syslog"),
+        ["syslog"] = (Kind.Bool, "enable_syslog"),
         ["ui"] = (Kind.Bool, "ui"),
         ["ui-content-path"] = (Kind.Text, "ui_content_path"),
         ["ui-dir"] = (Kind.Text, "ui_dir"),
@@ -101,9 +106,11 @@ internal static class AgentFlags
                 return (config, sources, true);
             var isSource = name is "config-file" or "config-dir" or "config-format" or "hcl";
             if (!isSource && !Known.ContainsKey(name))
-                throw Usage($"flag provided but not defined: -{Shown(name)}");
+                throw Usage($"flag provided but not defined: -{Shown(name)}{Suggestion.For("-" + name, Known.Keys.Select(k => "-" + k))}");
             if (value is null && (isSource || Known[name].Kind != Kind.Bool))
                 value = ++i < arguments.Count ? arguments[i] : throw Usage($"flag needs an argument: -{name}");
+            else if (value is null && i + 1 < arguments.Count && bool.TryParse(arguments[i + 1], out _))
+                value = arguments[++i];
             if (isSource)
                 sources.Add(new Source(name, value!));
             else

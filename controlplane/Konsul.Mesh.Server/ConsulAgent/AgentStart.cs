@@ -11,6 +11,9 @@ namespace Konsul.Mesh.Server.ConsulAgent;
 /// <param name="LogFile">Null: standard error.</param>
 internal sealed record AgentStart(IReadOnlyList<string> Options, IReadOnlyList<string> Ignored, StaticDefinitions Declared, string? LogFile)
 {
+    /// <summary>Files in the configuration directories that were not read.</summary>
+    public IReadOnlyList<string> Skipped { get; init; } = [];
+
     /// <returns>Null when only help is wanted.</returns>
     /// <exception cref="StartupException">What is wrong, in one sentence.</exception>
     public static AgentStart? Read(IReadOnlyList<string> arguments)
@@ -18,8 +21,12 @@ internal sealed record AgentStart(IReadOnlyList<string> Options, IReadOnlyList<s
         var (flags, sources, help) = AgentFlags.Read(arguments);
         if (help)
             return null;
-        var all = AgentConfigFiles.Read(sources);
-        ConfigTree.Merge(all, flags);
-        return AgentTranslator.Translate(new AgentConfig(all));
+        var files = AgentConfigFiles.Read(sources);
+        ConfigTree.Merge(files.Root, flags);
+        var config = new AgentConfig(files.Root, files.Positions);
+        var options = AgentTranslator.Translate(config);
+        var declared = DeclaredTranslator.Translate(config) with { Initial = InitialStateTranslator.Translate(config, files.Entries) };
+        var logFile = config.NonEmpty("log_file");
+        return new AgentStart(options, UnusedKeys.Check(config), declared, logFile) { Skipped = files.Skipped };
     }
 }

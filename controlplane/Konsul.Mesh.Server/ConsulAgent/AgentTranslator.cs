@@ -15,54 +15,21 @@ internal sealed class AgentTranslator
     private const int DefaultSerf = 8301;
     private const int DefaultSerfWan = 8302;
 
-    /// <summary>Known, and without effect here: nothing gossips, nothing is sampled, and what is on by default stays on. Others are refused, as in Consul.</summary>
-    private static readonly HashSet<string> WithoutEffect = new(StringComparer.Ordinal)
-    {
-        "acl_agent_master_token", "acl_agent_token", "acl_datacenter", "acl_disabled_ttl", "acl_down_policy", "acl_enable_key_list_policy",
-        "acl_replication_token", "acl_token", "acl_ttl", "advertise_addr_wan", "advertise_addr_wan_ipv4", "advertise_addr_wan_ipv6",
-        "advertise_reconnect_timeout", "ae_interval", "audit", "auto_reload_config", "autopilot", "build_date", "cache",
-        "check_deregister_interval_min", "check_output_max_size", "check_reap_interval", "check_update_interval", "cloud", "config_entries", "connect",
-        "cors", "default_query_time", "disable_anonymous_signature", "disable_coordinates", "disable_host_node_id", "disable_http_unprintable_char_filter",
-        "disable_keyring_file", "disable_remote_exec", "disable_update_check", "discard_check_output", "discovery_max_stale", "dns_config",
-        "enable_acl_replication", "enable_central_service_config", "enable_debug", "enable_syslog", "encrypt",
-        "encrypt_verify_incoming", "encrypt_verify_outgoing", "experiments", "gossip_lan", "gossip_wan", "http_config", "leave_on_terminate", "license_path",
-        "limits", "locality", "log_rotate_bytes", "log_rotate_duration", "log_rotate_max_files", "max_query_time", "node_id", "peering", "performance",
-        "primary_gateways", "primary_gateways_interval", "protocol", "raft_boltdb", "raft_logstore", "raft_prevote_disabled", "raft_protocol",
-        "raft_snapshot_interval", "raft_snapshot_threshold", "raft_trailing_logs", "reconnect_timeout", "reconnect_timeout_wan",
-        "rejoin_after_leave", "reporting", "request_limits", "retry_interval", "retry_interval_wan", "retry_max", "retry_max_wan",
-        "revision", "rpc", "segment", "segment_limit", "segment_name_limit", "segments", "serf_lan", "serf_lan_allowed_cidrs", "serf_lan_bind", "serf_wan",
-        "serf_wan_allowed_cidrs", "serf_wan_bind", "server_rejoin_age_max", "session_ttl_min", "skip_leave_on_interrupt", "snapshot_agent",
-        "sync_coordinate_interval_min", "sync_coordinate_rate_target", "syslog", "syslog_facility", "telemetry", "translate_wan_addrs", "ui", "ui_config",
-        "ui_content_path", "ui_dir", "unix_sockets", "use_streaming_backend", "version", "version_metadata", "version_prerelease", "watches", "xds",
-    };
+    /// <summary>The fixed limit on KV values and transactions, in bytes.</summary>
+    private const int MaxValueSize = 512 * 1024;
 
     private readonly AgentConfig _config;
     private readonly List<string> _options = [];
 
     private AgentTranslator(AgentConfig config) => _config = config;
 
-    /// <param name="config">All of it, flags last.</param>
     /// <exception cref="StartupException">Usage (64).</exception>
-    public static AgentStart Translate(AgentConfig config)
+    public static IReadOnlyList<string> Translate(AgentConfig config)
     {
         var translator = new AgentTranslator(config);
         translator.Run();
-        var (declared, logFile) = (DeclaredTranslator.Translate(config), config.Text("log_file"));
-        var unused = config.Unused().ToList();
-        if (unused.Find(k => !WithoutEffect.Contains(k.Split('.')[0]) && !IsPartOfKnown(k)) is { } key)
-        {
-            throw Usage(IsAboutTls(key)
-                ? $"config key {key} is not supported: servers and proxies use certificates from the built-in CA (see --join-token)"
-                : $"invalid config key {Json.JsonValues.Shown(key)}");
-        }
-
-        return new AgentStart(translator._options, unused, declared, logFile);
+        return translator._options;
     }
-
-    private static bool IsAboutTls(string key) => key.StartsWith("tls", StringComparison.Ordinal) || key.StartsWith("verify_", StringComparison.Ordinal)
-        || key is "ca_file" or "ca_path" or "cert_file" or "key_file" or "auto_encrypt";
-
-    private static bool IsPartOfKnown(string key) => key.Split('.') is ["acl" or "ports" or "addresses", _, ..];
 
     private void Run()
     {
@@ -75,9 +42,13 @@ internal sealed class AgentTranslator
         Set("data-dir", _config.Text("data_dir"));
         Set("datacenter", _config.Text("datacenter")?.ToLowerInvariant());
         Set("primary-datacenter", _config.Text("primary_datacenter")?.ToLowerInvariant());
-        Addresses(dev);
+        var (https, httpIsRemote, grpc) = Addresses(dev);
         Cluster(dev);
-        Security();
+        var security = new SecurityTranslator(_config, Set, Set);
+        var aclsDeny = security.Acl();
+        security.Ca();
+        if (security.Tls(https) && !aclsDeny && !httpIsRemote)
+            security.RequireNoBypass(grpc);
         Protection();
         Dns();
         Set("log-level", LogLevel(_config.Text("log_level")));
@@ -89,25 +60,38 @@ internal sealed class AgentTranslator
             Set("node-meta", $"{key}:{value}");
     }
 
-    private void Addresses(bool dev)
+    /// <returns>Whether HTTPS is on, whether plain HTTP is reachable from other hosts, and the gRPC address.</returns>
+    private (bool Https, bool HttpIsRemote, string Grpc) Addresses(bool dev)
     {
         var client = Address("client_addr", _config.Text("client_addr")) ?? "127.0.0.1";
         var bind = Address("bind_addr", _config.Text("bind_addr")) ?? (dev ? "127.0.0.1" : "0.0.0.0");
-        Http(Port("ports.http", DefaultHttp) is > 0 and var http ? http : throw Usage("ports.http: the HTTP API cannot be disabled"));
+        var (http, https, httpsAddress) = (Port("ports.http", DefaultHttp), Port("ports.https", -1), Own("https") ?? client);
+        var httpIsRemote = http > 0 && Http(http);
+        if (https > 0)
+            Listen("https-addr", httpsAddress, https);
+        if (http <= 0)
+        {
+            Set("https-only", https > 0 ? true : throw Usage("ports.http: the HTTP API cannot be disabled unless ports.https is set"));
+            _config.Ignore("addresses.http", "unix_sockets.mode");
+        }
 
         // One port for all gRPC, always with TLS; proxies need it, so "off" means any free one.
         var (tls, plain) = (_config.Number("ports.grpc_tls"), _config.Number("ports.grpc"));
-        Listen("grpc-addr", Own("grpc_tls") ?? Own("grpc") ?? client, tls is > 0 ? tls.Value : plain is > 0 ? plain.Value : tls is null && plain is null ? DefaultGrpcTls : 0);
+        var (tlsAddress, plainAddress, dnsAddress) = (Own("grpc_tls"), Own("grpc"), Own("dns"));
+        var grpc = tlsAddress ?? plainAddress ?? client;
+        Listen("grpc-addr", grpc, tls is > 0 ? tls.Value : plain is > 0 ? plain.Value : tls is null && plain is null ? DefaultGrpcTls : 0);
         if (Port("ports.dns", DefaultDns) is > 0 and var dns)
-            Listen("dns-addr", Own("dns") ?? client, dns);
+            Listen("dns-addr", dnsAddress ?? client, dns);
         else
             Set("dns-enabled", "false");
         Listen("raft-addr", bind, Port("ports.server", DefaultServer));
         Set("advertise-addr", Advertised(_config.Text("advertise_addr")) ?? (bind is "0.0.0.0" or "::" ? null : bind));
+        return (https > 0, httpIsRemote, grpc);
     }
 
-    /// <summary>Several addresses, and sockets. One port there is always: other servers name it to proxies.</summary>
-    private void Http(int port)
+    /// <summary>Several addresses and sockets. The server always needs one TCP address, which is loopback if none is given.</summary>
+    /// <returns>Whether any address is not loopback.</returns>
+    private bool Http(int port)
     {
         var all = AddressTemplate.Fill(_config.Text("addresses.http") ?? _config.Text("client_addr") ?? "").Split(' ', StringSplitOptions.RemoveEmptyEntries);
         var sockets = all.Where(a => a.StartsWith("unix://", StringComparison.Ordinal)).ToList();
@@ -117,7 +101,8 @@ internal sealed class AgentTranslator
             Listen("http-also", address, port);
         foreach (var socket in sockets)
             Set("http-also", socket);
-        Set("http-socket-mode", _config.Text("unix_sockets.mode"));
+        Set("http-socket-mode", _config.NonEmpty("unix_sockets.mode"));
+        return addresses.Exists(address => !IPAddress.IsLoopback(IPAddress.Parse(address)));
     }
 
     /// <summary>An address for one protocol only.</summary>
@@ -154,20 +139,6 @@ internal sealed class AgentTranslator
             : throw Usage($"retry_join: \"{Json.JsonValues.Shown(address)}\" is neither a host nor host:port");
     }
 
-    private void Security()
-    {
-        var token = _config.Text("acl.tokens.initial_management") ?? _config.Text("acl.tokens.master") ?? _config.Text("acl_master_token");
-        var policy = _config.Text("acl.default_policy") ?? _config.Text("acl_default_policy") ?? "allow";
-        var enabled = _config.Flag("acl.enabled") ?? false;
-        Set("acl-enabled", enabled);
-        Set("acl-default-policy", enabled ? policy : null);
-        Set("initial-management-token", enabled ? token : null);
-        Set("acl-key-list-policy", _config.Flag("acl.enable_key_list_policy") ?? false);
-        Set("default-token", _config.Text("acl.tokens.default") ?? _config.Text("acl_token"));
-        Set("dns-token", _config.Text("acl.tokens.dns"));
-        Set("default-intention-policy", _config.Text("default_intention_policy") ?? (enabled && policy == "deny" ? "deny" : "allow"));
-    }
-
     /// <summary>A rate below one whole request is one; -1 and 0 are none.</summary>
     private void Protection()
     {
@@ -178,6 +149,14 @@ internal sealed class AgentTranslator
         {
             if (_config.Real($"limits.request_limits.{rate}") is { } perSecond)
                 Set(rate.Replace('_', '-'), Math.Ceiling(Math.Clamp(perSecond, 0, int.MaxValue)).ToString(CultureInfo.InvariantCulture));
+        }
+
+        // A higher limit is harmless, because a write that exceeds the fixed one fails visibly.
+        foreach (var limit in (string[])["limits.kv_max_value_size", "limits.txn_max_req_len"])
+        {
+            if (_config.Number(limit) is > 0 and < MaxValueSize)
+                throw _config.Unsupported(limit, $"the limit is always {MaxValueSize} bytes");
+            _config.Ignore(limit);
         }
 
         foreach (var network in _config.List("http_config.allow_write_http_from"))
@@ -204,6 +183,7 @@ internal sealed class AgentTranslator
             Set("dns-service-ttl", $"{service}={ttl}");
         Set("dns-only-passing", _config.Flag("dns_config.only_passing") ?? false);
         Set("dns-enable-truncate", _config.Flag("dns_config.enable_truncate") ?? false);
+        Set("dns-node-meta-txt", _config.Flag("dns_config.enable_additional_node_meta_txt") is false ? "false" : null);
         Set("dns-udp-answer-limit", _config.Text("dns_config.udp_answer_limit"));
         Set("dns-a-record-limit", _config.Text("dns_config.a_record_limit"));
         foreach (var time in (string[])["refresh", "retry", "expire", "min_ttl"])

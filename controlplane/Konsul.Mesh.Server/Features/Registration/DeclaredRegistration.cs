@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Konsul.Mesh.Raft.Host.Files;
 using Konsul.Mesh.Server.Errors;
 using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.State.Commands;
@@ -71,7 +72,7 @@ internal sealed class DeclaredRegistration(
     private void Remember(IEnumerable<string> lines)
     {
         var temporary = _path + ".new";
-        File.WriteAllLines(temporary, lines);
+        PrivateFiles.WriteLines(temporary, lines);
         File.Move(temporary, _path, overwrite: true);
     }
 }
