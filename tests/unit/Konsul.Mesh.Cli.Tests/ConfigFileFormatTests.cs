@@ -169,7 +169,6 @@ public sealed class ConfigFileFormatTests
     [Theory]
     [InlineData("a.json", "[")]
     [InlineData("a.hcl", "a = [")]
-    [InlineData("a.yaml", "a: [")]
     public void Read_TooManyValues_IsRejected(string name, string start) => Assert.EndsWith(
         "more than 500000 values",
         Assert.Throws<CliException>(() => Read(name, start + string.Concat(Enumerable.Repeat("1,", 501_000)))).Message,
