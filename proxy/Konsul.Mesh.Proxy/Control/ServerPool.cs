@@ -123,7 +123,7 @@ internal sealed class ServerPool(IReadOnlyList<HostPort> servers, ServerTrust tr
             }
             catch (RpcException e)
             {
-                reason = $"{address}: {e.Status.Detail}";
+                reason = $"{address}: {(e.Status.Detail.Length > 0 ? e.Status.Detail : e.StatusCode)}";
             }
         }
 

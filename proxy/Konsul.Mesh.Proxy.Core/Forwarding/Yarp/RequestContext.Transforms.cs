@@ -82,6 +82,10 @@ internal sealed partial class RequestContext
         }
 
         Body.StopBuffering();
+        TrailerContent.RemoveLengthIfTrailersFollow(httpContext, proxyResponse);
+
+        // YARP resets a broken response with CANCEL, which Node.js takes for its end. Without the feature, Kestrel sends INTERNAL_ERROR.
+        httpContext.Features.Set<IHttpResetFeature>(null);
         var goesOn = await base.TransformResponseAsync(httpContext, proxyResponse, cancellationToken).ConfigureAwait(false);
         if (Cluster is null)
         {

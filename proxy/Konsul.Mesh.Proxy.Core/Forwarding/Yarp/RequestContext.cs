@@ -110,9 +110,9 @@ internal sealed partial class RequestContext : HttpTransformer, IActiveRequest, 
     /// <summary>Set on the outbound side once the request was routed.</summary>
     public ClusterState? Cluster { get; set; }
 
-    /// <summary>Whether the local app speaks HTTP/2 with prior knowledge to a mesh service that declares no protocol.</summary>
+    /// <summary>Whether the local app speaks HTTP/2 with prior knowledge to a mesh service that may speak it too.</summary>
     public bool NeedsHttp2Hint =>
-        Cluster is { Model.Config.Protocol: ServiceProtocol.Auto } && HttpProtocol.IsHttp2(Protocol)
+        Cluster is { Model.Config.Protocol: not ServiceProtocol.Http } && HttpProtocol.IsHttp2(Protocol)
         && Connection.Listener.Model.Ingress is null && Attempts.Endpoint.Target.Outside is null && !HeaderRules.IsGrpc(Http.Request);
 
     /// <summary>What the fast path has done about the request before it came here; null for nothing.</summary>

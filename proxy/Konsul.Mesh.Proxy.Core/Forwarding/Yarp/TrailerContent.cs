@@ -2,6 +2,7 @@ using System.Net;
 using Konsul.Mesh.Http.Http1;
 using Konsul.Mesh.Http.Messages;
 using Konsul.Mesh.Proxy.Core.HttpRules;
+using Konsul.Mesh.Proxy.Core.Requests;
 using Microsoft.AspNetCore.Http;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
@@ -18,7 +19,18 @@ internal sealed class TrailerContent(HttpResponseMessage response, HttpContent c
         && response.Content.Headers.ContentLength is null
         && response.StatusCode is not (HttpStatusCode.SwitchingProtocols or HttpStatusCode.NoContent or HttpStatusCode.NotModified)
         && !HttpMethods.IsHead(http.Request.Method)
-        && (response.Headers.NonValidated.Contains("Trailer") || HeaderRules.WantsTrailers(http.Request.Headers));
+        && (response.Headers.NonValidated.Contains("Trailer") || HeaderRules.WantsTrailers(http.Request.Headers)
+            || (http.Features.Get<ConnectionState>() is { IsLink: true } && Http2Hint.IsIn(http.Request)));
+
+    /// <summary>HTTP/2 allows both a Content-Length and trailers. HTTP/1.1 does not, and the trailers matter more.</summary>
+    public static void RemoveLengthIfTrailersFollow(HttpContext http, HttpResponseMessage response)
+    {
+        if (response.Version == HttpVersion.Version20 && http.Request.Protocol == "HTTP/1.1" && !HttpMethods.IsHead(http.Request.Method)
+            && (response.Headers.NonValidated.Contains("Trailer") || HeaderRules.IsGrpc(http.Request)))
+        {
+            response.Content.Headers.ContentLength = null;
+        }
+    }
 
     protected override async Task<Stream> CreateContentReadStreamAsync(CancellationToken cancellationToken) =>
         new ChunkingStream(await Source.ReadAsStreamAsync(cancellationToken).ConfigureAwait(false), () => response.TrailingHeaders);

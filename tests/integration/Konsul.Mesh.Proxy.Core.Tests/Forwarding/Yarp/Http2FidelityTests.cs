@@ -70,6 +70,64 @@ public sealed class Http2FidelityTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task GrpcResponse_WithContentLength_KeepsItsStatus()
+    {
+        using var app = Http2App.Start(async (wire, _) =>
+        {
+            var (stream, _) = await wire.ReadAsync(Headers);
+            await wire.SendAsync([
+                .. Frame(Headers, EndHeaders, stream, [.. GrpcHeaders, .. Literal("content-length", "6")]),
+                .. Frame(Data, 0, stream, Message), .. Frame(Headers, EndHeaders | EndStream, stream, Literal("grpc-status", "0"))]);
+            await wire.EndedAsync();
+        });
+        using var client = Sidecar.Client(await ConnectAsync(app.Port, ServiceProtocol.Grpc));
+
+        using var response = await CallAsync(client);
+
+        Assert.Equal(Message, await response.Content.ReadAsByteArrayAsync());
+        Assert.Equal(["0"], response.TrailingHeaders.GetValues("grpc-status"));
+    }
+
+    [Theory]
+    [InlineData(ServiceProtocol.Http2)]
+    [InlineData(ServiceProtocol.Auto)]
+    public async Task UnannouncedTrailers_ReachAnHttp2Client(ServiceProtocol protocol)
+    {
+        using var app = Http2App.Start(async (wire, _) =>
+        {
+            var (stream, _) = await wire.ReadAsync(Headers);
+            await wire.SendAsync([
+                .. Frame(Headers, EndHeaders, stream, 0x88), .. Frame(Data, 0, stream, Message),
+                .. Frame(Headers, EndHeaders | EndStream, stream, Literal("x-sum", "42"))]);
+            await wire.EndedAsync();
+        });
+        using var client = Sidecar.Client(await ConnectAsync(app.Port, protocol));
+
+        using var response = await client.SendAsync(Http2Request(HttpMethod.Get));
+
+        Assert.Equal(["42"], response.TrailingHeaders.GetValues("x-sum"));
+    }
+
+    [Fact]
+    public async Task TruncatedResponse_IsResetWithInternalError()
+    {
+        var received = new TaskCompletionSource();
+        using var app = Http2App.Start(async (wire, _) =>
+        {
+            var (stream, _) = await wire.ReadAsync(Headers);
+            await wire.SendAsync([.. Frame(Headers, EndHeaders, stream, 0x88), .. Frame(Data, 0, stream, Message)]);
+            await received.Task;
+        });
+        using var client = await PlainAsync(await ConnectAsync(app.Port, ServiceProtocol.Http2));
+
+        await client.SendAsync(Frame(Headers, EndHeaders | EndStream, 1, Get));
+        await client.ReadAsync(Data);
+        received.SetResult();
+
+        Assert.Equal([0, 0, 0, 2], (await client.ReadAsync(Reset)).Payload);
+    }
+
+    [Fact]
     public async Task GrpcCall_ResetBeforeHeaders_EndsWithTheStatusOfTheReset()
     {
         using var app = Http2App.Start(async (wire, _) =>
