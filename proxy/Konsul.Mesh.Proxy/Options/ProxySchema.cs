@@ -96,7 +96,8 @@ internal static class ProxySchema
             OptionSpec.Text("key-file", "Ingress: PEM private key for --cert-file") with { Placeholder = "FILE" },
             OptionSpec.Duration("session-ttl", "Ingress: idle lifetime of client sessions stored in --redis; 0s disables sessions", "0s"),
             TrustedHops("Ingress: number of trusted proxies in front that append to X-Forwarded-For"),
-            ForwardClientCertificate);
+            ForwardClientCertificate)
+        .RequireValue("ca-cert", "redis-tls", "redis-ca-cert", "cert-file", "key-file", "inbound-addr", "admin-allow-write-from");
 
     public const string DefaultOutbound = "127.0.0.1:15001";
 
