@@ -46,7 +46,7 @@ internal static class IngressTranslator
         var links = GatewayLink.Of(view, gateway.Name).ToLookup(l => l.Port);
         var side = new Gateway
         {
-            Address = ListenerTranslator.BindAddress(view, gateway),
+            Address = ListenerTranslator.BindAddress(gateway),
             Normalization = (view.Config.Find(MeshConfig.KindWord, MeshConfig.KindWord) as MeshConfig)?.Http?.Incoming?.RequestNormalization,
             Names = IngressNames.Of(entry, options.Datacenter),
             Place = LocalityTranslator.OfGateway(view, gateway),

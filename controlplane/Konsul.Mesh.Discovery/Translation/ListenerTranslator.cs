@@ -1,7 +1,6 @@
 using System.Net;
 using System.Text.Json;
 using Konsul.Mesh.Model.Catalog;
-using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.State;
@@ -25,7 +24,7 @@ internal static class ListenerTranslator
             ? null
             : new InboundListener
             {
-                Address = BindAddress(view, sidecar),
+                Address = BindAddress(sidecar),
                 Port = BindPort(sidecar),
                 Protocol = proxy.Protocol,
                 LocalAddress = proxy.LocalServiceAddress,
@@ -47,18 +46,12 @@ internal static class ListenerTranslator
     internal static int BindPort(ServiceInstance sidecar) =>
         ProxyConfigValues.Integer(Registered(sidecar, "bind_port")) is int port and > 0 and <= ushort.MaxValue ? port : sidecar.Port;
 
-    /// <summary>Config.bind_address of the registration or of proxy-defaults, else the advertised address, else any.</summary>
-    internal static string BindAddress(StateView view, ServiceInstance sidecar)
+    /// <summary>Config.bind_address, else the advertised address, else any.</summary>
+    internal static string BindAddress(ServiceInstance sidecar)
     {
         if (Registered(sidecar, "bind_address") is { ValueKind: JsonValueKind.String } own && own.GetString() is { Length: > 0 } text)
         {
             return text == "localhost" ? "127.0.0.1" : text;
-        }
-
-        if (view.Config.ProxyDefaults()?.Config.GetValueOrDefault("bind_address") is { ValueKind: JsonValueKind.String } common
-            && IPAddress.TryParse(common.ValueEquals("localhost") ? "127.0.0.1" : common.GetString(), out var address))
-        {
-            return address.ToString();
         }
 
         return sidecar.Address switch

@@ -31,7 +31,6 @@ internal static class MeshGatewayTranslator
         var topics = new HashSet<Topic>(ProxyTranslator.RegistrationTopics(gateway.Node, gateway.Id))
         {
             Topic.Services, Topic.ConfigEntries(ServiceResolver.KindWord), Topic.Remote("", ""),
-            Topic.ConfigEntry(ProxyDefaults.KindWord, "global"),
         };
         topics.UnionWith(IntentionsTranslator.Topics(gateway.Name));
         List<EncodedResource> resources = [cache.TrustBundle(view, domain), cache.Intentions(view, gateway.Name, options.DefaultAllow)];
@@ -52,7 +51,7 @@ internal static class MeshGatewayTranslator
 
         var side = new Gateway
         {
-            Address = ListenerTranslator.BindAddress(view, gateway),
+            Address = ListenerTranslator.BindAddress(gateway),
             Port = ListenerTranslator.BindPort(gateway),
             PassesOn = true,
             Outside = [.. clusters],

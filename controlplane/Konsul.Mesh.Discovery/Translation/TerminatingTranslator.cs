@@ -38,7 +38,7 @@ internal static class TerminatingTranslator
         List<EncodedResource> resources = [cache.TrustBundle(view, domain), cache.Intentions(view, gateway.Name, options.DefaultAllow)];
         var side = new Gateway
         {
-            Address = ListenerTranslator.BindAddress(view, gateway),
+            Address = ListenerTranslator.BindAddress(gateway),
             Port = ListenerTranslator.BindPort(gateway),
             Place = LocalityTranslator.OfGateway(view, gateway),
             AccessLogs = view.Config.ProxyDefaults()?.AccessLogs,

@@ -89,7 +89,11 @@ public static class ProxyConfigRules
 
     internal static void CheckDefaults(IReadOnlyDictionary<string, JsonElement> config)
     {
-        SupportedSettings.Reject(config.ContainsKey("bind_port"), "Config.bind_port", "set it in each proxy's registration");
+        foreach (var key in (string[])["bind_address", "bind_port"])
+        {
+            SupportedSettings.Reject(config.ContainsKey(key), $"Config.{key}", "set it in each proxy's registration");
+        }
+
         Check("Config", config, ProxyKeys, HarmlessProxyKeys);
     }
 

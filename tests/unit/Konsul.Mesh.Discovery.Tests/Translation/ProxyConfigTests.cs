@@ -30,13 +30,11 @@ public sealed class ProxyConfigTests
     }
 
     [Fact]
-    public void Translate_BindAddressInProxyDefaults_AppliesUnlessTheRegistrationHasOne()
+    public void Translate_QuotedNumberInProxyDefaults_IsApplied()
     {
-        _mesh.Configure("""{"Kind":"proxy-defaults","Config":{"bind_address":"10.2.2.2","max_inbound_connections":"7"}}""");
-        Assert.Equal(("10.2.2.2", 7), (Inbound().Address, Inbound().MaxConnections));
+        _mesh.Configure("""{"Kind":"proxy-defaults","Config":{"max_inbound_connections":"7"}}""");
 
-        Change(proxy => proxy with { ConfigJson = """{"bind_address":"10.1.1.1"}""" });
-        Assert.Equal("10.1.1.1", Inbound().Address);
+        Assert.Equal(7, Inbound().MaxConnections);
     }
 
     [Fact]

@@ -17,6 +17,7 @@ public sealed class SupportedSettingsTests
         "service-defaults", """ "UpstreamConfig":{"Defaults":{"EnvoyClusterJSON":"{}"}} """, "UpstreamConfig.Defaults.EnvoyClusterJSON")]
     [InlineData("proxy-defaults", """ "Config":{"envoy_public_listener_json":"{}"} """, "Config.envoy_public_listener_json")]
     [InlineData("proxy-defaults", """ "Config":{"bind_port":20000} """, "Config.bind_port")]
+    [InlineData("proxy-defaults", """ "Config":{"bind_address":"0.0.0.0"} """, "Config.bind_address")]
     [InlineData("mesh", """ "TLS":{"Outgoing":{"TLSMaxVersion":"TLSv1_2"}} """, "TLS.Outgoing.TLSMaxVersion")]
     [InlineData("mesh", """ "HTTP":{"SanitizeXForwardedClientCert":true} """, "HTTP.SanitizeXForwardedClientCert")]
     [InlineData("service-resolver", """ "Redirect":{"Peer":"east"} """, "Redirect.Peer")]
