@@ -51,6 +51,7 @@ public sealed partial class ProxyEngine : IAsyncDisposable
     private readonly OpenTcpConnections _relays = new();
     private readonly InboundTls _inboundTls;
     private readonly IdentityState _identity;
+    private readonly RenewalClient _renewals;
     private readonly SocketTransport _sockets;
     private readonly AppPool _app;
     private readonly AppPool _exposed;
@@ -130,6 +131,7 @@ public sealed partial class ProxyEngine : IAsyncDisposable
         _sniPassthrough = new SniPassthroughHandler(tcp, _relays, options.HandshakeTimeout, clock, log);
 
         var dialer = new MeshDialer(_sockets, options.PeerAckTimeout, clock, new TlsOrigination(_files));
+        _renewals = new RenewalClient(dialer, clock, log);
         _clusters = new ClusterCompiler(
             (config, source) => new RoutedCluster(config, source, dialer, _identity, options, metrics, clock, rng, log));
         _gateway = new GatewayCompiler(options, _files);
@@ -142,6 +144,9 @@ public sealed partial class ProxyEngine : IAsyncDisposable
 
     /// <summary>The snapshot in force; <see cref="ProxySnapshot.Empty"/> before the first.</summary>
     public ProxySnapshot Current => _model.Snapshot;
+
+    /// <summary>Whether a peer still knows an open connection by an earlier certificate.</summary>
+    internal bool HasUnannouncedRenewals => _renewals.HasUnannounced(_identity.Current);
 
     /// <summary>Starts Kestrel; ports are bound by snapshots.</summary>
     public Task StartAsync(CancellationToken cancellation = default) => _http.StartAsync(_dispatcher, cancellation);
@@ -364,5 +369,7 @@ public sealed partial class ProxyEngine : IAsyncDisposable
         {
             cluster.RetireStale(_identity.Current);
         }
+
+        _renewals.Announce(_identity.Current);
     }
 }

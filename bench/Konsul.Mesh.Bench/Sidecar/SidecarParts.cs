@@ -12,6 +12,7 @@ internal static class SidecarParts
         new("latency", ["nginx", "openssl", "wrk"], (run, cancel) => PairFigures.RunAsync(run, LatencyFigures.RunAsync, cancel)),
         new("stream", ["nginx", "openssl", "curl"], (run, cancel) => PairFigures.RunAsync(run, StreamFigures.RunAsync, cancel)),
         new("fairness", ["nginx", "openssl", "curl", "wrk"], (run, cancel) => PairFigures.RunAsync(run, FairnessFigures.RunAsync, cancel, arguments: OneLink)),
+        new("stalled", ["nginx"], StalledFigures.RunAsync),
         new("footprint", ["nginx", "openssl", "wrk"], (run, cancel) => PairFigures.RunAsync(run, FootprintFigures.RunAsync, cancel)),
         new("tcp", ["nginx", "openssl", "curl", "wrk"], (run, cancel) => PairFigures.RunAsync(run, TcpFigures.RunAsync, cancel, isTcp: true)),
         new("storm", ["nginx", "openssl"], (run, cancel) => PairFigures.RunAsync(run, StormFigures.RunAsync, cancel)),

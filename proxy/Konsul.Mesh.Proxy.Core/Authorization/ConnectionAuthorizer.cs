@@ -1,5 +1,6 @@
+using System.Collections.Concurrent;
 using System.Collections.Immutable;
-using System.Security.Cryptography;
+using System.Security.Authentication;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.Proxy.Core.Identity;
@@ -13,7 +14,7 @@ namespace Konsul.Mesh.Proxy.Core.Authorization;
 /// </summary>
 internal sealed class ConnectionAuthorizer(IdentityState identity, TimeProvider time)
 {
-    private readonly ConnectionRegistry _open = new();
+    private readonly ConcurrentDictionary<ConnectionState, PeerSession> _open = new();
     private volatile IntentionPolicy _policy = IntentionPolicy.DenyAll;
     private volatile ImmutableDictionary<string, IntentionPolicy> _outside = ImmutableDictionary<string, IntentionPolicy>.Empty;
 
@@ -21,13 +22,19 @@ internal sealed class ConnectionAuthorizer(IdentityState identity, TimeProvider 
 
     public IntentionPolicy Policy => _policy;
 
-    public void Register(ConnectionState connection)
+    /// <returns>To be disposed when the connection is closed.</returns>
+    /// <exception cref="AuthenticationException">The peer's certificate has become invalid since the handshake.</exception>
+    public Registration Register(ConnectionState connection, PeerSession session)
     {
-        _open.Add(connection);
-        Authorize(connection);
-    }
+        if (!session.IsValid(identity.Current?.Bundle, time.GetUtcNow()))
+        {
+            throw new AuthenticationException("The peer's certificate is no longer valid.");
+        }
 
-    public void Unregister(ConnectionState connection) => _open.Remove(connection);
+        _open[connection] = session;
+        Authorize(connection);
+        return new Registration(this, connection);
+    }
 
     /// <param name="policy">About the service that this proxy stands for.</param>
     /// <param name="outside">About the services outside of the mesh that it stands for.</param>
@@ -39,7 +46,7 @@ internal sealed class ConnectionAuthorizer(IdentityState identity, TimeProvider 
         }
 
         (_policy, _outside) = (policy, outside);
-        foreach (var connection in _open.Snapshot())
+        foreach (var connection in _open.Keys)
         {
             Authorize(connection);
         }
@@ -50,9 +57,9 @@ internal sealed class ConnectionAuthorizer(IdentityState identity, TimeProvider 
     {
         var now = time.GetUtcNow();
         var bundle = identity.Current?.Bundle;
-        foreach (var connection in _open.Snapshot())
+        foreach (var (connection, session) in _open)
         {
-            if (connection.PeerExpiry < now || !IsStillTrusted(connection, bundle, now))
+            if (!session.IsValid(bundle, now))
             {
                 connection.Abort();
             }
@@ -61,33 +68,11 @@ internal sealed class ConnectionAuthorizer(IdentityState identity, TimeProvider 
 
     public void AbortAll()
     {
-        foreach (var connection in _open.Snapshot())
+        foreach (var connection in _open.Keys)
         {
             connection.Abort();
         }
     }
-
-    private static bool IsStillTrusted(ConnectionState connection, TrustBundle? bundle, DateTimeOffset now)
-    {
-        if (bundle is null || ReferenceEquals(bundle, connection.VerifiedAgainst))
-        {
-            return true;
-        }
-
-        connection.VerifiedAgainst = bundle;
-        try
-        {
-            return VerifyPeer(connection, bundle, now);
-        }
-        catch (CryptographicException)
-        {
-            // The connection is just being closed, its certificate with it.
-            return false;
-        }
-    }
-
-    private static bool VerifyPeer(ConnectionState connection, TrustBundle bundle, DateTimeOffset now) =>
-        SvidVerifier.For(bundle).Verify(connection.PeerLeaf, connection.PeerIntermediates, now, SvidUsage.Client, connection.Peer).Accepted;
 
     private void Authorize(ConnectionState connection)
     {
@@ -100,5 +85,10 @@ internal sealed class ConnectionAuthorizer(IdentityState identity, TimeProvider 
             var decision = connection.Peer?.Service is { } service ? policy.Decide(service) : IntentionDecision.Refused;
             connection.SetDecision(decision);
         }
+    }
+
+    internal readonly struct Registration(ConnectionAuthorizer authorizer, ConnectionState connection) : IDisposable
+    {
+        public void Dispose() => authorizer._open.TryRemove(connection, out _);
     }
 }

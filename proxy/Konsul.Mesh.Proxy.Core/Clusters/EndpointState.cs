@@ -1,5 +1,6 @@
 using System.Net.Security;
 using Konsul.Mesh.Model;
+using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Proxy.Core.Clusters.Dialing;
 using Konsul.Mesh.Proxy.Core.Configuration;
@@ -19,6 +20,7 @@ internal sealed class EndpointState(
     private volatile PeerLink? _link;
     private volatile Endpoint _endpoint = endpoint;
     private volatile string _trouble = "";
+    private volatile bool _isOpaque;
     private bool _retired;
 
     /// <summary>As the snapshot has it; what does not concern connections may change.</summary>
@@ -96,6 +98,12 @@ internal sealed class EndpointState(
             load.ConnectSucceeded();
             _trouble = "";
             cluster.Upstream.ConnectDuration.Observe(time.GetElapsedTime(start).TotalSeconds);
+            if (better == TlsRules.Kmux && cluster.Model.Config.Protocol == ServiceProtocol.Auto && stream is PeerStream peer)
+            {
+                peer.IsOpaque = _isOpaque = peer.NegotiatedApplicationProtocol != better
+                    && (_isOpaque || await DeclinesHttp11Async(credentials).ConfigureAwait(false));
+            }
+
             return stream;
         }
         catch (DialException e)
@@ -155,6 +163,24 @@ internal sealed class EndpointState(
             _retired = true;
             _link?.Release();
             _link = null;
+        }
+    }
+
+    /// <summary>
+    /// Consul's built-in proxy selects h2 and then relays bytes to an app that may not speak it. A peer that does terminate HTTP also
+    /// selects http/1.1, or fails the handshake.
+    /// </summary>
+    private async Task<bool> DeclinesHttp11Async(PeerCredentials credentials)
+    {
+        try
+        {
+            var probe = await dialer.DialAsync(target, credentials, SslApplicationProtocol.Http11, null, default).ConfigureAwait(false);
+            await using var owned = probe.ConfigureAwait(false);
+            return ((SslStream)probe).NegotiatedApplicationProtocol == default;
+        }
+        catch (DialException)
+        {
+            return false;
         }
     }
 

@@ -17,6 +17,9 @@ internal static class TlsRules
     /// <summary>The same, with TCP connections for streams.</summary>
     public static SslApplicationProtocol KmuxTcp { get; } = new("kmux-tcp/1");
 
+    /// <summary>A connection that carries one <see cref="RenewalMessage"/>.</summary>
+    public static SslApplicationProtocol Renewal { get; } = new("konsul-renew/1");
+
     public static SslServerAuthenticationOptions Server(
         PeerCredentials credentials, List<SslApplicationProtocol> protocols, RemoteCertificateValidationCallback validate) => new()
         {

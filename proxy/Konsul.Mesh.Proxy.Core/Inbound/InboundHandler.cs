@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Globalization;
 using System.Net.Security;
 using System.Net.Sockets;
+using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Proxy.Core.Authorization;
 using Konsul.Mesh.Proxy.Core.Clusters;
@@ -14,8 +15,10 @@ using Konsul.Mesh.Proxy.Core.Listeners;
 using Konsul.Mesh.Proxy.Core.Networking;
 using Konsul.Mesh.Proxy.Core.RateLimiting;
 using Konsul.Mesh.Proxy.Core.Requests;
+using Konsul.Mesh.Proxy.Core.Routing;
 using Konsul.Mesh.Telemetry.Families;
 using Konsul.Mesh.Transport.Connections;
+using Konsul.Mesh.Transport.Mux;
 
 namespace Konsul.Mesh.Proxy.Core.Inbound;
 
@@ -26,6 +29,7 @@ internal sealed class InboundHandler(
     ProxyEngineOptions options, MeshMetrics metrics, TimeProvider time) : IConnectionHandler
 {
     private readonly ConcurrentDictionary<(SpiffeId Peer, string Service), TrafficRecorders> _traffic = new();
+    private readonly RenewalServer _renewals = new(identity, options.HandshakeTimeout, time);
     private long _lastId;
 
     public async Task HandleAsync(ListenerState listener, NetworkStream client, PendingConnections.Entry pending)
@@ -40,69 +44,119 @@ internal sealed class InboundHandler(
 
         var (tls, validator, outside) = await handshakes.HandshakeAsync(listener, client).ConfigureAwait(false);
         await using var owned = tls.ConfigureAwait(false);
-        var own = identity.Current?.Identity.Id;
-        var isTcpLink = tls.NegotiatedApplicationProtocol == TlsRules.KmuxTcp;
-        var isTcp = isTcpLink || tls.NegotiatedApplicationProtocol == TlsRules.KonsulTcp;
-        var isHttp2 = tls.NegotiatedApplicationProtocol == SslApplicationProtocol.Http2;
-        var id = string.Create(CultureInfo.InvariantCulture, $"in-{Interlocked.Increment(ref _lastId)}");
-        using var link = tls.NegotiatedApplicationProtocol == TlsRules.Kmux
-            ? new MuxHttpServer(http, client.Socket, tls, id, options.MaxStreamsPerConnection, time)
-            : null;
-        using var tcpLink = isTcpLink ? new MuxTcpServer(http, listener, tls, time) : null;
-        var connection = link is null && !isTcpLink ? new StreamConnection(client, tls, id, isHttp2, time) : null;
-        LoopAffinity.Stay(client);
-        var peer = validator.Id!;
-        Action abort = connection is not null ? connection.Abort : link is not null ? link.Dispose : tcpLink!.Dispose;
-        var state = new ConnectionState(listener, client.Socket.RemoteEndPoint, !isTcp, abort)
+        var alpn = tls.NegotiatedApplicationProtocol;
+        if (alpn == TlsRules.Renewal)
         {
-            IsLink = link is not null,
-            Pending = pending,
-            Peer = peer,
-            ExternalService = outside,
-            PeerLeaf = validator.Leaf,
-            PeerIntermediates = validator.Intermediates,
-            PeerExpiry = validator.Leaf!.NotAfter.ToUniversalTime(),
-            VerifiedAgainst = validator.Bundle,
-            Traffic = TrafficOf(peer, outside?.Model.Config.Service ?? listener.Model.Service, listener.Model),
-            ClientCertificateHeader = $"By={own};URI={peer}",
-        };
-        authorizer.Register(state);
+            pending.Dispose();
+            await _renewals.ServeAsync(tls).ConfigureAwait(false);
+            return;
+        }
+
+        var peer = new Peer(listener, client, pending, new PeerSession(validator, tls.GetConnectionId()), outside);
+        LoopAffinity.Stay(client);
+        _renewals.Add(peer.Session);
         try
         {
-            if (isTcp)
-            {
-                pending.Dispose();
-                await (tcpLink is null || state.Denied ? ServeTcpAsync(state, tls) : tcpLink.ServeAsync(s => ServeTcpAsync(state, s))).ConfigureAwait(false);
-                return;
-            }
-
-            Count(state);
-            if (link is not null)
-            {
-                await link.ServeAsync(state, createLane(state)).ConfigureAwait(false);
-            }
-            else
-            {
-                await http.ServeAsync(connection!, state, isHttp2).ConfigureAwait(false);
-            }
+            var serving = alpn == TlsRules.Kmux ? ServeHttpLinkAsync(peer, tls)
+                : alpn == TlsRules.KmuxTcp ? ServeTcpLinkAsync(peer, tls)
+                : ServeConnectionAsync(peer, tls);
+            await serving.ConfigureAwait(false);
         }
         finally
         {
-            authorizer.Unregister(state);
+            _renewals.Remove(peer.Session);
         }
     }
 
-    private Task ServeTcpAsync(ConnectionState state, Stream connection)
+    private async Task ServeHttpLinkAsync(Peer peer, Stream tls)
+    {
+        ConnectionState? state = null;
+        using var link = new MuxHttpServer(
+            http, peer.Client.Socket, tls, NextId(), options.MaxStreamsPerConnection, time, s => Renew(state!, s));
+        state = StateOf(peer, isHttp: true, link.Dispose, isLink: true);
+        using var registration = authorizer.Register(state, peer.Session);
+        Count(state);
+        await link.ServeAsync(state, createLane(state)).ConfigureAwait(false);
+    }
+
+    private async Task ServeTcpLinkAsync(Peer peer, Stream tls)
+    {
+        ConnectionState? state = null;
+        using var link = new MuxTcpServer(http, peer.Listener, tls, time, s => Renew(state!, s));
+        state = StateOf(peer, isHttp: false, link.Dispose);
+        using var registration = authorizer.Register(state, peer.Session);
+        peer.Pending.Dispose();
+        await (state.Denied ? ServeTcpAsync(state, tls, sniffer: null) : link.ServeAsync(ServeStreamAsync)).ConfigureAwait(false);
+
+        async Task ServeStreamAsync(Stream stream)
+        {
+            var sniffer = peer.Protocol == ServiceProtocol.Tcp ? null : new HttpSniffer(stream, time);
+            await ServeTcpAsync(state, stream, sniffer).ConfigureAwait(false);
+            if (sniffer is { IsHttp: true })
+            {
+                await ServeHttpAsync(peer, stream, sniffer).ConfigureAwait(false);
+            }
+        }
+    }
+
+    /// <summary>
+    /// ALPN does not say what such a connection carries: Envoy offers none, Consul's built-in proxy offers h2 for raw bytes, and what a
+    /// sidecar took for TCP may turn into HTTP, whose identity header must not reach the app. The service's protocol and the bytes decide.
+    /// </summary>
+    private async Task ServeConnectionAsync(Peer peer, SslStream tls)
+    {
+        var (alpn, protocol) = (tls.NegotiatedApplicationProtocol, peer.Protocol);
+        if (protocol != ServiceProtocol.Tcp && alpn == SslApplicationProtocol.Http11)
+        {
+            await ServeHttpAsync(peer, tls, sniffer: null).ConfigureAwait(false);
+            return;
+        }
+
+        var isDeclaredHttp = protocol is not (ServiceProtocol.Tcp or ServiceProtocol.Auto) && alpn != TlsRules.KonsulTcp;
+        var sniffer = protocol == ServiceProtocol.Tcp ? null : new HttpSniffer(tls, time);
+        if (protocol == ServiceProtocol.Auto && alpn != TlsRules.KonsulTcp)
+        {
+            await sniffer!.ReadAsync(options.DetectionTimeout).ConfigureAwait(false);
+        }
+
+        if (!isDeclaredHttp && sniffer is not { IsHttp: true })
+        {
+            var state = StateOf(peer, isHttp: false, () => OpenTcpConnections.Abort(peer.Client));
+            using var registration = authorizer.Register(state, peer.Session);
+            peer.Pending.Dispose();
+            await ServeTcpAsync(state, tls, sniffer).ConfigureAwait(false);
+        }
+
+        if (isDeclaredHttp || sniffer is { IsHttp: true })
+        {
+            await ServeHttpAsync(peer, tls, sniffer).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Serves HTTP/1.1 unless <paramref name="sniffer"/> finds the HTTP/2 preface.</summary>
+    private async Task ServeHttpAsync(Peer peer, Stream stream, HttpSniffer? sniffer)
+    {
+        var isHttp2 = sniffer is not null && await sniffer.IsHttp2Async(options.ClientKeepAlive).ConfigureAwait(false);
+        var connection = stream is MuxStream muxed
+            ? new StreamConnection(muxed, peer.Client.Socket, NextId(), time, isHttp2, sniffer?.Input)
+            : new StreamConnection(peer.Client, stream, NextId(), isHttp2, time, sniffer?.Input);
+        var state = StateOf(peer, isHttp: true, connection.Abort);
+        using var registration = authorizer.Register(state, peer.Session);
+        Count(state);
+        await http.ServeAsync(connection, state, isHttp2).ConfigureAwait(false);
+    }
+
+    private Task ServeTcpAsync(ConnectionState state, Stream connection, HttpSniffer? sniffer)
     {
         Count(state);
-        return state.ExternalService is not { } outside ? RelayAsync(state, connection)
+        return state.ExternalService is not { } outside ? RelayAsync(state, connection, sniffer)
 
             // A denial closes the connection, also one that comes later.
             : state.Denied ? Task.CompletedTask
-            : tcp.RelayAsync(outside, connection, state.Remote, state);
+            : tcp.RelayAsync(outside, connection, state.Remote, state, sniffer: sniffer);
     }
 
-    private async Task RelayAsync(ConnectionState state, Stream connection)
+    private async Task RelayAsync(ConnectionState state, Stream connection, HttpSniffer? sniffer)
     {
         var traffic = state.Traffic!.Tcp;
         traffic.Opened();
@@ -125,13 +179,44 @@ internal sealed class InboundHandler(
             var local = await app.ConnectAsync(inbound.LocalAddress, inbound.LocalPort, default).ConfigureAwait(false);
             await using var owned = local.ConfigureAwait(false);
             flag = ResponseFlag.None;
-            await TcpRelay.BetweenAsync(connection, local, traffic, default, rateLimiter.PaceOf(state)).ConfigureAwait(false);
+            var pace = rateLimiter.PaceOf(state);
+            var relay = sniffer?.RelayAsync(local, traffic, pace) ?? TcpRelay.BetweenAsync(connection, local, traffic, default, pace);
+            await relay.ConfigureAwait(false);
             flag = state.Denied ? ResponseFlag.INT : ResponseFlag.None;
         }
         finally
         {
             traffic.Closed(flag);
         }
+    }
+
+    /// <summary>Each renewal costs a chain validation, so it draws on the budget that limits floods of canceled requests.</summary>
+    private void Renew(ConnectionState link, MuxStream stream)
+    {
+        if (link.Cancellations.TryTake())
+        {
+            _ = Task.Run(() => _renewals.ServeAsync(stream));
+        }
+        else
+        {
+            stream.Refuse();
+        }
+    }
+
+    private string NextId() => string.Create(CultureInfo.InvariantCulture, $"in-{Interlocked.Increment(ref _lastId)}");
+
+    private ConnectionState StateOf(Peer peer, bool isHttp, Action abort, bool isLink = false)
+    {
+        var (model, id) = (peer.Listener.Model, peer.Session.Peer);
+        return new ConnectionState(peer.Listener, peer.Client.Socket.RemoteEndPoint, isHttp, abort)
+        {
+            IsLink = isLink,
+            Pending = peer.Pending,
+            Peer = id,
+            ExternalService = peer.ExternalService,
+            Traffic = TrafficOf(id, peer.ExternalService?.Model.Config.Service ?? model.Service, model),
+            ClientCertificateHeader = $"By={identity.Current?.Identity.Id};URI={id}",
+        };
     }
 
     private void Count(ConnectionState state)
@@ -159,4 +244,11 @@ internal sealed class InboundHandler(
             Protocol = "",
         },
         model.Protocol));
+
+    /// <summary>An authenticated connection, before it is known what it carries.</summary>
+    private sealed record Peer(
+        ListenerState Listener, NetworkStream Client, PendingConnections.Entry Pending, PeerSession Session, RoutedCluster? ExternalService)
+    {
+        public ServiceProtocol Protocol => ExternalService?.Model.Config.Protocol ?? Listener.Model.Protocol;
+    }
 }

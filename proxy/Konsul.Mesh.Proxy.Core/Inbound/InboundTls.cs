@@ -31,7 +31,7 @@ internal sealed class InboundTls(
 
     public void Dispose() => _handshakes.Dispose();
 
-    public async Task<(SslStream Tls, PeerCertificateValidator Validator, RoutedCluster? ExternalService)> HandshakeAsync(
+    public async Task<(TlsStream Tls, PeerCertificateValidator Validator, RoutedCluster? ExternalService)> HandshakeAsync(
         ListenerState listener, NetworkStream client)
     {
         using var limit = new CancellationTokenSource(options.HandshakeTimeout, time);
@@ -65,9 +65,9 @@ internal sealed class InboundTls(
                 await tls.AuthenticateAsServerAsync(rules, limit.Token).ConfigureAwait(false);
             }
 
-            return validator.Id is not null && tls.NegotiatedApplicationProtocol != default
+            return validator.Id is not null
                 ? (tls, validator, outside)
-                : throw new AuthenticationException("The peer did not negotiate an ALPN protocol.");
+                : throw new AuthenticationException(validator.FailureReason);
         }
         catch (Exception e)
         {
@@ -93,5 +93,9 @@ internal sealed class InboundTls(
     [
         .. protocol == ServiceProtocol.Tcp ? [] : _httpProtocols,
         .. protocol is not (ServiceProtocol.Tcp or ServiceProtocol.Auto) ? [] : isCounted ? TcpAlone : _tcpProtocols,
+
+        // Consul's built-in proxy offers h2 whatever it carries, and a handshake without a common protocol fails.
+        .. protocol == ServiceProtocol.Tcp ? StandardHttp : [],
+        TlsRules.Renewal,
     ];
 }

@@ -26,11 +26,12 @@ internal sealed class MuxHttpServer : IDisposable
     /// <param name="id">For Kestrel's logs.</param>
     /// <param name="maxStreams">Concurrent streams that the peer may open.</param>
     /// <param name="time">The clock.</param>
-    public MuxHttpServer(KestrelHost http, Socket socket, Stream tls, string id, int maxStreams, TimeProvider time)
+    /// <param name="renew">Serves a certificate renewal stream.</param>
+    public MuxHttpServer(KestrelHost http, Socket socket, Stream tls, string id, int maxStreams, TimeProvider time, Action<MuxStream> renew)
     {
         (_http, _socket, _id, _time) = (http, socket, id, time);
         var limits = new MuxLimits { MaxStreams = Math.Clamp(maxStreams, MuxLimits.LeastStreams, ushort.MaxValue) };
-        _link = new MuxConnection(tls, MuxOptions.Default with { Limits = limits }, time, Accept);
+        _link = new MuxConnection(tls, MuxOptions.Default with { Limits = limits }, time, Accept) { AcceptRenewal = renew };
     }
 
     /// <summary>Ends it at once.</summary>

@@ -16,10 +16,15 @@ internal sealed class MuxTcpServer : IDisposable
     /// <param name="listener">Counts the streams.</param>
     /// <param name="tls">The decrypted connection; owned.</param>
     /// <param name="time">The clock.</param>
-    public MuxTcpServer(KestrelHost http, ListenerState listener, Stream tls, TimeProvider time)
+    /// <param name="renew">Serves a certificate renewal stream.</param>
+    public MuxTcpServer(KestrelHost http, ListenerState listener, Stream tls, TimeProvider time, Action<MuxStream> renew)
     {
         (_http, _listener) = (http, listener);
-        _link = new MuxConnection(tls, MuxOptions.Default, time, stream => _ = ServeAsync(stream)) { Kind = MuxStream.Tcp };
+        _link = new MuxConnection(tls, MuxOptions.Default, time, stream => _ = ServeAsync(stream))
+        {
+            Kind = MuxStream.Tcp,
+            AcceptRenewal = renew,
+        };
     }
 
     /// <summary>Ends it at once.</summary>

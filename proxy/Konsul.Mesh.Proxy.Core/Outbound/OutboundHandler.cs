@@ -40,13 +40,39 @@ internal sealed class OutboundHandler(
         }
 
         var declared = destination is null ? model.Protocol : ServiceProtocol.Auto;
-        var protocol = await ProtocolOfAsync(declared, cluster, LoopAffinity.Stay(client)).ConfigureAwait(false);
+        if (declared == ServiceProtocol.Auto && cluster is not null)
+        {
+            declared = cluster.Model.Config.Protocol;
+        }
+
+        var protocol = await ProtocolOfAsync(declared, LoopAffinity.Stay(client)).ConfigureAwait(false);
         if (protocol != DetectedProtocol.Http1)
         {
             await LoopAffinity.Spread(client);
         }
 
-        await ServeAsync(listener, client, client, protocol, cluster, destination, pending).ConfigureAwait(false);
+        if (protocol != DetectedProtocol.Unknown || declared != ServiceProtocol.Auto)
+        {
+            await ServeAsync(listener, client, client, protocol, cluster, destination, pending).ConfigureAwait(false);
+            return;
+        }
+
+        var sniffer = new HttpSniffer(client, time);
+        if (client.Socket.Available > 0)
+        {
+            await sniffer.ReadAsync(options.DetectionTimeout).ConfigureAwait(false);
+        }
+
+        if (!sniffer.IsHttp)
+        {
+            await RelayAsync(listener, client, client, cluster, pending, sniffer).ConfigureAwait(false);
+        }
+
+        if (sniffer.IsHttp)
+        {
+            var isHttp2 = await sniffer.IsHttp2Async(options.ClientKeepAlive).ConfigureAwait(false);
+            await ServeHttpAsync(listener, client, client, isHttp2, destination, pending, sniffer.Input).ConfigureAwait(false);
+        }
     }
 
     /// <param name="listener">Where it was accepted.</param>
@@ -58,33 +84,30 @@ internal sealed class OutboundHandler(
         ListenerState listener, NetworkStream client, Stream stream, DetectedProtocol protocol, PendingConnections.Entry pending) =>
         ServeAsync(listener, client, stream, protocol, listener.Model.Cluster, destination: null, pending);
 
-    private async Task ServeAsync(
+    private Task ServeAsync(
         ListenerState listener, NetworkStream client, Stream stream, DetectedProtocol protocol, RoutedCluster? cluster,
-        IPEndPoint? destination, PendingConnections.Entry pending)
+        IPEndPoint? destination, PendingConnections.Entry pending) =>
+        protocol == DetectedProtocol.Unknown
+            ? RelayAsync(listener, client, stream, cluster, pending, sniffer: null)
+            : ServeHttpAsync(listener, client, stream, protocol == DetectedProtocol.Http2, destination, pending);
+
+    private async Task RelayAsync(
+        ListenerState listener, NetworkStream client, Stream stream, RoutedCluster? cluster, PendingConnections.Entry pending,
+        HttpSniffer? sniffer)
     {
-        switch (protocol)
+        pending.Dispose();
+        if (cluster is null)
         {
-            case DetectedProtocol.Http1:
-                await ServeHttpAsync(listener, client, stream, isHttp2: false, destination, pending).ConfigureAwait(false);
-                break;
-            case DetectedProtocol.Http2:
-                await ServeHttpAsync(listener, client, stream, isHttp2: true, destination, pending).ConfigureAwait(false);
-                break;
-            default:
-                pending.Dispose();
-                if (cluster is not null)
-                {
-                    using var entry = relays.Enter(client);
-
-                    // Callers from outside are held to the gateway's limits, the app beside us to none.
-                    var from = client.Socket.RemoteEndPoint;
-                    var caller = listener.Model.Ingress is null ? null
-                        : new ConnectionState(listener, from, isHttp: false, () => OpenTcpConnections.Abort(client)) { Pending = pending };
-                    await tcp.RelayAsync(cluster.Routes?.Connection() ?? cluster, stream, from, caller).ConfigureAwait(false);
-                }
-
-                break;
+            return;
         }
+
+        using var entry = relays.Enter(client);
+
+        // Callers from outside are held to the gateway's limits, the app beside us to none.
+        var from = client.Socket.RemoteEndPoint;
+        var caller = listener.Model.Ingress is null ? null
+            : new ConnectionState(listener, from, isHttp: false, () => OpenTcpConnections.Abort(client)) { Pending = pending };
+        await tcp.RelayAsync(cluster.Routes?.Connection() ?? cluster, stream, from, caller, sniffer: sniffer).ConfigureAwait(false);
     }
 
     private async Task LetThroughAsync(CaptureModel capture, NetworkStream client, IPEndPoint destination)
@@ -100,9 +123,9 @@ internal sealed class OutboundHandler(
         await passthrough.RelayAsync(client, destination).ConfigureAwait(false);
     }
 
-    private async ValueTask<DetectedProtocol> ProtocolOfAsync(ServiceProtocol declared, RoutedCluster? cluster, NetworkStream client)
+    private async ValueTask<DetectedProtocol> ProtocolOfAsync(ServiceProtocol declared, NetworkStream client)
     {
-        switch (declared == ServiceProtocol.Auto && cluster is not null ? cluster.Model.Config.Protocol : declared)
+        switch (declared)
         {
             case ServiceProtocol.Tcp:
                 return DetectedProtocol.Unknown;
@@ -116,11 +139,13 @@ internal sealed class OutboundHandler(
     }
 
     private Task ServeHttpAsync(ListenerState listener, NetworkStream client, Stream stream, bool isHttp2, IPEndPoint? destination,
-        PendingConnections.Entry pending)
+        PendingConnections.Entry pending, Stream? input = null)
     {
         var id = string.Create(CultureInfo.InvariantCulture, $"out-{Interlocked.Increment(ref _lastId)}");
         var isFromOutside = listener.Model.Ingress is not null;
-        var guarded = isHttp2 && isFromOutside ? new FloodGuardStream(stream, new Http2FloodGuard(options, time), bounds.Floods) : null;
+        var guarded = isHttp2 && isFromOutside
+            ? new FloodGuardStream(input ?? stream, new Http2FloodGuard(options, time), bounds.Floods)
+            : input;
         var connection = new StreamConnection(client, stream, id, isHttp2, time, guarded);
         var state = new ConnectionState(listener, connection.RemoteEndPoint, isHttp: true, connection.Abort)
         {

@@ -35,6 +35,7 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
     private WriteBehindPipeWriter? _output;
     private int _ended;
     private int _aborted;
+    private volatile bool _isTunnel;
 
     /// <param name="socket">The connection itself; it and its socket are owned from here on.</param>
     /// <param name="stream">The plain or decrypted view of it; owned.</param>
@@ -52,8 +53,10 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
     /// <param name="link">The socket of the link; not owned.</param>
     /// <param name="id">For Kestrel's logs.</param>
     /// <param name="time">The clock.</param>
-    public StreamConnection(MuxStream stream, Socket link, string id, TimeProvider time)
-        : this(null, link, stream, id, shared: false, time, input: null)
+    /// <param name="shared">Whether many streams write to it at the same time (HTTP/2).</param>
+    /// <param name="input">Read instead of <paramref name="stream"/> where what comes is judged first.</param>
+    public StreamConnection(MuxStream stream, Socket link, string id, TimeProvider time, bool shared = false, Stream? input = null)
+        : this(null, link, stream, id, shared, time, input)
     {
     }
 
@@ -72,7 +75,7 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
             onLoop.StaysOnLoop = true;
         }
 
-        _input = new PrefetchPipeReader(input ?? stream, waitsWithoutBlock: onLoop is not null, BlockPool.Instance, OnEnded)
+        _input = new PrefetchPipeReader(input ?? stream, waitsWithoutBlock: onLoop is not null, BlockPool.Instance, OnInputEnded)
         {
             Movable = shared || input is not null ? null : stream as LoopStream,
             HalfClose = shared ? null : new HalfClose(time),
@@ -133,6 +136,9 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
             OnEnded(null);
         }
     }
+
+    /// <summary>From now on only the reader learns of a FIN or a reset, after the data that preceded it.</summary>
+    public void BeginTunnel() => _isTunnel = true;
 
     public void EndRequest() => _input.HalfClose?.EndRequest();
 
@@ -217,7 +223,7 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
     {
         if (_stream is MuxStream stream)
         {
-            stream.End(isUnseen: !_input.HalfClose!.IsServing);
+            stream.End(isUnseen: _input.HalfClose is { IsServing: false });
             return;
         }
 
@@ -263,6 +269,14 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
 
         _socket.Dispose();
         _socket.Socket.Dispose();
+    }
+
+    private void OnInputEnded(Exception? error)
+    {
+        if (!_isTunnel)
+        {
+            OnEnded(error);
+        }
     }
 
     private void OnEnded(Exception? error)

@@ -18,6 +18,9 @@ public enum MuxCode : byte
     /// <summary>The peer asks for answers and does not take them.</summary>
     Flood,
 
+    /// <summary>The TCP connection that the stream carries was reset. Data sent before the reset remains readable.</summary>
+    ConnectionReset,
+
     /// <summary>The connection broke, or its peer is silent. Never sent.</summary>
     Lost = 255,
 }

@@ -94,6 +94,10 @@ public sealed partial class MuxConnection
                     {
                         _accept!(stream);
                     }
+                    else if (told.Count == MuxStream.Renewal && AcceptRenewal is { } accept)
+                    {
+                        accept(stream);
+                    }
                     else
                     {
                         stream.Refuse();

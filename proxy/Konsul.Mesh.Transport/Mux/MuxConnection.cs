@@ -42,6 +42,9 @@ public sealed partial class MuxConnection : IDisposable, IThreadPoolWorkItem
     /// <summary>What is spoken on its streams.</summary>
     public byte Kind { get; init; } = MuxStream.Http;
 
+    /// <summary>Gets each <see cref="MuxStream.Renewal"/> stream, on the thread that received. Without it they are refused.</summary>
+    public Action<MuxStream>? AcceptRenewal { get; init; }
+
     /// <summary>Told once, at the caller, when no new streams are wanted.</summary>
     public Action? Leaving { get; init; }
 
@@ -65,12 +68,15 @@ public sealed partial class MuxConnection : IDisposable, IThreadPoolWorkItem
     }
 
     /// <returns>Null when the link takes no more streams at present.</returns>
-    public MuxStream? TryOpen()
+    public MuxStream? TryOpen() => TryOpen(Kind);
+
+    /// <summary>Opens a stream of any kind. A <see cref="MuxStream.Renewal"/> stream opens on a draining link too.</summary>
+    public MuxStream? TryOpen(byte kind)
     {
         lock (_lock)
         {
             // It says so with its first bytes.
-            return _state.TryOpen(Kind) is { } state ? new MuxStream(this, state) : null;
+            return _state.TryOpen(kind) is { } state ? new MuxStream(this, state) : null;
         }
     }
 
@@ -113,7 +119,7 @@ public sealed partial class MuxConnection : IDisposable, IThreadPoolWorkItem
         lock (_lock)
         {
             var state = stream.State;
-            if (state is { Fault: { } fault, HasPeerEnded: false })
+            if (state is { Fault: { } fault, HasPeerEnded: false, Received.Count: 0 })
             {
                 throw new MuxException(fault);
             }
@@ -194,6 +200,12 @@ public sealed partial class MuxConnection : IDisposable, IThreadPoolWorkItem
         List<MuxEvent> events = [];
         lock (_lock)
         {
+            if (code == MuxCode.ConnectionReset && !_state.PeerSupportsReset)
+            {
+                // Such a peer would drop what it has not read yet, unless END comes first.
+                (code, isAbrupt) = (MuxCode.None, false);
+            }
+
             if (!isAbrupt && stream.State.Unsent.IsEmpty)
             {
                 _state.End(stream.State);

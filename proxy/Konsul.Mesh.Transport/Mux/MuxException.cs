@@ -9,6 +9,7 @@ public sealed class MuxException(MuxCode code) : IOException(Explain(code))
     {
         MuxCode.None => "The peer closed the stream.",
         MuxCode.Refused => "The peer refused the stream without processing it.",
+        MuxCode.ConnectionReset => "Connection reset by peer.",
         MuxCode.Lost => "The kmux connection was lost.",
         _ => $"The kmux connection was closed: {code}.",
     };

@@ -15,6 +15,6 @@ public sealed record MuxLimits
     /// <summary>What one stream may grow to, bytes, while it is read as fast as it comes. Default 1 MiB.</summary>
     public int MaxCredit { get; init; } = 1024 * 1024;
 
-    /// <summary>What all streams together may grow by, bytes. A link never holds more than this and the first credit of each stream. Default 16 MiB.</summary>
-    public int SharedCredit { get; init; } = 16 * 1024 * 1024;
+    /// <summary>The total growth of all windows, bytes. A link buffers at most this plus each first credit. Default 48 MiB.</summary>
+    public int SharedCredit { get; init; } = 48 * 1024 * 1024;
 }

@@ -9,6 +9,7 @@ internal sealed partial class MuxState
     private const int HelloItem = sizeof(ushort) + sizeof(int);
     private const int MostHelloItems = 16;
     private const ushort MaxStreamsKey = 1;
+    private const ushort ConnectionResetKey = 2;
     private readonly byte[] _held = new byte[HelloItem * MostHelloItems];
     private readonly List<MuxStreamState> _readsDone = [];
     private int _heldCount;
@@ -214,8 +215,10 @@ internal sealed partial class MuxState
     {
         if (_frame.Type == MuxFrameType.Hello)
         {
+            PeerSupportsReset = false;
             for (var item = _held.AsSpan(0, _frame.Length); !item.IsEmpty; item = item[HelloItem..])
             {
+                PeerSupportsReset |= BinaryPrimitives.ReadUInt16BigEndian(item) == ConnectionResetKey;
                 if (BinaryPrimitives.ReadUInt16BigEndian(item) == MaxStreamsKey)
                 {
                     _mostStreams = Math.Clamp(BinaryPrimitives.ReadInt32BigEndian(item[sizeof(ushort)..]), MuxLimits.LeastStreams, ushort.MaxValue);

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Numerics;
 
 namespace Konsul.Mesh.Transport.Mux;
 
@@ -163,7 +164,9 @@ internal sealed partial class MuxState
             return;
         }
 
-        var most = Math.Max(MuxLimits.FirstCredit, Math.Min(_limits.MaxCredit, _bulk.Of(stream)));
+        // Stalled streams never return their windows. Halving the limit along with the free budget leaves some for the streams after them.
+        var share = _limits.MaxCredit >> BitOperations.Log2((uint)(_limits.SharedCredit / Math.Max(1, _limits.SharedCredit - _shared)));
+        var most = Math.Max(MuxLimits.FirstCredit, Math.Min(share, _bulk.Of(stream)));
         var wanted = stream.IsPeerStarved ? Math.Min(stream.Window, _limits.SharedCredit - _shared) : 0;
         var growth = Math.Max(-stream.Consumed, Math.Min(wanted, most - stream.Window));
         var credit = stream.Consumed + growth;

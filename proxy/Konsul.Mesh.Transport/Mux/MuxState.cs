@@ -24,9 +24,11 @@ internal sealed partial class MuxState
     public MuxState(bool isCaller, MuxLimits limits)
     {
         (IsCaller, _limits) = (isCaller, limits);
-        var hello = Append(new MuxFrame(MuxFrameType.Hello, 0, HelloItem, 0, 0));
+        var hello = Append(new MuxFrame(MuxFrameType.Hello, 0, 2 * HelloItem, 0, 0));
         BinaryPrimitives.WriteUInt16BigEndian(hello, MaxStreamsKey);
         BinaryPrimitives.WriteInt32BigEndian(hello[sizeof(ushort)..], limits.MaxStreams);
+        BinaryPrimitives.WriteUInt16BigEndian(hello[HelloItem..], ConnectionResetKey);
+        BinaryPrimitives.WriteInt32BigEndian(hello[(HelloItem + sizeof(ushort))..], 1);
     }
 
     public bool IsCaller { get; }
@@ -40,6 +42,9 @@ internal sealed partial class MuxState
     /// <summary>When the bytes came that are received next, since any fixed moment.</summary>
     public TimeSpan Now { get; set; }
 
+    /// <summary>Whether the peer keeps unread data on <see cref="MuxCode.ConnectionReset"/>. Assumed until its HELLO arrives.</summary>
+    public bool PeerSupportsReset { get; private set; } = true;
+
     public int OpenStreams => _slots.Count;
 
     /// <summary>What the other end may send at this moment beyond the first credit of each stream, bytes.</summary>
@@ -50,7 +55,7 @@ internal sealed partial class MuxState
     /// <returns>Null when there are too many, or no more are wanted.</returns>
     public MuxStreamState? TryOpen(byte kind)
     {
-        if (IsLeaving || Failure is not null || _slots.TryOpen(_mostStreams) is not { } stream)
+        if ((IsLeaving && kind != MuxStream.Renewal) || Failure is not null || _slots.TryOpen(_mostStreams) is not { } stream)
         {
             return null;
         }
@@ -147,7 +152,7 @@ internal sealed partial class MuxState
         _shared -= stream.Window - MuxLimits.FirstCredit;
     }
 
-    /// <summary>What the other end had ended before is still there to be read; all else is lost.</summary>
+    /// <summary>What the other end had ended, or sent before a connection reset, is still there to be read; all else is lost.</summary>
     private static void Break(MuxStreamState stream, MuxCode code, List<MuxEvent> events)
     {
         stream.Fault ??= code;
@@ -157,7 +162,7 @@ internal sealed partial class MuxState
             events.Add(new MuxEvent(MuxEventType.Written, stream, 0, code));
         }
 
-        if (!stream.HasPeerEnded)
+        if (!stream.HasPeerEnded && code != MuxCode.ConnectionReset)
         {
             stream.Received.Clear();
         }
@@ -170,7 +175,8 @@ internal sealed partial class MuxState
 
     private static void EndRead(MuxStreamState stream, List<MuxEvent> events)
     {
-        events.Add(new MuxEvent(MuxEventType.Read, stream, stream.ReadCount, stream.ReadCount > 0 || stream.HasPeerEnded ? null : stream.Fault));
+        var hasResult = stream.ReadCount > 0 || stream.Received.Count > 0 || stream.HasPeerEnded;
+        events.Add(new MuxEvent(MuxEventType.Read, stream, stream.ReadCount, hasResult ? null : stream.Fault));
         (stream.IsReading, stream.IsReadDone, stream.ReadInto, stream.ReadCount) = (false, false, default, 0);
     }
 }

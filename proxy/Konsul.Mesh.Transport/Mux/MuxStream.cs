@@ -16,6 +16,10 @@ public sealed class MuxStream : DuplexStream, IValueTaskSource<int>, IValueTaskS
 
     /// <summary>Whatever a TCP connection carries.</summary>
     public const byte Tcp = 2;
+
+    /// <summary>The client's announcement of a renewed certificate.</summary>
+    public const byte Renewal = 3;
+
     private readonly MuxConnection _connection;
     private ManualResetValueTaskSourceCore<int> _reading;
     private ManualResetValueTaskSourceCore<bool> _writing;
@@ -47,6 +51,9 @@ public sealed class MuxStream : DuplexStream, IValueTaskSource<int>, IValueTaskS
 
     /// <summary>Closes it at once: what the other end has not read yet is lost.</summary>
     public void Abort() => Close(MuxCode.None, isAbrupt: true);
+
+    /// <summary>Closes it like a TCP reset: the peer reads what was written, and then gets an error.</summary>
+    public void Reset() => Close(MuxCode.ConnectionReset, isAbrupt: true);
 
     /// <exception cref="MuxException">It was over before its end.</exception>
     public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)

@@ -57,6 +57,13 @@ public sealed class LoopStream : NetworkStream, IReadinessHandler
     /// <returns>How many bytes that were.</returns>
     public ValueTask<int> SendSomeAsync(ReadOnlyMemory<byte> bytes, CancellationToken cancellation = default) => _send.SendSomeAsync(bytes, cancellation);
 
+    /// <summary>Closes the socket with RST, owned or not. Disposing would send FIN first.</summary>
+    public void Reset()
+    {
+        Unregister();
+        Socket.Close(timeout: 0);
+    }
+
     /// <summary>While nobody reads or writes, for a connection that will never move again: such ones are spread over all loops.</summary>
     public void Spread()
     {
@@ -99,14 +106,22 @@ public sealed class LoopStream : NetworkStream, IReadinessHandler
 
     protected override void Dispose(bool disposing)
     {
-        if (disposing && Interlocked.Exchange(ref _isClosed, 1) == 0)
+        if (disposing)
+        {
+            Unregister();
+        }
+
+        base.Dispose(disposing);
+    }
+
+    private void Unregister()
+    {
+        if (Interlocked.Exchange(ref _isClosed, 1) == 0)
         {
             _place?.Leave(_handle);
             _receive.Close();
             _send.Close();
         }
-
-        base.Dispose(disposing);
     }
 
     private void MoveTo(EventLoop other)

@@ -1,5 +1,9 @@
+using System.Buffers.Binary;
 using System.Net.Security;
 using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
+using System.Security.Authentication.ExtendedProtection;
+using System.Security.Cryptography;
 
 namespace Konsul.Mesh.Transport.Streams;
 
@@ -8,7 +12,7 @@ namespace Konsul.Mesh.Transport.Streams;
 /// <see cref="SslStream.ShutdownAsync"/> of .NET 10 calls OpenSSL without the lock that reads and writes take. OpenSSL allows one thread for each connection: beside a read the
 /// call destroys memory, and the process with it. So here a reader that waits is interrupted, and begins again after the call.
 /// </remarks>
-public sealed class TlsStream : SslStream
+public class TlsStream : SslStream
 {
     private readonly RecordStream _records;
     private readonly Lock _lock = new();
@@ -18,12 +22,33 @@ public sealed class TlsStream : SslStream
 
     /// <param name="inner">Owned.</param>
     public TlsStream(Stream inner)
-        : this(new RecordStream(inner))
+        : this(inner, new RecordStream(inner))
     {
     }
 
-    private TlsStream(RecordStream records)
-        : base(records, leaveInnerStreamOpen: false) => _records = records;
+    private TlsStream(Stream inner, RecordStream records)
+        : base(records, leaveInnerStreamOpen: false) => (Transport, _records) = (inner, records);
+
+    /// <summary>The connection that carries the records.</summary>
+    public Stream Transport { get; }
+
+    /// <summary>
+    /// A hash of the client's Finished message (tls-unique, RFC 5929), which only the two ends of this connection know. To be called after
+    /// the handshake and before the first read or write.
+    /// </summary>
+    /// <returns>Null where the platform has no channel bindings.</returns>
+    public UInt128? GetConnectionId()
+    {
+        using var binding = TransportContext.GetChannelBinding(ChannelBindingKind.Unique);
+        if (binding is null)
+        {
+            return null;
+        }
+
+        var bytes = new byte[binding.Size];
+        Marshal.Copy(binding.DangerousGetHandle(), bytes, 0, bytes.Length);
+        return BinaryPrimitives.ReadUInt128BigEndian(SHA256.HashData(bytes.AsSpan(bytes.AsSpan().IndexOf("tls-unique:"u8))));
+    }
 
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
@@ -34,6 +59,8 @@ public sealed class TlsStream : SslStream
             var interrupted = Begin();
             try
             {
+                // A cancellation before Begin has interrupted nothing.
+                cancellationToken.ThrowIfCancellationRequested();
                 return await base.ReadAsync(buffer, interrupted).ConfigureAwait(false);
             }
             catch (OperationCanceledException) when (interrupted.IsCancellationRequested)

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
@@ -6,7 +7,6 @@ using Konsul.Mesh.Proxy.Core.Identity;
 using Konsul.Mesh.Proxy.Core.Networking;
 using Konsul.Mesh.Transport.Loops;
 using Konsul.Mesh.Transport.Sockets;
-using Konsul.Mesh.Transport.Streams;
 
 namespace Konsul.Mesh.Proxy.Core.Clusters.Dialing;
 
@@ -18,7 +18,12 @@ namespace Konsul.Mesh.Proxy.Core.Clusters.Dialing;
 /// <param name="outside">For services that are not in the mesh; null where there are none.</param>
 internal sealed class MeshDialer(SocketTransport sockets, TimeSpan ackTimeout, TimeProvider time, TlsOrigination? outside = null)
 {
+    private readonly ConcurrentDictionary<PeerStream, bool> _open = new();
+
     public SocketTransport Sockets => sockets;
+
+    /// <summary>The open connections to peers that negotiated an ALPN protocol.</summary>
+    public IEnumerable<PeerStream> Connections => _open.Select(c => c.Key);
 
     /// <param name="target">Where to, and who must answer.</param>
     /// <param name="credentials">With what.</param>
@@ -32,7 +37,7 @@ internal sealed class MeshDialer(SocketTransport sockets, TimeSpan ackTimeout, T
         using var limit = new CancellationTokenSource(target.ConnectTimeout, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellation);
         NetworkStream? plain = null;
-        SslStream? tls = null;
+        PeerStream? tls = null;
         var validator = new PeerCertificateValidator(credentials.Bundle, SvidUsage.Server, target.Identity, time);
         try
         {
@@ -50,12 +55,15 @@ internal sealed class MeshDialer(SocketTransport sockets, TimeSpan ackTimeout, T
                 return await outside!.SecureAsync(plain, target, protocol, either.Token).ConfigureAwait(false);
             }
 
-            tls = new TlsStream(plain);
+            tls = new PeerStream(plain, target, credentials.Identity, closed => _open.TryRemove(closed, out _));
             var rules = TlsRules.Client(credentials, target.Sni, better is { } first ? [first, protocol] : [protocol], validator.Validate);
             await tls.AuthenticateAsClientAsync(rules, either.Token).ConfigureAwait(false);
-            if (tls.NegotiatedApplicationProtocol != protocol && tls.NegotiatedApplicationProtocol != better)
+
+            // Envoy and Consul's built-in proxy select no protocol for a TCP service.
+            if (tls.NegotiatedApplicationProtocol != default)
             {
-                throw new DialException($"{target} did not negotiate ALPN protocol {protocol}.");
+                tls.Id = tls.GetConnectionId();
+                _open[tls] = true;
             }
 
             LoopAffinity.Stay(plain);

@@ -11,9 +11,13 @@ internal sealed class MuxHandler(MuxLinks links, HttpMessageInvoker streams, Fun
     protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken) =>
         links.IsOpen ? streams.SendAsync(request, cancellationToken) : ConnectAndSendAsync(request, cancellationToken);
 
+    private static bool IsGrpc(HttpRequestMessage request) =>
+        request.Content?.Headers.ContentType?.MediaType is { } type
+        && (type == "application/grpc" || type.StartsWith("application/grpc+", StringComparison.Ordinal));
+
     private async Task<HttpResponseMessage> ConnectAndSendAsync(HttpRequestMessage request, CancellationToken cancellation)
     {
-        if (!links.IsForeign && await links.ConnectAsync(cancellation).ConfigureAwait(false))
+        if ((!links.IsForeign && await links.ConnectAsync(cancellation).ConfigureAwait(false)) || (links.IsOpaque && !IsGrpc(request)))
         {
             return await streams.SendAsync(request, cancellation).ConfigureAwait(false);
         }

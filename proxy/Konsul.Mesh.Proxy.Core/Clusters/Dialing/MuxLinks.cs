@@ -22,6 +22,7 @@ internal sealed class MuxLinks : IDisposable
     private readonly SslApplicationProtocol _protocol;
     private Stream? _foreign;
     private volatile bool _isForeign;
+    private volatile bool _isOpaque;
     private bool _isDisposed;
 
     /// <summary><paramref name="dial"/> opens a connection that offers <paramref name="protocol"/> and a fallback through ALPN.</summary>
@@ -38,6 +39,9 @@ internal sealed class MuxLinks : IDisposable
 
     /// <summary>Whether the peer did not know links when it was asked last.</summary>
     public bool IsForeign => _isForeign;
+
+    /// <summary>Whether that peer only relays bytes. <see cref="OpenAsync"/> then returns whole connections.</summary>
+    public bool IsOpaque => _isOpaque;
 
     /// <summary>Whether there is a link that takes requests.</summary>
     public bool IsOpen => Own.IsOpen;
@@ -67,7 +71,12 @@ internal sealed class MuxLinks : IDisposable
                 return stream;
             }
 
-            if (!await ConnectAsync(slot, link, cancellation).ConfigureAwait(false))
+            if (_isOpaque && TakeForeign() is { } whole)
+            {
+                return whole;
+            }
+
+            if (!await ConnectAsync(slot, link, cancellation).ConfigureAwait(false) && !_isOpaque)
             {
                 throw new UnprocessedException("The peer no longer supports kmux.");
             }
@@ -147,6 +156,7 @@ internal sealed class MuxLinks : IDisposable
         }
 
         var stream = await _dial(CancellationToken.None).ConfigureAwait(false);
+        _isOpaque = stream is PeerStream { IsOpaque: true };
         _isForeign = stream is not SslStream tls || tls.NegotiatedApplicationProtocol != _protocol;
         if (_isForeign)
         {
@@ -155,7 +165,9 @@ internal sealed class MuxLinks : IDisposable
         }
 
         var kind = _protocol == TlsRules.Kmux ? MuxStream.Http : MuxStream.Tcp;
-        Use(slot, new MuxConnection(stream, MuxOptions.Default, _time) { Leaving = Leaving, Kind = kind });
+        var link = new MuxConnection(stream, MuxOptions.Default, _time) { Leaving = Leaving, Kind = kind };
+        (stream as PeerStream)?.Link = link;
+        Use(slot, link);
         return true;
     }
 

@@ -21,8 +21,10 @@ internal sealed class TcpProxy(IdentityState identity, RateLimiter rateLimiter, 
     /// <param name="from">Its other end.</param>
     /// <param name="caller">Who is to be held to rate limits; null for nobody.</param>
     /// <param name="read">What was read of it already.</param>
+    /// <param name="sniffer">Set while the client may turn out to speak HTTP, which ends the relay and leaves the client open.</param>
     public async Task RelayAsync(
-        ClusterState cluster, Stream client, EndPoint? from, ConnectionState? caller = null, ReadOnlyMemory<byte> read = default)
+        ClusterState cluster, Stream client, EndPoint? from, ConnectionState? caller = null, ReadOnlyMemory<byte> read = default,
+        HttpSniffer? sniffer = null)
     {
         var traffic = cluster.Traffic.Tcp;
         traffic.Opened();
@@ -44,7 +46,7 @@ internal sealed class TcpProxy(IdentityState identity, RateLimiter rateLimiter, 
             try
             {
                 var pace = caller is null ? null : rateLimiter.PaceOf(caller);
-                flag = await RelayAsync(cluster, client, from, traffic, pace, read).ConfigureAwait(false);
+                flag = await RelayAsync(cluster, client, from, traffic, pace, read, sniffer).ConfigureAwait(false);
             }
             finally
             {
@@ -59,7 +61,7 @@ internal sealed class TcpProxy(IdentityState identity, RateLimiter rateLimiter, 
 
     private async Task<ResponseFlag> RelayAsync(
         ClusterState cluster, Stream client, EndPoint? from, TcpRecorder traffic,
-        Func<int, CancellationToken, ValueTask>? pace, ReadOnlyMemory<byte> read)
+        Func<int, CancellationToken, ValueTask>? pace, ReadOnlyMemory<byte> read, HttpSniffer? sniffer)
     {
         var (endpoint, upstream, noEndpoint) = await DialAsync(cluster, from).ConfigureAwait(false);
         if (endpoint is null || upstream is null)
@@ -78,7 +80,8 @@ internal sealed class TcpProxy(IdentityState identity, RateLimiter rateLimiter, 
                 traffic.Received.Inc(read.Length);
             }
 
-            endpoint.Volume.Ended(await TcpRelay.BetweenAsync(client, upstream, traffic, default, pace).ConfigureAwait(false));
+            var relay = sniffer?.RelayAsync(upstream, traffic, pace) ?? TcpRelay.BetweenAsync(client, upstream, traffic, default, pace);
+            endpoint.Volume.Ended(await relay.ConfigureAwait(false));
             return ResponseFlag.None;
         }
         finally

@@ -68,7 +68,7 @@ public sealed class SniPassthroughTests : IAsyncLifetime
         Assert.Equal("", await TcpEcho.ReadToEndAsync(plain));
     }
 
-    private Task LeadAsync(string service, int port)
+    internal static Task LeadAsync(CertFactory certs, Sidecar gateway, string service, int port)
     {
         var name = $"{service}.default.dc1";
         var cluster = new Cluster
@@ -76,17 +76,19 @@ public sealed class SniPassthroughTests : IAsyncLifetime
             Name = name,
             Service = service,
             Datacenter = "dc1",
-            Sni = ServiceSni.For(service, "default", "dc1", _certs.TrustDomain),
-            Identity = _certs.Id(service),
+            Sni = ServiceSni.For(service, "default", "dc1", certs.TrustDomain),
+            Identity = certs.Id(service),
             Protocol = ServiceProtocol.Tcp,
             ConnectTimeout = Eventually.DefaultTimeout,
             Outside = new OutsideRules(),
         };
-        return _gateway.MustApplyAsync(s => s with
+        return gateway.MustApplyAsync(s => s with
         {
             Gateway = new() { Address = "127.0.0.1", Port = FreePorts.Next(), PassesOn = true, Outside = [name] },
             Clusters = ImmutableDictionary<string, Cluster>.Empty.Add(name, cluster),
             Endpoints = ImmutableDictionary<string, ImmutableArray<Endpoint>>.Empty.Add(name, [new Endpoint("s", "127.0.0.1", port, 1)]),
         });
     }
+
+    private Task LeadAsync(string service, int port) => LeadAsync(_certs, _gateway, service, port);
 }

@@ -1,5 +1,5 @@
 using System.Text;
-using Konsul.Mesh.Proxy.Core.Outbound;
+using Konsul.Mesh.Proxy.Core.Forwarding.Tcp;
 
 namespace Konsul.Mesh.Proxy.Core.Tests.Outbound;
 

@@ -1,11 +1,13 @@
 using System.Net.Sockets;
 
-namespace Konsul.Mesh.Proxy.Core.Outbound;
+namespace Konsul.Mesh.Proxy.Core.Forwarding.Tcp;
 
-/// <summary>Tells protocols apart by the first bytes, which stay in the socket for whoever reads next.</summary>
+/// <summary>
+/// Recognizes common HTTP by its first bytes, which stay in the socket for whoever reads next. <see cref="HttpSniffer"/> decides the rest.
+/// </summary>
 internal static class ProtocolDetector
 {
-    private const int MaxPeek = 16;
+    private const int MaxPeek = 24;
     private static readonly TimeSpan FirstRecheck = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan LastRecheck = TimeSpan.FromMilliseconds(640);
 
@@ -65,7 +67,8 @@ internal static class ProtocolDetector
             // A target begins with '/', '*' or a scheme; "GET key" is a command of some other protocol.
             if (seen.StartsWith(method))
             {
-                return seen[method.Length] is (byte)'/' or (byte)'*' or (byte)'h' or (byte)'H'
+                var target = seen[method.Length..];
+                return target[0] == '/' || target.StartsWith("* HTTP/"u8) || target.StartsWith("http://"u8)
                     ? DetectedProtocol.Http1
                     : DetectedProtocol.Unknown;
             }

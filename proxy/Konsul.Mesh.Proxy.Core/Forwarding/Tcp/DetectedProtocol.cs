@@ -1,4 +1,4 @@
-namespace Konsul.Mesh.Proxy.Core.Outbound;
+namespace Konsul.Mesh.Proxy.Core.Forwarding.Tcp;
 
 internal enum DetectedProtocol
 {

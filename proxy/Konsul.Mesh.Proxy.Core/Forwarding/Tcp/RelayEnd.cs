@@ -1,0 +1,134 @@
+using System.Net.Security;
+using System.Net.Sockets;
+using Konsul.Mesh.Proxy.Core.Networking;
+using Konsul.Mesh.Transport.Mux;
+using Konsul.Mesh.Transport.Sockets;
+using Konsul.Mesh.Transport.Streams;
+
+namespace Konsul.Mesh.Proxy.Core.Forwarding.Tcp;
+
+/// <summary>One of the two connections of a relay: writes, FIN and RST, whether it is a socket, TLS, a kmux stream or an upgrade.</summary>
+internal sealed class RelayEnd(Stream stream)
+{
+    private static readonly TimeSpan FirstPoll = TimeSpan.FromMilliseconds(2);
+    private static readonly TimeSpan LastPoll = TimeSpan.FromMilliseconds(64);
+
+    private readonly Stream _carrier = CarrierOf(stream);
+    private volatile Exception? _writeError;
+    private volatile bool _isWriting;
+
+    public Stream Stream => stream;
+
+    public NetworkStream? Connection => (_carrier is TlsStream tls ? tls.Transport : _carrier) as NetworkStream;
+
+    public bool CanHalfClose => _carrier is SslStream or MuxStream or NetworkStream;
+
+    public bool HasWriteFailed => _writeError is not null;
+
+    public static bool IsConnectionError(Exception e) =>
+        e is IOException or SocketException or ObjectDisposedException or OperationCanceledException;
+
+    public async ValueTask<bool> TryWriteAsync(ReadOnlyMemory<byte> bytes, CancellationToken cancellation)
+    {
+        _isWriting = true;
+        try
+        {
+            // Below Kestrel, which would answer a failed write by discarding what the peer has sent.
+            await FlushAsync(cancellation).ConfigureAwait(false);
+            await _carrier.WriteAsync(bytes, cancellation).ConfigureAwait(false);
+            return true;
+        }
+        catch (Exception e) when (IsConnectionError(e))
+        {
+            _writeError = e;
+            return false;
+        }
+        finally
+        {
+            _isWriting = false;
+        }
+    }
+
+    /// <summary>Sends FIN, or its equivalent. A failure counts as a failed write.</summary>
+    public async Task ShutdownAsync(CancellationToken cancellation)
+    {
+        _isWriting = true;
+        try
+        {
+            await FlushAsync(cancellation).ConfigureAwait(false);
+            (_carrier as MuxStream)?.End();
+            (_carrier as NetworkStream)?.Socket.Shutdown(SocketShutdown.Send);
+            await ((_carrier as SslStream)?.ShutdownAsync() ?? Task.CompletedTask).ConfigureAwait(false);
+        }
+        catch (Exception e) when (IsConnectionError(e))
+        {
+            _writeError = e;
+        }
+        finally
+        {
+            _isWriting = false;
+        }
+    }
+
+    /// <summary>
+    /// Asked at the end of the input. The kernel reports a reset only once: if a write gets the error, reads see an ordinary end. A write
+    /// that fails with EPIPE means that the peer did send FIN.
+    /// </summary>
+    public async ValueTask<bool> WasResetAsync()
+    {
+        while (_isWriting && Connection is { } connection && TcpInfo.Of(connection.Socket).IsClosed)
+        {
+            // A write to a closed connection is about to fail.
+            await Task.Yield();
+        }
+
+        return _writeError?.InnerException is SocketException { SocketErrorCode: not SocketError.Shutdown };
+    }
+
+    /// <summary>Waits until the peer has acknowledged everything, because a reset discards the send queue.</summary>
+    public async Task DrainAsync(Action progressed, CancellationToken cancellation)
+    {
+        try
+        {
+            await FlushAsync(cancellation).ConfigureAwait(false);
+            var (last, pause) = (long.MaxValue, FirstPoll);
+            while (Connection is { } connection && TcpInfo.Of(connection.Socket) is { IsClosed: false, Backlog: > 0 and var backlog })
+            {
+                if (backlog < last)
+                {
+                    progressed();
+                }
+
+                await Task.Delay(pause, TimeProvider.System, cancellation).ConfigureAwait(false);
+                (last, pause) = (backlog, pause < LastPoll ? pause * 2 : pause);
+            }
+        }
+        catch (Exception e) when (IsConnectionError(e))
+        {
+            // Nothing more can be delivered.
+        }
+    }
+
+    public void Reset()
+    {
+        (_carrier as MuxStream)?.Reset();
+        if (Connection is LoopStream onLoop)
+        {
+            onLoop.Reset();
+        }
+        else
+        {
+            Connection?.Socket.Close(timeout: 0);
+        }
+    }
+
+    private static Stream CarrierOf(Stream stream) => stream switch
+    {
+        UpgradedStream upgraded => CarrierOf(upgraded.Below),
+        PeekableStream peekable => CarrierOf(peekable.Inner),
+        _ => stream,
+    };
+
+    private Task FlushAsync(CancellationToken cancellation) =>
+        stream is UpgradedStream ? stream.FlushAsync(cancellation) : Task.CompletedTask;
+}

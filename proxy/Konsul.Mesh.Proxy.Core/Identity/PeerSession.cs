@@ -1,0 +1,58 @@
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using Konsul.Mesh.Model.Identity;
+
+namespace Konsul.Mesh.Proxy.Core.Identity;
+
+/// <summary>The certificate of an inbound connection: the one from the handshake, until the peer announces a renewal.</summary>
+internal sealed class PeerSession(PeerCertificateValidator handshake, UInt128? connectionId)
+{
+    private readonly Lock _lock = new();
+    private X509Certificate2 _leaf = handshake.Leaf!;
+    private X509Certificate2Collection? _intermediates = handshake.Intermediates;
+    private DateTimeOffset _expiry = handshake.Leaf!.NotAfter.ToUniversalTime();
+    private TrustBundle _verifiedAgainst = handshake.Bundle;
+    private bool _isTrusted = true;
+
+    public SpiffeId Peer { get; } = handshake.Id!;
+
+    /// <summary>Known only to the two ends of the connection; null where the platform cannot derive one.</summary>
+    public UInt128? ConnectionId => connectionId;
+
+    /// <returns>False when the certificate has expired or no longer chains to a root of <paramref name="bundle"/>.</returns>
+    public bool IsValid(TrustBundle? bundle, DateTimeOffset now)
+    {
+        lock (_lock)
+        {
+            if (bundle is not null && !ReferenceEquals(bundle, _verifiedAgainst))
+            {
+                (_verifiedAgainst, _isTrusted) = (bundle, Verify(bundle, now));
+            }
+
+            return _isTrusted && now <= _expiry;
+        }
+    }
+
+    /// <summary>The caller has verified the certificate against <paramref name="bundle"/>, and that it names <see cref="Peer"/>.</summary>
+    public void Renew(RenewalMessage renewal, TrustBundle bundle)
+    {
+        lock (_lock)
+        {
+            (_leaf, _intermediates, _expiry) = (renewal.Leaf, renewal.Intermediates, renewal.Leaf.NotAfter.ToUniversalTime());
+            (_verifiedAgainst, _isTrusted) = (bundle, true);
+        }
+    }
+
+    private bool Verify(TrustBundle bundle, DateTimeOffset now)
+    {
+        try
+        {
+            return SvidVerifier.For(bundle).Verify(_leaf, _intermediates, now, SvidUsage.Client, Peer).Accepted;
+        }
+        catch (CryptographicException)
+        {
+            // The connection is being closed, and its certificate disposed.
+            return false;
+        }
+    }
+}

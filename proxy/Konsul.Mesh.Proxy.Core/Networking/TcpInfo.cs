@@ -1,0 +1,37 @@
+using System.Net.Sockets;
+
+namespace Konsul.Mesh.Proxy.Core.Networking;
+
+/// <summary>The state of a connection's send side, from Linux's TCP_INFO.</summary>
+/// <param name="IsClosed">Whether the connection is in state CLOSE: reset, timed out, or finished in both directions.</param>
+/// <param name="Backlog">Unsent bytes plus unacknowledged segments; zero when the peer has received everything.</param>
+internal readonly record struct TcpInfo(bool IsClosed, long Backlog)
+{
+    private const int Option = 11;
+    private const byte StateClose = 7;
+    private const int UnackedOffset = 24;
+    private const int NotSentOffset = 144;
+
+    /// <returns>The default value for a disposed socket, a Unix socket and other systems.</returns>
+    public static TcpInfo Of(Socket socket)
+    {
+        if (!OperatingSystem.IsLinux() || socket.AddressFamily == AddressFamily.Unix)
+        {
+            return default;
+        }
+
+        Span<byte> info = stackalloc byte[NotSentOffset + sizeof(uint)];
+        info.Clear();
+        try
+        {
+            socket.GetRawSocketOption((int)ProtocolType.Tcp, Option, info);
+        }
+        catch (Exception e) when (e is SocketException or ObjectDisposedException)
+        {
+            return default;
+        }
+
+        var backlog = (long)BitConverter.ToUInt32(info[UnackedOffset..]) + BitConverter.ToUInt32(info[NotSentOffset..]);
+        return new(info[0] == StateClose, backlog);
+    }
+}
