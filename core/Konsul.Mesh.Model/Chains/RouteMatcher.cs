@@ -8,7 +8,7 @@ namespace Konsul.Mesh.Model.Chains;
 public sealed class RouteMatcher
 {
     private readonly ServiceRouteHttpMatch _match;
-    private readonly TextMatcher _path;
+    private readonly PathMatcher _path;
     private readonly TextMatcher[] _headers;
     private readonly TextMatcher[] _query;
 
@@ -17,7 +17,7 @@ public sealed class RouteMatcher
     public RouteMatcher(ServiceRouteHttpMatch? match)
     {
         _match = match ?? new ServiceRouteHttpMatch();
-        _path = TextMatcher.Of(exact: _match.PathExact, prefix: _match.PathPrefix, pattern: _match.PathRegex, ignoreCase: _match.CaseInsensitive);
+        _path = new PathMatcher(_match.PathExact, _match.PathPrefix, _match.PathRegex, _match.CaseInsensitive);
         _headers = [.. _match.Header.Select(h => TextMatcher.Of(h.Exact, h.Prefix, h.Suffix, h.Contains, h.Regex, h.IgnoreCase))];
         _query = [.. _match.QueryParam.Select(q => TextMatcher.Of(exact: q.Exact, pattern: q.Regex))];
     }

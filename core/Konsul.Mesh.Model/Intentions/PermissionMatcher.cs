@@ -12,7 +12,7 @@ namespace Konsul.Mesh.Model.Intentions;
 /// </summary>
 internal sealed class PermissionMatcher
 {
-    private readonly TextMatcher? _path;
+    private readonly PathMatcher? _path;
     private readonly ImmutableArray<string> _methods = [];
     private readonly ImmutableArray<(string Name, Func<string?, bool> Holds)> _headers = [];
     private readonly ImmutableArray<IntentionJwtProvider> _tokens;
@@ -26,7 +26,7 @@ internal sealed class PermissionMatcher
         _commonTokens = permission.CommonJwt?.Providers ?? [];
         if (permission.Http is { } http)
         {
-            _path = TextMatcher.Of(exact: http.PathExact, prefix: http.PathPrefix, pattern: http.PathRegex, ignoreCase: !Allows);
+            _path = new PathMatcher(http.PathExact, http.PathPrefix, http.PathRegex, ignoreCase: !Allows);
             _methods = http.Methods;
             _headers = [.. http.Header.Select(h => (h.Name, HeaderTest(h)))];
         }
@@ -37,12 +37,15 @@ internal sealed class PermissionMatcher
     /// <exception cref="RegexMatchTimeoutException">A pattern took too long; nobody knows the answer.</exception>
     public bool Matches(PermissionRequest request) =>
         (_methods.IsEmpty || _methods.Contains(request.Method))
-        && (_path is null || (Allows ? request.Paths.All(_path.Matches) : request.Paths.Any(_path.Matches)))
+        && (_path is null || MatchesPath(_path, request.Paths))
         && _headers.All(h => Allows
             ? request.Header(h.Name).All(h.Holds)
             : request.Header(h.Name).Any(h.Holds) || request.Members(h.Name).Any(h.Holds))
         && HasAny(_tokens, request)
         && HasAny(_commonTokens, request);
+
+    private bool MatchesPath(PathMatcher rule, IReadOnlyList<string> paths) =>
+        Allows ? rule.Matches(paths[0]) && paths.Skip(1).All(rule.MatchesDecoded) : paths.Any(rule.MatchesDecoded);
 
     private bool HasAny(ImmutableArray<IntentionJwtProvider> tokens, PermissionRequest request) => tokens.IsEmpty || tokens.Any(t => Has(t, request.Tokens(t.Name)));
 

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Globalization;
 using System.Text;
 
@@ -9,6 +10,10 @@ namespace Konsul.Mesh.Model.Text;
 /// </summary>
 public static class RequestPath
 {
+    /// <summary>What RFC 3986 section 3.3 allows in a path, and '%'.</summary>
+    private static readonly SearchValues<char> PathChars =
+        SearchValues.Create("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._~!$&'()*+,;=:@/%");
+
     /// <param name="target">As the client sent it; a whole URL is taken too.</param>
     public static string Of(string target)
     {
@@ -27,13 +32,68 @@ public static class RequestPath
     public static string WithoutQuery(string target) => target.IndexOf('?', StringComparison.Ordinal) is >= 0 and var end ? target[..end] : target;
 
     /// <summary>Puts a new beginning in the place of the one that a route matched; never makes two slashes of one.</summary>
-    /// <param name="path">Begins with <paramref name="matched"/>, with or without case.</param>
+    /// <param name="path">Begins with a spelling of <paramref name="matched"/>, with or without case.</param>
     /// <param name="matched">The exact path or prefix of the route.</param>
     /// <param name="with">The new beginning.</param>
     public static string Rewrite(string path, string matched, string with)
     {
-        var rest = path.AsSpan(Math.Min(matched.Length, path.Length));
+        var spelling = path.StartsWith(matched, StringComparison.OrdinalIgnoreCase)
+            ? matched
+            : Spellings(matched, isPrefix: true).FirstOrDefault(s => path.StartsWith(s, StringComparison.OrdinalIgnoreCase), path);
+        var rest = path.AsSpan(spelling.Length);
         return string.Concat(with, with.EndsWith('/') && rest.StartsWith("/") ? rest[1..] : rest);
+    }
+
+    /// <summary>
+    /// The forms in which a rule's path can appear in a request, with upper-case escapes: as written, which matters where normalization is
+    /// disabled; normalized; and normalized with the characters that clients must escape, such as spaces and non-ASCII letters, escaped.
+    /// </summary>
+    internal static string[] Spellings(string rule, bool isPrefix)
+    {
+        var normal = WithoutDots(Unescape(rule), isPrefix);
+        var escaped = string.Concat(normal.EnumerateRunes().Select(r =>
+            r.IsAscii && PathChars.Contains((char)r.Value) ? r.ToString() : Uri.EscapeDataString(r.ToString())));
+        return [.. new[] { rule, normal, escaped }.Select(UpperCaseEscapes).Distinct(StringComparer.Ordinal)];
+    }
+
+    /// <summary>A rule's path as applications that decode every escape and merge slashes read it.</summary>
+    internal static string Decoded(string rule, bool isPrefix)
+    {
+        var path = Uri.UnescapeDataString(rule).Replace('\\', '/');
+
+        // The prefix "//" is about the double slash itself; merged, it would match everything.
+        while (path.Contains("//", StringComparison.Ordinal) && !(isPrefix && path.EndsWith("//", StringComparison.Ordinal)))
+        {
+            path = path.Replace("//", "/", StringComparison.Ordinal);
+        }
+
+        return WithoutDots(path, isPrefix);
+    }
+
+    /// <summary>RFC 3986 section 6.2.2.1: <c>%2f</c> and <c>%2F</c> are equivalent.</summary>
+    internal static string UpperCaseEscapes(string path) => !path.Contains('%') ? path : string.Create(path.Length, path, (to, from) =>
+    {
+        for (var i = 0; i < from.Length; i++)
+        {
+            var isEscaped = (i >= 1 && from[i - 1] == '%') || (i >= 2 && from[i - 2] == '%');
+            to[i] = isEscaped && from[i] is >= 'a' and <= 'f' ? char.ToUpperInvariant(from[i]) : from[i];
+        }
+    });
+
+    /// <summary>
+    /// The last segment of a prefix may be incomplete ("/." matches "/.git"), so it stays. So does a prefix that is about the dot segment
+    /// itself, such as "/static/../": resolved, it would match everything under the parent.
+    /// </summary>
+    private static string WithoutDots(string rule, bool isPrefix)
+    {
+        if (!rule.Contains("/.", StringComparison.Ordinal))
+        {
+            return rule;
+        }
+
+        var end = isPrefix ? rule.LastIndexOf('/') + 1 : rule.Length;
+        var resolved = WithoutDots(rule[..end]) + rule[end..];
+        return isPrefix && (resolved == "/" || rule.EndsWith("/../", StringComparison.Ordinal)) ? rule : resolved;
     }
 
     private static string Unescape(string path)

@@ -40,6 +40,20 @@ public sealed class PermissionTests
         Assert.Equal(allowed, await mesh.IsAllowedAsync(line, ""));
     }
 
+    [Fact]
+    public async Task DeniedPath_WrittenWithEscapes_IsRefusedInEveryForm()
+    {
+        await using var mesh = await StartAsync(
+            Allow(path: "", deny: true, prefix: "/%7Ebob"), Allow(path: "", deny: true, prefix: "/%40team"), Allow(path: "", prefix: "/"));
+
+        foreach (var path in new[] { "/~bob/x", "/%7Ebob/x", "/%7ebob", "//~bob", "/@team", "/%40team" })
+        {
+            Assert.False(await mesh.IsAllowedAsync($"GET {path}", ""), path);
+        }
+
+        Assert.True(await mesh.IsAllowedAsync("GET /~alice", ""));
+    }
+
     [Theory]
     [InlineData("GET /public", true)]
     [InlineData("GET /public/a", false)]
