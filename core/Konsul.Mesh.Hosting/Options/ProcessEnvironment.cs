@@ -1,6 +1,7 @@
 using System.Collections;
 using System.Collections.Frozen;
 using System.Text;
+using Konsul.Mesh.Model.Text;
 
 namespace Konsul.Mesh.Hosting.Options;
 
@@ -25,10 +26,10 @@ public sealed record ProcessEnvironment(
 
     public void WriteOut(string text) => Out.Write(Encoding.UTF8.GetBytes(text));
 
-    /// <summary>One line, whatever is in the text.</summary>
+    /// <summary>One line, whatever is in the text, with credentials masked.</summary>
     public void WriteErrorLine(string text)
     {
-        var line = text.ReplaceLineEndings(" ");
+        var line = Redactor.Redact(text).ReplaceLineEndings(" ");
         Error.Write(Encoding.UTF8.GetBytes(line + "\n"));
         Error.Flush();
     }

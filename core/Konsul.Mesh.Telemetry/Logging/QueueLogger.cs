@@ -1,4 +1,5 @@
 using System.Globalization;
+using Konsul.Mesh.Model.Text;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Telemetry.Logging;
@@ -60,9 +61,15 @@ internal sealed class QueueLogger(string category, LoggingSetup setup, LogQueue 
         }
 
         setup.Scopes.ForEachScope(static (scope, list) => Collect(scope, list), fields);
+        var failure = exception is null || setup.Level <= LogLevel.Debug
+            ? exception?.ToString()
+            : $"{exception.GetType().Name}: {exception.Message}";
+
+        // Every event of the process passes here, a library's too, before it reaches the sink or a monitor stream.
         var entry = new LogEvent(
-            time.GetUtcNow(), logLevel, category, formatter(state, exception), [.. fields],
-            exception is null ? null : setup.Level <= LogLevel.Debug ? exception.ToString() : $"{exception.GetType().Name}: {exception.Message}");
+            time.GetUtcNow(), logLevel, category, Redactor.Redact(formatter(state, exception)),
+            [.. fields.Select(f => KeyValuePair.Create(f.Key, Redactor.Redact(f.Value)))],
+            failure is null ? null : Redactor.Redact(failure));
         if (IsEnabled(logLevel, setup.Level))
         {
             queue.Enqueue(entry);

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net;
+using Konsul.Mesh.Model.Text;
 using Konsul.Mesh.Telemetry.Families;
 
 namespace Konsul.Mesh.Proxy.Core.AccessLogs;
@@ -34,7 +35,13 @@ internal static class AccessFields
 
     private static Func<AccessEntry, string?> Header(string argument, Func<string, Func<AccessEntry, string?>> find) =>
         argument.Split('?', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
-            .Select(find).DefaultIfEmpty(static _ => null).Aggregate((first, second) => e => first(e) ?? second(e));
+            .Select(name => Redacted(name, find(name)))
+            .DefaultIfEmpty(static _ => null).Aggregate((first, second) => e => first(e) ?? second(e));
+
+    /// <summary>Only headers and the target can carry credentials. They are masked before the format truncates or escapes them.</summary>
+    private static Func<AccessEntry, string?> Redacted(string header, Func<AccessEntry, string?> read) => Redactor.IsSecretName(header)
+        ? e => read(e) is null ? null : Redactor.Mask
+        : e => read(e) is { } value ? Redactor.Redact(value) : null;
 
     private static Func<AccessEntry, string?> OfRequest(string header) => header.ToUpperInvariant() switch
     {

@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Security;
 using System.Text;
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.Text;
 using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Server.Features.HealthChecks;
@@ -29,7 +30,7 @@ internal sealed class HttpProbe : IProbe, IDisposable
         }
         catch (Exception e) when (e is HttpRequestException or IOException or InvalidOperationException or FormatException or NotSupportedException)
         {
-            return new ProbeResult(CheckStatus.Critical, $"{Method(definition)} {definition.Http}: {e.Message}");
+            return new ProbeResult(CheckStatus.Critical, $"{Method(definition)} {Redactor.Redact(definition.Http)}: {e.Message}");
         }
     }
 
@@ -65,7 +66,7 @@ internal sealed class HttpProbe : IProbe, IDisposable
                     HttpStatusCode.TooManyRequests => CheckStatus.Warning,
                     _ => CheckStatus.Critical,
                 },
-                $"HTTP {Method(definition)} {definition.Http}: {status} Output: {output}");
+                $"HTTP {Method(definition)} {Redactor.Redact(definition.Http)}: {status} Output: {output}");
         }
     }
 

@@ -62,6 +62,21 @@ public sealed class AccessLogTests : IAsyncLifetime
         Assert.Equal("""{"code":200,"who":{"host":"<x>"},"v":1}""", (await LinesAsync("json"))[0]);
     }
 
+    [Fact]
+    public async Task Request_WithCredentials_IsLoggedWithoutThem()
+    {
+        var format = "%REQ(:PATH)% %REQ(:PATH):19% %REQ(REFERER)% %REQ(AUTHORIZATION)% %REQ(X-API-KEY)% %REQ(COOKIE)%";
+        await UseAsync(_web, "out", new AccessLogsConfig { TextFormat = format });
+        await UseAsync(_api, "in", new AccessLogsConfig());
+
+        await RawClient.AskAsync(_port, "GET /a?access_token=s3cret&b=1 HTTP/1.1\r\nHost: x\r\n"
+            + "Referer: https://u:s3cret@x/?token=s3cret\r\n"
+            + "Authorization: Digest s3cret\r\nX-Api-Key: s3cret\r\nConnection: close\r\n\r\n");
+
+        Assert.Equal("/a?access_token=****&b=1 /a?access_token=*** https://****@x/?token=**** **** **** -", (await LinesAsync("out"))[0]);
+        Assert.Equal("/a?access_token=****&b=1", Parse((await LinesAsync("in"))[0])["path"].GetString());
+    }
+
     private static Dictionary<string, JsonElement> Parse(string line) => JsonSerializer.Deserialize<Dictionary<string, JsonElement>>(line)!;
 
     private Task UseAsync(Sidecar sidecar, string file, AccessLogsConfig logs) => sidecar.MustApplyAsync(s => s with
