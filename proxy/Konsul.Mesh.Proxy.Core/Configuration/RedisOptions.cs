@@ -5,13 +5,22 @@ namespace Konsul.Mesh.Proxy.Core.Configuration;
 /// <summary>The Redis in which proxies share budgets and sessions.</summary>
 public sealed record RedisOptions
 {
-    /// <summary>HOST:PORT of one server, of a primary and its replicas, or of some nodes of a Redis Cluster.</summary>
+    /// <summary>HOST:PORT of one server, of a primary and its replicas, of some nodes of a Redis Cluster, or of Sentinels.</summary>
     public required ImmutableArray<string> Addresses { get; init; }
+
+    /// <summary>The name under which the Sentinels at <see cref="Addresses"/> monitor the primary; empty without Sentinel.</summary>
+    public string SentinelMaster { get; init; } = "";
+
+    /// <summary>The ACL user on the Sentinels; empty for their default user.</summary>
+    public string SentinelUser { get; init; } = "";
+
+    /// <summary>Empty if the Sentinels require none.</summary>
+    public string SentinelPassword { get; init; } = "";
 
     /// <summary>Default off.</summary>
     public bool Tls { get; init; }
 
-    /// <summary>PEM file with the roots that its certificate may come from; empty for those of the system, the default.</summary>
+    /// <summary>PEM file of the trusted CAs, root or intermediate; empty for the system trust store, the default.</summary>
     public string CaFile { get; init; } = "";
 
     /// <summary>Of an ACL; empty for Redis' default user, the default.</summary>

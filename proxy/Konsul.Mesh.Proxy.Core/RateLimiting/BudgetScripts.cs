@@ -13,16 +13,42 @@ internal static class BudgetScripts
         """;
 
     /// <summary>The algorithm of <see cref="Gcra"/>. Arguments: microseconds per unit, burst, least and most units.</summary>
+    /// <remarks>
+    /// The value is the time at which the bucket is full, to three decimals. Further decimals hold the time of the write (16 digits) and
+    /// the picoseconds per unit then, so that after an edit the used units are converted to the new rate and capped at the new burst.
+    /// Proxies of earlier releases read the same value as a plain number, and write it without those decimals. A rejection does not store
+    /// the conversion: a proxy that still has the previous limit would otherwise keep refilling the bucket for the others.
+    /// </remarks>
     public const string Gcra = Now + """
         local each, burst, least, most = tonumber(ARGV[1]), tonumber(ARGV[2]), tonumber(ARGV[3]), tonumber(ARGV[4])
-        local full = math.max(tonumber(redis.call('GET', KEYS[1]) or 0), now)
+        local interval = string.format('%.0f', math.max(1, each * 1000000))
+        local function ttl(full) return math.ceil((full - now) / 1000) + 1 end
+        local function save(full) redis.call('SET', KEYS[1], string.format('%.3f%016.0f', full, now) .. interval, 'PX', ttl(full)) end
+
+        local stored, tag = string.match(redis.call('GET', KEYS[1]) or '0', '^(%d+%.?%d?%d?%d?)(%d*)$')
+        local full = tonumber(stored)
+        if #tag > 16 then
+            local written, before = tonumber(tag:sub(1, 16)), tag:sub(17)
+            if before ~= interval then
+                full = written + (full - written) * (interval / before)
+            end
+            full = math.min(full, written + burst * each)
+            if full > math.max(tonumber(stored), now) then
+                redis.call('PEXPIRE', KEYS[1], ttl(full))
+            end
+        elseif full > now + burst * each then
+            full = now + burst * each
+            save(full)
+        end
+
+        full = math.max(full, now)
         local free = burst - (full - now) / each
         if free < least - 0.000001 then
             return {'0', string.format('%.0f', math.ceil((least - free) * each)), string.format('%.0f', full - now)}
         end
         local units = math.max(least, math.min(most, math.floor(free + 0.000001)))
         full = full + units * each
-        redis.call('SET', KEYS[1], string.format('%.3f', full), 'PX', math.ceil((full - now) / 1000) + 1)
+        save(full)
         return {string.format('%.0f', units), '0', string.format('%.0f', full - now)}
         """;
 

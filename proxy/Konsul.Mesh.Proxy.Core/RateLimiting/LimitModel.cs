@@ -81,5 +81,10 @@ internal sealed class LimitModel
     /// <summary>Whether what was counted by the other still counts.</summary>
     public bool Continues(LimitModel other) => _text == other._text;
 
+    /// <summary>Whether this is an edited version of the other.</summary>
+    public bool Replaces(LimitModel other) => Config.Name == other.Config.Name && UnitOf(Config) == UnitOf(other.Config);
+
+    public static string UnitOf(RateLimitRule rule) => rule.Unit.Length == 0 ? "requests" : rule.Unit;
+
     public BudgetRequest Request(string key, double least, double most) => new(key, Mode, Budget, _window, least, most);
 }

@@ -21,6 +21,8 @@ internal sealed class LimitState
     private readonly TimeProvider _time;
     private readonly long _began;
     private readonly string _prefix;
+    private readonly TaskCompletionSource _retired = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private volatile LimitState? _successor;
     private volatile LimitModel _model;
     private int _count;
     private int _delayed;
@@ -52,6 +54,14 @@ internal sealed class LimitState
     /// <summary>Another number of holders; what was counted still counts.</summary>
     public void Update(LimitModel model) => _model = model;
 
+    /// <summary>Hands the requests and bytes that are waiting over to the edited limit.</summary>
+    /// <param name="successor">Null if the limit was removed, which releases them.</param>
+    public void Retire(LimitState? successor)
+    {
+        _successor = successor;
+        _retired.TrySetResult();
+    }
+
     /// <summary>Waits for its turn where the limit says so.</summary>
     public async ValueTask<RateLimitResult> TakeAsync(string key, double units)
     {
@@ -75,6 +85,11 @@ internal sealed class LimitState
             return RateLimitResult.Passed;
         }
 
+        if (_retired.Task.IsCompleted)
+        {
+            return _successor is { } successor ? await successor.TakeAsync(key, units).ConfigureAwait(false) : RateLimitResult.Passed;
+        }
+
         Series.Limited.Inc();
         budget.CountRefusal(Now);
         return verdict;
@@ -90,8 +105,17 @@ internal sealed class LimitState
             if (await budget.TakeAsync(part).ConfigureAwait(false) is { IsPassed: false } verdict && _model.OnLimit != OnLimit.LogOnly)
             {
                 Series.Delayed.Inc();
-                await Task.Delay(TimeSpan.FromSeconds(Math.Min(verdict.Wait, 1)), _time, cancellation).ConfigureAwait(false);
-                continue;
+                if (await WaitAsync(TimeSpan.FromSeconds(Math.Min(verdict.Wait, 1)), cancellation).ConfigureAwait(false))
+                {
+                    continue;
+                }
+
+                if (_successor is { } successor)
+                {
+                    await successor.PaceAsync(key, (long)left, cancellation).ConfigureAwait(false);
+                }
+
+                return;
             }
 
             Series.Allowed.Inc((long)part);
@@ -164,6 +188,14 @@ internal sealed class LimitState
 
     private string StoreKey(string key) => _prefix + HashedName.Of(key);
 
+    /// <returns>False as soon as the limit is retired.</returns>
+    private async ValueTask<bool> WaitAsync(TimeSpan delay, CancellationToken cancellation)
+    {
+        await Task.WhenAny(_retired.Task, Task.Delay(delay, _time, cancellation)).ConfigureAwait(false);
+        cancellation.ThrowIfCancellationRequested();
+        return !_retired.Task.IsCompleted;
+    }
+
     private async ValueTask<bool> DelayAsync(KeyBudget budget, double units, RateLimitResult verdict)
     {
         var end = Now + _model.MaxDelay;
@@ -175,9 +207,9 @@ internal sealed class LimitState
 
         try
         {
-            while (!verdict.IsPassed && Now + verdict.Wait <= end)
+            while (!verdict.IsPassed && Now + verdict.Wait <= end
+                && await WaitAsync(TimeSpan.FromMilliseconds(Math.Ceiling(verdict.Wait * 1000)), default).ConfigureAwait(false))
             {
-                await Task.Delay(TimeSpan.FromMilliseconds(Math.Ceiling(verdict.Wait * 1000)), _time).ConfigureAwait(false);
                 verdict = await budget.TakeAsync(units).ConfigureAwait(false);
             }
 

@@ -31,6 +31,11 @@ internal sealed class RateLimiter(IBudgetStore? store, TimeProvider time, MeshMe
         if (policies.Count != before.Count || policies.Any(p => !ReferenceEquals(before.GetValueOrDefault(p.Key)?.Policy, p.Value)))
         {
             _services = policies.ToFrozenDictionary(p => p.Key, p => Compile(p.Key, p.Value, before.GetValueOrDefault(p.Key)), StringComparer.Ordinal);
+            foreach (var old in before.Values.SelectMany(s => s.All).Except(_services.Values.SelectMany(s => s.All)))
+            {
+                old.Retire(_services.GetValueOrDefault(old.Model.Service)?.All.FirstOrDefault(l => l.Model.Replaces(old.Model)));
+            }
+
             foreach (var limit in store is null ? _services.Values.SelectMany(s => s.All).Where(l => l.Model.Mode != LimitMode.Local && before.Values.All(s => !s.All.Contains(l))) : [])
             {
                 log.LogWarning(
@@ -62,14 +67,15 @@ internal sealed class RateLimiter(IBudgetStore? store, TimeProvider time, MeshMe
     /// <summary>To be waited for before more of a TCP connection's bytes are passed on; null for one without such a limit.</summary>
     public Func<int, CancellationToken, ValueTask>? PaceOf(ConnectionState connection)
     {
-        if (_services.GetValueOrDefault(connection.Service)?.Bytes is not { IsDefaultOrEmpty: false } limits)
+        if (_services.GetValueOrDefault(connection.Service)?.Bytes is not { IsDefaultOrEmpty: false })
         {
             return null;
         }
 
         return async (count, cancellation) =>
         {
-            foreach (var limit in limits)
+            // Looked up each time: a connection may outlive the limits that it started with.
+            foreach (var limit in _services.GetValueOrDefault(connection.Service)?.Bytes ?? [])
             {
                 await limit.PaceAsync(KeyOf(limit, connection), count, cancellation).ConfigureAwait(false);
             }
@@ -120,7 +126,7 @@ internal sealed class RateLimiter(IBudgetStore? store, TimeProvider time, MeshMe
     {
         return new ServiceLimits(policy, Of("requests"), States(policy.InstanceLimits), Of("connections"), Of("bytes"));
 
-        ImmutableArray<LimitState> Of(string unit) => States(policy.Limits.Where(l => (l.Unit.Length == 0 ? "requests" : l.Unit) == unit));
+        ImmutableArray<LimitState> Of(string unit) => States(policy.Limits.Where(l => LimitModel.UnitOf(l) == unit));
 
         ImmutableArray<LimitState> States(IEnumerable<RateLimitRule> rules) => [.. rules.Select(rule =>
         {

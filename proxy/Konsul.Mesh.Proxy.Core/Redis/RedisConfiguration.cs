@@ -1,66 +1,140 @@
 using System.Net.Security;
+using System.Security.Authentication;
+using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using StackExchange.Redis;
 
 namespace Konsul.Mesh.Proxy.Core.Redis;
 
-/// <summary>Our options in the client's words.</summary>
-internal static class RedisConfiguration
+/// <summary>Translates <see cref="RedisOptions"/> into the client's options.</summary>
+internal sealed class RedisConfiguration
 {
-    /// <exception cref="System.Security.Cryptography.CryptographicException">The file with the roots cannot be used.</exception>
-    public static ConfigurationOptions Of(RedisOptions options)
+    private readonly RedisOptions _options;
+    private readonly X509Certificate2Collection _trusted = [];
+
+    /// <exception cref="CryptographicException">The CA file contains no valid certificate.</exception>
+    public RedisConfiguration(RedisOptions options)
+    {
+        _options = options;
+        if (options.CaFile.Length > 0)
+        {
+            _trusted.ImportFromPemFile(options.CaFile);
+            if (_trusted.Count == 0)
+            {
+                throw new CryptographicException($"{options.CaFile} contains no PEM certificate.");
+            }
+        }
+    }
+
+    public ConfigurationOptions ForServers(IEnumerable<string> addresses)
+    {
+        var configuration = Create(addresses, _options.User, _options.Password, "SENTINEL");
+        configuration.DefaultDatabase = _options.Database;
+
+        // Callers wait less, by a clock that allows for the proxy's own delays. After four times that long the client reconnects.
+        configuration.AsyncTimeout = 4 * (int)_options.Timeout.TotalMilliseconds;
+        return configuration;
+    }
+
+    public ConfigurationOptions ForSentinels()
+    {
+        var configuration = Create(_options.Addresses, _options.SentinelUser, _options.SentinelPassword, "CLUSTER");
+        configuration.AsyncTimeout = Math.Max(500, (int)_options.Timeout.TotalMilliseconds);
+        return configuration;
+    }
+
+    private ConfigurationOptions Create(IEnumerable<string> addresses, string user, string password, string unusedCommand)
     {
         var configuration = new ConfigurationOptions
         {
             AbortOnConnectFail = false,
-
-            // Who asks waits less, by a clock that forgives a proxy its own delays; after four times as much without a word a connection is made anew.
-            AsyncTimeout = 4 * (int)options.Timeout.TotalMilliseconds,
             BacklogPolicy = BacklogPolicy.FailFast,
             ClientName = "konsul-proxy",
 
-            // Also how long a search for the one that leads waits for those that are gone.
+            // Without these extras the client sends nothing that the documented ACL denies.
+            CommandMap = CommandMap.Create(["CONFIG", "SUBSCRIBE", "PUBLISH", "ECHO", unusedCommand], available: false),
+            ConfigurationChannel = "",
+            SetClientLibrary = false,
+            TieBreaker = "",
+
+            // The client keeps reconnecting in the background, so more initial attempts would only delay the reason for a failure.
+            ConnectRetry = 1,
+
+            // Also how long a search for the primary waits for servers that are down.
             ConnectTimeout = 250,
-            DefaultDatabase = options.Database,
             HeartbeatInterval = TimeSpan.FromMilliseconds(250),
 
-            // A hundred numbers about the client, after the reason.
+            // Omits the client's counters from exception messages.
             IncludeDetailInExceptions = false,
-            Password = options.Password.Length > 0 ? options.Password : null,
 
-            // With some chance in it: else all proxies would come back at once.
+            // Seconds. Without CONFIG the client cannot look up the server's idle timeout.
+            KeepAlive = 10,
+            Password = password.Length > 0 ? password : null,
+
+            // Jittered, so that proxies do not all reconnect at once.
             ReconnectRetryPolicy = new ExponentialRetry(100, 500),
-            Ssl = options.Tls,
-            User = options.User.Length > 0 ? options.User : null,
+            Ssl = _options.Tls,
+            SslClientAuthenticationOptions = _options.Tls ? TlsFor : null,
+            User = user.Length > 0 ? user : null,
         };
-        foreach (var address in options.Addresses)
+        foreach (var address in addresses)
         {
             configuration.EndPoints.Add(address);
-        }
-
-        if (options.CaFile.Length > 0)
-        {
-            var roots = new X509Certificate2Collection();
-            roots.ImportFromPemFile(options.CaFile);
-            configuration.CertificateValidation += (_, certificate, _, errors) => IsOf(roots, certificate as X509Certificate2, errors);
         }
 
         return configuration;
     }
 
-    /// <summary>The name was checked already.</summary>
-    private static bool IsOf(X509Certificate2Collection roots, X509Certificate2? certificate, SslPolicyErrors errors)
+    /// <summary>SslStream builds the chain, because it has the intermediates that the server sent.</summary>
+    private SslClientAuthenticationOptions TlsFor(string host)
     {
-        if (certificate is null || (errors & ~SslPolicyErrors.RemoteCertificateChainErrors) != 0)
+        var tls = new SslClientAuthenticationOptions
         {
-            return false;
+            TargetHost = host,
+
+            // Returning false would lose the reason.
+            RemoteCertificateValidationCallback = (_, _, chain, errors) =>
+                Problem(host, chain, errors) is not { } problem ? true : throw new AuthenticationException(problem),
+        };
+        if (_trusted.Count == 0)
+        {
+            tls.CertificateRevocationCheckMode = X509RevocationMode.Online;
+            return tls;
         }
 
-        using var chain = new X509Chain();
-        chain.ChainPolicy.TrustMode = X509ChainTrustMode.CustomRootTrust;
-        chain.ChainPolicy.RevocationMode = X509RevocationMode.NoCheck;
-        chain.ChainPolicy.CustomTrustStore.AddRange(roots);
-        return chain.Build(certificate);
+        tls.CertificateChainPolicy = new X509ChainPolicy
+        {
+            TrustMode = X509ChainTrustMode.CustomRootTrust,
+            RevocationMode = X509RevocationMode.NoCheck,
+            DisableCertificateDownloads = true,
+        };
+        tls.CertificateChainPolicy.CustomTrustStore.AddRange(_trusted);
+        return tls;
+    }
+
+    /// <returns>Null if the server's certificate is acceptable.</returns>
+    private string? Problem(string host, X509Chain? chain, SslPolicyErrors errors)
+    {
+        if (chain is null || errors.HasFlag(SslPolicyErrors.RemoteCertificateNotAvailable))
+        {
+            return "the server sent no certificate";
+        }
+
+        if (errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch))
+        {
+            return $"the server's certificate is not valid for {host}";
+        }
+
+        // .NET ends a chain only at a self-signed certificate, but an intermediate in the CA file is a trust anchor too.
+        const X509ChainStatusFlags NoRoot = X509ChainStatusFlags.PartialChain | X509ChainStatusFlags.UntrustedRoot;
+        var isAnchored = chain.ChainElements
+            .Any(e => _trusted.Any(t => t.RawDataMemory.Span.SequenceEqual(e.Certificate.RawDataMemory.Span)));
+        var faults = chain.ChainStatus.Where(s => !isAnchored || (s.Status & ~NoRoot) != 0)
+            .Select(s => s.StatusInformation.Trim()).ToList();
+        return errors == SslPolicyErrors.None || (isAnchored && faults.Count == 0)
+            ? null
+            : $"the server's certificate, issued by \"{chain.ChainElements.FirstOrDefault()?.Certificate.Issuer}\", does not verify "
+                + $"against {(_trusted.Count > 0 ? _options.CaFile : "the system trust store")}: {string.Join(", ", faults.Distinct())}";
     }
 }

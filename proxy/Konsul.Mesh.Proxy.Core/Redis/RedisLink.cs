@@ -8,14 +8,15 @@ using StackExchange.Redis;
 namespace Konsul.Mesh.Proxy.Core.Redis;
 
 /// <summary>
-/// Redis, as one server, a primary with its replicas or a Redis Cluster. In a cluster each node has its own way, so that one that is gone takes nothing
-/// but its own keys along.
+/// Redis, as one server, a primary with its replicas, the primary that Sentinels name, or a Redis Cluster. In a cluster each node has its
+/// own circuit breaker, so a failed node affects only its own keys.
 /// </summary>
 internal sealed class RedisLink : IAsyncDisposable
 {
     /// <summary>Keeps what no node of a cluster is known to keep.</summary>
     private const string Unknown = "";
     private static readonly TimeSpan LongestStart = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan DiagnosisInterval = TimeSpan.FromSeconds(5);
     private readonly ConcurrentDictionary<string, RedisNode> _nodes = new(StringComparer.Ordinal);
     private readonly RedisOptions _options;
     private readonly TimeProvider _time;
@@ -25,11 +26,22 @@ internal sealed class RedisLink : IAsyncDisposable
     private readonly CancellationTokenSource _stop = new();
     private readonly IDisposable _up;
     private readonly Task _connecting;
+    private Task _following = Task.CompletedTask;
+    private RedisConfiguration? _configuration;
+
+    /// <summary>Replaced when Sentinel names another primary.</summary>
     private volatile ConnectionMultiplexer? _connection;
+
+    /// <summary>Whether Redis has accepted a write yet.</summary>
+    private volatile bool _isReady;
     private volatile ClusterConfiguration? _cluster;
 
     /// <summary>Why the last probe failed that asked.</summary>
     private volatile string _problem = "";
+
+    /// <summary>The cause that was last logged for the current outage.</summary>
+    private string _reported = "";
+    private int _isDiagnosing;
 
     public RedisLink(RedisOptions options, TimeProvider time, IRandom random, RedisMetrics metrics, ILogger log)
     {
@@ -43,7 +55,7 @@ internal sealed class RedisLink : IAsyncDisposable
     public Task Started { get; }
 
     /// <summary>All of it.</summary>
-    public bool IsUp => _connection is { IsConnected: true } && _nodes.Values.All(n => n.IsOpen);
+    public bool IsUp => _isReady && _connection is { IsConnected: true } && _nodes.Values.All(n => n.IsOpen);
 
     /// <summary>How long it took, of the slowest node; zero before the first.</summary>
     public TimeSpan LastLatency => _nodes.Values.Select(n => n.LastLatency).DefaultIfEmpty().Max();
@@ -55,7 +67,7 @@ internal sealed class RedisLink : IAsyncDisposable
     /// <returns>Not succeeded: it is out of reach now, or was already.</returns>
     public ValueTask<(bool Succeeded, T? Result)> ExecuteAsync<T>(string kind, string name, Func<IDatabase, RedisKey, Task<T>> command)
     {
-        if (_connection is not { } connection)
+        if (!_isReady || _connection is not { } connection)
         {
             return default;
         }
@@ -95,6 +107,7 @@ internal sealed class RedisLink : IAsyncDisposable
         _up.Dispose();
         await _stop.CancelAsync().ConfigureAwait(false);
         await _connecting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _following.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         foreach (var node in _nodes.Values)
         {
             node.Dispose();
@@ -120,7 +133,7 @@ internal sealed class RedisLink : IAsyncDisposable
         var id = owner?.NodeId ?? Unknown;
         return _nodes.TryGetValue(id, out var known)
             ? known
-            : _nodes.GetOrAdd(id, Node(owner?.EndPoint?.ToString() ?? Addresses, name => ProbeAsync(_connection!, name)));
+            : _nodes.GetOrAdd(id, Node(owner?.EndPoint?.ToString() ?? Addresses, ProbeAsync));
     }
 
     private RedisNode Node(string address, Func<string, Task<bool>> probe) => new(address, _options.Timeout, probe, _time, _random, _metrics, _log, _stop.Token);
@@ -134,7 +147,7 @@ internal sealed class RedisLink : IAsyncDisposable
         catch (TimeoutException)
         {
             _log.LogWarning("Redis {Addresses} is unreachable; rate limits and sessions run without it until it responds. {Reason}",
-                Addresses, _problem);
+                Addresses, _reported.Length > 0 ? _reported : _problem.Length > 0 ? _problem : "No response within 1s.");
         }
         catch (OperationCanceledException)
         {
@@ -146,15 +159,22 @@ internal sealed class RedisLink : IAsyncDisposable
     {
         try
         {
-            var connection = await ConnectionMultiplexer.ConnectAsync(RedisConfiguration.Of(_options)).WaitAsync(_stop.Token).ConfigureAwait(false);
-            connection.ConfigurationChanged += (_, _) => LookAtCluster(connection);
-            LookAtCluster(connection);
+            _configuration = new RedisConfiguration(_options);
+            if (_options.SentinelMaster.Length == 0)
+            {
+                await UseAsync(_options.Addresses).ConfigureAwait(false);
+            }
+            else
+            {
+                var sentinel = new RedisSentinel(_options, _configuration, _time, _log);
+                _following = sentinel.FollowAsync(primary => UseAsync([primary]), () => IsUp, _stop.Token);
+            }
 
             // Other names lead to other nodes: one that answers is enough to begin.
             var tries = 0;
-            using var any = Node(Addresses, _ => ProbeAsync(connection, $"{tries++}"));
+            using var any = Node(Addresses, _ => ProbeAsync($"{tries++}"));
             await any.ProbeAsync("").ConfigureAwait(false);
-            _connection = connection;
+            _isReady = !_stop.IsCancellationRequested;
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {
@@ -162,31 +182,91 @@ internal sealed class RedisLink : IAsyncDisposable
         }
     }
 
-    /// <summary>Whether it takes a write; a replica, or one without memory left, does not.</summary>
-    private async Task<bool> ProbeAsync(ConnectionMultiplexer connection, string name)
+    /// <summary>Connects to the given servers and closes the previous connection.</summary>
+    private async Task UseAsync(IEnumerable<string> addresses)
     {
+        var connection = await ConnectionMultiplexer.ConnectAsync(_configuration!.ForServers(addresses)).WaitAsync(_stop.Token)
+            .ConfigureAwait(false);
+        connection.ConfigurationChanged += (_, _) => LookAtCluster(connection);
+        LookAtCluster(connection);
+        var previous = _connection;
+        _connection = connection;
+        if (previous is not null)
+        {
+            await previous.DisposeAsync().ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Whether it takes a write; a replica, or one without memory left, does not.</summary>
+    private async Task<bool> ProbeAsync(string name)
+    {
+        if (_connection is not { } connection)
+        {
+            return false;
+        }
+
         if (_problem.Length > 0 && !connection.IsConnected)
         {
             // It goes on trying by itself, and to look costs less than to ask.
+            _ = DiagnoseAsync(connection);
             return false;
         }
 
         try
         {
             await connection.GetDatabase().StringSetAsync(KeyOf("probe", name), 1, TimeSpan.FromSeconds(1)).WaitAsync(_options.Timeout, _time, _stop.Token).ConfigureAwait(false);
+            _reported = "";
             return true;
         }
         catch (Exception e) when (RedisNode.IsFailure(e) || e is OperationCanceledException or ObjectDisposedException)
         {
             _problem = e.GetBaseException().Message;
+            if (connection.GetServers().Any(s => s is { IsConnected: true, ServerType: ServerType.Sentinel }))
+            {
+                Report($"{Addresses} is a Sentinel; set --redis-sentinel-master.");
+            }
+            else if (e.GetBaseException() is RedisServerException or RedisCommandException)
+            {
+                Report($"{Addresses}: {_problem}");
+            }
+
             if (e is RedisException)
             {
+                _ = DiagnoseAsync(connection);
+
                 // Another one may lead now.
                 await ((Task)connection.ConfigureAsync()).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 LookAtCluster(connection);
             }
 
             return false;
+        }
+    }
+
+    /// <summary>Logs why servers are disconnected, at most once per <see cref="DiagnosisInterval"/>.</summary>
+    private async Task DiagnoseAsync(ConnectionMultiplexer connection)
+    {
+        if (Interlocked.Exchange(ref _isDiagnosing, 1) == 1)
+        {
+            return;
+        }
+
+        var reason = await RedisDiagnosis.ExplainAsync(connection, _configuration!.ForServers([]), _time, _stop.Token)
+            .ConfigureAwait(false);
+        if (reason.Length > 0 && !IsUp)
+        {
+            Report(reason);
+        }
+
+        await Task.Delay(DiagnosisInterval, _time, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        Volatile.Write(ref _isDiagnosing, 0);
+    }
+
+    private void Report(string reason)
+    {
+        if (Interlocked.Exchange(ref _reported, reason) != reason && !_stop.IsCancellationRequested)
+        {
+            _log.LogWarning("Cannot use Redis: {Reason}", reason);
         }
     }
 

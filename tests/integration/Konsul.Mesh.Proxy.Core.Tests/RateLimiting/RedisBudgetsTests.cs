@@ -363,7 +363,8 @@ public sealed class RedisBudgetsTests : IAsyncLifetime, ILogger
     [Fact]
     public async Task Start_WithADatabaseThatAClusterHasNot_SaysSo()
     {
-        await using var node = await RedisProcess.StartAsync("--cluster-enabled", "yes", "--cluster-port", $"{FreePorts.Next()}");
+        await using var node = await RedisProcess.StartAsync(
+            "--cluster-enabled", "yes", "--cluster-port", $"{FreePorts.Next()}", "--cluster-announce-ip", "127.0.0.1");
         await using (var connection = await ConnectionMultiplexer.ConnectAsync($"{node.Address},allowAdmin=true"))
         {
             await connection.GetDatabase().ExecuteAsync("CLUSTER", "ADDSLOTSRANGE", "0", "16383");

@@ -8,11 +8,18 @@ public sealed class RedisProcess : IAsyncDisposable
     /// <summary>A replica writes a file, which any server that starts in the same folder would read.</summary>
     private readonly TemporaryFolder _folder = new();
     private readonly string[] _options;
+    private readonly string[] _mode = [];
     private ProgramProcess _process;
 
-    private RedisProcess(int port, string[] options)
+    private RedisProcess(int port, string[] options, string? sentinelConfig = null)
     {
         (Port, _options) = (port, options);
+        if (sentinelConfig is not null)
+        {
+            File.WriteAllText(_folder.File("sentinel.conf"), sentinelConfig);
+            _mode = [_folder.File("sentinel.conf"), "--sentinel"];
+        }
+
         _process = Start();
     }
 
@@ -31,6 +38,14 @@ public sealed class RedisProcess : IAsyncDisposable
         var redis = new RedisProcess(FreePorts.Next(), options);
         await redis._process.WaitForLineAsync("Ready to accept connections").ConfigureAwait(false);
         return redis;
+    }
+
+    /// <param name="config">The text of a sentinel.conf that monitors at least one primary.</param>
+    public static async Task<RedisProcess> StartSentinelAsync(string config)
+    {
+        var sentinel = new RedisProcess(FreePorts.Next(), [], config);
+        await sentinel._process.WaitForLineAsync("+monitor").ConfigureAwait(false);
+        return sentinel;
     }
 
     /// <summary>kill -9.</summary>
@@ -57,5 +72,8 @@ public sealed class RedisProcess : IAsyncDisposable
     private ProgramProcess Start() => ProgramProcess.Start(
         "redis-server",
         Program ?? throw new InvalidOperationException("redis-server is not installed."),
-        ["--port", Port.ToString(CultureInfo.InvariantCulture), "--bind", "127.0.0.1", "--dir", _folder.Path, "--save", "", "--appendonly", "no", .. _options]);
+        [
+            .. _mode, "--port", Port.ToString(CultureInfo.InvariantCulture), "--bind", "127.0.0.1", "--dir", _folder.Path,
+            "--save", "", "--appendonly", "no", .. _options,
+        ]);
 }
