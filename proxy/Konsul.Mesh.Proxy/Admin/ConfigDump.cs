@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using Google.Protobuf;
 using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Model.Text;
 using Konsul.Mesh.Wire.Mapping;
 using Konsul.Mesh.Wire.Streaming;
 
@@ -20,7 +21,8 @@ internal static class ConfigDump
         ["routes"] = Array(snapshot.Routes.Values.OrderBy(r => r.Host, StringComparer.Ordinal)
             .Select(r => new JsonObject { ["host"] = r.Host, ["cluster"] = r.Cluster })),
         ["routeTables"] = new JsonObject(snapshot.RouteTables.OrderBy(t => t.Key, StringComparer.Ordinal)
-            .Select(t => KeyValuePair.Create(t.Key, JsonNode.Parse(JsonFormatter.Default.Format(RouteTableMapping.ToWire(t.Value)))))),
+            .Select(t => KeyValuePair.Create(
+                t.Key, Redacted(JsonNode.Parse(JsonFormatter.Default.Format(RouteTableMapping.ToWire(t.Value))))))),
         ["clusters"] = Array(snapshot.Clusters.Values.OrderBy(c => c.Name, StringComparer.Ordinal).Select(c => new JsonObject
         {
             ["name"] = c.Name,
@@ -33,7 +35,7 @@ internal static class ConfigDump
             ["balancing"] = ClusterSettings.Of(c.Balancing),
             ["outlierDetection"] = ClusterSettings.Of(c.OutlierDetection),
             ["limits"] = ClusterSettings.Of(c.Limits),
-            ["healthCheck"] = c.HealthCheck is { } check ? ClusterSettings.Of(check) : null,
+            ["healthCheck"] = c.HealthCheck is { } check ? Redacted(ClusterSettings.Of(check)) : null,
             ["outside"] = c.Outside is { } outside
                 ? new JsonObject { ["caFile"] = outside.CaFile, ["certFile"] = outside.CertFile, ["sni"] = outside.Sni, ["keepHost"] = outside.KeepHost }
                 : null,
@@ -122,7 +124,7 @@ internal static class ConfigDump
         ["server"] = state.Server,
         ["connectedSince"] = state.ConnectedSince?.ToString("O"),
         ["lastPush"] = state.LastPush?.ToString("O"),
-        ["lastError"] = state.LastError,
+        ["lastError"] = Redacted(state.LastError),
         ["rejected"] = state.Rejected,
         ["fromCache"] = state.FromCache,
         ["types"] = Array((state.Types.IsDefault ? [] : state.Types).Select(t => new JsonObject
@@ -130,10 +132,19 @@ internal static class ConfigDump
             ["type"] = ResourceKinds.Label(t.Type),
             ["accepted"] = t.Accepted,
             ["refused"] = t.Refused,
-            ["lastRefusal"] = t.LastRefusal,
+            ["lastRefusal"] = Redacted(t.LastRefusal),
             ["versions"] = new JsonObject(t.Versions.Select(v => KeyValuePair.Create(v.Key, (JsonNode?)v.Value))),
         })),
     };
+
+    /// <summary>For the parts that hold an operator's text. Elsewhere keys are service names, which may look like secret ones.</summary>
+    private static JsonNode? Redacted(JsonNode? part)
+    {
+        Redactor.Redact(part);
+        return part;
+    }
+
+    private static string? Redacted(string? text) => text is null ? null : Redactor.Redact(text);
 
     private static JsonArray Array(IEnumerable<JsonObject> items) => new([.. items]);
 
