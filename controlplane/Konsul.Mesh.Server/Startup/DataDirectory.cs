@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Server.Startup;
 
-/// <summary>Creates the data directory, and removes group and other access from what earlier releases or a volume mount left in it.</summary>
+/// <summary>Creates the data directory, and makes private what earlier releases or a volume mount left accessible.</summary>
 internal static class DataDirectory
 {
     private const string LostAndFound = "lost+found";
@@ -11,7 +11,7 @@ internal static class DataDirectory
     private static readonly string[] OwnNames =
         ["raft", "raft.id", "raft.peers", "raft.founding", "etcd", "declared", "fenced", "acl-bootstrap-reset"];
 
-    /// <summary>A mode that cannot be changed, such as that of a Kubernetes volume's root, is logged and does not stop the server.</summary>
+    /// <summary>A mode that cannot be changed, as on a Kubernetes volume's root, is logged and does not stop the server.</summary>
     /// <param name="path">The data directory.</param>
     /// <param name="kekFile">May be inside it without making it a shared directory.</param>
     /// <param name="log">Told what stays accessible.</param>

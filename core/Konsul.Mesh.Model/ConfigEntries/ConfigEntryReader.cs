@@ -32,7 +32,7 @@ public static class ConfigEntryReader
         }
     }
 
-    /// <summary>Like <see cref="Read"/>, plus what stored entries are exempt from: cost limits and <see cref="SupportedSettings"/>.</summary>
+    /// <summary>Like <see cref="Read"/>, plus the checks for new entries only: cost and <see cref="SupportedSettings"/>.</summary>
     /// <param name="json">A request's body.</param>
     /// <param name="authorize">Sees the entry before it is validated, which compiles its patterns; throws to refuse it.</param>
     /// <exception cref="ConfigEntryException">Names the member and says what is wrong.</exception>

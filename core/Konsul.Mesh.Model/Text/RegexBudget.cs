@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Konsul.Mesh.Model.Text.Patterns;
 
 namespace Konsul.Mesh.Model.Text;
@@ -6,12 +7,16 @@ namespace Konsul.Mesh.Model.Text;
 /// Limits what all the regular expressions of one request may cost. It applies before a write is proposed and never to stored data,
 /// which an earlier release may have accepted. Not thread-safe.
 /// </summary>
-public sealed class RegexBudget
+public sealed partial class RegexBudget
 {
     /// <summary>.NET's NonBacktracking engine needs time and memory quadratic in a pattern's classes: about 2 KiB per unit.</summary>
     private const int MaxComplexity = 65_536;
     private const int MinClasses = 8;
 
+    /// <summary>Without regard to case, .NET visits every character of a range: up to a millisecond each.</summary>
+    private const int MaxWideRanges = 64;
+
+    private int _wideRanges;
     private int _complexity;
     private int _states;
 
@@ -21,6 +26,11 @@ public sealed class RegexBudget
         if (pattern.Length > SafeRegex.MaxLength)
         {
             throw new FormatException($"is longer than {SafeRegex.MaxLength} characters");
+        }
+
+        if (IgnoresCase().IsMatch(pattern) && (_wideRanges += WideRangeEnd().Count(pattern)) > MaxWideRanges)
+        {
+            throw new FormatException($"exceeds the {MaxWideRanges} case-insensitive ranges beyond Latin-1 allowed in one request");
         }
 
         var regex = new NfaRegex(pattern);
@@ -35,4 +45,10 @@ public sealed class RegexBudget
             ? regex
             : throw new FormatException("exceeds the total complexity allowed for the regular expressions of one request");
     }
+
+    [GeneratedRegex(@"\(\?[-+mnsxMNSX]*[iI]")]
+    private static partial Regex IgnoresCase();
+
+    [GeneratedRegex(@"-(?:\\u|\\?[^\x00-\xFF])")]
+    private static partial Regex WideRangeEnd();
 }

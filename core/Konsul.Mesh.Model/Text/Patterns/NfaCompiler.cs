@@ -13,7 +13,7 @@ internal sealed partial class NfaCompiler
     public const string TooLarge = "is too large after expanding its repetitions";
     public const string Unsupported = "uses lookaround, backreferences or another backtracking construct, which is not supported";
 
-    /// <summary>More than a pattern of <see cref="SafeRegex.MaxLength"/> can reach; protects the stack from longer stored ones.</summary>
+    /// <summary>More than a pattern of 1,024 characters can reach; protects the stack from longer stored ones.</summary>
     private const int MaxDepth = 600;
 
     private readonly string _pattern;

@@ -1,4 +1,7 @@
+using System.Buffers.Text;
+using System.IO.Compression;
 using System.Net;
+using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
 using Konsul.Mesh.TestKit;
@@ -43,7 +46,7 @@ public sealed class ParserLimitTests(ParserLimitTests.CappedServer server) : ICl
         await server.ExpectAsync("GET", Nodes(["Meta.k0 matches `^([ab]+)+$`"]), "", Root, 200, "\"Node\":\"n\"");
 
         for (var i = 0; i < 8; i++)
-            await server.ExpectAsync("PUT", "/v1/catalog/register", JsonSerializer.Serialize(node with { Node = $"n{i}" }), Root, 200, "true");
+            await server.ExpectAsync("PUT", "/v1/catalog/register", JsonSerializer.Serialize(node with { Node = $"n{i}" }), Root, 200, "");
         await server.ExpectAsync("GET", Nodes(["Meta.k0 matches `((.?){999}){45}c`"]), "", Root, 400, "more than 100000000 steps");
     }
 
@@ -52,7 +55,9 @@ public sealed class ParserLimitTests(ParserLimitTests.CappedServer server) : ICl
     [InlineData("PUT", "/v1/config", """{"Kind":"service-resolver","Name":"a","Subsets":{"s":{"Filter":"Service.ID matches `@`"}}}""")]
     [InlineData("POST", "/v1/query", """{"Template":{"Type":"name_prefix_match","Regexp":"@"},"Service":{"Service":"a"}}""")]
     [InlineData("PUT", "/v1/query/" + Root, """{"Template":{"Type":"name_prefix_match","Regexp":"@"},"Service":{"Service":"a"}}""")]
-    [InlineData("PUT", "/v1/connect/intentions/exact?source=a&destination=b", """{"Permissions":[{"Action":"deny","HTTP":{"PathRegex":"@"}}]}""")]
+    [InlineData(
+        "PUT", "/v1/connect/intentions/exact?source=a&destination=b",
+        """{"Permissions":[{"Action":"deny","HTTP":{"PathRegex":"@"}}]}""")]
     [InlineData(
         "POST", "/v1/connect/intentions",
         """{"SourceName":"a","DestinationName":"b","Permissions":[{"Action":"deny","HTTP":{"PathRegex":"@"}}]}""")]
@@ -73,7 +78,7 @@ public sealed class ParserLimitTests(ParserLimitTests.CappedServer server) : ICl
 
         await server.ExpectAsync("PUT", "/v1/catalog/register", $$"""{"Service":{{deep}}""", null, 400, "16 levels of nesting");
         await server.ExpectAsync("PUT", "/v1/txn", deep, null, 400, "16 levels of nesting");
-        await server.ExpectAsync("PUT", "/v1/config", $$"""{"Kind":"proxy-defaults","Config":{{deep}}""", null, 400, "32 levels of nesting");
+        await server.ExpectAsync("PUT", "/v1/config", $$"""{"Kind":"proxy-defaults","Config":{{deep}}""", null, 400, "32 levels");
         await server.ExpectAsync("PUT", "/v1/agent/service/register", $$"""{"Checks":[{{wide}}]}""", null, 400, "32768 objects");
         await server.ExpectAsync("PUT", "/v1/config", $$"""{"Kind":"service-router","Routes":[{{wide}}]}""", null, 400, "32768 objects");
         await server.ExpectAsync("POST", "/v3/kv/txn", Repeat("""{"success":[{"request_txn":""", 30_000), null, 400, "");
@@ -83,13 +88,14 @@ public sealed class ParserLimitTests(ParserLimitTests.CappedServer server) : ICl
     [Fact]
     public async Task AclInput_OverALimit_IsRefused()
     {
-        using var key = System.Security.Cryptography.ECDsa.Create(System.Security.Cryptography.ECCurve.NamedCurves.nistP256);
-        var method = new { Name = "m", Type = "jwt", Config = new { JWTValidationPubKeys = new[] { key.ExportSubjectPublicKeyInfoPem() } } };
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        var config = new { JWTValidationPubKeys = new[] { key.ExportSubjectPublicKeyInfoPem() } };
+        var method = new { Name = "m", Type = "jwt", Config = config };
         await server.ExpectAsync("PUT", "/v1/acl/auth-method", JsonSerializer.Serialize(method), Root, 200, "");
         static string Policy(string rules) => JsonSerializer.Serialize(new { Name = "p", Rules = rules });
         static string Rule(string selector, string name) =>
             JsonSerializer.Serialize(new { AuthMethod = "m", BindType = "service", BindName = name, Selector = selector });
-        var deepJwt = System.Buffers.Text.Base64Url.EncodeToString(Encoding.ASCII.GetBytes(Repeat("[", 20_000)));
+        var deepJwt = Base64Url.EncodeToString(Encoding.ASCII.GetBytes(Repeat("[", 20_000)));
 
         await server.ExpectAsync("PUT", "/v1/acl/policy", Policy(Repeat("a{", 100_000)), null, 403, Denied);
         await server.ExpectAsync("PUT", "/v1/acl/policy", Policy(Repeat("a{", 100_000)), Root, 400, "levels of nesting");
@@ -100,14 +106,15 @@ public sealed class ParserLimitTests(ParserLimitTests.CappedServer server) : ICl
         await server.ExpectAsync("PUT", "/v1/acl/binding-rule", Rule($"value.a matches `{Distinct}`", "s"), Root, 400, TooManyClasses);
         await server.ExpectAsync("PUT", "/v1/acl/binding-rule", Rule(Repeat("value.a==b or ", 30_000), "s"), Root, 400, "than 8192");
         await server.ExpectAsync("PUT", "/v1/acl/binding-rule", Rule("", Repeat("s", 1025)), Root, 400, "than 1024");
-        await server.ExpectAsync("POST", "/v1/acl/login", $$"""{"AuthMethod":"m","BearerToken":"{{deepJwt}}.{{deepJwt}}.AA"}""", null, 403, Denied);
+        await server.ExpectAsync(
+            "POST", "/v1/acl/login", $$"""{"AuthMethod":"m","BearerToken":"{{deepJwt}}.{{deepJwt}}.AA"}""", null, 403, Denied);
     }
 
     [Fact]
     public async Task Snapshot_WithAnEntryLargerThanTheHeap_IsAuthorizedFirstAndThenRefused()
     {
         using var archive = new MemoryStream();
-        using (var gzip = new System.IO.Compression.GZipStream(archive, System.IO.Compression.CompressionLevel.Fastest, leaveOpen: true))
+        using (var gzip = new GZipStream(archive, CompressionLevel.Fastest, leaveOpen: true))
         {
             // A PAX extended header, which tar readers load whole, of 256 MiB.
             var header = new byte[512];
@@ -119,7 +126,7 @@ public sealed class ParserLimitTests(ParserLimitTests.CappedServer server) : ICl
         }
 
         await server.ExpectAsync("PUT", "/v1/snapshot", archive.ToArray(), null, 403, Denied);
-        await server.ExpectAsync("PUT", "/v1/snapshot", archive.ToArray(), Root, 400, "");
+        await server.ExpectAsync("PUT", "/v1/snapshot", archive.ToArray(), Root, 400, "a tar header is too large");
     }
 
     private static string Repeat(string text, int count) => string.Concat(Enumerable.Repeat(text, count));

@@ -14,7 +14,9 @@ public sealed class PatternLimitsTests
     [InlineData("service-router", """ "Routes":[{"Match":{"HTTP":{"PathRegex":"@"}}}] """, "Routes[0].Match.HTTP.PathRegex")]
     [InlineData("service-router", """ "Routes":[{"Match":{"HTTP":{"Header":[{"Name":"h","Regex":"@"}]}}}] """, "Header[0].Regex")]
     [InlineData("service-router", """ "Routes":[{"Match":{"HTTP":{"QueryParam":[{"Name":"q","Regex":"@"}]}}}] """, "QueryParam[0].Regex")]
-    [InlineData("service-intentions", """ "Sources":[{"Name":"w","Permissions":[{"Action":"deny","HTTP":{"PathRegex":"@"}}]}] """, "Sources[0]")]
+    [InlineData(
+        "service-intentions",
+        """ "Sources":[{"Name":"w","Permissions":[{"Action":"deny","HTTP":{"PathRegex":"@"}}]}] """, "Sources[0]")]
     [InlineData("rate-limit", """ "Limits":[{"Name":"l","Limit":1,"Window":"1s","Match":{"PathRegex":"@"}}] """, "Limits[0].Match")]
     [InlineData(
         "service-defaults",
@@ -35,6 +37,7 @@ public sealed class PatternLimitsTests
     [Theory]
     [InlineData("^/api/v[0-9]+/users/[^/]+$", 334)]
     [InlineData("a", 1024)]
+    [InlineData(@"(?i)[a-\uFFFF]", 64)]
     [InlineData("a{999}", 100)]
     public void Budget_CountsAllPatternsOfARequest(string pattern, int accepted)
     {
@@ -57,5 +60,6 @@ public sealed class PatternLimitsTests
         Assert.Throws<FormatException>(() => FilterParser.Parse(text, budget: new RegexBudget()));
     }
 
-    private static byte[] Entry(string kind, string members) => Encoding.UTF8.GetBytes($$"""{"Kind":"{{kind}}","Name":"api",{{members}}}""");
+    private static byte[] Entry(string kind, string members) =>
+        Encoding.UTF8.GetBytes($$"""{"Kind":"{{kind}}","Name":"api",{{members}}}""");
 }
