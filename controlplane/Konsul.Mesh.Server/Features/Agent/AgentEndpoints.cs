@@ -84,6 +84,9 @@ internal sealed class AgentEndpoints(
         w.WriteNumber("GRPCTLSPort", ports.Grpc());
         w.WriteBoolean("EnableRemoteScriptChecks", ports.RunsScripts);
         w.WriteBoolean("ServerMode", true);
+
+        // "consul debug" requires this key, and skips pprof when it is false.
+        w.WriteBoolean("EnableDebug", false);
         w.WriteString("Version", ServerIdentity.ConsulVersion);
         w.WriteEndObject();
     }

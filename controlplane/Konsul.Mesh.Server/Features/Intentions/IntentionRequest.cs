@@ -35,6 +35,9 @@ internal sealed class IntentionRequest
         .Add("DestinationPartition", static (ref r, _, p) => Require(JsonValues.String(ref r, p), p, "default"))
         .Add("SourcePeer", static (ref r, _, p) => Require(JsonValues.String(ref r, p), p, ""))
         .Add("Permissions", static (ref r, d, p) => d.PermissionsJson = JsonMarshal.GetRawUtf8Value(JsonElement.ParseValue(ref r)).ToArray())
+
+        // Clients before Consul 1.9 always send these two, and no Consul release ever used them.
+        .Ignore("DefaultAddr", "DefaultPort")
         .Ignore("ID", "Precedence", "CreatedAt", "UpdatedAt", "CreateIndex", "ModifyIndex", "Hash");
 
     private static IntentionAction? ActionOf(string word, string path) => word switch

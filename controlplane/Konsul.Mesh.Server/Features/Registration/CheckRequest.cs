@@ -28,6 +28,13 @@ internal sealed class CheckRequest
     /// <summary>The first kind of check asked for that is not made here.</summary>
     public string Unsupported { get; private set; } = "";
 
+    /// <summary>Every field has its zero value, which is how Go clients write "no check".</summary>
+    public bool IsEmpty =>
+        Status is null
+        && string.Concat(Id, Name, Node, ServiceId, Notes, Output, Unsupported).Length == 0
+        && Definition.Header.IsEmpty
+        && Definition == new CheckDefinition { Header = Definition.Header, H2PingPlain = Definition.H2PingPlain };
+
     private static readonly JsonShape<CheckRequest> DefinitionShape = Describe(new JsonShape<CheckRequest>(() => new CheckRequest()));
 
     public static JsonShape<CheckRequest> Shape { get; } = Describe(new JsonShape<CheckRequest>(() => new CheckRequest()))

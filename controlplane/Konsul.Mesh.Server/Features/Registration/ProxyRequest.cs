@@ -97,13 +97,17 @@ internal sealed class ProxyRequest
 
     private static readonly JsonShape<UpstreamBody> UpstreamShape = new JsonShape<UpstreamBody>(() => new UpstreamBody())
         .Add("DestinationName", static (ref r, d, p) => d.Name = JsonValues.String(ref r, p), "destination_name")
-        .Add("DestinationType", static (ref r, _, p) => RequireService(JsonValues.String(ref r, p), p), "destination_type")
+        .Add("DestinationType", static (ref r, _, p) => Require("service", JsonValues.String(ref r, p), p), "destination_type")
         .Add("Datacenter", static (ref r, d, p) => d.Datacenter = JsonValues.String(ref r, p))
         .Add("LocalBindAddress", static (ref r, d, p) => d.Address = JsonValues.String(ref r, p), "local_bind_address")
         .Add("LocalBindPort", static (ref r, d, p) => d.Port = JsonValues.Port(ref r, p), "local_bind_port")
         .Add("Config", static (ref r, d, p) => SetConfig(ref r, d, p))
         .Add("MeshGateway", static (ref r, d, p) => SetGateway(ref r, d, p), "mesh_gateway")
-        .Ignore("DestinationNamespace", "DestinationPartition", "CentrallyConfigured");
+        .Add("DestinationNamespace",
+            static (ref r, _, p) => Require("default", JsonValues.String(ref r, p), p), "destination_namespace")
+        .Add("DestinationPartition",
+            static (ref r, _, p) => Require("default", JsonValues.String(ref r, p), p), "destination_partition")
+        .Ignore("CentrallyConfigured");
 
     private void SetCapture(ref Utf8JsonReader reader, string path)
     {
@@ -184,10 +188,10 @@ internal sealed class ProxyRequest
         writer.WriteEndObject();
     }
 
-    private static void RequireService(string word, string path)
+    private static void Require(string only, string word, string path)
     {
-        if (word is not ("" or "service"))
-            throw new DecodeException($"field \"{path}\": only \"service\" is supported, got \"{JsonValues.Shown(word)}\"");
+        if (word.Length > 0 && word != only)
+            throw new DecodeException($"field \"{path}\": only \"{only}\" is supported, got \"{JsonValues.Shown(word)}\"");
     }
 
     private static ServiceProtocol ProtocolOf(string word, string path) => word switch

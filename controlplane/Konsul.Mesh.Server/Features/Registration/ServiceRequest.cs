@@ -48,7 +48,7 @@ internal sealed class ServiceRequest
 
     /// <summary>What <c>/v1/agent/service/register</c> takes.</summary>
     public static JsonShape<ServiceRequest> Agent { get; } = Describe("Name")
-        .Add("Check", static (ref r, d, p) => d.Checks = d.Checks.Insert(0, CheckRequest.Shape.Read(ref r, p)))
+        .Add("Check", static (ref r, d, p) => d.AddCheck(CheckRequest.Shape.Read(ref r, p)))
         .Add("Checks", static (ref r, d, p) => d.AddChecks(JsonValues.List(ref r, p, CheckRequest.Shape.Read)))
         .Ignore("Token", "Namespace", "Partition");
 
@@ -79,6 +79,8 @@ internal sealed class ServiceRequest
         .Add("Connect", static (ref r, d, p) => d.SetConnect(ConnectShape.Read(ref r, p)))
         .Add("Locality", static (ref r, d, p) => d.Locality = LocalityBody.Shape.Read(ref r, p).Read)
         .Add("Proxy", static (ref r, d, p) => d.Proxy = ProxyRequest.Shape.Read(ref r, p));
+
+    private void AddCheck(CheckRequest check) => Checks = check.IsEmpty ? Checks : Checks.Insert(0, check);
 
     private void AddChecks(ImmutableArray<CheckRequest> checks) => (Checks, HasChecks) = (Checks.AddRange(checks), true);
 

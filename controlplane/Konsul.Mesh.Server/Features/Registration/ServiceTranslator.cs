@@ -76,7 +76,7 @@ internal static class ServiceTranslator
         CheckUpstreams(upstreams);
         Require(proxy?.Mode is null or "" or "direct" or "transparent" ? null : "must be direct or transparent", "Proxy.Mode");
         CheckExposed(proxy?.Kept.GetValueOrDefault(ExposedPaths.Field));
-        return new ProxyRegistration
+        var registration = new ProxyRegistration
         {
             DestinationServiceName = destinationName,
             DestinationServiceId = destinationId,
@@ -94,6 +94,15 @@ internal static class ServiceTranslator
             Kept = proxy?.Kept ?? ImmutableSortedDictionary<string, string>.Empty,
             Upstreams = upstreams,
         };
+        try
+        {
+            ProxyConfigRules.Check(registration);
+            return registration;
+        }
+        catch (ConfigEntryException e)
+        {
+            throw ApiException.BadRequest(e.Message);
+        }
     }
 
     public static void CheckMeta(string prefix, ImmutableSortedDictionary<string, string> meta)

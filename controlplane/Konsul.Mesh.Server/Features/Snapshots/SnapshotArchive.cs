@@ -19,6 +19,15 @@ internal static class SnapshotArchive
     private const string Sums = "SHA256SUMS";
     private const int MaxSmallEntry = 64 * 1024;
 
+    /// <summary>
+    /// Consul's CLI needs a number in <c>Version</c>. Consul's servers restore only versions 0 and 1, so with this one they reject the
+    /// archive before they try to load a state that they cannot decode.
+    /// </summary>
+    private const int ArchiveVersion = 1000;
+
+    /// <summary>How Consul's <c>state.bin</c> begins: a MessagePack map with the one key <c>LastIndex</c>.</summary>
+    private static readonly byte[] ConsulHeader = [0x81, 0xa9, .. "LastIndex"u8];
+
     /// <param name="view">What to save.</param>
     /// <param name="term">Of the log, for the archive's meta data.</param>
     /// <param name="version">Of the program.</param>
@@ -70,11 +79,11 @@ internal static class SnapshotArchive
                         state = ScratchFile(scratch);
                         found[State] = await CopyAsync(data, state, maxBytes, cancellation).ConfigureAwait(false);
                         break;
-                    case { Name: Meta, DataStream: { } data }:
+                    case { Name: Meta, DataStream: { } data } when !found.ContainsKey(Meta):
                         using (var text = new MemoryStream())
                             found[Meta] = await CopyAsync(data, text, MaxSmallEntry, cancellation).ConfigureAwait(false);
                         break;
-                    case { Name: Sums, DataStream: { } data }:
+                    case { Name: Sums, DataStream: { } data } when sums is null:
                         using (var text = new MemoryStream())
                         {
                             await CopyAsync(data, text, MaxSmallEntry, cancellation).ConfigureAwait(false);
@@ -91,6 +100,7 @@ internal static class SnapshotArchive
 
             Verify(found, sums);
             var verified = state!;
+            await RejectConsulStateAsync(verified, cancellation).ConfigureAwait(false);
             verified.Position = 0;
             state = null;
             return verified;
@@ -103,6 +113,19 @@ internal static class SnapshotArchive
         {
             if (state is not null)
                 await state.DisposeAsync().ConfigureAwait(false);
+        }
+    }
+
+    private static async Task RejectConsulStateAsync(FileStream state, CancellationToken cancellation)
+    {
+        var header = new byte[ConsulHeader.Length];
+        state.Position = 0;
+        await state.ReadAtLeastAsync(header, header.Length, throwOnEndOfStream: false, cancellation).ConfigureAwait(false);
+        if (header.AsSpan().SequenceEqual(ConsulHeader))
+        {
+            throw new SnapshotRefusedException(
+                "this is a Consul snapshot, which Konsul cannot restore; "
+                + "copy the data from a running Consul with \"konsulctl migrate --from URL\"");
         }
     }
 
@@ -156,7 +179,8 @@ internal static class SnapshotArchive
             w.WriteString("ID", $"{term}-{view.Index}");
             w.WriteNumber("Index", view.Index);
             w.WriteNumber("Term", term);
-            w.WriteString("Version", version);
+            w.WriteNumber("Version", ArchiveVersion);
+            w.WriteString("KonsulVersion", version);
             w.WriteNumber("Size", size);
             w.WriteEndObject();
         }
