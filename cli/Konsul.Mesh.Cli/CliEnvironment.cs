@@ -34,4 +34,13 @@ internal sealed record CliEnvironment(
 
         return null;
     }
+
+    /// <summary>A boolean variable, spelled as Consul accepts it; null if it is not set.</summary>
+    public bool? Switch(string name) => Variable(name)?.ToUpperInvariant() switch
+    {
+        null => null,
+        "1" or "T" or "TRUE" => true,
+        "0" or "F" or "FALSE" => false,
+        _ => throw new CliException(CliExit.Usage, $"{name} must be true or false, got \"{Variable(name)}\""),
+    };
 }

@@ -48,6 +48,20 @@ internal static class GlobalOptions
         Recursive = true,
     };
 
+    public static readonly Option<string?> CaPath = new("--ca-path")
+    {
+        Description = "Directory of PEM CA certificates, trusted like --ca-cert (KONSUL_CAPATH, CONSUL_CAPATH)",
+        HelpName = "DIR",
+        Recursive = true,
+    };
+
+    public static readonly Option<string?> TlsServerName = new("--tls-server-name")
+    {
+        Description = "Name to expect in the server's certificate (KONSUL_TLS_SERVER_NAME, CONSUL_TLS_SERVER_NAME)",
+        HelpName = "NAME",
+        Recursive = true,
+    };
+
     public static readonly Option<string?> ClientCert = new("--client-cert")
     {
         Description = "PEM client certificate for mutual TLS (KONSUL_CLIENT_CERT, CONSUL_CLIENT_CERT)",
@@ -64,7 +78,7 @@ internal static class GlobalOptions
 
     public static readonly Option<bool> TlsSkipVerify = new("--tls-skip-verify")
     {
-        Description = "Do not verify the server's certificate (insecure)",
+        Description = "Do not verify the server's certificate; insecure (CONSUL_HTTP_SSL_VERIFY=false)",
         Recursive = true,
     };
 
@@ -116,7 +130,10 @@ internal static class GlobalOptions
     };
 
     public static IReadOnlyList<Option> All { get; } =
-        [Address, Token, TokenFile, Namespace, Datacenter, CaCert, ClientCert, ClientKey, TlsSkipVerify, Timeout, Output, NoHeaders, Color, Quiet, Verbose];
+    [
+        Address, Token, TokenFile, Namespace, Datacenter, CaCert, CaPath, TlsServerName, ClientCert, ClientKey, TlsSkipVerify, Timeout,
+        Output, NoHeaders, Color, Quiet, Verbose,
+    ];
 
     /// <summary>Validators also run for options that were not specified.</summary>
     private static void RejectWithDatacenter(OptionResult global)

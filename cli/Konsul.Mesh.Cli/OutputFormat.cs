@@ -11,13 +11,18 @@ internal enum OutputFormat
 
 internal static class OutputFormats
 {
-    public static OutputFormat Parse(string text) => text switch
+    public static bool IsFormat(string text) => Find(text) is not null;
+
+    public static OutputFormat Parse(string text) => Find(text)
+        ?? throw new CliException(CliExit.Usage, $"--output must be one of table, wide, json, yaml, name, got \"{text}\"");
+
+    private static OutputFormat? Find(string text) => text switch
     {
         "table" => OutputFormat.Table,
         "wide" => OutputFormat.Wide,
         "json" => OutputFormat.Json,
         "yaml" => OutputFormat.Yaml,
         "name" => OutputFormat.Name,
-        _ => throw new CliException(CliExit.Usage, $"--output must be one of table, wide, json, yaml, name, got \"{text}\""),
+        _ => null,
     };
 }

@@ -8,20 +8,22 @@ internal sealed record Settings(
     Uri Address, string? Token, string? Namespace, TimeSpan Timeout, OutputFormat Format, bool Headers, bool Color, bool Quiet, bool Verbose)
 {
     /// <summary>Null: the server's own.</summary>
-    public string? Datacenter { get; private init; }
+    public string? Datacenter { get; init; }
 
     public required TlsSettings Tls { get; init; }
 
     private static readonly (string Suffix, double Seconds)[] Units = [("ms", 0.001), ("s", 1), ("m", 60), ("h", 3600)];
 
     public static Settings From(ParseResult parse, CliEnvironment environment) => new(
-        AddressOf(parse.GetValue(GlobalOptions.Address)
-            ?? CommandAddressOption.Server(parse)
-            ?? environment.Variable("KONSUL_ADDRESS", "CONSUL_HTTP_ADDR") ?? "http://127.0.0.1:8500"),
+        AddressOf(
+            parse.GetValue(GlobalOptions.Address)
+                ?? CommandAddressOption.Server(parse)
+                ?? environment.Variable("KONSUL_ADDRESS", "CONSUL_HTTP_ADDR") ?? "http://127.0.0.1:8500",
+            environment.Switch("CONSUL_HTTP_SSL") == true ? "https" : "http"),
         TokenOf(parse, environment),
         NamespaceOf(parse.GetValue(GlobalOptions.Namespace) ?? environment.Variable("KONSUL_NAMESPACE", "CONSUL_NAMESPACE")),
         DurationOf("--timeout", parse.GetValue(GlobalOptions.Timeout) ?? "10s"),
-        OutputFormats.Parse(parse.GetValue(GlobalOptions.Output) ?? "table"),
+        OutputFormats.Parse(parse.GetValue(GlobalOptions.Output) ?? OutputFileOption.Format(parse) ?? "table"),
         !parse.GetValue(GlobalOptions.NoHeaders),
         ColorOf(parse.GetValue(GlobalOptions.Color) ?? "auto", environment),
         parse.GetValue(GlobalOptions.Quiet),
@@ -32,9 +34,10 @@ internal sealed record Settings(
     };
 
     /// <param name="text">A URL or <c>host:port</c>.</param>
-    public static Uri AddressOf(string text)
+    /// <param name="scheme">For <c>host:port</c>.</param>
+    public static Uri AddressOf(string text, string scheme = "http")
     {
-        var url = text.Contains("://", StringComparison.Ordinal) ? text : "http://" + text;
+        var url = text.Contains("://", StringComparison.Ordinal) ? text : $"{scheme}://{text}";
         return Uri.TryCreate(url, UriKind.Absolute, out var address) && address.Scheme is "http" or "https"
             && address.Host.Length > 0 && address.PathAndQuery == "/" && address.UserInfo.Length == 0
             ? address
@@ -63,24 +66,14 @@ internal sealed record Settings(
         throw new CliException(CliExit.Usage, $"{option} must be a duration such as 500ms, 10s or 2m, got \"{text}\"");
     }
 
-    private static string? TokenOf(ParseResult parse, CliEnvironment environment)
-    {
-        if (parse.GetValue(GlobalOptions.Token) is { } flag)
-        {
-            return Checked(flag);
-        }
+    /// <summary>The token, or else the content of the file; null if neither is given.</summary>
+    public static string? TokenOf(string? token, string? file) =>
+        token is not null ? Checked(token) : file is not null ? FromFile(file) : null;
 
-        if (parse.GetValue(GlobalOptions.TokenFile) is { } file)
-        {
-            return FromFile(file);
-        }
-
-        return environment.Variable("KONSUL_TOKEN") is { } own ? Checked(own)
-            : environment.Variable("KONSUL_TOKEN_FILE") is { } ownFile ? FromFile(ownFile)
-            : environment.Variable("CONSUL_HTTP_TOKEN") is { } consul ? Checked(consul)
-            : environment.Variable("CONSUL_HTTP_TOKEN_FILE") is { } consulFile ? FromFile(consulFile)
-            : null;
-    }
+    private static string? TokenOf(ParseResult parse, CliEnvironment environment) =>
+        TokenOf(parse.GetValue(GlobalOptions.Token), parse.GetValue(GlobalOptions.TokenFile))
+        ?? TokenOf(environment.Variable("KONSUL_TOKEN"), environment.Variable("KONSUL_TOKEN_FILE"))
+        ?? TokenOf(environment.Variable("CONSUL_HTTP_TOKEN"), environment.Variable("CONSUL_HTTP_TOKEN_FILE"));
 
     private static string FromFile(string path)
     {

@@ -7,38 +7,48 @@ using System.Security.Cryptography.X509Certificates;
 namespace Konsul.Mesh.Cli;
 
 /// <summary>How an <c>https://</c> server proves who it is, and what it is shown.</summary>
-internal sealed record TlsSettings(X509Certificate2Collection? Roots, X509Certificate2? Client, bool SkipVerify)
+internal sealed record TlsSettings(
+    X509Certificate2Collection? Roots, SslStreamCertificateContext? Client, string? ServerName, bool SkipVerify)
 {
-    public static TlsSettings From(ParseResult parse, CliEnvironment environment)
+    public static TlsSettings From(ParseResult parse, CliEnvironment environment) => Load(
+        "--",
+        parse.GetValue(GlobalOptions.CaCert) ?? environment.Variable("KONSUL_CACERT", "CONSUL_CACERT"),
+        parse.GetValue(GlobalOptions.CaPath) ?? environment.Variable("KONSUL_CAPATH", "CONSUL_CAPATH"),
+        parse.GetValue(GlobalOptions.ClientCert) ?? environment.Variable("KONSUL_CLIENT_CERT", "CONSUL_CLIENT_CERT"),
+        parse.GetValue(GlobalOptions.ClientKey) ?? environment.Variable("KONSUL_CLIENT_KEY", "CONSUL_CLIENT_KEY"),
+        parse.GetValue(GlobalOptions.TlsServerName) ?? environment.Variable("KONSUL_TLS_SERVER_NAME", "CONSUL_TLS_SERVER_NAME"),
+        parse.GetValue(GlobalOptions.TlsSkipVerify) || environment.Switch("CONSUL_HTTP_SSL_VERIFY") == false);
+
+    /// <summary>Reads the files. <paramref name="prefix"/> is how the names of the options begin, for error messages.</summary>
+    public static TlsSettings Load(
+        string prefix, string? caFile, string? caPath, string? certificate, string? key, string? serverName, bool skipVerify)
     {
-        var roots = parse.GetValue(GlobalOptions.CaCert) ?? environment.Variable("KONSUL_CACERT", "CONSUL_CACERT");
-        var certificate = parse.GetValue(GlobalOptions.ClientCert) ?? environment.Variable("KONSUL_CLIENT_CERT", "CONSUL_CLIENT_CERT");
-        var key = parse.GetValue(GlobalOptions.ClientKey) ?? environment.Variable("KONSUL_CLIENT_KEY", "CONSUL_CLIENT_KEY");
         if (certificate is null != key is null)
         {
-            throw new CliException(CliExit.Usage, "--client-cert and --client-key must be specified together");
+            throw new CliException(CliExit.Usage, $"{prefix}client-cert and {prefix}client-key must be specified together");
         }
 
-        return new TlsSettings(
-            roots is null ? null : Read(roots, () =>
-            {
-                var all = new X509Certificate2Collection();
-                all.ImportFromPemFile(roots);
-                return all.Count > 0 ? all : throw new CryptographicException("no certificate found");
-            }),
-            certificate is null ? null : Read(certificate, () => X509Certificate2.CreateFromPemFile(certificate, key)),
-            parse.GetValue(GlobalOptions.TlsSkipVerify));
+        if (serverName is not null && Uri.CheckHostName(serverName) is not (UriHostNameType.Dns or UriHostNameType.IPv4))
+        {
+            throw new CliException(CliExit.Usage, $"{prefix}tls-server-name must be a host name, got \"{serverName}\"");
+        }
+
+        X509Certificate2Collection roots =
+        [
+            .. caFile is null ? [] : Read(caFile, () => Certificates(caFile)),
+            .. caPath is null ? [] : Read(caPath, () => Certificates(Directory.GetFiles(caPath, "*", SearchOption.AllDirectories))),
+        ];
+
+        // The certificates after the first are intermediates, which the server needs to build the chain.
+        var client = certificate is null ? null : Read(certificate, () => SslStreamCertificateContext.Create(
+            X509Certificate2.CreateFromPemFile(certificate, key), [.. Certificates(certificate).Skip(1)], offline: true));
+        return new TlsSettings(roots.Count > 0 ? roots : null, client, serverName, skipVerify);
     }
 
     [SuppressMessage("Security", "CA5359", Justification = "Only where the user says --tls-skip-verify.")]
     public SslClientAuthenticationOptions Options()
     {
-        var options = new SslClientAuthenticationOptions();
-        if (Client is not null)
-        {
-            options.ClientCertificates = [Client];
-        }
-
+        var options = new SslClientAuthenticationOptions { ClientCertificateContext = Client };
         if (SkipVerify)
         {
             options.RemoteCertificateValidationCallback = static (_, _, _, _) => true;
@@ -56,13 +66,24 @@ internal sealed record TlsSettings(X509Certificate2Collection? Roots, X509Certif
         return options;
     }
 
+    private static X509Certificate2Collection Certificates(params string[] files)
+    {
+        var all = new X509Certificate2Collection();
+        foreach (var file in files)
+        {
+            all.ImportFromPemFile(file);
+        }
+
+        return all.Count > 0 ? all : throw new CryptographicException("no certificate found");
+    }
+
     private static T Read<T>(string path, Func<T> read)
     {
         try
         {
             return read();
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException or ArgumentException)
         {
             throw new CliException(CliExit.BadFile, $"cannot use {path}: {e.Message.ReplaceLineEndings(" ")}");
         }

@@ -107,6 +107,12 @@ internal sealed class ApiClient : IDisposable
             request.Headers.Add("X-Consul-Namespace", ns);
         }
 
+        // The handler takes the name for SNI and for certificate verification from the Host header.
+        if (_settings.Tls.ServerName is { } name && _address.Scheme == Uri.UriSchemeHttps)
+        {
+            request.Headers.Host = string.Create(CultureInfo.InvariantCulture, $"{name}:{_address.Port}");
+        }
+
         // A refusal must come before the file: behind it, the connection may be gone.
         request.Headers.ExpectContinue = content is FileContent;
         try
@@ -117,13 +123,17 @@ internal sealed class ApiClient : IDisposable
             {
                 ShowIfVerbose(request, response, "streamed body");
                 await download(await response.Content.ReadAsStreamAsync(cancellation));
-                return new ApiResponse(response.StatusCode, []);
+                return new ApiResponse(response.StatusCode, []) { Headers = response.Headers };
             }
 
             await response.Content.LoadIntoBufferAsync(MaxResponseBytes, cancellation);
             var body = await response.Content.ReadAsByteArrayAsync(cancellation);
             ShowIfVerbose(request, response, string.Create(CultureInfo.InvariantCulture, $"{body.Length} bytes"));
-            return EnsureSuccess(new ApiResponse(response.StatusCode, body) { Index = IndexOf(response) });
+            return EnsureSuccess(new ApiResponse(response.StatusCode, body) { Headers = response.Headers });
+        }
+        catch (OperationCanceledException e)
+        {
+            throw new RequestCanceledException(_address, e);
         }
         catch (HttpRequestException e) when (e.InnerException is SocketException socket)
         {
@@ -131,7 +141,7 @@ internal sealed class ApiClient : IDisposable
         }
         catch (HttpRequestException e) when (e.HttpRequestError != HttpRequestError.ConfigurationLimitExceeded)
         {
-            throw Unreachable((e.InnerException ?? e).Message);
+            throw Unreachable(e.GetBaseException().Message);
         }
         catch (HttpRequestException)
         {
@@ -139,11 +149,6 @@ internal sealed class ApiClient : IDisposable
                 CliExit.Failed, string.Create(CultureInfo.InvariantCulture, $"the response is larger than {MaxResponseBytes >> 20} MiB"));
         }
     }
-
-    private static ulong IndexOf(HttpResponseMessage response) =>
-        response.Headers.TryGetValues("X-Consul-Index", out var values) && ulong.TryParse(values.First(), NumberStyles.None, CultureInfo.InvariantCulture, out var index)
-            ? index
-            : 0;
 
     private void ShowIfVerbose(HttpRequestMessage request, HttpResponseMessage response, string body)
     {

@@ -1,4 +1,6 @@
+using System.Globalization;
 using System.Net;
+using System.Net.Http.Headers;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
@@ -8,12 +10,16 @@ namespace Konsul.Mesh.Cli.Api;
 /// <summary>An answer that is neither a refusal of access nor a server's failure; 404 is for the caller to judge.</summary>
 internal sealed record ApiResponse(HttpStatusCode Status, byte[] Body)
 {
+    public HttpResponseHeaders? Headers { get; init; }
+
     /// <summary>X-Consul-Index, 0 without one.</summary>
-    public ulong Index { get; init; }
+    public ulong Index => ulong.TryParse(Header("X-Consul-Index"), NumberStyles.None, CultureInfo.InvariantCulture, out var n) ? n : 0;
 
     public bool IsFound => Status != HttpStatusCode.NotFound;
 
     public string Text => Encoding.UTF8.GetString(Body).Trim();
+
+    public string? Header(string name) => Headers is not null && Headers.TryGetValues(name, out var values) ? values.First() : null;
 
     public JsonNode Json()
     {

@@ -60,9 +60,9 @@ internal static class CommandHandler
 
             result = await work(new Invocation(parse, settings, environment, api, Progress, deadline.Token));
         }
-        catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
+        catch (OperationCanceledException e) when (!cancellation.IsCancellationRequested)
         {
-            var server = settings.Address.GetLeftPart(UriPartial.Authority);
+            var server = ((e as RequestCanceledException)?.Address ?? settings.Address).GetLeftPart(UriPartial.Authority);
             throw new CliException(CliExit.Timeout, $"request to {server} timed out after {settings.Timeout.TotalSeconds:0.###} s");
         }
 

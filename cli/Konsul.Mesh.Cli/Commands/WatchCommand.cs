@@ -121,8 +121,8 @@ internal static class WatchCommand
 
         return run.Value(Type) switch
         {
-            "key" => $"/v1/kv/{ApiPath.Key(Need(Key))}",
-            "keyprefix" => $"/v1/kv/{ApiPath.Key(Need(Prefix))}?recurse",
+            "key" => $"/v1/kv/{ApiPath.Key(ApiPath.TypedKey(Need(Key)))}",
+            "keyprefix" => $"/v1/kv/{ApiPath.Key(ApiPath.TypedKey(Need(Prefix)))}?recurse",
             "services" => "/v1/catalog/services",
             "nodes" => "/v1/catalog/nodes",
             "service" => $"/v1/health/service/{ApiPath.Segment(Need(Service))}{Narrowing(run)}",

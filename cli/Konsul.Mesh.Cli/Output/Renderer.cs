@@ -56,13 +56,14 @@ internal static class Renderer
 
         // Scripts get plain columns: two spaces apart, never cut.
         var rows = settings.Headers ? table.Rows.Prepend([.. table.Columns.Select(c => c.Header)]).ToList() : [.. table.Rows];
+        var widths = table.Columns.Select((_, i) => rows.Select(r => r[i].Length).DefaultIfEmpty().Max()).ToArray();
         var text = new StringBuilder();
         foreach (var row in rows)
         {
             var line = new StringBuilder();
             for (var i = 0; i < row.Length; i++)
             {
-                line.Append(row[i].PadRight(rows.Max(r => r[i].Length) + 2));
+                line.Append(row[i].PadRight(widths[i] + 2));
             }
 
             text.Append(line.ToString().TrimEnd()).Append('\n');

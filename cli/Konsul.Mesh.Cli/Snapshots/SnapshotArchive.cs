@@ -16,6 +16,9 @@ internal static class SnapshotArchive
     private const string Sums = "SHA256SUMS";
     private const int MaxSmallEntry = 64 * 1024;
 
+    /// <summary>How Consul's <c>state.bin</c> begins: a MessagePack map with the one key <c>LastIndex</c>.</summary>
+    private static readonly byte[] ConsulHeader = [0x81, 0xa9, .. "LastIndex"u8];
+
     /// <summary>Reads all of an archive, with the memory of one block.</summary>
     /// <param name="archive">Can seek, and stands at its start.</param>
     /// <param name="progress">Called for each block of the state.</param>
@@ -33,6 +36,11 @@ internal static class SnapshotArchive
         {
             throw new InvalidDataException("not a gzipped tar archive, or truncated");
         }
+        catch (OutOfMemoryException)
+        {
+            // TarReader allocates the size that an extended header declares before it reads any of it.
+            throw new InvalidDataException("an archive entry is too large");
+        }
 
         var (meta, stateHash, sums) = (parts.Meta!, parts.StateHash!, parts.Sums!);
         var listed = Encoding.ASCII.GetString(sums).Split('\n', StringSplitOptions.RemoveEmptyEntries)
@@ -45,7 +53,7 @@ internal static class SnapshotArchive
             }
         }
 
-        var told = SnapshotMeta.Parse(meta);
+        var told = SnapshotMeta.Parse(meta) with { IsConsul = parts.IsConsul };
         return told.Size == parts.StateSize ? told : throw new InvalidDataException($"the size of {State} does not match {Meta}");
     }
 
@@ -73,7 +81,7 @@ internal static class SnapshotArchive
                     break;
                 case { Name: State, DataStream: { } data } when parts.StateHash is null:
                     limited.Remaining = long.MaxValue;
-                    (parts.StateHash, parts.StateSize) = await HashAsync(data, progress, cancellation);
+                    await ReadStateAsync(data, parts, progress, cancellation);
                     break;
                 default:
                     throw new InvalidDataException($"unexpected or duplicate archive entry; expected {Meta}, {State} and {Sums}");
@@ -111,19 +119,19 @@ internal static class SnapshotArchive
         return text.ToArray();
     }
 
-    private static async Task<(byte[] Hash, long Size)> HashAsync(Stream data, Action progress, CancellationToken cancellation)
+    private static async Task ReadStateAsync(Stream data, Parts parts, Action progress, CancellationToken cancellation)
     {
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         var block = new byte[StreamCopy.BlockSize];
-        var size = 0L;
-        while (await data.ReadAsync(block, cancellation) is > 0 and var read)
+        while (await data.ReadAtLeastAsync(block, ConsulHeader.Length, throwOnEndOfStream: false, cancellation) is > 0 and var read)
         {
             hash.AppendData(block, 0, read);
-            size += read;
+            parts.IsConsul |= parts.StateSize == 0 && block.AsSpan(0, read).StartsWith(ConsulHeader);
+            parts.StateSize += read;
             progress();
         }
 
-        return (hash.GetHashAndReset(), size);
+        parts.StateHash = hash.GetHashAndReset();
     }
 
     private sealed class Parts
@@ -135,5 +143,7 @@ internal static class SnapshotArchive
         public byte[]? StateHash { get; set; }
 
         public long StateSize { get; set; }
+
+        public bool IsConsul { get; set; }
     }
 }

@@ -11,6 +11,12 @@ namespace Konsul.Mesh.Cli.Snapshots;
 /// <param name=nameof(Size)>Bytes of the state.</param>
 internal sealed record SnapshotMeta(string Id, ulong Index, ulong Term, string Version, long Size)
 {
+    public const string ConsulHint =
+        "is a Consul snapshot, which Konsul cannot restore; copy the data from a running Consul with \"konsulctl migrate --from URL\"";
+
+    /// <summary>The state is in Consul's format.</summary>
+    public bool IsConsul { get; init; }
+
     /// <exception cref="InvalidDataException">A field is missing or of another type.</exception>
     public static SnapshotMeta Parse(ReadOnlyMemory<byte> json)
     {
@@ -18,12 +24,14 @@ internal sealed record SnapshotMeta(string Id, ulong Index, ulong Term, string V
         {
             using var document = JsonDocument.Parse(json, new JsonDocumentOptions { AllowDuplicateProperties = false });
             var meta = document.RootElement;
+
+            // Version is a number for Consul's tools. Archives without KonsulVersion are Consul's, or have the program's version there.
+            var version = meta.TryGetProperty("KonsulVersion", out var own) ? own : meta.GetProperty(nameof(Version));
             return new SnapshotMeta(
                 meta.GetProperty("ID").GetString()!,
                 meta.GetProperty(nameof(Index)).GetUInt64(),
                 meta.GetProperty(nameof(Term)).GetUInt64(),
-                // Consul writes a number here.
-                meta.GetProperty(nameof(Version)) is { ValueKind: JsonValueKind.Number } number ? number.GetRawText() : meta.GetProperty(nameof(Version)).GetString()!,
+                version.ValueKind == JsonValueKind.Number ? version.GetRawText() : version.GetString()!,
                 meta.GetProperty(nameof(Size)).GetInt64()) is { Id: not null, Version: not null } whole
                 ? whole
                 : throw new FormatException();

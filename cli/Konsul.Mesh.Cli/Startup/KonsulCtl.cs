@@ -10,6 +10,7 @@ using Konsul.Mesh.Cli.Commands.Dns;
 using Konsul.Mesh.Cli.Commands.Intention;
 using Konsul.Mesh.Cli.Commands.Kv;
 using Konsul.Mesh.Cli.Commands.Lock;
+using Konsul.Mesh.Cli.Commands.Migrate;
 using Konsul.Mesh.Cli.Commands.Proxy;
 using Konsul.Mesh.Cli.Commands.Query;
 using Konsul.Mesh.Cli.Commands.Raft;
@@ -73,6 +74,7 @@ internal static class KonsulCtl
             DatacenterCommands.Create(environment),
             LeaveCommand.Create(environment),
             SnapshotCommands.Create(environment),
+            MigrateCommand.Create(environment),
             ConfigCommands.Create(environment),
             ValidateCommand.Create(environment),
             RouteCommands.Create(environment),

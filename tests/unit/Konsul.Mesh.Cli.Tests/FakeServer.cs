@@ -42,6 +42,17 @@ public sealed class FakeServer : IAsyncLifetime
         return this;
     }
 
+    /// <summary>Adds a header to a response that is already set up.</summary>
+    public void WithHeader(string request, string name, string value)
+    {
+        var respond = _answers[request];
+        _answers[request] = context =>
+        {
+            context.Response.Headers[name] = value;
+            return respond(context);
+        };
+    }
+
     /// <summary>Ends the connection behind the body, before the answer's end.</summary>
     public void OnCut(string request, byte[] body) => _answers[request] = async context =>
     {

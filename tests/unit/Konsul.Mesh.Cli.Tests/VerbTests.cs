@@ -177,9 +177,9 @@ public sealed class VerbTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("a/../b", "/v1/kv/a/../b")]
+    [InlineData("a/../b", "/v1/kv/a/%2E%2E/b")]
     [InlineData("a b%2F?x#y", "/v1/kv/a%20b%252F%3Fx%23y")]
-    [InlineData("/lead//ing/", "/v1/kv//lead//ing/")]
+    [InlineData("/lead//ing/", "/v1/kv/lead/%2Fing/")]
     [InlineData("ключ", "/v1/kv/%D0%BA%D0%BB%D1%8E%D1%87")]
     public async Task KvSet_AnyKey_ArrivesExactly(string key, string target)
     {

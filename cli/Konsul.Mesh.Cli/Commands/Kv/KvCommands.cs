@@ -35,7 +35,7 @@ internal static class KvCommands
     }
 
     /// <summary>An empty key would address the whole store.</summary>
-    internal static string KeyOf(Invocation run) => run.Required(Key) is { Length: > 0 } key
+    internal static string KeyOf(Invocation run) => ApiPath.TypedKey(run.Required(Key)) is { Length: > 0 } key
         ? key
         : throw new CliException(CliExit.Usage, "the key must not be empty");
 }

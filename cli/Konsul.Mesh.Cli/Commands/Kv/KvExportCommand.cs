@@ -24,7 +24,8 @@ internal static class KvExportCommand
 
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
-        var response = await run.Api.GetAsync($"/v1/kv/{ApiPath.Key(run.Value(Prefix) ?? "")}?recurse", run.Cancellation);
+        var prefix = ApiPath.TypedKey(run.Value(Prefix));
+        var response = await run.Api.GetAsync($"/v1/kv/{ApiPath.Key(prefix)}?recurse", run.Cancellation);
         var entries = new JsonArray([.. (response.IsFound ? response.Array() : []).Select(pair => new JsonObject
         {
             ["key"] = pair.Text("Key"),

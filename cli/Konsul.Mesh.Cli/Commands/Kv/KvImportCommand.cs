@@ -13,10 +13,6 @@ internal static class KvImportCommand
 {
     private const int MaxInput = 256 << 20;
 
-    /// <summary>Well below the server's limits of 128 operations and 512 KiB.</summary>
-    private const int MaxOperations = 64;
-    private const int MaxBytes = 400 * 1024;
-
     private static readonly Argument<string> Source = new("file")
     {
         Description = "JSON file written by kv export; - reads standard input",
@@ -28,20 +24,20 @@ internal static class KvImportCommand
 
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
-        var entries = Parse(await ReadAsync(run), run.Value(Prefix) ?? "");
+        var entries = Parse(await ReadAsync(run), ApiPath.TypedKey(run.Value(Prefix)));
         var batch = new JsonArray();
         var bytes = 0;
         foreach (var (key, flags, value) in entries)
         {
             // A large value goes by itself: in a transaction it would be over the limit.
-            if (value.Length > MaxBytes)
+            if (value.Length > KvLimits.MaxTransactionBytes)
             {
                 await PutAsync(run, key, flags, value);
                 continue;
             }
 
-            var size = value.Length + (6 * key.Length) + 64;
-            if (batch.Count == MaxOperations || bytes + size > MaxBytes)
+            var size = KvLimits.OperationSize(key, value);
+            if (batch.Count == KvLimits.MaxOperations || bytes + size > KvLimits.MaxTransactionBytes)
             {
                 await SendAsync(run, batch);
                 (batch, bytes) = (new JsonArray(), 0);
@@ -75,7 +71,7 @@ internal static class KvImportCommand
     private static async Task SendAsync(Invocation run, JsonArray batch)
     {
         run.Progress();
-        await run.Api.PutAsync("/v1/txn", Encoding.UTF8.GetBytes(batch.ToJsonString()), run.Cancellation);
+        await run.Api.PutAsync("/v1/txn", Encoding.UTF8.GetBytes(batch.ToJsonString(KvLimits.Json)), run.Cancellation);
     }
 
     private static List<(string Key, ulong Flags, string Value)> Parse(byte[] json, string prefix)

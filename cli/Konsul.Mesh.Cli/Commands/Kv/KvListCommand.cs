@@ -18,7 +18,8 @@ internal static class KvListCommand
 
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
-        var response = await run.Api.GetAsync($"/v1/kv/{ApiPath.Key(run.Value(Prefix) ?? "")}?keys", run.Cancellation);
+        var prefix = ApiPath.TypedKey(run.Value(Prefix));
+        var response = await run.Api.GetAsync($"/v1/kv/{ApiPath.Key(prefix)}?keys", run.Cancellation);
         var keys = response.IsFound ? response.Array().SortedBy(JsonReading.Text) : [];
         string[] names = [.. keys.Select(JsonReading.Text)];
         return new CommandResult { Data = keys, Table = TableView.Of(["KEY"], names.Select(n => new[] { n })), Names = names };

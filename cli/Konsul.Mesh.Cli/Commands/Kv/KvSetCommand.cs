@@ -9,9 +9,6 @@ namespace Konsul.Mesh.Cli.Commands.Kv;
 
 internal static class KvSetCommand
 {
-    /// <summary>The API's own limit is 512 KiB; more is not worth reading.</summary>
-    private const int MaxValue = 512 * 1024;
-
     private static readonly Argument<string?> Value = new("value")
     {
         Arity = ArgumentArity.ZeroOrOne,
@@ -114,10 +111,10 @@ internal static class KvSetCommand
 
     private static async Task<byte[]> ReadAsync(Stream stream, string what, CancellationToken cancellation)
     {
-        var buffer = new byte[MaxValue + 1];
+        var buffer = new byte[KvLimits.MaxValue + 1];
         var length = await stream.ReadAtLeastAsync(buffer, buffer.Length, throwOnEndOfStream: false, cancellation);
-        return length <= MaxValue
+        return length <= KvLimits.MaxValue
             ? buffer[..length]
-            : throw new CliException(CliExit.BadFile, $"{what} is larger than {MaxValue / 1024} KiB, the maximum value size");
+            : throw new CliException(CliExit.BadFile, $"{what} is larger than {KvLimits.MaxValue / 1024} KiB, the maximum value size");
     }
 }

@@ -42,7 +42,9 @@ internal static class LockCommand
 
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
-        var key = $"{run.Required(Prefix).TrimEnd('/')}/.lock";
+        var key = run.Required(Prefix).Trim('/') is { Length: > 0 } prefix
+            ? $"{prefix}/.lock"
+            : throw new CliException(CliExit.Usage, "the prefix must not be empty");
         var held = new SessionLock(
             run, key, run.Value(Value) ?? "", Settings.DurationOf("--ttl", run.Value(Ttl) ?? "15s"), Settings.DurationOf("--lock-delay", run.Value(LockDelay) ?? "1s"));
         try

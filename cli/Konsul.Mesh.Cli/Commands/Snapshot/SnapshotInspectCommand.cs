@@ -14,7 +14,8 @@ internal static class SnapshotInspectCommand
 
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
-        await using var file = await SnapshotFile.OpenAsync(SnapshotCommands.FileOf(run), run.Progress, run.Cancellation);
+        var path = SnapshotCommands.FileOf(run);
+        await using var file = await SnapshotFile.OpenAsync(path, run.Progress, run.Cancellation);
         var meta = file.Meta;
         return new CommandResult
         {
@@ -23,6 +24,7 @@ internal static class SnapshotInspectCommand
                 ["ID", "INDEX", "TERM", "VERSION", "SIZE"],
                 [[meta.Id, Text(meta.Index), Text(meta.Term), meta.Version, Text(meta.Size)]]),
             Names = [meta.Id],
+            Message = meta.IsConsul ? $"{path} {SnapshotMeta.ConsulHint}" : null,
         };
     }
 

@@ -15,6 +15,11 @@ internal static class SnapshotRestoreCommand
     {
         var path = SnapshotCommands.FileOf(run);
         await using var file = await SnapshotFile.OpenAsync(path, run.Progress, run.Cancellation);
+        if (file.Meta.IsConsul)
+        {
+            throw new CliException(CliExit.BadFile, $"{path} {SnapshotMeta.ConsulHint}");
+        }
+
         if (!(await run.Api.UploadAsync(SnapshotCommands.Path, file.Stream, run.Progress, run.Cancellation)).IsFound)
         {
             throw SnapshotCommands.NotFound();

@@ -9,13 +9,30 @@ namespace Konsul.Mesh.Cli.Commands.Snapshot;
 /// secrets.</summary>
 internal static class SnapshotSaveCommand
 {
-    public static Command Create(CliEnvironment environment) =>
-        new Command("save", "Save a snapshot of the server state; --timeout is an idle timeout") { SnapshotCommands.File }
-            .Runs(environment, RunAsync);
+    private static readonly OutputFileOption Output = new();
+    private static readonly Argument<string?> Destination = new("file")
+    {
+        Arity = ArgumentArity.ZeroOrOne,
+        Description = SnapshotCommands.File.Description,
+    };
+
+    public static Command Create(CliEnvironment environment)
+    {
+        var command = new Command("save", "Save a snapshot of the server state; --timeout is an idle timeout") { Destination, Output };
+        return command.Runs(environment, RunAsync);
+    }
+
+    private static string PathOf(Invocation run) => Output.Files(run.Parse).Append(run.Value(Destination)).OfType<string>().ToArray() switch
+    {
+        [] => throw new CliException(CliExit.Usage, "Required argument missing for command: 'save'; see konsulctl snapshot save --help"),
+        [""] => throw new CliException(CliExit.Usage, "the file name must not be empty"),
+        [var path] => path,
+        var paths => throw new CliException(CliExit.Usage, $"the file is specified twice: \"{paths[0]}\" and \"{paths[1]}\""),
+    };
 
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
-        var path = SnapshotCommands.FileOf(run);
+        var path = PathOf(run);
         SnapshotMeta meta;
         try
         {
@@ -32,7 +49,8 @@ internal static class SnapshotSaveCommand
         {
             Data = data,
             Names = [path],
-            Message = string.Create(CultureInfo.InvariantCulture, $"Saved index {meta.Index} to {path}."),
+            Message = string.Create(CultureInfo.InvariantCulture, $"Saved index {meta.Index} to {path}.")
+                + (meta.IsConsul ? $"\n{path} {SnapshotMeta.ConsulHint}" : ""),
         };
     }
 
