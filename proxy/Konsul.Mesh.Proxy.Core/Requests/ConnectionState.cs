@@ -1,5 +1,4 @@
 using System.Net;
-using System.Security.Cryptography.X509Certificates;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.Proxy.Core.Clusters;
@@ -57,15 +56,6 @@ internal sealed class ConnectionState
 
     /// <summary>The host that a client from outside asked for in its handshake; null or empty when it asked for none.</summary>
     public string? ServerName { get; init; }
-
-    public X509Certificate2? PeerLeaf { get; init; }
-
-    public X509Certificate2Collection? PeerIntermediates { get; init; }
-
-    /// <summary>The bundle that the peer's certificate was last checked against; touched by the sweep alone once open.</summary>
-    public TrustBundle? VerifiedAgainst { get; set; }
-
-    public DateTimeOffset PeerExpiry { get; init; } = DateTimeOffset.MaxValue;
 
     /// <summary>The recorders of the peer; null on outbound connections, where the cluster has them.</summary>
     public TrafficRecorders? Traffic { get; init; }

@@ -122,7 +122,7 @@ internal static class Upgrade
     {
         var response = context.Http.Response;
         var carrier = context.Http.Features.GetRequiredFeature<StreamConnection>();
-        carrier.BeginRequest(grace: TimeSpan.MaxValue);
+        carrier.BeginTunnel();
         response.Headers.Connection = "Upgrade";
         await response.Body.FlushAsync().ConfigureAwait(false);
         context.Body.ContinueWith(carrier.Input);

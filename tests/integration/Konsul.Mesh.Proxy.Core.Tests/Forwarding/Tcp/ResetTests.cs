@@ -11,6 +11,8 @@ public sealed class ResetTests
     [InlineData("tls")]
     [InlineData("tls runtime")]
     [InlineData("tls gateway")]
+    [InlineData("kmux upgrade")]
+    [InlineData("tls upgrade")]
     public async Task Connection_ThatOneSideEnds_EndsTheSameWayAtTheOther(string kind)
     {
         using var certs = new CertFactory();
