@@ -98,10 +98,22 @@ internal sealed partial class AgentConfigFiles
 
     private void AddBlock(JsonObject target, ConfigNode block, string prefix)
     {
-        foreach (var (written, value) in block.Members!.Where(m => !m.Value.IsNull))
+        foreach (var (written, value) in block.Members!)
         {
             var name = prefix == "connect.ca_config." ? WordBoundary().Replace(written, "_").ToLowerInvariant() : written;
             var path = prefix + DisplayText.Of(name);
+            if (value.IsNull)
+            {
+                // Null means unset, but here it is more likely a template's undefined variable, and the default is open.
+                if (path is "acl.enabled" or "acl.default_policy" or "acl_default_policy" or "default_intention_policy"
+                    || name is "verify_incoming" or "verify_incoming_https")
+                {
+                    throw new ConfigFileException(value.Line, $"{path} is null; set a value or remove it");
+                }
+
+                continue;
+            }
+
             if (prefix.Count(c => c == '.') < 3)
                 Positions[path] = $"{_source}: line {value.Line}";
             var items = value.Items ?? [value];

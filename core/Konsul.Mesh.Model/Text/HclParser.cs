@@ -18,6 +18,7 @@ public sealed class HclParser
     private int _counted;
     private int _line = 1;
     private int _values;
+    private int _unclosedUntil;
 
     private HclParser(string text, bool isFile) => (_text, _isFile) = (text, isFile);
 
@@ -229,8 +230,8 @@ public sealed class HclParser
     /// <summary>HCL 1 keeps <c>${ }</c> as written, with its quotes and backslashes. Null if it is not closed.</summary>
     private string? Interpolation()
     {
-        const int MaxLength = 256;
-        for (var (end, open) = (_at + 1, 0); end < Math.Min(_text.Length, _at + MaxLength) && _text[end] != '\n'; end++)
+        var end = _at + 1;
+        for (var open = 0; _at >= _unclosedUntil && end < _text.Length && _text[end] != '\n'; end++)
         {
             open += _text[end] switch { '{' => 1, '}' => -1, _ => 0 };
             if (open == 0)
@@ -240,6 +241,8 @@ public sealed class HclParser
             }
         }
 
+        // Scanning the rest of the line again for each "${" would take quadratic time.
+        _unclosedUntil = Math.Max(_unclosedUntil, end);
         return null;
     }
 

@@ -21,6 +21,7 @@ public sealed class AgentSafetyTests
     [InlineData("""acl { enabled = true tokens { initial_managment = "a" } }""", "invalid config key acl.tokens.initial_managment")]
     [InlineData("""acl = [{ enabled = true }, { default_polcy = "deny" }]""", "invalid config key acl.default_polcy")]
     [InlineData("""acl { enabled = true default_policy = "" }""", "acl.default_policy must be allow or deny")]
+    [InlineData("""{"acl": {"enabled": true, "default_policy": null}}""", "acl.default_policy is null")]
     [InlineData("""acl_default_policy = "deny" """, "acl_default_policy) is deny, but ACLs are off")]
     [InlineData("""acl { default_policy = "deny" }""", "is deny, but ACLs are off")]
     [InlineData("""addresses { htp = "127.0.0.1" }""", "invalid config key addresses.htp; did you mean http?")]
