@@ -89,5 +89,10 @@ internal sealed class CommandLine
         return at;
     }
 
-    private static string Shown(string text) => text.Length <= 80 ? text : text[..80] + "…";
+    /// <summary>Redacts first, because a truncated URL no longer shows where its password ends.</summary>
+    private static string Shown(string text)
+    {
+        var redacted = Redactor.Redact(text);
+        return redacted.Length <= 80 ? redacted : redacted[..80] + "…";
+    }
 }

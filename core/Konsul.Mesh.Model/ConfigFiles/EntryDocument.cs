@@ -30,9 +30,7 @@ public sealed partial class EntryDocument
     {
         try
         {
-            var entry = ConfigEntryReader.Read(_json.WrittenSpan);
-            SupportedSettings.Require(entry);
-            return entry;
+            return ConfigEntryReader.ReadNew(_json.WrittenSpan);
         }
         catch (ConfigEntryException e)
         {

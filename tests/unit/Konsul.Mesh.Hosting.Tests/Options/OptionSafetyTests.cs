@@ -36,6 +36,12 @@ public sealed class OptionSafetyTests : IDisposable
         AssertRejected(64, "option --allow is empty", () => Parse("allow: [a]", ["--allow="]));
 
     [Fact]
+    public void Parse_StrayLongUrl_HidesItsPassword() => Assert.DoesNotContain(
+        "secret",
+        Assert.Throws<StartupException>(() => Parse("", [$"redis://user:secret{new string('x', 80)}@host"])).Message,
+        StringComparison.Ordinal);
+
+    [Fact]
     public void Parse_EmptyButHarmless_IsUnset()
     {
         var values = Parse("acl_enabled: true\nallow: []\nname:\n", [], new() { ["KONSUL_ACL_ENABLED"] = "", ["KONSUL_NAME"] = "" });
