@@ -20,11 +20,6 @@ internal sealed class CallerIdentity(ReplicatedState state, IAclResolver acl)
 {
     private const string TokenKey = "x-consul-token";
 
-    public CallerIdentity(ReplicatedState state, ServerCertificate _, IAclResolver acl)
-        : this(state, acl)
-    {
-    }
-
     /// <param name="context">Of the call.</param>
     /// <param name="proxyId">Who it says it is.</param>
     /// <param name="node">And where.</param>
