@@ -154,7 +154,7 @@ internal sealed class ApiClient : IDisposable
     {
         if (_settings.Verbose)
         {
-            Renderer.WriteText(_environment.Error, $"{request.Method} {request.RequestUri} -> {(int)response.StatusCode}, {body}\n");
+            Renderer.WriteError(_environment.Error, $"{request.Method} {request.RequestUri} -> {(int)response.StatusCode}, {body}\n");
         }
     }
 

@@ -18,7 +18,7 @@ internal static class CommandHandler
             }
             catch (CliException e)
             {
-                Renderer.WriteText(environment.Error, $"konsulctl: {e.Message}\n");
+                Renderer.WriteError(environment.Error, $"konsulctl: {e.Message}\n");
                 return e.Code;
             }
             catch (OperationCanceledException) when (cancellation.IsCancellationRequested)
@@ -27,7 +27,7 @@ internal static class CommandHandler
             }
             catch (Exception e) when (e is not OperationCanceledException)
             {
-                Renderer.WriteText(
+                Renderer.WriteError(
                     environment.Error, $"konsulctl: internal error: {e.GetType().Name}: {e.Message.ReplaceLineEndings(" ")}\n");
                 return CliExit.Internal;
             }

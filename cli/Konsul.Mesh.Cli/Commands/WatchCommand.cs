@@ -87,7 +87,7 @@ internal static class WatchCommand
             catch (CliException e) when (e.Code == CliExit.Unreachable && last is not null)
             {
                 // A server that restarts is no reason to stop following.
-                Renderer.WriteText(run.Environment.Error, $"konsulctl: {e.Message}; retrying\n");
+                Renderer.WriteError(run.Environment.Error, $"konsulctl: {e.Message}; retrying\n");
                 await Task.Delay(Math.Min((int)wait, 1000), run.Cancellation);
                 continue;
             }

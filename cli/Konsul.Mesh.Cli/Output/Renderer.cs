@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
+using Konsul.Mesh.Model.Text;
 using Spectre.Console;
 
 namespace Konsul.Mesh.Cli.Output;
@@ -35,6 +36,9 @@ internal static class Renderer
     }
 
     public static void WriteText(Stream stream, string text) => stream.Write(Encoding.UTF8.GetBytes(text));
+
+    /// <summary>Errors quote addresses, arguments and responses, any of which may contain a credential.</summary>
+    public static void WriteError(Stream stream, string text) => WriteText(stream, Redactor.Redact(text));
 
     private static void WriteJson(CommandResult result, Stream output)
     {

@@ -20,6 +20,7 @@ using Konsul.Mesh.Cli.Commands.Route;
 using Konsul.Mesh.Cli.Commands.Service;
 using Konsul.Mesh.Cli.Commands.Session;
 using Konsul.Mesh.Cli.Commands.Snapshot;
+using Konsul.Mesh.Model.Text;
 
 namespace Konsul.Mesh.Cli.Startup;
 
@@ -38,7 +39,7 @@ internal static class KonsulCtl
             var what = parse.UnmatchedTokens.Count > 0
                 ? $"unknown command, option or argument \"{parse.UnmatchedTokens[0]}\""
                 : parse.Errors[0].Message.ReplaceLineEndings(" ").TrimEnd('.');
-            await error.WriteLineAsync($"konsulctl: {what}; see {PathOf(parse.CommandResult.Command)} --help");
+            await error.WriteLineAsync($"konsulctl: {Redactor.Redact(what)}; see {PathOf(parse.CommandResult.Command)} --help");
             return CliExit.Usage;
         }
 

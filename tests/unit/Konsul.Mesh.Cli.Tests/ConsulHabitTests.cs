@@ -41,6 +41,17 @@ public sealed class ConsulHabitTests : IAsyncLifetime
         Assert.Empty(_server.Requests);
     }
 
+    [Theory]
+    [InlineData("migrate --from http://u:s3cret@127.0.0.1:1")]
+    [InlineData("kv list prefix --addr=http://u:s3cret@127.0.0.1:1")]
+    public async Task Error_AddressWithAPassword_IsMasked(string commandLine)
+    {
+        var run = await RunAsync(commandLine.Split(' '));
+
+        Assert.Equal(64, run.Code);
+        Assert.Contains("http://****@127.0.0.1:1", run.Error, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task KvImport_Base64FullOfPlusSigns_StaysWithinTheTransactionLimit()
     {

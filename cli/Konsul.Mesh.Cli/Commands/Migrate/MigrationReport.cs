@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
 using Konsul.Mesh.Cli.Output;
+using Konsul.Mesh.Model.Text;
 
 namespace Konsul.Mesh.Cli.Commands.Migrate;
 
@@ -20,7 +21,8 @@ internal sealed class MigrationReport(bool dryRun)
         public string Result => Outcome.ToString().ToLowerInvariant();
     }
 
-    public void Add(string kind, string name, Outcome outcome, string reason = "") => _items.Add(new Item(kind, name, outcome, reason));
+    public void Add(string kind, string name, Outcome outcome, string reason = "") =>
+        _items.Add(new Item(kind, name, outcome, Redactor.Redact(reason)));
 
     public void Skip(string kind, string name, string reason) => Add(kind, name, Outcome.Skipped, reason);
 

@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using System.Text;
 using System.Text.Json.Nodes;
 using Konsul.Mesh.TestKit;
+using Konsul.Mesh.TestKit.Apps;
 using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.EndToEnd.Tests.Clients;
@@ -51,7 +52,7 @@ public sealed class ConsulCliTests(ConsulCliMesh cli) : IClassFixture<ConsulCliM
         Assert.Equal("leader/election/.lock", await cli.CtlAsync("lock /leader/election -- printenv KONSUL_LOCK_KEY"));
 
     [Fact]
-    public async Task ConnectProxy_TcpService_TalksToKonsulProxyInBothDirections()
+    public async Task ConnectProxy_TcpAndUndeclaredServices_TalkToKonsulProxyInBothDirections()
     {
         await using var app = new TcpEcho();
         foreach (var service in (string[])["ours", "theirs"])
@@ -60,22 +61,19 @@ public sealed class ConsulCliTests(ConsulCliMesh cli) : IClassFixture<ConsulCliM
             await cli.ConsulAsync("config write tcp.hcl");
         }
 
-        var (inbound, toOurs, toTheirs) = (FreePorts.Next(), FreePorts.Next(), FreePorts.Next());
-        await using var theirs = cli.Start(
-            "connect", "proxy", "-service", "theirs", "-service-addr", $"127.0.0.1:{app.Port}", "-listen", $"127.0.0.1:{inbound}",
-            "-upstream", $"ours:127.0.0.1:{toOurs}");
-        await cli.Mesh.Server.PutAsync("/v1/agent/service/register", new
-        {
-            Name = "theirs",
-            Address = "127.0.0.1",
-            app.Port,
-            Connect = new { SidecarService = new { Port = inbound, Check = new { TTL = "1h", Status = "passing" } } },
-        });
+        await using var site = await FakeApp.SayingAsync("page");
+        var (toOurs, toTheirs, toSite) = (FreePorts.Next(), FreePorts.Next(), FreePorts.Next());
+        await using var theirs = await StartConsulProxyAsync("theirs", app.Port, "-upstream", $"ours:127.0.0.1:{toOurs}");
+        await using var undeclared = await StartConsulProxyAsync("site", site.Port);
         await using var ours = await cli.Mesh.AddSidecarAsync(
-            "ours", "ours", app.Port, "--token", ConsulCliMesh.Token, "--upstream", $"theirs:{toTheirs}");
+            "ours", "ours", app.Port, "--token", ConsulCliMesh.Token, "--upstream", $"theirs:{toTheirs}", "--upstream", $"site:{toSite}");
+        using var http = new HttpClient();
 
         await Eventually.HoldsAsync("consul's proxy reaches ours", () => EchoAsync(toOurs));
         await Eventually.HoldsAsync("our proxy reaches consul's", () => EchoAsync(toTheirs));
+        await Eventually.HoldsAsync(
+            "HTTP/1.1 reaches the app behind consul's proxy",
+            async () => await http.GetStringAsync($"http://127.0.0.1:{toSite}/") == "page");
     }
 
     [Fact]
@@ -140,6 +138,21 @@ public sealed class ConsulCliTests(ConsulCliMesh cli) : IClassFixture<ConsulCliM
             HttpMethod.Post);
         await WriteAsync("/v1/txn", """[{"KV":{"Verb":"set","Key":"/moved//odd/../"}}]""");
         Assert.Null(await SendAsync(HttpMethod.Put, $"/v1/kv/moved/binary?flags={ulong.MaxValue}", [0, 0xff, 0xfb]));
+    }
+
+    private async Task<ProgramProcess> StartConsulProxyAsync(string service, int appPort, params string[] options)
+    {
+        var inbound = FreePorts.Next();
+        await cli.Mesh.Server.PutAsync("/v1/agent/service/register", new
+        {
+            Name = service,
+            Address = "127.0.0.1",
+            Port = appPort,
+            Connect = new { SidecarService = new { Port = inbound, Check = new { TTL = "1h", Status = "passing" } } },
+        });
+        return cli.Start(
+            ["connect", "proxy", "-service", service, "-service-addr", $"127.0.0.1:{appPort}", "-listen", $"127.0.0.1:{inbound}",
+                .. options]);
     }
 
     /// <returns>Null once the app has greeted and echoed, else what came instead.</returns>
