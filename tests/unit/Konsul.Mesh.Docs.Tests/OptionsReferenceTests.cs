@@ -14,8 +14,9 @@ public sealed class OptionsReferenceTests
 
         - Durations use Go's syntax: `100ms`, `30s`, `1m30s`.
         - Lists are comma-separated. A list flag can be repeated, and the file also accepts a YAML sequence.
-        - A boolean flag alone means `true`; `--flag=false` turns it off.
-        - An empty variable counts as unset. An unknown `KONSUL_` variable logs a warning; an unknown flag or key is an error.
+        - A boolean flag alone means `true`; `--flag false` or `--flag=false` turns it off.
+        - An empty variable or key counts as unset. For options that guard access, such as `--acl-enabled` and `--ca-cert`, it is an error.
+        - An unknown `KONSUL_` variable logs a warning; an unknown flag or key is an error.
         - A flag in the Aliases column is a former name, and its variable and key still work too. The current variable takes precedence
           over any alias.
 

@@ -48,7 +48,7 @@ internal sealed class GrpcResponseContent(RequestContext context, HttpResponseMe
             }
         }
 
-        /// <summary>Until the response has started, the failure can still be retried. A flag means that the proxy aborted the request.</summary>
+        /// <summary>Until the response has started, the failure can still be retried. A flag means a local abort.</summary>
         private bool CanSendStatus =>
             context is { Flag: ResponseFlag.None, Http: { Response.HasStarted: true, RequestAborted.IsCancellationRequested: false } };
 
