@@ -5,9 +5,13 @@ using System.Threading.Channels;
 namespace Konsul.Mesh.Bench.Load;
 
 /// <summary>A TCP relay that adds latency in both directions without limiting bandwidth.</summary>
-internal static class DelayRelay
+internal sealed class DelayRelay(TimeSpan roundTrip, TimeProvider time)
 {
-    public static async Task RunAsync(TcpListener listener, int port, TimeSpan roundTrip, TimeProvider time, CancellationToken cancel)
+    private long _lastDelivery = time.GetTimestamp();
+
+    public TimeSpan IdleTime => time.GetElapsedTime(Volatile.Read(ref _lastDelivery));
+
+    public async Task RunAsync(TcpListener listener, int port, CancellationToken cancel)
     {
         while (true)
         {
@@ -44,6 +48,7 @@ internal static class DelayRelay
                 }
 
                 await to.WriteAsync(bytes, cancel);
+                Volatile.Write(ref _lastDelivery, time.GetTimestamp());
             }
         }
     }

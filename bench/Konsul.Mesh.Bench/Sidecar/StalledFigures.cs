@@ -26,9 +26,10 @@ internal static class StalledFigures
 
         // The server's sidecar advertises the address of the relay.
         var (inbound, outbound) = (FreePort.Next(), FreePort.Next());
-        using var relay = new TcpListener(IPAddress.Parse("127.0.0.2"), inbound);
-        relay.Start();
-        _ = DelayRelay.RunAsync(relay, inbound, TimeSpan.FromMilliseconds(40), run.Time, cancel);
+        using var listener = new TcpListener(IPAddress.Parse("127.0.0.2"), inbound);
+        listener.Start();
+        var relay = new DelayRelay(TimeSpan.FromMilliseconds(40), run.Time);
+        _ = relay.RunAsync(listener, inbound, cancel);
         await using var api = await StartAsync("api", app.Port, "--inbound-addr", $"127.0.0.1:{inbound}", "--service-address", "127.0.0.2");
         await using var web = await StartAsync("web", FreePort.Next(), "--inbound-addr", "127.0.0.1:0", "--upstream", $"api:{outbound}");
         var address = new Uri($"http://127.0.0.1:{outbound}/file");
@@ -58,7 +59,13 @@ internal static class StalledFigures
 
         async Task<double> FetchAsync()
         {
-            await Task.Delay(Settle, run.Time, cancel);
+            // Until the unread downloads have filled every buffer.
+            do
+            {
+                await Task.Delay(Settle, run.Time, cancel);
+            }
+            while (relay.IdleTime < Settle / 3);
+
             using var client = new HttpClient(new SocketsHttpHandler { UseProxy = false });
             var start = run.Time.GetTimestamp();
             var body = await client.GetByteArrayAsync(address, cancel);
