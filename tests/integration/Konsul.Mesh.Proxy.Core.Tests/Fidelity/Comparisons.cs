@@ -60,7 +60,8 @@ public sealed partial class Comparisons : IAsyncDisposable
         Assert.Empty(direct.Where(c => c.Value.ContainsKey("failure")).Select(c => $"{c.Key}: {c.Value["failure"]}").ToList());
 
         // Only these suites wait for protocol detection to time out.
-        var options = suite is "tcp" or "detection" ? Sidecar.Patient with { DetectionTimeout = TimeSpan.FromMilliseconds(100) } : null;
+        var detection = suite is "tcp" or "detection" ? TimeSpan.FromMilliseconds(100) : Sidecar.Patient.DetectionTimeout;
+        var options = Sidecar.Patient with { DetectionTimeout = detection, UseKmux = true };
         var differences = new List<string>();
         foreach (var protocol in Protocols(suite))
         {
