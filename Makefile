@@ -22,7 +22,7 @@ install: ## install the programs and systemd units (PREFIX=/usr/local, DESTDIR)
 docs: ## regenerate the option and metric reference pages
 	@KONSUL_UPDATE_GOLDEN=1 dotnet run -c Release --project tests/unit/Konsul.Mesh.Docs.Tests
 
-lint: ## check analyzers, formatting, line length and shell scripts
+lint: ## check analyzers, formatting, line length and scripts
 	@eng/lint.sh
 
 test: ## install test tools, build, and run the unit, integration and smoke tests

@@ -1,9 +1,12 @@
 #!/usr/bin/env bash
-# make lint: analyzers, formatting, line length and shellcheck. NO_BUILD=1 relies on an earlier build for the analyzers.
+# make lint: analyzers, formatting, line length, and the linters of scripts. NO_BUILD=1 relies on an earlier build for the analyzers.
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit
 export LC_ALL=C
 line_limit_since=4b3c6b9
+script_lint_since=76db94a
+# shellcheck source=eng/k8s/tools.sh
+. eng/k8s/tools.sh
 status=0
 
 # The build runs every analyzer and code style rule; a full dotnet format would spend minutes repeating them.
@@ -48,10 +51,39 @@ scripts() {
   shellcheck -x .ci/run eng/*.sh eng/*/*.sh
 }
 
+# PATTERN...: sets files to those that are newer than their linter, and fails if there are none.
+new_files() {
+  git cat-file -e "$script_lint_since^{commit}" 2>/dev/null || { echo "SKIP $*: $script_lint_since is not in the git history"; return 1; }
+  mapfile -t files < <(git diff --name-only --diff-filter=A "$script_lint_since" -- "$@"; git ls-files --others --exclude-standard -- "$@")
+  [ ${#files[@]} -gt 0 ]
+}
+
+python_scripts() {
+  new_files '*.py' || return 0
+  conda_tool ruff ruff ruff=0.16 || { echo "SKIP Python: ruff is not installed"; return; }
+  ruff check --quiet --no-cache --isolated --line-length 140 --select E,F,W,B "${files[@]}"
+}
+
+node_scripts() {
+  new_files '*.mjs' '*.js' || return 0
+  command -v npm >/dev/null || { echo "SKIP JavaScript: npm is not installed"; return; }
+  [ -d eng/lint/node_modules ] || npm ci --prefix eng/lint --ignore-scripts --silent || return
+  eng/lint/node_modules/.bin/eslint --config eng/lint/eslint.config.mjs "${files[@]}"
+}
+
+java_scripts() {
+  new_files '*.java' || return 0
+  command -v javac >/dev/null || { echo "SKIP Java: javac is not installed"; return; }
+  javac -Xlint:all -Werror -encoding UTF-8 -d artifacts/lint "${files[@]}"
+}
+
 fail() { echo "failed: lint ($1)"; status=1; }
 analyzers || fail analyzers
 whitespace || fail whitespace
 using_order || fail "using order"
 line_length || fail "line length"
 scripts || fail shellcheck
+python_scripts || fail ruff
+node_scripts || fail eslint
+java_scripts || fail javac
 exit "$status"

@@ -35,7 +35,8 @@ internal sealed class TcpRelay : IDisposable
     /// <param name="pace">Waited for with the number of bytes before they are passed on; null for as fast as can be.</param>
     /// <returns>Bytes, both ways.</returns>
     public static async Task<long> BetweenAsync(
-        Stream client, Stream upstream, TcpRecorder? traffic, CancellationToken cancellation, Func<int, CancellationToken, ValueTask>? pace = null)
+        Stream client, Stream upstream, TcpRecorder? traffic, CancellationToken cancellation,
+        Func<int, CancellationToken, ValueTask>? pace = null)
     {
         using var relay = new TcpRelay(client, upstream, pace);
         using var canceled = cancellation.UnsafeRegister(static r => ((TcpRelay)r!).Abort(), relay);
