@@ -16,9 +16,9 @@ if [ ! -d "$out" ]; then
   trap 'rm -rf "$source" "$partial"' EXIT
   git archive "$release" | tar -x -C "$source"
   for project in controlplane/Konsul.Mesh.Server proxy/Konsul.Mesh.Proxy; do
-    dotnet build "$source/$project" -c Release -v q -nologo -clp:NoSummary -p:RunAnalyzers=false >&2
-    mkdir -p "$partial"
-    cp -R "$source/artifacts/bin/${project#*/}/release/." "$partial"
+    publish=(dotnet publish "$source/$project" -c Release -o "$partial" -v q -nologo -p:RunAnalyzers=false -p:PublishAot=false)
+    # The tests start these programs dozens of times, so precompiling pays off where the compiler is available.
+    "${publish[@]}" --use-current-runtime --self-contained -p:PublishReadyToRun=true >&2 || "${publish[@]}" >&2
   done
   [ -d "$out" ] || mv "$partial" "$out"
 fi

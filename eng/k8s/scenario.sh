@@ -16,7 +16,7 @@ within() {
   local end=$((SECONDS + $1)) output
   until output=$("${@:2}" 2>&1); do
     [ $SECONDS -lt $end ] || { printf 'timed out after %s s: %s\n%s\n' "$1" "${*:2}" "$output" >&2; return 1; }
-    sleep 0.5
+    sleep 1
   done
 }
 
