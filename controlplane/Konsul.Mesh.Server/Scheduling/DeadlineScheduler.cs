@@ -44,6 +44,15 @@ internal sealed class DeadlineScheduler : IDisposable
         }
     }
 
+    public void SetIfAbsent(string key, TimeSpan after, Action work)
+    {
+        lock (_lock)
+        {
+            if (!_live.ContainsKey(key))
+                Set(key, after, work);
+        }
+    }
+
     public void Cancel(string key)
     {
         lock (_lock)

@@ -11,13 +11,17 @@ internal sealed class ToldLog : IReplicatedLog
 
     public Task Completion { get; } = new TaskCompletionSource().Task;
 
+    /// <summary>Makes the exception with which a proposal fails.</summary>
+    public Func<ReadOnlyMemory<byte>, Exception> Refuse { get; init; } = _ => new NotSupportedException();
+
     public void Tell(LogRole role)
     {
         Status = Status with { Role = role, Term = Status.Term + 1 };
         LeadershipChanged?.Invoke(Status);
     }
 
-    public ValueTask<Committed> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default) => throw new NotSupportedException();
+    public ValueTask<Committed> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default) =>
+        throw Refuse(command);
 
     public ValueTask<ulong> ReadBarrierAsync(CancellationToken cancellationToken = default) => throw new NotSupportedException();
 

@@ -7,10 +7,10 @@ using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Server.Features.HealthChecks;
 
-/// <summary>Brings what checks found into the log. A refusal is logged and not repeated: the next look finds the difference again.</summary>
+/// <summary>Writes check results to the log. Each method returns false if the log did not take the write.</summary>
 internal sealed class CheckReporter(ReplicatedState state, ILogger<CheckReporter> log)
 {
-    public Task ReportAsync(HealthCheck check, CheckStatus status, string output, CancellationToken cancellationToken) =>
+    public Task<bool> ReportAsync(HealthCheck check, CheckStatus status, string output, CancellationToken cancellationToken) =>
         ReportAsync([new CheckUpdate
         {
             Node = check.Node,
@@ -19,27 +19,29 @@ internal sealed class CheckReporter(ReplicatedState state, ILogger<CheckReporter
             Output = CheckOutput.Cut(output, check.Definition.OutputMaxSize),
         }], cancellationToken);
 
-    public async Task ReportAsync(IReadOnlyList<CheckUpdate> updates, CancellationToken cancellationToken)
+    public async Task<bool> ReportAsync(IReadOnlyList<CheckUpdate> updates, CancellationToken cancellationToken)
     {
         if (updates.Count == 0)
-            return;
+            return true;
         foreach (var update in updates)
             log.LogInformation(
                 "Check {CheckId} on node {Node} is now {Status}", update.CheckId, update.Node, CheckResponse.StatusWord(update.Status));
-        await ProposeAsync(new UpdateChecks { Updates = [.. updates] }, cancellationToken).ConfigureAwait(false);
+        return await ProposeAsync(new UpdateChecks { Updates = [.. updates] }, cancellationToken).ConfigureAwait(false);
     }
 
-    public async Task ProposeAsync(Command command, CancellationToken cancellationToken)
+    public async Task<bool> ProposeAsync(Command command, CancellationToken cancellationToken)
     {
         try
         {
             var result = await state.TryProposeAsync(command, cancellationToken).ConfigureAwait(false);
             if (!result.Success && result.Failure != State.ApplyFailure.NotFound)
                 log.LogWarning("A check update was rejected: {Reason}", result.Reason);
+            return true;
         }
         catch (ApiException e)
         {
             log.LogWarning("Failed to write a check update: {Reason}", e.Message);
+            return false;
         }
     }
 }

@@ -33,16 +33,17 @@ internal sealed class CriticalReaper(
             scheduler.Cancel(Key(check));
     }
 
-    private Task ReapAsync(HealthCheck check)
+    private async Task ReapAsync(HealthCheck check)
     {
         var view = catalog();
         if (view.Check(check.Node, check.CheckId) is not { Status: CheckStatus.Critical } now || now.ServiceId != check.ServiceId)
-            return Task.CompletedTask;
+            return;
         log.LogWarning(
             "Deregistered service {ServiceId}: its check {CheckId} was critical for {Time}",
             now.ServiceId, now.CheckId, DurationText.Format(now.Definition.DeregisterCriticalServiceAfter));
-        return reporter.ProposeAsync(
-            new Deregister { Node = now.Node, ServiceIds = [.. SidecarTranslator.WithSidecar(view, now.Node, now.ServiceId)] }, stopping);
+        var command = new Deregister { Node = now.Node, ServiceIds = [.. SidecarTranslator.WithSidecar(view, now.Node, now.ServiceId)] };
+        if (!await reporter.ProposeAsync(command, stopping).ConfigureAwait(false))
+            scheduler.SetIfAbsent(Key(check), Floor, () => _ = ReapAsync(check));
     }
 
     private static string Key(HealthCheck check) => $"reap {check.CheckId}";

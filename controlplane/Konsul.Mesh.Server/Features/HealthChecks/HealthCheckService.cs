@@ -14,6 +14,8 @@ namespace Konsul.Mesh.Server.Features.HealthChecks;
 /// </summary>
 internal sealed class HealthCheckService : IAsyncDisposable
 {
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
+
     private readonly CancellationTokenSource _stopping = new();
     private readonly SemaphoreSlim _changed = new(1, 1);
     private readonly Dictionary<string, HealthCheck> _seen = new(StringComparer.Ordinal);
@@ -25,6 +27,7 @@ internal sealed class HealthCheckService : IAsyncDisposable
     private readonly HttpProbe _http = new();
     private readonly ProbeRunner _probes;
     private readonly CriticalReaper _reaper;
+    private readonly TimeProvider _time;
     private readonly ILogger _log;
     private Task _loop = Task.CompletedTask;
 
@@ -39,7 +42,7 @@ internal sealed class HealthCheckService : IAsyncDisposable
         ReplicatedState state, string node, Func<HealthCheck, Node?, bool> isReachable, TimeProvider time, IRandom random, ILoggerFactory loggers,
         bool runScripts = false)
     {
-        (_state, _node, _isReachable) = (state, node, isReachable);
+        (_state, _node, _isReachable, _time) = (state, node, isReachable, time);
         _log = loggers.CreateLogger<HealthCheckService>();
         _scheduler = new DeadlineScheduler(time);
         _reporter = new CheckReporter(state, loggers.CreateLogger<CheckReporter>());
@@ -111,7 +114,11 @@ internal sealed class HealthCheckService : IAsyncDisposable
                 var node = catalog.Node(_node);
                 Compare(catalog.Checks(_node).Where(c => !WorkloadChecks.IsMonitored(c) && _isReachable(c, node)), recovered);
                 recovered = false;
-                await _reporter.ReportAsync([.. AliasCheckRunner.Stale(catalog, _node)], _stopping.Token).ConfigureAwait(false);
+                if (!await _reporter.ReportAsync([.. AliasCheckRunner.Stale(catalog, _node)], _stopping.Token).ConfigureAwait(false))
+                {
+                    await Task.Delay(RetryInterval, _time, _stopping.Token).ConfigureAwait(false);
+                    Wake();
+                }
             }
         }
         catch (OperationCanceledException) when (_stopping.IsCancellationRequested)

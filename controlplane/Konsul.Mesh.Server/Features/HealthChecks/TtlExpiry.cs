@@ -34,11 +34,16 @@ internal sealed class TtlExpiry(DeadlineScheduler scheduler, CheckReporter repor
         scheduler.Set(Key(check), check.Definition.Ttl, () => _ = ExpireAsync(check));
     }
 
-    private Task ExpireAsync(HealthCheck check) => current(check) is { } now && now.Type == CheckKind.Ttl && !WorkloadChecks.IsMonitored(now)
-        && now.Status != CheckStatus.Critical
-        ? reporter.ReportAsync(
-            now, CheckStatus.Critical, $"TTL expired: no report for {DurationText.Format(now.Definition.Ttl)}. Last output: {now.Output}", stopping)
-        : Task.CompletedTask;
+    private async Task ExpireAsync(HealthCheck check)
+    {
+        if (current(check) is not { Type: CheckKind.Ttl, Status: not CheckStatus.Critical } now || WorkloadChecks.IsMonitored(now))
+            return;
+        var output = $"TTL expired: no report for {DurationText.Format(now.Definition.Ttl)}. Last output: {now.Output}";
+
+        // A whole TTL again, since whatever failed this write may also have failed the service's reports.
+        if (!await reporter.ReportAsync(now, CheckStatus.Critical, output, stopping).ConfigureAwait(false))
+            scheduler.SetIfAbsent(Key(check), now.Definition.Ttl, () => _ = ExpireAsync(check));
+    }
 
     private static string Key(HealthCheck check) => $"ttl {check.CheckId}";
 }

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using System.Text.Json.Nodes;
 using Konsul.Mesh.TestKit;
 using Konsul.Mesh.TestKit.Processes;
 
@@ -40,6 +41,17 @@ internal sealed class MixedSidecars(string grpcAddress) : IAsyncDisposable
             ];
             await LaunchAsync(service, service == "old" ? PreviousRelease.Folder : Programs.Folder);
         }
+
+        // A server of the previous release that fails to write an alias check tries again only when the catalog changes.
+        await Eventually.HoldsAsync("the checks of both services pass", async () =>
+        {
+            var critical = JsonNode.Parse(await api.GetAsync("/v1/health/state/critical"))!.AsArray();
+            if (!critical.Any(check => Services.Any(s => ((string)check!["ServiceID"]!).StartsWith($"{s}-", StringComparison.Ordinal))))
+                return null;
+            await api.PutAsync("/v1/catalog/register", """{"Node": "wake", "Address": "127.0.0.1", "Service": {"Service": "wake"}}""");
+            await api.PutAsync("/v1/catalog/deregister", """{"Node": "wake"}""");
+            return critical.ToJsonString();
+        });
     }
 
     /// <summary>Kills the sidecar and starts the current build with the same options and cache.</summary>
