@@ -1,0 +1,19 @@
+namespace Konsul.Mesh.Injection;
+
+/// <summary>The fixed names and ports of an injected sidecar.</summary>
+public static class SidecarDefaults
+{
+    public const string ContainerName = "konsul-proxy";
+    public const string AuthMethod = "kubernetes";
+    public const string TokenAudience = "konsul-mesh";
+
+    /// <summary>In every namespace with meshed pods; holds the mesh's root certificates under <see cref="RootsKey"/>.</summary>
+    public const string RootsConfigMap = "konsul-ca-roots";
+    public const string RootsKey = "ca.crt";
+
+    public const int UserId = 5995;
+    public const int InboundPort = 21000;
+    public const int OutboundPort = 15001;
+    public const int AdminPort = 19000;
+    public const int HealthPort = 20200;
+}

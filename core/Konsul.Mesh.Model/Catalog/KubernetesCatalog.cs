@@ -1,0 +1,35 @@
+using System.Security.Cryptography;
+using System.Text;
+
+namespace Konsul.Mesh.Model.Catalog;
+
+/// <summary>How pods appear in the catalog (docs/internals/kubernetes.md). konsul-controller writes these records.</summary>
+public static class KubernetesCatalog
+{
+    /// <summary>Node metadata: the pod's namespace. Marks the node as owned by the controller.</summary>
+    public const string NamespaceKey = "konsul-pod-namespace";
+
+    /// <summary>Node metadata: the pod's UID.</summary>
+    public const string PodUidKey = "konsul-pod-uid";
+
+    /// <summary>Proxy metadata: the qualified name in the sidecar's certificate, if it is not the record's destination service.</summary>
+    public const string IdentityKey = "konsul-identity";
+
+    /// <summary>Proxy metadata: "strict" or "permissive". Overrides config entries.</summary>
+    public const string MutualTlsModeKey = "konsul-mtls-mode";
+
+    public static bool IsPod(Node? node) => node is not null && node.Meta.ContainsKey(NamespaceKey);
+
+    /// <summary>POD.NAMESPACE, with the pod's name shortened by a digest if the whole would be too long.</summary>
+    public static string NodeName(string ns, string pod)
+    {
+        var limit = Names.MaxNameLength - ns.Length - 1;
+        return pod.Length <= limit
+            ? $"{pod}.{ns}"
+            : $"{pod[..(limit - 17)]}-{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(pod)), 0, 8)}.{ns}";
+    }
+
+    /// <summary>The catalog service for a port of a Kubernetes Service: its own name for the first TCP port, else NAME_PORTNAME.</summary>
+    public static string ServiceName(string ns, string service, bool isFirstPort, string? portName) =>
+        QualifiedName.Of(ns, isFirstPort ? service : $"{service}_{portName}");
+}
