@@ -30,9 +30,11 @@ conda_tool() {
 
 install_kubernetes() { conda_tool kubernetes-1.34 kube-apiserver kubernetes-{server,node,client}=1.34 etcd coredns; }
 
+install_helm() { conda_tool helm-4 helm kubernetes-helm=4.2; }
+
 install_node_packages() {
   local entry missing=()
-  for entry in containerd runc buildah jq openssl nft=nftables ip=iproute2 nginx=nginx-light \
+  for entry in containerd runc buildah jq openssl nft=nftables ip=iproute2 nginx=nginx-light redis-server curl \
     "${CNI_PATH:-/usr/lib/cni}/bridge=containernetworking-plugins"; do
     command -v "${entry%=*}" >/dev/null || missing+=("${entry#*=}")
   done
@@ -48,5 +50,6 @@ install_tools() {
   PATH=$PATH:/usr/sbin
   install_node_packages &
   install_kubernetes
+  install_helm
   wait $!
 }

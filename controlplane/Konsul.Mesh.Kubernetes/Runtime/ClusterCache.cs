@@ -1,0 +1,52 @@
+using k8s;
+using k8s.Models;
+using Microsoft.Extensions.Logging;
+
+namespace Konsul.Mesh.Kubernetes.Runtime;
+
+/// <summary>The caches that the webhooks and reconcilers share. Without <see cref="RunAsync"/> they are plain collections.</summary>
+internal sealed class ClusterCache
+{
+    private readonly Dictionary<ResourceType, ResourceCache<CustomResource>> _custom = [];
+    private readonly TaskCompletionSource _synced = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    public ResourceCache<V1Pod> Pods { get; } = new();
+
+    public ResourceCache<V1Service> Services { get; } = new();
+
+    public ResourceCache<V1EndpointSlice> EndpointSlices { get; } = new();
+
+    public ResourceCache<V1Namespace> Namespaces { get; } = new();
+
+    public ResourceCache<V1ServiceAccount> ServiceAccounts { get; } = new();
+
+    /// <summary>The cache of a custom type, empty while its CRD is not installed. Call it first before <see cref="RunAsync"/>.</summary>
+    public ResourceCache<CustomResource> Watch(ResourceType type) =>
+        _custom.TryGetValue(type, out var cache) ? cache : _custom[type] = new();
+
+    public Task WhenSyncedAsync(CancellationToken cancellationToken) => _synced.Task.WaitAsync(cancellationToken);
+
+    public async Task RunAsync(IKubernetes client, TimeProvider time, ILogger log, CancellationToken cancellationToken)
+    {
+        (Task Synced, Task Running)[] informers =
+        [
+            Start(new("", "v1", "pods"), Pods),
+            Start(new("", "v1", "services"), Services),
+            Start(new("discovery.k8s.io", "v1", "endpointslices"), EndpointSlices),
+            Start(new("", "v1", "namespaces"), Namespaces),
+            Start(new("", "v1", "serviceaccounts"), ServiceAccounts),
+            .. _custom.Select(custom => Start(custom.Key, custom.Value)),
+        ];
+        var running = Task.WhenAll(informers.Select(i => i.Running));
+        if (await Task.WhenAny(Task.WhenAll(informers.Select(i => i.Synced)), running) != running)
+            _synced.SetResult();
+        await running;
+
+        (Task, Task) Start<T>(ResourceType type, ResourceCache<T> cache)
+            where T : class, IKubernetesObject<V1ObjectMeta>
+        {
+            var informer = new Informer<T>(client, type, cache, time, log);
+            return (informer.Synced, Task.Run(() => informer.RunAsync(cancellationToken), CancellationToken.None));
+        }
+    }
+}

@@ -1,0 +1,101 @@
+using System.Net;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using k8s;
+using k8s.Autorest;
+using k8s.Models;
+using Microsoft.Extensions.Logging;
+
+namespace Konsul.Mesh.Kubernetes.Runtime;
+
+/// <summary>Keeps a cache current with list and watch requests. The cache keeps its contents while the API server is away.</summary>
+internal sealed class Informer<T>(IKubernetes client, ResourceType type, ResourceCache<T> cache, TimeProvider time, ILogger log)
+    where T : class, IKubernetesObject<V1ObjectMeta>
+{
+    private const int PageSize = 500;
+    private const int WatchSeconds = 300;
+    private static readonly TimeSpan MissingTypeInterval = TimeSpan.FromSeconds(2);
+    private readonly TaskCompletionSource _synced = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private string? _version;
+
+    /// <summary>Completes after the first list. A type that is not installed counts as empty.</summary>
+    public Task Synced => _synced.Task;
+
+    public async Task RunAsync(CancellationToken cancellationToken)
+    {
+        for (var failures = 0; !cancellationToken.IsCancellationRequested;)
+        {
+            var delay = Backoff.After(1);
+            try
+            {
+                _version ??= await ListAsync(cancellationToken);
+                _synced.TrySetResult();
+                await WatchAsync(cancellationToken);
+                failures = 0;
+            }
+            catch (HttpOperationException e) when (e.Response.StatusCode == HttpStatusCode.NotFound)
+            {
+                cache.Replace([]);
+                _synced.TrySetResult();
+                (_version, delay) = (null, MissingTypeInterval);
+            }
+            catch (Exception e)
+            {
+                // An expired resource version (410) or one that a restored API server does not know yet needs a new list.
+                if (e is not (HttpRequestException or IOException or OperationCanceledException))
+                    _version = null;
+                if (++failures % 30 == 2 && !cancellationToken.IsCancellationRequested)
+                    log.LogWarning("Watching {Type} failed, retrying: {Reason}", type, e.Message);
+                delay = Backoff.After(failures);
+            }
+
+            await Task.Delay(delay, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    /// <summary>Drops what no reconciler reads; it is often half of an object's size.</summary>
+    private static T Trim(T item)
+    {
+        item.Metadata.ManagedFields = null;
+        item.Metadata.Annotations?.Remove("kubectl.kubernetes.io/last-applied-configuration");
+        return item;
+    }
+
+    private async Task<string> ListAsync(CancellationToken cancellationToken)
+    {
+        var items = new List<T>();
+        for (string? next = null; ;)
+        {
+            using var response = await client.CustomObjects.ListClusterCustomObjectWithHttpMessagesAsync<Page>(
+                type.Group, type.Version, type.Plural, continueParameter: next, limit: PageSize, cancellationToken: cancellationToken);
+            items.AddRange(response.Body.Items.Select(Trim));
+            next = response.Body.Metadata.ContinueProperty;
+            if (string.IsNullOrEmpty(next))
+            {
+                cache.Replace(items);
+                return response.Body.Metadata.ResourceVersion;
+            }
+        }
+    }
+
+    private async Task WatchAsync(CancellationToken cancellationToken)
+    {
+        // The server ends the watch in time, unless the connection died silently.
+        using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(WatchSeconds + 30), time);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellationToken);
+        var events = client.CustomObjects.WatchListClusterCustomObjectAsync(
+            type.Group, type.Version, type.Plural, allowWatchBookmarks: true, resourceVersion: _version, timeoutSeconds: WatchSeconds,
+            onError: e => throw e, cancellationToken: linked.Token);
+        await foreach (var (kind, value) in events)
+        {
+            var item = Trim(KubernetesJson.Deserialize<T>((JsonElement)value));
+            if (kind == WatchEventType.Deleted)
+                cache.Remove(item);
+            else if (kind is WatchEventType.Added or WatchEventType.Modified)
+                cache.Upsert(item);
+            _version = item.ResourceVersion();
+        }
+    }
+
+    private sealed record Page([property: JsonPropertyName("metadata")] V1ListMeta Metadata, [property: JsonPropertyName("items")] List<T> Items);
+}

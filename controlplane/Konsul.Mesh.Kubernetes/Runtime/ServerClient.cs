@@ -1,0 +1,83 @@
+using System.Globalization;
+using System.Net;
+using System.Net.Http.Json;
+using System.Security.Cryptography.X509Certificates;
+using System.Text.Json.Nodes;
+using Konsul.Mesh.Kubernetes.Configuration;
+using Konsul.Mesh.Net;
+
+namespace Konsul.Mesh.Kubernetes.Runtime;
+
+/// <summary>
+/// The servers' HTTP API. Paths start with /v1/ and must be escaped by the caller. An error response throws
+/// <see cref="ServerException"/>; a connection failure or timeout throws <see cref="HttpRequestException"/>.
+/// </summary>
+internal sealed class ServerClient(HttpMessageHandler handler, Uri address, Func<string?> token, TimeProvider time) : IDisposable
+{
+    private const int WaitSeconds = 30;
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(15);
+    private readonly HttpClient _http = new(handler) { BaseAddress = address, Timeout = Timeout.InfiniteTimeSpan };
+
+    public static ServerClient Create(ControllerSettings settings, TimeProvider time)
+    {
+        var handler = new SocketsHttpHandler
+        {
+            UseProxy = false,
+            AllowAutoRedirect = false,
+            ConnectCallback = HappyEyeballs.ConnectShuffledAsync,
+            ConnectTimeout = TimeSpan.FromSeconds(2),
+            PooledConnectionLifetime = TimeSpan.FromMinutes(5),
+        };
+        if (settings.CaCertFile is { } file)
+        {
+            var policy = new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck };
+            policy.CustomTrustStore.ImportFromPemFile(file);
+            handler.SslOptions.CertificateChainPolicy = policy;
+        }
+
+        return new ServerClient(handler, settings.Server, () => settings.TokenFile is { } path ? File.ReadAllText(path).Trim() : null, time);
+    }
+
+    /// <summary>Null for 404.</summary>
+    public async Task<JsonNode?> GetAsync(string path, CancellationToken cancellationToken) =>
+        (await SendAsync(HttpMethod.Get, path, null, RequestTimeout, cancellationToken)).Body;
+
+    /// <summary>A blocking query: returns when the result's index passes <paramref name="index"/>, or after 30 s. Index 0 returns at once.</summary>
+    public Task<(JsonNode? Body, ulong Index)> WatchAsync(string path, ulong index, CancellationToken cancellationToken) => SendAsync(
+        HttpMethod.Get, $"{path}{(path.Contains('?', StringComparison.Ordinal) ? '&' : '?')}index={index}&wait={WaitSeconds}s", null,
+        RequestTimeout + TimeSpan.FromSeconds(WaitSeconds), cancellationToken);
+
+    public async Task<JsonNode?> PutAsync(string path, JsonNode body, CancellationToken cancellationToken) =>
+        (await SendAsync(HttpMethod.Put, path, body, RequestTimeout, cancellationToken)).Body;
+
+    /// <summary>Null for 404.</summary>
+    public async Task<JsonNode?> DeleteAsync(string path, CancellationToken cancellationToken) =>
+        (await SendAsync(HttpMethod.Delete, path, null, RequestTimeout, cancellationToken)).Body;
+
+    public void Dispose() => _http.Dispose();
+
+    private async Task<(JsonNode? Body, ulong Index)> SendAsync(
+        HttpMethod method, string path, JsonNode? body, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        using var deadline = new CancellationTokenSource(timeout, time);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellationToken);
+        using var request = new HttpRequestMessage(method, path) { Content = body is null ? null : JsonContent.Create(body) };
+        if (token() is { } secret)
+            request.Headers.Add("X-Consul-Token", secret);
+        try
+        {
+            using var response = await _http.SendAsync(request, linked.Token);
+            var index = response.Headers.TryGetValues("X-Consul-Index", out var values) ? ulong.Parse(values.First(), CultureInfo.InvariantCulture) : 0;
+            if (response.StatusCode == HttpStatusCode.NotFound && method != HttpMethod.Put)
+                return (null, index);
+            if (!response.IsSuccessStatusCode)
+                throw new ServerException((int)response.StatusCode, (await response.Content.ReadAsStringAsync(linked.Token)).Trim());
+            var content = await response.Content.ReadAsByteArrayAsync(linked.Token);
+            return (content.Length == 0 ? null : JsonNode.Parse(content), index);
+        }
+        catch (OperationCanceledException e) when (!cancellationToken.IsCancellationRequested)
+        {
+            throw new HttpRequestException($"{method} {path.Split('?')[0]} timed out", e);
+        }
+    }
+}

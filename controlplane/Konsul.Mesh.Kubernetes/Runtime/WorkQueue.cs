@@ -1,0 +1,85 @@
+using System.Threading.Channels;
+using Microsoft.Extensions.Logging;
+
+namespace Konsul.Mesh.Kubernetes.Runtime;
+
+/// <summary>Keys to reconcile. A waiting key is queued once, no key is handled twice at a time, and a failed key is retried with backoff.</summary>
+/// <param name="name">Names the work in the log.</param>
+/// <param name="time">The clock.</param>
+/// <param name="log">Receives failures.</param>
+internal sealed class WorkQueue<TKey>(string name, TimeProvider time, ILogger log)
+    where TKey : notnull
+{
+    private readonly Channel<TKey> _ready = Channel.CreateUnbounded<TKey>();
+    private readonly Lock _lock = new();
+    private readonly HashSet<TKey> _dirty = [];
+    private readonly HashSet<TKey> _active = [];
+    private readonly Dictionary<TKey, int> _failures = [];
+
+    public void Add(TKey key)
+    {
+        lock (_lock)
+        {
+            if (_dirty.Add(key) && !_active.Contains(key))
+                _ready.Writer.TryWrite(key);
+        }
+    }
+
+    /// <summary>Handles keys until canceled, then returns.</summary>
+    public Task RunAsync(Func<TKey, CancellationToken, Task> handler, int workers, CancellationToken cancellationToken) =>
+        Task.WhenAll(Enumerable.Range(0, workers).Select(_ => WorkAsync(handler, cancellationToken)));
+
+    public Task RunAsync(Func<TKey, CancellationToken, Task> handler, CancellationToken cancellationToken) =>
+        RunAsync(handler, 1, cancellationToken);
+
+    private async Task WorkAsync(Func<TKey, CancellationToken, Task> handler, CancellationToken cancellationToken)
+    {
+        try
+        {
+            while (true)
+                await HandleAsync(await _ready.Reader.ReadAsync(cancellationToken), handler, cancellationToken);
+        }
+        catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
+        {
+        }
+    }
+
+    private async Task HandleAsync(TKey key, Func<TKey, CancellationToken, Task> handler, CancellationToken cancellationToken)
+    {
+        int failures;
+        lock (_lock)
+        {
+            _dirty.Remove(key);
+            _active.Add(key);
+            _failures.Remove(key, out failures);
+        }
+
+        try
+        {
+            await handler(key, cancellationToken);
+            failures = 0;
+        }
+        catch (Exception e)
+        {
+            if (++failures % 30 == 3 && !cancellationToken.IsCancellationRequested)
+                log.LogWarning("{Work} failed for {Key}, retrying: {Reason}", name, key, e.Message);
+        }
+
+        lock (_lock)
+        {
+            _active.Remove(key);
+            if (failures > 0)
+                _failures[key] = failures;
+            if (_dirty.Contains(key))
+                _ready.Writer.TryWrite(key);
+            else if (failures > 0)
+                _ = RetryAsync(key, failures, cancellationToken);
+        }
+    }
+
+    private async Task RetryAsync(TKey key, int failures, CancellationToken cancellationToken)
+    {
+        await Task.Delay(Backoff.After(failures), time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        Add(key);
+    }
+}

@@ -1,0 +1,64 @@
+using System.Net;
+using k8s;
+using k8s.Exceptions;
+using Konsul.Mesh.Hosting;
+using Konsul.Mesh.Hosting.Admin;
+using Konsul.Mesh.Hosting.Lifecycle;
+using Konsul.Mesh.Hosting.Options;
+using Konsul.Mesh.Kubernetes.Configuration;
+using Konsul.Mesh.Kubernetes.Runtime;
+using Microsoft.Extensions.Logging;
+
+namespace Konsul.Mesh.Kubernetes.Startup;
+
+/// <summary>Composes konsul-controller and runs it until it is told to stop.</summary>
+internal static class ControllerProgram
+{
+    private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(10);
+
+    public static Task<int> RunAsync(ProcessEnvironment environment) =>
+        ProgramRunner.RunAsync(ControllerOptions.Schema, environment, ControllerSettings.From, RunAsync);
+
+    private static async Task<int> RunAsync(ProgramContext context, ControllerSettings settings)
+    {
+        var (time, loggers, stopping) = (context.Time, context.Logging.Factory, context.Drain.Draining);
+        using var signals = context.WatchSignals(DrainTimeout);
+        using var kubernetes = new k8s.Kubernetes(KubernetesConfig(settings));
+        using var server = ServerClient.Create(settings, time);
+        var cache = new ClusterCache();
+        var synced = context.Readiness.Add("cache", "listing Kubernetes resources");
+        List<IReconciler> reconcilers = [];
+
+        await using var health = new AdminEndpoint(
+            context.Admin(settings.HealthAddress, DrainTimeout) with { WriteFrom = [IPNetwork.Parse("127.0.0.0/8")] });
+        await health.StartAsync(stopping);
+        context.Ports.Add("health", health.Port);
+        context.Ports.Write();
+
+        var informers = cache.RunAsync(kubernetes, time, loggers.CreateLogger<ClusterCache>(), stopping);
+        await cache.WhenSyncedAsync(stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        synced.Met();
+        await new Leadership(kubernetes, settings.Namespace, reconcilers, time, loggers.CreateLogger<Leadership>()).RunAsync(stopping);
+        await informers;
+        return ExitCode.Ok;
+    }
+
+    private static KubernetesClientConfiguration KubernetesConfig(ControllerSettings settings)
+    {
+        try
+        {
+            var config = settings.Kubeconfig is { } file
+                ? KubernetesClientConfiguration.BuildConfigFromConfigFile(file)
+                : KubernetesClientConfiguration.InClusterConfig();
+            config.UserAgent = $"konsul-controller/{ControllerOptions.Schema.Version}";
+            config.HttpClientTimeout = TimeSpan.FromSeconds(30);
+            return config;
+        }
+        catch (KubeConfigException e)
+        {
+            throw settings.Kubeconfig is null
+                ? new StartupException(ExitCode.Usage, "--kubeconfig is required outside a pod with a service account token", e)
+                : new StartupException(ExitCode.BadFile, $"--kubeconfig: {e.Message}", e);
+        }
+    }
+}
