@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Konsul.Mesh.Model.Intentions;
 
 namespace Konsul.Mesh.State.Events;
 
@@ -79,9 +80,9 @@ internal sealed class WatchRegistry
                 {
                     CollectPrefixes(topic.Key, woken);
                 }
-                else if (topic is { Kind: TopicKind.IntentionsFor, Key: Model.Intentions.Intention.Wildcard })
+                else if (topic.Kind == TopicKind.IntentionsFor && Intention.IsWildcard(topic.Key))
                 {
-                    foreach (var destination in _destinations)
+                    foreach (var destination in _destinations.Where(d => Intention.Covers(topic.Key, d)))
                     {
                         Collect(Topic.IntentionsFor(destination), woken);
                     }

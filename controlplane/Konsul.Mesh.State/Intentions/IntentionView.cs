@@ -30,12 +30,11 @@ public sealed class IntentionView
 
     public Intention? ById(string id) => _tables.ById.TryGetValue(id, out var key) ? _tables.Intentions.GetValueOrDefault(key) : null;
 
-    /// <summary>All that may decide about connections to a service: those naming it and those for any destination.</summary>
-    public ImmutableArray<Intention> ForDestination(string name) =>
-        [.. Sort(name == Intention.Wildcard ? To(name) : To(name).Concat(To(Intention.Wildcard)))];
+    /// <summary>All that may decide about connections to a service: those naming it and those with a wildcard for it.</summary>
+    public ImmutableArray<Intention> ForDestination(string name) => [.. Sort(Intention.PatternsOf(name).SelectMany(To))];
 
     /// <summary>All that may decide about connections from a service.</summary>
-    public ImmutableArray<Intention> ForSource(string name) => [.. All.Where(i => i.SourceName == name || i.SourceName == Intention.Wildcard)];
+    public ImmutableArray<Intention> ForSource(string name) => [.. All.Where(i => Intention.Covers(i.SourceName, name))];
 
     /// <summary>Every destination that has intentions, in order.</summary>
     internal IEnumerable<string> Destinations => _tables.Intentions.Select(e => e.Key.First).Distinct();

@@ -125,9 +125,9 @@ public sealed partial class ChainCompiler
     {
         var defaults = target.Peer.Length > 0 ? null : _entries.Defaults(target.Service);
         var name = target.Peer.Length > 0
-            ? $"{target.Service}.{Names.DefaultNamespace}.{target.Peer}.external.{_request.TrustDomain}"
-            : ServiceSni.For(
-                target.Service, Names.DefaultNamespace, target.Datacenter, _request.TrustDomain, target.ServiceSubset.Length > 0 ? target.ServiceSubset : null);
+            ? $"{QualifiedName.NameOf(target.Service)}.{QualifiedName.NamespaceOf(target.Service)}.{target.Peer}.external.{_request.TrustDomain}"
+            : ServiceSni.ForService(
+                target.Service, target.Datacenter, _request.TrustDomain, target.ServiceSubset.Length > 0 ? target.ServiceSubset : null);
         var external = defaults is { ExternalSni.Length: > 0 };
         var gateway = external ? ""
             : _request.OverrideMeshGateway.Length > 0 ? _request.OverrideMeshGateway

@@ -91,7 +91,7 @@ public sealed partial class ChainCompiler
             Destination = new ServiceRouteDestination { Service = router.Name },
         };
         routes.Add(new ChainRoute(rest, Next(router.Name, "").Key));
-        return Add(new RouterNode(ServiceId(router.Name), routes.DrainToImmutable()));
+        return Add(new RouterNode(ChainTarget.IdOf(router.Name), routes.DrainToImmutable()));
     }
 
     private ChainNode Next(string service, string subset) => subset.Length > 0
@@ -106,7 +106,7 @@ public sealed partial class ChainCompiler
             return Resolve(target);
         }
 
-        var key = $"splitter:{ServiceId(splitter.Name)}";
+        var key = $"splitter:{ChainTarget.IdOf(splitter.Name)}";
         return _nodes.TryGetValue(key, out var known) ? known : Split(splitter);
     }
 
@@ -145,7 +145,7 @@ public sealed partial class ChainCompiler
         }
 
         _splitting.RemoveAt(_splitting.Count - 1);
-        return Add(new SplitterNode(ServiceId(splitter.Name), splits.DrainToImmutable()));
+        return Add(new SplitterNode(ChainTarget.IdOf(splitter.Name), splits.DrainToImmutable()));
     }
 
     /// <summary>The inner split with the outer one's header edits: where both edit a header, the inner one, which is nearer, wins.</summary>
@@ -220,6 +220,4 @@ public sealed partial class ChainCompiler
     private ChainTarget TargetOf(string service) => new() { Service = service, Datacenter = _request.Datacenter };
 
     private static string OwnOr(string own, string? given) => string.IsNullOrEmpty(given) ? own : given;
-
-    private static string ServiceId(string service) => $"{service}.{Names.DefaultNamespace}.default";
 }

@@ -5,6 +5,7 @@ namespace Konsul.Mesh.Model.Chains;
 /// <summary>Some instances of a service: a subset of them, in one datacenter or at one peer.</summary>
 public sealed record ChainTarget
 {
+    /// <summary>A qualified name.</summary>
     public required string Service { get; init; }
 
     /// <summary>Empty for all instances.</summary>
@@ -33,8 +34,12 @@ public sealed record ChainTarget
     public string Name { get; init; } = "";
 
     public string Id => Peer.Length > 0
-        ? $"{Prefix}{Service}.{Names.DefaultNamespace}.default.external.{Peer}"
-        : $"{Prefix}{Service}.{Names.DefaultNamespace}.default.{Datacenter}";
+        ? $"{Prefix}{IdOf(Service)}.external.{Peer}"
+        : $"{Prefix}{IdOf(Service)}.{Datacenter}";
+
+    /// <summary>NAME.NAMESPACE.PARTITION, as in Consul. A dot in the namespace is escaped to keep IDs unique.</summary>
+    internal static string IdOf(string service) =>
+        $"{QualifiedName.NameOf(service)}.{QualifiedName.NamespaceOf(service).Replace(".", "%2E", StringComparison.Ordinal)}.default";
 
     private string Prefix => ServiceSubset.Length > 0 ? ServiceSubset + "." : "";
 }

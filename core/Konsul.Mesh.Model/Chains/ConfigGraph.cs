@@ -118,7 +118,7 @@ public static class ConfigGraph
 
         foreach (var listener in gateway.Listeners.Where(l => ConfigEntrySets.IsHttpLike(l.Protocol)))
         {
-            foreach (var service in listener.Services.Where(s => s.Name != Intention.Wildcard))
+            foreach (var service in listener.Services.Where(s => !Intention.IsWildcard(s.Name)))
             {
                 var protocol = entries.ProtocolOf(service.Name);
                 if (protocol != listener.Protocol)

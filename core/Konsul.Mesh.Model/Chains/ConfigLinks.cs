@@ -9,11 +9,7 @@ public static class ConfigLinks
     internal static readonly string[] Kinds = [ServiceRouter.KindWord, ServiceSplitter.KindWord, ServiceResolver.KindWord];
 
     /// <summary>Each other service once; nothing for kinds that do not lead on.</summary>
-    public static IEnumerable<string> Of(ConfigEntry entry) => (entry switch
-    {
-        ServiceRouter router => router.Routes.SelectMany(r => new[] { r.Destination?.Service, r.Mirror?.Service }),
-        ServiceSplitter splitter => splitter.Splits.Select(s => s.Service),
-        ServiceResolver resolver => resolver.Failover.Values.SelectMany(f => f.Targets.Select(t => t.Service).Append(f.Service)).Append(resolver.Redirect?.Service),
-        _ => [],
-    }).OfType<string>().Where(s => s.Length > 0 && s != entry.Name).Distinct();
+    public static IEnumerable<string> Of(ConfigEntry entry) => Kinds.Contains(entry.Kind)
+        ? EntryNamespaces.References(entry).OfType<string>().Where(s => s.Length > 0 && s != entry.Name).Distinct()
+        : [];
 }

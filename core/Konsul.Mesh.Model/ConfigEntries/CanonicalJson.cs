@@ -3,6 +3,8 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using Konsul.Mesh.Model.ConfigEntries.Rules;
+using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.Model.Text;
 
 namespace Konsul.Mesh.Model.ConfigEntries;
@@ -12,7 +14,9 @@ namespace Konsul.Mesh.Model.ConfigEntries;
 /// the member: names in any case or in snake_case become exact; an unknown name, a name given twice and a value of a wrong type are refused; null
 /// counts as not given; durations may be Go text or nanoseconds.
 /// </summary>
-internal sealed class CanonicalJson(Utf8JsonWriter writer)
+/// <param name="writer">Receives the result.</param>
+/// <param name="entryName">The qualified name of the config entry being read; null for JSON that has no namespaces.</param>
+internal sealed class CanonicalJson(Utf8JsonWriter writer, string? entryName = null)
 {
     private static readonly ConcurrentDictionary<JsonTypeInfo, Dictionary<string, JsonPropertyInfo>> Members = new();
 
@@ -38,16 +42,70 @@ internal sealed class CanonicalJson(Utf8JsonWriter writer)
         }
     }
 
+    /// <summary>Looks ahead for an object's <c>Namespace</c> and the field that it qualifies; each is empty if omitted.</summary>
+    /// <param name="reader">A copy, positioned at the start of the object.</param>
+    /// <param name="field">Name or Service.</param>
+    /// <param name="path">The object's full name, for messages.</param>
+    public static (string Namespace, string Name) ReadReference(Utf8JsonReader reader, string field, string path)
+    {
+        var (ns, name) = (ReadAhead(reader, EntryNamespaces.Field, path), ReadAhead(reader, field, path));
+        if (ns is not ("" or Intention.Wildcard))
+        {
+            Rule.Service(Join(path, EntryNamespaces.Field), ns);
+        }
+
+        if (name.Contains(QualifiedName.Separator, StringComparison.Ordinal))
+        {
+            var full = Join(path, field);
+            throw new ConfigEntryException(full, $"{full} \"{DisplayText.Of(name)}\" {Names.CheckName(name)}; use the Namespace field");
+        }
+
+        return (ns, name);
+    }
+
+    private static string ReadAhead(Utf8JsonReader reader, string field, string path)
+    {
+        var (key, full) = (Key(field), Join(path, field));
+        string? value = null;
+        while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
+        {
+            var isField = Key(reader.GetString()!) == key;
+            reader.Read();
+            if (isField)
+            {
+                value = value is not null ? throw ConfigEntryException.Form(full, $"field \"{full}\" is specified more than once")
+                    : reader.TokenType is JsonTokenType.String or JsonTokenType.Null ? reader.GetString() ?? ""
+                    : throw Wrong(ref reader, full, "a string");
+            }
+
+            reader.Skip();
+        }
+
+        return value ?? "";
+    }
+
     private void WriteObject(ref Utf8JsonReader reader, JsonTypeInfo type, string path)
     {
         Require(ref reader, JsonTokenType.StartObject, path, "an object");
         var members = Members.GetOrAdd(type, MembersOf);
         var seen = new HashSet<string>(StringComparer.Ordinal);
+        var qualified = entryName is null ? null : EntryNamespaces.QualifiedField(type.Type);
         writer.WriteStartObject();
+        if (qualified is not null)
+        {
+            var (ns, service) = ReadReference(reader, qualified, path);
+            writer.WriteString(qualified, path.Length == 0 ? entryName : EntryNamespaces.Resolve(entryName!, qualified, ns, service));
+        }
+
         while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
         {
             var name = reader.GetString()!;
             reader.Read();
+            if (qualified is not null && (Key(name) == Key(qualified) || Key(name) == Key(EntryNamespaces.Field)))
+            {
+                continue;
+            }
+
             if (!members.TryGetValue(Key(name), out var member))
             {
                 SkipKnown(ref reader, name, path);
@@ -167,7 +225,7 @@ internal sealed class CanonicalJson(Utf8JsonWriter writer)
         writer.WriteRawValue(reader.ValueSpan);
     }
 
-    /// <summary>Tenancy that clients write out although there is only the default one, and what the server alone decides.</summary>
+    /// <summary>Tenancy that clients write out where only the default exists, and what the server alone decides.</summary>
     private static void SkipKnown(ref Utf8JsonReader reader, string name, string path)
     {
         var full = Join(path, DisplayText.Of(name));

@@ -5,7 +5,7 @@ namespace Konsul.Mesh.Model.ConfigEntries;
 
 /// <summary>
 /// A piece of the mesh's configuration as a user wrote it. Its key is (<see cref="Kind"/>, <see cref="Name"/>); for kinds about a service, the
-/// name is the service's. Members keep Consul's names, so that the JSON form of an entry is Consul's.
+/// name is the service's qualified name. Members keep Consul's names, so that the JSON form of an entry is Consul's.
 /// </summary>
 [JsonConverter(typeof(ConfigEntryConverter))]
 public abstract record ConfigEntry

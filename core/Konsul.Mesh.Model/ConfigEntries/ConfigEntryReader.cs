@@ -18,6 +18,10 @@ public static class ConfigEntryReader
 
     public static bool IsKind(string word) => ConfigEntryKind.All.ContainsKey(word);
 
+    /// <summary>Whether entries of the kind belong to a namespace. The others apply to the whole mesh.</summary>
+    public static bool IsNamespaced(string kind) =>
+        ConfigEntryKind.All.TryGetValue(kind, out var known) && EntryNamespaces.QualifiedField(known.Type.Type) is not null;
+
     /// <summary>Reads an entry, brings it into its normal form and checks what can be checked without looking at others.</summary>
     /// <exception cref="ConfigEntryException">Names the member and says what is wrong.</exception>
     public static ConfigEntry Read(ReadOnlySpan<byte> json)
@@ -35,15 +39,16 @@ public static class ConfigEntryReader
     /// <summary>Like <see cref="Read"/>, plus the checks for new entries only: cost and <see cref="SupportedSettings"/>.</summary>
     /// <param name="json">A request's body.</param>
     /// <param name="authorize">Sees the entry before it is validated, which compiles its patterns; throws to refuse it.</param>
+    /// <param name="ns">The namespace of an entry that names none; empty for the default one.</param>
     /// <exception cref="ConfigEntryException">Names the member and says what is wrong.</exception>
-    public static ConfigEntry ReadNew(ReadOnlySpan<byte> json, Action<ConfigEntry>? authorize = null)
+    public static ConfigEntry ReadNew(ReadOnlySpan<byte> json, Action<ConfigEntry>? authorize = null, string ns = "")
     {
         ConfigEntry entry;
         try
         {
             entry = JsonLimits.Check(json, MaxDepth) is { } exceeded
                 ? throw ConfigEntryException.Form("", exceeded)
-                : WithName(Decode(json, KindOf(json)));
+                : WithName(Decode(json, KindOf(json), ns));
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
@@ -114,16 +119,22 @@ public static class ConfigEntryReader
     private static ConfigEntry WithName(ConfigEntry entry) =>
         entry.Name.Length == 0 ? entry with { Name = ConfigEntryKind.All[entry.Kind].OnlyName } : entry;
 
-    private static ConfigEntry Decode(ReadOnlySpan<byte> json, ConfigEntryKind kind) => (ConfigEntry)Decode(json, kind.Type, "");
+    private static ConfigEntry Decode(ReadOnlySpan<byte> json, ConfigEntryKind kind, string ns = "")
+    {
+        var reader = new Utf8JsonReader(json, new JsonReaderOptions { MaxDepth = MaxDepth });
+        reader.Read();
+        var (own, name) = IsNamespaced(kind.Word) ? CanonicalJson.ReadReference(reader, nameof(ConfigEntry.Name), "") : ("", "");
+        return (ConfigEntry)Decode(json, kind.Type, "", name.Length == 0 ? "" : QualifiedName.Of(own.Length > 0 ? own : ns, name));
+    }
 
-    private static object Decode(ReadOnlySpan<byte> json, JsonTypeInfo type, string path)
+    private static object Decode(ReadOnlySpan<byte> json, JsonTypeInfo type, string path, string? entryName = null)
     {
         var canonical = new ArrayBufferWriter<byte>(json.Length + 16);
         var reader = new Utf8JsonReader(json, new JsonReaderOptions { MaxDepth = MaxDepth });
         reader.Read();
         using (var writer = new Utf8JsonWriter(canonical, new JsonWriterOptions { SkipValidation = true }))
         {
-            new CanonicalJson(writer).Write(ref reader, type, path);
+            new CanonicalJson(writer, entryName).Write(ref reader, type, path);
         }
 
         if (reader.Read())

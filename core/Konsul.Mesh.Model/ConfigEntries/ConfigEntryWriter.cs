@@ -18,20 +18,26 @@ public static class ConfigEntryWriter
 
     public static void Write(Utf8JsonWriter writer, ConfigEntry entry)
     {
-        using var document = JsonSerializer.SerializeToDocument(entry, Sparse.GetTypeInfo(entry.GetType()));
+        var type = Sparse.GetTypeInfo(entry.GetType());
+        using var document = JsonSerializer.SerializeToDocument(entry, type);
         writer.WriteStartObject();
         writer.WriteString("Kind", entry.Kind);
-        foreach (var member in document.RootElement.EnumerateObject())
-        {
-            member.WriteTo(writer);
-        }
-
+        WriteMembers(writer, document.RootElement, type, entry.Name);
         writer.WriteEndObject();
     }
 
     /// <summary>A part of an entry, such as a route.</summary>
     public static void WritePart<T>(Utf8JsonWriter writer, T part)
         where T : class => JsonSerializer.Serialize(writer, part, Sparse.GetTypeInfo(typeof(T)));
+
+    /// <summary>A part that refers to services, as it appears in the entry of the given qualified name.</summary>
+    public static void WriteReferringPart<T>(Utf8JsonWriter writer, T part, string entryName)
+        where T : class
+    {
+        var type = Sparse.GetTypeInfo(typeof(T));
+        using var document = JsonSerializer.SerializeToDocument(part, type);
+        WriteValue(writer, document.RootElement, type, entryName);
+    }
 
     /// <summary>The same form as bytes: equal entries give equal bytes.</summary>
     public static byte[] ToBytes(ConfigEntry entry)
@@ -43,6 +49,53 @@ public static class ConfigEntryWriter
         }
 
         return buffer.WrittenSpan.ToArray();
+    }
+
+    private static void WriteValue(Utf8JsonWriter writer, JsonElement value, JsonTypeInfo type, string entryName)
+    {
+        if (value.ValueKind == JsonValueKind.Array && type.Kind == JsonTypeInfoKind.Enumerable)
+        {
+            writer.WriteStartArray();
+            foreach (var item in value.EnumerateArray())
+            {
+                WriteValue(writer, item, Sparse.GetTypeInfo(type.ElementType!), entryName);
+            }
+
+            writer.WriteEndArray();
+        }
+        else if (value.ValueKind == JsonValueKind.Object && type.Kind != JsonTypeInfoKind.None)
+        {
+            writer.WriteStartObject();
+            WriteMembers(writer, value, type, entryName);
+            writer.WriteEndObject();
+        }
+        else
+        {
+            value.WriteTo(writer);
+        }
+    }
+
+    /// <summary>Splits qualified names. Namespace is omitted where both the entry and the reference are in the default one.</summary>
+    private static void WriteMembers(Utf8JsonWriter writer, JsonElement value, JsonTypeInfo type, string entryName)
+    {
+        var qualified = EntryNamespaces.QualifiedField(type.Type);
+        foreach (var member in value.EnumerateObject())
+        {
+            writer.WritePropertyName(member.Name);
+            if (qualified is null || !member.NameEquals(qualified))
+            {
+                var inner = type.ElementType ?? type.Properties.First(p => member.NameEquals(p.Name)).PropertyType;
+                WriteValue(writer, member.Value, Sparse.GetTypeInfo(inner), entryName);
+                continue;
+            }
+
+            var (ns, name) = QualifiedName.Split(member.Value.GetString()!);
+            writer.WriteStringValue(name);
+            if (ns != Names.DefaultNamespace || QualifiedName.NamespaceOf(entryName) != Names.DefaultNamespace)
+            {
+                writer.WriteString(EntryNamespaces.Field, ns);
+            }
+        }
     }
 
     private static void LeaveOutEmpty(JsonTypeInfo type)

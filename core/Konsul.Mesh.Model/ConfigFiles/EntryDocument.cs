@@ -25,12 +25,13 @@ public sealed partial class EntryDocument
         Write(writer, [node], ConfigEntryKind.All.GetValueOrDefault(kind ?? "")?.Type, "");
     }
 
+    /// <param name="ns">The namespace of an entry that names none; empty for the default one.</param>
     /// <exception cref="ConfigFileException">The entry is invalid.</exception>
-    public ConfigEntry Read()
+    public ConfigEntry Read(string ns = "")
     {
         try
         {
-            return ConfigEntryReader.ReadNew(_json.WrittenSpan);
+            return ConfigEntryReader.ReadNew(_json.WrittenSpan, ns: ns);
         }
         catch (ConfigEntryException e)
         {

@@ -17,28 +17,39 @@ public static class ServiceSni
     /// <summary>What all names of a datacenter end with.</summary>
     public static string For(string datacenter, TrustDomain trustDomain) => Suffix(datacenter, $"{trustDomain}");
 
+    public static string ForService(string qualifiedService, string datacenter, TrustDomain trustDomain, string? subset = null) =>
+        ForService(qualifiedService, datacenter, $"{trustDomain}", subset);
+
+    public static string ForService(string qualifiedService, string datacenter, string trustDomain, string? subset = null) =>
+        For(QualifiedName.NameOf(qualifiedService), QualifiedName.NamespaceOf(qualifiedService), datacenter, trustDomain, subset);
+
     public static string For(string service, string ns, string datacenter, TrustDomain trustDomain, string? subset = null) =>
         For(service, ns, datacenter, $"{trustDomain}", subset);
 
     public static string For(string service, string ns, string datacenter, string trustDomain, string? subset = null)
     {
         // Gateways match by suffix, so each part depends only on what follows it.
-        var name = Prepend(service, $"{ns}.{Suffix(datacenter, trustDomain)}", MaxLength - Reserved);
+        var name = Prepend(service, PrependNamespace(ns, Suffix(datacenter, trustDomain)), MaxLength - Reserved);
         return subset is null ? name : Prepend(subset, name, MaxLength);
     }
 
     private static string Suffix(string datacenter, string trustDomain) =>
         Prepend(datacenter, $"internal.{trustDomain}", MaxLength - (3 * Reserved));
 
+    /// <summary>One label that keeps case apart, so that no tenant can produce the name of another tenant's service.</summary>
+    private static string PrependNamespace(string ns, string suffix) => ns.Any(c => c == '.' || char.IsAsciiLetterUpper(c))
+        ? $"{Digest(ns)}.{suffix}"
+        : Prepend(ns, suffix, MaxLength - (2 * Reserved));
+
     private static string Prepend(string part, string suffix, int limit)
     {
         (part, suffix) = (part.ToLowerInvariant(), suffix.ToLowerInvariant());
-        if (Names.IsHostName(part) && part.Length + 1 + suffix.Length <= limit)
-        {
-            return $"{part}.{suffix}";
-        }
+        return $"{(Names.IsHostName(part) && part.Length + 1 + suffix.Length <= limit ? part : Digest(part))}.{suffix}";
+    }
 
-        var readable = string.Concat(part.Where(char.IsAsciiLetterOrDigit).Take(12));
-        return $"{readable}-{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(part)), 0, 8)}.{suffix}";
+    private static string Digest(string part)
+    {
+        var readable = string.Concat(part.Where(char.IsAsciiLetterOrDigit).Take(12)).ToLowerInvariant();
+        return $"{readable}-{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(part)), 0, 8)}";
     }
 }

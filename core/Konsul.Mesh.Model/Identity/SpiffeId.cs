@@ -21,6 +21,7 @@ public sealed record SpiffeId
         if (parts is ["", "ns", var ns, "dc", var dc, "svc", var service])
         {
             (Namespace, Datacenter, Service) = (ns, dc, service);
+            QualifiedService = QualifiedName.Of(ns, service);
         }
         else if (parts is ["", "agent", "server", "dc", var serverDc])
         {
@@ -40,10 +41,16 @@ public sealed record SpiffeId
 
     public string? Service { get; }
 
+    /// <summary>The service with its namespace (<see cref="QualifiedName"/>). Only this identifies a workload; names repeat.</summary>
+    public string? QualifiedService { get; }
+
     public bool IsServer => Service is null && Datacenter is not null;
 
     public static SpiffeId ForService(TrustDomain trustDomain, string ns, string datacenter, string service) =>
         new(trustDomain, $"/ns/{Segment(ns)}/dc/{Segment(datacenter)}/svc/{Segment(service)}");
+
+    public static SpiffeId ForService(TrustDomain trustDomain, string datacenter, string qualifiedService) =>
+        ForService(trustDomain, QualifiedName.NamespaceOf(qualifiedService), datacenter, QualifiedName.NameOf(qualifiedService));
 
     public static SpiffeId ForServer(TrustDomain trustDomain, string datacenter) =>
         new(trustDomain, $"/agent/server/dc/{Segment(datacenter)}");

@@ -12,6 +12,7 @@ internal static class SvidProfile
     private const string BasicConstraintsOid = "2.5.29.19";
     private const string KeyUsageOid = "2.5.29.15";
     private const string ExtendedKeyUsageOid = "2.5.29.37";
+    private const string AnyUsageOid = "2.5.29.37.0";
     private const X509KeyUsageFlags Signing = X509KeyUsageFlags.KeyCertSign | X509KeyUsageFlags.CrlSign;
 
     public static SvidResult Check(X509Certificate2 leaf, SvidUsage usage)
@@ -19,6 +20,10 @@ internal static class SvidProfile
         var extensions = leaf.Extensions;
         return CheckConstraints(extensions, usage) ?? ReadId(extensions);
     }
+
+    public static bool MayIssueFor(X509Certificate2 issuer, SvidUsage usage) =>
+        Single(issuer.Extensions, ExtendedKeyUsageOid) is not X509EnhancedKeyUsageExtension extended
+        || extended.EnhancedKeyUsages.Cast<Oid>().Any(o => o.Value == AnyUsageOid || o.Value == OidOf(usage).Value);
 
     private static SvidResult? CheckConstraints(X509ExtensionCollection extensions, SvidUsage usage)
     {

@@ -138,7 +138,15 @@ public sealed class SvidVerifier
         policy.RevocationMode = X509RevocationMode.NoCheck;
         policy.VerificationTime = now.UtcDateTime;
         policy.VerificationTimeIgnored = false;
-        policy.ApplicationPolicy.Add(SvidProfile.OidOf(usage));
+
+        // The CA limits the application policies of a leaf outside the default namespace to serverAuth, so that releases without
+        // namespaces refuse it as a client. Its extended key usage has been checked, and its issuers' is checked below.
+        var isNamespaced = id.QualifiedService != id.Service;
+        if (!isNamespaced)
+        {
+            policy.ApplicationPolicy.Add(SvidProfile.OidOf(usage));
+        }
+
         foreach (var root in _roots)
         {
             policy.CustomTrustStore.Add(root);
@@ -157,6 +165,11 @@ public sealed class SvidVerifier
         }
 
         var certificates = chain.ChainElements.Select(e => e.Certificate).ToList();
+        if (isNamespaced && !certificates.Skip(1).All(issuer => SvidProfile.MayIssueFor(issuer, usage)))
+        {
+            return SvidResult.Reject(SvidError.Untrusted, $"The extended key usage of an issuer of {id} does not allow the role {usage}.");
+        }
+
         var bound = certificates.Skip(1).Select(AuthorityName.DatacenterOf).FirstOrDefault(d => d is not null);
         if (bound is not null && id.Datacenter is { } there && there != bound)
         {

@@ -2,10 +2,16 @@ using System.Collections.Immutable;
 
 namespace Konsul.Mesh.Model.Intentions;
 
-/// <summary>"<see cref="SourceName"/> may (not) open connections to <see cref="DestinationName"/>". Its key is (source, destination); "*" means any service.</summary>
+/// <summary>
+/// Whether <see cref="SourceName"/> may connect to <see cref="DestinationName"/>; the pair is the key. Each is a qualified name or a
+/// wildcard: <c>*</c> (the default namespace), <c>prod/*</c> or <c>*/*</c>.
+/// </summary>
 public sealed record Intention
 {
     public const string Wildcard = "*";
+
+    /// <summary>Every service of every namespace.</summary>
+    public const string Everything = "*/*";
 
     /// <summary>A UUID, given at creation.</summary>
     public string Id { get; init; } = "";
@@ -32,16 +38,35 @@ public sealed record Intention
 
     public ulong ModifyIndex { get; init; }
 
-    /// <summary>Exact beats wildcard, and the destination weighs more than the source: 9 exact/exact, 8 any source to an exact
-    /// destination, 6 exact source to any destination, 5 any to any (Consul's numbers).</summary>
-    public int Precedence => (SourceName == Wildcard, DestinationName == Wildcard) switch
+    /// <summary>Consul's numbers, from 9 (both exact) to 1 (<c>*/*</c> to <c>*/*</c>). The destination outweighs the source.</summary>
+    public int Precedence => 9 - (3 * Wildcards(DestinationName)) - Wildcards(SourceName);
+
+    public bool Matches(string source, string destination) => Covers(SourceName, source) && Covers(DestinationName, destination);
+
+    public static bool IsWildcard(string pattern) => Wildcards(pattern) > 0;
+
+    /// <summary>Whether a pattern includes a service, or everything that another pattern includes.</summary>
+    public static bool Covers(string pattern, string service) =>
+        pattern == service || pattern == Everything || (IsWildcard(pattern) && pattern == NamespaceWildcard(service));
+
+    /// <summary>The patterns that cover a service or pattern, most specific first.</summary>
+    public static string[] PatternsOf(string service) => Wildcards(service) switch
     {
-        (false, false) => 9,
-        (true, false) => 8,
-        (false, true) => 6,
-        (true, true) => 5,
+        0 => [service, NamespaceWildcard(service), Everything],
+        1 => [service, Everything],
+        _ => [Everything],
     };
 
-    public bool Matches(string source, string destination) =>
-        (SourceName == Wildcard || SourceName == source) && (DestinationName == Wildcard || DestinationName == destination);
+    /// <summary>Null if <paramref name="pattern"/> is a qualified name or a wildcard, else the reason.</summary>
+    public static string? CheckName(string pattern) => Wildcards(pattern) switch
+    {
+        0 when QualifiedName.NamespaceOf(pattern) == Wildcard => "must be \"*\" if its namespace is \"*\"",
+        0 => QualifiedName.Check(pattern),
+        1 when Names.CheckName(QualifiedName.NamespaceOf(pattern)) is { } reason => $"has a namespace that {reason}",
+        _ => null,
+    };
+
+    private static string NamespaceWildcard(string service) => QualifiedName.Of(QualifiedName.NamespaceOf(service), Wildcard);
+
+    private static int Wildcards(string pattern) => pattern == Everything ? 2 : QualifiedName.NameOf(pattern) == Wildcard ? 1 : 0;
 }

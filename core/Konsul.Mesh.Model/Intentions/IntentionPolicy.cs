@@ -5,7 +5,7 @@ using Konsul.Mesh.Model.ConfigEntries;
 namespace Konsul.Mesh.Model.Intentions;
 
 /// <summary>
-/// All intentions about one destination, compiled: one lookup decides. The single intention of highest precedence decides
+/// All intentions about one destination, compiled. The single intention of highest precedence decides
 /// (see <see cref="Intention.Precedence"/>), whatever the order in which they were written; without any, the default does.
 /// </summary>
 public sealed class IntentionPolicy
@@ -38,25 +38,28 @@ public sealed class IntentionPolicy
     {
         var otherwise = new IntentionDecision(defaultAction == IntentionAction.Allow, "");
         var bySource = new Dictionary<string, IntentionDecision>(StringComparer.Ordinal);
-        var about = intentions.Where(i => i.DestinationName == Intention.Wildcard || i.DestinationName == destination);
+        var about = intentions.Where(i => Intention.Covers(i.DestinationName, destination));
         foreach (var intention in about.OrderBy(i => i.Precedence).ThenBy(i => i.Action == IntentionAction.Deny))
         {
             var permissions = RequestPermissions.Compile(intention, defaultAction);
             var decision = new IntentionDecision(intention.Action == IntentionAction.Allow && permissions is null, intention.Id, permissions);
-            if (intention.SourceName == Intention.Wildcard)
+            if (Intention.IsWildcard(intention.SourceName))
             {
-                // A wildcard source of higher precedence also overrules exact sources seen so far (8 beats 6).
-                otherwise = decision;
-                bySource.Clear();
+                // A wildcard source of higher precedence also overrules the narrower sources seen so far (8 beats 6).
+                foreach (var source in bySource.Keys.Where(s => Intention.Covers(intention.SourceName, s)).ToList())
+                {
+                    bySource.Remove(source);
+                }
             }
-            else
-            {
-                bySource[intention.SourceName] = decision;
-            }
+
+            bySource[intention.SourceName] = decision;
         }
 
         return new IntentionPolicy(destination, bySource.ToFrozenDictionary(StringComparer.Ordinal), otherwise) { TokenProviders = [.. providers] };
     }
 
-    public IntentionDecision Decide(string source) => _bySource.TryGetValue(source, out var decision) ? decision : _otherwise;
+    /// <param name="source">A qualified name.</param>
+    public IntentionDecision Decide(string source) => _bySource.TryGetValue(source, out var decision)
+        ? decision
+        : Intention.PatternsOf(source).Select(_bySource.GetValueOrDefault).FirstOrDefault(d => d is not null) ?? _otherwise;
 }

@@ -1,20 +1,27 @@
+using Konsul.Mesh.Model;
+
 namespace Konsul.Mesh.Telemetry.Families;
 
 /// <summary>Who talks to whom, as proven by certificates and configuration; nothing in it is text that a client chose.</summary>
 public sealed record TrafficLabels
 {
+    private readonly string _source = "";
+    private readonly string _destination = "";
+
     public required Reporter Reporter { get; init; }
 
-    public required string SourceService { get; init; }
+    /// <summary>Takes a qualified name and returns the bare one.</summary>
+    public required string SourceService { get => QualifiedName.NameOf(_source); init => _source = value; }
 
-    public string SourceNamespace { get; init; } = "default";
+    public string SourceNamespace { get => field ?? QualifiedName.NamespaceOf(_source); init; }
 
     /// <summary>SPIFFE id; empty where the source did not have to prove one.</summary>
     public string SourcePrincipal { get; init; } = "";
 
-    public required string DestinationService { get; init; }
+    /// <summary>Takes a qualified name and returns the bare one.</summary>
+    public required string DestinationService { get => QualifiedName.NameOf(_destination); init => _destination = value; }
 
-    public string DestinationNamespace { get; init; } = "default";
+    public string DestinationNamespace { get => field ?? QualifiedName.NamespaceOf(_destination); init; }
 
     /// <summary><c>http</c>, <c>http2</c>, <c>grpc</c> or <c>tcp</c>.</summary>
     public required string Protocol { get; init; }

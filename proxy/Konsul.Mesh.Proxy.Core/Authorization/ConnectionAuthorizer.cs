@@ -82,7 +82,7 @@ internal sealed class ConnectionAuthorizer(IdentityState identity, TimeProvider 
             var policy = connection.ExternalService is null
                 ? _policy
                 : _outside.GetValueOrDefault(connection.Service) ?? IntentionPolicy.DenyAll;
-            var decision = connection.Peer?.Service is { } service ? policy.Decide(service) : IntentionDecision.Refused;
+            var decision = connection.Peer?.QualifiedService is { } service ? policy.Decide(service) : IntentionDecision.Refused;
             connection.SetDecision(decision);
         }
     }

@@ -35,7 +35,7 @@ internal static class RequestAuthorizer
     /// <summary>Counts a verdict on a peer's connection, or on one of its requests.</summary>
     public static void Count(AuthorizationMetrics metrics, ConnectionState connection, IntentionDecision decision, bool isAllowed)
     {
-        var (source, destination) = (connection.Peer!.Service ?? "", connection.Service);
+        var (source, destination) = (connection.Peer!.QualifiedService ?? "", connection.Service);
         (isAllowed ? metrics.Allowed(decision.IntentionId, source, destination) : metrics.Denied(decision.IntentionId, source, destination)).Inc();
     }
 }

@@ -42,7 +42,7 @@ internal sealed class LimitKey(ImmutableArray<string> parts, ImmutableArray<Serv
             _ => part switch
             {
                 "client-ip" => client.Of,
-                "source-service" => static request => request.Connection.Peer?.Service ?? "",
+                "source-service" => static request => request.Connection.Peer?.QualifiedService ?? "",
                 "path" => static request => request.Path,
                 "method" => static request => request.Method,
                 _ => ByRoute([.. routes.Select(r => new RouteMatcher(r))]),

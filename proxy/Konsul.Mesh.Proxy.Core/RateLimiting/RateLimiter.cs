@@ -91,7 +91,7 @@ internal sealed class RateLimiter(IBudgetStore? store, TimeProvider time, MeshMe
     }
 
     private static string KeyOf(LimitState limit, ConnectionState connection) =>
-        limit.Model.Key.Of(ClientAddress.Of(connection.Remote), connection.Peer?.Service ?? "");
+        limit.Model.Key.Of(ClientAddress.Of(connection.Remote), connection.Peer?.QualifiedService ?? "");
 
     private static async ValueTask<RateLimitDenial?> TakeAsync(IRequestView request, ServiceLimits limits)
     {

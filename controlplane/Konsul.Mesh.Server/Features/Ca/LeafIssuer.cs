@@ -1,6 +1,5 @@
 using System.Security.Cryptography;
 using Konsul.Mesh.Ca;
-using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Server.Configuration;
@@ -35,7 +34,7 @@ internal sealed class LeafIssuer(
         remove => holder.SignerChanged -= value;
     }
 
-    public SpiffeId IdOf(string service) => SpiffeId.ForService(Authority.TrustDomain, Names.DefaultNamespace, datacenter, service);
+    public SpiffeId IdOf(string service) => SpiffeId.ForService(Authority.TrustDomain, datacenter, service);
 
     /// <summary>Null when too many are being signed.</summary>
     /// <param name="gateway">Set for an ingress gateway: clients from outside know it by the names of this entry.</param>

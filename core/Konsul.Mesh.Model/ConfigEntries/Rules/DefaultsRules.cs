@@ -116,7 +116,7 @@ internal static class DefaultsRules
         for (var i = 0; i < upstreams.Overrides.Length; i++)
         {
             var at = $"UpstreamConfig.Overrides[{i}]";
-            Rule.Service($"{at}.Name", upstreams.Overrides[i].Name);
+            Rule.Reference($"{at}.Name", upstreams.Overrides[i].Name);
             Rule.Require(names.Add(upstreams.Overrides[i].Name), $"{at}.Name", $"{at}.Name is specified more than once");
         }
 

@@ -1,4 +1,5 @@
 using Konsul.Mesh.Model.ConfigEntries.Parts;
+using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.Model.Text;
 
 namespace Konsul.Mesh.Model.ConfigEntries.Rules;
@@ -82,9 +83,9 @@ internal static class GatewayRules
             ServiceOrAny($"{path}.Name", service.Name);
             Rule.Require(names.Add(service.Name), path, $"service {service.Name} declared on port {listener.Port} more than once");
             Rule.Require(
-                service.Name != Wildcard || http, path, $"Wildcard service name is only valid for protocol http-like listeners, port {listener.Port} is tcp");
+                !Intention.IsWildcard(service.Name) || http, path, $"Wildcard service name is only valid for protocol http-like listeners, port {listener.Port} is tcp");
             Rule.Require(
-                service.Name != Wildcard || service.Hosts.IsEmpty, path, $"Associating hosts to a wildcard service is not supported (listener on port {listener.Port})");
+                !Intention.IsWildcard(service.Name) || service.Hosts.IsEmpty, path, $"Associating hosts to a wildcard service is not supported (listener on port {listener.Port})");
             Rule.Require(
                 http || service.Hosts.IsEmpty, path, $"Hosts specified for a non-HTTP protocol, tcp on port {listener.Port}");
             foreach (var host in service.Hosts)
@@ -116,10 +117,8 @@ internal static class GatewayRules
 
     private static void ServiceOrAny(string at, string name)
     {
-        if (name != Wildcard)
-        {
-            Rule.Service(at, name);
-        }
+        Rule.Require(name != Intention.Everything, at, $"{at}: a wildcard namespace is not supported");
+        Rule.IntentionName(at, name);
     }
 
     private static void Tls(string at, GatewayTls? tls)

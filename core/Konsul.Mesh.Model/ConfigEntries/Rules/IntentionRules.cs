@@ -27,7 +27,8 @@ internal static class IntentionRules
     public static void Permissions(string at, string destination, IReadOnlyList<IntentionPermission> permissions)
     {
         Rule.Require(
-            permissions.Count == 0 || destination != Intention.Wildcard, at, $"{at} cannot be specified on intentions with a wildcarded destination");
+            permissions.Count == 0 || !Intention.IsWildcard(destination), at,
+            $"{at} cannot be specified on intentions with a wildcarded destination");
         for (var i = 0; i < permissions.Count; i++)
         {
             Permission($"{at}[{i}]", permissions[i]);
@@ -36,11 +37,7 @@ internal static class IntentionRules
 
     private static void Source(string at, string destination, SourceIntention source)
     {
-        if (source.Name != Intention.Wildcard)
-        {
-            Rule.Service($"{at}.Name", source.Name);
-        }
-
+        Rule.IntentionName($"{at}.Name", source.Name);
         Rule.Require(source.Peer.Length == 0, $"{at}.Peer", $"{at}.Peer: cluster peering is not supported");
         Rule.OneOf($"{at}.Type", source.Type, "consul");
         Rule.Require(source.Description.Length <= 512, $"{at}.Description", $"{at}.Description exceeds maximum length 512");

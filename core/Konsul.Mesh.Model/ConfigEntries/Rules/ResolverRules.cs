@@ -66,7 +66,7 @@ internal static class ResolverRules
     {
         Rule.Require(
             redirect.Service.Length + redirect.ServiceSubset.Length + redirect.Datacenter.Length + redirect.Peer.Length > 0, "Redirect", "Redirect is empty");
-        Rule.OptionalService("Redirect.Service", redirect.Service);
+        Rule.OptionalReference("Redirect.Service", redirect.Service);
         Rule.OptionalService("Redirect.Datacenter", redirect.Datacenter);
         Rule.OptionalService("Redirect.Peer", redirect.Peer);
         Rule.Require(
@@ -93,7 +93,7 @@ internal static class ResolverRules
         Rule.Require(
             failover.Targets.IsEmpty || (failover.Service.Length == 0 && failover.ServiceSubset.Length == 0 && failover.Datacenters.IsEmpty), at,
             $"Bad {at}: Targets cannot be set with Service, ServiceSubset or Datacenters");
-        Rule.OptionalService($"{at}.Service", failover.Service);
+        Rule.OptionalReference($"{at}.Service", failover.Service);
         CheckOwnSubset(resolver, at, failover.Service, failover.ServiceSubset);
         foreach (var datacenter in failover.Datacenters)
         {
@@ -104,7 +104,7 @@ internal static class ResolverRules
         for (var i = 0; i < failover.Targets.Length; i++)
         {
             var (path, target) = ($"{at}.Targets[{i}]", failover.Targets[i]);
-            Rule.OptionalService($"{path}.Service", target.Service);
+            Rule.OptionalReference($"{path}.Service", target.Service);
             Rule.OptionalService($"{path}.Datacenter", target.Datacenter);
             Rule.OptionalService($"{path}.Peer", target.Peer);
             Rule.Require(

@@ -56,7 +56,7 @@ internal static class RouterRules
 
         if (route.Mirror is { } mirror)
         {
-            Rule.Service($"{at}.Mirror.Service", mirror.Service);
+            Rule.Reference($"{at}.Mirror.Service", mirror.Service);
             Rule.Percent($"{at}.Mirror.Percent", mirror.Percent ?? 100);
             Rule.Require(
                 mirror.MaxRequests is >= 0 and <= MaxMirrored, $"{at}.Mirror.MaxRequests", $"{at}.Mirror.MaxRequests must be between 0 and {MaxMirrored}");
@@ -88,7 +88,7 @@ internal static class RouterRules
 
     private static void Destination(string at, ServiceRouteDestination destination, ServiceRouteHttpMatch? match)
     {
-        Rule.OptionalService($"{at}.Service", destination.Service);
+        Rule.OptionalReference($"{at}.Service", destination.Service);
         if (destination.PrefixRewrite.Length > 0)
         {
             Rule.Require(

@@ -28,21 +28,41 @@ internal static class Rule
         {
             Require(name == kind.OnlyName, "Name", $"invalid name (\"{DisplayText.Of(name)}\"), only \"{kind.OnlyName}\" is supported");
         }
-        else if (!(kind.Word == ServiceIntentions.KindWord && name == Intentions.Intention.Wildcard))
+        else if (kind.Word == ServiceIntentions.KindWord)
+        {
+            IntentionName("Name", name);
+        }
+        else if (EntryNamespaces.QualifiedField(kind.Type.Type) is not null)
+        {
+            Reference("Name", name);
+        }
+        else
         {
             Service("Name", name);
         }
     }
 
-    public static void Service(string path, string name)
+    /// <summary>A name without a namespace.</summary>
+    public static void Service(string path, string name) => Valid(path, name, Names.CheckName(name));
+
+    /// <summary>A qualified name.</summary>
+    public static void Reference(string path, string name) => Valid(path, name, QualifiedName.Check(name));
+
+    public static void OptionalReference(string path, string name) =>
+        Valid(path, name, name.Length == 0 ? null : QualifiedName.Check(name));
+
+    /// <summary>A qualified name or a wildcard.</summary>
+    public static void IntentionName(string path, string name) => Valid(path, name, Intentions.Intention.CheckName(name));
+
+    private static void Valid(string path, string name, string? wrong)
     {
-        if (Names.CheckName(name) is { } wrong)
+        if (wrong is not null)
         {
             throw new ConfigEntryException(path, $"{path} \"{DisplayText.Of(name)}\" {wrong}");
         }
     }
 
-    /// <summary>The same for a name that may be left out.</summary>
+    /// <summary>A name without a namespace that may be left out.</summary>
     public static void OptionalService(string path, string name)
     {
         if (name.Length > 0)

@@ -18,7 +18,7 @@ internal static class SplitterRules
                 Math.Abs((split.Weight * 100) - hundredths) < 1e-6, $"{at}.Weight", $"{at}.Weight must be a multiple of 0.01");
             sum += hundredths;
             var service = split.Service.Length > 0 ? split.Service : splitter.Name;
-            Rule.OptionalService($"{at}.Service", split.Service);
+            Rule.OptionalReference($"{at}.Service", split.Service);
             Rule.Require(
                 found.Add((service, split.ServiceSubset)), at,
                 $"split destination occurs more than once: service=\"{service}\", subset=\"{Text.DisplayText.Of(split.ServiceSubset)}\"");
