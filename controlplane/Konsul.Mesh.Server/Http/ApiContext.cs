@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
+using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Server.Authorization;
 using Konsul.Mesh.Server.Errors;
 using Konsul.Mesh.Server.Json;
@@ -39,8 +40,13 @@ internal sealed class ApiContext(HttpContext http, ApiRoute route, string parame
     /// <summary>Once it was read.</summary>
     public ReadOnlyMemory<byte>? Body { get; private set; }
 
-    /// <summary>Empty for the default one.</summary>
+    /// <summary>Empty for the default one; "*" for all, on routes that allow it.</summary>
     public string Namespace { get; init; } = "";
+
+    public bool AllNamespaces => Namespace == "*";
+
+    /// <summary>The namespace of a request about one object: "*" means the default one there.</summary>
+    public string SingleNamespace => AllNamespaces ? "" : Namespace;
 
     /// <summary>What the request's token allows; on open routes none is looked at.</summary>
     public RequestAccess Access { get; set; } = RequestAccess.Unchecked;
@@ -60,6 +66,16 @@ internal sealed class ApiContext(HttpContext http, ApiRoute route, string parame
 
     /// <summary>True once the request waited for a change.</summary>
     public bool Blocked { get; set; }
+
+    /// <summary>Whether the request lists a namespace; null and empty mean the default one.</summary>
+    public bool Includes(string? ns) => AllNamespaces || CatalogName.Marker(ns) == CatalogName.Marker(Namespace);
+
+    /// <summary>The qualified form of a bare service name in the request's namespace.</summary>
+    public string Qualify(string name) => CatalogName.Qualify(SingleNamespace, name);
+
+    /// <summary>The namespace that the body names, else the request's; empty for the default one.</summary>
+    /// <exception cref="ApiException">400: it is invalid, or the two differ.</exception>
+    public string NamespaceOr(string? inBody) => NamespaceField.Resolve(inBody, SingleNamespace);
 
     /// <summary>The headers of a read. An index is never below 1: clients take 0 for "do not block" and would spin.</summary>
     public void SetReadHeaders(ulong index)

@@ -194,6 +194,8 @@ internal sealed class ApiMiddleware
     private static string NamespaceOf(HttpContext http, ApiRoute route, QueryParameters query)
     {
         var name = query.Value("ns") is { Length: > 0 } asked ? asked : http.Request.Headers["X-Consul-Namespace"].ToString();
+        if (name == "*" && route.AllNamespaces)
+            return HttpMethods.IsGet(http.Request.Method) ? name : "";
         if (name.Length == 0 || NamespacedKey.IsDefault(name) || (name == "*" && !route.Namespaced))
             return "";
         if (!route.Namespaced)

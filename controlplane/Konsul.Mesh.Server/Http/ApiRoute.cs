@@ -19,7 +19,10 @@ internal sealed record ApiRoute(string Pattern, string? Missing = null)
     public bool BareToken { get; init; }
 
     /// <summary>Answers for every namespace; other routes know the default one only.</summary>
-    public bool Namespaced { get; init; }
+    public bool Namespaced { get => field || AllNamespaces; init; }
+
+    /// <summary>Also accepts <c>ns=*</c>: a GET then covers every namespace, and other methods the default one.</summary>
+    public bool AllNamespaces { get; init; }
 
     /// <summary>Longest body taken, bytes.</summary>
     public int MaxBody { get; init; } = 64 * 1024;

@@ -39,7 +39,10 @@ internal sealed class RouteRule
     /// <exception cref="ApiException">403: the token does not allow it.</exception>
     public void Ask(ApiContext context)
     {
-        if (Permission is { } permission)
-            context.Access.Require(permission.Resource, permission.Access, permission.Name ?? context.Parameter);
+        if (Permission is not { } permission)
+            return;
+        var isQualified = permission.Resource is AclResource.Service or AclResource.Intention;
+        var name = permission.Name ?? (isQualified ? context.Qualify(context.Parameter) : context.Parameter);
+        context.Access.Require(permission.Resource, permission.Access, name);
     }
 }

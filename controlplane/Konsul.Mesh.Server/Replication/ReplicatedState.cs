@@ -26,6 +26,8 @@ internal sealed class ReplicatedState(StateStore store, string nodeName, LogMetr
 
     public StateStore Store { get; } = store;
 
+    public NamespaceGate Namespaces => field ??= new NamespaceGate(this);
+
     /// <summary>One that refuses everything until the real one is attached.</summary>
     public IReplicatedLog Log => _log;
 
@@ -62,6 +64,8 @@ internal sealed class ReplicatedState(StateStore store, string nodeName, LogMetr
     /// <summary>Proposes and waits; a refusal by the state's rules is a result, one by the log an exception.</summary>
     public async Task<ApplyResult> TryProposeAsync(Command command, CancellationToken cancellationToken)
     {
+        if (command.UsesNamespaces())
+            await Namespaces.RequireAsync(cancellationToken).ConfigureAwait(false);
         var started = time.GetTimestamp();
         try
         {

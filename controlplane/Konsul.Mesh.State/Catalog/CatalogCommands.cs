@@ -21,6 +21,11 @@ internal static class CatalogCommands
             return ApplyResult.Fail(ApplyFailure.NotFound, $"The node \"{node}\" is not registered.");
         }
 
+        if (Collision(draft.Catalog, command) is { } id)
+        {
+            return ApplyResult.Fail(ApplyFailure.Conflict, $"The ID \"{id}\" is used by another namespace on node \"{node}\".");
+        }
+
         if (SidecarPorts.Allot(draft.Catalog, node, command.Services) is not { } allotted)
         {
             return ApplyResult.Fail(
@@ -147,7 +152,8 @@ internal static class CatalogCommands
 
         foreach (var check in command.Checks)
         {
-            if (check.ServiceId.Length > 0 && !draft.Catalog.Instances.ContainsKey(new(node, check.ServiceId)))
+            var instance = draft.Catalog.Instances.GetValueOrDefault(new(node, check.ServiceId));
+            if (check.ServiceId.Length > 0 && (instance is null || instance.Namespace != check.Namespace))
             {
                 return ApplyResult.Fail(
                     ApplyFailure.NotFound,
@@ -160,6 +166,12 @@ internal static class CatalogCommands
 
         return null;
     }
+
+    /// <summary>The ID "a/b" in the default namespace and the ID "b" in namespace "a" are stored under the same key.</summary>
+    private static string? Collision(CatalogTables tables, Register command) =>
+        command.Services.FirstOrDefault(s => tables.Instances.TryGetValue(new(s.Node, s.Id), out var old) && old.Namespace != s.Namespace)?.Id
+        ?? command.Checks.FirstOrDefault(c => tables.Checks.TryGetValue(new(c.Node, c.CheckId), out var old) && old.Namespace != c.Namespace)
+            ?.CheckId;
 
     private static string? Reason(Register command)
     {

@@ -21,7 +21,7 @@ internal sealed record CatalogTables
     public PersistentMap<CompositeKey, ServiceInstance> Instances { get; init; } =
         PersistentMap<CompositeKey, ServiceInstance>.Empty(CompositeKey.Order);
 
-    /// <summary>(service, node, id)</summary>
+    /// <summary>(qualified service name, node, id)</summary>
     public PersistentMap<CompositeKey, ServiceInstance> ByService { get; init; } =
         PersistentMap<CompositeKey, ServiceInstance>.Empty(CompositeKey.Order);
 

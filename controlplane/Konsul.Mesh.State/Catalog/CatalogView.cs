@@ -1,11 +1,13 @@
 using System.Collections.Immutable;
 using System.Net;
+using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.State.Collections;
 
 namespace Konsul.Mesh.State.Catalog;
 
 /// <summary>Nodes, instances and checks as of one index. Lists come sorted by (name, node, id); indexes are at least 1.</summary>
+/// <remarks>Service names are those of <see cref="CatalogName.Qualify"/>; IDs are the stored ones.</remarks>
 public sealed class CatalogView
 {
     private readonly CatalogTables _tables;
@@ -39,6 +41,14 @@ public sealed class CatalogView
 
     public HealthCheck? Check(string node, string checkId) => _tables.Checks.GetValueOrDefault(new(node, checkId));
 
+    /// <summary>The instance with a bare ID in a namespace.</summary>
+    public ServiceInstance? Instance(string node, string? ns, string id) =>
+        Instance(node, CatalogName.Stored(ns, id)) is { } found && found.Namespace == CatalogName.Marker(ns) ? found : null;
+
+    /// <summary>The check with a bare ID in a namespace.</summary>
+    public HealthCheck? Check(string node, string? ns, string checkId) =>
+        Check(node, CatalogName.Stored(ns, checkId)) is { } found && found.Namespace == CatalogName.Marker(ns) ? found : null;
+
     /// <summary>Whether services in the mesh get virtual addresses.</summary>
     public bool AssignsVirtualAddresses => _tables.Virtual is not null;
 
@@ -54,9 +64,12 @@ public sealed class CatalogView
     /// <summary>Addresses that somebody gave the service besides its virtual one, those of another network's load balancer say.</summary>
     public ImmutableArray<string> ManualAddresses(string service) => _tables.Manual.GetValueOrDefault(service)?.Addresses ?? [];
 
-    public bool HasService(string name) => _tables.ServiceIndexes.ContainsKey(name);
+    public bool HasService(string name) => Instances(name).Any();
 
-    public IEnumerable<string> ServiceNames => _tables.ServiceIndexes.Select(e => e.Key);
+    public IEnumerable<string> ServiceNames => _tables.ServiceIndexes.SelectMany(e =>
+        e.Key.Contains(QualifiedName.Separator, StringComparison.Ordinal)
+            ? new[] { e.Key, CatalogName.Qualify(null, e.Key) }.Where(HasService)
+            : [e.Key]).Distinct();
 
     /// <summary>Every service that something accepts mTLS for.</summary>
     public IEnumerable<string> MeshServiceNames => _tables.ConnectIndexes.Select(e => e.Key);
@@ -118,7 +131,8 @@ public sealed class CatalogView
     /// <summary>
     /// When the instances of a service, their checks or nodes last changed; for one without instances, when any service lost its last.
     /// </summary>
-    public ulong ServiceIndex(string name) => Read(_tables.ServiceIndexes.TryGetValue(name, out var index) ? index : _tables.ExtinctionIndex);
+    public ulong ServiceIndex(string name) =>
+        Read(_tables.ServiceIndexes.TryGetValue(CatalogName.StoredOf(name), out var index) ? index : _tables.ExtinctionIndex);
 
     /// <summary>The same for <see cref="ConnectInstances"/>.</summary>
     public ulong ConnectIndex(string serviceName) =>

@@ -86,7 +86,7 @@ internal sealed class CatalogWriter(StateDraft draft)
         Tables = Tables with
         {
             Instances = Tables.Instances.Set(new(instance.Node, instance.Id), instance),
-            ByService = Tables.ByService.Set(new(instance.Name, instance.Node, instance.Id), instance),
+            ByService = Tables.ByService.Set(new(instance.QualifiedName, instance.Node, instance.Id), instance),
             ServicesIndex = draft.Index,
         };
         if (Destination(instance) is { } destination)
@@ -168,7 +168,7 @@ internal sealed class CatalogWriter(StateDraft draft)
     /// <summary>Takes an instance out of the maps by name; what thereby lost its last instance is extinct.</summary>
     private void Unlink(ServiceInstance instance)
     {
-        Tables = Tables with { ByService = Tables.ByService.Remove(new(instance.Name, instance.Node, instance.Id)) };
+        Tables = Tables with { ByService = Tables.ByService.Remove(new(instance.QualifiedName, instance.Node, instance.Id)) };
         if (Destination(instance) is { } destination)
         {
             Tables = Tables with { ByDestination = Tables.ByDestination.Remove(new(destination, instance.Node, instance.Id)) };
@@ -216,7 +216,8 @@ internal sealed class CatalogWriter(StateDraft draft)
 
     private void TouchHealth(ServiceInstance instance)
     {
-        var lives = View.Instances(instance.Name).Any();
+        // Indexes and topics go by the stored name, which "a/b" in the default namespace shares with "b" in namespace "a".
+        var lives = View.Instances(instance.Name).Any() || View.Instances(CatalogName.Qualify(null, instance.Name)).Any();
         Tables = lives
             ? Tables with { ServiceIndexes = Tables.ServiceIndexes.Set(instance.Name, draft.Index) }
             : Tables with { ServiceIndexes = Tables.ServiceIndexes.Remove(instance.Name), ExtinctionIndex = draft.Index };

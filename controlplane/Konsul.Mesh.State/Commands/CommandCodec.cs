@@ -14,6 +14,10 @@ public static class CommandCodec
 {
     private const byte Magic = (byte)'K';
     private const byte Version = 1;
+
+    /// <summary>The same encoding, for commands whose <see cref="Command.UsesNamespaces"/> is true.</summary>
+    private const byte NamespacesVersion = 2;
+
     private const int HeaderSize = 3;
     private const string Unknown = "unknown";
 
@@ -78,7 +82,7 @@ public static class CommandCodec
         }
 
         var kind = (CommandKind)bytes[1];
-        if (bytes[2] != Version || !Enum.IsDefined(kind))
+        if (bytes[2] is not (Version or NamespacesVersion) || !Enum.IsDefined(kind))
         {
             throw new UnknownCommandException(
                 $"The log contains an unsupported command (kind {bytes[1]}, version {bytes[2]}): a newer version wrote it. Upgrade "
@@ -140,9 +144,10 @@ public static class CommandCodec
         bytes.Length >= HeaderSize && bytes[0] == Magic && bytes[1] < Names.Length ? Names[bytes[1]] : Unknown;
 
     private static byte[] Encode<T>(CommandKind kind, T command, JsonTypeInfo<T> type)
+        where T : Command
     {
         using var stream = new MemoryStream();
-        stream.Write([Magic, (byte)kind, Version]);
+        stream.Write([Magic, (byte)kind, command.UsesNamespaces() ? NamespacesVersion : Version]);
         JsonSerializer.Serialize(stream, command, type);
         return stream.ToArray();
     }

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
 
 namespace Konsul.Mesh.State.Commands;
@@ -25,4 +26,10 @@ public sealed record Register : Command
 
     /// <summary>A check that exists keeps its status and output: a registration that is repeated does not undo what the check has found.</summary>
     public bool KeepCheckStatus { get; init; }
+
+    public override bool UsesNamespaces() =>
+        (!SkipNodeUpdate && KubernetesCatalog.IsPod(Node)) || Services.Any(UsesNamespaces) || Checks.Any(c => c.Namespace is not null);
+
+    internal static bool UsesNamespaces(ServiceInstance service) => service.Namespace is not null
+        || (service.Proxy?.Upstreams ?? []).Any(u => u.DestinationName.Contains(QualifiedName.Separator, StringComparison.Ordinal));
 }

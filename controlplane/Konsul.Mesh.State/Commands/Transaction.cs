@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.State.Transactions;
 
 namespace Konsul.Mesh.State.Commands;
@@ -15,4 +16,7 @@ public sealed record Transaction : Command
     public const int MaxResults = 65_536;
 
     public required ImmutableArray<TxnOperation> Operations { get; init; }
+
+    public override bool UsesNamespaces() => Operations.Any(o =>
+        KubernetesCatalog.IsPod(o.Node) || (o.Service is { } service && Register.UsesNamespaces(service)) || o.Check?.Namespace is not null);
 }

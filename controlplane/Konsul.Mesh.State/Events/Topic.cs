@@ -1,3 +1,5 @@
+using Konsul.Mesh.Model.Catalog;
+
 namespace Konsul.Mesh.State.Events;
 
 /// <summary>
@@ -64,7 +66,7 @@ public readonly record struct Topic(TopicKind Kind, string Key)
     public static Topic Node(string name) => new(TopicKind.Node, name);
 
     /// <summary>The instances of a service, their checks and their nodes' data and checks.</summary>
-    public static Topic Service(string name) => new(TopicKind.Service, name);
+    public static Topic Service(string name) => new(TopicKind.Service, CatalogName.StoredOf(name));
 
     /// <summary>The same for what accepts mTLS for a service: its sidecars and its instances that speak mTLS themselves.</summary>
     public static Topic Connect(string serviceName) => new(TopicKind.Connect, serviceName);

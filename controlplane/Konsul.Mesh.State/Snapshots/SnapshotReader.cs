@@ -265,7 +265,7 @@ internal sealed class SnapshotReader
             {
                 Nodes = Map(_nodes),
                 Instances = Map(_instances.Select(i => new KeyValuePair<CompositeKey, ServiceInstance>(new(i.Node, i.Id), i))),
-                ByService = Map(_instances.Select(i => new KeyValuePair<CompositeKey, ServiceInstance>(new(i.Name, i.Node, i.Id), i))),
+                ByService = Map(_instances.Select(i => new KeyValuePair<CompositeKey, ServiceInstance>(new(i.QualifiedName, i.Node, i.Id), i))),
                 ByDestination = Map(_instances.Where(i => CatalogWriter.Destination(i) is not null)
                     .Select(i => new KeyValuePair<CompositeKey, ServiceInstance>(new(CatalogWriter.Destination(i)!, i.Node, i.Id), i))),
                 Checks = Map(_checks.Select(c => new KeyValuePair<CompositeKey, HealthCheck>(new(c.Node, c.CheckId), c))),

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
 
 namespace Konsul.Mesh.Model.Catalog;
 
@@ -21,6 +22,14 @@ public sealed record HealthCheck
 
     public string ServiceName { get; init; } = "";
 
+    /// <summary>Null, and not written, in the default namespace. Otherwise the names and IDs here are qualified with it.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Namespace { get; init; }
+
+    /// <summary>The service's name for lookups and ACL checks; see <see cref="CatalogName.Qualify"/>.</summary>
+    [JsonIgnore]
+    public string QualifiedServiceName => Namespace is null ? CatalogName.Qualify(null, ServiceName) : ServiceName;
+
     public ImmutableArray<string> ServiceTags { get; init; } = [];
 
     /// <summary>http, tcp, udp, grpc, h2ping, script, ttl, alias, maintenance, sidecar, or empty.</summary>
@@ -31,4 +40,19 @@ public sealed record HealthCheck
     public ulong CreateIndex { get; init; }
 
     public ulong ModifyIndex { get; init; }
+
+    /// <summary>Moves a check with bare names into a namespace.</summary>
+    public HealthCheck InNamespace(string? ns) =>
+        CatalogName.Marker(ns) is null ? this : Rename(ns, CatalogName.Stored) with { Namespace = ns };
+
+    /// <summary>The check as the HTTP API shows it.</summary>
+    public HealthCheck WithBareNames() => Namespace is null ? this : Rename(Namespace, CatalogName.Bare);
+
+    private HealthCheck Rename(string? ns, Func<string?, string, string> rename) => this with
+    {
+        CheckId = rename(ns, CheckId),
+        ServiceId = rename(ns, ServiceId),
+        ServiceName = rename(ns, ServiceName),
+        Definition = Definition with { AliasService = rename(ns, Definition.AliasService) },
+    };
 }

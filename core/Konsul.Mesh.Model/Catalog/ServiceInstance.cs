@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
 
 namespace Konsul.Mesh.Model.Catalog;
 
@@ -10,6 +11,14 @@ public sealed record ServiceInstance
     public required string Id { get; init; }
 
     public required string Name { get; init; }
+
+    /// <summary>Null, and not written, in the default namespace. Otherwise the names and IDs here are qualified with it.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Namespace { get; init; }
+
+    /// <summary>The name for lookups and ACL checks; see <see cref="CatalogName.Qualify"/>.</summary>
+    [JsonIgnore]
+    public string QualifiedName => Namespace is null ? CatalogName.Qualify(null, Name) : Name;
 
     public ServiceKind Kind { get; init; }
 
@@ -46,4 +55,22 @@ public sealed record ServiceInstance
     public ulong CreateIndex { get; init; }
 
     public ulong ModifyIndex { get; init; }
+
+    /// <summary>Moves an instance with bare names into a namespace. Upstreams are left as they are.</summary>
+    public ServiceInstance InNamespace(string? ns) =>
+        CatalogName.Marker(ns) is null ? this : Rename(ns, CatalogName.Stored) with { Namespace = ns };
+
+    /// <summary>The instance as the HTTP API shows it.</summary>
+    public ServiceInstance WithBareNames() => Namespace is null ? this : Rename(Namespace, CatalogName.Bare);
+
+    private ServiceInstance Rename(string? ns, Func<string?, string, string> rename) => this with
+    {
+        Id = rename(ns, Id),
+        Name = rename(ns, Name),
+        Proxy = Proxy is null ? null : Proxy with
+        {
+            DestinationServiceName = rename(ns, Proxy.DestinationServiceName),
+            DestinationServiceId = rename(ns, Proxy.DestinationServiceId),
+        },
+    };
 }

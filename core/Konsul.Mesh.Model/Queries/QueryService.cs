@@ -8,6 +8,10 @@ public sealed record QueryService
 {
     public string Service { get; init => field = value ?? ""; } = "";
 
+    /// <summary>The namespace of <see cref="Service"/>. Null, and not written, for the default one.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Namespace { get; init => field = Catalog.CatalogName.Marker(value); }
+
     public QueryFailover? Failover { get; init; }
 
     /// <summary>Leave out instances with warnings too; critical ones are never told.</summary>

@@ -34,7 +34,9 @@ internal sealed class Membership : IAsyncDisposable
     private readonly TimeProvider _time;
     private readonly ILogger _log;
     private Task _loop = Task.CompletedTask;
+    private Task _advertising = Task.CompletedTask;
     private volatile ClusterHealth? _lastHealth;
+    private ServerIdentity? _identity;
 
     /// <param name="state">With its log attached.</param>
     /// <param name="node">Null when the log is in etcd.</param>
@@ -64,9 +66,9 @@ internal sealed class Membership : IAsyncDisposable
         {
             try
             {
-                await _state.ProposeAsync(new RegisterServer { Server = Self(identity) }, cancellationToken).ConfigureAwait(false);
                 var present = _etcd is null ? null : await PresentAsync(cancellationToken).ConfigureAwait(false);
-                await OwnRegistration.EnsureAsync(_state, identity, present, cancellationToken).ConfigureAwait(false);
+                await OwnRegistration.EnsureAsync(_state, identity, Self(identity), present, cancellationToken).ConfigureAwait(false);
+                _identity = identity;
                 await token.EnsureAsync(cancellationToken).ConfigureAwait(false);
                 await declared.EnsureAsync(cancellationToken).ConfigureAwait(false);
                 return;
@@ -152,13 +154,17 @@ internal sealed class Membership : IAsyncDisposable
         }
     }
 
-    public void Start() => _loop = _node is null ? Task.CompletedTask : Task.Run(() => RunAsync(_node));
+    public void Start()
+    {
+        _loop = _node is null ? Task.CompletedTask : Task.Run(() => RunAsync(_node));
+        _advertising = Task.Run(() => AdvertiseAsync(_identity!));
+    }
 
     public async ValueTask DisposeAsync()
     {
         _state.Changed -= OnChanged;
         await _stopping.CancelAsync().ConfigureAwait(false);
-        await _loop.ConfigureAwait(false);
+        await Task.WhenAll(_loop, _advertising).ConfigureAwait(false);
         _stopping.Dispose();
     }
 
@@ -180,6 +186,30 @@ internal sealed class Membership : IAsyncDisposable
     }
 
     private static ulong Parse(string id) => ServerId.TryParse(id, out var node) ? node : 0;
+
+    /// <summary>Registers this server's node again if a snapshot restore or a client removed the features that it advertises.</summary>
+    private async Task AdvertiseAsync(ServerIdentity identity)
+    {
+        while (!_stopping.IsCancellationRequested)
+        {
+            await Task.Delay(LookEvery, _time, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            var view = _state.View;
+            if (view.Cluster.Server(Self(identity).Id) is null
+                || NamespaceGate.IsAdvertised(view.Catalog.Instance(identity.NodeName, OwnRegistration.ServiceName)))
+            {
+                continue;
+            }
+
+            try
+            {
+                await _state.ProposeAsync(OwnRegistration.Of(identity), _stopping.Token).ConfigureAwait(false);
+            }
+            catch (Exception e) when (e is ApiException or OperationCanceledException)
+            {
+                _log.LogDebug("Failed to register this server's node: {Reason}", e.Message);
+            }
+        }
+    }
 
     private async Task RunAsync(ClusterNode cluster)
     {

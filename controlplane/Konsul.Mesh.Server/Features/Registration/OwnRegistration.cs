@@ -5,6 +5,7 @@ using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Replication;
+using Konsul.Mesh.State.Cluster;
 using Konsul.Mesh.State.Commands;
 
 namespace Konsul.Mesh.Server.Features.Registration;
@@ -23,9 +24,21 @@ internal static class OwnRegistration
 
     /// <param name="state">With its log.</param>
     /// <param name="identity">This server's.</param>
+    /// <param name="member">Written in the same entry, so that the server is never a member without its advertised features.</param>
     /// <param name="present">The ids of the servers that are there; null where that is not known.</param>
     /// <param name="cancellationToken">Gives up.</param>
-    public static async Task EnsureAsync(ReplicatedState state, ServerIdentity identity, IReadOnlySet<string>? present, CancellationToken cancellationToken)
+    public static async Task EnsureAsync(
+        ReplicatedState state, ServerIdentity identity, ServerMember member, IReadOnlySet<string>? present, CancellationToken cancellationToken)
+    {
+        await state.ProposeAsync(new Batch { Commands = [new RegisterServer { Server = member }, Of(identity)] }, cancellationToken)
+            .ConfigureAwait(false);
+
+        // A server of an older program would stop at a command that it does not know: the last one to be replaced writes it.
+        if (!state.View.Catalog.AssignsVirtualAddresses && state.View.Cluster.Servers.All(s => s.Version == identity.Version || present?.Contains(s.Id) == false))
+            await state.ProposeAsync(new AssignVirtualAddresses(), cancellationToken).ConfigureAwait(false);
+    }
+
+    public static Register Of(ServerIdentity identity)
     {
         var node = new Node
         {
@@ -45,11 +58,7 @@ internal static class OwnRegistration
             Output = Alive,
         };
         var service = new ServiceInstance { Node = identity.NodeName, Id = ServiceName, Name = ServiceName, Port = identity.RaftPort, Meta = Meta(identity) };
-        await state.ProposeAsync(new Register { Node = node, Services = [service], Checks = [check] }, cancellationToken).ConfigureAwait(false);
-
-        // A server of an older program would stop at a command that it does not know: the last one to be replaced writes it.
-        if (!state.View.Catalog.AssignsVirtualAddresses && state.View.Cluster.Servers.All(s => s.Version == identity.Version || present?.Contains(s.Id) == false))
-            await state.ProposeAsync(new AssignVirtualAddresses(), cancellationToken).ConfigureAwait(false);
+        return new Register { Node = node, Services = [service], Checks = [check] };
     }
 
     /// <summary>Consul's four tags; there is one network here.</summary>
@@ -64,6 +73,6 @@ internal static class OwnRegistration
         StringComparer.Ordinal,
         [
             new KeyValuePair<string, string>("raft_version", "3"), new("serf_protocol_current", "2"), new("serf_protocol_max", "5"), new("serf_protocol_min", "1"),
-            new("version", identity.Version),
+            new("version", identity.Version), new(NamespaceGate.MetaKey, "1"),
         ]);
 }

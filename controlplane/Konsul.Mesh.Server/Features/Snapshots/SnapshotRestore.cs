@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.Snapshots;
 
 namespace Konsul.Mesh.Server.Features.Snapshots;
 
@@ -12,6 +13,8 @@ internal sealed class SnapshotRestore(ReplicatedState state)
 
     public async Task RunAsync(Stream snapshot, CancellationToken cancellation)
     {
+        if (!state.Namespaces.IsOpen && UsesNamespaces(snapshot))
+            await state.Namespaces.RequireAsync(cancellation).ConfigureAwait(false);
         var upload = Guid.NewGuid().ToString("N");
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         var buffer = new byte[PieceBytes];
@@ -28,5 +31,22 @@ internal sealed class SnapshotRestore(ReplicatedState state)
 
         var sum = Convert.ToHexStringLower(hash.GetHashAndReset());
         await state.ProposeAsync(new RestoreStaged { Upload = upload, Pieces = pieces, Sha256 = sum }, cancellation).ConfigureAwait(false);
+    }
+
+    private static bool UsesNamespaces(Stream snapshot)
+    {
+        var start = snapshot.Position;
+        try
+        {
+            return SnapshotFeatures.UsesNamespaces(snapshot);
+        }
+        catch (SnapshotDamagedException e)
+        {
+            throw new SnapshotRefusedException(e.Message);
+        }
+        finally
+        {
+            snapshot.Position = start;
+        }
     }
 }

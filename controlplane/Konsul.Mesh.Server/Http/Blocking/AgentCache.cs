@@ -17,7 +17,7 @@ internal sealed class AgentCache
     {
         var directives = CacheDirectives.Parse(context.Http.Request.Headers.CacheControl.ToString());
         var fresh = !directives.NoCache && (age ?? TimeSpan.MaxValue) <= (directives.MaxAge ?? TimeSpan.MaxValue);
-        return Remember($"{context.Caller.AccessorId}{context.Route.Pattern}{context.Parameter}?{context.Query.Question()}") && fresh;
+        return Remember($"{context.Caller.AccessorId}{context.Route.Pattern}{context.Parameter}\0{context.Namespace}?{context.Query.Question()}") && fresh;
     }
 
     private bool Remember(string question)

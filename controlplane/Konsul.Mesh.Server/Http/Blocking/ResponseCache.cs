@@ -22,7 +22,7 @@ internal sealed class ResponseCache
     {
         if (context.Query.Has("near") || context.Query.Has("pretty"))
             return null;
-        var question = $"{context.Route.Pattern}{context.Parameter}?{context.Query.Question()}";
+        var question = $"{context.Route.Pattern}{context.Parameter}\0{context.Namespace}?{context.Query.Question()}";
         if (_places.TryGetValue(question, out var place))
             return place;
         if (_places.Count >= MostQuestions)

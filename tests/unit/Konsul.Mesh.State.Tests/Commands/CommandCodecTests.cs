@@ -125,7 +125,7 @@ public sealed class CommandCodecTests
 
     [Theory]
     [InlineData(200, 1)]
-    [InlineData((byte)CommandKind.KvSet, 2)]
+    [InlineData((byte)CommandKind.KvSet, 3)]
     [InlineData((byte)CommandKind.Batch, 9)]
     public void Apply_UnknownKindOrVersion_ThrowsNamedException(byte kind, byte version)
     {
