@@ -16,7 +16,8 @@ internal sealed class CatalogNames
         c.Nodes.Select(n => (n.Name, Address: Addresses.Parse(n.Address))).Where(n => n.Address is not null).ToLookup(n => n.Address!, n => n.Name));
 
     private readonly CatalogMemo<ILookup<IPAddress, string>> _servicesByAddress = new(c =>
-        c.AllInstances.Select(i => (i.Name, Address: Addresses.Parse(i.Address))).Where(i => i.Address is not null).ToLookup(i => i.Address!, i => i.Name));
+        c.AllInstances.Select(i => (Name: i.QualifiedName, Address: Addresses.Parse(i.Address))).Where(i => i.Address is not null)
+            .ToLookup(i => i.Address!, i => i.Name));
 
     /// <summary>The service's name as registered; null when there is none.</summary>
     public string? Service(StateView view, string lower) =>

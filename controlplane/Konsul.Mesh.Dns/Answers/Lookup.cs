@@ -8,7 +8,7 @@ namespace Konsul.Mesh.Dns.Answers;
 /// <summary>One question on its way through the answerer.</summary>
 internal sealed record Lookup(StateView View, RecordType Type, DnsZone Zone, string Datacenter, IAclAuthorizer Authorizer)
 {
-    public bool Sees(ServiceInstance instance) => SeesNode(instance.Node) && SeesService(instance.Name);
+    public bool Sees(ServiceInstance instance) => SeesNode(instance.Node) && SeesService(instance.QualifiedName);
 
     public bool SeesNode(string name) => Authorizer.Allows(AclResource.Node, AclAccess.Read, name);
 

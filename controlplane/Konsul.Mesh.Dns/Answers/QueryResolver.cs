@@ -58,9 +58,10 @@ internal sealed class QueryResolver
     /// <summary>Whether the place that a name speaks of is this one.</summary>
     private bool IsHere(in ParsedName name) => IsOr(name.Datacenter, _options.Datacenter) && IsInCatalog(name);
 
-    /// <summary>There are no peers, partitions or other namespaces in a catalog.</summary>
+    /// <summary>There are no peers or partitions in a catalog, and only services have namespaces.</summary>
     private static bool IsInCatalog(in ParsedName name) =>
-        IsOr(name.Namespace, Names.DefaultNamespace) && IsOr(name.Partition, Names.DefaultNamespace) && string.IsNullOrEmpty(name.Peer);
+        (name.Kind is not (NameKind.Node or NameKind.Query or NameKind.Address) || IsOr(name.Namespace, Names.DefaultNamespace))
+        && IsOr(name.Partition, Names.DefaultNamespace) && string.IsNullOrEmpty(name.Peer);
 
     private string? Elsewhere(in ParsedName name) => name.Datacenter is { Length: > 0 } there && IsInCatalog(name) && _sources.IsDatacenter(there) ? there : null;
 
@@ -72,24 +73,26 @@ internal sealed class QueryResolver
         NameKind.NameServer => new(OfAddresses(lookup, Servers(lookup).Select(n => Addresses.Parse(Addresses.Of(n, lookup.Type)))), Everything(lookup)),
         NameKind.Branch => new(Answers.Answer.NoData(lookup.Zone), Stamp.Fixed),
         NameKind.Service => Service(lookup, name),
-        NameKind.Connect => Connect(lookup, name.Name),
-        NameKind.Ingress => Ingress(lookup, name.Name),
-        NameKind.Virtual => Virtual(lookup, name.Name),
+        NameKind.Connect => Connect(lookup, Qualified(name)),
+        NameKind.Ingress => Ingress(lookup, Qualified(name)),
+        NameKind.Virtual => Virtual(lookup, Qualified(name)),
         NameKind.Node => Node(lookup, name.Name),
         NameKind.Query => Query(lookup, name.Name),
         NameKind.Address => new(OfAddresses(lookup, [AddressName.FromHex(name.Name)]), Stamp.Fixed),
         _ => new(Answers.Answer.NoName(lookup.Zone), Stamp.Fixed),
     };
 
+    private static string Qualified(in ParsedName name) => CatalogName.Qualify(name.Namespace, name.Name);
+
     private PreparedAnswer Service(Lookup lookup, in ParsedName name)
     {
-        if (_names.Service(lookup.View, name.Name) is not { } service)
+        if (_names.Service(lookup.View, Qualified(name)) is not { } service)
             return new(Answers.Answer.NoName(lookup.Zone), Stamp.Of(lookup.View, StampKind.Catalog));
         var (catalog, tag) = (lookup.View.Catalog, name.Tag);
         var instances = catalog.Instances(service);
         if (tag.Length > 0)
             instances = instances.Where(i => i.Tags.Any(t => t.Equals(tag, StringComparison.OrdinalIgnoreCase)));
-        return OfInstances(lookup, instances, _ttls.Of(service), Stamp.Of(lookup.View, StampKind.Service, service));
+        return OfInstances(lookup, instances, _ttls.Of(QualifiedName.NameOf(service)), Stamp.Of(lookup.View, StampKind.Service, service));
     }
 
     private PreparedAnswer Connect(Lookup lookup, string name)
@@ -97,13 +100,13 @@ internal sealed class QueryResolver
         var service = _names.Service(lookup.View, name) ?? name;
         var instances = lookup.View.Catalog.ConnectInstances(service).Where(_ => lookup.SeesService(service)).ToList();
         var stamp = Stamp.Of(lookup.View, instances.Count > 0 ? StampKind.Connect : StampKind.Catalog, service);
-        return OfInstances(lookup, instances, _ttls.Of(service), stamp);
+        return OfInstances(lookup, instances, _ttls.Of(QualifiedName.NameOf(service)), stamp);
     }
 
     private PreparedAnswer Ingress(Lookup lookup, string name)
     {
         var service = _names.Service(lookup.View, name) ?? name;
-        return OfInstances(lookup, lookup.SeesService(service) ? _sources.IngressGateways(lookup.View, service) : [], _ttls.Of(service), Everything(lookup));
+        return OfInstances(lookup, lookup.SeesService(service) ? _sources.IngressGateways(lookup.View, service) : [], _ttls.Of(QualifiedName.NameOf(service)), Everything(lookup));
     }
 
     private PreparedAnswer Virtual(Lookup lookup, string name)
@@ -116,7 +119,7 @@ internal sealed class QueryResolver
     {
         if (_sources.Query(lookup.View, name) is not { Endpoints.IsEmpty: false } result)
             return new(Answers.Answer.NoName(lookup.Zone), Everything(lookup));
-        var ttl = result.Ttl ?? _ttls.Of(result.Endpoints[0].Service.Name);
+        var ttl = result.Ttl ?? _ttls.Of(QualifiedName.NameOf(result.Endpoints[0].Service.QualifiedName));
         var there = lookup with { Datacenter = result.Datacenter };
         return new(_endpoints.Answer(there, result.Endpoints, ttl, result.KeepOrder), Everything(lookup));
     }
@@ -232,8 +235,14 @@ internal sealed class QueryResolver
     {
         var names = _names.NodesAt(lookup.View, address).Where(lookup.SeesNode).Select(n => $"{n}.node.{_options.Datacenter}.{_zones[0].Text}").ToList();
         if (names.Count == 0)
-            names = [.. _names.ServicesAt(lookup.View, address).Where(lookup.SeesService).Select(s => $"{s}.service.{_zones[0].Text}")];
+            names = [.. _names.ServicesAt(lookup.View, address).Where(lookup.SeesService).Select(ServiceName)];
         return [.. names.Select(DomainName.FromText).OfType<byte[]>().Select(n => AnswerRecord.Named(RecordType.Ptr, n, _options.NodeTtl))];
+    }
+
+    private string ServiceName(string qualified)
+    {
+        var (ns, name) = QualifiedName.Split(qualified);
+        return NamespacedKey.IsDefault(ns) ? $"{name}.service.{_zones[0].Text}" : $"{name}.service.{ns}.ns.{_zones[0].Text}";
     }
 
     /// <summary>What a name that is somebody's address leads to within the zones; null when it leads out.</summary>

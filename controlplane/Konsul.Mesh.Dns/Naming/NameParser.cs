@@ -5,7 +5,7 @@ namespace Konsul.Mesh.Dns.Naming;
 /// <summary>
 /// Consul's names below a zone: <c>[tag.]service.service</c>, <c>_service._tag.service</c> (RFC 2782), <c>node.node</c>, <c>service.connect</c>,
 /// <c>service.ingress</c>, <c>service.virtual</c>, <c>query.query</c>, <c>hex.addr</c>; behind each may stand <c>dc</c>, or any of
-/// <c>value.ns</c>, <c>value.ap</c>, <c>value.dc</c>, <c>value.peer</c>.
+/// <c>value.ns</c>, <c>value.ap</c>, <c>value.dc</c>, <c>value.peer</c>, or Consul's older <c>namespace.dc</c>.
 /// </summary>
 internal static class NameParser
 {
@@ -23,13 +23,27 @@ internal static class NameParser
 
         for (var i = labels.Length - 1; i >= 0; i--)
         {
-            if (KindOf(labels[i]) is { } kind)
+            if (KindOf(labels[i]) is { } kind && !IsNamespace(labels, i))
                 return Locate(Target(kind, labels[..i]), labels[(i + 1)..]);
             if (type == RecordType.Srv && i > 0 && labels[i].StartsWith('_'))
                 return Locate(Target(NameKind.Service, labels[..(i + 1)]), labels[(i + 1)..]);
         }
 
         return labels.Length == 1 && IsPlace(labels[0]) ? new ParsedName(NameKind.Branch) : Locate(new ParsedName(NameKind.Branch), labels);
+    }
+
+    /// <summary>A namespace may be named like a kind: <c>api.service.ingress.ns</c>.</summary>
+    private static bool IsNamespace(ReadOnlySpan<string> labels, int at)
+    {
+        if (labels[(at + 1)..] is not ["ns", ..])
+            return false;
+        foreach (var label in labels[..at])
+        {
+            if (KindOf(label) is not null || label.StartsWith('_'))
+                return true;
+        }
+
+        return false;
     }
 
     private static NameKind? KindOf(string label) => label switch
@@ -77,6 +91,8 @@ internal static class NameParser
             return name;
         if (places.Length == 1)
             return name with { Datacenter = places[0] };
+        if (places is [var ns, var datacenter] && name.Kind != NameKind.Branch && !IsPlace(datacenter))
+            return name with { Namespace = ns, Datacenter = datacenter };
         if (places.Length % 2 != 0)
         {
             // The lone end of a pair, on the way down to names that continue it.

@@ -73,6 +73,10 @@ internal sealed class ApiContext(HttpContext http, ApiRoute route, string parame
     /// <summary>The qualified form of a bare service name in the request's namespace.</summary>
     public string Qualify(string name) => CatalogName.Qualify(SingleNamespace, name);
 
+    /// <summary>The key of a stored name or ID in a JSON object: bare, but qualified in a listing of all namespaces.</summary>
+    public string KeyOf(string? ns, string stored) =>
+        AllNamespaces ? CatalogName.Qualify(ns, CatalogName.Bare(ns, stored)) : CatalogName.Bare(ns, stored);
+
     /// <summary>The namespace that the body names, else the request's; empty for the default one.</summary>
     /// <exception cref="ApiException">400: it is invalid, or the two differ.</exception>
     public string NamespaceOr(string? inBody) => NamespaceField.Resolve(inBody, SingleNamespace);

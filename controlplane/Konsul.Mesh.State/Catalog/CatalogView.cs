@@ -45,9 +45,11 @@ public sealed class CatalogView
     public ServiceInstance? Instance(string node, string? ns, string id) =>
         Instance(node, CatalogName.Stored(ns, id)) is { } found && found.Namespace == CatalogName.Marker(ns) ? found : null;
 
-    /// <summary>The check with a bare ID in a namespace.</summary>
+    /// <summary>The check with a bare ID in a namespace. A node's own checks are found from every namespace.</summary>
     public HealthCheck? Check(string node, string? ns, string checkId) =>
-        Check(node, CatalogName.Stored(ns, checkId)) is { } found && found.Namespace == CatalogName.Marker(ns) ? found : null;
+        Check(node, CatalogName.Stored(ns, checkId)) is { } found && found.Namespace == CatalogName.Marker(ns) ? found
+        : Check(node, checkId) is { ServiceId.Length: 0 } ofNode ? ofNode
+        : null;
 
     /// <summary>Whether services in the mesh get virtual addresses.</summary>
     public bool AssignsVirtualAddresses => _tables.Virtual is not null;
@@ -141,7 +143,8 @@ public sealed class CatalogView
     /// <summary>When a node or anything on it last changed; for an unknown one, the index of the list of nodes.</summary>
     public ulong NodeIndex(string name) => Read(_tables.NodeIndexes.TryGetValue(name, out var index) ? index : _tables.NodesIndex);
 
-    internal IEnumerable<HealthCheck> ChecksOnly(string node, string serviceId) =>
+    /// <summary>The checks of an instance without those of its node.</summary>
+    public IEnumerable<HealthCheck> ChecksOnly(string node, string serviceId) =>
         _tables.ChecksByInstance.From(new(node, serviceId))
             .TakeWhile(e => e.Key.First == node && e.Key.Second == serviceId)
             .Select(e => e.Value);

@@ -1,4 +1,5 @@
 using Konsul.Mesh.Model.ConfigEntries;
+using Konsul.Mesh.Model.Intentions;
 
 namespace Konsul.Mesh.State.Events;
 
@@ -11,7 +12,8 @@ internal static class TerminatingGatewayTopics
     {
         foreach (var name in (gateway as TerminatingGateway)?.Services.Select(s => s.Name) ?? [])
         {
-            draft.Topics.UnionWith(name == "*" ? draft.Catalog.ServiceIndexes.Select(s => Topic.Connect(s.Key)) : [Topic.Connect(name)]);
+            draft.Topics.UnionWith(
+                Intention.IsWildcard(name) ? draft.Catalog.ServiceIndexes.Select(s => Topic.Connect(s.Key)) : [Topic.Connect(name)]);
         }
     }
 }

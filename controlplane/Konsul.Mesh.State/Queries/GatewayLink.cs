@@ -3,13 +3,14 @@ using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
+using Konsul.Mesh.Model.Intentions;
 
 namespace Konsul.Mesh.State.Queries;
 
 /// <summary>A service that a gateway's config entry leads to.</summary>
 /// <param name="Gateway">The gateway's service name.</param>
 /// <param name="Kind">The kind of the config entry, which is also the gateway's.</param>
-/// <param name="Service">The service's name; the entry may have said "*".</param>
+/// <param name="Service">The service's name; the entry may have a wildcard for its namespace.</param>
 public sealed record GatewayLink(string Gateway, string Kind, string Service)
 {
     /// <summary>Where an ingress gateway takes its callers in; 0 for others.</summary>
@@ -34,10 +35,11 @@ public sealed record GatewayLink(string Gateway, string Kind, string Service)
             .. view.Config.Find(IngressGateway.KindWord, gateway) is IngressGateway ingress ? Of(ingress) : [],
         ];
         var named = links.Select(l => (l.Port, l.Service)).ToHashSet();
-        return links.Where(l => l.Service != "*").Concat(
+        return links.Where(l => !Intention.IsWildcard(l.Service)).Concat(
             from any in links
-            where any.Service == "*"
+            where Intention.IsWildcard(any.Service)
             from service in view.Catalog.Services()
+            where Intention.Covers(any.Service, service.Name)
             where !named.Contains((any.Port, service.Name)) && IsApplication(view, service.Name) && (any.Outside is null || IsOutside(view, service.Name))
             select any with { Service = service.Name, FromWildcard = true });
     }
@@ -63,7 +65,7 @@ public sealed record GatewayLink(string Gateway, string Kind, string Service)
 
     private static IEnumerable<string> GatewaysTo(StateView view, string service) =>
         from gateway in view.Config.OfKind(TerminatingGateway.KindWord).OfType<TerminatingGateway>()
-        where gateway.Services.Any(s => s.Name == service || (s.Name == "*" && IsApplication(view, service) && IsOutside(view, service)))
+        where gateway.Services.Any(s => s.Name == service || (Intention.Covers(s.Name, service) && IsApplication(view, service) && IsOutside(view, service)))
         select gateway.Name;
 
     /// <summary>A wildcard is not meant for what has sidecars of its own.</summary>

@@ -90,14 +90,16 @@ public static class PreparedQueries
     private static List<QueryInstance> Find(CatalogView catalog, QueryService service, QueryRequest asked)
     {
         var found = new List<QueryInstance>();
-        var instances = asked.Connect || service.Connect ? catalog.ConnectInstances(service.Service) : catalog.Instances(service.Service);
+        var name = CatalogName.Qualify(service.Namespace, service.Service);
+        var instances = asked.Connect || service.Connect ? catalog.ConnectInstances(name) : catalog.Instances(name);
         foreach (var instance in instances.Where(asked.Sees))
         {
             if (catalog.Node(instance.Node) is { } node && HasAll(node.Meta, service.NodeMeta) && HasAll(instance.Meta, service.ServiceMeta)
                 && service.Tags.All(t => Takes(instance.Tags, t)))
             {
                 var checks = catalog.ChecksOf(instance.Node, instance.Id);
-                var worst = checks.Where(c => !service.IgnoreCheckIds.Contains(c.CheckId)).Select(c => c.Status).DefaultIfEmpty(CheckStatus.Passing).Max();
+                var worst = checks.Where(c => !service.IgnoreCheckIds.Contains(CatalogName.Bare(c.Namespace, c.CheckId)))
+                    .Select(c => c.Status).DefaultIfEmpty(CheckStatus.Passing).Max();
                 if (worst == CheckStatus.Passing || (worst == CheckStatus.Warning && !service.OnlyPassing))
                 {
                     found.Add(new QueryInstance(node, instance, checks));

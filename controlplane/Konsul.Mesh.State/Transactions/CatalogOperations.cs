@@ -1,6 +1,6 @@
+using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Commands;
-using Node = Konsul.Mesh.Model.Catalog.Node;
 
 namespace Konsul.Mesh.State.Transactions;
 
@@ -33,7 +33,10 @@ internal sealed class CatalogOperations(StateDraft draft, TxnOutcome outcome)
         }
         else if (delete)
         {
-            Delete(operation);
+            if (index is not null)
+            {
+                Delete(operation);
+            }
         }
         else if (CatalogCommands.Apply(draft, Registration(operation)) is { Success: false } refused)
         {
@@ -50,11 +53,17 @@ internal sealed class CatalogOperations(StateDraft draft, TxnOutcome outcome)
     {
         { Subject: TxnSubject.Node, Node: { } node } => ($"node \"{NameOf(node)}\"", draft.Catalog.Nodes.GetValueOrDefault(NameOf(node))?.ModifyIndex),
         { Subject: TxnSubject.Service, Service: { } service } =>
-            ($"service \"{service.Id}\" on node \"{service.Node}\"", draft.Catalog.Instances.GetValueOrDefault(new(service.Node, service.Id))?.ModifyIndex),
+            ($"service \"{service.Id}\" on node \"{service.Node}\"", Find(service)?.ModifyIndex),
         { Subject: TxnSubject.Check, Check: { } check } =>
-            ($"check \"{check.CheckId}\" on node \"{check.Node}\"", draft.Catalog.Checks.GetValueOrDefault(new(check.Node, check.CheckId))?.ModifyIndex),
+            ($"check \"{check.CheckId}\" on node \"{check.Node}\"", Find(check)?.ModifyIndex),
         _ => throw new ArgumentException("The operation has no node, service or check."),
     };
+
+    private ServiceInstance? Find(ServiceInstance service) =>
+        draft.Catalog.Instances.TryGetValue(new(service.Node, service.Id), out var found) && found.Namespace == service.Namespace ? found : null;
+
+    private HealthCheck? Find(HealthCheck check) =>
+        draft.Catalog.Checks.TryGetValue(new(check.Node, check.CheckId), out var found) && found.Namespace == check.Namespace ? found : null;
 
     /// <summary>A node may be named by its id alone.</summary>
     private string NameOf(Node node) => node.Name.Length > 0 || node.Id.Length == 0

@@ -20,6 +20,9 @@ public static class CatalogName
             ? stored[(ns!.Length + 1)..]
             : stored;
 
+    /// <summary>The stored ID of a check that is named after its instance: <paramref name="prefix"/> and the instance's bare ID.</summary>
+    public static string CheckId(string? ns, string prefix, string serviceId) => Stored(ns, prefix + Bare(ns, serviceId));
+
     /// <summary>The unambiguous name for lookups and ACL checks: "a/b" in the default namespace is "default/a/b".</summary>
     public static string Qualify(string? ns, string name) =>
         Marker(ns) is null && name.Contains(QualifiedName.Separator, StringComparison.Ordinal) ? DefaultPrefix + name : Stored(ns, name);

@@ -26,6 +26,11 @@ public static class PreparedQueryReader
             "Name is too long or contains control characters");
         Require(query.Session.Length == 0 || Guid.TryParse(query.Session, out _), "Session", $"Invalid session \"{DisplayText.Of(query.Session)}\"");
         Require(template.Type is "" or QueryTemplate.NamePrefixMatch, "Template.Type", $"Bad Template.Type '{DisplayText.Of(template.Type)}'");
+        if (service.Namespace is { } ns)
+        {
+            Require(Names.CheckName(ns) is null, "Service.Namespace", $"Service.Namespace {Names.CheckName(ns)}");
+        }
+
         if (template.Type.Length == 0)
         {
             Require(

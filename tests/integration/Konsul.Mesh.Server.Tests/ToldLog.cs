@@ -23,7 +23,7 @@ internal sealed class ToldLog : IReplicatedLog
     public ValueTask<Committed> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default) =>
         throw Refuse(command);
 
-    public ValueTask<ulong> ReadBarrierAsync(CancellationToken cancellationToken = default) => throw new NotSupportedException();
+    public ValueTask<ulong> ReadBarrierAsync(CancellationToken cancellationToken = default) => ValueTask.FromResult(0UL);
 
     public Task SnapshotAsync(CancellationToken cancellationToken = default) => throw new NotSupportedException();
 

@@ -65,7 +65,7 @@ internal static class ServiceRegisterCommand
     private static readonly Option<string[]> Upstream = new("--upstream")
     {
         Description = "Upstream service and its local port (repeatable); implies --sidecar",
-        HelpName = "NAME:LOCAL_PORT[:DATACENTER]",
+        HelpName = "[NAMESPACE/]NAME:LOCAL_PORT[:DATACENTER]",
     };
 
     public static Command Create(CliEnvironment environment)

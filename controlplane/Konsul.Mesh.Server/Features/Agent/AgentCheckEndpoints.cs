@@ -18,36 +18,39 @@ internal sealed class AgentCheckEndpoints(ReplicatedState state, AgentScope scop
 {
     public IEnumerable<ApiRoute> Routes =>
     [
-        new ApiRoute("/v1/agent/checks").Get(RouteRule.Filtered, ListAsync),
-        new ApiRoute("/v1/agent/check/register").Put(RouteRule.Handler, RegisterAsync),
-        new ApiRoute("/v1/agent/check/deregister/", "Missing check ID").Put(RouteRule.Handler, DeregisterAsync),
-        new ApiRoute("/v1/agent/check/pass/", "Missing check ID").Put(RouteRule.Handler, c => NoteAsync(c, CheckStatus.Passing)),
-        new ApiRoute("/v1/agent/check/warn/", "Missing check ID").Put(RouteRule.Handler, c => NoteAsync(c, CheckStatus.Warning)),
-        new ApiRoute("/v1/agent/check/fail/", "Missing check ID").Put(RouteRule.Handler, c => NoteAsync(c, CheckStatus.Critical)),
-        new ApiRoute("/v1/agent/check/update/", "Missing check ID").Put(RouteRule.Handler, UpdateAsync),
+        new ApiRoute("/v1/agent/checks") { AllNamespaces = true }.Get(RouteRule.Filtered, ListAsync),
+        new ApiRoute("/v1/agent/check/register") { AllNamespaces = true }.Put(RouteRule.Handler, RegisterAsync),
+        new ApiRoute("/v1/agent/check/deregister/", "Missing check ID") { AllNamespaces = true }.Put(RouteRule.Handler, DeregisterAsync),
+        new ApiRoute("/v1/agent/check/pass/", "Missing check ID") { AllNamespaces = true }
+            .Put(RouteRule.Handler, c => NoteAsync(c, CheckStatus.Passing)),
+        new ApiRoute("/v1/agent/check/warn/", "Missing check ID") { AllNamespaces = true }
+            .Put(RouteRule.Handler, c => NoteAsync(c, CheckStatus.Warning)),
+        new ApiRoute("/v1/agent/check/fail/", "Missing check ID") { AllNamespaces = true }
+            .Put(RouteRule.Handler, c => NoteAsync(c, CheckStatus.Critical)),
+        new ApiRoute("/v1/agent/check/update/", "Missing check ID") { AllNamespaces = true }.Put(RouteRule.Handler, UpdateAsync),
     ];
 
     private Task ListAsync(ApiContext context) => FilteredResponse.MapAsync(
         context,
         scope.Checks(context).Where(c => c.CheckId != OwnRegistration.SerfHealth && c.Type != CheckKind.Sidecar && Sees(context, c)),
-        c => c.CheckId, CheckResponse.Write, FilterSchemas.Check);
+        c => context.KeyOf(c.Namespace, c.CheckId), CheckResponse.Write, FilterSchemas.Check);
 
     /// <summary>A service's check goes with the service, whoever may read the node.</summary>
     private static bool Sees(ApiContext context, HealthCheck check) =>
-        check.ServiceName.Length > 0 ? context.Sees.Service(check.ServiceName) : context.Sees.Node(check.Node);
+        check.ServiceName.Length > 0 ? context.Sees.Service(check.QualifiedServiceName) : context.Sees.Node(check.Node);
 
     private async Task RegisterAsync(ApiContext context)
     {
         var body = await context.DecodeAsync(CheckRequest.Shape).ConfigureAwait(false);
-        var check = CheckTranslator.Alone(body, state.NodeName);
+        var check = CheckTranslator.Alone(body, state.NodeName, context.Namespace);
         if (check.CheckId == OwnRegistration.SerfHealth)
             throw ApiException.BadRequest($"Invalid check: CheckID \"{check.CheckId}\" is reserved for the server");
         CheckTranslator.RefuseScripts([check], runScripts);
         var node = state.OwnNode;
         if (check.ServiceId.Length > 0)
         {
-            var service = scope.Service(context, check.ServiceId)
-                ?? throw ApiException.NotFound($"ServiceID \"{JsonValues.Shown(check.ServiceId)}\" does not exist");
+            var service = scope.Service(context, check.Namespace, body.ServiceId)
+                ?? throw ApiException.NotFound($"ServiceID \"{JsonValues.Shown(body.ServiceId)}\" does not exist");
             (check, node) = (check with { Node = service.Node }, state.View.Catalog.Node(service.Node) ?? node);
             if (check.Node != state.NodeName && !RemoteCheckPolicy.CanRun(check, node))
                 throw ApiException.BadRequest("Invalid check: a server cannot run a script or reach a loopback address on another node");

@@ -24,8 +24,10 @@ internal sealed class AgentHealthEndpoints(ReplicatedState state, AgentScope sco
 
     public IEnumerable<ApiRoute> Routes =>
     [
-        new ApiRoute("/v1/agent/health/service/id/", "Missing serviceID").Get(RouteRule.Handler, ByIdAsync),
-        new ApiRoute("/v1/agent/health/service/name/", "Missing service Name").Get(RouteRule.Read(AclResource.Service), ByNameAsync),
+        new ApiRoute("/v1/agent/health/service/id/", "Missing serviceID") { AllNamespaces = true }
+            .Get(RouteRule.Handler, ByIdAsync),
+        new ApiRoute("/v1/agent/health/service/name/", "Missing service Name") { AllNamespaces = true }
+            .Get(RouteRule.Read(AclResource.Service), ByNameAsync),
     ];
 
     private Task ByIdAsync(ApiContext context)
@@ -33,7 +35,7 @@ internal sealed class AgentHealthEndpoints(ReplicatedState state, AgentScope sco
         var id = context.Parameter;
         if (scope.Service(context, id) is not { } service)
             return AnswerAsync(context, 404, $"ServiceId {JsonValues.Shown(id)} not found", w => Write(w, new Verdict(Critical, null, [])));
-        context.Access.Require(AclResource.Service, AclAccess.Read, service.Name);
+        context.Access.Require(AclResource.Service, AclAccess.Read, service.QualifiedName);
         var verdict = Evaluate(service);
         return AnswerAsync(context, CodeOf(verdict.Word), verdict.Word, w => Write(w, verdict));
     }
@@ -41,7 +43,7 @@ internal sealed class AgentHealthEndpoints(ReplicatedState state, AgentScope sco
     private Task ByNameAsync(ApiContext context)
     {
         var name = context.Parameter;
-        var verdicts = scope.Services(context).Where(s => s.Name == name).Select(Evaluate).ToList();
+        var verdicts = scope.Services(context).Where(s => s.QualifiedName == context.Qualify(name)).Select(Evaluate).ToList();
         if (verdicts.Count == 0)
             return AnswerAsync(context, 404, $"ServiceName {JsonValues.Shown(name)} not found", static w => w.WriteList(Array.Empty<Verdict>(), (_, _) => { }));
         var word = verdicts.Select(v => v.Word).MaxBy(CodeAndMaintenance)!;
@@ -51,7 +53,7 @@ internal sealed class AgentHealthEndpoints(ReplicatedState state, AgentScope sco
     private Verdict Evaluate(ServiceInstance service)
     {
         var checks = state.View.Catalog.ChecksOf(service.Node, service.Id).Where(c => c.CheckId != OwnRegistration.SerfHealth).ToList();
-        var word = checks.Exists(c => MaintenanceCheck.Is(c.CheckId)) ? Maintenance
+        var word = checks.Exists(c => MaintenanceCheck.Is(CatalogName.Bare(c.Namespace, c.CheckId))) ? Maintenance
             : checks.Count == 0 ? Passing
             : CheckResponse.StatusWord(checks.Max(c => c.Status));
         return new Verdict(word, service, checks);

@@ -27,15 +27,15 @@ internal sealed class AgentServiceEndpoints(
 
     public IEnumerable<ApiRoute> Routes =>
     [
-        new ApiRoute("/v1/agent/services").Get(RouteRule.Filtered, ListAsync),
-        new ApiRoute("/v1/agent/service/register") { MaxBody = 512 * 1024 }.Put(RouteRule.Handler, RegisterAsync),
-        new ApiRoute("/v1/agent/service/deregister/", "Missing service ID").Put(RouteRule.Handler, DeregisterAsync),
-        new ApiRoute("/v1/agent/service/", "Missing service ID").Get(RouteRule.Handler, GetAsync),
+        new ApiRoute("/v1/agent/services") { AllNamespaces = true }.Get(RouteRule.Filtered, ListAsync),
+        new ApiRoute("/v1/agent/service/register") { MaxBody = 512 * 1024, AllNamespaces = true }.Put(RouteRule.Handler, RegisterAsync),
+        new ApiRoute("/v1/agent/service/deregister/", "Missing service ID") { AllNamespaces = true }.Put(RouteRule.Handler, DeregisterAsync),
+        new ApiRoute("/v1/agent/service/", "Missing service ID") { AllNamespaces = true }.Get(RouteRule.Handler, GetAsync),
     ];
 
     private Task ListAsync(ApiContext context) => FilteredResponse.MapAsync(
-        context, scope.Services(context).Where(s => s.Id != OwnRegistration.ServiceName && context.Sees.Service(s.Name)), s => s.Id,
-        (w, s) => ServiceResponse.WriteAgent(w, s, identity.Datacenter), FilterSchemas.Agent);
+        context, scope.Services(context).Where(s => s.Id != OwnRegistration.ServiceName && context.Sees.Service(s.QualifiedName)),
+        s => context.KeyOf(s.Namespace, s.Id), (w, s) => ServiceResponse.WriteAgent(w, s, identity.Datacenter), FilterSchemas.Agent);
 
     /// <summary>Blocks on the content's hash, not on an index: <c>hash</c> is that of the last answer.</summary>
     private async Task GetAsync(ApiContext context)
@@ -43,15 +43,16 @@ internal sealed class AgentServiceEndpoints(
         var (id, hash) = (context.Parameter, context.Query.Value("hash"));
         var service = scope.Service(context, id) ?? throw Unknown(id);
         var node = service.Node;
-        context.Access.Require(AclResource.Service, AclAccess.Read, service.Name);
+        context.Access.Require(AclResource.Service, AclAccess.Read, service.QualifiedName);
         if (hash.Length > 0 && ContentHash(service) == hash)
         {
             service = await queries.WaitForAsync(
-                    context, [Topic.Proxy(node, id)], () => state.View.Catalog.Instance(node, id), s => s is null || ContentHash(s) != hash)
+                    context, [Topic.Proxy(node, service.Id)], () => state.View.Catalog.Instance(node, context.SingleNamespace, id),
+                    s => s is null || ContentHash(s) != hash)
                 .ConfigureAwait(false) ?? throw Unknown(id);
 
             // Another service may have taken the id.
-            context.Access.Require(AclResource.Service, AclAccess.Read, service.Name);
+            context.Access.Require(AclResource.Service, AclAccess.Read, service.QualifiedName);
         }
 
         var current = ContentHash(service);
@@ -68,7 +69,7 @@ internal sealed class AgentServiceEndpoints(
             return;
         }
 
-        var (services, checks) = RegistrationTranslator.Translate(body, state.NodeName);
+        var (services, checks) = RegistrationTranslator.Translate(body, state.NodeName, context.Namespace);
         CheckTranslator.RefuseScripts(checks, runScripts);
         var register = new Register
         {
@@ -98,11 +99,11 @@ internal sealed class AgentServiceEndpoints(
 
         var id = context.Parameter;
         var service = await scope.FreshAsync(context, () => scope.Service(context, id)).ConfigureAwait(false);
-        if (service is null || id == OwnRegistration.ServiceName)
+        if (service is null || service.Id == OwnRegistration.ServiceName)
             throw ApiException.NotFound($"Unknown service ID \"{JsonValues.Shown(id)}\". Ensure that the service ID is passed, not the service name.");
-        context.Access.Require(AclResource.Service, AclAccess.Write, service.Name);
+        context.Access.Require(AclResource.Service, AclAccess.Write, service.QualifiedName);
         var catalog = state.View.Catalog;
-        var deregister = new Deregister { Node = service.Node, ServiceIds = [.. SidecarTranslator.WithSidecar(catalog, service.Node, id)] };
+        var deregister = new Deregister { Node = service.Node, ServiceIds = [.. SidecarTranslator.WithSidecar(catalog, service.Node, service.Id)] };
         await state.ProposeAsync(Tombstones.Add(catalog, deregister), context.Aborted).ConfigureAwait(false);
         await context.EmptyAsync().ConfigureAwait(false);
     }

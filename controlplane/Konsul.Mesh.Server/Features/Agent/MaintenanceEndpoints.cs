@@ -15,7 +15,7 @@ internal sealed class MaintenanceEndpoints(ReplicatedState state, AgentScope sco
     public IEnumerable<ApiRoute> Routes =>
     [
         new ApiRoute("/v1/agent/maintenance").Put(RouteRule.Write(AclResource.Node, state.NodeName), c => SetAsync(c, state.NodeName, "")),
-        new ApiRoute("/v1/agent/service/maintenance/", "Missing service ID").Put(RouteRule.Handler, ServiceAsync),
+        new ApiRoute("/v1/agent/service/maintenance/", "Missing service ID") { AllNamespaces = true }.Put(RouteRule.Handler, ServiceAsync),
     ];
 
     private Task ServiceAsync(ApiContext context)
@@ -23,11 +23,11 @@ internal sealed class MaintenanceEndpoints(ReplicatedState state, AgentScope sco
         var id = context.Parameter;
         var service = scope.Service(context, id) ??
             throw ApiException.NotFound($"Unknown service ID \"{JsonValues.Shown(id)}\". Ensure that the service ID is passed, not the service name.");
-        context.Access.Require(AclResource.Service, AclAccess.Write, service.Name);
-        return SetAsync(context, service.Node, id);
+        context.Access.Require(AclResource.Service, AclAccess.Write, service.QualifiedName);
+        return SetAsync(context, service.Node, id, service.Namespace);
     }
 
-    private async Task SetAsync(ApiContext context, string node, string serviceId)
+    private async Task SetAsync(ApiContext context, string node, string serviceId, string? ns = null)
     {
         if (!context.Query.Has("enable"))
             throw ApiException.BadRequest("Missing value for enable");
@@ -35,9 +35,10 @@ internal sealed class MaintenanceEndpoints(ReplicatedState state, AgentScope sco
             ? value
             : throw ApiException.BadRequest($"Invalid value for enable: \"{JsonValues.Shown(context.Query.Value("enable"))}\"");
         var reason = CheckOutput.Cut(context.Query.Value("reason"), 0);
+        var check = MaintenanceCheck.Of(node, serviceId, reason).InNamespace(ns);
         Command command = enable
-            ? new Register { Node = new() { Name = node, Address = "" }, SkipNodeUpdate = true, Checks = [MaintenanceCheck.Of(node, serviceId, reason)] }
-            : new Deregister { Node = node, CheckIds = [MaintenanceCheck.IdOf(serviceId)] };
+            ? new Register { Node = new() { Name = node, Address = "" }, SkipNodeUpdate = true, Checks = [check] }
+            : new Deregister { Node = node, CheckIds = [check.CheckId] };
         await state.ProposeAsync(command, context.Aborted).ConfigureAwait(false);
         await context.EmptyAsync().ConfigureAwait(false);
     }

@@ -1,4 +1,5 @@
 using Konsul.Mesh.Model;
+using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Server.Authorization;
 using Konsul.Mesh.Server.Errors;
@@ -18,15 +19,17 @@ internal sealed class CatalogEndpoints(ReplicatedState state, BlockingQueries qu
 {
     public IEnumerable<ApiRoute> Routes =>
     [
-        new ApiRoute("/v1/catalog/datacenters") { Cacheable = true }.Get(RouteRule.Open, DatacentersAsync),
-        new ApiRoute("/v1/catalog/nodes").Get(RouteRule.Filtered, NodesAsync),
-        new ApiRoute("/v1/catalog/node/", "Missing node name").Get(RouteRule.Filtered, NodeAsync),
-        new ApiRoute("/v1/catalog/node-services/", "Missing node name").Get(RouteRule.Filtered, NodeServicesAsync),
-        new ApiRoute("/v1/catalog/services") { Cacheable = true }.Get(RouteRule.Filtered, ServicesAsync),
-        new ApiRoute("/v1/catalog/service/", "Missing service name") { Cacheable = true }.Get(RouteRule.Filtered, c => InstancesAsync(c, InstanceSource.Named)),
-        new ApiRoute("/v1/catalog/connect/", "Missing service name") { Cacheable = true }.Get(RouteRule.Filtered, c => InstancesAsync(c, InstanceSource.Connect)),
-        new ApiRoute("/v1/catalog/register").Put(RouteRule.Handler, RegisterAsync),
-        new ApiRoute("/v1/catalog/deregister").Put(RouteRule.Handler, DeregisterAsync),
+        new ApiRoute("/v1/catalog/datacenters") { Cacheable = true, AllNamespaces = true }.Get(RouteRule.Open, DatacentersAsync),
+        new ApiRoute("/v1/catalog/nodes") { AllNamespaces = true }.Get(RouteRule.Filtered, NodesAsync),
+        new ApiRoute("/v1/catalog/node/", "Missing node name") { AllNamespaces = true }.Get(RouteRule.Filtered, NodeAsync),
+        new ApiRoute("/v1/catalog/node-services/", "Missing node name") { AllNamespaces = true }.Get(RouteRule.Filtered, NodeServicesAsync),
+        new ApiRoute("/v1/catalog/services") { Cacheable = true, AllNamespaces = true }.Get(RouteRule.Filtered, ServicesAsync),
+        new ApiRoute("/v1/catalog/service/", "Missing service name") { Cacheable = true, AllNamespaces = true }
+            .Get(RouteRule.Filtered, c => InstancesAsync(c, InstanceSource.Named)),
+        new ApiRoute("/v1/catalog/connect/", "Missing service name") { Cacheable = true, AllNamespaces = true }
+            .Get(RouteRule.Filtered, c => InstancesAsync(c, InstanceSource.Connect)),
+        new ApiRoute("/v1/catalog/register") { AllNamespaces = true }.Put(RouteRule.Handler, RegisterAsync),
+        new ApiRoute("/v1/catalog/deregister") { AllNamespaces = true }.Put(RouteRule.Handler, DeregisterAsync),
     ];
 
     private async Task DatacentersAsync(ApiContext context)
@@ -64,7 +67,7 @@ internal sealed class CatalogEndpoints(ReplicatedState state, BlockingQueries qu
             w.WriteStartObject("Services");
             foreach (var service in services)
             {
-                w.WritePropertyName(service.Id);
+                w.WritePropertyName(context.KeyOf(service.Namespace, service.Id));
                 ServiceResponse.WriteOfNode(w, service);
             }
 
@@ -96,7 +99,7 @@ internal sealed class CatalogEndpoints(ReplicatedState state, BlockingQueries qu
         return queries.ReadAsync(context, merges ? [Topic.Node(name), .. CentralConfig.Topics] : [Topic.Node(name)], view =>
         {
             var node = view.Catalog.Node(name) is { } found && context.Sees.Node(name) ? found : null;
-            var services = node is null ? [] : view.Catalog.InstancesOn(name).Where(context.Sees.Instance);
+            var services = node is null ? [] : view.Catalog.InstancesOn(name).Where(context.Lists);
             if (merges)
                 services = services.Select(s => CentralConfig.Merge(view.Config, s));
             return new BlockingResult<(Node?, List<ServiceInstance>)>(
@@ -114,8 +117,11 @@ internal sealed class CatalogEndpoints(ReplicatedState state, BlockingQueries qu
         ReadOnlyMemory<byte> Write() => context.Render(w =>
         {
             w.WriteStartObject();
-            foreach (var service in narrowed ? Narrowed(context, catalog, filter) : catalog.Services().Where(s => context.Sees.Service(s.Name)))
-                w.WriteStrings(service.Name, service.Tags);
+            var services = narrowed
+                ? Narrowed(context, catalog, filter)
+                : catalog.Services().Where(s => context.Includes(QualifiedName.NamespaceOf(s.Name)) && context.Sees.Service(s.Name));
+            foreach (var service in services)
+                w.WriteStrings(context.AllNamespaces ? service.Name : QualifiedName.NameOf(service.Name), service.Tags);
             w.WriteEndObject();
         });
 
@@ -125,14 +131,13 @@ internal sealed class CatalogEndpoints(ReplicatedState state, BlockingQueries qu
 
     /// <summary>Only what the instances that are taken have; the filter sees them joined with their nodes.</summary>
     private static IEnumerable<ServiceSummary> Narrowed(ApiContext context, CatalogView catalog, InstanceFilter filter) => FilteredResponse
-        .Filter(context, filter.Apply(catalog, catalog.AllInstances.Where(context.Sees.Instance)), static (w, e) => ServiceResponse.WriteJoined(w, e.Node, e.Service), FilterSchemas.Joined)
-        .GroupBy(e => e.Service.Name, StringComparer.Ordinal).OrderBy(g => g.Key, StringComparer.Ordinal)
+        .Filter(context, filter.Apply(catalog, catalog.AllInstances.Where(context.Lists)), static (w, e) => ServiceResponse.WriteJoined(w, e.Node, e.Service), FilterSchemas.Joined)
+        .GroupBy(e => e.Service.QualifiedName, StringComparer.Ordinal).OrderBy(g => g.Key, StringComparer.Ordinal)
         .Select(g => new ServiceSummary(g.Key, [.. g.SelectMany(e => e.Service.Tags).Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal)], g.Count()));
 
     private async Task InstancesAsync(ApiContext context, InstanceSource asked)
     {
-        var source = asked.For(context.Query);
-        var (name, filter) = (context.Parameter, InstanceFilter.Parse(context.Query));
+        var ((source, name), filter) = (asked.For(context), InstanceFilter.Parse(context.Query));
         var place = answers.PlaceOf(context);
         var (index, view, _) = await queries.RunAsync(
             context, source.Topics(name), view => new BlockingResult<State.StateView>(source.Index(view, name), view)).ConfigureAwait(false);
@@ -159,6 +164,7 @@ internal sealed class CatalogEndpoints(ReplicatedState state, BlockingQueries qu
             throw ApiException.BadRequest("Invalid node ID: ID is not a UUID");
         ServiceTranslator.CheckAddress("Address", body.Address);
         ServiceTranslator.CheckMeta("Invalid Node Meta", body.Meta);
+        var ns = NamespaceField.Resolve(body.Service?.Namespace, context.NamespaceOr(body.Namespace));
 
         // A node that is unknown has nothing that an update could spoil: its first service or check brings it.
         if (body.SkipNodeUpdate)
@@ -175,8 +181,8 @@ internal sealed class CatalogEndpoints(ReplicatedState state, BlockingQueries qu
                 Meta = body.Meta,
             },
             SkipNodeUpdate = body.SkipNodeUpdate && state.View.Catalog.Node(body.Node) is not null,
-            Services = body.Service is null ? [] : [ServiceTranslator.Translate(body.Service, body.Node)],
-            Checks = [.. body.Checks.Select(c => CheckTranslator.Reported(c, body.Node))],
+            Services = body.Service is null ? [] : [ServiceTranslator.Translate(body.Service, body.Node, ns).InNamespace(ns)],
+            Checks = [.. body.Checks.Select(c => CheckTranslator.Reported(c, body.Node).InNamespace(CheckTranslator.NamespaceOf(c, ns)))],
         };
         var view = await context.Access.LookAsync(state, context.Aborted).ConfigureAwait(false);
         CatalogPermissions.Require(context.Access, view.Catalog, register);
@@ -195,18 +201,32 @@ internal sealed class CatalogEndpoints(ReplicatedState state, BlockingQueries qu
 
         if (body.Node.Length == 0)
             throw ApiException.BadRequest("Must provide node");
-        var deregister = new Deregister
-        {
-            Node = body.Node,
-            ServiceIds = body.ServiceId.Length > 0 ? [body.ServiceId] : [],
-            CheckIds = body.ServiceId.Length == 0 && body.CheckId.Length > 0 ? [body.CheckId] : [],
-        };
-        var view = await context.Access.LookAsync(state, context.Aborted).ConfigureAwait(false);
-        CatalogPermissions.Require(context.Access, view.Catalog, deregister);
+        var ns = context.NamespaceOr(body.Namespace);
 
-        // A follower may not have seen the instance yet, and would miss its tombstone.
+        // A follower may not have seen the instance yet, and would miss it and its tombstone.
         await state.BarrierAsync(context.Aborted).ConfigureAwait(false);
-        await state.ProposeAsync(Tombstones.Add(state.View.Catalog, deregister), context.Aborted).ConfigureAwait(false);
+        var catalog = state.View.Catalog;
+        if (Removal(catalog, body, ns) is { } deregister)
+        {
+            CatalogPermissions.Require(context.Access, catalog, deregister);
+            await state.ProposeAsync(Tombstones.Add(catalog, deregister), context.Aborted).ConfigureAwait(false);
+        }
+        else
+        {
+            context.Access.Require(AclResource.Node, AclAccess.Write, body.Node);
+        }
+
         await context.BoolAsync(true).ConfigureAwait(false);
+    }
+
+    /// <summary>Null if the namespace has no such service or check.</summary>
+    private static Deregister? Removal(CatalogView catalog, CatalogRequest body, string ns)
+    {
+        var removal = new Deregister { Node = body.Node };
+        if (body.ServiceId.Length > 0)
+            return catalog.Instance(body.Node, ns, body.ServiceId) is { } instance ? removal with { ServiceIds = [instance.Id] } : null;
+        if (body.CheckId.Length > 0)
+            return catalog.Check(body.Node, ns, body.CheckId) is { } check ? removal with { CheckIds = [check.CheckId] } : null;
+        return removal;
     }
 }

@@ -16,6 +16,7 @@ internal static class CheckResponse
 
     public static void Write(Utf8JsonWriter writer, HealthCheck check)
     {
+        check = check.WithBareNames();
         var definition = check.Definition;
         writer.WriteStartObject();
         writer.WriteString("Node", check.Node);
@@ -27,6 +28,7 @@ internal static class CheckResponse
         writer.WriteString("ServiceID", check.ServiceId);
         writer.WriteString("ServiceName", check.ServiceName);
         writer.WriteStrings("ServiceTags", check.ServiceTags);
+        writer.WriteNonEmpty("Namespace", check.Namespace ?? "");
 
         // One that others report has no type, so that nobody here runs it; its definition tells what they look at.
         writer.WriteString("Type", check.Type.Length > 0 ? check.Type : CheckTranslator.KindOf(definition));

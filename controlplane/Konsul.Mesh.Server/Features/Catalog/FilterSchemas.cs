@@ -18,6 +18,7 @@ internal static class FilterSchemas
         Node = Some,
         Id = Some,
         Name = Some,
+        Namespace = Some,
         Kind = ServiceKind.ConnectProxy,
         Tags = [Some],
         Address = Some,
@@ -34,7 +35,7 @@ internal static class FilterSchemas
             LocalServiceAddress = Some,
             LocalServicePort = 1,
             ConfigJson = $$"""{"{{FilterSchema.AnyKey}}":"{{Some}}"}""",
-            Upstreams = [new Upstream { DestinationName = Some, Datacenter = Some, LocalBindPort = 1 }],
+            Upstreams = [new Upstream { DestinationName = $"{Some}/{Some}", Datacenter = Some, LocalBindPort = 1 }],
         },
     };
 
@@ -43,6 +44,7 @@ internal static class FilterSchemas
         Node = Some,
         CheckId = Some,
         Name = Some,
+        Namespace = Some,
         ServiceTags = [Some],
         Definition = new CheckDefinition
         {

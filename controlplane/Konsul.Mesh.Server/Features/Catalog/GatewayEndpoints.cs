@@ -1,4 +1,6 @@
 using System.Text.Json;
+using Konsul.Mesh.Model;
+using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Server.Http;
 using Konsul.Mesh.Server.Http.Blocking;
@@ -13,12 +15,12 @@ internal sealed class GatewayEndpoints(BlockingQueries queries) : IEndpoints
 {
     public IEnumerable<ApiRoute> Routes =>
     [
-        new ApiRoute("/v1/catalog/gateway-services/", "Missing gateway name").Get(RouteRule.Filtered, ServicesAsync),
+        new ApiRoute("/v1/catalog/gateway-services/", "Missing gateway name") { AllNamespaces = true }.Get(RouteRule.Filtered, ServicesAsync),
     ];
 
     private async Task ServicesAsync(ApiContext context)
     {
-        var gateway = context.Parameter;
+        var gateway = context.Qualify(context.Parameter);
         var links = await queries.ReadAsync(
             context,
             [Topic.Services, Topic.ConfigEntry(TerminatingGateway.KindWord, gateway), Topic.ConfigEntry(IngressGateway.KindWord, gateway)],
@@ -52,10 +54,12 @@ internal sealed class GatewayEndpoints(BlockingQueries queries) : IEndpoints
         w.WriteEndObject();
     }
 
-    private static void WriteName(Utf8JsonWriter w, string field, string name)
+    private static void WriteName(Utf8JsonWriter w, string field, string qualified)
     {
         w.WriteStartObject(field);
+        var (ns, name) = QualifiedName.Split(qualified);
         w.WriteString("Name", name);
+        w.WriteNonEmpty("Namespace", CatalogName.Marker(ns) ?? "");
         w.WriteEndObject();
     }
 }

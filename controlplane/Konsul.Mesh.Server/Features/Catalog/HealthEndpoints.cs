@@ -13,18 +13,21 @@ internal sealed class HealthEndpoints(BlockingQueries queries, ResponseCache ans
 {
     public IEnumerable<ApiRoute> Routes =>
     [
-        new ApiRoute("/v1/health/service/", "Missing service name") { Cacheable = true }.Get(RouteRule.Filtered, c => ServiceAsync(c, InstanceSource.Named)),
-        new ApiRoute("/v1/health/connect/", "Missing service name") { Cacheable = true }.Get(RouteRule.Filtered, c => ServiceAsync(c, InstanceSource.Connect)),
-        new ApiRoute("/v1/health/ingress/", "Missing service name") { Cacheable = true }.Get(RouteRule.Filtered, c => ServiceAsync(c, InstanceSource.Ingress)),
-        new ApiRoute("/v1/health/node/", "Missing node name").Get(RouteRule.Filtered, NodeAsync),
-        new ApiRoute("/v1/health/checks/", "Missing service name").Get(RouteRule.Filtered, ChecksAsync),
-        new ApiRoute("/v1/health/state/", "Missing check state").Get(RouteRule.Filtered, StateAsync),
+        new ApiRoute("/v1/health/service/", "Missing service name") { Cacheable = true, AllNamespaces = true }
+            .Get(RouteRule.Filtered, c => ServiceAsync(c, InstanceSource.Named)),
+        new ApiRoute("/v1/health/connect/", "Missing service name") { Cacheable = true, AllNamespaces = true }
+            .Get(RouteRule.Filtered, c => ServiceAsync(c, InstanceSource.Connect)),
+        new ApiRoute("/v1/health/ingress/", "Missing service name") { Cacheable = true, AllNamespaces = true }
+            .Get(RouteRule.Filtered, c => ServiceAsync(c, InstanceSource.Ingress)),
+        new ApiRoute("/v1/health/node/", "Missing node name") { AllNamespaces = true }.Get(RouteRule.Filtered, NodeAsync),
+        new ApiRoute("/v1/health/checks/", "Missing service name") { AllNamespaces = true }.Get(RouteRule.Filtered, ChecksAsync),
+        new ApiRoute("/v1/health/state/", "Missing check state") { AllNamespaces = true }.Get(RouteRule.Filtered, StateAsync),
     ];
 
     private async Task ServiceAsync(ApiContext context, InstanceSource asked)
     {
-        var source = asked.For(context.Query);
-        var (name, filter, passing) = (context.Parameter, InstanceFilter.Parse(context.Query), Passing(context.Query));
+        var (source, name) = asked.For(context);
+        var (filter, passing) = (InstanceFilter.Parse(context.Query), Passing(context.Query));
         var place = answers.PlaceOf(context);
         var (index, view, _) = await queries.RunAsync(
             context, source.Topics(name), view => new BlockingResult<State.StateView>(source.Index(view, name), view)).ConfigureAwait(false);
@@ -45,15 +48,18 @@ internal sealed class HealthEndpoints(BlockingQueries queries, ResponseCache ans
     {
         var name = context.Parameter;
         return ChecksAsync(
-            context, Topic.Node(name),
-            view => new BlockingResult<List<HealthCheck>>(view.Catalog.NodeIndex(name), [.. view.Catalog.Checks(name).Where(context.Sees.Check).OrderBy(c => c.CheckId != OwnRegistration.SerfHealth)]));
+            context, [Topic.Node(name)],
+            view => new BlockingResult<List<HealthCheck>>(view.Catalog.NodeIndex(name), [.. view.Catalog.Checks(name).Where(context.Lists).OrderBy(c => c.CheckId != OwnRegistration.SerfHealth)]));
     }
 
     private Task ChecksAsync(ApiContext context)
     {
-        var (name, filter) = (context.Parameter, InstanceFilter.Parse(context.Query));
-        return ChecksAsync(context, Topic.Service(name), view => new BlockingResult<List<HealthCheck>>(
-            view.Catalog.ServiceIndex(name), [.. Wanted(context, view, filter, view.Catalog.ServiceChecks(name).Where(context.Sees.Check))]));
+        var ((source, name), filter) = (InstanceSource.Named.For(context), InstanceFilter.Parse(context.Query));
+        return ChecksAsync(context, source.Topics(name), view =>
+        {
+            var checks = source.Instances(view, name).SelectMany(i => view.Catalog.ChecksOnly(i.Node, i.Id)).Where(context.Sees.Check);
+            return new BlockingResult<List<HealthCheck>>(source.Index(view, name), [.. Wanted(context, view, filter, checks)]);
+        });
     }
 
     private Task StateAsync(ApiContext context)
@@ -62,16 +68,16 @@ internal sealed class HealthEndpoints(BlockingQueries queries, ResponseCache ans
         var status = CheckRequest.ParseStatus(word);
         if (status is null && word != "any")
             throw ApiException.BadRequest($"Invalid check state \"{JsonValues.Shown(word)}\": expected any, passing, warning or critical");
-        return ChecksAsync(context, Topic.Checks, view => new BlockingResult<List<HealthCheck>>(
-            view.Catalog.ChecksIndex, [.. Wanted(context, view, filter, view.Catalog.AllChecks.Where(c => context.Sees.Check(c) && (status is null || c.Status == status)))]));
+        return ChecksAsync(context, [Topic.Checks], view => new BlockingResult<List<HealthCheck>>(
+            view.Catalog.ChecksIndex, [.. Wanted(context, view, filter, view.Catalog.AllChecks.Where(c => context.Lists(c) && (status is null || c.Status == status)))]));
     }
 
     private IEnumerable<HealthCheck> Wanted(ApiContext context, State.StateView view, InstanceFilter filter, IEnumerable<HealthCheck> checks) => NearSort.Sort(
         context, view, ownNode, filter.NodeMeta.IsEmpty ? checks : checks.Where(c => view.Catalog.Node(c.Node) is { } node && filter.Takes(node)), static c => c.Node);
 
-    private async Task ChecksAsync(ApiContext context, Topic topic, Func<State.StateView, BlockingResult<List<HealthCheck>>> read)
+    private async Task ChecksAsync(ApiContext context, IReadOnlyList<Topic> topics, Func<State.StateView, BlockingResult<List<HealthCheck>>> read)
     {
-        var checks = await queries.ReadAsync(context, [topic], read).ConfigureAwait(false);
+        var checks = await queries.ReadAsync(context, topics, read).ConfigureAwait(false);
         await FilteredResponse.ListAsync(context, checks, CheckResponse.Write, FilterSchemas.Check).ConfigureAwait(false);
     }
 

@@ -1,3 +1,4 @@
+using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Server.Authorization;
@@ -17,8 +18,12 @@ internal abstract record InstanceSource
 
     public static InstanceSource Ingress { get; } = new IngressSource();
 
-    /// <summary>The same as the request wants its proxies shown.</summary>
-    public InstanceSource For(QueryParameters query) => CentralConfig.IsWanted(query) ? new MergedSource(this) : this;
+    /// <summary>The source and the name that a request asks for: qualified, or bare when it covers all namespaces.</summary>
+    public (InstanceSource Source, string Name) For(ApiContext context)
+    {
+        var source = CentralConfig.IsWanted(context.Query) ? new MergedSource(this) : this;
+        return context.AllNamespaces ? (new AllNamespacesSource(source), context.Parameter) : (source, context.Qualify(context.Parameter));
+    }
 
     public abstract IReadOnlyList<Topic> Topics(string name);
 
@@ -27,7 +32,7 @@ internal abstract record InstanceSource
     public abstract ulong Index(StateView view, string name);
 
     /// <summary>Who asks for what stands before a service must be able to read the service, too.</summary>
-    public IEnumerable<ServiceInstance> SeenBy(AclFilter sees, StateView view, string name) =>
+    public virtual IEnumerable<ServiceInstance> SeenBy(AclFilter sees, StateView view, string name) =>
         sees.WholeCatalog ? Instances(view, name) : Instances(view, name).Where(i => sees.Service(name) && sees.Instance(i));
 
     private sealed record MergedSource(InstanceSource Inner) : InstanceSource
@@ -37,6 +42,25 @@ internal abstract record InstanceSource
         public override IEnumerable<ServiceInstance> Instances(StateView view, string name) => Inner.Instances(view, name).Select(i => CentralConfig.Merge(view.Config, i));
 
         public override ulong Index(StateView view, string name) => Math.Max(Inner.Index(view, name), CentralConfig.Index(view));
+    }
+
+    /// <summary>The service of one name in every namespace. It may appear in any, so the whole catalog is watched.</summary>
+    private sealed record AllNamespacesSource(InstanceSource Inner) : InstanceSource
+    {
+        public override IReadOnlyList<Topic> Topics(string name) => [.. Inner.Topics(name), Topic.Services, Topic.Checks, Topic.Nodes];
+
+        public override IEnumerable<ServiceInstance> Instances(StateView view, string name) =>
+            Services(view, name).SelectMany(s => Inner.Instances(view, s)).DistinctBy(i => (i.Node, i.Id));
+
+        public override IEnumerable<ServiceInstance> SeenBy(AclFilter sees, StateView view, string name) =>
+            Services(view, name).SelectMany(s => Inner.SeenBy(sees, view, s)).DistinctBy(i => (i.Node, i.Id));
+
+        public override ulong Index(StateView view, string name) =>
+            ((ulong[])[Inner.Index(view, name), view.Catalog.ServicesIndex, view.Catalog.ChecksIndex, view.Catalog.NodesIndex]).Max();
+
+        private static IEnumerable<string> Services(StateView view, string name) =>
+            view.Catalog.ServiceNames.Concat(view.Catalog.MeshServiceNames).Where(s => QualifiedName.NameOf(s) == name)
+                .Prepend(CatalogName.Qualify(null, name)).Distinct();
     }
 
     private sealed record NamedSource : InstanceSource

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json;
+using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Server.Json;
 
@@ -51,7 +52,9 @@ internal static class ProxyResponse
     {
         writer.WriteStartObject();
         writer.WriteString("DestinationType", "service");
-        writer.WriteString("DestinationName", upstream.DestinationName);
+        var (ns, name) = QualifiedName.Split(upstream.DestinationName);
+        writer.WriteNonEmpty("DestinationNamespace", CatalogName.Marker(ns) ?? "");
+        writer.WriteString("DestinationName", name);
         writer.WriteNonEmpty("Datacenter", upstream.Datacenter);
         writer.WriteString("LocalBindAddress", upstream.LocalBindAddress);
         writer.WriteNumber("LocalBindPort", upstream.LocalBindPort);

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Server.Json;
 
@@ -11,7 +12,9 @@ internal static class ServiceOverviewResponse
     {
         w.WriteStartObject();
         w.WriteNonEmpty("Kind", ServiceResponse.KindWord(overview.Kind));
-        w.WriteString("Name", overview.Name);
+        var (ns, name) = QualifiedName.Split(overview.Name);
+        w.WriteString("Name", name);
+        w.WriteNonEmpty("Namespace", CatalogName.Marker(ns) ?? "");
         w.WriteString("Datacenter", overview.Datacenter);
         w.WriteStrings("Tags", overview.Tags);
         w.WriteStrings("Nodes", overview.Nodes);

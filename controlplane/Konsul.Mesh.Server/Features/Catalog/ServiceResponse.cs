@@ -31,6 +31,7 @@ internal static class ServiceResponse
     /// <summary>ServiceNode: an instance with its node's fields beside it.</summary>
     public static void WriteJoined(Utf8JsonWriter writer, Node node, ServiceInstance service)
     {
+        service = service.WithBareNames();
         writer.WriteStartObject();
         writer.WriteString("ID", node.Id);
         writer.WriteString("Node", node.Name);
@@ -55,6 +56,7 @@ internal static class ServiceResponse
         writer.WritePropertyName("ServiceConnect");
         WriteConnect(writer, service);
         WriteLocality(writer, "ServiceLocality", service);
+        writer.WriteNonEmpty("Namespace", service.Namespace ?? "");
         writer.WriteIndexes(service.CreateIndex, service.ModifyIndex);
         writer.WriteEndObject();
     }
@@ -70,6 +72,7 @@ internal static class ServiceResponse
 
     private static void WriteCore(Utf8JsonWriter writer, ServiceInstance service, bool ofAgent)
     {
+        service = service.WithBareNames();
         writer.WriteNonEmpty("Kind", KindWord(service.Kind));
         writer.WriteString("ID", service.Id);
         writer.WriteString("Service", service.Name);
@@ -84,6 +87,7 @@ internal static class ServiceResponse
         WriteWeights(writer, service);
         writer.WriteBoolean("EnableTagOverride", service.EnableTagOverride);
         WriteLocality(writer, "Locality", service);
+        writer.WriteNonEmpty("Namespace", service.Namespace ?? "");
 
         // An agent tells only what there is; clients take its Proxy for the sign of a proxy.
         if (!ofAgent || service.Proxy is not null)

@@ -2,7 +2,6 @@ using System.Text.Json;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Filtering;
-using Konsul.Mesh.Server.Authorization;
 using Konsul.Mesh.Server.Http;
 using Konsul.Mesh.Server.Http.Blocking;
 using Konsul.Mesh.Server.Json;
@@ -18,9 +17,9 @@ internal sealed class UiEndpoints(BlockingQueries queries, ApiSettings settings)
 
     public IEnumerable<ApiRoute> Routes =>
     [
-        new ApiRoute("/v1/internal/ui/services").Get(RouteRule.Filtered, ServicesAsync),
-        new ApiRoute("/v1/internal/ui/nodes").Get(RouteRule.Filtered, NodesAsync),
-        new ApiRoute("/v1/internal/ui/node/", "Missing node name").Get(RouteRule.Filtered, NodeAsync),
+        new ApiRoute("/v1/internal/ui/services") { AllNamespaces = true }.Get(RouteRule.Filtered, ServicesAsync),
+        new ApiRoute("/v1/internal/ui/nodes") { AllNamespaces = true }.Get(RouteRule.Filtered, NodesAsync),
+        new ApiRoute("/v1/internal/ui/node/", "Missing node name") { AllNamespaces = true }.Get(RouteRule.Filtered, NodeAsync),
         new ApiRoute("/v1/internal/ui/catalog-overview").Get(RouteRule.Read(AclResource.Operator), OverviewAsync),
     ];
 
@@ -31,8 +30,9 @@ internal sealed class UiEndpoints(BlockingQueries queries, ApiSettings settings)
             IndexOf(view.Catalog),
             [
                 .. FilteredResponse.Filter(
-                        context, filter.Apply(view.Catalog, view.Catalog.AllInstances.Where(context.Sees.Instance)), static (w, e) => ServiceResponse.WriteJoined(w, e.Node, e.Service), _services)
-                    .GroupBy(e => e.Service.Name, StringComparer.Ordinal).OrderBy(g => g.Key, StringComparer.Ordinal)
+                        context, filter.Apply(view.Catalog, view.Catalog.AllInstances.Where(context.Lists)),
+                        static (w, e) => ServiceResponse.WriteJoined(w, e.Node, e.Service), _services)
+                    .GroupBy(e => e.Service.QualifiedName, StringComparer.Ordinal).OrderBy(g => g.Key, StringComparer.Ordinal)
                     .Select(g => ServiceOverview.Of(view.Catalog, settings.Datacenter, g.Key, [.. g.Select(e => e.Service)])),
             ])).ConfigureAwait(false);
         await context.JsonAsync(w => w.WriteList(summaries, ServiceOverviewResponse.Write)).ConfigureAwait(false);
@@ -43,7 +43,7 @@ internal sealed class UiEndpoints(BlockingQueries queries, ApiSettings settings)
         var filter = InstanceFilter.Parse(context.Query);
         var (view, nodes) = await queries.ReadAsync(context, [Topic.Services, Topic.Checks, Topic.Nodes], view => new BlockingResult<(CatalogView, List<Node>)>(
             IndexOf(view.Catalog), (view.Catalog, [.. view.Catalog.Nodes.Where(n => context.Sees.Node(n.Name) && filter.Takes(n))]))).ConfigureAwait(false);
-        await FilteredResponse.ListAsync(context, nodes, (w, n) => WriteNode(w, context.Sees, view, n)).ConfigureAwait(false);
+        await FilteredResponse.ListAsync(context, nodes, (w, n) => WriteNode(w, context, view, n)).ConfigureAwait(false);
     }
 
     /// <summary>A node that is unknown is null, as in Consul.</summary>
@@ -60,7 +60,7 @@ internal sealed class UiEndpoints(BlockingQueries queries, ApiSettings settings)
             if (node is null)
                 w.WriteNullValue();
             else
-                WriteNode(w, context.Sees, view, node);
+                WriteNode(w, context, view, node);
         }).ConfigureAwait(false);
     }
 
@@ -80,7 +80,7 @@ internal sealed class UiEndpoints(BlockingQueries queries, ApiSettings settings)
 
     private static ulong IndexOf(CatalogView catalog) => Math.Max(Math.Max(catalog.ServicesIndex, catalog.ChecksIndex), catalog.NodesIndex);
 
-    private static void WriteNode(Utf8JsonWriter w, AclFilter sees, CatalogView catalog, Node node)
+    private static void WriteNode(Utf8JsonWriter w, ApiContext context, CatalogView catalog, Node node)
     {
         w.WriteStartObject();
         w.WriteString("ID", node.Id);
@@ -90,9 +90,9 @@ internal sealed class UiEndpoints(BlockingQueries queries, ApiSettings settings)
         w.WriteMap("TaggedAddresses", node.TaggedAddresses);
         w.WriteMap("Meta", node.Meta);
         w.WritePropertyName("Services");
-        w.WriteList(catalog.InstancesOn(node.Name).Where(sees.Instance), ServiceResponse.WriteOfNode);
+        w.WriteList(catalog.InstancesOn(node.Name).Where(context.Lists), ServiceResponse.WriteOfNode);
         w.WritePropertyName("Checks");
-        w.WriteList(catalog.Checks(node.Name).Where(sees.Check), CheckResponse.Write);
+        w.WriteList(catalog.Checks(node.Name).Where(context.Lists), CheckResponse.Write);
         w.WriteEndObject();
     }
 

@@ -28,7 +28,7 @@ internal static class AliasCheckRunner
     {
         var node = alias.Definition.AliasNode.Length > 0 ? alias.Definition.AliasNode : alias.Node;
         var service = alias.Definition.AliasService;
-        if (service.Length > 0 && catalog.Instance(node, service) is null)
+        if (service.Length > 0 && catalog.Instance(node, alias.Namespace, CatalogName.Bare(alias.Namespace, service)) is null)
             return new ProbeResult(CheckStatus.Critical, $"Service {service} could not be found on node {node}");
         if (service.Length == 0 && catalog.Node(node) is null)
             return new ProbeResult(CheckStatus.Critical, $"Node {node} could not be found");

@@ -11,7 +11,7 @@ internal sealed class Heartbeats(TimeProvider time)
 
     private readonly ConcurrentDictionary<ProxyKey, long> _received = new();
 
-    public static ProxyKey KeyOf(HealthCheck check) => new(check.Node, check.CheckId);
+    public static ProxyKey KeyOf(HealthCheck check) => new(check.Node, LivenessChecks.AppCheckPrefix + check.ServiceId);
 
     public void Record(HealthCheck check) => _received[KeyOf(check)] = time.GetTimestamp();
 

@@ -21,7 +21,7 @@ internal sealed class SidecarLiveness(TimeProvider time)
     private IReadOnlyList<HealthCheck> _checks = [];
     private ulong _checksIndex;
 
-    public static string CheckIdOf(string proxyId) => $"sidecar:{proxyId}";
+    public static string CheckIdOf(string proxyId, string? ns = null) => CatalogName.CheckId(ns, "sidecar:", proxyId);
 
     /// <summary>Another server leads; what was seen here is of no use later.</summary>
     public void Forget() => _lastSeen.Clear();
@@ -37,8 +37,10 @@ internal sealed class SidecarLiveness(TimeProvider time)
         foreach (var gone in _lastSeen.Where(s => time.GetElapsedTime(s.Value, now) > UnseenFor).Select(s => s.Key).ToList())
             _lastSeen.Remove(gone);
 
-        var missing = connected.Where(k => catalog.Check(k.Node, CheckIdOf(k.Id)) is null)
-            .Select(k => catalog.Instance(k.Node, k.Id)).OfType<ServiceInstance>().Where(i => i.Kind != ServiceKind.Typical).Select(New).ToList();
+        // The health of a pod's records is the controller's to report.
+        var missing = connected.Where(k => !KubernetesCatalog.IsPod(catalog.Node(k.Node)))
+            .Select(k => catalog.Instance(k.Node, k.Id)).OfType<ServiceInstance>()
+            .Where(i => i.Kind != ServiceKind.Typical && catalog.Check(i.Node, CheckIdOf(i.Id, i.Namespace)) is null).Select(New).ToList();
         return (missing, [.. Checks(catalog).Select(c => Update(c, connected, ledFor, now)).OfType<CheckUpdate>()]);
     }
 
@@ -65,7 +67,8 @@ internal sealed class SidecarLiveness(TimeProvider time)
     private static HealthCheck New(ServiceInstance sidecar) => new()
     {
         Node = sidecar.Node,
-        CheckId = CheckIdOf(sidecar.Id),
+        CheckId = CheckIdOf(sidecar.Id, sidecar.Namespace),
+        Namespace = sidecar.Namespace,
         Name = "Sidecar Connected",
         Type = CheckKind.Sidecar,
         Status = CheckStatus.Passing,

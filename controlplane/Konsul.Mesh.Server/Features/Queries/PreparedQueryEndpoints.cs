@@ -23,8 +23,8 @@ internal sealed class PreparedQueryEndpoints(ReplicatedState state, BlockingQuer
 
     public IEnumerable<ApiRoute> Routes =>
     [
-        new ApiRoute("/v1/query").Get(RouteRule.Filtered, ListAsync).Post(RouteRule.Handler, CreateAsync),
-        new ApiRoute("/v1/query/", "Missing query ID")
+        new ApiRoute("/v1/query") { AllNamespaces = true }.Get(RouteRule.Filtered, ListAsync).Post(RouteRule.Handler, CreateAsync),
+        new ApiRoute("/v1/query/", "Missing query ID") { AllNamespaces = true }
             .Get(RouteRule.Handler, GetAsync).Put(RouteRule.Handler, UpdateAsync).Delete(RouteRule.Handler, DeleteAsync),
     ];
 
@@ -157,7 +157,8 @@ internal sealed class PreparedQueryEndpoints(ReplicatedState state, BlockingQuer
         var body = await context.BodyAsync().ConfigureAwait(false);
         try
         {
-            return PreparedQueryReader.Read(body.Span, query => QueryPermissions.RequireWrite(context.Access, query));
+            var query = PreparedQueryReader.Read(body.Span, read => QueryPermissions.RequireWrite(context.Access, read));
+            return query with { Service = query.Service! with { Namespace = context.NamespaceOr(query.Service.Namespace) } };
         }
         catch (ConfigEntryException e)
         {

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json;
+using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.Queries;
 using Konsul.Mesh.Server.Features.Catalog;
@@ -26,6 +27,7 @@ internal static class PreparedQueryResponse
         writer.WriteEndObject();
         writer.WriteStartObject("Service");
         writer.WriteString("Service", service.Service);
+        writer.WriteNonEmpty("Namespace", service.Namespace ?? "");
         WriteFailover(writer, service.Failover ?? new QueryFailover());
         writer.WriteBoolean("OnlyPassing", service.OnlyPassing);
         WriteGiven(writer, "IgnoreCheckIDs", service.IgnoreCheckIds);
@@ -44,7 +46,7 @@ internal static class PreparedQueryResponse
     {
         writer.WriteStartObject();
         writer.WriteString("Service", answer.Query.Service!.Service);
-        writer.WriteString("Namespace", "default");
+        writer.WriteString("Namespace", answer.Query.Service.Namespace ?? Names.DefaultNamespace);
         writer.WritePropertyName("Nodes");
         writer.WriteList(answer.Instances, WriteInstance);
         WriteDns(writer, answer.Query);

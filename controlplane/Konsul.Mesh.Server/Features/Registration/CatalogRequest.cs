@@ -24,6 +24,9 @@ internal sealed class CatalogRequest
 
     public string Datacenter { get; private set; } = "";
 
+    /// <summary>Empty: that of the request.</summary>
+    public string Namespace { get; private set; } = "";
+
     public string ServiceId { get; private set; } = "";
 
     public string CheckId { get; private set; } = "";
@@ -39,12 +42,14 @@ internal sealed class CatalogRequest
         .Add("Check", static (ref r, d, p) => d.Checks = d.Checks.Insert(0, CheckRequest.Shape.Read(ref r, p)))
         .Add("Checks", static (ref r, d, p) => d.Checks = d.Checks.AddRange(JsonValues.List(ref r, p, CheckRequest.Shape.Read)))
         .Add("SkipNodeUpdate", static (ref r, d, p) => d.SkipNodeUpdate = JsonValues.Bool(ref r, p), "skip_node_update")
-        .Ignore("WriteRequest", "Namespace", "Partition", "Locality");
+        .Add("Namespace", static (ref r, d, p) => d.Namespace = JsonValues.String(ref r, p))
+        .Ignore("WriteRequest", "Partition", "Locality");
 
     public static JsonShape<CatalogRequest> Deregister { get; } = new JsonShape<CatalogRequest>(() => new CatalogRequest())
         .Add("Node", static (ref r, d, p) => d.Node = JsonValues.String(ref r, p))
         .Add("ServiceID", static (ref r, d, p) => d.ServiceId = JsonValues.String(ref r, p), "service_id")
         .Add("CheckID", static (ref r, d, p) => d.CheckId = JsonValues.String(ref r, p), "check_id")
         .Add("Datacenter", static (ref r, d, p) => d.Datacenter = JsonValues.String(ref r, p))
-        .Ignore("Address", "WriteRequest", "Namespace", "Partition");
+        .Add("Namespace", static (ref r, d, p) => d.Namespace = JsonValues.String(ref r, p))
+        .Ignore("Address", "WriteRequest", "Partition");
 }

@@ -16,6 +16,9 @@ internal sealed class CheckRequest
 
     public string ServiceId { get; private set; } = "";
 
+    /// <summary>Empty: that of the request.</summary>
+    public string Namespace { get; private set; } = "";
+
     public string Notes { get; private set; } = "";
 
     public string Output { get; private set; } = "";
@@ -39,7 +42,8 @@ internal sealed class CheckRequest
 
     public static JsonShape<CheckRequest> Shape { get; } = Describe(new JsonShape<CheckRequest>(() => new CheckRequest()))
         .Add("Definition", static (ref r, d, p) => d.Definition = DefinitionShape.Read(ref r, p).Definition)
-        .Ignore("Type", "ExposedPort", "ServiceTags", "CreateIndex", "ModifyIndex", "Namespace", "Partition", "PeerName");
+        .Add("Namespace", static (ref r, d, p) => d.Namespace = JsonValues.String(ref r, p))
+        .Ignore("Type", "ExposedPort", "ServiceTags", "CreateIndex", "ModifyIndex", "Partition", "PeerName");
 
     /// <summary>The word as the API writes it; null when there is no such status.</summary>
     public static CheckStatus? ParseStatus(string word) => word switch

@@ -33,12 +33,17 @@ internal static class CheckTranslator
     }
 
     /// <summary>A check registered by itself; its name is its id unless one is given.</summary>
-    public static HealthCheck Alone(CheckRequest body, string node)
+    public static HealthCheck Alone(CheckRequest body, string node, string requestNamespace = "")
     {
         if (body.Name.Length == 0)
             throw ApiException.BadRequest("Missing check name");
-        return Translate(body, node) with { CheckId = Id(body.Id.Length > 0 ? body.Id : body.Name), Name = body.Name, ServiceId = body.ServiceId };
+        var check = Translate(body, node) with { CheckId = Id(body.Id.Length > 0 ? body.Id : body.Name), Name = body.Name, ServiceId = body.ServiceId };
+        return check.InNamespace(NamespaceOf(body, requestNamespace));
     }
+
+    /// <summary>Nodes have no namespace, so a check without a service is always in the default one.</summary>
+    public static string NamespaceOf(CheckRequest body, string enclosing) =>
+        body.ServiceId.Length == 0 ? "" : NamespaceField.Resolve(body.Namespace, enclosing);
 
     /// <summary>Whoever may register a check may have programs run; that is the operator's to allow.</summary>
     public static void RefuseScripts(IEnumerable<HealthCheck> checks, bool allowed)

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Collections.Immutable;
 using System.Text;
 using System.Text.Json;
+using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Server.Errors;
@@ -14,6 +15,8 @@ namespace Konsul.Mesh.Server.Features.Registration;
 internal sealed class ProxyRequest
 {
     private const int DefaultConnectTimeoutMs = 5000;
+
+    private ImmutableArray<UpstreamBody> _upstreams = [];
 
     public string DestinationServiceName { get; private set; } = "";
 
@@ -31,8 +34,6 @@ internal sealed class ProxyRequest
 
     public string ConfigJson { get; private set; } = "";
 
-    public ImmutableArray<Upstream> Upstreams { get; private set; } = [];
-
     /// <summary>Empty, direct or transparent.</summary>
     public string Mode { get; private set; } = "";
 
@@ -47,7 +48,7 @@ internal sealed class ProxyRequest
         .Add("LocalServiceAddress", static (ref r, d, p) => d.LocalServiceAddress = JsonValues.String(ref r, p), "local_service_address")
         .Add("LocalServicePort", static (ref r, d, p) => d.LocalServicePort = JsonValues.Port(ref r, p), "local_service_port")
         .Add("Config", static (ref r, d, p) => d.SetConfig(ref r, p))
-        .Add("Upstreams", static (ref r, d, p) => d.SetUpstreams(JsonValues.List(ref r, p, ReadUpstream)))
+        .Add("Upstreams", static (ref r, d, p) => d._upstreams = JsonValues.List(ref r, p, ReadUpstream))
         .Add("Mode", static (ref r, d, p) => d.Mode = JsonValues.String(ref r, p))
         .Add("TransparentProxy", static (ref r, d, p) => d.SetCapture(ref r, p), "transparent_proxy")
         .Add("MeshGateway", static (ref r, d, p) => d.Keep("MeshGateway", JsonValues.Raw(ref r, p)), "mesh_gateway")
@@ -63,6 +64,8 @@ internal sealed class ProxyRequest
     private sealed class UpstreamBody
     {
         public string Name { get; set; } = "";
+
+        public string Namespace { get; set; } = "";
 
         public string Datacenter { get; set; } = "";
 
@@ -103,8 +106,7 @@ internal sealed class ProxyRequest
         .Add("LocalBindPort", static (ref r, d, p) => d.Port = JsonValues.Port(ref r, p), "local_bind_port")
         .Add("Config", static (ref r, d, p) => SetConfig(ref r, d, p))
         .Add("MeshGateway", static (ref r, d, p) => SetGateway(ref r, d, p), "mesh_gateway")
-        .Add("DestinationNamespace",
-            static (ref r, _, p) => Require("default", JsonValues.String(ref r, p), p), "destination_namespace")
+        .Add("DestinationNamespace", static (ref r, d, p) => d.Namespace = JsonValues.String(ref r, p), "destination_namespace")
         .Add("DestinationPartition",
             static (ref r, _, p) => Require("default", JsonValues.String(ref r, p), p), "destination_partition")
         .Ignore("CentrallyConfigured");
@@ -140,27 +142,39 @@ internal sealed class ProxyRequest
         upstream.MeshGatewayJson = JsonValues.Raw(ref reader, path);
     }
 
-    private static UpstreamBody ReadUpstream(ref Utf8JsonReader reader, string path) => UpstreamShape.Read(ref reader, path);
-
-    private void SetUpstreams(ImmutableArray<UpstreamBody> bodies)
+    /// <summary>The destination may also be written as NAMESPACE/NAME.</summary>
+    private static UpstreamBody ReadUpstream(ref Utf8JsonReader reader, string path)
     {
-        Upstreams = [.. bodies.Select(ToUpstream)];
-        if (bodies.IsEmpty)
-            return;
+        var body = UpstreamShape.Read(ref reader, path);
+        if (body.Namespace.Length == 0 && body.Name.Contains(QualifiedName.Separator, StringComparison.Ordinal))
+            (body.Namespace, body.Name) = QualifiedName.Split(body.Name);
+        if (body.Namespace.Length > 0 && Names.CheckName(body.Namespace) is { } reason)
+            throw new DecodeException($"field \"{path}.DestinationNamespace\" {reason}");
+        return body;
+    }
+
+    /// <summary>The upstreams of a proxy in namespace <paramref name="ns"/>, with qualified destinations.</summary>
+    public ImmutableArray<Upstream> UpstreamsIn(string ns) => [.. _upstreams.Select(u => ToUpstream(u, ns))];
+
+    /// <summary><see cref="Kept"/> together with the upstreams of a proxy in namespace <paramref name="ns"/>.</summary>
+    public ImmutableSortedDictionary<string, string> KeptIn(string ns)
+    {
+        if (_upstreams.IsEmpty)
+            return Kept;
 
         // Given back as it came: who compares it with what was meant, and finds a default, registers again and again.
         var buffer = new ArrayBufferWriter<byte>(256);
         using (var writer = new Utf8JsonWriter(buffer, JsonOutput.Compact))
         {
-            writer.WriteList(bodies, Write);
+            writer.WriteList(_upstreams, (w, u) => Write(w, u, ns));
         }
 
-        Keep(nameof(Upstreams), Encoding.UTF8.GetString(buffer.WrittenSpan));
+        return Kept.SetItem(nameof(ProxyRegistration.Upstreams), Encoding.UTF8.GetString(buffer.WrittenSpan));
     }
 
-    private static Upstream ToUpstream(UpstreamBody body) => new()
+    private static Upstream ToUpstream(UpstreamBody body, string ns) => new()
     {
-        DestinationName = body.Name,
+        DestinationName = CatalogName.Qualify(body.Namespace.Length > 0 ? body.Namespace : ns, body.Name),
         Datacenter = body.Datacenter,
         LocalBindAddress = body.Address.Length == 0 ? "127.0.0.1" : body.Address,
         LocalBindPort = body.Port,
@@ -169,10 +183,12 @@ internal sealed class ProxyRequest
         ConnectTimeoutMs = body.Config.ConnectTimeoutMs == 0 ? DefaultConnectTimeoutMs : body.Config.ConnectTimeoutMs,
     };
 
-    private static void Write(Utf8JsonWriter writer, UpstreamBody body)
+    private static void Write(Utf8JsonWriter writer, UpstreamBody body, string ns)
     {
         writer.WriteStartObject();
         writer.WriteString("DestinationType", "service");
+        if (ns.Length > 0 || !NamespacedKey.IsDefault(body.Namespace))
+            writer.WriteNonEmpty("DestinationNamespace", body.Namespace);
         writer.WriteString("DestinationName", body.Name);
         writer.WriteNonEmpty("Datacenter", body.Datacenter);
         writer.WriteNonEmpty("LocalBindAddress", body.Address);

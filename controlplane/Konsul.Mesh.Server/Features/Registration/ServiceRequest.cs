@@ -12,6 +12,9 @@ internal sealed class ServiceRequest
 
     public string Name { get; private set; } = "";
 
+    /// <summary>Empty: that of the request.</summary>
+    public string Namespace { get; private set; } = "";
+
     public ServiceKind Kind { get; private set; }
 
     public ImmutableArray<string>? Tags { get; private set; }
@@ -50,11 +53,11 @@ internal sealed class ServiceRequest
     public static JsonShape<ServiceRequest> Agent { get; } = Describe("Name")
         .Add("Check", static (ref r, d, p) => d.AddCheck(CheckRequest.Shape.Read(ref r, p)))
         .Add("Checks", static (ref r, d, p) => d.AddChecks(JsonValues.List(ref r, p, CheckRequest.Shape.Read)))
-        .Ignore("Token", "Namespace", "Partition");
+        .Ignore("Token", "Partition");
 
     /// <summary>The service of <c>/v1/catalog/register</c>.</summary>
     public static JsonShape<ServiceRequest> Catalog { get; } = Describe("Service")
-        .Ignore("PeerName", "CreateIndex", "ModifyIndex", "ContentHash", "Datacenter", "Namespace", "Partition");
+        .Ignore("PeerName", "CreateIndex", "ModifyIndex", "ContentHash", "Datacenter", "Partition");
 
     private static readonly JsonShape<ServiceRequest> ConnectShape = new JsonShape<ServiceRequest>(() => new ServiceRequest())
         .Add("Native", static (ref r, d, p) => d.ConnectNative = JsonValues.Bool(ref r, p))
@@ -67,6 +70,7 @@ internal sealed class ServiceRequest
     private static JsonShape<ServiceRequest> Describe(string nameField) => new JsonShape<ServiceRequest>(() => new ServiceRequest())
         .Add("ID", static (ref r, d, p) => d.Id = JsonValues.String(ref r, p))
         .Add(nameField, static (ref r, d, p) => d.Name = JsonValues.String(ref r, p))
+        .Add("Namespace", static (ref r, d, p) => d.Namespace = JsonValues.String(ref r, p))
         .Add("Kind", static (ref r, d, p) => d.Kind = KindOf(JsonValues.String(ref r, p), p))
         .Add("Tags", static (ref r, d, p) => d.Tags = JsonValues.Strings(ref r, p))
         .Add("Address", static (ref r, d, p) => d.Address = JsonValues.String(ref r, p))

@@ -16,14 +16,17 @@ internal static class ServiceTranslator
     private const int MaxMetaKeyLength = 128;
     private const int MaxMetaValueLength = 512;
 
-    public static ServiceInstance Translate(ServiceRequest body, string node)
+    /// <returns>The instance with bare names, ready for <see cref="ServiceInstance.InNamespace"/>.</returns>
+    public static ServiceInstance Translate(ServiceRequest body, string node, string ns)
     {
         if (body.Name.Length == 0)
             throw ApiException.BadRequest("Missing service name");
 
         // In the mesh a name is part of an identity. Others may have any, as in Consul; DNS just does not know those that no host could have.
         var inMesh = body.Kind != ServiceKind.Typical || body.ConnectNative || body.Sidecar is not null;
-        Require(inMesh ? Names.CheckName(body.Name) : Names.CheckId(body.Name), $"Invalid service name: Name \"{JsonValues.Shown(body.Name)}\"");
+        Require(
+            inMesh || ns.Length > 0 ? Names.CheckName(body.Name) : Names.CheckId(body.Name),
+            $"Invalid service name: Name \"{JsonValues.Shown(body.Name)}\"");
         var id = body.Id.Length > 0 ? body.Id : body.Name;
         Require(Names.CheckId(id), "Invalid service ID: ID");
         CheckAddress("Address", body.Address);
@@ -51,11 +54,11 @@ internal static class ServiceTranslator
             ConnectNative = body.ConnectNative,
             Locality = body.Locality,
         };
-        return body.Kind == ServiceKind.Typical ? RefuseProxy(body, instance) : instance with { Proxy = Proxy(body, body.Kind) };
+        return body.Kind == ServiceKind.Typical ? RefuseProxy(body, instance) : instance with { Proxy = Proxy(body, body.Kind, ns) };
     }
 
     /// <summary>What a proxy was registered with; <paramref name="kind"/> decides what must be there.</summary>
-    public static ProxyRegistration Proxy(ServiceRequest body, ServiceKind kind)
+    public static ProxyRegistration Proxy(ServiceRequest body, ServiceKind kind, string ns)
     {
         var proxy = body.Proxy;
         if (kind == ServiceKind.ConnectProxy)
@@ -67,12 +70,12 @@ internal static class ServiceTranslator
                 throw ApiException.BadRequest("Port or SocketPath must be set for a Connect proxy");
         }
 
-        return Registration(proxy, proxy?.DestinationServiceName ?? "", proxy?.DestinationServiceId ?? "", 0);
+        return Registration(proxy, proxy?.DestinationServiceName ?? "", proxy?.DestinationServiceId ?? "", 0, ns);
     }
 
-    public static ProxyRegistration Registration(ProxyRequest? proxy, string destinationName, string destinationId, int servicePort)
+    public static ProxyRegistration Registration(ProxyRequest? proxy, string destinationName, string destinationId, int servicePort, string ns)
     {
-        var upstreams = proxy?.Upstreams ?? [];
+        var upstreams = proxy?.UpstreamsIn(ns) ?? [];
         CheckUpstreams(upstreams);
         Require(proxy?.Mode is null or "" or "direct" or "transparent" ? null : "must be direct or transparent", "Proxy.Mode");
         CheckExposed(proxy?.Kept.GetValueOrDefault(ExposedPaths.Field));
@@ -91,7 +94,7 @@ internal static class ServiceTranslator
             Mode = proxy?.Mode ?? "",
             OutboundListenerPort = proxy?.OutboundListenerPort ?? 0,
             ConfigJson = proxy?.ConfigJson ?? "",
-            Kept = proxy?.Kept ?? ImmutableSortedDictionary<string, string>.Empty,
+            Kept = proxy?.KeptIn(ns) ?? ImmutableSortedDictionary<string, string>.Empty,
             Upstreams = upstreams,
         };
         try
@@ -144,7 +147,8 @@ internal static class ServiceTranslator
         for (var i = 0; i < upstreams.Length; i++)
         {
             var (upstream, field) = (upstreams[i], $"Proxy.Upstreams[{i}]");
-            Require(Names.CheckName(upstream.DestinationName), $"{field}.DestinationName \"{JsonValues.Shown(upstream.DestinationName)}\"");
+            var name = QualifiedName.NameOf(upstream.DestinationName);
+            Require(Names.CheckName(name), $"{field}.DestinationName \"{JsonValues.Shown(name)}\"");
             Require(upstream.Datacenter.Length == 0 ? null : Names.CheckName(upstream.Datacenter), $"{field}.Datacenter");
             if (upstream.LocalBindPort == 0)
                 throw ApiException.BadRequest($"{field}.LocalBindPort must be set (1 to 65535)");

@@ -1,6 +1,8 @@
 using System.Globalization;
+using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Server.Errors;
+using Konsul.Mesh.Server.Json;
 using Konsul.Mesh.State.Catalog;
 
 namespace Konsul.Mesh.Server.Features.Registration;
@@ -14,8 +16,9 @@ internal static class SidecarTranslator
 
     /// <param name="service">The service it stands beside.</param>
     /// <param name="body">The sidecar as written; mostly empty.</param>
+    /// <param name="ns">The service's namespace.</param>
     /// <returns>With port 0 where none was given: the state machine allots one, or leaves the one that it has.</returns>
-    public static ServiceInstance Translate(ServiceInstance service, ServiceRequest body)
+    public static ServiceInstance Translate(ServiceInstance service, ServiceRequest body, string ns)
     {
         if (service.Kind != ServiceKind.Typical)
             throw ApiException.BadRequest("Invalid SidecarService: a proxy cannot have a sidecar");
@@ -25,6 +28,10 @@ internal static class SidecarTranslator
             throw ApiException.BadRequest($"Invalid SidecarService: ID must be \"{IdOf(service.Id)}\"");
         if (body.Kind is not (ServiceKind.Typical or ServiceKind.ConnectProxy))
             throw ApiException.BadRequest("Invalid SidecarService: Kind must be \"connect-proxy\"");
+        if (NamespaceField.Resolve(body.Namespace, ns) != ns)
+            throw ApiException.BadRequest("Invalid SidecarService: Namespace must be that of the service");
+        if (ns.Length > 0 && body.Name.Length > 0 && Names.CheckName(body.Name) is { } reason)
+            throw ApiException.BadRequest($"Invalid SidecarService: Name {reason}");
         ServiceTranslator.CheckAddress("Connect.SidecarService.Address", body.Address);
 
         return new ServiceInstance
@@ -42,7 +49,7 @@ internal static class SidecarTranslator
             WarningWeight = body.WarningWeight,
             EnableTagOverride = body.EnableTagOverride,
             Locality = body.Locality ?? service.Locality,
-            Proxy = ServiceTranslator.Registration(body.Proxy, service.Name, service.Id, service.Port),
+            Proxy = ServiceTranslator.Registration(body.Proxy, service.Name, service.Id, service.Port, ns),
         };
     }
 
@@ -51,8 +58,11 @@ internal static class SidecarTranslator
     {
         yield return serviceId;
         var sidecar = catalog.Instance(node, IdOf(serviceId));
-        if (sidecar is { Kind: ServiceKind.ConnectProxy, Proxy: { } proxy } && proxy.DestinationServiceId == serviceId)
+        if (sidecar is { Kind: ServiceKind.ConnectProxy, Proxy: { } proxy } && proxy.DestinationServiceId == serviceId
+            && (catalog.Instance(node, serviceId) ?? sidecar).Namespace == sidecar.Namespace)
+        {
             yield return sidecar.Id;
+        }
     }
 
     /// <summary>Without a word about checks: TCP on the sidecar's port every 10 s and an alias of the service. "Checks" as an empty list

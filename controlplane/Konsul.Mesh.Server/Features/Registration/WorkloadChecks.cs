@@ -19,8 +19,8 @@ internal sealed class WorkloadChecks
 
     public static bool IsAppCheck(HealthCheck check) =>
         check.Type == CheckKind.Ttl
-        && check.CheckId.StartsWith(LivenessChecks.AppCheckPrefix, StringComparison.Ordinal)
-        && check.CheckId.AsSpan(LivenessChecks.AppCheckPrefix.Length).SequenceEqual(check.ServiceId)
+        && check.CheckId.Contains(LivenessChecks.AppCheckPrefix, StringComparison.Ordinal)
+        && check.CheckId == CatalogName.CheckId(check.Namespace, LivenessChecks.AppCheckPrefix, check.ServiceId)
         && check.ServiceId.Length > 0;
 
     public static bool IsMonitored(HealthCheck check) => check.Definition.Ttl == MonitoredTtl && IsAppCheck(check);
@@ -29,7 +29,8 @@ internal sealed class WorkloadChecks
 
     /// <summary>The app check of a self-registered service; null for any other.</summary>
     public static HealthCheck? Of(CatalogView catalog, string node, string serviceId) =>
-        catalog.Check(node, LivenessChecks.AppCheckPrefix + serviceId) is { } check && IsAppCheck(check) ? check : null;
+        catalog.Check(node, CatalogName.CheckId(catalog.Instance(node, serviceId)?.Namespace, LivenessChecks.AppCheckPrefix, serviceId))
+            is { } check && IsAppCheck(check) ? check : null;
 
     /// <summary>Workload nodes with checks that somebody added and that a server must run.</summary>
     public IEnumerable<string> NodesToProbe(CatalogView catalog) => Read(catalog).NodesToProbe;

@@ -38,7 +38,7 @@ internal sealed class SessionEndpoints(ReplicatedState state, BlockingQueries qu
         }
 
         var session = SessionTranslator.Translate(body, Guid.NewGuid().ToString("D"), context.Namespace, state.NodeName, state.View.Catalog);
-        context.Access.Require(AclResource.Session, AclAccess.Write, session.Node);
+        context.Access.Require(AclResource.Session, AclAccess.Write, NamespacedKey.Of(session.Namespace, session.Node));
         var result = await state.TryProposeAsync(new CreateSession { Session = session }, context.Aborted).ConfigureAwait(false);
         if (!result.Success)
             throw ApiException.Failed(result.Reason);
@@ -55,7 +55,7 @@ internal sealed class SessionEndpoints(ReplicatedState state, BlockingQueries qu
         // Only a session that is there has a node to ask for. Ids are not given twice, so one that is not there stays away.
         var view = await context.Access.LookAsync(state, context.Aborted).ConfigureAwait(false);
         if (view.Sessions.Get(context.Namespace, context.Parameter) is { } session)
-            context.Access.Require(AclResource.Session, AclAccess.Write, session.Node);
+            context.Access.Require(AclResource.Session, AclAccess.Write, NamespacedKey.Of(session.Namespace, session.Node));
         await state.ProposeAsync(new DestroySession { Key = KeyOf(context) }, context.Aborted).ConfigureAwait(false);
         await context.BoolAsync(true).ConfigureAwait(false);
     }
@@ -65,7 +65,7 @@ internal sealed class SessionEndpoints(ReplicatedState state, BlockingQueries qu
         var view = await queries.ViewAsync(context).ConfigureAwait(false);
         if (view.Sessions.Get(context.Namespace, context.Parameter) is not { } session)
             throw ApiException.NotFound($"Session id '{JsonValues.Shown(context.Parameter)}' not found");
-        context.Access.Require(AclResource.Session, AclAccess.Write, session.Node);
+        context.Access.Require(AclResource.Session, AclAccess.Write, NamespacedKey.Of(session.Namespace, session.Node));
         await renewal.RenewAsync(KeyOf(context), context.Aborted).ConfigureAwait(false);
         context.SetReadHeaders(session.ModifyIndex);
         await context.JsonAsync(w => w.WriteList([session], SessionResponse.Write)).ConfigureAwait(false);

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Sessions;
 using Konsul.Mesh.Server.Json;
 
@@ -32,7 +33,7 @@ internal static class SessionResponse
     private static void WriteServiceCheck(Utf8JsonWriter writer, SessionServiceCheck check)
     {
         writer.WriteStartObject();
-        writer.WriteString("ID", check.Id);
+        writer.WriteString("ID", CatalogName.Bare(check.Namespace, check.Id));
         writer.WriteString("Namespace", check.Namespace);
         writer.WriteEndObject();
     }

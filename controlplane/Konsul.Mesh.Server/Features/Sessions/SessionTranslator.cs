@@ -37,8 +37,22 @@ internal static class SessionTranslator
             Behavior = BehaviorOf(body.Behavior),
             Ttl = TtlOf(body.Ttl),
             NodeChecks = nodeChecks ?? [],
-            ServiceChecks = serviceChecks,
+            ServiceChecks = [.. serviceChecks.Select(c => Resolve(c, ns, node, catalog))],
         };
+    }
+
+    /// <summary>
+    /// A check is looked for in its own namespace, else the session's, and then in the default one, which held every check before
+    /// services had namespaces.
+    /// </summary>
+    private static SessionServiceCheck Resolve(SessionServiceCheck check, string sessionNamespace, string node, CatalogView catalog)
+    {
+        var ns = check.Namespace.Length > 0 ? check.Namespace : sessionNamespace;
+        if (catalog.Check(node, ns, check.Id) is { Namespace: not null } found)
+            return new SessionServiceCheck(found.CheckId, found.Namespace);
+        return catalog.Check(node, check.Id) is { Namespace: not null }
+            ? throw ApiException.Failed($"Missing check '{JsonValues.Shown(check.Id)}' registration")
+            : check;
     }
 
     private static SessionBehavior BehaviorOf(string word) => word switch

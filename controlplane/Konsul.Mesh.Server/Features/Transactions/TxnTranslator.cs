@@ -26,8 +26,8 @@ internal static class TxnTranslator
                 Session = body.Session,
             },
             { Node: { } node } => operation with { Node = NodeOf(node, datacenter, writes) },
-            { Service: { } service } => operation with { Service = ServiceOf(service, Required(body.NodeName, "Service.Node"), writes) },
-            { Check: { } check } => operation with { Check = CheckTranslator.Reported(check, Required(check.Node, "Check.Node")) },
+            { Service: { } service } => operation with { Service = ServiceOf(service, Required(body.NodeName, "Service.Node"), ns, writes) },
+            { Check: { } check } => operation with { Check = CheckOf(check, ns, writes) },
             _ => throw ApiException.BadRequest($"Request decode failed: field \"{body.Subject}\" is missing"),
         };
     }
@@ -62,9 +62,22 @@ internal static class TxnTranslator
         };
     }
 
-    private static ServiceInstance ServiceOf(ServiceRequest body, string node, bool writes) => writes
-        ? ServiceTranslator.Translate(body, node)
-        : new ServiceInstance { Node = node, Id = Required(body.Id.Length > 0 ? body.Id : body.Name, "Service.ID"), Name = body.Name };
+    private static ServiceInstance ServiceOf(ServiceRequest body, string node, string requestNamespace, bool writes)
+    {
+        var ns = NamespaceOf(body.Namespace, requestNamespace);
+        var service = writes
+            ? ServiceTranslator.Translate(body, node, ns)
+            : new ServiceInstance { Node = node, Id = Required(body.Id.Length > 0 ? body.Id : body.Name, "Service.ID"), Name = body.Name };
+        return service.InNamespace(ns);
+    }
+
+    /// <summary>A check that is set without a service is the node's, and has no namespace.</summary>
+    private static HealthCheck CheckOf(CheckRequest body, string requestNamespace, bool writes) =>
+        CheckTranslator.Reported(body, Required(body.Node, "Check.Node"))
+            .InNamespace(writes && body.ServiceId.Length == 0 ? "" : NamespaceOf(body.Namespace, requestNamespace));
+
+    /// <summary>An operation's own namespace overrides the request's.</summary>
+    private static string NamespaceOf(string own, string request) => own.Length > 0 ? NamespaceField.Resolve(own, "") : request;
 
     private static string Required(string value, string field) =>
         value.Length > 0 ? value : throw ApiException.BadRequest($"Request decode failed: field \"{field}\" is missing");

@@ -17,29 +17,35 @@ internal sealed class AgentScope(ReplicatedState state, WorkloadChecks workloads
     public IEnumerable<ServiceInstance> Services(ApiContext context)
     {
         var (catalog, named) = (state.View.Catalog, NamedNode(context));
-        return catalog.InstancesOn(state.NodeName).Concat(Remote(catalog)).OrderBy(s => s.Node != named).DistinctBy(s => s.Id);
+        return catalog.InstancesOn(state.NodeName).Concat(Remote(catalog)).Where(s => context.Includes(s.Namespace))
+            .OrderBy(s => s.Node != named).DistinctBy(s => (s.Namespace, s.Id));
     }
 
     public IEnumerable<HealthCheck> Checks(ApiContext context)
     {
         var (catalog, named) = (state.View.Catalog, NamedNode(context));
-        return catalog.Checks(state.NodeName).Concat(RemoteChecks(catalog)).OrderBy(c => c.Node != named).DistinctBy(c => c.CheckId);
+        return catalog.Checks(state.NodeName).Concat(RemoteChecks(catalog)).Where(c => c.ServiceId.Length == 0 || context.Includes(c.Namespace))
+            .OrderBy(c => c.Node != named).DistinctBy(c => (c.Namespace, c.CheckId));
     }
 
     /// <exception cref="ApiException">409: the id is ambiguous.</exception>
-    public ServiceInstance? Service(ApiContext context, string id)
+    public ServiceInstance? Service(ApiContext context, string id) => Service(context, context.SingleNamespace, id);
+
+    /// <exception cref="ApiException">409: the id is ambiguous.</exception>
+    public ServiceInstance? Service(ApiContext context, string? ns, string id)
     {
-        var catalog = state.View.Catalog;
-        return Find(context, id, node => catalog.Instance(node, id), () => Remote(catalog).Where(s => s.Id == id));
+        var (catalog, key) = (state.View.Catalog, (CatalogName.Marker(ns), CatalogName.Stored(ns, id)));
+        return Find(context, id, node => catalog.Instance(node, ns, id), () => Remote(catalog).Where(s => (s.Namespace, s.Id) == key));
     }
 
     /// <exception cref="ApiException">409: the id is ambiguous.</exception>
     public HealthCheck? Check(ApiContext context, string id)
     {
-        var catalog = state.View.Catalog;
-        return Find(context, id, node => catalog.Check(node, id), () =>
+        var (catalog, ns) = (state.View.Catalog, context.SingleNamespace);
+        var key = (CatalogName.Marker(ns), CatalogName.Stored(ns, id));
+        return Find(context, id, node => catalog.Check(node, ns, id), () =>
             (id.StartsWith(LivenessChecks.AppCheckPrefix, StringComparison.Ordinal) ? workloads.All(catalog) : RemoteChecks(catalog))
-            .Where(c => c.CheckId == id));
+            .Where(c => (c.Namespace, c.CheckId) == key));
     }
 
     /// <summary>Looks again after a read barrier before it reports a miss: the entry may have been written through another server.</summary>

@@ -33,7 +33,7 @@ internal static class WorkloadPlacement
         from node in view.Cluster.Servers.Select(s => s.Name).Distinct()
         where node != service.Node && WorkloadChecks.Of(view.Catalog, node, service.Id) is { Definition.DeregisterCriticalServiceAfter.Ticks: > 0 }
         let old = view.Catalog.Instance(node, service.Id)!
-        where (old.Name, old.Address) == (service.Name, service.Address)
+        where (old.QualifiedName, old.Address) == (service.QualifiedName, service.Address)
         select new Deregister { Node = node, ServiceIds = [.. SidecarTranslator.WithSidecar(view.Catalog, node, service.Id)] };
 
     /// <summary>

@@ -20,7 +20,7 @@ internal sealed class WorkloadRegistry(ReplicatedState state, Heartbeats heartbe
 {
     public async Task RegisterAsync(ApiContext context, WorkloadCaller caller, ServiceRequest body)
     {
-        var (services, checks) = RegistrationTranslator.Translate(body, caller.Node);
+        var (services, checks) = RegistrationTranslator.Translate(body, caller.Node, context.Namespace);
         var service = services[0];
         if (service.Address.Length == 0 || checks.Where(c => c.Type != CheckKind.Alias).ToList() is not [var app]
             || !WorkloadChecks.IsAppCheck(app) || app.ServiceId != service.Id)
@@ -30,6 +30,8 @@ internal sealed class WorkloadRegistry(ReplicatedState state, Heartbeats heartbe
         }
 
         var view = await ReadAsync(context).ConfigureAwait(false);
+        if (KubernetesCatalog.IsPod(view.Catalog.Node(caller.Node)))
+            throw ApiException.BadRequest($"Node \"{caller.Node}\" is a Kubernetes pod: only konsul-controller registers its services");
         var node = WorkloadPlacement.NodeFor(view.Catalog, services, datacenter);
         var definition = app.Definition with { Ttl = WorkloadChecks.MonitoredTtl, DeregisterCriticalServiceAfter = default };
         var register = new Register
@@ -58,9 +60,9 @@ internal sealed class WorkloadRegistry(ReplicatedState state, Heartbeats heartbe
     {
         if (!context.Parameter.StartsWith(LivenessChecks.AppCheckPrefix, StringComparison.Ordinal))
             throw ApiException.BadRequest($"A heartbeat must target the check {LivenessChecks.AppCheckPrefix}<ID>");
-        var id = context.Parameter[LivenessChecks.AppCheckPrefix.Length..];
+        var id = CatalogName.Stored(context.Namespace, context.Parameter[LivenessChecks.AppCheckPrefix.Length..]);
         var view = await ReadAsync(context).ConfigureAwait(false);
-        var (check, modified) = (WorkloadChecks.Of(view.Catalog, caller.Node, id), ModifyIndex(view.Catalog, caller.Node, id));
+        var (check, modified) = (AppCheck(context, view.Catalog, caller, id), ModifyIndex(view.Catalog, caller.Node, id));
         if (check is not null)
             CatalogPermissions.RequireWrite(context.Access, check);
         if (modified == 0)
@@ -100,7 +102,7 @@ internal sealed class WorkloadRegistry(ReplicatedState state, Heartbeats heartbe
     public async Task DeregisterAsync(ApiContext context, WorkloadCaller caller)
     {
         var catalog = (await ReadAsync(context).ConfigureAwait(false)).Catalog;
-        if (WorkloadChecks.Of(catalog, caller.Node, context.Parameter) is { } check)
+        if (AppCheck(context, catalog, caller, CatalogName.Stored(context.Namespace, context.Parameter)) is { } check)
         {
             CatalogPermissions.RequireWrite(context.Access, check);
             var ids = SidecarTranslator.WithSidecar(catalog, caller.Node, check.ServiceId);
@@ -109,6 +111,9 @@ internal sealed class WorkloadRegistry(ReplicatedState state, Heartbeats heartbe
 
         await RespondAsync(context, caller).ConfigureAwait(false);
     }
+
+    private static HealthCheck? AppCheck(ApiContext context, CatalogView catalog, WorkloadCaller caller, string id) =>
+        WorkloadChecks.Of(catalog, caller.Node, id) is { } check && context.Includes(check.Namespace) ? check : null;
 
     /// <summary>0 when the service, its sidecar or its check is missing.</summary>
     private static ulong ModifyIndex(CatalogView catalog, string node, string id)

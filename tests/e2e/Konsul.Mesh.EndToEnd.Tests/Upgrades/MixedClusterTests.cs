@@ -19,6 +19,7 @@ public sealed partial class MixedClusterTests
         AdminClient[] servers = [first, second, third];
         using var state = new SampleState();
         await state.WriteAsync(first, "before");
+        await NamespaceUpgrade.WriteNamesWithSlashesAsync(first);
         await using var mesh = new MixedSidecars(cluster.GrpcAddress(1));
         await mesh.StartAsync(first);
         await mesh.AssertCallsFollowIntentionsAsync(first);
@@ -36,6 +37,10 @@ public sealed partial class MixedClusterTests
             if (engine == LogEngine.Raft)
                 await MakeLeaderAsync(cluster, upgraded, server);
             await state.WriteAsync(upgraded, $"upgraded{server}");
+            if (upgraded == third)
+                await NamespaceUpgrade.AssertSeparateAsync(upgraded);
+            else
+                await NamespaceUpgrade.AssertRefusedAsync(upgraded);
             if (server == 0)
                 await SampleState.RotateRootAsync(upgraded);
             await mesh.AssertCallsFollowIntentionsAsync(upgraded);

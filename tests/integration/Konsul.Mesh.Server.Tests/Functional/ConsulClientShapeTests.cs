@@ -33,7 +33,7 @@ public sealed class ConsulClientShapeTests(SharedServer shared) : IClassFixture<
 
     [Theory]
     [InlineData("""{"Config":{"envoy_public_listener_json":"{}"}}""", "Proxy.Config.envoy_public_listener_json")]
-    [InlineData("""{"Upstreams":[{"DestinationName":"db","LocalBindPort":1,"DestinationNamespace":"prod"}]}""", "DestinationNamespace")]
+    [InlineData("""{"Upstreams":[{"DestinationName":"db","LocalBindPort":1,"DestinationPartition":"prod"}]}""", "DestinationPartition")]
     public async Task Register_UnsupportedProxySetting_IsRejectedByName(string proxy, string field)
     {
         var reply = await shared.Server.PutAsync(

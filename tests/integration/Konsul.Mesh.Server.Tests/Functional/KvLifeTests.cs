@@ -71,7 +71,7 @@ public sealed class KvLifeTests(SharedServer shared) : IClassFixture<SharedServe
     [InlineData("/v1/kv/a?ns=te%20am", "Invalid namespace: \"te am\" may contain only letters, digits, '-', '_' and '.'")]
     [InlineData("/v1/kv/a?ns=*", "Invalid namespace: \"*\" may contain only letters, digits, '-', '_' and '.'")]
     [InlineData("/v1/kv/a?ns=%00x", "Invalid namespace: \"?x\" may contain only letters, digits, '-', '_' and '.'")]
-    [InlineData("/v1/catalog/nodes?ns=team", "Invalid query parameter: \"ns\" - Namespaces other than \"default\" are not supported by this endpoint")]
+    [InlineData("/v1/status/peers?ns=team", "Invalid query parameter: \"ns\" - Namespaces other than \"default\" are not supported by this endpoint")]
     public async Task Namespace_Bad_IsRefused(string path, string text)
     {
         var reply = await Server.GetAsync(path);

@@ -32,7 +32,7 @@ public sealed class RequestDisciplineTests(SharedServer shared) : IClassFixture<
     [InlineData("/v1/catalog/nodes?stale&consistent", 400, "Cannot specify ?stale with ?consistent, conflicting semantics.")]
     [InlineData("/v1/catalog/nodes?dc=mars", 500, "No path to datacenter")]
     [InlineData("/v1/catalog/nodes?datacenter=mars&dc=dc1", 500, "No path to datacenter")]
-    [InlineData("/v1/catalog/nodes?ns=team", 400, "Invalid query parameter: \"ns\" - Namespaces other than \"default\" are not supported by this endpoint")]
+    [InlineData("/v1/status/peers?ns=team", 400, "Invalid query parameter: \"ns\" - Namespaces other than \"default\" are not supported by this endpoint")]
     [InlineData("/v1/catalog/nodes?node-meta=x", 400, "Invalid node-meta \"x\": expected key:value")]
     [InlineData("/v1/health/service/a?passing=maybe", 400, "Invalid value for ?passing")]
     [InlineData("/v1/health/state/fine", 400, "Invalid check state \"fine\": expected any, passing, warning or critical")]

@@ -27,7 +27,7 @@ public sealed class JsonShapeTests
         Assert.Equal((ServiceProtocol.Http, """{"protocol":"http","x":[1,{"y":null}]}"""), (body.Sidecar.Proxy!.Protocol, body.Sidecar.Proxy.ConfigJson));
         Assert.Equal(
             new Upstream { DestinationName = "api", LocalBindPort = 9000, Protocol = ServiceProtocol.Grpc, ConnectTimeoutMs = 100 },
-            Assert.Single(body.Sidecar.Proxy.Upstreams));
+            Assert.Single(body.Sidecar.Proxy.UpstreamsIn("")));
     }
 
     [Theory]

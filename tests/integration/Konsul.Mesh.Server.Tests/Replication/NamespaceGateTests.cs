@@ -1,0 +1,82 @@
+using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Server.Configuration;
+using Konsul.Mesh.Server.Errors;
+using Konsul.Mesh.Server.Features.Registration;
+using Konsul.Mesh.Server.Features.Snapshots;
+using Konsul.Mesh.Server.Replication;
+using Konsul.Mesh.State;
+using Konsul.Mesh.State.Cluster;
+using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.Telemetry.Families;
+using Konsul.Mesh.Telemetry.Metrics;
+using Konsul.Mesh.TestKit;
+
+namespace Konsul.Mesh.Server.Tests.Replication;
+
+public sealed class NamespaceGateTests
+{
+    private static readonly ServiceInstance Api = new() { Node = "n", Id = "api", Name = "api" };
+    private static readonly Register Plain = new() { Node = new Node { Name = "n", Address = "10.0.0.1" }, Services = [Api] };
+    private static readonly Register Namespaced = Plain with { Services = [Api.InNamespace("prod")] };
+    private readonly ReplicatedState _state;
+
+    public NamespaceGateTests()
+    {
+        var time = new ManualTimeProvider();
+        _state = new ReplicatedState(new StateStore(), "a", new MeshMetrics(new MetricRegistry(time)).Log, time);
+        _state.Attach(new ToldLog(), null);
+        Start("a", isUpgraded: true);
+        Start("b", isUpgraded: false);
+    }
+
+    [Fact]
+    public async Task Propose_FollowsUpgradeRollbackAndRemoval()
+    {
+        var refusal = await Assert.ThrowsAsync<ApiException>(() => _state.ProposeAsync(new Batch { Commands = [Namespaced] }, default));
+        Assert.Equal(503, refusal.Status);
+        Assert.EndsWith("or remove, b", refusal.Message, StringComparison.Ordinal);
+
+        Start("b", isUpgraded: true);
+        Assert.True(_state.Namespaces.IsOpen);
+        Start("b", isUpgraded: false);
+        Assert.False(_state.Namespaces.IsOpen);
+        Apply(_state.Store, new RemoveServer { Id = "b" });
+        Assert.True(_state.Namespaces.IsOpen);
+    }
+
+    [Fact]
+    public async Task Restore_NamespacedSnapshotWithAnOldServer_IsRefused()
+    {
+        var source = new StateStore();
+        Apply(source, Namespaced);
+        using var snapshot = new MemoryStream();
+        StateStore.WriteSnapshot(source.View, snapshot);
+        snapshot.Position = 0;
+
+        var refusal = await Assert.ThrowsAsync<ApiException>(() => new SnapshotRestore(_state).RunAsync(snapshot, default));
+
+        Assert.Equal(503, refusal.Status);
+    }
+
+    [Fact]
+    public void Encode_OnlyNamespacedCommands_UseTheNewVersion()
+    {
+        var pod = Plain with { Node = Plain.Node with { Meta = Plain.Node.Meta.Add(KubernetesCatalog.NamespaceKey, "default") } };
+        var proxy = new ProxyRegistration { Upstreams = [new() { DestinationName = "prod/db", LocalBindPort = 1 }] };
+        Register[] commands =
+            [Plain, Plain with { Services = [Api with { Name = "prod/api" }] }, Namespaced, pod, Plain with { Services = [Api with { Proxy = proxy }] }];
+
+        Assert.Equal([1, 1, 2, 2, 2], commands.Select(c => (int)CommandCodec.Encode(c)[2]));
+    }
+
+    private static void Apply(StateStore store, Command command) =>
+        Assert.True(store.Apply(store.View.Index + 1, CommandCodec.Encode(command)).Success);
+
+    private void Start(string name, bool isUpgraded)
+    {
+        var own = OwnRegistration.Of(new ServerIdentity(name, Guid.NewGuid(), "dc1", "dc1", "10.0.0.9", "0.1.0"));
+        var service = own.Services[0];
+        Apply(_state.Store, new RegisterServer { Server = new ServerMember { Id = name, Name = name, RaftAddress = "x", Version = "0.1.0" } });
+        Apply(_state.Store, isUpgraded ? own : own with { Services = [service with { Meta = service.Meta.Remove(NamespaceGate.MetaKey) }] });
+    }
+}
