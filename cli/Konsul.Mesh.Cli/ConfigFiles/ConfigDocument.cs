@@ -14,14 +14,15 @@ internal sealed class ConfigDocument(string file, ConfigNode node)
 
     private EntryDocument Entry => field ??= new EntryDocument(KubernetesResources.ToEntry(node));
 
+    /// <param name="ns">The namespace of an entry that names none; null for the default one.</param>
     /// <exception cref="CliException">Names the file and the line.</exception>
-    public ConfigEntry Read()
+    public ConfigEntry Read(string? ns = null)
     {
         try
         {
             return node.Members?.All(m => !m.Name.Equals("kind", StringComparison.OrdinalIgnoreCase)) == true
                 ? throw new ConfigFileException(node.Line, "not a config entry: Kind is missing")
-                : Entry.Read();
+                : Entry.Read(ns ?? "");
         }
         catch (ConfigFileException e)
         {

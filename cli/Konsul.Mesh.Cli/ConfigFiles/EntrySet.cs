@@ -17,13 +17,13 @@ internal sealed class EntrySet : IConfigEntrySet
 
     /// <summary>Reads files and refuses two entries with one key.</summary>
     public static IReadOnlyList<(ConfigDocument Document, ConfigEntry Entry)> ReadFiles(
-        IEnumerable<string> paths, Action<string> skipped)
+        IEnumerable<string> paths, Action<string> skipped, string? ns = null)
     {
         var read = new List<(ConfigDocument, ConfigEntry)>();
         var seen = new Dictionary<(string, string), string>();
         foreach (var document in ConfigFileReader.Find(paths, skipped).SelectMany(file => ConfigFileReader.Read(file, skipped)))
         {
-            var entry = document.Read();
+            var entry = document.Read(ns);
             if (!seen.TryAdd((entry.Kind, entry.Name), document.File))
             {
                 throw document.Wrong("Name", $"{entry.Kind} \"{entry.Name}\" is already defined in {seen[(entry.Kind, entry.Name)]}");

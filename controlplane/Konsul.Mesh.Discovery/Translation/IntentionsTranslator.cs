@@ -13,18 +13,18 @@ internal static class IntentionsTranslator
 {
     public static Intentions Translate(StateView view, string service, bool defaultAllow)
     {
-        var common = JwtOf(view, service) ?? JwtOf(view, Intention.Wildcard);
+        var common = Intention.PatternsOf(service).Select(pattern => JwtOf(view, pattern)).FirstOrDefault(jwt => jwt is not null);
         var otherwise = defaultAllow ? common : null;
         var intentions = view.Intentions.ForDestination(service).Select(i => Demand(i, JwtOf(view, i.DestinationName), otherwise)).ToList();
         if (common is not null)
         {
             // Who gets in only because no intention speaks of him brings a token as well.
-            if (otherwise is not null && !intentions.Any(i => i.SourceName == Intention.Wildcard))
+            if (otherwise is not null && !intentions.Any(i => i.SourceName == Intention.Everything))
             {
                 intentions.Add(new Intention
                 {
-                    SourceName = Intention.Wildcard,
-                    DestinationName = Intention.Wildcard,
+                    SourceName = Intention.Everything,
+                    DestinationName = Intention.Everything,
                     Action = IntentionAction.Deny,
                     Permissions = [Anything(otherwise)],
                 });
@@ -44,8 +44,8 @@ internal static class IntentionsTranslator
 
     public static IEnumerable<Topic> Topics(string service) =>
     [
-        Topic.IntentionsFor(service), Topic.ConfigEntry(ServiceIntentions.KindWord, service),
-        Topic.ConfigEntry(ServiceIntentions.KindWord, Intention.Wildcard), Topic.ConfigEntries(JwtProvider.KindWord),
+        Topic.IntentionsFor(service), Topic.ConfigEntries(JwtProvider.KindWord),
+        .. Intention.PatternsOf(service).Select(pattern => Topic.ConfigEntry(ServiceIntentions.KindWord, pattern)),
     ];
 
     private static IntentionJwt? JwtOf(StateView view, string destination) =>

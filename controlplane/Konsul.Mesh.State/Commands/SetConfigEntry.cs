@@ -18,4 +18,6 @@ public sealed record SetConfigEntry : Command
 
     /// <summary>Creation and update time of those intentions.</summary>
     public DateTimeOffset At { get; init; }
+
+    public override bool UsesNamespaces() => EntryNamespaces.AreUsedBy(Entry);
 }

@@ -13,4 +13,6 @@ public sealed record UpsertIntention : Command
 
     /// <summary>Fails as a conflict when there is one for the pair.</summary>
     public bool CreateOnly { get; init; }
+
+    public override bool UsesNamespaces() => Intention.UsesNamespaces();
 }

@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.Wire.V1;
@@ -11,14 +12,10 @@ public static class IntentionsMapping
     public static Intentions ToWire(IEnumerable<Intention> intentions, bool defaultAllow, params IEnumerable<JwtProvider> providers)
     {
         var wire = new Intentions { DefaultAllow = defaultAllow, TokenProviders = { JwtProviderMapping.ToWire(providers) } };
-        wire.Intentions_.AddRange(intentions.Select(i => new V1.Intention
-        {
-            Id = i.Id,
-            Source = i.SourceName,
-            Destination = i.DestinationName,
-            Allow = i.Action == IntentionAction.Allow && i.Permissions.IsEmpty,
-            Permissions = { i.Permissions.Select(PermissionMapping.ToWire) },
-        }));
+        var all = intentions.ToList();
+        var usesNamespaces = all.Exists(i => i.UsesNamespaces());
+        wire.Intentions_.AddRange((usesNamespaces ? WithoutNamespaces(all) : all).Select(Write));
+        wire.NamespacedIntentions.AddRange(usesNamespaces ? all.Select(Write) : []);
         return wire;
     }
 
@@ -32,12 +29,16 @@ public static class IntentionsMapping
             return fields.Error;
         }
 
-        fields.Name("name", name);
-        var intentions = wire.Intentions_.Select(i => new Intention
+        if (QualifiedName.Check(name) is { } wrong)
+        {
+            fields.Fail("name", wrong);
+        }
+
+        var intentions = (wire.NamespacedIntentions.Count > 0 ? wire.NamespacedIntentions : wire.Intentions_).Select(i => new Intention
         {
             Id = i.Id,
-            SourceName = fields.Name($"intention \"{i.Id}\": source", i.Source, orWildcard: true),
-            DestinationName = fields.Name($"intention \"{i.Id}\": destination", i.Destination, orWildcard: true),
+            SourceName = Pattern(fields, $"intention \"{i.Id}\": source", i.Source),
+            DestinationName = Pattern(fields, $"intention \"{i.Id}\": destination", i.Destination),
             Action = i.Allow ? IntentionAction.Allow : IntentionAction.Deny,
             Permissions = [.. i.Permissions.Select(PermissionMapping.ToModel)],
         }).ToList();
@@ -56,5 +57,36 @@ public static class IntentionsMapping
         }
 
         return fields.Error;
+    }
+
+    /// <summary>Intentions about one destination, reduced to the one that decides for each source in the default namespace.</summary>
+    private static IEnumerable<Intention> WithoutNamespaces(List<Intention> intentions)
+    {
+        var bySource = intentions.ToLookup(i => i.SourceName, StringComparer.Ordinal);
+        return
+            from source in bySource.Select(g => g.Key).Union([Intention.Wildcard], StringComparer.Ordinal)
+            where Intention.Covers(Intention.Wildcard, source)
+            let decisive = Intention.PatternsOf(source).SelectMany(pattern => bySource[pattern]).MaxBy(i => i.Precedence)
+            where decisive is not null
+            select decisive with { SourceName = source, DestinationName = Intention.Wildcard };
+    }
+
+    private static V1.Intention Write(Intention intention) => new()
+    {
+        Id = intention.Id,
+        Source = intention.SourceName,
+        Destination = intention.DestinationName,
+        Allow = intention.Action == IntentionAction.Allow && intention.Permissions.IsEmpty,
+        Permissions = { intention.Permissions.Select(PermissionMapping.ToWire) },
+    };
+
+    private static string Pattern(ResourceFields fields, string field, string value)
+    {
+        if (Intention.CheckName(value) is { } reason)
+        {
+            fields.Fail(field, reason);
+        }
+
+        return value;
     }
 }

@@ -26,7 +26,7 @@ internal static class ConfigApplyCommand
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
         var folder = run.Required(Folder);
-        var wanted = EntrySet.ReadFiles([folder], run.Environment.WarnSkipped);
+        var wanted = EntrySet.ReadFiles([folder], run.Environment.WarnSkipped, run.Settings.Namespace);
         if (wanted.Count == 0)
         {
             throw new CliException(CliExit.BadFile, $"no config entries found in {folder}");
@@ -74,8 +74,7 @@ internal static class ConfigApplyCommand
 
     private static async Task WriteAsync(Invocation run, Step step)
     {
-        var response = await run.Api.PutAsync(
-            $"/v1/config{ConfigCommands.CasQuery(step.Cas)}", ConfigEntryWriter.ToBytes(step.Entry), run.Cancellation);
+        var response = await ConfigCommands.PutAsync(run, step.Entry, step.Cas);
         run.Progress();
         if (response.Text != "true")
         {

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using Konsul.Mesh.Cli.Api;
 using Konsul.Mesh.Cli.ConfigFiles;
+using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.ConfigEntries;
 
 namespace Konsul.Mesh.Cli.Commands.Config;
@@ -10,7 +11,7 @@ namespace Konsul.Mesh.Cli.Commands.Config;
 internal static class ConfigCommands
 {
     internal static readonly Argument<string> Kind = new("kind") { Description = "Config entry kind, such as service-router" };
-    internal static readonly Argument<string> Name = new("name") { Description = "Config entry name; for most kinds, a service name" };
+    internal static readonly Argument<string> Name = new("name") { Description = "Config entry name; for most kinds, [NAMESPACE/]SERVICE" };
     internal static readonly Option<string?> Cas = new("--cas")
     {
         Description = "Check-and-set: require this ModifyIndex; 0 requires that the entry does not exist",
@@ -35,13 +36,22 @@ internal static class ConfigCommands
 
     internal static string CasQuery(ulong? cas) => cas is { } index ? string.Create(CultureInfo.InvariantCulture, $"?cas={index}") : "";
 
-    /// <summary>Entries of some kinds, as the server has them.</summary>
+    /// <summary>An entry of the default namespace has no Namespace field, so --namespace must not reach the server with it.</summary>
+    internal static Task<ApiResponse> PutAsync(Invocation run, ConfigEntry entry, ulong? cas) => run.Api.PutAsync(
+        $"/v1/config{CasQuery(cas)}{(run.Settings.Namespace is null ? "" : cas is null ? "?ns=default" : "&ns=default")}",
+        ConfigEntryWriter.ToBytes(entry), run.Cancellation);
+
+    /// <summary>The qualified name of an entry in a response.</summary>
+    internal static string NameOf(JsonNode? entry) => QualifiedName.Of(entry.Text("Namespace"), entry.Text("Name"));
+
+    /// <summary>Entries of some kinds in every readable namespace, since they can refer to each other.</summary>
     internal static async Task<EntrySet> FetchAsync(Invocation run, IEnumerable<string> kinds)
     {
         var entries = new EntrySet();
+        using var api = new ApiClient(run.Settings.Address, run.Settings with { Namespace = "*" }, run.Environment);
         foreach (var kind in kinds)
         {
-            foreach (var node in (await run.Api.GetAsync($"/v1/config/{kind}", run.Cancellation)).Array().OfType<JsonNode>())
+            foreach (var node in (await api.GetAsync($"/v1/config/{kind}", run.Cancellation)).Array().OfType<JsonNode>())
             {
                 entries.Put(Read(node));
             }

@@ -40,8 +40,8 @@ internal static class ConfigListCommand
             Data = entries,
             Table = TableView.Of(
                 ["KIND", "NAME", "INDEX", "CREATED+"],
-                entries.Select(e => new[] { e.Text("Kind"), e.Text("Name"), e.Text("ModifyIndex"), e.Text("CreateIndex") })),
-            Names = [.. entries.Select(e => $"{e.Text("Kind")}/{e.Text("Name")}")],
+                entries.Select(e => new[] { e.Text("Kind"), ConfigCommands.NameOf(e), e.Text("ModifyIndex"), e.Text("CreateIndex") })),
+            Names = [.. entries.Select(e => $"{e.Text("Kind")}/{ConfigCommands.NameOf(e)}")],
         };
     }
 }

@@ -37,10 +37,9 @@ internal static class ConfigWriteCommand
 
         // All are read before the first is written.
         var written = new List<string>();
-        foreach (var entry in documents.Select(d => d.Read()).ToList())
+        foreach (var entry in documents.Select(d => d.Read(run.Settings.Namespace)).ToList())
         {
-            var response = await run.Api.PutAsync(
-                $"/v1/config{ConfigCommands.CasQuery(cas)}", ConfigEntryWriter.ToBytes(entry), run.Cancellation);
+            var response = await ConfigCommands.PutAsync(run, entry, cas);
             if (response.Text != "true")
             {
                 throw new CliException(CliExit.Failed, $"{entry.Kind}/{entry.Name} was not written: its ModifyIndex does not match --cas");

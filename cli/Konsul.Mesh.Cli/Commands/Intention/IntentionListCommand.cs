@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using Konsul.Mesh.Cli.Api;
 using Konsul.Mesh.Cli.Output;
+using Konsul.Mesh.Model;
 
 namespace Konsul.Mesh.Cli.Commands.Intention;
 
@@ -16,8 +17,11 @@ internal static class IntentionListCommand
         ["SOURCE", "ACTION", "DESTINATION", "PRECEDENCE", "ID+", "DESCRIPTION+"],
         intentions.Select(i => new[]
         {
-            i.Text("SourceName"), Action(i), i.Text("DestinationName"), i.Text("Precedence"), i.Text("ID"), i.Text("Description"),
+            Side(i, "Source"), Action(i), Side(i, "Destination"), i.Text("Precedence"), i.Text("ID"), i.Text("Description"),
         }));
+
+    private static string Side(JsonNode? intention, string side) =>
+        QualifiedName.Of(intention.Text($"{side}NS"), intention.Text($"{side}Name"));
 
     private static string Action(JsonNode? intention) => intention.Items("Permissions").Count() is > 0 and var count
         ? string.Create(CultureInfo.InvariantCulture, $"by request ({count})")
@@ -26,12 +30,12 @@ internal static class IntentionListCommand
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
         var intentions = (await run.Api.GetAsync("/v1/connect/intentions", run.Cancellation)).Array()
-            .SortedBy(i => $"{99 - Precedence(i):d2} {i.Text("DestinationName")} {i.Text("SourceName")}");
+            .SortedBy(i => $"{99 - Precedence(i):d2} {Side(i, "Destination")} {Side(i, "Source")}");
         return new CommandResult
         {
             Data = intentions,
             Table = Table(intentions),
-            Names = [.. intentions.Select(i => $"{i.Text("SourceName")} {i.Text("DestinationName")}")],
+            Names = [.. intentions.Select(i => $"{Side(i, "Source")} {Side(i, "Destination")}")],
         };
     }
 

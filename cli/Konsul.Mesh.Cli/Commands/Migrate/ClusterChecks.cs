@@ -50,7 +50,7 @@ internal sealed class ClusterChecks(Migration migration, Settings source)
             await CompareDefaultIntentionAsync();
         }
 
-        await ReportOtherDataAsync();
+        await ReportOtherDataAsync(parts.Contains("kv") || parts.Contains("acl"));
     }
 
     /// <summary>An empty listing is a 404, so without this any web server would pass for an empty cluster.</summary>
@@ -106,15 +106,21 @@ internal sealed class ClusterChecks(Migration migration, Settings source)
         }
     }
 
-    private async Task ReportOtherDataAsync()
+    private static IEnumerable<string> OtherThanDefault(JsonArray? all) =>
+        (all ?? []).Select(n => n.Text("Name")).Where(n => n != "default");
+
+    private async Task ReportOtherDataAsync(bool copiesKeysOrAcls)
     {
-        foreach (var kind in (string[])["namespace", "partition"])
+        var namespaces = await migration.ProbeAsync(migration.Source, "/v1/namespaces") as JsonArray;
+        migration.HasNamespaces = namespaces is not null;
+        foreach (var name in OtherThanDefault(copiesKeysOrAcls ? namespaces : null))
         {
-            var all = await migration.ProbeAsync(migration.Source, $"/v1/{kind}s") as JsonArray ?? [];
-            foreach (var name in all.Select(n => n.Text("Name")).Where(n => n != "default"))
-            {
-                Report.Skip(kind, name, $"only the default {kind} is copied");
-            }
+            Report.Skip("namespace", name, "its keys and ACLs are not copied, only its config entries and intentions");
+        }
+
+        foreach (var name in OtherThanDefault(await migration.ProbeAsync(migration.Source, "/v1/partitions") as JsonArray))
+        {
+            Report.Skip("partition", name, "only the default partition is copied");
         }
 
         foreach (var (path, what) in ((string, string)[])[("/v1/query", "prepared queries"), ("/v1/peerings", "cluster peerings")])

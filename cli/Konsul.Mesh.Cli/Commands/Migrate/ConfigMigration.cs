@@ -28,10 +28,16 @@ internal sealed class ConfigMigration(Migration migration)
 
     public async Task RunAsync(bool config, bool intentions)
     {
+        if (migration.TargetsNamespace)
+        {
+            migration.Report.Skip("config entry", "(all)", "entries and intentions keep their namespace; copy them without --namespace");
+            return;
+        }
+
         List<JsonObject> listed = [];
         foreach (var kind in config ? ConfigEntryReader.Kinds.Remove(Intentions).Concat(UnsupportedKinds) : [])
         {
-            listed.AddRange((await migration.ListSourceAsync(kind, $"/v1/config/{kind}")).Items);
+            listed.AddRange((await migration.ListSourceAsync(kind, migration.EntriesPath(kind))).Items);
         }
 
         if (intentions)
@@ -48,25 +54,29 @@ internal sealed class ConfigMigration(Migration migration)
         }
 
         // A wildcard destination applies wherever no more specific intention does, so it must not stand in for one that was left behind.
-        var wildcard = wanted.OfType<ServiceIntentions>().FirstOrDefault(e => e.Name == "*");
-        await CopyAsync(wanted.Where(e => !ReferenceEquals(e, wildcard)));
-        if (wildcard is not null && !_intentionsComplete && wildcard.Sources.Any(s => s.Action != "deny")
-            && Difference(wildcard) is not null)
+        var wildcards = wanted.OfType<ServiceIntentions>().Where(e => IsWildcard(e.Name)).ToList();
+        await CopyAsync(wanted.Where(e => !IsWildcard(e.Name)));
+        foreach (var wildcard in wildcards.OrderBy(e => e.Name == Model.Intentions.Intention.Everything))
         {
-            Skip(Intentions, "*", "it could allow connections that an intention which was not copied denies");
-        }
-        else if (wildcard is not null)
-        {
-            await CopyAsync([wildcard]);
+            if (!_intentionsComplete && wildcard.Sources.Any(s => s.Action != "deny") && Difference(wildcard) is not null)
+            {
+                Skip(Intentions, wildcard.Name, "it could allow connections that an intention which was not copied denies");
+            }
+            else
+            {
+                await CopyAsync([wildcard]);
+            }
         }
     }
+
+    private static bool IsWildcard(string name) => Model.Intentions.Intention.IsWildcard(name);
 
     private static ConfigEntry Decode(JsonObject json) => ConfigEntryReader.Read(Encoding.UTF8.GetBytes(json.ToJsonString()));
 
     private ConfigEntry? Read(JsonObject json)
     {
         // Consul leaves out the name of the mesh entry.
-        var (kind, name) = (json.Text("Kind"), json.Member("Name") is null ? json.Text("Kind") : json.Text("Name"));
+        var (kind, name) = (json.Text("Kind"), json.Member("Name") is null ? json.Text("Kind") : ConfigCommands.NameOf(json));
         if (!ConfigEntryReader.IsKind(kind))
         {
             Skip(kind, name, "this kind of config entry is not supported");
@@ -95,7 +105,7 @@ internal sealed class ConfigMigration(Migration migration)
     {
         foreach (var kind in ConfigEntryReader.Kinds)
         {
-            if (await migration.ListTargetAsync("config entry", $"/v1/config/{kind}") is not { } entries)
+            if (await migration.ListTargetAsync("config entry", migration.EntriesPath(kind)) is not { } entries)
             {
                 return false;
             }
@@ -104,12 +114,12 @@ internal sealed class ConfigMigration(Migration migration)
             {
                 try
                 {
-                    _target.Set(kind, json.Text("Name") is { Length: > 0 } name ? name : kind, Decode(json));
+                    _target.Set(kind, ConfigCommands.NameOf(json) is { Length: > 0 } name ? name : kind, Decode(json));
                 }
                 catch (ConfigEntryException e)
                 {
                     // Check-and-set still protects it from being overwritten.
-                    migration.Report.Warn($"cannot read {kind} \"{json.Text("Name")}\" at the target: {e.Message}");
+                    migration.Report.Warn($"cannot read {kind} \"{ConfigCommands.NameOf(json)}\" at the target: {e.Message}");
                 }
             }
         }

@@ -1,5 +1,7 @@
 using System.Text.Json.Nodes;
 using Konsul.Mesh.Cli.Api;
+using Konsul.Mesh.Model;
+using Konsul.Mesh.Model.ConfigEntries;
 
 namespace Konsul.Mesh.Cli.Commands.Migrate;
 
@@ -21,6 +23,15 @@ internal sealed class Migration(Invocation run, ApiClient source, bool dryRun, b
 
     /// <summary>ACLs may hide objects from the source token without Consul saying so.</summary>
     public bool MayFilterSilently { get; set; }
+
+    /// <summary>The source is Consul Enterprise.</summary>
+    public bool HasNamespaces { get; set; }
+
+    /// <summary>Whether --namespace names another than the default one.</summary>
+    public bool TargetsNamespace => !NamespacedKey.IsDefault(run.Settings.Namespace ?? "");
+
+    /// <summary>The path that lists the config entries of a kind in every namespace that the source can have.</summary>
+    public string EntriesPath(string kind) => $"/v1/config/{kind}{(HasNamespaces && ConfigEntryReader.IsNamespaced(kind) ? "?ns=*" : "")}";
 
     /// <summary>Has no size limit, and restarts the timeout whenever data arrives.</summary>
     public async Task<(ApiResponse? Response, string? Error)> GetAsync(ApiClient api, string path)

@@ -11,10 +11,11 @@ internal static class SourceIntentions
 
     public static async Task<(List<JsonObject> Entries, bool Complete)> ListAsync(Migration migration)
     {
-        var (entries, complete) = await migration.ListSourceAsync(Kind, $"/v1/config/{Kind}");
+        var (entries, complete) = await migration.ListSourceAsync(Kind, migration.EntriesPath(Kind));
         if (entries.Count == 0 && complete)
         {
-            (var legacy, complete) = await migration.ListSourceAsync(Kind, "/v1/connect/intentions");
+            (var legacy, complete) = await migration.ListSourceAsync(
+                Kind, migration.HasNamespaces ? "/v1/connect/intentions?ns=*" : "/v1/connect/intentions");
             entries = [.. legacy.GroupBy(i => (i.Text("DestinationNS"), i.Text("DestinationName"))).Select(ToEntry)];
         }
 

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
 using Konsul.Mesh.Cli.Api;
+using Konsul.Mesh.Cli.Commands.Config;
 using Konsul.Mesh.Cli.Output;
 
 namespace Konsul.Mesh.Cli.Commands.RateLimit;
@@ -13,8 +14,8 @@ internal static class RateLimitListCommand
 
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
-        var entries = (await run.Api.GetAsync("/v1/config/rate-limit", run.Cancellation)).Array().SortedBy(e => e.Text("Name"));
-        var limits = entries.SelectMany(e => e.Items("Limits").Select(l => (Service: e.Text("Name"), Limit: l))).ToList();
+        var entries = (await run.Api.GetAsync("/v1/config/rate-limit", run.Cancellation)).Array().SortedBy(ConfigCommands.NameOf);
+        var limits = entries.SelectMany(e => e.Items("Limits").Select(l => (Service: ConfigCommands.NameOf(e), Limit: l))).ToList();
         return new CommandResult
         {
             Data = entries,

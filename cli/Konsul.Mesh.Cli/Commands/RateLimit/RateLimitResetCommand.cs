@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Konsul.Mesh.Cli.Output;
+using Konsul.Mesh.Model;
 
 namespace Konsul.Mesh.Cli.Commands.RateLimit;
 
@@ -21,7 +22,7 @@ internal static class RateLimitResetCommand
 
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
-        var (service, limit) = (run.Required(Service), run.Value(Limit));
+        var (service, limit) = (QualifiedName.Resolve(run.Settings.Namespace ?? "", run.Required(Service)), run.Value(Limit));
         var query = $"/ratelimits/reset?service={Uri.EscapeDataString(service)}{(limit is null ? "" : $"&limit={Uri.EscapeDataString(limit)}")}";
         foreach (var address in run.Value(RateLimitsClient.AdminAddresses)!)
         {

@@ -105,7 +105,7 @@ internal static class RouteExplainCommand
     private static EntrySet FromFiles(Invocation run, string folder)
     {
         var entries = new EntrySet();
-        foreach (var (_, entry) in EntrySet.ReadFiles([folder], run.Environment.WarnSkipped))
+        foreach (var (_, entry) in EntrySet.ReadFiles([folder], run.Environment.WarnSkipped, run.Settings.Namespace))
         {
             entries.Put(entry);
         }
@@ -197,6 +197,7 @@ internal static class RouteExplainCommand
         var headers = (run.Value(Header) ?? []).Select(h => h.Split(':', 2) is [{ Length: > 0 } name, var value]
             ? KeyValuePair.Create(name.Trim(), value.Trim())
             : throw new CliException(CliExit.Usage, $"--header must be NAME:VALUE, got \"{h}\""));
+        service = QualifiedName.Of(run.Settings.Namespace ?? "", service);
         return (service, new ChainHttpRequest(run.Required(Method).ToUpperInvariant(), url.PathAndQuery, [.. headers]));
     }
 }

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json;
 using Konsul.Mesh.Ca;
+using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Server.Json;
 using Konsul.Mesh.State.Authority;
@@ -27,7 +28,9 @@ internal static class CaResponse
         writer.WriteString("SerialNumber", leaf.Issued.SerialNumber);
         writer.WriteString("CertPEM", leaf.Issued.ToPem());
         writer.WriteString("PrivateKeyPEM", leaf.PrivateKeyPem);
-        writer.WriteString("Service", leaf.Service);
+        writer.WriteString("Service", leaf.Issued.Id.Service);
+        if (leaf.Issued.Id.Namespace != Names.DefaultNamespace)
+            writer.WriteString("Namespace", leaf.Issued.Id.Namespace);
         writer.WriteString("ServiceURI", leaf.Issued.Id.ToString());
         writer.WriteTime("ValidAfter", leaf.Issued.NotBefore);
         writer.WriteTime("ValidBefore", leaf.Issued.NotAfter);

@@ -20,10 +20,11 @@ internal sealed class ConnectEndpoints(
 {
     public IEnumerable<ApiRoute> Routes =>
     [
-        new ApiRoute("/v1/connect/ca/roots").Get(RouteRule.Open, RootsAsync),
-        new ApiRoute("/v1/agent/connect/ca/roots").Get(RouteRule.Open, RootsAsync),
-        new ApiRoute("/v1/agent/connect/ca/leaf/", "Missing service name").Get(RouteRule.Write(AclResource.Service), LeafAsync),
-        new ApiRoute("/v1/agent/connect/authorize").Post(RouteRule.Handler, AuthorizeAsync),
+        new ApiRoute("/v1/connect/ca/roots") { AllNamespaces = true }.Get(RouteRule.Open, RootsAsync),
+        new ApiRoute("/v1/agent/connect/ca/roots") { AllNamespaces = true }.Get(RouteRule.Open, RootsAsync),
+        new ApiRoute("/v1/agent/connect/ca/leaf/", "Missing service name") { AllNamespaces = true }
+            .Get(RouteRule.Write(AclResource.Service), LeafAsync),
+        new ApiRoute("/v1/agent/connect/authorize") { AllNamespaces = true }.Post(RouteRule.Handler, AuthorizeAsync),
     ];
 
     private async Task RootsAsync(ApiContext context)
@@ -47,7 +48,11 @@ internal sealed class ConnectEndpoints(
         var service = context.Parameter;
         if (Names.CheckName(service) is { } wrong)
             throw ApiException.BadRequest($"Invalid service name: \"{JsonValues.Shown(service)}\" {wrong}");
-        var leaf = await leaves.GetAsync(context, service).ConfigureAwait(false);
+
+        // An older server would take the certificate for one of the default namespace.
+        if (context.SingleNamespace.Length > 0)
+            await state.Namespaces.RequireAsync(context.Aborted).ConfigureAwait(false);
+        var leaf = await leaves.GetAsync(context, context.Qualify(service)).ConfigureAwait(false);
         context.SetReadHeaders(leaf.Index);
         await context.JsonAsync(w => CaResponse.WriteLeaf(w, leaf)).ConfigureAwait(false);
     }
@@ -57,10 +62,11 @@ internal sealed class ConnectEndpoints(
         var body = await context.DecodeAsync(AuthorizeRequest.Shape).ConfigureAwait(false);
         if (body.Target.Length == 0)
             throw ApiException.BadRequest("Target service must be specified");
-        context.Access.Require(AclResource.Service, AclAccess.Write, body.Target);
+        var target = QualifiedName.Resolve(context.NamespaceOr(body.Namespace), body.Target);
+        context.Access.Require(AclResource.Service, AclAccess.Write, target);
         if (!SpiffeId.TryParse(body.ClientCertUri, out var id) || id.Service is null)
             throw ApiException.BadRequest("ClientCertURI not a valid Service identifier");
-        var (allowed, reason) = Decide(id, body.Target);
+        var (allowed, reason) = Decide(id, target);
         await context.JsonAsync(w =>
         {
             w.WriteStartObject();
@@ -75,7 +81,7 @@ internal sealed class ConnectEndpoints(
         var view = state.View;
         if (view.Ca is not { } ca || id.TrustDomain != TrustDomain.ForCluster(ca.ClusterId))
             return (false, $"Identity from an external trust domain: {id.TrustDomain}");
-        var decision = IntentionPolicy.Compile(target, view.Intentions.ForDestination(target), defaultAction).Decide(id.Service!);
+        var decision = IntentionPolicy.Compile(target, view.Intentions.ForDestination(target), defaultAction).Decide(id.QualifiedService!);
         return view.Intentions.ById(decision.IntentionId) is { } intention
             ? (decision.Allowed, $"Matched intention: {intention.SourceName} => {intention.DestinationName} (ID: {intention.Id}, Precedence: {intention.Precedence})")
             : (decision.Allowed, "Default behavior configured by ACLs");

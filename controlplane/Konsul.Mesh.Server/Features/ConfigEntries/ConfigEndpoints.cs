@@ -1,4 +1,6 @@
+using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.ConfigEntries;
+using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.Server.Authorization;
 using Konsul.Mesh.Server.Errors;
 using Konsul.Mesh.Server.Http;
@@ -17,14 +19,15 @@ internal sealed class ConfigEndpoints(ReplicatedState state, BlockingQueries que
 
     public IEnumerable<ApiRoute> Routes =>
     [
-        new ApiRoute("/v1/config") { MaxBody = MaxEntry, IsShared = true }.Put(RouteRule.Handler, PutAsync),
-        new ApiRoute("/v1/config/") { IsShared = true }.Get(RouteRule.Handler, GetAsync).Delete(RouteRule.Handler, DeleteAsync),
+        new ApiRoute("/v1/config") { MaxBody = MaxEntry, IsShared = true, AllNamespaces = true }.Put(RouteRule.Handler, PutAsync),
+        new ApiRoute("/v1/config/") { IsShared = true, AllNamespaces = true }
+            .Get(RouteRule.Handler, GetAsync).Delete(RouteRule.Handler, DeleteAsync),
     ];
 
     private async Task PutAsync(ApiContext context)
     {
         var body = await context.BodyAsync().ConfigureAwait(false);
-        var entry = Read(body.Span, context.Access);
+        var entry = Read(body.Span, context);
         var command = new SetConfigEntry
         {
             Entry = entry,
@@ -46,8 +49,14 @@ internal sealed class ConfigEndpoints(ReplicatedState state, BlockingQueries que
     {
         var entries = await queries.ReadAsync(
             context, [Topic.ConfigEntries(kind)],
-            view => new BlockingResult<List<ConfigEntry>>(view.Config.IndexOf(kind), [.. view.Config.OfKind(kind).Where(e => ConfigPermissions.Sees(context.Access, e))])).ConfigureAwait(false);
+            view => new BlockingResult<List<ConfigEntry>>(view.Config.IndexOf(kind), [.. view.Config.OfKind(kind).Where(IsListed)]))
+            .ConfigureAwait(false);
         await FilteredResponse.ListAsync(context, entries, ConfigEntryWriter.Write).ConfigureAwait(false);
+
+        // An entry for the whole mesh appears in every namespace.
+        bool IsListed(ConfigEntry e) =>
+            (!ConfigEntryReader.IsNamespaced(kind) || e.Name == Intention.Everything || context.Includes(QualifiedName.NamespaceOf(e.Name)))
+            && ConfigPermissions.Sees(context.Access, e);
     }
 
     private async Task OneAsync(ApiContext context, string kind, string name)
@@ -94,14 +103,17 @@ internal sealed class ConfigEndpoints(ReplicatedState state, BlockingQueries que
             throw ApiException.BadRequest(missing);
         if (!ConfigEntryReader.IsKind(kind))
             throw ApiException.BadRequest($"invalid config entry kind: {Json.JsonValues.Shown(kind)}");
-        return (kind, slash < 0 ? "" : context.Parameter[(slash + 1)..]);
+        var name = slash < 0 ? "" : context.Parameter[(slash + 1)..];
+        return name.Length == 0 || !ConfigEntryReader.IsNamespaced(kind) ? (kind, name)
+            : name == Intention.Wildcard && context.Query.Value("ns") == Intention.Wildcard ? (kind, Intention.Everything)
+            : (kind, QualifiedName.Resolve(context.SingleNamespace, name));
     }
 
-    private static ConfigEntry Read(ReadOnlySpan<byte> body, RequestAccess access)
+    private static ConfigEntry Read(ReadOnlySpan<byte> body, ApiContext context)
     {
         try
         {
-            return ConfigEntryReader.ReadNew(body, entry => ConfigPermissions.RequireWrite(access, entry));
+            return ConfigEntryReader.ReadNew(body, entry => ConfigPermissions.RequireWrite(context.Access, entry), context.SingleNamespace);
         }
         catch (ConfigEntryException e)
         {

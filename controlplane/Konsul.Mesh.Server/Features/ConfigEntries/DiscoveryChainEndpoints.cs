@@ -24,16 +24,16 @@ internal sealed class DiscoveryChainEndpoints(BlockingQueries queries, ApiSettin
 
     public IEnumerable<ApiRoute> Routes =>
     [
-        new ApiRoute("/v1/discovery-chain/", "Missing chain name")
+        new ApiRoute("/v1/discovery-chain/", "Missing chain name") { AllNamespaces = true }
             .Get(RouteRule.Read(AclResource.Service), c => ChainAsync(c, new DiscoveryChainRequest()))
             .Post(RouteRule.Read(AclResource.Service), async c => await ChainAsync(c, await c.DecodeAsync(DiscoveryChainRequest.Shape).ConfigureAwait(false)).ConfigureAwait(false)),
     ];
 
     private async Task ChainAsync(ApiContext context, DiscoveryChainRequest body)
     {
-        var service = context.Parameter;
-        if (Names.CheckName(service) is { } wrong)
-            throw ApiException.BadRequest($"Invalid service name \"{JsonValues.Shown(service)}\": {wrong}");
+        if (Names.CheckName(context.Parameter) is { } wrong)
+            throw ApiException.BadRequest($"Invalid service name \"{JsonValues.Shown(context.Parameter)}\": {wrong}");
+        var service = context.Qualify(context.Parameter);
         var datacenter = context.Query.Value("compile-dc") is { Length: > 0 } asked ? asked : settings.Datacenter;
         if (Names.CheckName(datacenter) is { } bad)
             throw ApiException.BadRequest($"Invalid datacenter \"{JsonValues.Shown(datacenter)}\": {bad}");

@@ -13,8 +13,8 @@ internal static class DiscoveryChainResponse
     public static void Write(Utf8JsonWriter writer, DiscoveryChain chain, IPAddress? virtualAddress, ImmutableArray<string> manualAddresses)
     {
         writer.WriteStartObject();
-        writer.WriteString("ServiceName", chain.ServiceName);
-        WriteTenancy(writer);
+        writer.WriteString("ServiceName", QualifiedName.NameOf(chain.ServiceName));
+        WriteTenancy(writer, chain.ServiceName);
         writer.WriteString("Datacenter", chain.Datacenter);
         writer.WriteNonEmpty("CustomizationHash", chain.CustomizationHash);
         if (chain.IsDefault)
@@ -25,7 +25,7 @@ internal static class DiscoveryChainResponse
         foreach (var (key, node) in chain.Nodes)
         {
             writer.WritePropertyName(key);
-            Write(writer, node);
+            Write(writer, node, chain.ServiceName);
         }
 
         writer.WriteEndObject();
@@ -42,7 +42,7 @@ internal static class DiscoveryChainResponse
         writer.WriteEndObject();
     }
 
-    private static void Write(Utf8JsonWriter writer, ChainNode node)
+    private static void Write(Utf8JsonWriter writer, ChainNode node, string service)
     {
         writer.WriteStartObject();
         writer.WriteString("Type", node.Type);
@@ -51,11 +51,11 @@ internal static class DiscoveryChainResponse
         {
             case RouterNode router:
                 writer.WritePropertyName("Routes");
-                writer.WriteList(router.Routes, static (w, route) =>
+                writer.WriteList(router.Routes, (w, route) =>
                 {
                     w.WriteStartObject();
                     w.WritePropertyName("Definition");
-                    ConfigEntryWriter.WritePart(w, route.Definition);
+                    ConfigEntryWriter.WriteReferringPart(w, route.Definition, service);
                     w.WriteString("NextNode", route.NextNode);
                     w.WriteNonEmpty("MirrorNode", route.MirrorNode);
                     w.WriteEndObject();
@@ -63,11 +63,11 @@ internal static class DiscoveryChainResponse
                 break;
             case SplitterNode splitter:
                 writer.WritePropertyName("Splits");
-                writer.WriteList(splitter.Splits, static (w, split) =>
+                writer.WriteList(splitter.Splits, (w, split) =>
                 {
                     w.WriteStartObject();
                     w.WritePropertyName("Definition");
-                    ConfigEntryWriter.WritePart(w, split.Definition);
+                    ConfigEntryWriter.WriteReferringPart(w, split.Definition, service);
                     w.WriteNumber("Weight", split.Weight);
                     w.WriteString("NextNode", split.NextNode);
                     w.WriteEndObject();
@@ -115,9 +115,9 @@ internal static class DiscoveryChainResponse
     {
         writer.WriteStartObject();
         writer.WriteString("ID", target.Id);
-        writer.WriteString("Service", target.Service);
+        writer.WriteString("Service", QualifiedName.NameOf(target.Service));
         writer.WriteNonEmpty("ServiceSubset", target.ServiceSubset);
-        WriteTenancy(writer);
+        WriteTenancy(writer, target.Service);
         if (target.Peer.Length > 0)
             writer.WriteString("Peer", target.Peer);
         else
@@ -135,9 +135,9 @@ internal static class DiscoveryChainResponse
         writer.WriteEndObject();
     }
 
-    private static void WriteTenancy(Utf8JsonWriter writer)
+    private static void WriteTenancy(Utf8JsonWriter writer, string service)
     {
-        writer.WriteString("Namespace", Names.DefaultNamespace);
+        writer.WriteString("Namespace", QualifiedName.NamespaceOf(service));
         writer.WriteString("Partition", "default");
     }
 }

@@ -22,30 +22,40 @@ internal sealed class IntentionEndpoints(ReplicatedState state, BlockingQueries 
 
     public IEnumerable<ApiRoute> Routes =>
     [
-        new ApiRoute("/v1/connect/intentions") { IsShared = true }.Get(RouteRule.Filtered, ListAsync).Post(RouteRule.Handler, CreateAsync),
-        new ApiRoute("/v1/connect/intentions/exact") { IsShared = true }
+        new ApiRoute("/v1/connect/intentions") { IsShared = true, AllNamespaces = true }
+            .Get(RouteRule.Filtered, ListAsync).Post(RouteRule.Handler, CreateAsync),
+        new ApiRoute("/v1/connect/intentions/exact") { IsShared = true, AllNamespaces = true }
             .Get(RouteRule.Handler, GetExactAsync).Put(RouteRule.Handler, PutExactAsync).Delete(RouteRule.Handler, DeleteExactAsync),
-        new ApiRoute("/v1/connect/intentions/match").Get(RouteRule.Handler, MatchAsync),
-        new ApiRoute("/v1/connect/intentions/check").Get(RouteRule.Handler, CheckAsync),
-        new ApiRoute("/v1/connect/intentions/", "Missing intention ID") { IsShared = true }
+        new ApiRoute("/v1/connect/intentions/match") { AllNamespaces = true }.Get(RouteRule.Handler, MatchAsync),
+        new ApiRoute("/v1/connect/intentions/check") { AllNamespaces = true }.Get(RouteRule.Handler, CheckAsync),
+        new ApiRoute("/v1/connect/intentions/", "Missing intention ID") { IsShared = true, AllNamespaces = true }
             .Get(RouteRule.Handler, GetByIdAsync).Put(RouteRule.Handler, PutByIdAsync).Delete(RouteRule.Handler, DeleteByIdAsync),
     ];
 
     private async Task ListAsync(ApiContext context)
     {
         var all = await queries.ReadAsync(
-            context, [Topic.Intentions], view => new BlockingResult<List<Intention>>(view.Intentions.Index, [.. view.Intentions.All.Where(context.Sees.Intention)])).ConfigureAwait(false);
+            context, [Topic.Intentions],
+            view => new BlockingResult<List<Intention>>(view.Intentions.Index, [.. view.Intentions.All.Where(IsListed)]))
+            .ConfigureAwait(false);
         await FilteredResponse.ListAsync(context, all, IntentionResponse.Write).ConfigureAwait(false);
+
+        // An intention belongs to its destination's namespace; one for every namespace appears in each.
+        bool IsListed(Intention i) =>
+            (i.DestinationName == Intention.Everything || context.Includes(QualifiedName.NamespaceOf(i.DestinationName)))
+            && context.Sees.Intention(i);
     }
 
     private async Task CreateAsync(ApiContext context)
     {
         var body = await context.DecodeAsync(IntentionRequest.Shape).ConfigureAwait(false);
-        RequireWrite(context, body.DestinationName);
-        var intention = New(body, body.SourceName, body.DestinationName);
+        var unnamed = QualifiedName.Of(context.SingleNamespace, "");
+        var (source, destination) = (body.Source(unnamed), body.Destination(unnamed));
+        RequireWrite(context, destination);
+        var intention = New(body, source, destination);
         var result = await state.TryProposeAsync(new UpsertIntention { Intention = intention, CreateOnly = true }, context.Aborted).ConfigureAwait(false);
         if (result.Failure == ApplyFailure.Conflict)
-            throw ApiException.Failed($"duplicate intention found: {body.SourceName} to {body.DestinationName}");
+            throw ApiException.Failed($"duplicate intention found: {source} to {destination}");
         if (!result.Success)
             throw ApiException.BadRequest(result.Reason);
         await context.JsonAsync(w =>
@@ -58,24 +68,24 @@ internal sealed class IntentionEndpoints(ReplicatedState state, BlockingQueries 
 
     private Task GetExactAsync(ApiContext context)
     {
-        var (source, destination) = Pair(context.Query);
+        var (source, destination) = Pair(context);
         return OneAsync(context, Topic.IntentionsFor(destination), view => view.Intentions.Get(source, destination));
     }
 
     private async Task PutExactAsync(ApiContext context)
     {
-        var (source, destination) = Pair(context.Query);
+        var (source, destination) = Pair(context);
         RequireWrite(context, destination);
         var body = await context.DecodeAsync(IntentionRequest.Shape).ConfigureAwait(false);
-        RequireSame("SourceName", body.SourceName, source);
-        RequireSame("DestinationName", body.DestinationName, destination);
+        RequireSame("SourceName", body.Source(source), source);
+        RequireSame("DestinationName", body.Destination(destination), destination);
         await state.ProposeAsync(new UpsertIntention { Intention = New(body, source, destination) }, context.Aborted).ConfigureAwait(false);
         await context.BoolAsync(true).ConfigureAwait(false);
     }
 
     private async Task DeleteExactAsync(ApiContext context)
     {
-        var (source, destination) = Pair(context.Query);
+        var (source, destination) = Pair(context);
         RequireWrite(context, destination);
         await state.ProposeAsync(new DeleteIntention { SourceName = source, DestinationName = destination }, context.Aborted).ConfigureAwait(false);
         await context.BoolAsync(true).ConfigureAwait(false);
@@ -94,8 +104,7 @@ internal sealed class IntentionEndpoints(ReplicatedState state, BlockingQueries 
         var view = await context.Access.LookAsync(state, context.Aborted).ConfigureAwait(false);
         var known = view.Intentions.ById(id) ?? throw ApiException.NotFound(NotFound);
         RequireWrite(context, known.DestinationName);
-        var source = body.SourceName.Length > 0 ? body.SourceName : known.SourceName;
-        var destination = body.DestinationName.Length > 0 ? body.DestinationName : known.DestinationName;
+        var (source, destination) = (body.Source(known.SourceName), body.Destination(known.DestinationName));
         RequireWrite(context, destination);
         await state.ProposeAsync(new UpsertIntention { Intention = New(body, source, destination) with { Id = id } }, context.Aborted).ConfigureAwait(false);
         await context.BoolAsync(true).ConfigureAwait(false);
@@ -117,17 +126,21 @@ internal sealed class IntentionEndpoints(ReplicatedState state, BlockingQueries 
         if (by is not ("source" or "destination"))
             throw ApiException.Failed("'by' parameter must be one of 'source' or 'destination'");
         Required(context.Query, "name");
-        var names = context.Query.Values("name").Select(Plain).Distinct().ToList();
-        foreach (var name in names)
+
+        // Clients look each result up by the name that they sent, except that the default namespace's prefix is dropped.
+        var names = context.Query.Values("name").Select(text => (Key: text, Name: Qualified(context, text)))
+            .Select(n => context.SingleNamespace.Length == 0 && Intention.Covers(Intention.Wildcard, n.Name) ? (Key: n.Name, n.Name) : n)
+            .Distinct().ToList();
+        foreach (var (_, name) in names)
             context.Access.Require(AclResource.Intention, AclAccess.Read, name);
-        var topics = by == "source" ? [Topic.Intentions] : names.Select(Topic.IntentionsFor).ToList();
+        var topics = by == "source" ? [Topic.Intentions] : names.Select(n => Topic.IntentionsFor(n.Name)).ToList();
         var view = await queries.ReadAsync(context, topics, v => new BlockingResult<StateView>(v.Intentions.Index, v)).ConfigureAwait(false);
         await context.JsonAsync(w =>
         {
             w.WriteStartObject();
-            foreach (var name in names)
+            foreach (var (key, name) in names)
             {
-                w.WritePropertyName(name);
+                w.WritePropertyName(key);
                 w.WriteList(by == "source" ? view.Intentions.ForSource(name) : view.Intentions.ForDestination(name), IntentionResponse.Write);
             }
 
@@ -137,7 +150,7 @@ internal sealed class IntentionEndpoints(ReplicatedState state, BlockingQueries 
 
     private Task CheckAsync(ApiContext context)
     {
-        var (source, destination) = Pair(context.Query);
+        var (source, destination) = Pair(context);
 
         // It says only whether, not why: to know the service is enough.
         context.Access.Require(AclResource.Service, AclAccess.Read, destination);
@@ -202,30 +215,31 @@ internal sealed class IntentionEndpoints(ReplicatedState state, BlockingQueries 
         }
     }
 
-    private static (string Source, string Destination) Pair(QueryParameters query) =>
-        (Plain(Required(query, "source")), Plain(Required(query, "destination")));
+    private static (string Source, string Destination) Pair(ApiContext context) =>
+        (Qualified(context, Required(context.Query, "source")), Qualified(context, Required(context.Query, "destination")));
 
     private static string Required(QueryParameters query, string name) =>
         query.Value(name) is { Length: > 0 } value ? value : throw ApiException.Failed($"required query parameter '{name}' not set");
 
-    /// <summary>A name may come as <c>name</c>, <c>namespace/name</c> or <c>partition/namespace/name</c>; only the defaults exist.</summary>
-    private static string Plain(string text)
+    /// <summary>Accepts <c>name</c> (in the request's namespace), <c>namespace/name</c> and <c>default/namespace/name</c>.</summary>
+    private static string Qualified(ApiContext context, string text) => text.Split('/') switch
     {
-        var parts = text.Split('/');
-        if (parts.Length > 3 || parts[..^1].Any(p => p != Names.DefaultNamespace))
-            throw ApiException.BadRequest($"Invalid name \"{JsonValues.Shown(text)}\": only the default namespace and partition exist");
-        return parts[^1];
-    }
+        [var name] => QualifiedName.Of(context.SingleNamespace, name),
+        ([_, _] or ["default", _, _]) and [.., var ns, var name] when ns == Intention.Wildcard || Names.CheckName(ns) is null =>
+            QualifiedName.Of(ns, name),
+        _ => throw ApiException.BadRequest(
+            $"Invalid name \"{JsonValues.Shown(text)}\": expected NAME or NAMESPACE/NAME; only the default partition exists"),
+    };
 
     private static void CheckSide(string field, string name)
     {
-        if (name != Intention.Wildcard && Names.CheckName(name) is { } wrong)
+        if (Intention.CheckName(name) is { } wrong)
             throw ApiException.BadRequest($"Invalid intention: {field} \"{JsonValues.Shown(name)}\" {wrong}");
     }
 
     private static void RequireSame(string field, string inBody, string inQuery)
     {
-        if (inBody.Length > 0 && inBody != inQuery)
+        if (inBody != inQuery)
             throw ApiException.BadRequest(
                 $"{field} in the body (\"{JsonValues.Shown(inBody)}\") does not match the query string (\"{JsonValues.Shown(inQuery)}\")");
     }

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Runtime.InteropServices;
 using System.Text.Json;
+using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.Server.Errors;
 using Konsul.Mesh.Server.Json;
@@ -9,9 +10,10 @@ namespace Konsul.Mesh.Server.Features.Intentions;
 
 internal sealed class IntentionRequest
 {
-    public string SourceName { get; private set; } = "";
-
-    public string DestinationName { get; private set; } = "";
+    private string _sourceNs = "";
+    private string _sourceName = "";
+    private string _destinationNs = "";
+    private string _destinationName = "";
 
     public IntentionAction? Action { get; private set; }
 
@@ -23,14 +25,14 @@ internal sealed class IntentionRequest
     public ImmutableSortedDictionary<string, string> Meta { get; private set; } = ImmutableSortedDictionary<string, string>.Empty;
 
     public static JsonShape<IntentionRequest> Shape { get; } = new JsonShape<IntentionRequest>(() => new IntentionRequest())
-        .Add("SourceName", static (ref r, d, p) => d.SourceName = JsonValues.String(ref r, p))
-        .Add("DestinationName", static (ref r, d, p) => d.DestinationName = JsonValues.String(ref r, p))
+        .Add("SourceName", static (ref r, d, p) => d._sourceName = Part(JsonValues.String(ref r, p), p))
+        .Add("DestinationName", static (ref r, d, p) => d._destinationName = Part(JsonValues.String(ref r, p), p))
         .Add("Action", static (ref r, d, p) => d.Action = ActionOf(JsonValues.String(ref r, p), p))
         .Add("Description", static (ref r, d, p) => d.Description = JsonValues.String(ref r, p))
         .Add("Meta", static (ref r, d, p) => d.Meta = JsonValues.StringMap(ref r, p))
         .Add("SourceType", static (ref r, _, p) => Require(JsonValues.String(ref r, p), p, "consul"))
-        .Add("SourceNS", static (ref r, _, p) => Require(JsonValues.String(ref r, p), p, "default"))
-        .Add("DestinationNS", static (ref r, _, p) => Require(JsonValues.String(ref r, p), p, "default"))
+        .Add("SourceNS", static (ref r, d, p) => d._sourceNs = Part(JsonValues.String(ref r, p), p))
+        .Add("DestinationNS", static (ref r, d, p) => d._destinationNs = Part(JsonValues.String(ref r, p), p))
         .Add("SourcePartition", static (ref r, _, p) => Require(JsonValues.String(ref r, p), p, "default"))
         .Add("DestinationPartition", static (ref r, _, p) => Require(JsonValues.String(ref r, p), p, "default"))
         .Add("SourcePeer", static (ref r, _, p) => Require(JsonValues.String(ref r, p), p, ""))
@@ -39,6 +41,19 @@ internal sealed class IntentionRequest
         // Clients before Consul 1.9 always send these two, and no Consul release ever used them.
         .Ignore("DefaultAddr", "DefaultPort")
         .Ignore("ID", "Precedence", "CreatedAt", "UpdatedAt", "CreateIndex", "ModifyIndex", "Hash");
+
+    /// <summary>The qualified source. What the body omits, namespace or name, is taken from <paramref name="fallback"/>.</summary>
+    public string Source(string fallback) => Qualify(_sourceNs, _sourceName, fallback);
+
+    /// <summary>The qualified destination. What the body omits, namespace or name, is taken from <paramref name="fallback"/>.</summary>
+    public string Destination(string fallback) => Qualify(_destinationNs, _destinationName, fallback);
+
+    private static string Qualify(string ns, string name, string fallback) =>
+        QualifiedName.Of(ns.Length > 0 ? ns : QualifiedName.NamespaceOf(fallback), name.Length > 0 ? name : QualifiedName.NameOf(fallback));
+
+    private static string Part(string text, string path) => text.Contains(QualifiedName.Separator, StringComparison.Ordinal)
+        ? throw ApiException.BadRequest($"Invalid intention: {path} \"{JsonValues.Shown(text)}\" {Names.CheckName(text)}")
+        : text;
 
     private static IntentionAction? ActionOf(string word, string path) => word switch
     {

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.Server.Json;
@@ -12,10 +13,10 @@ internal static class IntentionResponse
         writer.WriteStartObject();
         writer.WriteNonEmpty("ID", intention.Id);
         writer.WriteNonEmpty("Description", intention.Description);
-        writer.WriteString("SourceNS", "default");
-        writer.WriteString("SourceName", intention.SourceName);
-        writer.WriteString("DestinationNS", "default");
-        writer.WriteString("DestinationName", intention.DestinationName);
+        writer.WriteString("SourceNS", QualifiedName.NamespaceOf(intention.SourceName));
+        writer.WriteString("SourceName", QualifiedName.NameOf(intention.SourceName));
+        writer.WriteString("DestinationNS", QualifiedName.NamespaceOf(intention.DestinationName));
+        writer.WriteString("DestinationName", QualifiedName.NameOf(intention.DestinationName));
         writer.WriteString("SourceType", "consul");
         if (intention.Permissions.IsEmpty)
         {
