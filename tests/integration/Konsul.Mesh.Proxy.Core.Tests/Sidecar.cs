@@ -129,7 +129,7 @@ internal sealed class Sidecar : IAsyncDisposable
             Name = name,
             Service = destination,
             Datacenter = "dc1",
-            Sni = ServiceSni.For(destination, "default", "dc1", identity.TrustDomain),
+            Sni = ServiceSni.ForService(destination, "dc1", identity.TrustDomain),
             Identity = identity,
             Protocol = protocol,
             ConnectTimeout = Long,

@@ -46,7 +46,7 @@ public sealed class CertFactory : IDisposable
     /// <summary>An impostor: same trust domain, same names in its leaves, another root.</summary>
     public CertFactory Impostor() => new(_time, ClusterId);
 
-    public SpiffeId Id(string service) => SpiffeId.ForService(TrustDomain, "default", Datacenter, service);
+    public SpiffeId Id(string service) => SpiffeId.ForService(TrustDomain, Datacenter, service);
 
     /// <summary>A good leaf with its key.</summary>
     public X509Certificate2 Leaf(SpiffeId id, LeafPolicy? policy = null) => Issue(id, policy ?? LeafPolicy.Default, Now);

@@ -39,6 +39,8 @@ public sealed partial class SidecarUpgradeTests
 
         var released = MetricNames.Parse(await mesh["old"].Admin.GetStringAsync("/metrics"));
         await MetricNames.AssertExposedAsync(released, () => mesh["new"].Admin.GetStringAsync("/metrics"));
+        if (server == "current")
+            await AssertNamespacesAreSafeAsync(api, mesh);
     }
 
     [Fact]

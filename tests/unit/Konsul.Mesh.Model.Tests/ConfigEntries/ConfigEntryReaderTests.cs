@@ -94,7 +94,7 @@ public sealed class ConfigEntryReaderTests
     [InlineData("{\"Kind\":\"service-defaults\",\"Name\":\"a\",\"MaxInboundConnections\":1.5}", "MaxInboundConnections",
         "must be an integer")]
     [InlineData("{\"Kind\":\"service-defaults\",\"Name\":\"a\",\"MaxInboundConnections\":-1}", "MaxInboundConnections", "must not be negative")]
-    [InlineData("{\"Kind\":\"service-defaults\",\"Name\":\"a\",\"Namespace\":\"team\"}", "Namespace", "must be empty or \"default\"")]
+    [InlineData("{\"Kind\":\"service-defaults\",\"Name\":\"a\",\"Partition\":\"team\"}", "Partition", "must be empty or \"default\"")]
     [InlineData("{\"Kind\":\"service-defaults\",\"Name\":\"a\"} x", "", "invalid JSON at line 1")]
     [InlineData("{\"Kind\":\"service-defaults\",\"Name\":\"a\"", "", "invalid JSON at line 1")]
     public void Read_Wrong_NamesTheMember(string json, string path, string sentence)

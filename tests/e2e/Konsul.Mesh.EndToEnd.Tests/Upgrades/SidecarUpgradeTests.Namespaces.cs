@@ -1,0 +1,37 @@
+using System.Net;
+using System.Net.Security;
+using System.Security.Cryptography.X509Certificates;
+using System.Text.Json.Nodes;
+
+namespace Konsul.Mesh.EndToEnd.Tests.Upgrades;
+
+public sealed partial class SidecarUpgradeTests
+{
+    /// <summary>An old sidecar keeps following intentions that name namespaces, and never takes prod/new for new.</summary>
+    private static async Task AssertNamespacesAreSafeAsync(AdminClient api, MixedSidecars mesh)
+    {
+        await api.SendAsync(HttpMethod.Delete, "/v1/config/service-intentions/old");
+        await api.PutAsync("/v1/connect/intentions/exact?source=prod/web&destination=old", """{"Action": "allow"}""");
+        foreach (var (action, status) in new[] { ("deny", HttpStatusCode.Forbidden), ("allow", HttpStatusCode.OK) })
+        {
+            await api.PutAsync("/v1/connect/intentions/exact?source=*/*&destination=*/*", $$"""{"Action": "{{action}}"}""");
+            await mesh.UntilAsync("new", status);
+        }
+
+        Assert.Equal("old", await CallOldAsync(api, "default"));
+        await Assert.ThrowsAsync<HttpRequestException>(() => CallOldAsync(api, "prod"));
+    }
+
+    /// <summary>Calls the old sidecar directly, as the service new of a namespace.</summary>
+    private static async Task<string> CallOldAsync(AdminClient api, string ns)
+    {
+        var leaf = JsonNode.Parse(await api.GetAsync($"/v1/agent/connect/ca/leaf/new?ns={ns}"))!;
+        var port = (int)JsonNode.Parse(await api.GetAsync("/v1/catalog/connect/old"))![0]!["ServicePort"]!;
+        using var certificate = X509Certificate2.CreateFromPem((string)leaf["CertPEM"]!, (string)leaf["PrivateKeyPEM"]!);
+        using var handler = new SocketsHttpHandler { UseProxy = false };
+        handler.SslOptions.ClientCertificateContext = SslStreamCertificateContext.Create(certificate, null, offline: true);
+        handler.SslOptions.RemoteCertificateValidationCallback = (_, peer, _, _) => peer?.Issuer == certificate.Issuer;
+        using var client = new HttpClient(handler);
+        return await client.GetStringAsync($"https://127.0.0.1:{port}/");
+    }
+}
