@@ -43,7 +43,8 @@ public sealed class PolicyNamespaceTests : IAsyncLifetime
     [Fact]
     public async Task IntentionList_ShowsQualifiedNames()
     {
-        _server.On("GET /v1/connect/intentions", """[{"SourceNS":"prod","SourceName":"*","DestinationNS":"default","DestinationName":"a"}]""");
+        _server.On(
+            "GET /v1/connect/intentions", """[{"SourceNS":"prod","SourceName":"*","DestinationNS":"default","DestinationName":"a"}]""");
 
         Assert.Equal("prod/* a\n", (await CliRun.OfAsync(["intention", "list", "-o", "name", "--address", _server.Address])).Out);
     }
@@ -53,7 +54,8 @@ public sealed class PolicyNamespaceTests : IAsyncLifetime
     {
         await using var consul = new FakeServer();
         await consul.InitializeAsync();
-        string[] destinations = ["\"Name\":\"*\",\"Namespace\":\"*\"", "\"Name\":\"*\",\"Namespace\":\"a\"", "\"Name\":\"db\",\"Namespace\":\"a\""];
+        string[] destinations =
+            ["\"Name\":\"*\",\"Namespace\":\"*\"", "\"Name\":\"*\",\"Namespace\":\"a\"", "\"Name\":\"db\",\"Namespace\":\"a\""];
         var entries = destinations.Select(d => $$"""{"Kind":"service-intentions",{{d}},"Sources":[{"Name":"web","Action":"allow"}]}""");
         consul.On("GET /v1/status/leader", "\"10.0.0.1:8300\"").On("GET /v1/namespaces", """[{"Name":"default"},{"Name":"a"}]""")
             .On("GET /v1/config/service-intentions?ns=*", $"[{string.Join(',', entries)}]");

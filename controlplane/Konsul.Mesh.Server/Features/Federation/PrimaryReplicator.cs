@@ -43,7 +43,10 @@ internal sealed class PrimaryReplicator(ReplicatedState state, DatacenterDirecto
             var refused = new List<(Command Change, string Reason)>();
             foreach (var change in changes)
             {
-                if (await state.TryProposeAsync(change, cancellationToken).ConfigureAwait(false) is { Success: false } result)
+                // The gate would throw and so hold back the remaining changes too, such as the deletion of a token.
+                if (change.UsesNamespaces() && !state.Namespaces.IsOpen)
+                    refused.Add((change, "not every server of this datacenter supports namespaces yet"));
+                else if (await state.TryProposeAsync(change, cancellationToken).ConfigureAwait(false) is { Success: false } result)
                     refused.Add((change, result.Reason));
             }
 

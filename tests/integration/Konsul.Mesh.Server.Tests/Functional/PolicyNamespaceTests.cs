@@ -64,7 +64,8 @@ public sealed class PolicyNamespaceTests
         foreach (var (query, authorized) in new[] { ("", false), ("?ns=prod", true) })
         {
             var response = await server.SendAsync(
-                "POST", $"/v1/agent/connect/authorize{query}", $$"""{"Target":"api","ClientCertURI":"{{leaf.GetProperty("ServiceURI")}}"}""");
+                "POST", $"/v1/agent/connect/authorize{query}",
+                $$"""{"Target":"api","ClientCertURI":"{{leaf.GetProperty("ServiceURI")}}"}""");
             Assert.Equal(authorized, response.Json.GetProperty("Authorized").GetBoolean());
         }
     }

@@ -59,7 +59,8 @@ public sealed class EntryNamespacesTests
     {
         var entry = (ServiceIntentions)Read("""
             {"Kind":"service-intentions","Name":"*","Namespace":"*","Sources":[
-              {"Name":"web","Action":"allow"},{"Name":"*","Namespace":"prod","Action":"allow"},{"Name":"*","Namespace":"*","Action":"deny"}]}
+              {"Name":"web","Action":"allow"},{"Name":"*","Namespace":"prod","Action":"allow"},
+              {"Name":"*","Namespace":"*","Action":"deny"}]}
             """);
 
         Assert.Equal(["*/*", "web", "prod/*", "*/*"], entry.Sources.Select(s => s.Name).Prepend(entry.Name));
