@@ -32,4 +32,25 @@ public static class Annotations
 
     /// <summary>On a pod, a Service or a namespace: "strict" or "permissive".</summary>
     public const string MutualTlsMode = "konsul.io/mtls-mode";
+
+    /// <summary>Comma-separated ports, by number or name, that clients reach without the sidecar.</summary>
+    public const string ExcludeInboundPorts = "konsul.io/exclude-inbound-ports";
+
+    /// <summary>Comma-separated destination ports that the app reaches without the sidecar.</summary>
+    public const string ExcludeOutboundPorts = "konsul.io/exclude-outbound-ports";
+
+    /// <summary>Comma-separated addresses or CIDR blocks that the app reaches without the sidecar.</summary>
+    public const string ExcludeOutboundCidrs = "konsul.io/exclude-outbound-cidrs";
+
+    /// <summary>Comma-separated user IDs whose connections are not captured.</summary>
+    public const string ExcludeUids = "konsul.io/exclude-uids";
+
+    /// <summary>How long serving containers keep running after the pod is deleted; "0" adds no preStop hook.</summary>
+    public const string PreStopSeconds = "konsul.io/pre-stop-seconds";
+
+    public const string ProxyLogLevel = "konsul.io/proxy-log-level";
+    public const string ProxyCpuRequest = "konsul.io/proxy-cpu-request";
+    public const string ProxyCpuLimit = "konsul.io/proxy-cpu-limit";
+    public const string ProxyMemoryRequest = "konsul.io/proxy-memory-request";
+    public const string ProxyMemoryLimit = "konsul.io/proxy-memory-limit";
 }

@@ -4,6 +4,7 @@ namespace Konsul.Mesh.Injection;
 public static class SidecarDefaults
 {
     public const string ContainerName = "konsul-proxy";
+    public const string InitContainerName = "konsul-init";
     public const string AuthMethod = "kubernetes";
     public const string TokenAudience = "konsul-mesh";
 
@@ -11,9 +12,16 @@ public static class SidecarDefaults
     public const string RootsConfigMap = "konsul-ca-roots";
     public const string RootsKey = "ca.crt";
 
+    /// <summary>The key of the password in the Secret that <see cref="RedisConfig.PasswordSecret"/> names.</summary>
+    public const string RedisPasswordKey = "password";
+
+    /// <summary>The value of <see cref="Annotations.Status"/>.</summary>
+    public const string Injected = "injected";
+
     public const int UserId = 5995;
     public const int InboundPort = 21000;
     public const int OutboundPort = 15001;
     public const int AdminPort = 19000;
     public const int HealthPort = 20200;
+    public const int AgentPort = 19001;
 }

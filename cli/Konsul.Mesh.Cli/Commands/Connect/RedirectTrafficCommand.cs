@@ -2,10 +2,10 @@ using System.CommandLine;
 using System.ComponentModel;
 using System.Diagnostics;
 using System.Globalization;
-using System.Net;
 using System.Text;
 using Konsul.Mesh.Cli.Api;
 using Konsul.Mesh.Cli.Output;
+using Konsul.Mesh.Injection;
 
 namespace Konsul.Mesh.Cli.Commands.Connect;
 
@@ -131,9 +131,7 @@ internal static class RedirectTrafficCommand
             : throw new CliException(CliExit.Usage, $"{option.Name} must be between 1 and {ushort.MaxValue}, got {port}");
 
     private static string Network(string text) =>
-        IPNetwork.TryParse(text, out var network) ? network.ToString()
-        : IPAddress.TryParse(text, out var address) ? address.ToString()
-        : throw new CliException(
+        RedirectRules.ParseNetwork(text) ?? throw new CliException(
             CliExit.Usage, $"{OpenNetworks.Name} must be an IP address or a CIDR block such as 10.0.0.0/8, got \"{text}\"");
 
     private static Option<T> Flag<T>(string name, string description) => new($"--{name}", $"-{name}") { Description = description };

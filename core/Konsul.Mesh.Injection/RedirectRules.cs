@@ -1,12 +1,13 @@
 using System.Globalization;
+using System.Net;
 
-namespace Konsul.Mesh.Cli.Commands.Connect;
+namespace Konsul.Mesh.Injection;
 
 /// <summary>What is redirected to a sidecar and what is not, as nftables rules. Pure.</summary>
 /// <param name="ProxyUser">Whose connections are the proxy's own.</param>
 /// <param name="InboundPort">Where the proxy takes mTLS.</param>
 /// <param name="OutboundPort">Where it takes the app's connections.</param>
-internal sealed record RedirectRules(uint ProxyUser, int InboundPort, int OutboundPort)
+public sealed record RedirectRules(uint ProxyUser, int InboundPort, int OutboundPort)
 {
     private const string Table = "inet konsul_redirect";
 
@@ -22,6 +23,12 @@ internal sealed record RedirectRules(uint ProxyUser, int InboundPort, int Outbou
 
     /// <summary>Also good where there are no rules. The first line keeps the second from failing then.</summary>
     public static string Removal { get; } = $"table {Table}\ndelete table {Table}\n";
+
+    /// <summary>The canonical form of an IP address or CIDR block; null if it is neither.</summary>
+    public static string? ParseNetwork(string text) =>
+        IPNetwork.TryParse(text, out var network) ? network.ToString()
+        : IPAddress.TryParse(text, out var address) ? address.ToString()
+        : null;
 
     /// <summary>Takes the place of earlier rules in one step.</summary>
     public override string ToString()

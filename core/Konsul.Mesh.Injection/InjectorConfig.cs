@@ -1,0 +1,101 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using System.Text.Json.Serialization;
+
+namespace Konsul.Mesh.Injection;
+
+/// <summary>The injector's settings: the file of <c>--injector-config</c>, with camel-case keys.</summary>
+public sealed record InjectorConfig
+{
+    internal const int MaxPreStopSeconds = 3600;
+    internal static readonly string[] LogLevels = ["trace", "debug", "info", "warn", "error", "off"];
+
+    private static readonly string Version = typeof(InjectorConfig).Assembly.GetName().Version!.ToString(3);
+    private static readonly JsonSerializerOptions Json = new(JsonSerializerDefaults.Web)
+    {
+        UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow,
+        RespectNullableAnnotations = true,
+        AllowDuplicateProperties = false,
+    };
+
+    public string ProxyImage { get; init; } = $"konsul-mesh/konsul-proxy:{Version}";
+
+    public string InitImage { get; init; } = $"konsul-mesh/konsul-init:{Version}";
+
+    public string ImagePullPolicy { get; init; } = "IfNotPresent";
+
+    /// <summary>Names of Secrets in the pod's namespace.</summary>
+    public IReadOnlyList<string> ImagePullSecrets { get; init; } = [];
+
+    /// <summary>As the proxy's <c>--server</c>.</summary>
+    public string Server { get; init; } = "konsul-server.konsul-system.svc:8503";
+
+    /// <summary>Empty when ACLs are off.</summary>
+    public string AuthMethod { get; init; } = SidecarDefaults.AuthMethod;
+
+    /// <summary>The requests and limits of a Kubernetes container. Never modified.</summary>
+    public JsonObject Resources { get; init; } = new()
+    {
+        ["requests"] = new JsonObject { ["cpu"] = "100m", ["memory"] = "64Mi" },
+        ["limits"] = new JsonObject { ["memory"] = "64Mi" },
+    };
+
+    public string LogLevel { get; init; } = "info";
+
+    public string LogFormat { get; init; } = "json";
+
+    /// <summary>The default of <see cref="Annotations.TransparentProxy"/>.</summary>
+    public bool TransparentProxy { get; init; } = true;
+
+    /// <summary>The default of <see cref="Annotations.PreStopSeconds"/>.</summary>
+    public int PreStopSeconds { get; init; } = 5;
+
+    /// <summary>Whether pods without prometheus.io annotations of their own get some for the sidecar's metrics.</summary>
+    public bool PrometheusAnnotations { get; init; }
+
+    /// <summary>When false, the webhook injects nothing.</summary>
+    public bool AutoInject { get; init; } = true;
+
+    public RedisConfig Redis { get; init; } = new();
+
+    /// <summary>Further environment variables of the sidecar, and thus any proxy option.</summary>
+    public IReadOnlyDictionary<string, string> Env { get; init; } = new Dictionary<string, string>();
+
+    /// <exception cref="InjectionException">The text is not a valid configuration.</exception>
+    public static InjectorConfig Parse(string json)
+    {
+        try
+        {
+            return (JsonSerializer.Deserialize<InjectorConfig>(json, Json) ?? throw new InjectionException("must be a JSON object")).Validate();
+        }
+        catch (JsonException e)
+        {
+            var what = e.Path is ['$', '.', .. var path] ? $"{path} is unknown, repeated or has an invalid value" : "invalid JSON";
+            throw new InjectionException($"line {e.LineNumber + 1}: {what}");
+        }
+    }
+
+    /// <returns>This configuration.</returns>
+    /// <exception cref="InjectionException">A setting is invalid.</exception>
+    public InjectorConfig Validate()
+    {
+        foreach (var (key, value) in new[] { ("proxyImage", ProxyImage), ("initImage", InitImage), ("server", Server) })
+        {
+            if (value.Length == 0 || value.Any(char.IsWhiteSpace))
+                throw AnnotationValues.Invalid(key, value, "must not be empty or contain spaces");
+        }
+
+        OneOf("imagePullPolicy", ImagePullPolicy, ["Always", "IfNotPresent", "Never"]);
+        OneOf("logLevel", LogLevel, LogLevels);
+        OneOf("logFormat", LogFormat, ["text", "json"]);
+        if (PreStopSeconds is < 0 or > MaxPreStopSeconds)
+            throw new InjectionException($"preStopSeconds must be between 0 and {MaxPreStopSeconds}");
+        if (Redis.Address.Contains('@', StringComparison.Ordinal) || Env.Keys.Any(name => name.EndsWith("_PASSWORD", StringComparison.Ordinal)))
+            throw new InjectionException("a password in redis.address or env would be readable in every pod spec; use redis.passwordSecret");
+        SidecarResources.Validate(Resources);
+        return this;
+    }
+
+    internal static string OneOf(string key, string value, string[] choices) =>
+        choices.Contains(value) ? value : throw AnnotationValues.Invalid(key, value, $"must be one of {string.Join(", ", choices)}");
+}

@@ -1,0 +1,87 @@
+using System.Globalization;
+using System.Text.Json.Nodes;
+
+namespace Konsul.Mesh.Injection;
+
+/// <summary>Adds the sidecar to a pod or pod template. Fields that it does not know are left as they are.</summary>
+public static class PodInjector
+{
+    public static bool IsInjected(JsonObject pod) =>
+        pod.Annotation(Annotations.Status) == SidecarDefaults.Injected && PodSpec.Sidecar(pod) is not null;
+
+    /// <summary>
+    /// Modifies <paramref name="pod"/>, which <see cref="InjectionPolicy"/> must not skip. A pod that is already injected keeps its
+    /// sidecar; only probes that were added since are rewritten.
+    /// </summary>
+    /// <returns>Warnings for the user.</returns>
+    /// <exception cref="InjectionException">The pod cannot be injected, and may have been modified in part.</exception>
+    public static IReadOnlyList<string> Inject(JsonObject pod, InjectionContext context, InjectorConfig config)
+    {
+        if (!pod.ObjectsAt("spec", "containers").Any())
+            throw new InjectionException("spec.containers must be a list of at least one container");
+        var warnings = new List<string>();
+        var settings = PodSettings.Read(pod, context, config, warnings);
+        if (!IsInjected(pod))
+        {
+            AddContainers(pod, settings, SidecarResources.For(pod, context, config), config);
+            AddPreStopSleep(pod, settings.PreStopSeconds, hasService: context.Services.Count > 0);
+            AddMetadata(pod, settings, config);
+        }
+
+        if (settings.Redirect is { } rules)
+            ProbeRewriter.Apply(pod, PodSpec.Sidecar(pod)!, rules.OpenInboundPorts);
+        return warnings;
+    }
+
+    private static void AddContainers(JsonObject pod, PodSettings settings, JsonObject resources, InjectorConfig config)
+    {
+        var spec = pod.EnsureObject("spec");
+        var volumes = SidecarContainers.Volumes(config);
+        if (PodSpec.Containers(pod).Any(container => container.TextAt("name") == SidecarDefaults.InitContainerName))
+            throw new InjectionException($"the container name {SidecarDefaults.InitContainerName} is reserved for the mesh");
+        if (volumes.Select(v => v.TextAt("name")).Intersect(spec.ObjectsAt("volumes").Select(v => v.TextAt("name"))).FirstOrDefault() is { } taken)
+            throw new InjectionException($"the volume name {taken} is reserved for the mesh");
+
+        // First, so that the app's own init containers can use the network.
+        var initContainers = spec.EnsureArray("initContainers");
+        initContainers.Insert(0, SidecarContainers.Proxy(settings, resources, config));
+        if (settings.Redirect is { } rules)
+            initContainers.Insert(0, SidecarContainers.Init(rules, resources, config));
+        foreach (JsonNode volume in volumes)
+            spec.EnsureArray("volumes").Add(volume);
+        foreach (var secret in config.ImagePullSecrets.Except(spec.ObjectsAt("imagePullSecrets").Select(s => s.TextAt("name"))).ToList())
+            spec.EnsureArray("imagePullSecrets").Add((JsonNode)new JsonObject { ["name"] = secret });
+    }
+
+    /// <summary>Callers learn that a pod is terminating at the same time as its kubelet, so the app has to keep serving for a moment.</summary>
+    private static void AddPreStopSleep(JsonObject pod, int seconds, bool hasService)
+    {
+        var containers = pod.ObjectsAt("spec", "containers").ToList();
+        var serving = containers.FindAll(c => PodSpec.TcpPorts(c).Any() || c["readinessProbe"] is not null);
+        if (serving.Count == 0 && (hasService || pod.Annotation(Annotations.ServicePort) is not null))
+            serving = containers;
+        serving.RemoveAll(container => container.At("lifecycle", "preStop") is not null);
+        var grace = PodSpec.GracePeriodSeconds(pod);
+        if (seconds == 0 || grace <= 0 || serving.Count == 0)
+            return;
+        foreach (var container in serving)
+            container.EnsureObject("lifecycle")["preStop"] = new JsonObject { ["sleep"] = new JsonObject { ["seconds"] = seconds } };
+        pod.EnsureObject("spec")["terminationGracePeriodSeconds"] = grace + seconds;
+    }
+
+    private static void AddMetadata(JsonObject pod, PodSettings settings, InjectorConfig config)
+    {
+        var metadata = pod.EnsureObject("metadata");
+        metadata.EnsureObject("labels")[Annotations.Status] = SidecarDefaults.Injected;
+        var annotations = metadata.EnsureObject("annotations");
+        annotations[Annotations.Status] = SidecarDefaults.Injected;
+        annotations[Annotations.ServiceName] = settings.ServiceName;
+        annotations[Annotations.TransparentProxy] = settings.Redirect is null ? "false" : "true";
+        if (config.PrometheusAnnotations && !annotations.Any(a => a.Key.StartsWith("prometheus.io/", StringComparison.Ordinal)))
+        {
+            annotations["prometheus.io/scrape"] = "true";
+            annotations["prometheus.io/port"] = SidecarDefaults.HealthPort.ToString(CultureInfo.InvariantCulture);
+            annotations["prometheus.io/path"] = "/metrics";
+        }
+    }
+}

@@ -1,0 +1,29 @@
+using System.Text.Json.Nodes;
+
+namespace Konsul.Mesh.Injection;
+
+/// <summary>Queries on the containers of a pod.</summary>
+internal static class PodSpec
+{
+    public static IEnumerable<JsonObject> Containers(JsonObject pod) =>
+        pod.ObjectsAt("spec", "initContainers").Concat(pod.ObjectsAt("spec", "containers"));
+
+    /// <summary>All containers that the injector did not add.</summary>
+    public static IEnumerable<JsonObject> AppContainers(JsonObject pod) =>
+        Containers(pod).Where(c => c.TextAt("name") is not (SidecarDefaults.ContainerName or SidecarDefaults.InitContainerName));
+
+    public static JsonObject? Sidecar(JsonObject pod) =>
+        pod.ObjectsAt("spec", "initContainers").FirstOrDefault(c => c.TextAt("name") == SidecarDefaults.ContainerName);
+
+    public static IEnumerable<JsonObject> TcpPorts(JsonObject container) =>
+        container.ObjectsAt("ports").Where(port => port.TextAt("protocol") is null or "TCP");
+
+    /// <summary>A port number, or the number of the port with that name in one of the containers; null if it is neither.</summary>
+    public static int? ResolvePort(string? port, IEnumerable<JsonObject> containers) => port is null
+        ? null
+        : AnnotationValues.Port(port)
+            ?? AnnotationValues.Port(containers.SelectMany(TcpPorts).FirstOrDefault(p => p.TextAt("name") == port).TextAt("containerPort"));
+
+    /// <summary>Kubernetes' default applies to templates, which the API server has not defaulted yet.</summary>
+    public static long GracePeriodSeconds(JsonObject pod) => pod.NumberAt("spec", "terminationGracePeriodSeconds") ?? 30;
+}

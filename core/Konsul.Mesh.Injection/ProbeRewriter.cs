@@ -1,0 +1,78 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+
+namespace Konsul.Mesh.Injection;
+
+/// <summary>
+/// The kubelet has no mesh certificate, so it cannot reach captured ports. This points the app's probes and HTTP lifecycle hooks at the
+/// sidecar's health port, and tells the sidecar to run the originals.
+/// </summary>
+internal static class ProbeRewriter
+{
+    private const string ProbesFlag = "--app-probes=";
+
+    /// <summary>The kubelet puts no timeout of its own on an HTTP hook.</summary>
+    private const int HookTimeoutSeconds = 3600;
+
+    /// <summary>Handlers that were rewritten before are left alone, because the health port is among the excluded ports.</summary>
+    public static void Apply(JsonObject pod, JsonObject sidecar, IReadOnlyList<int> excludedPorts)
+    {
+        var added = new List<(string Name, JsonObject Handler)>();
+        foreach (var container in PodSpec.AppContainers(pod))
+        {
+            foreach (var kind in new[] { "startup", "readiness", "liveness" })
+                Rewrite(container, kind, container[kind + "Probe"], container.NumberAt(kind + "Probe", "timeoutSeconds") ?? 1);
+            foreach (var kind in new[] { "postStart", "preStop" })
+                Rewrite(container, kind, container.At("lifecycle", kind), HookTimeoutSeconds);
+        }
+
+        if (added.Count == 0)
+            return;
+        var arguments = sidecar.EnsureArray("args");
+        var previous = arguments.FirstOrDefault(argument => argument.TextAt()?.StartsWith(ProbesFlag, StringComparison.Ordinal) == true);
+        var probes = previous is null ? [] : ParseProbes(previous.TextAt()![ProbesFlag.Length..]);
+        foreach (var (name, handler) in added)
+            probes[name] = handler;
+        if (previous is null)
+            arguments.Add((JsonNode)"--app-probe-host=$(POD_IP)");
+        else
+            arguments.Remove(previous);
+
+        // The kubelet expands $(NAME) and $$ in arguments.
+        arguments.Add((JsonNode)(ProbesFlag + probes.ToJsonString().Replace("$", "\\u0024", StringComparison.Ordinal)));
+
+        void Rewrite(JsonObject container, string kind, JsonNode? node, long timeoutSeconds)
+        {
+            if (node is not JsonObject handler || handler.FirstOrDefault(IsNetworkAction) is not { Value: JsonObject action, Key: var type }
+                || action.TextAt("host") is { Length: > 0 })
+            {
+                return;
+            }
+
+            var name = $"{container.TextAt("name")}.{kind}";
+            var port = PodSpec.ResolvePort(action.TextAt("port"), [container]) ?? throw AnnotationValues.Invalid(
+                $"the {kind} port of container {container.TextAt("name")}", action.TextAt("port") ?? "", "is not a port of that container");
+            if (excludedPorts.Contains(port))
+                return;
+            handler.Remove(type);
+            handler["httpGet"] = SidecarContainers.HealthRequest($"/app-health/{name}");
+            action["port"] = port;
+            added.Add((name, new JsonObject { [type] = action, ["timeoutSeconds"] = Math.Max(timeoutSeconds, 1) }));
+        }
+    }
+
+    private static bool IsNetworkAction(KeyValuePair<string, JsonNode?> field) =>
+        field is { Key: "httpGet" or "tcpSocket" or "grpc", Value: not null };
+
+    private static JsonObject ParseProbes(string json)
+    {
+        try
+        {
+            return JsonSerializer.Deserialize<JsonObject>(json) ?? [];
+        }
+        catch (JsonException)
+        {
+            throw new InjectionException($"the {ProbesFlag.TrimEnd('=')} argument of {SidecarDefaults.ContainerName} is not a JSON object");
+        }
+    }
+}

@@ -1,0 +1,138 @@
+using System.Text.Json.Nodes;
+
+namespace Konsul.Mesh.Injection;
+
+/// <summary>The containers and volumes that the injector adds.</summary>
+internal static class SidecarContainers
+{
+    private const string DataVolume = "konsul-data";
+    private const string TempVolume = "konsul-tmp";
+    private const string IdentityVolume = "konsul-identity";
+    private const string DataPath = "/var/lib/konsul";
+    private const string IdentityPath = "/var/run/konsul";
+
+    public static JsonObject Init(RedirectRules rules, JsonObject resources, InjectorConfig config)
+    {
+        var container = Container(SidecarDefaults.InitContainerName, config.InitImage, user: 0, resources, config);
+        container["args"] = Strings(rules.ToString());
+        container.EnsureObject("securityContext").EnsureObject("capabilities")["add"] = Strings("NET_ADMIN");
+        return container;
+    }
+
+    public static JsonObject Proxy(PodSettings settings, JsonObject resources, InjectorConfig config)
+    {
+        var container = Container(SidecarDefaults.ContainerName, config.ProxyImage, SidecarDefaults.UserId, resources, config);
+        container["restartPolicy"] = "Always";
+        string[] login = config.AuthMethod.Length == 0
+            ? []
+            : [$"--login-method={config.AuthMethod}", $"--login-bearer-token-file={IdentityPath}/token"];
+        container["args"] = Strings(
+        [
+            "sidecar",
+            $"--sidecar-for=$(POD_NAMESPACE)/{settings.ServiceName}",
+            "--pod=$(POD_NAMESPACE)/$(POD_NAME)",
+            $"--server={config.Server}",
+            $"--ca-cert={IdentityPath}/{SidecarDefaults.RootsKey}",
+            .. login,
+            $"--admin-addr=127.0.0.1:{SidecarDefaults.AdminPort}",
+            $"--agent-addr=127.0.0.1:{SidecarDefaults.AgentPort}",
+            $"--health-addr=0.0.0.0:{SidecarDefaults.HealthPort}",
+            $"--cache-dir={DataPath}",
+            $"--log-level={settings.LogLevel}",
+            $"--log-format={config.LogFormat}",
+        ]);
+        container["env"] = Environment(resources, config);
+        container["ports"] = new JsonArray(
+            new JsonObject { ["name"] = "konsul-inbound", ["containerPort"] = SidecarDefaults.InboundPort },
+            new JsonObject { ["name"] = "konsul-health", ["containerPort"] = SidecarDefaults.HealthPort });
+
+        // The kubelet starts the next container once this hook returns. A startup probe would add up to a probe period to that.
+        var wait = Strings("/opt/konsul/konsul-proxy", "wait", $"--health-addr=127.0.0.1:{SidecarDefaults.HealthPort}", "--timeout=2m");
+        container.EnsureObject("lifecycle").EnsureObject("postStart").EnsureObject("exec")["command"] = wait;
+        container["readinessProbe"] = Probe("/ready", periodSeconds: 5, failureThreshold: 3);
+        container["livenessProbe"] = Probe("/healthz", periodSeconds: 10, failureThreshold: 6);
+        container["volumeMounts"] = new JsonArray(
+            new JsonObject { ["name"] = IdentityVolume, ["mountPath"] = IdentityPath, ["readOnly"] = true },
+            new JsonObject { ["name"] = DataVolume, ["mountPath"] = DataPath },
+            new JsonObject { ["name"] = TempVolume, ["mountPath"] = "/tmp" });
+        return container;
+    }
+
+    public static JsonObject[] Volumes(InjectorConfig config)
+    {
+        var sources = new JsonArray(new JsonObject { ["configMap"] = new JsonObject { ["name"] = SidecarDefaults.RootsConfigMap } });
+        if (config.AuthMethod.Length > 0)
+        {
+            var token = new JsonObject { ["path"] = "token", ["audience"] = SidecarDefaults.TokenAudience, ["expirationSeconds"] = 3600 };
+            sources.Add((JsonNode)new JsonObject { ["serviceAccountToken"] = token });
+        }
+
+        // In memory, because the cache holds the sidecar's private key.
+        return
+        [
+            new() { ["name"] = IdentityVolume, ["projected"] = new JsonObject { ["sources"] = sources } },
+            new() { ["name"] = DataVolume, ["emptyDir"] = new JsonObject { ["medium"] = "Memory" } },
+            new() { ["name"] = TempVolume, ["emptyDir"] = new JsonObject { ["medium"] = "Memory" } },
+        ];
+    }
+
+    public static JsonObject HealthRequest(string path) => new() { ["path"] = path, ["port"] = SidecarDefaults.HealthPort };
+
+    /// <summary>Every field that a pod's security context could override is set.</summary>
+    private static JsonObject Container(string name, string image, int user, JsonObject resources, InjectorConfig config) => new()
+    {
+        ["name"] = name,
+        ["image"] = image,
+        ["imagePullPolicy"] = config.ImagePullPolicy,
+        ["resources"] = resources.DeepClone(),
+        ["securityContext"] = new JsonObject
+        {
+            ["runAsUser"] = user,
+            ["runAsGroup"] = user,
+            ["runAsNonRoot"] = user != 0,
+            ["allowPrivilegeEscalation"] = false,
+            ["readOnlyRootFilesystem"] = true,
+            ["capabilities"] = new JsonObject { ["drop"] = Strings("ALL") },
+            ["seccompProfile"] = new JsonObject { ["type"] = "RuntimeDefault" },
+        },
+        ["terminationMessagePolicy"] = "FallbackToLogsOnError",
+    };
+
+    private static JsonArray Environment(JsonObject resources, InjectorConfig config)
+    {
+        // The sidecar is stopped after the app has exited, so little is left to drain.
+        var values = new SortedDictionary<string, string>(StringComparer.Ordinal) { ["KONSUL_DRAIN_TIMEOUT"] = "5s" };
+
+        // Without a CPU limit the proxy would start an event loop for each core of the node, and outgrow its memory limit.
+        if (resources.At("limits", "cpu") is null)
+            values["KONSUL_EVENT_LOOPS"] = "2";
+        List<JsonNode> variables = [Field("POD_NAME", "metadata.name"), Field("POD_NAMESPACE", "metadata.namespace"), Field("POD_IP", "status.podIP")];
+        if (config.Redis is { Address.Length: > 0 } redis)
+        {
+            values["KONSUL_REDIS"] = redis.Address;
+            if (redis.Tls)
+                values["KONSUL_REDIS_TLS"] = "true";
+            if (redis.User.Length > 0)
+                values["KONSUL_REDIS_USER"] = redis.User;
+            if (redis.PasswordSecret.Length > 0)
+                variables.Add(From("KONSUL_REDIS_PASSWORD", "secretKeyRef", new() { ["name"] = redis.PasswordSecret, ["key"] = SidecarDefaults.RedisPasswordKey }));
+        }
+
+        foreach (var (name, value) in config.Env)
+            values[name] = value;
+        return new JsonArray([.. variables, .. values.Select(v => new JsonObject { ["name"] = v.Key, ["value"] = v.Value })]);
+
+        static JsonObject Field(string name, string path) => From(name, "fieldRef", new() { ["fieldPath"] = path });
+        static JsonObject From(string name, string kind, JsonObject source) => new() { ["name"] = name, ["valueFrom"] = new JsonObject { [kind] = source } };
+    }
+
+    private static JsonObject Probe(string path, int periodSeconds, int failureThreshold) => new()
+    {
+        ["httpGet"] = HealthRequest(path),
+        ["periodSeconds"] = periodSeconds,
+        ["timeoutSeconds"] = 5,
+        ["failureThreshold"] = failureThreshold,
+    };
+
+    private static JsonArray Strings(params string[] values) => new([.. values.Select(value => (JsonNode)value)]);
+}
