@@ -1,0 +1,17 @@
+{{- if .Values.controller.enabled }}
+{{- $v := .Values }}
+{{- $redis := dict "address" (include "konsul.redisAddress" .) "tls" $v.redis.external.tls "user" $v.redis.external.user
+  "passwordSecret" (include "konsul.redisSecret" .) }}
+{{- $config := dict "proxyImage" (include "konsul.image" (list . "konsul-proxy")) "initImage" (include "konsul.image" (list . "konsul-init"))
+  "imagePullPolicy" $v.image.pullPolicy "imagePullSecrets" $v.image.pullSecrets
+  "server" (print (include "konsul.serverHost" .) ":8503") "authMethod" ($v.acl.enabled | ternary "kubernetes" "")
+  "resources" $v.injector.resources "logLevel" $v.logLevel "logFormat" $v.logFormat "transparentProxy" $v.injector.transparentProxy
+  "prometheusAnnotations" $v.metrics.enabled "autoInject" $v.injector.enabled "redis" $redis "env" $v.injector.env -}}
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  {{- include "konsul.metadata" (list . "controller" "konsul-injector") | nindent 2 }}
+data:
+  config.json: |
+    {{- toPrettyJson $config | nindent 4 }}
+{{- end }}

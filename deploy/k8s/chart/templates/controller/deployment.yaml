@@ -1,0 +1,98 @@
+{{- if .Values.controller.enabled }}
+{{- include "konsul.resolveSecrets" . }}
+{{- $v := .Values -}}
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  {{- include "konsul.metadata" (list . "controller") | nindent 2 }}
+automountServiceAccountToken: false
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  {{- include "konsul.metadata" (list . "controller") | nindent 2 }}
+spec:
+  replicas: {{ $v.controller.replicas }}
+  strategy:
+    rollingUpdate: {maxSurge: 25%, maxUnavailable: 0}
+  selector:
+    matchLabels:
+      {{- include "konsul.selector" (list . "controller") | nindent 6 }}
+  template:
+    metadata:
+      labels:
+        {{- include "konsul.labels" (list . "controller") | nindent 8 }}
+      annotations:
+        # The kubelet takes up to a minute to update mounted files; after `helm upgrade --wait` the new settings must be in force.
+        checksum/config: {{ print (include (print .Template.BasePath "/controller/configmap.yaml") .) (include "konsul.secretsChecksum" (list . "token" "tls" "redis")) | sha256sum | quote }}
+        {{- if $v.metrics.enabled }}
+        {{- include "konsul.scrapeAnnotations" (list 8080 "http") | nindent 8 }}
+        {{- end }}
+    spec:
+      serviceAccountName: konsul-controller
+      automountServiceAccountToken: true
+      {{- include "konsul.pod" (list . "controller" $v.controller 1654) | nindent 6 }}
+      containers:
+        - name: konsul-controller
+          image: {{ include "konsul.image" (list . "konsul-server") | quote }}
+          command: [/opt/konsul/konsul-controller]
+          args:
+            - --server=https://{{ include "konsul.serverHost" . }}:8501
+            - --ca-cert=/var/run/konsul/tls/ca.crt
+            {{- if $v.acl.enabled }}
+            - --token-file=/var/run/konsul/acl/token
+            {{- end }}
+            - --namespace={{ .Release.Namespace }}
+            - --injector-config=/etc/konsul/config.json
+            - --health-addr=0.0.0.0:8080
+            - --webhook-addr=0.0.0.0:9443
+            - --log-level={{ $v.logLevel }}
+            - --log-format={{ $v.logFormat }}
+          ports:
+            - {name: webhook, containerPort: 9443}
+            - {name: metrics, containerPort: 8080}
+          {{- include "konsul.probes" (list "metrics" "HTTP" "/healthz" "/ready") | nindent 10 }}
+          lifecycle:
+            preStop:
+              # The API server keeps calling the webhooks until it has seen the endpoint's removal.
+              sleep: {seconds: 5}
+          {{- include "konsul.container" (list . $v.controller) | nindent 10 }}
+          volumeMounts:
+            - {name: config, mountPath: /etc/konsul, readOnly: true}
+            - {name: tls, mountPath: /var/run/konsul/tls, readOnly: true}
+            {{- if $v.acl.enabled }}
+            - {name: acl, mountPath: /var/run/konsul/acl, readOnly: true}
+            {{- end }}
+            - {name: tmp, mountPath: /tmp}
+      volumes:
+        - name: config
+          configMap: {name: konsul-injector}
+        - name: tls
+          secret:
+            secretName: {{ $v.secrets.tls.name | quote }}
+            items: [{key: ca.crt, path: ca.crt}]
+        {{- with $v.secrets.token }}
+        - name: acl
+          secret:
+            secretName: {{ .name | quote }}
+            items: [{key: {{ .key }}, path: token}]
+            defaultMode: 288 # 0440
+        {{- end }}
+        {{- include "konsul.tmpVolume" . | nindent 8 }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  {{- include "konsul.metadata" (list . "controller") | nindent 2 }}
+spec:
+  selector:
+    {{- include "konsul.selector" (list . "controller") | nindent 4 }}
+  ports:
+    - {name: webhook, port: 443, targetPort: webhook, appProtocol: https}
+    - {name: metrics, port: 8080, targetPort: metrics, appProtocol: http}
+---
+{{ include "konsul.disruptionBudget" (list . "controller") }}
+---
+{{/* The API server's address is not known here, so the webhook port is open to all. */ -}}
+{{ include "konsul.networkPolicy" (list . "controller" (list "webhook" "metrics")) }}
+{{- end }}

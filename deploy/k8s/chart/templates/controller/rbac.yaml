@@ -1,0 +1,76 @@
+{{- if and .Values.controller.enabled .Values.rbac.enabled }}
+{{- $entries := include "konsul.entryResources" . -}}
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  {{- include "konsul.clusterMetadata" (list . "controller") | nindent 2 }}
+rules:
+  # Catalog sync and injection.
+  - {apiGroups: [""], resources: [pods, services, namespaces, serviceaccounts], verbs: [get, list, watch]}
+  - {apiGroups: [discovery.k8s.io], resources: [endpointslices], verbs: [get, list, watch]}
+  - {apiGroups: [""], resources: [limitranges, resourcequotas], verbs: [list]}
+  - {apiGroups: [""], resources: [events], verbs: [create]}
+  # What sidecars mount. Server-side apply is authorized by name, even when it creates the object.
+  - {apiGroups: [""], resources: [configmaps], resourceNames: [konsul-ca-roots], verbs: [list, watch, create, patch]}
+  {{- with include "konsul.redisSecret" . }}
+  - {apiGroups: [""], resources: [secrets], resourceNames: [{{ . }}], verbs: [get, create, patch, delete]}
+  {{- end }}
+  # This role owns those copies, so that uninstalling removes them.
+  - {apiGroups: [rbac.authorization.k8s.io], resources: [clusterroles], resourceNames: [konsul-controller], verbs: [get]}
+  # The webhooks' CA bundles.
+  - apiGroups: [admissionregistration.k8s.io]
+    resources: [mutatingwebhookconfigurations]
+    resourceNames: [konsul-injector]
+    verbs: [get, list, watch, patch]
+  - apiGroups: [admissionregistration.k8s.io]
+    resources: [validatingwebhookconfigurations]
+    resourceNames: [konsul-validator]
+    verbs: [get, list, watch, patch]
+  # Custom resources.
+  - {apiGroups: [konsul.io], resources: [{{ $entries }}, konsulclusters], verbs: [get, list, watch]}
+  - {apiGroups: [konsul.io], resources: [{{ replace "," "/status," $entries }}/status, konsulclusters/status], verbs: [update, patch]}
+  - {apiGroups: [gateway.networking.k8s.io], resources: [httproutes, grpcroutes, referencegrants], verbs: [get, list, watch]}
+  - {apiGroups: [gateway.networking.k8s.io], resources: [httproutes/status, grpcroutes/status], verbs: [update, patch]}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  {{- include "konsul.metadata" (list . "controller") | nindent 2 }}
+rules:
+  - {apiGroups: [coordination.k8s.io], resources: [leases], verbs: [create]}
+  - {apiGroups: [coordination.k8s.io], resources: [leases], resourceNames: [konsul-controller], verbs: [get, update]}
+  - {apiGroups: [""], resources: [secrets], resourceNames: [konsul-webhook-tls], verbs: [get, list, watch, update]}
+  # Scaling the servers. A removed server's data cannot be used again; the first server is never removed.
+  - {apiGroups: [apps], resources: [statefulsets], resourceNames: [konsul-server], verbs: [get, patch]}
+  - apiGroups: [""]
+    resources: [persistentvolumeclaims]
+    resourceNames: [{{ range $i := untilStep 1 7 1 }}{{ if gt $i 1 }}, {{ end }}data-konsul-server-{{ $i }}{{ end }}]
+    verbs: [delete]
+{{- range list "ClusterRole" "Role" }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: {{ . }}Binding
+metadata:
+  {{- include (eq . "Role" | ternary "konsul.metadata" "konsul.clusterMetadata") (list $ "controller") | nindent 2 }}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: {{ . }}, name: konsul-controller}
+subjects:
+  - {kind: ServiceAccount, name: konsul-controller, namespace: {{ $.Release.Namespace | quote }}}
+{{- end }}
+---
+# Extends the built-in roles, so that a namespace's users can manage its mesh configuration.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  {{- include "konsul.clusterMetadata" (list . "controller" "konsul-edit") | nindent 2 }}
+    rbac.authorization.k8s.io/aggregate-to-edit: "true"
+rules:
+  - {apiGroups: [konsul.io], resources: [{{ $entries }}], verbs: [create, update, patch, delete, deletecollection]}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  {{- include "konsul.clusterMetadata" (list . "controller" "konsul-view") | nindent 2 }}
+    rbac.authorization.k8s.io/aggregate-to-view: "true"
+rules:
+  - {apiGroups: [konsul.io], resources: [{{ $entries }}, konsulclusters], verbs: [get, list, watch]}
+{{- end }}

@@ -1,0 +1,56 @@
+{{- if .Values.metrics.serviceMonitor.enabled }}
+{{- include "konsul.resolveSecrets" . }}
+{{- $monitor := .Values.metrics.serviceMonitor }}
+{{- $metadata := include "konsul.metadata" (list . "monitor" "konsul") | fromYaml }}
+{{- $_ := mergeOverwrite $metadata.labels $monitor.labels -}}
+apiVersion: monitoring.coreos.com/v1
+kind: ServiceMonitor
+metadata:
+  {{- set $metadata "name" "konsul-control-plane" | toYaml | nindent 2 }}
+spec:
+  selector:
+    matchLabels:
+      app.kubernetes.io/part-of: konsul-mesh
+    matchExpressions:
+      - {key: app.kubernetes.io/component, operator: In, values: [server, controller]}
+  endpoints:
+    {{- if .Values.tls.enabled }}
+    - port: https
+      scheme: https
+      tlsConfig:
+        serverName: {{ include "konsul.serverHost" . }}
+        ca:
+          secret: {name: {{ .Values.secrets.tls.name | quote }}, key: ca.crt}
+    {{- else }}
+    - port: http
+    {{- end }}
+      interval: {{ $monitor.interval }}
+    - port: metrics
+      interval: {{ $monitor.interval }}
+{{- if .Values.controller.enabled }}
+---
+# Pods rather than Services, because a gateway's Service may be public and must not expose its metrics.
+apiVersion: monitoring.coreos.com/v1
+kind: PodMonitor
+metadata:
+  {{- set $metadata "name" "konsul-gateways" | toYaml | nindent 2 }}
+spec:
+  selector:
+    matchExpressions:
+      - {key: app.kubernetes.io/name, operator: In, values: [konsul-mesh-gateway, konsul-ingress-gateway]}
+  podMetricsEndpoints:
+    - {port: metrics, interval: {{ $monitor.interval }}}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PodMonitor
+metadata:
+  {{- set $metadata "name" "konsul-sidecars" | toYaml | nindent 2 }}
+spec:
+  namespaceSelector: {any: true}
+  selector:
+    matchLabels:
+      konsul.io/status: injected
+  podMetricsEndpoints:
+    - {port: konsul-health, interval: {{ $monitor.interval }}}
+{{- end }}
+{{- end }}

@@ -1,0 +1,44 @@
+{{- define "konsul.serverConfig" -}}
+{{- $v := .Values }}
+{{- $config := dict "datacenter" $v.datacenter "data_dir" "/var/lib/konsul" "grpc_addr" "0.0.0.0:8503" "dns_addr" "0.0.0.0:8600"
+  "leaf_ttl" $v.server.leafTTL "default_intention_policy" $v.server.defaultIntentionPolicy "log_level" $v.logLevel "log_format" $v.logFormat }}
+{{- if $v.tls.enabled }}
+  {{- /* Plaintext on loopback only, for konsulctl in the pod and kubectl port-forward. */}}
+  {{- $config = merge $config (dict "https_addr" "0.0.0.0:8501" "https_only" true "http_also" (list "127.0.0.1:8500")
+    "tls_cert_file" "/var/run/konsul/tls/tls.crt" "tls_key_file" "/var/run/konsul/tls/tls.key" "tls_san" (list (include "konsul.serverHost" .))) }}
+{{- else }}
+  {{- $_ := set $config "http_addr" "0.0.0.0:8500" }}
+{{- end }}
+{{- if $v.acl.enabled }}
+  {{- $config = merge $config (dict "acl_enabled" true "acl_default_policy" "deny") }}
+{{- end }}
+{{- if $v.global.federation.enabled }}
+  {{- $_ := set $config "primary_datacenter" ($v.global.primaryDatacenter | default $v.datacenter) }}
+  {{- with $v.global.federation.primaryServers }}{{ $_ := set $config "retry_join_wan" . }}{{ end }}
+{{- end }}
+{{- if $v.etcd.endpoints }}
+  {{- $config = merge $config (dict "log" "etcd" "etcd_endpoints" $v.etcd.endpoints) }}
+  {{- with $v.etcd.prefix }}{{ $_ := set $config "etcd_prefix" . }}{{ end }}
+  {{- with $v.etcd.user }}{{ $config = merge $config (dict "etcd_user" . "etcd_password_file" "/var/run/konsul/etcd-user/password") }}{{ end }}
+  {{- if $v.etcd.caSecret }}{{ $_ := set $config "etcd_ca_cert" "/var/run/konsul/etcd-ca/ca.crt" }}{{ end }}
+  {{- if $v.etcd.clientCertSecret }}
+    {{- $config = merge $config (dict "etcd_cert" "/var/run/konsul/etcd-client/tls.crt" "etcd_key" "/var/run/konsul/etcd-client/tls.key") }}
+  {{- end }}
+{{- else }}
+  {{- $_ := set $config "raft_addr" "0.0.0.0:7000" }}
+{{- end }}
+{{- range $key, $value := $v.server.extraConfig }}
+  {{- if or (hasKey $config $key) (has $key (list "node_id" "bootstrap_expect" "retry_join" "ca_kek_file" "join_token" "initial_management_token")) }}
+    {{- fail (printf "server.extraConfig.%s is set by the chart" $key) }}
+  {{- end }}
+  {{- $_ := set $config $key $value }}
+{{- end }}
+{{- toYaml $config }}
+{{- end -}}
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  {{- include "konsul.metadata" (list . "server") | nindent 2 }}
+data:
+  konsul-server.yaml: |
+    {{- include "konsul.serverConfig" . | nindent 4 }}

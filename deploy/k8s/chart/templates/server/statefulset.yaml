@@ -1,0 +1,145 @@
+{{- include "konsul.resolveSecrets" . }}
+{{- $v := .Values }}
+{{- $desired := include "konsul.serverReplicas" . | int }}
+{{- $api := $v.tls.enabled | ternary "https" "http" }}
+{{- $apiPort := $v.tls.enabled | ternary 8501 8500 }}
+{{- /* The controller scales a running cluster. Repeating the live count neither undoes its work nor conflicts with it. */}}
+{{- $replicas := $desired }}
+{{- if $v.controller.enabled }}
+  {{- $replicas = dig "spec" "replicas" 0 (lookup "apps/v1" "StatefulSet" .Release.Namespace "konsul-server") | default $desired }}
+{{- end }}
+{{- $peers := list }}
+{{- range until $desired }}
+  {{- $peers = append $peers (printf "konsul-server-%d.konsul-server-peers.%s.svc:7000" . $.Release.Namespace) }}
+{{- end }}
+{{- $mounted := dict "kek" $v.secrets.kek.name "tls" (dig "tls" "name" "" $v.secrets)
+  "etcd-user" $v.etcd.passwordSecret "etcd-ca" $v.etcd.caSecret "etcd-client" $v.etcd.clientCertSecret }}
+{{- $expected := list }}
+{{- range pick $v.secrets "kek" "join" "token" "tls" }}{{ if .existing }}{{ $expected = append $expected .name }}{{ end }}{{ end -}}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  {{- include "konsul.metadata" (list . "server") | nindent 2 }}
+  annotations:
+    {{- if $v.controller.enabled }}
+    konsul.io/replicas: {{ $desired | quote }}
+    {{- end }}
+    {{- with $expected }}
+    # Create these before the first start and keep them out of version control.
+    konsul.io/expects-secrets: {{ uniq . | sortAlpha | join "," | quote }}
+    {{- end }}
+spec:
+  replicas: {{ $replicas }}
+  serviceName: konsul-server-peers
+  # No server is ready without a quorum, so all must start together. Updates still roll one pod at a time.
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels:
+      {{- include "konsul.selector" (list . "server") | nindent 6 }}
+  template:
+    metadata:
+      labels:
+        {{- include "konsul.labels" (list . "server") | nindent 8 }}
+      annotations:
+        checksum/config: {{ print (include "konsul.serverConfig" .) (include "konsul.secretsChecksum" (list . "join" "token" "tls")) | sha256sum | quote }}
+        {{- if $v.metrics.enabled }}
+        {{- include "konsul.scrapeAnnotations" (list $apiPort $api) | nindent 8 }}
+        {{- end }}
+    spec:
+      serviceAccountName: konsul-server
+      automountServiceAccountToken: {{ and $v.acl.enabled $v.controller.enabled }}
+      # On SIGTERM a server transfers leadership, drains requests (--drain-timeout) and closes its log.
+      terminationGracePeriodSeconds: 45
+      {{- include "konsul.pod" (list . "server" $v.server 1654) | nindent 6 }}
+      containers:
+        - name: konsul-server
+          image: {{ include "konsul.image" (list . "konsul-server") | quote }}
+          args:
+            - --config=/etc/konsul/konsul-server.yaml
+            - --node-id=$(POD_NAME)
+            {{- if not $v.etcd.endpoints }}
+            - --bootstrap-expect={{ $desired }}
+            - --retry-join={{ join "," $peers }}
+            {{- end }}
+          env:
+            - name: POD_NAME
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.name
+            - name: KONSUL_CA_KEK_FILE
+              value: /var/run/konsul/kek/kek
+            # Authenticates servers to each other until they have mesh certificates.
+            {{- include "konsul.secretVariable" (list "KONSUL_JOIN_TOKEN" $v.secrets.join) | nindent 12 }}
+            {{- if $v.acl.enabled }}
+            {{- if not (include "konsul.isSecondary" .) }}
+            {{- include "konsul.secretVariable" (list "KONSUL_INITIAL_MANAGEMENT_TOKEN" $v.secrets.token) | nindent 12 }}
+            {{- end }}
+            # For konsulctl under kubectl exec. The server would warn about KONSUL_TOKEN.
+            {{- include "konsul.secretVariable" (list "CONSUL_HTTP_TOKEN" $v.secrets.token) | nindent 12 }}
+            {{- end }}
+          ports:
+            - name: {{ $api }}
+              containerPort: {{ $apiPort }}
+            - name: grpc
+              containerPort: 8503
+            - name: dns-udp
+              containerPort: 8600
+              protocol: UDP
+            - name: dns-tcp
+              containerPort: 8600
+              protocol: TCP
+            - name: raft
+              containerPort: 7000
+          {{- include "konsul.probes" (list $api (upper $api) "/health/live" "/health/ready") | nindent 10 }}
+          lifecycle:
+            preStop:
+              # Lets endpoint removal reach every node; new connections are refused after SIGTERM.
+              sleep:
+                seconds: 5
+          {{- include "konsul.container" (list . $v.server) | nindent 10 }}
+          volumeMounts:
+            - name: data
+              mountPath: /var/lib/konsul
+            - name: config
+              mountPath: /etc/konsul
+              readOnly: true
+            {{- range $volume, $secret := $mounted }}
+            {{- if $secret }}
+            - name: {{ $volume }}
+              mountPath: /var/run/konsul/{{ $volume }}
+              readOnly: true
+            {{- end }}
+            {{- end }}
+            - name: tmp
+              mountPath: /tmp
+      volumes:
+        - name: config
+          configMap:
+            name: konsul-server
+        {{- range $volume, $secret := $mounted }}
+        {{- if $secret }}
+        - name: {{ $volume }}
+          secret:
+            secretName: {{ $secret | quote }}
+            # 0440, in decimal because YAML versions differ on octal
+            defaultMode: 288
+        {{- end }}
+        {{- end }}
+        {{- include "konsul.tmpVolume" . | nindent 8 }}
+  {{- if $v.persistence.enabled }}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes:
+          - ReadWriteOnce
+        {{- with $v.persistence.storageClass }}
+        storageClassName: {{ . | quote }}
+        {{- end }}
+        resources:
+          requests:
+            storage: {{ $v.persistence.size }}
+  {{- else }}
+        - name: data
+          emptyDir: {}
+  {{- end }}

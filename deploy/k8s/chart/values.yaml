@@ -1,0 +1,216 @@
+# The name of this datacenter. It cannot be changed after installation.
+datacenter: dc1
+
+# Of the servers, the controller, gateways and injected sidecars.
+logLevel: info
+logFormat: json
+
+image:
+  # The images are REGISTRY/konsul-server, REGISTRY/konsul-proxy and REGISTRY/konsul-init.
+  registry: konsul-mesh
+  # Default: the chart's appVersion.
+  tag: ""
+  pullPolicy: IfNotPresent
+  # Secret names. Injected pods need them in their own namespaces.
+  pullSecrets: []
+
+global:
+  # The datacenter that holds the root CA, intentions and ACLs. Default: this one.
+  primaryDatacenter: ""
+  federation:
+    # Servers of all datacenters must be able to reach each other's pod IPs on port 8503.
+    enabled: false
+    # In the primary: write the join and management tokens to the Secret below, for copying to the secondaries.
+    createFederationSecret: false
+    # A secondary reads its tokens from this Secret (keys: joinToken, managementToken).
+    secretName: konsul-federation
+    # In a secondary: HOST:PORT of the primary's servers (their gRPC port).
+    primaryServers: []
+
+cluster:
+  # If false, run one server regardless of `replicas`.
+  enabled: true
+  # On upgrade the controller applies a change, one server at a time.
+  replicas: 3
+
+persistence:
+  # If false, a server loses its data with its pod. None of these values can be changed after installation.
+  enabled: true
+  size: 4Gi
+  # Default: the cluster's default class.
+  storageClass: ""
+
+server:
+  # What happens to a connection that no intention matches: deny or allow.
+  defaultIntentionPolicy: deny
+  leafTTL: 72h
+  # Further keys of konsul-server's configuration file, such as `dns_only_passing: true`.
+  extraConfig: {}
+  resources:
+    requests: {cpu: 100m, memory: 256Mi}
+    limits: {memory: 512Mi}
+  nodeSelector: {}
+  tolerations: []
+  affinity: {}
+  priorityClassName: ""
+
+etcd:
+  # If set, the servers keep their log in this etcd cluster instead of running Raft.
+  endpoints: []
+  # Default: /konsul/DATACENTER/.
+  prefix: ""
+  user: ""
+  # A Secret with the user's password (key: password).
+  passwordSecret: ""
+  # A Secret with the CA that verifies etcd (key: ca.crt).
+  caSecret: ""
+  # A Secret with a client certificate (keys: tls.crt, tls.key).
+  clientCertSecret: ""
+
+# The chart generates each Secret below once, unless `existingSecret` names your own.
+# Tools that render without access to the cluster, such as Argo CD, need your own.
+kek:
+  # Encrypts the CA's private key: 32 random bytes in base64 (key: kek).
+  existingSecret: ""
+
+joinToken:
+  # Authenticates servers to each other: at least 16 random characters (key: token).
+  existingSecret: ""
+
+acl:
+  # If false, anyone who can reach a server can change the mesh and obtain any service's certificate.
+  enabled: true
+  # The management token: a UUID (key: token).
+  existingSecret: ""
+
+tls:
+  # Serve the HTTP API over HTTPS on port 8501. If false, it is plaintext on port 8500.
+  enabled: true
+  # A certificate for konsul-server.NAMESPACE.svc (keys: tls.crt, tls.key, ca.crt).
+  existingSecret: ""
+
+audit:
+  # There is no audit log yet; true is refused.
+  enabled: false
+
+rbac:
+  # Create the Kubernetes roles and bindings. If false, you must provide them.
+  enabled: true
+
+crds:
+  # Install and upgrade the CustomResourceDefinitions.
+  enabled: true
+  # Keep them on uninstall. Deleting a definition deletes all resources of its kind.
+  keep: true
+
+controller:
+  # Sidecar injection, catalog sync and custom resources. If false, only the servers are installed.
+  enabled: true
+  replicas: 2
+  resources:
+    requests: {cpu: 50m, memory: 128Mi}
+    limits: {memory: 512Mi}
+  nodeSelector: {}
+  tolerations: []
+  affinity: {}
+  priorityClassName: ""
+
+injector:
+  # If false, no pod is injected.
+  enabled: true
+  # While no controller responds, Fail refuses pods that ask for a sidecar; Ignore starts them without one.
+  failurePolicy: Fail
+  # Capture traffic with nftables. Pod Security "restricted" namespaces need false, or the pod annotation.
+  transparentProxy: true
+  # Further variables for konsul-proxy, such as `KONSUL_MAX_CONNECTIONS: "1000"`.
+  env: {}
+  # Of each sidecar.
+  resources:
+    requests: {cpu: 100m, memory: 64Mi}
+    limits: {memory: 64Mi}
+
+meshGateway:
+  enabled: false
+  replicas: 3
+  # The address that sidecars and other gateways dial on port 8443, such as a load balancer's. Default: each pod's IP.
+  advertiseAddress: ""
+  service:
+    type: ClusterIP
+    annotations: {}
+  autoscaling:
+    # If true, `replicas` is not used.
+    enabled: false
+    minReplicas: 2
+    maxReplicas: 10
+    targetCPUUtilizationPercentage: 70
+    targetMemoryUtilizationPercentage: 80
+  resources:
+    requests: {cpu: 100m, memory: 128Mi}
+    limits: {memory: 256Mi}
+  nodeSelector: {}
+  tolerations: []
+  affinity: {}
+  priorityClassName: ""
+
+ingressGateway:
+  enabled: false
+  replicas: 2
+  # `targetPort` is the port of a listener in the ingress-gateway config entry named "ingress-gateway".
+  ports:
+    - {name: http, port: 80, targetPort: 8080}
+    - {name: https, port: 443, targetPort: 8443}
+  # A Secret with the certificate for TLS listeners (keys: tls.crt, tls.key). Default: one from the mesh CA.
+  tlsSecret: ""
+  service:
+    type: ClusterIP
+    annotations: {}
+  autoscaling:
+    enabled: false
+    minReplicas: 2
+    maxReplicas: 10
+    targetCPUUtilizationPercentage: 70
+    targetMemoryUtilizationPercentage: 80
+  resources:
+    requests: {cpu: 100m, memory: 128Mi}
+    limits: {memory: 256Mi}
+  nodeSelector: {}
+  tolerations: []
+  affinity: {}
+  priorityClassName: ""
+
+# Lets replicas share rate limits. Without Redis, each proxy counts alone.
+redis:
+  # Run one Redis, without persistence, in the release's namespace.
+  enabled: false
+  image: redis:7.4-alpine
+  # Use the password in a Secret named konsul-redis-auth (key: password) that you created.
+  # If false, the bundled Redis gets a generated password, and an external one is used without.
+  existingPassword: false
+  external:
+    # HOST:PORT of your own Redis; several are separated by commas.
+    address: ""
+    tls: false
+    user: ""
+  resources:
+    requests: {cpu: 50m, memory: 64Mi}
+    limits: {memory: 256Mi}
+  nodeSelector: {}
+  tolerations: []
+  affinity: {}
+  priorityClassName: ""
+
+metrics:
+  # Add prometheus.io/* annotations to the control plane, gateways and injected pods.
+  enabled: true
+  serviceMonitor:
+    # Create Prometheus Operator monitors for the same pods.
+    enabled: false
+    interval: 30s
+    # Labels that your Prometheus selects monitors by.
+    labels: {}
+
+podDisruptionBudget:
+  enabled: true
+
+networkPolicy:
+  enabled: true
