@@ -29,7 +29,7 @@ internal static class GlobalOptions
 
     public static readonly Option<string?> Namespace = new("--namespace", "-n")
     {
-        Description = "Namespace (KONSUL_NAMESPACE, CONSUL_NAMESPACE) [default: default]",
+        Description = "Namespace, or * to list all (KONSUL_NAMESPACE, CONSUL_NAMESPACE) [default: default]",
         HelpName = "NAME",
         Recursive = true,
     };

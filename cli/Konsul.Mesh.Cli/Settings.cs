@@ -45,7 +45,8 @@ internal sealed record Settings(
     }
 
     /// <summary>It goes into a header, so it is checked here.</summary>
-    private static string? NamespaceOf(string? name) => name is null || (name.Length is > 0 and <= 128 && name.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.'))
+    private static string? NamespaceOf(string? name) => name is null or "*"
+        || (name.Length is > 0 and <= 128 && name.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.'))
         ? name
         : throw new CliException(CliExit.Usage, $"the namespace may contain only letters, digits, '-', '_' and '.', got \"{name}\"");
 

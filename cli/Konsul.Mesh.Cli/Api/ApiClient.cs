@@ -86,6 +86,11 @@ internal sealed class ApiClient : IDisposable
     private async Task<ApiResponse> SendAsync(
         HttpMethod method, string pathAndQuery, HttpContent? content, CancellationToken cancellation, Func<Stream, Task>? download = null)
     {
+        if (_settings.Namespace == "*" && method != HttpMethod.Get)
+        {
+            throw new CliException(CliExit.Usage, "the namespace \"*\" can only be used to list");
+        }
+
         if (_datacenter is { } datacenter)
         {
             pathAndQuery += $"{(pathAndQuery.Contains('?', StringComparison.Ordinal) ? '&' : '?')}dc={Uri.EscapeDataString(datacenter)}";

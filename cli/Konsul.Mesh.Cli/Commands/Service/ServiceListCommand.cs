@@ -7,18 +7,12 @@ namespace Konsul.Mesh.Cli.Commands.Service;
 
 internal static class ServiceListCommand
 {
-    private static readonly Option<bool> AllNamespaces = new("--all-namespaces", "-A")
-    {
-        Description = "List every namespace, as NAMESPACE/NAME",
-    };
-
     public static Command Create(CliEnvironment environment) =>
-        new Command("list", "List the services in the catalog") { AllNamespaces }.Runs(environment, RunAsync);
+        new Command("list", "List the services in the catalog").Runs(environment, RunAsync);
 
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
-        var query = run.Value(AllNamespaces) ? "?ns=*" : "";
-        var services = (await run.Api.GetAsync($"/v1/catalog/services{query}", run.Cancellation)).Object()
+        var services = (await run.Api.GetAsync("/v1/catalog/services", run.Cancellation)).Object()
             .OrderBy(s => s.Key, StringComparer.Ordinal).ToArray();
         return new CommandResult
         {

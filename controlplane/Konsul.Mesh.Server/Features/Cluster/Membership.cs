@@ -62,6 +62,7 @@ internal sealed class Membership : IAsyncDisposable
     /// <exception cref="StartupException">What is declared cannot be (64).</exception>
     public async Task EnterAsync(ServerIdentity identity, InitialToken token, DeclaredRegistration declared, CancellationToken cancellationToken)
     {
+        var isLogged = false;
         while (true)
         {
             try
@@ -77,8 +78,14 @@ internal sealed class Membership : IAsyncDisposable
             {
                 throw new StartupException(ExitCode.Usage, e.Message, e);
             }
-            catch (ApiException)
+            catch (ApiException e)
             {
+                if (e.Status == 503 && !isLogged)
+                {
+                    _log.LogWarning("Waiting to apply the server's configuration: {Reason}", e.Message);
+                    isLogged = true;
+                }
+
                 await Task.Delay(RetryEvery, _time, cancellationToken).ConfigureAwait(false);
             }
         }

@@ -30,8 +30,7 @@ internal sealed class WorkloadRegistry(ReplicatedState state, Heartbeats heartbe
         }
 
         var view = await ReadAsync(context).ConfigureAwait(false);
-        if (KubernetesCatalog.IsPod(view.Catalog.Node(caller.Node)))
-            throw ApiException.BadRequest($"Node \"{caller.Node}\" is a Kubernetes pod: only konsul-controller registers its services");
+        ThrowIfPod(view, caller.Node);
         var node = WorkloadPlacement.NodeFor(view.Catalog, services, datacenter);
         var definition = app.Definition with { Ttl = WorkloadChecks.MonitoredTtl, DeregisterCriticalServiceAfter = default };
         var register = new Register
@@ -76,6 +75,8 @@ internal sealed class WorkloadRegistry(ReplicatedState state, Heartbeats heartbe
     /// <summary>Records a heartbeat. A 0.1.0 proxy that failed over from its server is monitored by the leader from here on.</summary>
     public async Task ReportAsync(HealthCheck check, CheckStatus status, string output, CancellationToken cancellationToken)
     {
+        // An instance that took a node's name before its pod existed is reaped.
+        ThrowIfPod(state.View, check.Node);
         heartbeats.Record(check);
         output = CheckOutput.Cut(output, check.Definition.OutputMaxSize);
         if (!WorkloadChecks.IsMonitored(check) || check.Status != status || check.Output != output)
@@ -122,6 +123,12 @@ internal sealed class WorkloadRegistry(ReplicatedState state, Heartbeats heartbe
             return 0;
         var proxy = service.Kind == ServiceKind.Typical ? catalog.Instance(node, SidecarTranslator.IdOf(id)) : service;
         return proxy is null ? 0 : Math.Max(service.ModifyIndex, proxy.ModifyIndex);
+    }
+
+    private static void ThrowIfPod(StateView view, string node)
+    {
+        if (KubernetesCatalog.IsPod(view.Catalog.Node(node)))
+            throw ApiException.BadRequest($"Node \"{node}\" is a Kubernetes pod: only konsul-controller registers its services");
     }
 
     private static void ThrowIfDeregistered(StateView view, WorkloadCaller caller, string id)
