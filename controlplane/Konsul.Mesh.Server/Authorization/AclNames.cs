@@ -11,5 +11,8 @@ internal static class AclNames
         resource is not (AclResource.Acl or AclResource.Keyring or AclResource.Mesh or AclResource.Operator or AclResource.Peering);
 
     /// <summary>A name for a sentence: a key of another namespace stands behind that namespace's name.</summary>
-    public static string Shown(string name) => NamespacedKey.Split(name) is { Namespace.Length: > 0 } key ? $"{key.Namespace}/{key.Name}" : name;
+    public static string Shown(AclResource resource, string name) =>
+        resource == AclResource.Service && QualifiedName.Split(name) is (Names.DefaultNamespace, var bare) ? bare
+        : NamespacedKey.Split(name) is { Namespace.Length: > 0 } key ? $"{key.Namespace}/{key.Name}"
+        : name;
 }

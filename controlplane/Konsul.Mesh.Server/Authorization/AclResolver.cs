@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using Konsul.Mesh.Model.Acl;
+using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Replication;
 using Microsoft.Extensions.Logging;
@@ -21,6 +22,8 @@ internal sealed class AclResolver(ReplicatedState state, AclSettings settings, s
     public bool AllowsByDefault => !settings.Enabled || settings.AllowsByDefault;
 
     public bool IsBootstrapped => state.View.Acl.BootstrapIndex > 0;
+
+    public Node? FindNode(string name) => state.View.Catalog.Node(name);
 
     public AclCaller? Find(string? secret)
     {
@@ -44,7 +47,7 @@ internal sealed class AclResolver(ReplicatedState state, AclSettings settings, s
             return FixedAuthorizer.AllowAll;
         try
         {
-            return AclAuthorizer.Compile(policies.SelectMany(p => _rules.GetValue(p, static policy => new Parsed(AclRuleParser.Parse(policy.Rules))).Rules), AllowsByDefault);
+            return AclAuthorizer.Compile(policies.SelectMany(p => _rules.GetValue(p, static policy => new Parsed(AclRuleParser.Parse(policy))).Rules), AllowsByDefault);
         }
         catch (FormatException e)
         {

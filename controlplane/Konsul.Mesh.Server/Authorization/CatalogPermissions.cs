@@ -25,6 +25,10 @@ internal static class CatalogPermissions
     public static void RequireEntries(RequestAccess access, CatalogView catalog, Register command)
     {
         var node = command.Node.Name;
+
+        // These records decide which identity callers expect and which ports a pod exposes.
+        if (KubernetesCatalog.IsPod(catalog.Node(node)) || command.Services.Any(HasPodMeta))
+            access.Require(AclResource.Node, AclAccess.Write, node);
         foreach (var service in command.Services)
         {
             RequireWrite(access, service);
@@ -41,7 +45,7 @@ internal static class CatalogPermissions
             if (check.ServiceId.Length == 0)
                 access.Require(AclResource.Node, AclAccess.Write, node);
             else if (!command.Services.Any(s => s.Id == check.ServiceId) && catalog.Instance(node, check.ServiceId) is { } instance)
-                access.Require(AclResource.Service, AclAccess.Write, instance.Name);
+                access.Require(AclResource.Service, AclAccess.Write, instance.QualifiedName);
         }
     }
 
@@ -52,10 +56,11 @@ internal static class CatalogPermissions
             return;
         var instances = command.ServiceIds.Select(id => catalog.Instance(command.Node, id)).ToList();
         var checks = command.CheckIds.Select(id => catalog.Check(command.Node, id)).ToList();
-        if (instances.Count + checks.Count == 0 || instances.Contains(null) || checks.Contains(null))
+        if (instances.Count + checks.Count == 0 || instances.Contains(null) || checks.Contains(null)
+            || KubernetesCatalog.IsPod(catalog.Node(command.Node)))
             access.Require(AclResource.Node, AclAccess.Write, command.Node);
         foreach (var instance in instances)
-            access.Require(AclResource.Service, AclAccess.Write, instance!.Name);
+            access.Require(AclResource.Service, AclAccess.Write, instance!.QualifiedName);
         foreach (var check in checks)
             RequireWrite(access, check!);
     }
@@ -63,7 +68,7 @@ internal static class CatalogPermissions
     public static void RequireWrite(RequestAccess access, HealthCheck check)
     {
         if (check.ServiceName.Length > 0)
-            access.Require(AclResource.Service, AclAccess.Write, check.ServiceName);
+            access.Require(AclResource.Service, AclAccess.Write, check.QualifiedServiceName);
         else
             access.Require(AclResource.Node, AclAccess.Write, check.Node);
     }
@@ -71,10 +76,13 @@ internal static class CatalogPermissions
     /// <summary>A proxy is found where its destination is looked for.</summary>
     private static void RequireWrite(RequestAccess access, ServiceInstance service)
     {
-        access.Require(AclResource.Service, AclAccess.Write, service.Name);
+        access.Require(AclResource.Service, AclAccess.Write, service.QualifiedName);
         if (service is { Kind: ServiceKind.ConnectProxy, Proxy: { } proxy })
             access.Require(AclResource.Service, AclAccess.Write, proxy.DestinationServiceName);
     }
+
+    private static bool HasPodMeta(ServiceInstance service) =>
+        service.Meta.ContainsKey(KubernetesCatalog.IdentityKey) || service.Meta.ContainsKey(KubernetesCatalog.MutualTlsModeKey);
 
     private static bool SaysTheSame(Node known, Node said) =>
         said.Id == known.Id && said.Address == known.Address

@@ -1,3 +1,5 @@
+using Konsul.Mesh.Model.Catalog;
+
 namespace Konsul.Mesh.Server.Authorization;
 
 /// <summary>From the secret that a request brings to who asks and what they may do. Any thread may ask, for every request.</summary>
@@ -15,4 +17,7 @@ internal interface IAclResolver
     /// <summary>Null when no token has that secret, or none any more: it has expired or was deleted.</summary>
     /// <param name="secret">As presented; null or empty for the anonymous token.</param>
     AclCaller? Find(string? secret);
+
+    /// <summary>The catalog's node, which tells whether a name is a pod's.</summary>
+    Node? FindNode(string name);
 }

@@ -22,7 +22,7 @@ internal sealed class RequestAccess
     {
         (_acl, _secret) = (acl, secret);
         Caller = Find();
-        Sees = new AclFilter(Caller.Authorizer);
+        Sees = new AclFilter(Caller.Authorizer, _acl);
     }
 
     /// <summary>Where no token is looked at. It keeps nothing, so all may share it.</summary>
@@ -74,7 +74,7 @@ internal sealed class RequestAccess
             return false;
         var before = Caller;
         Caller = Find();
-        Sees = new AclFilter(Caller.Authorizer);
+        Sees = new AclFilter(Caller.Authorizer, _acl);
         if (ReferenceEquals(Caller, before))
             return false;
         foreach (var question in _asked ?? [])
@@ -99,6 +99,6 @@ internal sealed class RequestAccess
             ? Caller.Authorizer.AllowsPrefix(asked.Resource, asked.Access, asked.Name)
             : Caller.Authorizer.Allows(asked.Resource, asked.Access, asked.Name);
         if (!allowed)
-            throw new ApiException(403, Caller.Refusal(asked.Resource, asked.Access, AclNames.Shown(asked.Name)));
+            throw new ApiException(403, Caller.Refusal(asked.Resource, asked.Access, AclNames.Shown(asked.Resource, asked.Name)));
     }
 }

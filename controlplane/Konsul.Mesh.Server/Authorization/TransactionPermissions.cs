@@ -33,7 +33,7 @@ internal static class TransactionPermissions
     public static bool Sees(AclFilter sees, TxnResult result) => result switch
     {
         { Entry: { } entry } => sees.Key(entry),
-        { Node: { } node } => sees.Node(node.Name),
+        { Node: { } node } => sees.Node(node),
         { Service: { } service } => sees.Instance(service),
         { Check: { } check } => sees.Check(check),
         _ => true,

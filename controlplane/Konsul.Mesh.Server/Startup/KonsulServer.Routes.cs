@@ -68,7 +68,9 @@ internal sealed partial class KonsulServer
             new AclPolicyEndpoints(aclApi),
             new AclRoleEndpoints(aclApi),
             new AuthMethodEndpoints(aclApi),
-            new LoginEndpoints(aclApi, identity.Datacenter, parts.Time, parts.Logging.Factory.CreateLogger<LoginEndpoints>()),
+            new LoginEndpoints(
+                aclApi, Own(new KubernetesApi(parts.Variables)), identity.Datacenter, parts.Time,
+                parts.Logging.Factory.CreateLogger<LoginEndpoints>()),
             new MaintenanceEndpoints(state, scope),
             new JoinEndpoints(state, members),
             new TelemetryEndpoints(parts.Metrics, parts.Logging, state.NodeName, parts.Time, _clients.Closing),

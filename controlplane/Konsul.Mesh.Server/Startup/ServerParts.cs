@@ -19,7 +19,9 @@ internal sealed record ServerParts(
     /// <summary>What the configuration files register, as they were read last.</summary>
     public Func<StaticDefinitions> Declared { get; init; } = static () => StaticDefinitions.Empty;
 
+    public IReadOnlyDictionary<string, string> Variables { get; init; } = new Dictionary<string, string>();
+
     public static ServerParts Of(ProgramContext context, Func<StaticDefinitions> declared) =>
         new(context.Time, context.Metrics, context.Mesh, context.Logging, context.Readiness, context.Drain, SystemRandom.Instance)
-        { Reload = () => context.Reload(null), Declared = declared };
+        { Reload = () => context.Reload(null), Declared = declared, Variables = context.Environment.Variables };
 }

@@ -13,14 +13,15 @@ public static class SyntheticPolicies
         ArgumentNullException.ThrowIfNull(grants);
         return grants.ServiceIdentities.Select(i => Of(AclTemplate.Service, i.ServiceName, i.Datacenters))
             .Concat(grants.NodeIdentities.Select(i => Of(AclTemplate.Node, i.NodeName, i.Datacenter.Length > 0 ? [i.Datacenter] : [])))
-            .Concat(grants.TemplatedPolicies.Select(t => AclTemplate.All.TryGetValue(t.TemplateName, out var template) ? Of(template, t.Name, t.Datacenters) : null))
+            .Concat(grants.TemplatedPolicies.Where(t => t.IsQualified || !t.Name.Contains('/', StringComparison.Ordinal))
+                .Select(t => AclTemplate.All.TryGetValue(t.TemplateName, out var template) ? Of(template, t.Name, t.Datacenters) : null))
             .OfType<AclPolicy>();
     }
 
     /// <summary>Null for a name that may not be put into rules: it grants nothing.</summary>
     private static AclPolicy? Of(AclTemplate template, string name, ImmutableArray<string> datacenters)
     {
-        if (template.TakesName && !AclTemplate.IsName(name))
+        if (template.TakesName && !template.Accepts(name))
             return null;
         var rules = template.Render(name);
 

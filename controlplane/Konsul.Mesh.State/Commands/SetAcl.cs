@@ -10,4 +10,6 @@ public sealed record SetAcl<T> : Command
 
     /// <summary>Fails when the id is taken; else it fails when there is none: what was deleted meanwhile stays so.</summary>
     public bool IsNew { get; init; }
+
+    public override bool UsesNamespaces() => AclCompatibility.UsesNamespaces(Record);
 }

@@ -5,9 +5,10 @@ public sealed class AclAuthorizer : IAclAuthorizer
 {
     /// <summary>The destination of intentions that hold for every service.</summary>
     private const string AnyService = "*";
-    private readonly NameRules[] _rules;
+    private const string AnyServiceAnywhere = "*/*";
+    private readonly NamespaceRules[] _rules;
 
-    private AclAuthorizer(NameRules[] rules) => _rules = rules;
+    private AclAuthorizer(NamespaceRules[] rules) => _rules = rules;
 
     /// <param name="rules">Of all policies, in any order.</param>
     /// <param name="allowsByDefault">Whether what no rule speaks of is allowed.</param>
@@ -17,21 +18,44 @@ public sealed class AclAuthorizer : IAclAuthorizer
         var otherwise = allowsByDefault ? AclLevel.Write : AclLevel.Deny;
 
         // To manage ACLs has to be granted, whatever the default is.
-        return new([.. Enum.GetValues<AclResource>().Select(resource => new NameRules(
-            byResource[Spoken(byResource, resource)], resource == AclResource.Acl ? AclLevel.Deny : otherwise))]);
+        return new([.. Enum.GetValues<AclResource>().Select(resource => new NamespaceRules(
+            resource, byResource[Spoken(byResource, resource)], resource == AclResource.Acl ? AclLevel.Deny : otherwise))]);
     }
 
     public bool Allows(AclResource resource, AclAccess access, string name = "")
     {
-        var rules = _rules[(int)resource];
-        if (resource == AclResource.Intention && name == AnyService)
+        if (resource == AclResource.Intention && name == AnyServiceAnywhere)
+            return access == AclAccess.Write ? AllowsPrefix(resource, access, "") : AllowsAny(resource, access);
+        var (rules, bare) = Locate(resource, name);
+        if (resource == AclResource.Intention && bare == AnyService)
             return access == AclAccess.Write ? rules.All("", AclLevel.Write) : rules.Any(AclLevel.Read);
-        return rules.Of(name) >= Needed(resource, access);
+        return rules.Of(bare) >= Needed(resource, access);
     }
 
-    public bool AllowsPrefix(AclResource resource, AclAccess access, string prefix) => _rules[(int)resource].All(prefix, Needed(resource, access));
+    public bool AllowsPrefix(AclResource resource, AclAccess access, string prefix)
+    {
+        if (IsQualified(resource) && prefix.Length == 0)
+            return _rules[(int)resource].Distinct.All(r => r.All("", Needed(resource, access)));
+        var (rules, bare) = Locate(resource, prefix);
+        return rules.All(bare, Needed(resource, access));
+    }
 
-    public bool AllowsAny(AclResource resource, AclAccess access) => _rules[(int)resource].Any(Needed(resource, access));
+    public bool AllowsAny(AclResource resource, AclAccess access) => IsQualified(resource)
+        ? _rules[(int)resource].Distinct.Any(r => r.Any(Needed(resource, access)))
+        : AllowsAnyIn(resource, access, Names.DefaultNamespace);
+
+    public bool AllowsAnyIn(AclResource resource, AclAccess access, string ns) =>
+        _rules[(int)resource].In(ns).Any(Needed(resource, access));
+
+    private static bool IsQualified(AclResource resource) => resource is AclResource.Service or AclResource.Intention;
+
+    private (NameRules Rules, string Name) Locate(AclResource resource, string name)
+    {
+        var (ns, bare) = IsQualified(resource) ? QualifiedName.Split(name)
+            : resource is AclResource.Key or AclResource.Session && NamespacedKey.IsWhole(name) ? NamespacedKey.Split(name)
+            : ("", name);
+        return (_rules[(int)resource].In(ns), bare);
+    }
 
     /// <summary>Whoever runs the cluster runs its mesh and its peerings too, unless the rules speak of them.</summary>
     private static AclResource Spoken(ILookup<AclResource, AclRule> rules, AclResource resource) =>

@@ -6,13 +6,13 @@ using Konsul.Mesh.Model.Text;
 namespace Konsul.Mesh.Model.Acl;
 
 /// <summary>
-/// Reads a policy's rules, in HCL or JSON: <c>key_prefix "app/" { policy = "read" }</c>, <c>operator = "write"</c>. What Consul's paid
-/// editions add (namespaces, partitions, sentinel) is refused like any other unknown word.
+/// Reads a policy's rules, in HCL or JSON: <c>key_prefix "app/" { policy = "read" }</c>, <c>operator = "write"</c>. Service, key and
+/// session rules may be nested in <c>namespace</c> and <c>namespace_prefix</c> blocks. Partitions and Sentinel are not supported.
 /// </summary>
 public static class AclRuleParser
 {
     private const string PrefixSuffix = "_prefix";
-    private static readonly JsonDocumentOptions Strict = new() { AllowDuplicateProperties = false, MaxDepth = 8 };
+    private static readonly JsonDocumentOptions Strict = new() { AllowDuplicateProperties = false, MaxDepth = 12 };
 
     private static readonly Dictionary<string, AclResource> Named = new(StringComparer.Ordinal)
     {
@@ -35,11 +35,24 @@ public static class AclRuleParser
     };
 
     /// <exception cref="FormatException">Says what is wrong, and where it can.</exception>
-    public static ImmutableArray<AclRule> Parse(string text)
+    public static ImmutableArray<AclRule> Parse(string text) => Read(text, Rules);
+
+    /// <exception cref="FormatException">The policy's rules are invalid.</exception>
+    public static ImmutableArray<AclRule> Parse(AclPolicy policy) => AclPolicy.BuiltIns.Any(p => p.Id == policy.Id)
+        ? [.. Parse(policy.Rules).Select(rule => rule with { IsGlobal = true })]
+        : Parse(policy.Rules);
+
+    /// <summary>An empty block counts too, though it has no rules.</summary>
+    internal static bool HasNamespaceBlock(string text) => Read(text, tree => tree.Any(entry => IsNamespace(entry.Key)));
+
+    private static bool IsNamespace(string word) => word is "namespace" or "namespace_prefix";
+
+    private static T Read<T>(string text, Func<JsonObject, T> read)
     {
         try
         {
-            return Rules(text.AsSpan().TrimStart().StartsWith("{") ? (JsonObject)JsonNode.Parse(text, documentOptions: Strict)! : HclParser.Parse(text, Gather));
+            var isJson = text.AsSpan().TrimStart().StartsWith("{");
+            return read(isJson ? (JsonObject)JsonNode.Parse(text, documentOptions: Strict)! : HclParser.Parse(text, Gather));
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
@@ -56,6 +69,8 @@ public static class AclRuleParser
             {
                 if (ClusterWide.TryGetValue(word, out var whole))
                     rules.Add(new AclRule(whole, "", IsPrefix: true, Level(whole, word, value)));
+                else if (IsNamespace(word))
+                    AddNamespaces(rules, word, value);
                 else
                     AddNamed(rules, word, value);
             }
@@ -74,6 +89,27 @@ public static class AclRuleParser
     }
 
     private static IEnumerable<JsonNode?> All(JsonNode? values) => values is JsonArray list ? list : Enumerable.Repeat(values, 1);
+
+    private static void AddNamespaces(ImmutableArray<AclRule>.Builder rules, string word, JsonNode? value)
+    {
+        var usage = $"{word} requires a name and a block, for example: {word} \"prod\" {{ service \"api\" {{ policy = \"read\" }} }}";
+        foreach (var (name, blocks) in value as JsonObject ?? throw new FormatException(usage))
+        {
+            var scope = new AclScope(name, IsPrefix: word != "namespace");
+            if (Names.CheckName(scope.IsPrefix ? name + "x" : name) is { } reason)
+                throw new FormatException($"{word} \"{name}\" {reason}");
+            var nested = ImmutableArray.CreateBuilder<AclRule>();
+            foreach (var (inner, values) in All(blocks).SelectMany(block => block as JsonObject ?? throw new FormatException(usage)))
+            {
+                if (inner is not ("service" or "service_prefix" or "key" or "key_prefix" or "session" or "session_prefix"))
+                    throw new FormatException($"{word} \"{name}\" may contain only service, key and session rules, not \"{inner}\"");
+                foreach (var rule in All(values))
+                    AddNamed(nested, inner, rule);
+            }
+
+            rules.AddRange(nested.Select(rule => rule with { Scope = scope }));
+        }
+    }
 
     private static void AddNamed(ImmutableArray<AclRule>.Builder rules, string word, JsonNode? value)
     {

@@ -5,6 +5,7 @@ namespace Konsul.Mesh.Model.Acl;
 /// <summary>Stands for the rules that a service and its sidecar need.</summary>
 public sealed record AclServiceIdentity
 {
+    /// <summary>A <see cref="QualifiedName"/>.</summary>
     public string ServiceName { get; init => field = value ?? ""; } = "";
 
     /// <summary>Where it holds; empty for everywhere.</summary>

@@ -41,7 +41,14 @@ public sealed record AclTemplate(string Name, string Description, bool TakesName
             Service,
             Node,
             new AclTemplate(
-                "builtin/dns", "Answer DNS for nodes, services and prepared queries.", TakesName: false, $"{SeeServices}query_prefix \"\" {{ policy = \"read\" }}\n"),
+                "builtin/dns", "Answer DNS for nodes, services and prepared queries.", TakesName: false,
+                $$"""
+                {{SeeServices}}query_prefix "" { policy = "read" }
+                namespace_prefix "" {
+                  service_prefix "" { policy = "read" }
+                }
+
+                """),
             new AclTemplate(
                 "builtin/api-gateway", "Run an API gateway.", TakesName: true,
                 $"mesh = \"read\"\n{SeeServices}service \"{Gap}\" {{ policy = \"write\" }}\n"),
@@ -50,8 +57,24 @@ public sealed record AclTemplate(string Name, string Description, bool TakesName
     /// <summary>Whether a name may be put into rules: letters, digits, <c>-</c>, <c>_</c> and <c>.</c>, so it cannot become rules of its own.</summary>
     public static bool IsName(string name) => name.Length is > 0 and <= 256 && name.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.');
 
+    /// <summary>Whether the name may be put into this template. Templates for a service also accept NAMESPACE/NAME.</summary>
+    public bool Accepts(string name) => IsName(name)
+        || (this != Node && QualifiedName.Split(name) is var (ns, bare) && Names.CheckName(ns) is null && IsName(bare));
+
+    /// <summary>With a qualified name, the service rules are confined to its namespace.</summary>
     /// <exception cref="ArgumentException">The name may not be put into rules.</exception>
-    public string Render(string name) => !TakesName ? Text
-        : IsName(name) ? Text.Replace(Gap, name, StringComparison.Ordinal)
-        : throw new ArgumentException($"\"{name}\" is not a valid name for a templated policy.", nameof(name));
+    public string Render(string name)
+    {
+        if (!TakesName)
+            return Text;
+        if (!Accepts(name))
+            throw new ArgumentException($"\"{name}\" is not a valid name for a templated policy.", nameof(name));
+        var (ns, bare) = QualifiedName.Split(name);
+        var rules = Text.Replace(Gap, bare, StringComparison.Ordinal);
+        if (ns == Names.DefaultNamespace)
+            return rules;
+        var isService = rules.Split('\n', StringSplitOptions.RemoveEmptyEntries)
+            .ToLookup(line => line.StartsWith("service", StringComparison.Ordinal));
+        return $"{string.Join('\n', isService[false])}\nnamespace \"{ns}\" {{\n  {string.Join("\n  ", isService[true])}\n}}\n";
+    }
 }

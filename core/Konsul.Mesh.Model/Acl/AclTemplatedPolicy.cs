@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
 
 namespace Konsul.Mesh.Model.Acl;
 
@@ -10,6 +11,16 @@ public sealed record AclTemplatedPolicy
     /// <summary>What is put into the template; empty for templates that take no name.</summary>
     public string Name { get; init => field = value ?? ""; } = "";
 
+    /// <summary>Set if <see cref="Name"/> is NAMESPACE/NAME. A 0.1.0 login could store a name with '/', which grants nothing.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsQualified { get; init; }
+
     /// <summary>Where it holds; empty for everywhere.</summary>
     public ImmutableArray<string> Datacenters { get; init => field = value.IsDefault ? [] : value; } = [];
+
+    /// <summary>The form to store, given a name that the template accepts.</summary>
+    public AclTemplatedPolicy Canonical() =>
+        QualifiedName.Resolve("", Name) is var name && name == QualifiedName.NameOf(name)
+            ? this with { Name = name }
+            : this with { IsQualified = true };
 }

@@ -92,8 +92,9 @@ internal sealed class AclEndpoints(
             w.WriteStartObject();
             w.WriteString("Resource", question.Resource);
             w.WriteNonEmpty("Segment", question.Segment);
+            w.WriteNonEmpty("Namespace", question.Namespace);
             w.WriteString("Access", question.Access);
-            w.WriteBoolean("Allow", authorizer.Allows(question.AclResource, question.AclAccess, question.Segment));
+            w.WriteBoolean("Allow", authorizer.Allows(question.AclResource, question.AclAccess, question.AclName));
             w.WriteEndObject();
         })).ConfigureAwait(false);
     }

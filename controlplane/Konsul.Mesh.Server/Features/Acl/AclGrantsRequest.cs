@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json;
+using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Server.Errors;
 using Konsul.Mesh.Server.Json;
@@ -43,16 +44,18 @@ internal sealed class AclGrantsRequest
     /// <exception cref="ApiException">400: a policy or a template is not there, or a name cannot be one.</exception>
     public AclGrants Resolve(AclView acl)
     {
-        foreach (var name in _services.Select(s => s.ServiceName).Concat(_nodes.Select(n => n.NodeName)))
-            CheckName(name);
+        foreach (var service in _services)
+            CheckName(AclTemplate.Service, service.ServiceName);
+        foreach (var node in _nodes)
+            CheckName(AclTemplate.Node, node.NodeName);
         foreach (var templated in _templated)
             CheckTemplate(templated);
         return new AclGrants
         {
             Policies = AclLink.Resolve(_policies, "policy", acl.Policy, acl.PolicyByName),
-            ServiceIdentities = _services,
+            ServiceIdentities = [.. _services.Select(s => s with { ServiceName = QualifiedName.Resolve("", s.ServiceName) })],
             NodeIdentities = _nodes,
-            TemplatedPolicies = _templated,
+            TemplatedPolicies = [.. _templated.Select(t => t.Canonical())],
         };
     }
 
@@ -62,15 +65,15 @@ internal sealed class AclGrantsRequest
         if (!AclTemplate.All.TryGetValue(templated.TemplateName, out var template))
             throw ApiException.BadRequest($"no such ACL templated policy with Name \"{JsonValues.Shown(templated.TemplateName)}\"");
         if (template.TakesName)
-            CheckName(templated.Name);
+            CheckName(template, templated.Name);
         else if (templated.Name.Length > 0)
             throw ApiException.BadRequest($"{template.Name} does not take a name");
         return template;
     }
 
-    private static void CheckName(string name)
+    private static void CheckName(AclTemplate template, string name)
     {
-        if (!AclTemplate.IsName(name))
+        if (!template.Accepts(name))
             throw ApiException.BadRequest($"identity \"{JsonValues.Shown(name)}\" has an invalid name. Only alphanumeric characters, '-', '_' and '.' are allowed");
     }
 

@@ -82,7 +82,7 @@ internal sealed class AclPolicyEndpoints(AclApi api) : IEndpoints
         var name = body.IsEmpty || body.Span.SequenceEqual("null"u8) ? "" : AclLink.Decode(body.Span).Name;
         var templated = new AclTemplatedPolicy { TemplateName = context.Parameter, Name = name };
         AclGrantsRequest.CheckTemplate(templated);
-        var policy = SyntheticPolicies.Of(new AclGrants { TemplatedPolicies = [templated] }).Single();
+        var policy = SyntheticPolicies.Of(new AclGrants { TemplatedPolicies = [templated.Canonical()] }).Single();
         await context.JsonAsync(w => AclResponse.WritePolicy(w, policy)).ConfigureAwait(false);
     }
 }

@@ -1,3 +1,4 @@
+using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Server.Errors;
 using Konsul.Mesh.Server.Json;
@@ -14,6 +15,16 @@ internal sealed class AuthorizationRequest
     /// <summary>The name meant.</summary>
     public string Segment { get; private set; } = "";
 
+    public string Namespace { get; private set; } = "";
+
+    /// <summary>The name with its namespace, as the authorizer takes it.</summary>
+    public string AclName => AclResource switch
+    {
+        AclResource.Service or AclResource.Intention => QualifiedName.Of(Namespace, Segment),
+        AclResource.Key or AclResource.Session => NamespacedKey.Of(Namespace, Segment),
+        _ => Segment,
+    };
+
     /// <exception cref="ApiException">400: there is no such resource.</exception>
     public AclResource AclResource => Parse<AclResource>(Resource, "resource");
 
@@ -23,6 +34,7 @@ internal sealed class AuthorizationRequest
     public static JsonShape<AuthorizationRequest> Shape { get; } = new JsonShape<AuthorizationRequest>(() => new AuthorizationRequest())
         .Add("Resource", static (ref r, d, p) => d.Resource = JsonValues.String(ref r, p))
         .Add("Access", static (ref r, d, p) => d.Access = JsonValues.String(ref r, p))
+        .Add("Namespace", static (ref r, d, p) => d.Namespace = JsonValues.String(ref r, p))
         .Add("Segment", static (ref r, d, p) => d.Segment = JsonValues.String(ref r, p));
 
     private static T Parse<T>(string word, string what)

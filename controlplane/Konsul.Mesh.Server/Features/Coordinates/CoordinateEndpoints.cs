@@ -53,7 +53,7 @@ internal sealed class CoordinateEndpoints(ReplicatedState state, BlockingQueries
         var node = context.Parameter;
         var found = await queries.ReadAsync(context, [Topic.Coordinates, Topic.Node(node)], view =>
         {
-            var own = All(view).Where(c => c.Node == node).ToList();
+            var own = All(view).Where(c => c.Node == node && context.Sees.Node(node)).ToList();
             return new BlockingResult<List<NetworkCoordinate>>(IndexOf(view), own, Missing: own.Count == 0);
         }).ConfigureAwait(false);
         if (found.Count == 0)

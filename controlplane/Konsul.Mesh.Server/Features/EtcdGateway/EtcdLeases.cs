@@ -25,7 +25,7 @@ internal sealed class EtcdLeases(ReplicatedState state, EtcdStore store, Session
             throw EtcdErrors.Of(StatusCode.OutOfRange, "etcdserver: too large lease TTL");
         if (request.ID < 0)
             throw EtcdErrors.Invalid("ID must not be negative");
-        asker.Access.Require(AclResource.Session, AclAccess.Write, state.NodeName);
+        asker.Access.Require(AclResource.Session, AclAccess.Write, NamespacedKey.Of(asker.Namespace, state.NodeName));
         var ttl = Math.Max(request.TTL, 1);
         var id = request.ID > 0 ? request.ID : Math.Max(BinaryPrimitives.ReadInt64LittleEndian(RandomNumberGenerator.GetBytes(8)) & long.MaxValue, 1);
 
@@ -96,7 +96,7 @@ internal sealed class EtcdLeases(ReplicatedState state, EtcdStore store, Session
         await state.BarrierAsync(stop).ConfigureAwait(false);
         var session = id > 0 ? state.View.Sessions.Get(asker.Namespace, LeaseId.ToSession(id)) : null;
         if (session is not null)
-            asker.Access.Require(AclResource.Session, access, session.Node);
+            asker.Access.Require(AclResource.Session, access, NamespacedKey.Of(asker.Namespace, session.Node));
         return session;
     }
 }

@@ -14,15 +14,18 @@ internal static class AuthMethodTypes
     public static JsonObject Sample(AclAuthMethod method) => method.Type switch
     {
         Jwt => JwtVerifier.Sample(JwtConfig.Parse(method.Config)),
-        Kubernetes => KubernetesReview.Sample(method.Config),
+        Kubernetes => KubernetesReview.Sample(KubernetesConfig.Parse(method.Config)),
         _ => throw new FormatException($"unknown auth method type \"{Json.JsonValues.Shown(method.Type)}\": expected jwt or kubernetes"),
     };
 
     /// <summary>Who the bearer is.</summary>
     /// <exception cref="LoginRefusedException">Nothing is proven.</exception>
     /// <exception cref="FormatException">The configuration is one of another program.</exception>
-    public static async Task<JsonObject> ProveAsync(AclAuthMethod method, string bearer, DateTimeOffset now, CancellationToken cancellationToken) =>
+    /// <exception cref="KubernetesApiException">The API server could not be asked.</exception>
+    public static async Task<JsonObject> ProveAsync(
+        AclAuthMethod method, string bearer, KubernetesApi kubernetes, DateTimeOffset now, CancellationToken cancellationToken) =>
         method.Type == Kubernetes
-            ? await KubernetesReview.Parse(method.Config).VerifyAsync(bearer, cancellationToken).ConfigureAwait(false)
+            ? await new KubernetesReview(KubernetesConfig.Parse(method.Config), kubernetes)
+                .VerifyAsync(bearer, cancellationToken).ConfigureAwait(false)
             : JwtVerifier.Verify(bearer, JwtConfig.Parse(method.Config), now);
 }

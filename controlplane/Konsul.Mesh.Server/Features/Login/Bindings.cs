@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Filtering;
 using Konsul.Mesh.State.Acl;
@@ -87,19 +88,26 @@ internal sealed record Bindings(AclGrants Grants, ImmutableArray<string> Roles)
         return document.RootElement.Clone();
     }
 
+    /// <summary>Only the rule's own text or a verified pod chooses a namespace; a '/' in a claim does not.</summary>
+    private static bool Accepts(AclTemplate template, string pattern, string name) => AclTemplate.IsName(name)
+        || (template.Accepts(name) && (pattern.Contains('/', StringComparison.Ordinal) || pattern == "${pod.service}"));
+
+    private Bindings With(AclTemplatedPolicy policy, string pattern) =>
+        AclTemplate.All.TryGetValue(policy.TemplateName, out var template) && (!template.TakesName || Accepts(template, pattern, policy.Name))
+            ? this with { Grants = Grants with { TemplatedPolicies = Grants.TemplatedPolicies.Add(policy.Canonical()) } }
+            : this;
+
     private Bindings With(AclBindingRule rule, string name, JsonObject identity, AclView acl, string datacenter) => rule.BindType switch
     {
         AclBindType.Role => acl.RoleByName(name) is { } role ? this with { Roles = Roles.Add(role.Id) } : this,
         AclBindType.Policy => acl.PolicyByName(name) is { } policy ? this with { Grants = Grants with { Policies = Grants.Policies.Add(policy.Id) } } : this,
-        AclBindType.TemplatedPolicy => this with
+        AclBindType.TemplatedPolicy => With(
+            new AclTemplatedPolicy { TemplateName = name, Name = Fill(rule.TemplateVariable, identity) }, rule.TemplateVariable),
+        AclBindType.Service when Accepts(AclTemplate.Service, rule.BindName, name) => this with
         {
-            Grants = Grants with
-            {
-                TemplatedPolicies = Grants.TemplatedPolicies.Add(new AclTemplatedPolicy { TemplateName = name, Name = Fill(rule.TemplateVariable, identity) }),
-            },
+            Grants = Grants with { ServiceIdentities = Grants.ServiceIdentities.Add(new() { ServiceName = QualifiedName.Resolve("", name) }) },
         },
         _ when !AclTemplate.IsName(name) => this,
-        AclBindType.Service => this with { Grants = Grants with { ServiceIdentities = Grants.ServiceIdentities.Add(new AclServiceIdentity { ServiceName = name }) } },
         _ => this with { Grants = Grants with { NodeIdentities = Grants.NodeIdentities.Add(new AclNodeIdentity { NodeName = name, Datacenter = datacenter }) } },
     };
 }

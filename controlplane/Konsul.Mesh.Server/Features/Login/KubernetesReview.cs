@@ -1,120 +1,112 @@
-using System.Net.Http.Headers;
-using System.Net.Security;
-using System.Security.Cryptography;
-using System.Security.Cryptography.X509Certificates;
-using System.Text;
-using System.Text.Json;
 using System.Text.Json.Nodes;
-using Konsul.Mesh.Server.Errors;
+using Konsul.Mesh.Model;
 using Konsul.Mesh.Server.Json;
 
 namespace Konsul.Mesh.Server.Features.Login;
 
-/// <summary>Asks a Kubernetes API server whose service account a token is (TokenReview), by the <c>Config</c> of an auth method of type <c>kubernetes</c>.</summary>
-internal sealed class KubernetesReview
+/// <summary>Verifies a service account token with a TokenReview and, if configured, the service that the token's pod claims.</summary>
+internal sealed class KubernetesReview(KubernetesConfig config, KubernetesApi api)
 {
-    private const string Prefix = "system:serviceaccount:";
-    private const string Path = "/apis/authentication.k8s.io/v1/tokenreviews";
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
+    private const string ReviewPath = "/apis/authentication.k8s.io/v1/tokenreviews";
+    private const string ServiceNameAnnotation = "konsul.io/service-name";
+    private const string DefaultAccount = "default";
 
-    private string Host { get; set; } = "";
+    /// <summary>Every field that binding rules can use.</summary>
+    public static JsonObject Sample(KubernetesConfig config) => Identity("x", "x", "x", config.VerifyPod ? Pod("x", "x", "x") : null);
 
-    /// <summary>PEM; empty for the system's roots.</summary>
-    private string CaCertificate { get; set; } = "";
-
-    /// <summary>Of an account that may make token reviews.</summary>
-    private string OwnToken { get; set; } = "";
-
-    private static JsonShape<KubernetesReview> Shape { get; } = new JsonShape<KubernetesReview>(() => new KubernetesReview())
-        .Add("Host", static (ref r, d, p) => d.Host = JsonValues.String(ref r, p))
-        .Add("CACert", static (ref r, d, p) => d.CaCertificate = JsonValues.String(ref r, p))
-        .Add("ServiceAccountJWT", static (ref r, d, p) => d.OwnToken = JsonValues.String(ref r, p));
-
-    /// <summary>What rules can ask for, with something in every place.</summary>
-    /// <exception cref="FormatException">What is wrong with the configuration.</exception>
-    public static JsonObject Sample(string json)
-    {
-        _ = Parse(json);
-        return Identity("x", "x", "x");
-    }
-
-    /// <exception cref="FormatException">What is wrong with it.</exception>
-    public static KubernetesReview Parse(string json)
-    {
-        try
-        {
-            var review = Shape.Decode(Encoding.UTF8.GetBytes(json));
-            if (!Uri.TryCreate(review.Host, UriKind.Absolute, out var host) || (host.Scheme != Uri.UriSchemeHttps && !host.IsLoopback))
-                throw new FormatException("Host must be the https URL of the Kubernetes API server");
-            if (review.OwnToken.Length == 0)
-                throw new FormatException("ServiceAccountJWT is missing");
-            _ = review.Roots();
-            return review;
-        }
-        catch (Exception e) when (e is DecodeException or CryptographicException)
-        {
-            throw new FormatException(e.Message, e);
-        }
-    }
-
-    /// <returns><c>{"serviceaccount":{"namespace":...,"name":...,"uid":...}}</c></returns>
-    /// <exception cref="LoginRefusedException">It is no service account's token, or the API server does not answer.</exception>
+    /// <exception cref="LoginRefusedException">The token or the pod's claim is invalid.</exception>
+    /// <exception cref="KubernetesApiException">The API server gave no verdict.</exception>
     public async Task<JsonObject> VerifyAsync(string token, CancellationToken cancellationToken)
     {
-        using var client = new HttpClient(new SocketsHttpHandler { AllowAutoRedirect = false, UseProxy = false, SslOptions = Tls() })
-        {
-            Timeout = Timeout,
-            MaxResponseContentBufferSize = 1024 * 1024,
-        };
-        var question = new JsonObject { ["apiVersion"] = "authentication.k8s.io/v1", ["kind"] = "TokenReview", ["spec"] = new JsonObject { ["token"] = token } };
-        using var request = new HttpRequestMessage(HttpMethod.Post, Host.TrimEnd('/') + Path) { Content = new StringContent(question.ToJsonString(), Encoding.UTF8, "application/json") };
-        request.Headers.Authorization = new AuthenticationHeaderValue("Bearer", OwnToken);
         try
         {
-            using var response = await client.SendAsync(request, cancellationToken).ConfigureAwait(false);
-            response.EnsureSuccessStatusCode();
-            using var answer = JsonDocument.Parse(await response.Content.ReadAsByteArrayAsync(cancellationToken).ConfigureAwait(false));
-            return Account(answer.RootElement.GetProperty("status"));
+            var user = await AuthenticateAsync(token, cancellationToken).ConfigureAwait(false);
+            if (Text(user?["username"]).Split(':') is not ["system", "serviceaccount", var ns, var account])
+                throw new LoginRefusedException("the bearer token is not a service account token");
+            var pod = config.VerifyPod ? await VerifyPodAsync(ns, account, user!["extra"], cancellationToken).ConfigureAwait(false) : null;
+            return Identity(ns, account, Text(user!["uid"]), pod);
         }
-        catch (Exception e) when (e is HttpRequestException or JsonException or KeyNotFoundException or InvalidOperationException
-            || (e is OperationCanceledException && !cancellationToken.IsCancellationRequested))
+        catch (Exception e) when (e is InvalidOperationException or ArgumentException)
         {
-            throw new LoginRefusedException("the TokenReview request to the Kubernetes API server failed", e);
+            throw new KubernetesApiException("the Kubernetes API server sent a malformed response", e);
         }
     }
 
-    private static JsonObject Account(JsonElement status)
+    private static JsonObject Identity(string ns, string name, string uid, JsonObject? pod)
     {
-        if (!status.TryGetProperty("authenticated", out var authenticated) || authenticated.ValueKind != JsonValueKind.True)
-            throw new LoginRefusedException("the Kubernetes API server did not authenticate the bearer token");
-        var user = status.GetProperty("user");
-        var name = user.GetProperty("username").GetString() ?? "";
-        return name.StartsWith(Prefix, StringComparison.Ordinal) && name[Prefix.Length..].Split(':') is [var ns, var account]
-            ? Identity(ns, account, user.TryGetProperty("uid", out var uid) ? uid.GetString() ?? "" : "")
-            : throw new LoginRefusedException("the bearer token is not a service account token");
+        var identity = new JsonObject { ["serviceaccount"] = new JsonObject { ["namespace"] = ns, ["name"] = name, ["uid"] = uid } };
+        if (pod is not null)
+            identity["pod"] = pod;
+        return identity;
     }
 
-    private static JsonObject Identity(string ns, string name, string uid) =>
-        new() { ["serviceaccount"] = new JsonObject { ["namespace"] = ns, ["name"] = name, ["uid"] = uid } };
+    private static JsonObject Pod(string name, string uid, string service) => new() { ["name"] = name, ["uid"] = uid, ["service"] = service };
 
-    private SslClientAuthenticationOptions Tls()
+    private static string Text(JsonNode? node) => (string?)node ?? "";
+
+    private static string AnnotatedName(JsonNode? resource) => Text(resource?["metadata"]?["annotations"]?[ServiceNameAnnotation]);
+
+    private static bool Owns(JsonNode? account, string service) =>
+        Text(account?["metadata"]?["name"]) == service || AnnotatedName(account) == service;
+
+    private async Task<JsonNode?> AuthenticateAsync(string token, CancellationToken cancellationToken)
     {
-        var options = new SslClientAuthenticationOptions();
-        if (Roots() is { Count: > 0 } roots)
+        if (token.Length == 0)
+            throw new LoginRefusedException("the bearer token is empty");
+        var spec = new JsonObject { ["token"] = token };
+        if (!config.Audiences.IsEmpty)
+            spec["audiences"] = new JsonArray([.. config.Audiences.Select(audience => (JsonNode)audience)]);
+        var review = new JsonObject { ["apiVersion"] = "authentication.k8s.io/v1", ["kind"] = "TokenReview", ["spec"] = spec };
+        var status = (await api.SendAsync(config, ReviewPath, review, cancellationToken).ConfigureAwait(false))!["status"];
+        if ((bool?)status?["authenticated"] != true)
         {
-            var policy = new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck };
-            policy.CustomTrustStore.AddRange(roots);
-            options.CertificateChainPolicy = policy;
+            var detail = Text(status?["error"]) is { Length: > 0 } error ? $": {error}" : "";
+            throw new LoginRefusedException($"the Kubernetes API server did not authenticate the bearer token{detail}");
         }
 
-        return options;
+        // An authenticator that ignores audiences accepts the token without echoing one.
+        var confirmed = status!["audiences"]?.AsArray().Select(Text) ?? [];
+        return config.Audiences.IsEmpty || config.Audiences.Intersect(confirmed).Any()
+            ? status["user"]
+            : throw new LoginRefusedException($"the bearer token is not for the audience {string.Join(" or ", config.Audiences)}");
     }
 
-    private X509Certificate2Collection Roots()
+    private async Task<JsonObject> VerifyPodAsync(string ns, string account, JsonNode? extra, CancellationToken cancellationToken)
     {
-        var roots = new X509Certificate2Collection();
-        if (CaCertificate.Length > 0)
-            roots.ImportFromPem(CaCertificate);
-        return roots;
+        var name = Text(extra?["authentication.kubernetes.io/pod-name"]?[0]);
+        var uid = Text(extra?["authentication.kubernetes.io/pod-uid"]?[0]);
+        if (name.Length == 0 || uid.Length == 0)
+            throw new LoginRefusedException("the bearer token is not bound to a pod; use a projected service account token");
+        var pod = await GetAsync(ns, $"pods/{Uri.EscapeDataString(name)}", cancellationToken).ConfigureAwait(false);
+        if (Text(pod?["metadata"]?["uid"]) != uid || Text(pod?["status"]?["phase"]) is "Succeeded" or "Failed")
+            throw new LoginRefusedException($"pod {ns}/{name} was deleted or has finished");
+        var service = AnnotatedName(pod);
+        if (service.Length == 0)
+            return Pod(name, uid, "");
+        if (await RefusalAsync(ns, account, service, cancellationToken).ConfigureAwait(false) is { } reason)
+            throw new LoginRefusedException($"pod {ns}/{name} cannot claim the service \"{JsonValues.Shown(service)}\": {reason}");
+        return Pod(name, uid, QualifiedName.Of(ns, service));
     }
+
+    /// <summary>An account owns its name and the one in its annotation. Pods of the default account may use any name that none owns.</summary>
+    private async Task<string?> RefusalAsync(string ns, string account, string service, CancellationToken cancellationToken)
+    {
+        if (Names.CheckName(service) is { } invalid)
+            return $"the name {invalid}";
+        if (service == account)
+            return null;
+        if (account != DefaultAccount)
+        {
+            var own = await GetAsync(ns, $"serviceaccounts/{Uri.EscapeDataString(account)}", cancellationToken).ConfigureAwait(false);
+            return Owns(own, service) ? null : $"it runs as the service account \"{account}\"";
+        }
+
+        var accounts = await GetAsync(ns, "serviceaccounts", cancellationToken).ConfigureAwait(false)
+            ?? throw new KubernetesApiException("the Kubernetes API server did not list the service accounts");
+        var owners = accounts["items"]?.AsArray().Where(a => Owns(a, service)).Select(a => Text(a!["metadata"]!["name"])).ToList();
+        return owners is [var owner, ..] && !owners.Contains(DefaultAccount) ? $"it belongs to the service account \"{owner}\"" : null;
+    }
+
+    private Task<JsonObject?> GetAsync(string ns, string path, CancellationToken cancellationToken) =>
+        api.SendAsync(config, $"/api/v1/namespaces/{Uri.EscapeDataString(ns)}/{path}", null, cancellationToken);
 }

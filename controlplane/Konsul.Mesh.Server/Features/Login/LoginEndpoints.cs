@@ -12,7 +12,8 @@ using Microsoft.Extensions.Logging;
 namespace Konsul.Mesh.Server.Features.Login;
 
 /// <summary><c>/v1/acl/login</c> and <c>/v1/acl/logout</c>: a token for a proof of identity, and its end.</summary>
-internal sealed class LoginEndpoints(AclApi api, string datacenter, TimeProvider time, ILogger<LoginEndpoints> log) : IEndpoints
+internal sealed class LoginEndpoints(
+    AclApi api, KubernetesApi kubernetes, string datacenter, TimeProvider time, ILogger<LoginEndpoints> log) : IEndpoints
 {
     public IEnumerable<ApiRoute> Routes =>
     [
@@ -26,12 +27,13 @@ internal sealed class LoginEndpoints(AclApi api, string datacenter, TimeProvider
         var body = await context.DecodeAsync(LoginRequest.Shape).ConfigureAwait(false);
         var acl = await api.LookAsync(context).ConfigureAwait(false);
         var method = acl.AuthMethod(body.AuthMethod) ?? throw new ApiException(403, $"auth method \"{JsonValues.Shown(body.AuthMethod)}\" not found: {AclCaller.NotFound}");
-        var (now, rights) = (time.GetUtcNow(), await ProveAsync(context, acl, method, body.BearerToken).ConfigureAwait(false));
+        var now = time.GetUtcNow();
+        var (identity, rights) = await ProveAsync(context, acl, method, body.BearerToken).ConfigureAwait(false);
         var token = new AclToken
         {
             Id = SecretIds.New(),
             SecretId = SecretIds.New(),
-            Description = body.Meta.IsEmpty ? "token created via login" : $"token created via login: {MetaText(body)}",
+            Description = Describe(body, identity),
             Grants = rights.Grants,
             Roles = rights.Roles,
             AuthMethod = method.Id,
@@ -55,13 +57,22 @@ internal sealed class LoginEndpoints(AclApi api, string datacenter, TimeProvider
         await context.BoolAsync(true).ConfigureAwait(false);
     }
 
-    private async Task<Bindings> ProveAsync(ApiContext context, AclView acl, AclAuthMethod method, string bearer)
+    private async Task<(JsonObject Identity, Bindings Rights)> ProveAsync(
+        ApiContext context, AclView acl, AclAuthMethod method, string bearer)
     {
         try
         {
-            var identity = await AuthMethodTypes.ProveAsync(method, bearer, time.GetUtcNow(), context.Aborted).ConfigureAwait(false);
+            var identity = await AuthMethodTypes.ProveAsync(method, bearer, kubernetes, time.GetUtcNow(), context.Aborted)
+                .ConfigureAwait(false);
             var rights = Bindings.Of(acl, method, identity, datacenter);
-            return !rights.IsNothing ? rights : throw new LoginRefusedException("no binding rule matches this identity");
+            return !rights.IsNothing ? (identity, rights) : throw new LoginRefusedException("no binding rule matches this identity");
+        }
+        catch (KubernetesApiException e)
+        {
+            log.LogWarning(
+                "Login with auth method {Method} failed: {Reason}",
+                method.Id, e.InnerException is { } cause ? $"{e.Message}: {cause.GetBaseException().Message}" : e.Message);
+            throw new ApiException(503, $"Cannot verify the bearer token: {e.Message}");
         }
         catch (Exception e) when (e is LoginRefusedException or FormatException)
         {
@@ -72,5 +83,16 @@ internal sealed class LoginEndpoints(AclApi api, string datacenter, TimeProvider
         }
     }
 
-    private static string MetaText(LoginRequest body) => new JsonObject(body.Meta.Select(m => KeyValuePair.Create(m.Key, (JsonNode?)m.Value))).ToJsonString();
+    /// <summary>The verified pod replaces the client's claims: konsul-controller deletes the token when that pod is gone.</summary>
+    private static string Describe(LoginRequest body, JsonObject identity)
+    {
+        var meta = new JsonObject(body.Meta.Select(m => KeyValuePair.Create(m.Key, (JsonNode?)m.Value)));
+        if (identity["pod"] is { } pod)
+        {
+            meta["pod"] = $"{identity["serviceaccount"]!["namespace"]}/{pod["name"]}";
+            meta["pod-uid"] = (string?)pod["uid"];
+        }
+
+        return meta.Count == 0 ? "token created via login" : $"token created via login: {meta.ToJsonString()}";
+    }
 }

@@ -71,7 +71,11 @@ public sealed class AclRuleParserTests
         [AclLevel.Write, AclLevel.Deny], AclRuleParser.Parse("key \"a\" { policy = \"write\" }\nkey \"a\" { policy = \"deny\" }").Select(r => r.Level));
 
     [Theory]
-    [InlineData("namespace \"a\" { policy = \"read\" }", "unknown ACL resource \"namespace\"")]
+    [InlineData("namespace \"a\" { policy = \"read\" }", "may contain only service, key and session rules, not \"policy\"")]
+    [InlineData("namespace \"a\" { operator = \"write\" }", "may contain only service, key and session rules, not \"operator\"")]
+    [InlineData("namespace \"*\" { }", "namespace \"*\" may contain only letters")]
+    [InlineData("namespace = \"a\"", "namespace requires a name and a block")]
+    [InlineData("partition \"a\" { policy = \"read\" }", "unknown ACL resource \"partition\"")]
     [InlineData("keys \"a\" { policy = \"read\" }", "unknown ACL resource \"keys\"")]
     [InlineData("acl_prefix = \"read\"", "unknown ACL resource \"acl_prefix\"")]
     [InlineData("key \"a\" { }", "key \"a\" has no policy")]
@@ -106,6 +110,8 @@ public sealed class AclRuleParserTests
     [Theory]
     [InlineData("web\" { policy = \"write\" } acl = \"write")]
     [InlineData("")]
-    [InlineData("a/b")]
+    [InlineData("a/b/c")]
+    [InlineData("/b")]
+    [InlineData("a\" {/b")]
     public void Render_NameThatCouldBecomeRules_IsRefused(string name) => Assert.Throws<ArgumentException>(() => AclTemplate.Service.Render(name));
 }

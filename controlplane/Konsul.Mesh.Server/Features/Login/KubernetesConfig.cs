@@ -1,0 +1,70 @@
+using System.Collections.Immutable;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using System.Text;
+using Konsul.Mesh.Server.Errors;
+using Konsul.Mesh.Server.Json;
+
+namespace Konsul.Mesh.Server.Features.Login;
+
+/// <summary>The <c>Config</c> of an auth method of type <c>kubernetes</c>.</summary>
+internal sealed class KubernetesConfig
+{
+    public string Host { get; private set; } = "";
+
+    /// <summary>PEM; empty for the system's roots.</summary>
+    public string CaCertificate { get; private set; } = "";
+
+    /// <summary>The token of an account that may create TokenReviews.</summary>
+    public string ReviewerToken { get; private set; } = "";
+
+    /// <summary>Take the three above from the server's own pod.</summary>
+    public bool InCluster { get; private set; }
+
+    /// <summary>A bearer token must be for one of these; empty for the API server's own audience.</summary>
+    public ImmutableArray<string> Audiences { get; private set; } = [];
+
+    public bool VerifyPod { get; private set; }
+
+    private static JsonShape<KubernetesConfig> Shape { get; } = new JsonShape<KubernetesConfig>(() => new KubernetesConfig())
+        .Add("Host", static (ref r, d, p) => d.Host = JsonValues.String(ref r, p))
+        .Add("CACert", static (ref r, d, p) => d.CaCertificate = JsonValues.String(ref r, p))
+        .Add("ServiceAccountJWT", static (ref r, d, p) => d.ReviewerToken = JsonValues.String(ref r, p))
+        .Add("InCluster", static (ref r, d, p) => d.InCluster = JsonValues.Bool(ref r, p))
+        .Add("Audiences", static (ref r, d, p) => d.Audiences = JsonValues.Strings(ref r, p))
+        .Add("VerifyPod", static (ref r, d, p) => d.VerifyPod = JsonValues.Bool(ref r, p));
+
+    /// <exception cref="FormatException">The configuration is invalid.</exception>
+    public static KubernetesConfig Parse(string json)
+    {
+        try
+        {
+            var config = Shape.Decode(Encoding.UTF8.GetBytes(json));
+            config.Validate();
+            return config;
+        }
+        catch (Exception e) when (e is DecodeException or CryptographicException)
+        {
+            throw new FormatException(e.Message, e);
+        }
+    }
+
+    private void Validate()
+    {
+        if (Audiences.Any(string.IsNullOrWhiteSpace))
+            throw new FormatException("Audiences must not contain an empty string");
+        if (InCluster)
+        {
+            // With a Host, the server would send its own token there.
+            if (Host.Length + CaCertificate.Length + ReviewerToken.Length > 0)
+                throw new FormatException("InCluster cannot be combined with Host, CACert or ServiceAccountJWT");
+            return;
+        }
+
+        if (!Uri.TryCreate(Host, UriKind.Absolute, out var host) || (host.Scheme != Uri.UriSchemeHttps && !host.IsLoopback))
+            throw new FormatException("Host must be the https URL of the Kubernetes API server");
+        if (ReviewerToken.Length == 0)
+            throw new FormatException("ServiceAccountJWT is missing");
+        new X509Certificate2Collection().ImportFromPem(CaCertificate);
+    }
+}
