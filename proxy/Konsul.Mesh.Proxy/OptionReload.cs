@@ -8,7 +8,7 @@ using Microsoft.Extensions.Logging;
 namespace Konsul.Mesh.Proxy;
 
 /// <summary>Options that were read again: what can change while the proxy runs does, the rest is named and waits for the next start.</summary>
-internal sealed class OptionReload(ProgramContext context, ServerPool servers, SidecarState state, ILogger log)
+internal sealed class OptionReload(ProgramContext context, ServerPool servers, ServerTrust trust, SidecarState state, ILogger log)
 {
     private static readonly string[] Reloadable = [CommonOptions.LogLevel, "token", "upstream", "protocol"];
 
@@ -16,7 +16,16 @@ internal sealed class OptionReload(ProgramContext context, ServerPool servers, S
     public void Apply(OptionValues values)
     {
         var next = SidecarOptions.From(values);
-        servers.Token = next.Token;
+        if (context.Values.TextOrNull("login-method") is null && next.Token != servers.Credential.Secret)
+        {
+            servers.UseToken(next.Token);
+        }
+
+        if (next.ServerRoots is { } roots)
+        {
+            trust.Reload(roots);
+        }
+
         if (next.Service is { } service)
         {
             state.Registration?.Change(service.Protocol, service.Upstreams);

@@ -1,14 +1,12 @@
 using System.Net;
 using System.Net.Sockets;
 using Konsul.Mesh.Hosting;
-using Konsul.Mesh.Hosting.Admin;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Identity;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Proxy.Admin;
-using Konsul.Mesh.Proxy.Agent;
 using Konsul.Mesh.Proxy.Control;
 using Konsul.Mesh.Proxy.Core;
 using Konsul.Mesh.Proxy.Gateways;
@@ -41,8 +39,8 @@ internal sealed class Sidecar : IAsyncDisposable
     private readonly ServerTrust _trust;
     private readonly ServerPool _servers;
     private readonly ServerApi _api;
-    private readonly AdminEndpoint _admin;
-    private readonly AgentEndpoint _agent;
+    private readonly AclLogin? _login;
+    private readonly LocalEndpoints _endpoints;
     private readonly CancellationTokenSource _stop = new();
     private readonly TaskCompletionSource _registered = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly SidecarState _state;
@@ -60,26 +58,23 @@ internal sealed class Sidecar : IAsyncDisposable
 
         _trust = new ServerTrust(options.ServerRoots, options.CacheDirectory, context.Time, _log);
         _servers = new ServerPool(options.Servers, _trust, options.Token, context.Time, _log) { Node = options.RegistrationNode };
-        _api = new ServerApi(_servers, context.Time);
-        _state = new SidecarState(context, _trust);
-        _hotRestart = new HotRestart(options.HotRestart, context.Time, _log);
-        var browsers = new BrowserGuard([.. options.AllowedHosts, options.AdminAddress.Host, options.AgentAddress.Host]);
-        _admin = new AdminEndpoint(
-            context.Admin(options.AdminAddress, options.DrainTimeout) with { WriteFrom = options.AdminWriteFrom, Browsers = browsers });
-        _admin.MapGet("/healthz", http => _state.LivenessFailure is { } reason
-            ? PlainResponse.WriteAsync(http, 503, $"not live: {reason}\n")
-            : PlainResponse.WriteAsync(http, "alive\n"));
-        var relay = new AgentRelay(_servers, () => _state.Discovery.Connected, browsers, _log);
-        _agent = new AgentEndpoint(options.AgentAddress, relay, context.Logging);
+        _api = new ServerApi(_servers, options.Namespace, context.Time);
+        _login = options.Login is { } login ? new AclLogin(login, _servers, _api, context.Time, SystemRandom.Instance, _log) : null;
+        _state = new SidecarState(context, _trust, _login);
+        _servers.TokenChanged += _state.RetryNow;
+        _hotRestart = new HotRestart(options.HotRestart, options.HealthAddress is not null, context.Time, _log);
+        _endpoints = new LocalEndpoints(context, options, _servers, _state, _log);
     }
 
     /// <summary>Until a signal or POST /drain ended it. The exit code.</summary>
     public async Task<int> RunAsync()
     {
         using var working = _context.Drain.Watch();
-        var reload = new OptionReload(_context, _servers, _state, _log);
+        var reload = new OptionReload(_context, _servers, _trust, _state, _log);
         using var signals = _context.WatchSignals(_options.DrainTimeout, reload.Apply);
         using var file = _context.WatchFile(reload.Apply);
+        using var token = Watch(_options.TokenFile, reload);
+        using var roots = Watch(_options.ServerRootsFile, reload);
         await _hotRestart.StartAsync(_stop.Token);
         if (!_hotRestart.HasParent)
         {
@@ -88,6 +83,11 @@ internal sealed class Sidecar : IAsyncDisposable
 
         _context.Ports.Add("admin", _hotRestart.AdminPort.Port);
         _context.Ports.Add("agent", _hotRestart.AgentPort.Port);
+        if (_hotRestart.HealthPort.Port > 0)
+        {
+            _context.Ports.Add("health", _hotRestart.HealthPort.Port);
+        }
+
         var draining = _context.WhenDrainingAsync();
         var node = new ProxyNode { Node = _options.RegistrationNode ?? _options.Node, Version = typeof(Sidecar).Assembly.GetName().Version?.ToString(3) ?? "" };
         var identity = CreateIdentity(node);
@@ -100,8 +100,8 @@ internal sealed class Sidecar : IAsyncDisposable
         var byHost = new LocalListeners(_options.OutboundAddress, _options.OutboundRequired, _log, isInherited);
         var inbound = ReserveInbound(engine) ?? engine.InheritedInbound;
         _context.Ports.Write();
-        AdminPages.Map(_admin, engine, () => _state.Discovery, identity, _outside, _context.Time);
-        _admin.MapPost("/drain", new InboundDrain(_context, _state, () => engine.Current, _options.DrainTimeout).HandleAsync);
+        AdminPages.Map(_endpoints.Admin, engine, () => _state.Discovery, identity, _outside, _context.Time);
+        _endpoints.Admin.MapPost("/drain", new InboundDrain(_context, _state, () => engine.Current, _options.DrainTimeout).HandleAsync);
         _state.Watch(identity);
 
         var joining = JoinAsync(node, identity, engine, byHost, inbound);
@@ -118,8 +118,7 @@ internal sealed class Sidecar : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _stop.CancelAsync();
-        await _agent.DisposeAsync();
-        await _admin.DisposeAsync();
+        await _endpoints.DisposeAsync();
         _hotRestart.Dispose();
         _state.Dispose();
         _servers.Dispose();
@@ -141,13 +140,10 @@ internal sealed class Sidecar : IAsyncDisposable
         await WaitForServerAsync();
         var monitor = new ServerMonitor(_servers, () => discovery.State, _state.RetryNow, _context.Time);
         List<Task> loops = [renewing, RunDiscoveryAsync(identity, discovery), monitor.RunAsync(_stop.Token)];
-        if (registration is null)
+        loops.Add(RegisterAsync(node, registration));
+        if (_login is not null)
         {
-            _registered.TrySetResult();
-        }
-        else
-        {
-            loops.Add(RegisterAsync(registration));
+            loops.Add(_login.RunAsync(_stop.Token));
         }
 
         if (_options.HotRestart is not null)
@@ -165,11 +161,12 @@ internal sealed class Sidecar : IAsyncDisposable
         await Task.WhenAll(loops);
     }
 
-    private async Task OpenEndpointsAsync()
-    {
-        await _admin.StartAsync(_stop.Token, _hotRestart.AdminPort);
-        await _agent.StartAsync(_hotRestart.AgentPort);
-    }
+    private Task OpenEndpointsAsync() => _endpoints.StartAsync(_hotRestart, _stop.Token);
+
+    private Task LoggedInAsync() => _login?.LoggedIn.WaitAsync(_stop.Token) ?? Task.CompletedTask;
+
+    private FileWatcher? Watch(string? path, OptionReload reload) =>
+        path is null ? null : new FileWatcher(path, () => _context.Reload(reload.Apply), _context.Time);
 
     private async Task RunHotRestartAsync(ProxyEngine engine)
     {
@@ -193,8 +190,18 @@ internal sealed class Sidecar : IAsyncDisposable
     private async Task RunDiscoveryAsync(IdentityClient identity, DiscoveryClient discovery)
     {
         await identity.WaitAsync(_stop.Token);
+        await LoggedInAsync();
         _servers.UseIdentity(identity);
-        await discovery.RunAsync(_stop.Token);
+        while (!_stop.IsCancellationRequested)
+        {
+            // A stream ends with the token that opened it, so a new token resumes it at once. The configuration stays in force.
+            using var stream = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
+            var replaced = _servers.Credential.Replaced;
+            var running = discovery.RunAsync(stream.Token);
+            await Task.WhenAny(running, replaced);
+            await stream.CancelAsync();
+            await running;
+        }
     }
 
     private async Task<SelfRegistration?> PrepareRegistrationAsync(ProxyNode node, IPEndPoint? inbound)
@@ -207,7 +214,7 @@ internal sealed class Sidecar : IAsyncDisposable
 
         var address = service.Address ?? await FindAddressAsync(inbound);
         var id = service.Id ?? RegistrationBody.DefaultId(service, address);
-        node.ProxyId = service.Gateway is null ? RegistrationBody.SidecarId(id) : id;
+        node.ProxyId = QualifiedName.Of(service.Namespace, service.Gateway is null ? RegistrationBody.SidecarId(id) : id);
         return _state.Registration = new SelfRegistration(
             service, id, address, inbound?.Port ?? service.Gateway?.Listen.Port ?? 0, _api, _context.Time, _log)
         {
@@ -249,11 +256,18 @@ internal sealed class Sidecar : IAsyncDisposable
         }
     }
 
-    private async Task RegisterAsync(SelfRegistration registration)
+    private async Task RegisterAsync(ProxyNode node, SelfRegistration? registration)
     {
-        var running = registration.RunAsync(_stop.Token);
-        await Task.WhenAny(registration.Registered, running);
+        await LoggedInAsync();
+        if (_options.IsPod)
+        {
+            await new PodRegistration(_api, _context.Time, _log).WaitAsync(node.Node, node.ProxyId, _stop.Token);
+        }
+
+        var running = registration?.RunAsync(_stop.Token) ?? Task.Delay(Timeout.InfiniteTimeSpan, _context.Time, _stop.Token);
+        await Task.WhenAny(registration?.Registered ?? Task.CompletedTask, running);
         _registered.TrySetResult();
+        _state.RetryNow();
         await running;
     }
 
@@ -264,7 +278,8 @@ internal sealed class Sidecar : IAsyncDisposable
         new IdentityOptions
         {
             CacheDirectory = _options.CacheDirectory,
-            CacheOwner = (_options.SidecarFor ?? _options.Service!.Id ?? _options.Service.Name) + (outside.Length > 0 ? $"/{outside}" : ""),
+            CacheOwner = (_options.SidecarFor ?? _options.Service!.QualifiedId ?? _options.Service.Name)
+                + (outside.Length > 0 ? $"/{outside}" : ""),
         },
         _context.Time,
         SystemRandom.Instance,
@@ -360,8 +375,10 @@ internal sealed class Sidecar : IAsyncDisposable
             await Task.Delay(pause, _context.Time, _context.Drain.Forced).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
+        var logout = _login is null || _hotRestart.IsReplaced ? Task.CompletedTask : _login.LogoutAsync(_context.Drain.Forced);
         var left = _options.DrainTimeout - _context.Time.GetElapsedTime(started);
         await engine.DrainAsync(left > TimeSpan.Zero ? left : TimeSpan.Zero, _context.Drain.Forced).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await logout;
         _log.LogInformation("Drained.");
     }
 }

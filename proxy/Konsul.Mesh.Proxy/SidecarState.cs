@@ -14,7 +14,7 @@ using Microsoft.Extensions.Logging;
 namespace Konsul.Mesh.Proxy;
 
 /// <summary>What others see of a running sidecar: readiness, ports, metrics.</summary>
-internal sealed class SidecarState(ProgramContext context, ServerTrust trust) : IDisposable
+internal sealed class SidecarState(ProgramContext context, ServerTrust trust, AclLogin? login) : IDisposable
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
 
@@ -47,6 +47,7 @@ internal sealed class SidecarState(ProgramContext context, ServerTrust trust) : 
     /// </summary>
     public string? LivenessFailure => _identity.IsMet || Registration is { IsDeregistered: true } ? null
         : trust.LastRefusal is { } refusal ? $"no valid certificate, and the server is not trusted: {refusal}"
+        : login is { IsUnavailable: true } ? null
         : (_certificates?.Denial ?? Registration?.Rejection) is { } denial
             ? $"no valid certificate, and the servers refuse to issue one: {denial}"
         : null;
@@ -141,7 +142,10 @@ internal sealed class SidecarState(ProgramContext context, ServerTrust trust) : 
     private void UpdateReadiness(IdentityClient identity)
     {
         _names.RenewIfNeeded(identity);
-        if ((Registration?.Rejection ?? Discovery.Denial) is { } reason)
+
+        // A token that expires while no login is possible is part of an outage, which the proxy rides out on its last configuration.
+        var denial = login is { IsUnavailable: true } ? null : Registration?.Rejection ?? Discovery.Denial;
+        if ((login?.Refusal ?? denial) is { } reason)
         {
             _registration.NotMet(reason);
         }

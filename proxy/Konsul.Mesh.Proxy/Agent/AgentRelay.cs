@@ -10,7 +10,8 @@ using Microsoft.Extensions.Logging;
 namespace Konsul.Mesh.Proxy.Agent;
 
 /// <summary>Passes the workload's requests on to a server and the answer back, streaming both ways; blocking queries wait as long as they like.</summary>
-internal sealed class AgentRelay(ServerPool servers, Func<bool> isConnected, BrowserGuard browsers, ILogger log)
+/// <param name="lendsToken">False for a login token: in a pod, a Service can expose loopback ports to the mesh.</param>
+internal sealed class AgentRelay(ServerPool servers, bool lendsToken, Func<bool> isConnected, BrowserGuard browsers, ILogger log)
 {
     private static readonly HashSet<string> HopByHop = new(StringComparer.OrdinalIgnoreCase)
     {
@@ -47,7 +48,7 @@ internal sealed class AgentRelay(ServerPool servers, Func<bool> isConnected, Bro
         }
     }
 
-    private static async Task<bool> TryFillAsync(HttpContext context, AgentRoute route, HttpRequestMessage request)
+    private async Task<bool> TryFillAsync(HttpContext context, AgentRoute route, HttpRequestMessage request)
     {
         if (route.IsShortRegistration)
         {
@@ -81,7 +82,7 @@ internal sealed class AgentRelay(ServerPool servers, Func<bool> isConnected, Bro
         }
 
         // A caller with a token of its own, in any of Consul's three places, acts for itself.
-        if (context.Request.Query.ContainsKey("token") || context.Request.Headers.Authorization.Count > 0)
+        if (!lendsToken || context.Request.Query.ContainsKey("token") || context.Request.Headers.Authorization.Count > 0)
         {
             request.Options.Set(ServerPool.OwnToken, true);
         }

@@ -11,13 +11,19 @@ internal sealed class GatedSigner(ServerPool servers, Task registered, ProxyNode
     public async Task<SignedChain> SignAsync(ReadOnlyMemory<byte> csr, CancellationToken cancellationToken)
     {
         await registered.WaitAsync(cancellationToken);
-        var link = servers.Link(servers.Preferred);
+        var (link, credential) = (servers.Link(servers.Preferred), servers.Credential);
         var client = new Certificates.CertificatesClient(link.Invoker);
         try
         {
-            return await new GrpcCertificateSigner(client, node.ProxyId, node.Node, servers.Headers, service).SignAsync(csr, cancellationToken);
+            return await new GrpcCertificateSigner(client, node.ProxyId, node.Node, credential.Headers, service)
+                .SignAsync(csr, cancellationToken);
         }
-        catch (RpcException e) when (e.StatusCode is not (StatusCode.InvalidArgument or StatusCode.PermissionDenied or StatusCode.NotFound))
+        catch (RpcException e) when (e.StatusCode == StatusCode.PermissionDenied)
+        {
+            credential.Reject();
+            throw;
+        }
+        catch (RpcException e) when (e.StatusCode is not (StatusCode.InvalidArgument or StatusCode.NotFound))
         {
             // A server that is away, or signs too many already: the next attempt goes elsewhere. A refusal would be the same there.
             servers.Avoid(link.Address);

@@ -1,18 +1,37 @@
 using System.Net;
 using System.Net.Http.Headers;
 using System.Text.Json.Nodes;
+using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
 
 namespace Konsul.Mesh.Proxy.Control;
 
 /// <summary>The proxy's own calls to the agent API. After a server's failure the next call goes to another one.</summary>
-internal sealed class ServerApi(ServerPool servers, TimeProvider time)
+/// <param name="ns">The namespace of the proxy's service.</param>
+internal sealed class ServerApi(ServerPool servers, string ns, TimeProvider time)
 {
     private const int MaxReason = 300;
 
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(3);
 
+    /// <summary>Longer than the server waits for the Kubernetes API server, and than a blocking query.</summary>
+    private static readonly TimeSpan LongTimeout = TimeSpan.FromSeconds(15);
+
     private bool _timedOut;
+
+    public Task<ApiResult> LoginAsync(string method, string bearerToken, CancellationToken cancellation) =>
+        PostAsync("/v1/acl/login", null, new JsonObject { ["AuthMethod"] = method, ["BearerToken"] = bearerToken }, cancellation);
+
+    public Task<ApiResult> LogoutAsync(string secret, CancellationToken cancellation) =>
+        PostAsync("/v1/acl/logout", secret, null, cancellation);
+
+    /// <summary>A blocking query for the services on a node.</summary>
+    public async Task<ApiResult> NodeServicesAsync(string node, string index, CancellationToken cancellation)
+    {
+        using var request = new HttpRequestMessage();
+        var target = Scoped($"/v1/catalog/node-services/{Uri.EscapeDataString(node)}?wait=10s&index={index}");
+        return await SendSlowAsync(request, target, cancellation);
+    }
 
     public Task<ApiResult> RegisterAsync(JsonObject registration, RegistrationVersion version, CancellationToken cancellation) =>
         PutAsync("/v1/agent/service/register?replace-existing-checks=true", registration, version, cancellation);
@@ -32,7 +51,8 @@ internal sealed class ServerApi(ServerPool servers, TimeProvider time)
     public async Task<bool?> IsInCatalogAsync(string service, string id, CancellationToken cancellation)
     {
         using var request = new HttpRequestMessage();
-        var result = await SendAsync(servers.Link(servers.Preferred), request, $"/v1/catalog/service/{service}?consistent", cancellation);
+        var target = Scoped($"/v1/catalog/service/{service}?consistent");
+        var result = await SendAsync(servers.Link(servers.Preferred), request, target, null, cancellation);
         return result.IsSuccess
             ? result.Body.StartsWith('[') && JsonNode.Parse(result.Body)!.AsArray().Any(entry => (string?)entry?["ServiceID"] == id)
             : null;
@@ -42,11 +62,10 @@ internal sealed class ServerApi(ServerPool servers, TimeProvider time)
     {
         using var request = new HttpRequestMessage(HttpMethod.Put, (Uri?)null);
         request.Headers.Add(RegistrationVersion.Header, version.ToString());
-        if (body is not null)
-            request.Content = new StringContent(body.ToJsonString(), new MediaTypeHeaderValue("application/json"));
+        request.Content = ContentOf(body);
 
         var link = servers.Link(servers.Preferred);
-        var result = await SendAsync(link, request, target, cancellation);
+        var result = await SendAsync(link, request, Scoped(target), null, cancellation);
         if (result.Status is HttpStatusCode.TooManyRequests or HttpStatusCode.ServiceUnavailable)
             servers.Avoid(link.Address);
         else if (result.IsServerFault)
@@ -54,26 +73,58 @@ internal sealed class ServerApi(ServerPool servers, TimeProvider time)
         return result;
     }
 
-    private async Task<ApiResult> SendAsync(ServerLink link, HttpRequestMessage request, string target, CancellationToken cancellation)
+    private static StringContent? ContentOf(JsonObject? body) =>
+        body is null ? null : new StringContent(body.ToJsonString(), new MediaTypeHeaderValue("application/json"));
+
+    private string Scoped(string target) =>
+        NamespacedKey.IsDefault(ns) ? target : $"{target}{(target.Contains('?', StringComparison.Ordinal) ? '&' : '?')}ns={ns}";
+
+    private async Task<ApiResult> PostAsync(string target, string? secret, JsonObject? body, CancellationToken cancellation)
+    {
+        using var request = new HttpRequestMessage(HttpMethod.Post, (Uri?)null) { Content = ContentOf(body) };
+        request.Options.Set(ServerPool.OwnToken, true);
+        if (secret is not null)
+            request.Headers.Add(AclCredential.Header, secret);
+        return await SendSlowAsync(request, target, cancellation);
+    }
+
+    /// <summary>A server that responds keeps its connection, which may carry the discovery stream.</summary>
+    private async Task<ApiResult> SendSlowAsync(HttpRequestMessage request, string target, CancellationToken cancellation)
+    {
+        var link = servers.Link(servers.Preferred);
+        var result = await SendAsync(link, request, target, LongTimeout, cancellation);
+        if (result.Status is null)
+            servers.Reset(link);
+        else if (result.IsServerFault)
+            servers.Avoid(link.Address);
+        return result;
+    }
+
+    private async Task<ApiResult> SendAsync(
+        ServerLink link, HttpRequestMessage request, string target, TimeSpan? limit, CancellationToken cancellation)
     {
         // The retry of a timeout gets longer, since it includes a handshake and the machine may just be slow.
-        var timeout = _timedOut ? ServerLink.ConnectTimeout : RequestTimeout;
+        var timeout = limit ?? (_timedOut ? ServerLink.ConnectTimeout : RequestTimeout);
+        var credential = request.Options.TryGetValue(ServerPool.OwnToken, out _) ? null : servers.Credential;
         _timedOut = false;
         using var deadline = new CancellationTokenSource(timeout, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellation);
         try
         {
             using var response = await servers.SendAsync(link, request, target, either.Token);
+            if (response.StatusCode == HttpStatusCode.Forbidden)
+                credential?.Reject();
             var text = await response.Content.ReadAsStringAsync(either.Token);
             var reason = response.IsSuccessStatusCode ? "" : $"{(int)response.StatusCode} {text[..Math.Min(text.Length, MaxReason)]}".Trim();
             return new ApiResult(response.StatusCode, reason)
             {
                 Body = text,
+                Index = Header(response, "X-Consul-Index"),
                 Node = Header(response, RegistrationVersion.NodeHeader),
                 Version = RegistrationVersion.Parse(Header(response, RegistrationVersion.Header)),
             };
         }
-        catch (HttpRequestException e)
+        catch (Exception e) when (e is HttpRequestException or IOException)
         {
             return new ApiResult(null, $"{link.Address} is unreachable: {e.Message}");
         }

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Security.Cryptography.X509Certificates;
 using Grpc.Core;
+using Grpc.Core.Interceptors;
 using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Identity;
@@ -14,17 +15,17 @@ namespace Konsul.Mesh.Proxy.Control;
 internal sealed class ServerPool(IReadOnlyList<HostPort> servers, ServerTrust trust, string? token, TimeProvider time, ILogger log)
     : IDisposable
 {
-    public const string TokenHeader = "X-Consul-Token";
-
     /// <summary>Set on a request whose caller authenticates itself: this proxy's token stays out of it.</summary>
     public static readonly HttpRequestOptionsKey<bool> OwnToken = new("own-token");
 
     private readonly ConcurrentDictionary<string, ServerLink> _links = new(StringComparer.Ordinal);
     private volatile IIdentitySource? _identity;
+    private volatile AclCredential _credential = new(token);
     private volatile int _preferred;
 
-    /// <summary>Shown from the next request on; null for none.</summary>
-    public string? Token { get; set; } = token;
+    public event Action? TokenChanged;
+
+    public AclCredential Credential => _credential;
 
     /// <summary>The node that this proxy registers on, which scopes ids in the agent API; null if it does not register.</summary>
     public string? Node { get; init; }
@@ -33,9 +34,16 @@ internal sealed class ServerPool(IReadOnlyList<HostPort> servers, ServerTrust tr
 
     public string Preferred => Addresses[_preferred % Addresses.Count];
 
-    public Metadata Headers => Token is { } own ? new Metadata { { TokenHeader.ToLowerInvariant(), own } } : [];
+    public Metadata Headers => _credential.Headers;
 
-    public CallInvoker Dial(string address) => Link(address).Invoker;
+    public CallInvoker Dial(string address) => Link(address).Invoker.Intercept(new RejectionInterceptor(_credential));
+
+    /// <summary>Sends this token from the next request on; null for none.</summary>
+    public void UseToken(string? secret)
+    {
+        Interlocked.Exchange(ref _credential, new AclCredential(secret)).Retire();
+        TokenChanged?.Invoke();
+    }
 
     /// <summary>From now on the own certificate is shown to servers, on new connections.</summary>
     public void UseIdentity(IIdentitySource identity)
@@ -79,9 +87,10 @@ internal sealed class ServerPool(IReadOnlyList<HostPort> servers, ServerTrust tr
             request.Headers.Add(RegistrationVersion.NodeHeader, Node);
         }
 
-        if (Token is { } own && !request.Headers.Contains(TokenHeader) && !request.Options.TryGetValue(OwnToken, out _))
+        if (_credential.Secret is { } own && !request.Headers.Contains(AclCredential.Header)
+            && !request.Options.TryGetValue(OwnToken, out _))
         {
-            request.Headers.TryAddWithoutValidation(TokenHeader, own);
+            request.Headers.TryAddWithoutValidation(AclCredential.Header, own);
         }
 
         try

@@ -8,19 +8,25 @@ namespace Konsul.Mesh.Proxy.Control;
 
 /// <summary>
 /// Whom this proxy takes for a server: who proves a server's SPIFFE id under the pinned roots. Roots come from --ca-cert, else from the
-/// cache, else from the first server that answers; afterwards only the trust domain's own rotation changes them.
+/// cache, else from the first server that answers;
+/// afterwards the trust domain's rotation and changes to --ca-cert update them.
 /// </summary>
 internal sealed class ServerTrust
 {
+    private static readonly EqualityComparer<ReadOnlyMemory<byte>> RootComparer =
+        EqualityComparer<ReadOnlyMemory<byte>>.Create((a, b) => a.Span.SequenceEqual(b.Span), root => root.Length);
+
     private readonly string? _path;
     private readonly TimeProvider _time;
     private readonly ILogger _log;
     private volatile TrustBundle? _pinned;
+    private TrustBundle? _given;
 
     public ServerTrust(TrustBundle? given, string? cacheDirectory, TimeProvider time, ILogger log)
     {
         (_time, _log) = (time, log);
         _path = cacheDirectory is null ? null : Path.Combine(cacheDirectory, "server-roots.pem");
+        _given = given;
         _pinned = given ?? ReadCache();
     }
 
@@ -65,6 +71,23 @@ internal sealed class ServerTrust
 
         _pinned = bundle;
         WriteCache(bundle);
+    }
+
+    /// <summary>
+    /// Takes the roots of a changed --ca-cert. The file may lag behind the pushed bundle, so within one trust domain it only adds roots;
+    /// the next pushed bundle removes the retired ones.
+    /// </summary>
+    public void Reload(TrustBundle given)
+    {
+        if (_given is { } before && SameRoots(before, given))
+        {
+            return;
+        }
+
+        _given = given;
+        _pinned = _pinned is { } pinned && pinned.TrustDomain == given.TrustDomain
+            ? new TrustBundle(given.TrustDomain, [.. given.Roots.Union(pinned.Roots, RootComparer)])
+            : given;
     }
 
     private static bool SameRoots(TrustBundle a, TrustBundle b) =>

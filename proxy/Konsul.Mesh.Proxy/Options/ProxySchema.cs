@@ -1,5 +1,6 @@
 using System.Reflection;
 using Konsul.Mesh.Hosting.Options;
+using Konsul.Mesh.Model;
 
 namespace Konsul.Mesh.Proxy.Options;
 
@@ -15,6 +16,15 @@ internal static class ProxySchema
                 Check = CheckServer,
             },
             OptionSpec.Secret("token", "ACL token for the control plane"),
+            OptionSpec.Text("token-file", "File containing the ACL token, used if --token is not set; reread when it changes") with
+            {
+                Placeholder = "FILE",
+            },
+            OptionSpec.Text("login-method", "ACL auth method to log in with, instead of using a fixed token") with { Placeholder = "NAME" },
+            OptionSpec.Text("login-bearer-token-file", "File containing the bearer token for --login-method; reread at each login") with
+            {
+                Placeholder = "FILE",
+            },
             OptionSpec.Text(
                 "node", "Catalog node name; default: the host name, or with --sidecar-for the server's node that has the service"),
             OptionSpec.Text("ca-cert", "CA certificates that verify the servers; default: trust the first server's roots on first use") with
@@ -58,8 +68,21 @@ internal static class ProxySchema
             OptionSpec.Duration("drain-timeout", "Maximum time to drain in-flight traffic on shutdown", "30s"))
         .Add(LimitOptions.Options)
         .Verb("sidecar", "Run a sidecar proxy for a service",
-            OptionSpec.Text("sidecar-for", "ID of a registered service instance to proxy for") with { Placeholder = "SERVICE_ID" },
-            OptionSpec.Text("service", "Register a service with this name, and deregister it on shutdown") with { Placeholder = "NAME" },
+            OptionSpec.Text("sidecar-for", "ID of a registered service instance to proxy for") with
+            {
+                Placeholder = "[NAMESPACE/]SERVICE_ID",
+            },
+            OptionSpec.Text("pod", "Kubernetes pod whose catalog node has --sidecar-for; the proxy waits for it to be registered") with
+            {
+                Placeholder = "NAMESPACE/NAME",
+                Check = text => text.Split('/') is [var ns, { Length: > 0 }] && Names.CheckName(ns) is null
+                    ? null
+                    : $"must be NAMESPACE/NAME, not \"{text}\"",
+            },
+            OptionSpec.Text("service", "Register a service with this name, and deregister it on shutdown") with
+            {
+                Placeholder = "[NAMESPACE/]NAME",
+            },
             OptionSpec.Integer("service-port", "Local port of the app", null, 1, ushort.MaxValue),
             OptionSpec.Text("service-id", "Service instance ID; default: NAME-ADDRESS-PORT") with { Placeholder = "ID" },
             OptionSpec.Text("service-address",
@@ -67,11 +90,23 @@ internal static class ProxySchema
             OptionSpec.Choice("protocol", "Protocol of the app", "auto", "auto", "tcp", "http", "http2", "grpc"),
             OptionSpec.List("upstream", "Upstream service and the local port that exposes it; may be repeated") with
             {
-                Placeholder = "NAME:LOCAL_PORT[:DATACENTER]",
+                Placeholder = "[NAMESPACE/]NAME:LOCAL_PORT[:DATACENTER]",
                 Check = text => UpstreamOption.TryParse(text, out _, out var reason) ? null : reason,
             },
             OptionSpec.Listen("inbound-addr", "Address of the inbound mTLS listener; default: assigned by the server"),
             OptionSpec.Listen("outbound-addr", "Address of the outbound listener, which routes by Host header", DefaultOutbound),
+            HealthAddress,
+            OptionSpec.Text("app-probes", "JSON object of Kubernetes probe handlers, which --health-addr runs at /app-health/NAME") with
+            {
+                Placeholder = "JSON",
+            },
+            OptionSpec.Text("app-probe-host", "Host that --app-probes connect to", "127.0.0.1") with
+            {
+                Placeholder = "HOST",
+                Check = text => Uri.CheckHostName(text) == UriHostNameType.Unknown
+                    ? $"must be a host name or an IP address, not \"{text}\""
+                    : null,
+            },
             TrustedHops("Number of trailing X-Forwarded-For entries to trust in the app's requests"),
             ForwardClientCertificate)
         .Verb("gateway", "Run an ingress, terminating or mesh gateway",
@@ -95,8 +130,12 @@ internal static class ProxySchema
             },
             OptionSpec.Text("key-file", "Ingress: PEM private key for --cert-file") with { Placeholder = "FILE" },
             OptionSpec.Duration("session-ttl", "Ingress: idle lifetime of client sessions stored in --redis; 0s disables sessions", "0s"),
+            HealthAddress,
             TrustedHops("Ingress: number of trusted proxies in front that append to X-Forwarded-For"),
             ForwardClientCertificate)
+        .Verb(WaitOptions.Verb, "Wait until a running proxy is ready",
+            OptionSpec.Listen("health-addr", "The proxy's --health-addr", "127.0.0.1:20200"),
+            OptionSpec.Duration("timeout", "Maximum time to wait", "2m"))
         .RequireValue("ca-cert", "redis-tls", "redis-ca-cert", "cert-file", "key-file", "inbound-addr", "admin-allow-write-from");
 
     public const string DefaultOutbound = "127.0.0.1:15001";
@@ -107,6 +146,9 @@ internal static class ProxySchema
     private static OptionSpec ForwardClientCertificate { get; } =
         OptionSpec.Flag(
             "forward-client-cert", "Keep the X-Forwarded-Client-Cert entries of the --trusted-hops proxies instead of removing them");
+
+    private static OptionSpec HealthAddress { get; } =
+        OptionSpec.Listen("health-addr", "Address that serves only probes and metrics; 0.0.0.0 includes IPv6");
 
     private static OptionSpec TrustedHops(string help) => OptionSpec.Integer("trusted-hops", help, 0, 0, 100);
 

@@ -1,14 +1,22 @@
 using System.Collections.Immutable;
+using Konsul.Mesh.Model;
 
 namespace Konsul.Mesh.Proxy.Options;
 
 /// <summary>The service that a sidecar registers by itself.</summary>
-/// <param name="Id">Null: made of name, address and port once the address is known.</param>
+/// <param name="Name">Qualified.</param>
+/// <param name="Id">Within the namespace. Null: made of name, address and port once the address is known.</param>
 /// <param name="Address">What peers are told; null: found out.</param>
 /// <param name="Protocol">auto, tcp, http, http2 or grpc.</param>
 internal sealed record ServiceOptions(
     string Name, string? Id, int Port, string? Address, string Protocol, ImmutableArray<UpstreamOption> Upstreams)
 {
+    public string Namespace => QualifiedName.NamespaceOf(Name);
+
+    public string BareName => QualifiedName.NameOf(Name);
+
+    public string? QualifiedId => Id is null ? null : QualifiedName.Of(Namespace, Id);
+
     /// <summary>Set: it is no app but this proxy itself.</summary>
     public GatewayOptions? Gateway { get; init; }
 }

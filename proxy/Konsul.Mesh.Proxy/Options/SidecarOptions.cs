@@ -4,6 +4,7 @@ using System.Security.Cryptography;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Model;
+using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Proxy.Control;
 using Konsul.Mesh.Proxy.Core.Configuration;
@@ -20,8 +21,11 @@ internal sealed record SidecarOptions
 
     public ServiceOptions? Service { get; private init; }
 
+    public string Namespace => Service?.Namespace ?? QualifiedName.NamespaceOf(SidecarFor!);
+
     /// <summary>Tells this sidecar from others; the same after a restart.</summary>
-    public string InstanceId => $"{Environment.MachineName}/{Node}/{SidecarFor ?? Service?.Id ?? $"{Service?.Name}:{Service?.Port}"}";
+    public string InstanceId =>
+        $"{Environment.MachineName}/{Node}/{SidecarFor ?? Service?.QualifiedId ?? $"{Service?.Name}:{Service?.Port}"}";
 
     public ProxyEngineOptions Engine => Limits with
     {
@@ -42,6 +46,20 @@ internal sealed record SidecarOptions
     public required ImmutableArray<HostPort> Servers { get; init; }
 
     public string? Token { get; private init; }
+
+    /// <summary>Set if the proxy gets its token by logging in.</summary>
+    public LoginOptions? Login { get; private init; }
+
+    public string? TokenFile { get; private init; }
+
+    public string? ServerRootsFile { get; private init; }
+
+    /// <summary>Whether konsul-controller registers this proxy, possibly after it has started.</summary>
+    public bool IsPod { get; private init; }
+
+    public HostPort? HealthAddress { get; private init; }
+
+    public ImmutableDictionary<string, ProbeOptions> AppProbes { get; private init; } = [];
 
     /// <summary>From --ca-cert; null: trust on first use.</summary>
     public TrustBundle? ServerRoots { get; private init; }
@@ -65,7 +83,7 @@ internal sealed record SidecarOptions
     /// <summary>An address that was asked for must be had; the default one may be missing.</summary>
     public bool OutboundRequired { get; private init; }
 
-    /// <summary>As given by --node; may be empty.</summary>
+    /// <summary>From --node or --pod; may be empty.</summary>
     public string Node { get; private init; } = "";
 
     /// <summary>The node that this proxy registers its service on; null with --sidecar-for.</summary>
@@ -93,7 +111,7 @@ internal sealed record SidecarOptions
     /// <summary>Whether also in what they say of the caller's certificate.</summary>
     public bool ForwardClientCertificate { get; private init; }
 
-    /// <exception cref="StartupException">Usage (64) or a bad --ca-cert file (65).</exception>
+    /// <exception cref="StartupException">Usage (64) or a bad --ca-cert or --token-file file (65).</exception>
     public static SidecarOptions From(OptionValues values)
     {
         if (values.List("server").Count == 0)
@@ -123,9 +141,18 @@ internal sealed record SidecarOptions
             throw Usage($"option --sidecar-for {reason}");
         }
 
+        var pod = values.TextOrNull("pod")?.Split('/');
+        if (pod is not null && (sidecarFor is null || values.TextOrNull("node") is not null))
+        {
+            throw Usage("option --pod requires --sidecar-for and cannot be combined with --node");
+        }
+
         return Common(values) with
         {
-            SidecarFor = sidecarFor,
+            SidecarFor = pod is null ? sidecarFor : QualifiedName.Resolve(pod[0], sidecarFor!),
+            Node = pod is null ? values.Text("node") : KubernetesCatalog.NodeName(pod[0], pod[1]),
+            IsPod = pod is not null,
+            AppProbes = ProbeOptions.Read(values),
             Service = sidecarFor is null ? ReadService(values) : null,
             InboundAddress = values.HostPortOrNull("inbound-addr"),
             OutboundAddress = values.HostPort("outbound-addr"),
@@ -136,7 +163,11 @@ internal sealed record SidecarOptions
     private static SidecarOptions Common(OptionValues values) => new()
     {
         Servers = [.. values.List("server").Select(text => HostPort.TryParse(text, out var address) ? address : default)],
-        Token = values.TextOrNull("token"),
+        Login = ReadLogin(values),
+        Token = values.TextOrNull("token") ?? (values.TextOrNull("token-file") is { } file ? ReadToken(file) : null),
+        TokenFile = values.TextOrNull("token-file"),
+        ServerRootsFile = values.TextOrNull("ca-cert"),
+        HealthAddress = values.HostPortOrNull("health-addr"),
         Node = values.Text("node"),
         ServerRoots = values.TextOrNull("ca-cert") is { } path ? ReadRoots(path) : null,
         AdminAddress = values.HostPort("admin-addr"),
@@ -182,7 +213,7 @@ internal sealed record SidecarOptions
     internal static (string Name, string? Id, string? Address) ReadNames(OptionValues values)
     {
         var (name, id, address) = (values.Text("service"), values.TextOrNull("service-id"), values.TextOrNull("service-address"));
-        if (Names.CheckName(name) is { } reason)
+        if (QualifiedName.Check(name) is { } reason)
         {
             throw Usage($"option --service {reason}, not \"{name}\"");
         }
@@ -198,9 +229,24 @@ internal sealed record SidecarOptions
         }
 
         return address is null || Uri.CheckHostName(address) != UriHostNameType.Unknown
-            ? (name, id, address)
+            ? (QualifiedName.Resolve("", name), id, address)
             : throw Usage($"option --service-address must be a host name or an IP address, not \"{address}\"");
     }
+
+    private static LoginOptions? ReadLogin(OptionValues values) =>
+        (values.TextOrNull("login-method"), values.TextOrNull("login-bearer-token-file")) switch
+        {
+            (null, null) => null,
+            (null, _) or (_, null) => throw Usage("options --login-method and --login-bearer-token-file must be set together"),
+            _ when (values.TextOrNull("token") ?? values.TextOrNull("token-file")) is not null =>
+                throw Usage("option --login-method cannot be combined with --token or --token-file"),
+            ({ } method, { } file) => new LoginOptions(method, file),
+        };
+
+    private static string ReadToken(string path) =>
+        TokenReader.TryRead(path, out var token, out var reason)
+            ? token
+            : throw new StartupException(ExitCode.BadFile, $"--token-file {path}: {reason}");
 
     private static TrustBundle ReadRoots(string path)
     {

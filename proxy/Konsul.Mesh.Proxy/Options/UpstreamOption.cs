@@ -4,7 +4,8 @@ using Konsul.Mesh.Model;
 
 namespace Konsul.Mesh.Proxy.Options;
 
-/// <summary>NAME:LOCAL_PORT[:DATACENTER]</summary>
+/// <summary>[NAMESPACE/]NAME:LOCAL_PORT[:DATACENTER]</summary>
+/// <param name="Service">As written: a bare name is in the namespace of the proxy's service.</param>
 /// <param name="Datacenter">Empty: the proxy's own.</param>
 internal sealed record UpstreamOption(string Service, int LocalPort, string Datacenter)
 {
@@ -18,7 +19,7 @@ internal sealed record UpstreamOption(string Service, int LocalPort, string Data
             return false;
         }
 
-        if (Names.CheckName(parts[0]) is { } badName)
+        if (QualifiedName.Check(parts[0]) is { } badName)
         {
             reason = $"has a service name that {badName}: \"{text}\"";
             return false;

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
+using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Proxy.Options;
 
@@ -22,10 +23,10 @@ internal static class RegistrationBody
         var isLocal = address.Length == 0 || address == "localhost" || (System.Net.IPAddress.TryParse(address, out var ip) && System.Net.IPAddress.IsLoopback(ip));
         if (service.Port == 0)
         {
-            return isLocal ? service.Name : $"{service.Name}-{address}";
+            return isLocal ? service.BareName : $"{service.BareName}-{address}";
         }
 
-        return string.Create(CultureInfo.InvariantCulture, $"{service.Name}-{(isLocal ? "" : address + "-")}{service.Port}");
+        return string.Create(CultureInfo.InvariantCulture, $"{service.BareName}-{(isLocal ? "" : address + "-")}{service.Port}");
     }
 
     /// <param name="service">What was asked for.</param>
@@ -40,7 +41,7 @@ internal static class RegistrationBody
             return new JsonObject
             {
                 ["ID"] = id,
-                ["Name"] = service.Name,
+                ["Name"] = service.BareName,
                 ["Kind"] = gateway.KindWord,
                 ["Address"] = address,
                 ["Port"] = inboundPort,
@@ -64,7 +65,17 @@ internal static class RegistrationBody
 
         var upstreams = service.Upstreams.Select(u =>
         {
-            var upstream = new JsonObject { ["DestinationName"] = u.Service, ["LocalBindAddress"] = "127.0.0.1", ["LocalBindPort"] = u.LocalPort };
+            var upstream = new JsonObject
+            {
+                ["DestinationName"] = QualifiedName.NameOf(u.Service),
+                ["LocalBindAddress"] = "127.0.0.1",
+                ["LocalBindPort"] = u.LocalPort,
+            };
+            if (QualifiedName.NamespaceOf(QualifiedName.Resolve(service.Namespace, u.Service)) is var ns && ns != service.Namespace)
+            {
+                upstream["DestinationNamespace"] = ns;
+            }
+
             if (u.Datacenter.Length > 0)
             {
                 upstream["Datacenter"] = u.Datacenter;
@@ -75,7 +86,7 @@ internal static class RegistrationBody
         return new JsonObject
         {
             ["ID"] = id,
-            ["Name"] = service.Name,
+            ["Name"] = service.BareName,
             ["Address"] = address,
             ["Port"] = service.Port,
             ["Check"] = Check(id, "App accepts connections", status),

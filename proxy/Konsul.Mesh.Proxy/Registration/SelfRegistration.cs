@@ -142,7 +142,7 @@ internal sealed class SelfRegistration(
         else if (result.Status == HttpStatusCode.NotFound && IsOnServerNode)
         {
             // A 0.1.0 server responds so after a deregistration, and also when the entry is on another server's node.
-            if (await api.IsInCatalogAsync(_service.Name, id, cancellation) is var isListed && isListed == true)
+            if (await api.IsInCatalogAsync(_service.BareName, id, cancellation) is var isListed && isListed == true)
                 _isStale = true;
             else
                 Failed("Heartbeat", isListed is null ? result : result with { Status = HttpStatusCode.Gone });

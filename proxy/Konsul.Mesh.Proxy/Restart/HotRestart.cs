@@ -10,10 +10,11 @@ namespace Konsul.Mesh.Proxy.Restart;
 /// until the new one is ready, and both accept on the same sockets, so no connection is refused.
 /// </summary>
 /// <param name="path">Where processes of this sidecar meet; null: each starts and ends alone.</param>
-internal sealed class HotRestart(string? path, TimeProvider time, ILogger log) : IDisposable
+internal sealed class HotRestart(string? path, bool hasHealthPort, TimeProvider time, ILogger log) : IDisposable
 {
     private const string Admin = "admin";
     private const string Agent = "agent";
+    private const string Health = "health";
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
 
     /// <summary>Upstreams that the older process had and this one does not get after so long are gone.</summary>
@@ -25,6 +26,8 @@ internal sealed class HotRestart(string? path, TimeProvider time, ILogger log) :
     public InheritableListener AdminPort { get; } = new();
 
     public InheritableListener AgentPort { get; } = new();
+
+    public InheritableListener HealthPort { get; } = new();
 
     /// <summary>Another process serves until this one does.</summary>
     public bool HasParent => _parent is not null;
@@ -50,6 +53,10 @@ internal sealed class HotRestart(string? path, TimeProvider time, ILogger log) :
         log.LogInformation("Hot restart: taking over from the process at {Path}, which serves until this one is ready.", path);
         Inherit(AdminPort, Admin);
         Inherit(AgentPort, Agent);
+        if (hasHealthPort)
+        {
+            Inherit(HealthPort, Health);
+        }
     }
 
     /// <summary>Gives the engine what the older process listened on.</summary>
@@ -85,6 +92,7 @@ internal sealed class HotRestart(string? path, TimeProvider time, ILogger log) :
         IsReplaced = true;
         AdminPort.Leave();
         AgentPort.Leave();
+        HealthPort.Leave();
     }
 
     public void Dispose()
@@ -114,6 +122,18 @@ internal sealed class HotRestart(string? path, TimeProvider time, ILogger log) :
         }
     }
 
-    private async Task<IReadOnlyDictionary<string, Socket>> OfferAsync(ProxyEngine engine) =>
-        new Dictionary<string, Socket>(await engine.OfferListenersAsync()) { [Admin] = AdminPort.Socket!, [Agent] = AgentPort.Socket! };
+    private async Task<IReadOnlyDictionary<string, Socket>> OfferAsync(ProxyEngine engine)
+    {
+        var sockets = new Dictionary<string, Socket>(await engine.OfferListenersAsync())
+        {
+            [Admin] = AdminPort.Socket!,
+            [Agent] = AgentPort.Socket!,
+        };
+        if (HealthPort.Socket is { } health)
+        {
+            sockets[Health] = health;
+        }
+
+        return sockets;
+    }
 }

@@ -1,0 +1,3 @@
+namespace Konsul.Mesh.Proxy.Control;
+
+internal sealed record LoginOptions(string Method, string BearerTokenFile);

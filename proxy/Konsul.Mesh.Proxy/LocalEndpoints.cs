@@ -1,0 +1,49 @@
+using Konsul.Mesh.Hosting;
+using Konsul.Mesh.Hosting.Admin;
+using Konsul.Mesh.Proxy.Agent;
+using Konsul.Mesh.Proxy.Control;
+using Konsul.Mesh.Proxy.Health;
+using Konsul.Mesh.Proxy.Options;
+using Konsul.Mesh.Proxy.Restart;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Logging;
+
+namespace Konsul.Mesh.Proxy;
+
+/// <summary>The proxy's own HTTP endpoints: admin, agent and health.</summary>
+internal sealed class LocalEndpoints : IAsyncDisposable
+{
+    private readonly AgentEndpoint _agent;
+    private readonly HealthEndpoint _health;
+
+    public LocalEndpoints(ProgramContext context, SidecarOptions options, ServerPool servers, SidecarState state, ILogger log)
+    {
+        var browsers = new BrowserGuard([.. options.AllowedHosts, options.AdminAddress.Host, options.AgentAddress.Host]);
+        Admin = new AdminEndpoint(
+            context.Admin(options.AdminAddress, options.DrainTimeout) with { WriteFrom = options.AdminWriteFrom, Browsers = browsers });
+        Admin.MapGet("/healthz", LivenessAsync);
+        var relay = new AgentRelay(servers, lendsToken: options.Login is null, () => state.Discovery.Connected, browsers, log);
+        _agent = new AgentEndpoint(options.AgentAddress, relay, context.Logging);
+        _health = new HealthEndpoint(context, options, LivenessAsync, state.Serving);
+
+        Task LivenessAsync(HttpContext http) => state.LivenessFailure is { } reason
+            ? PlainResponse.WriteAsync(http, 503, $"not live: {reason}\n")
+            : PlainResponse.WriteAsync(http, "alive\n");
+    }
+
+    public AdminEndpoint Admin { get; }
+
+    public async Task StartAsync(HotRestart ports, CancellationToken cancellation)
+    {
+        await Admin.StartAsync(cancellation, ports.AdminPort);
+        await _agent.StartAsync(ports.AgentPort);
+        await _health.StartAsync(ports.HealthPort);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _health.DisposeAsync();
+        await _agent.DisposeAsync();
+        await Admin.DisposeAsync();
+    }
+}
