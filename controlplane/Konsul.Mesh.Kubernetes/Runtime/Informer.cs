@@ -16,6 +16,7 @@ internal sealed class Informer<T>(IKubernetes client, ResourceType type, Resourc
     private const int WatchSeconds = 300;
     private static readonly TimeSpan MissingTypeInterval = TimeSpan.FromSeconds(2);
     private readonly TaskCompletionSource _synced = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly string? _selector = type.Name is null ? null : $"metadata.name={type.Name}";
     private string? _version;
 
     /// <summary>Completes after the first list. A type that is not installed counts as empty.</summary>
@@ -67,7 +68,8 @@ internal sealed class Informer<T>(IKubernetes client, ResourceType type, Resourc
         for (string? next = null; ;)
         {
             using var response = await client.CustomObjects.ListClusterCustomObjectWithHttpMessagesAsync<Page>(
-                type.Group, type.Version, type.Plural, continueParameter: next, limit: PageSize, cancellationToken: cancellationToken);
+                type.Group, type.Version, type.Plural, continueParameter: next, fieldSelector: _selector, limit: PageSize,
+                cancellationToken: cancellationToken);
             items.AddRange(response.Body.Items.Select(Trim));
             next = response.Body.Metadata.ContinueProperty;
             if (string.IsNullOrEmpty(next))
@@ -85,7 +87,7 @@ internal sealed class Informer<T>(IKubernetes client, ResourceType type, Resourc
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellationToken);
         var events = client.CustomObjects.WatchListClusterCustomObjectAsync(
             type.Group, type.Version, type.Plural, allowWatchBookmarks: true, resourceVersion: _version, timeoutSeconds: WatchSeconds,
-            onError: e => throw e, cancellationToken: linked.Token);
+            fieldSelector: _selector, onError: e => throw e, cancellationToken: linked.Token);
         await foreach (var (kind, value) in events)
         {
             var item = Trim(KubernetesJson.Deserialize<T>((JsonElement)value));

@@ -3,5 +3,8 @@ namespace Konsul.Mesh.Kubernetes.Runtime;
 /// <summary>A Kubernetes resource type. The core group is "".</summary>
 internal sealed record ResourceType(string Group, string Version, string Plural)
 {
+    /// <summary>Restricts an informer to the objects of this name, which RBAC can grant with resourceNames.</summary>
+    public string? Name { get; init; }
+
     public override string ToString() => Group.Length == 0 ? Plural : $"{Plural}.{Group}";
 }

@@ -1,0 +1,103 @@
+using k8s.Models;
+using Konsul.Mesh.Injection;
+
+namespace Konsul.Mesh.Kubernetes.Catalog;
+
+/// <summary>
+/// Relates the pods, Services and EndpointSlices of one namespace without scanning. Each setter takes null for a deleted object and
+/// returns the names of the pods whose records may have changed. Not thread-safe.
+/// </summary>
+internal sealed class NamespaceIndex
+{
+    private readonly Dictionary<string, V1Pod> _pods = [];
+    private readonly Dictionary<string, V1Service> _services = [];
+    private readonly Dictionary<string, V1EndpointSlice> _slices = [];
+    private readonly MultiMap<(string, string)> _podsByLabel = new();
+    private readonly MultiMap<string> _podsByIdentity = new();
+    private readonly MultiMap<(string, string)> _servicesByLabel = new();
+    private readonly MultiMap<string> _slicesByPod = new();
+    private readonly MultiMap<string> _slicesByService = new();
+
+    public IEnumerable<string> Pods => _pods.Keys;
+
+    public PodInputs? InputsOf(string name, V1Namespace? ns)
+    {
+        if (!_pods.TryGetValue(name, out var pod))
+            return null;
+        var slices = _slicesByPod[name].Select(slice => _slices[slice]).ToList();
+        var services = Pairs(pod.Labels()).SelectMany(label => _servicesByLabel[label])
+            .Concat(slices.Select(SliceEndpoint.ServiceOf)).Append(IdentityOf(pod)).Distinct()
+            .Select(service => _services.GetValueOrDefault(service)).OfType<V1Service>();
+        return new PodInputs(pod, ns, [.. services], slices);
+    }
+
+    public IEnumerable<string> SetPod(string name, V1Pod? pod)
+    {
+        if (_pods.Remove(name, out var old))
+        {
+            _podsByIdentity.Remove(IdentityOf(old), name);
+            foreach (var label in Pairs(old.Labels()))
+                _podsByLabel.Remove(label, name);
+        }
+
+        if (pod is not null)
+        {
+            _pods[name] = pod;
+            _podsByIdentity.Add(IdentityOf(pod), name);
+            foreach (var label in Pairs(pod.Labels()))
+                _podsByLabel.Add(label, name);
+        }
+
+        return [name];
+    }
+
+    public IEnumerable<string> SetService(string name, V1Service? service)
+    {
+        _services.Remove(name, out var old);
+        foreach (var label in Pairs(old?.Spec.Selector))
+            _servicesByLabel.Remove(label, name);
+        if (service is not null)
+            _services[name] = service;
+
+        // A selected pod has every label of the selector, so one entry finds the Service. The rarest keeps lookups short.
+        if (service?.HasSelector() == true)
+            _servicesByLabel.Add(Pairs(service.Spec.Selector).MinBy(l => (_servicesByLabel[l].Count, _podsByLabel[l].Count)), name);
+        return
+        [
+            .. SelectedBy(old), .. SelectedBy(service), .. _podsByIdentity[name],
+            .. _slicesByService[name].SelectMany(slice => SliceEndpoint.Of(_slices[slice])).Select(e => e.Pod),
+        ];
+    }
+
+    public IEnumerable<string> SetSlice(string name, V1EndpointSlice? slice)
+    {
+        if (_slices.Remove(name, out var old))
+            _slicesByService.Remove(SliceEndpoint.ServiceOf(old), name);
+        if (slice is not null)
+        {
+            _slices[name] = slice;
+            _slicesByService.Add(SliceEndpoint.ServiceOf(slice), name);
+        }
+
+        var (before, after) = (SliceEndpoint.Of(old).ToHashSet(), SliceEndpoint.Of(slice).ToHashSet());
+        foreach (var endpoint in before)
+            _slicesByPod.Remove(endpoint.Pod, name);
+        foreach (var endpoint in after)
+            _slicesByPod.Add(endpoint.Pod, name);
+        if (PortsOf(old).SequenceEqual(PortsOf(slice)))
+            before.SymmetricExceptWith(after);
+        else
+            before.UnionWith(after);
+        return before.Select(e => e.Pod);
+    }
+
+    private IEnumerable<string> SelectedBy(V1Service? service) => service?.HasSelector() == true
+        ? Pairs(service.Spec.Selector).Select(l => _podsByLabel[l]).MinBy(pods => pods.Count)!.Where(pod => service.Selects(_pods[pod]))
+        : [];
+
+    private static string IdentityOf(V1Pod pod) => pod.GetAnnotation(Annotations.ServiceName) ?? "";
+
+    private static IEnumerable<(string, string)> Pairs(IDictionary<string, string>? labels) => labels?.Select(l => (l.Key, l.Value)) ?? [];
+
+    private static IEnumerable<(string, int?)> PortsOf(V1EndpointSlice? slice) => slice?.Ports?.Select(p => (p.Name, p.Port)) ?? [];
+}

@@ -1,0 +1,37 @@
+using System.Net;
+using k8s.Models;
+using Konsul.Mesh.Injection;
+using Konsul.Mesh.Model.Catalog;
+
+namespace Konsul.Mesh.Kubernetes.Catalog;
+
+/// <summary>What a pod object says about its place in the mesh.</summary>
+internal static class PodFacts
+{
+    public static string NodeName(this V1Pod pod) => KubernetesCatalog.NodeName(pod.Namespace(), pod.Name());
+
+    /// <summary>The annotation alone proves nothing: it may be copied into a manifest. A host's ports must never become a pod's.</summary>
+    public static bool IsInjected(this V1Pod pod) =>
+        pod.GetAnnotation(Annotations.Status) == "injected" && pod.Spec.HostNetwork != true
+        && pod.RunningContainers().Any(c => c.Name == SidecarDefaults.ContainerName);
+
+    public static bool IsFinished(this V1Pod pod) => pod.Status?.Phase is "Succeeded" or "Failed";
+
+    public static bool IsReady(this V1Pod pod) => pod.Status?.Conditions?.Any(c => c is { Type: "Ready", Status: "True" }) == true;
+
+    /// <summary>The primary address first.</summary>
+    public static List<IPAddress> Addresses(this V1Pod pod) =>
+    [
+        .. (pod.Status?.PodIPs ?? []).Select(a => a.Ip).Prepend(pod.Status?.PodIP)
+            .Select(text => IPAddress.TryParse(text, out var address) ? address : null).OfType<IPAddress>().Distinct(),
+    ];
+
+    /// <summary>A TCP port given by number or by the name of a container port; null if there is none.</summary>
+    public static int? ResolvePort(this V1Pod pod, string port) => ushort.TryParse(port, out var number) && number > 0
+        ? number
+        : pod.RunningContainers().SelectMany(c => c.Ports ?? []).FirstOrDefault(p => p.Name == port && p.Protocol is null or "TCP")
+            ?.ContainerPort;
+
+    private static IEnumerable<V1Container> RunningContainers(this V1Pod pod) =>
+        pod.Spec.Containers.Concat(pod.Spec.InitContainers?.Where(c => c.RestartPolicy == "Always") ?? []);
+}

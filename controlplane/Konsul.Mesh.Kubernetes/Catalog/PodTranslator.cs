@@ -1,0 +1,157 @@
+using System.Net;
+using System.Net.Sockets;
+using k8s.Models;
+using Konsul.Mesh.Injection;
+using Konsul.Mesh.Model;
+using Konsul.Mesh.Model.Catalog;
+
+namespace Konsul.Mesh.Kubernetes.Catalog;
+
+/// <summary>Maps a pod to its catalog records (docs/internals/kubernetes.md).</summary>
+internal sealed class PodTranslator
+{
+    /// <summary>A node needs an address, and a sidecar needs its record before the kubelet reports the pod's.</summary>
+    private const string NoAddress = "127.0.0.1";
+
+    private readonly PodInputs _inputs;
+    private readonly V1Pod _pod;
+    private readonly Action<SyncWarning> _warn;
+    private readonly PodAnnotations _annotations;
+    private readonly List<IPAddress> _addresses;
+    private readonly List<(SliceEndpoint Endpoint, V1EndpointSlice Slice)> _listed;
+    private readonly List<V1Service> _services;
+    private readonly string? _identity;
+
+    private PodTranslator(PodInputs inputs, Action<SyncWarning> warn)
+    {
+        (_inputs, _pod, _warn, _annotations) = (inputs, inputs.Pod, warn, new PodAnnotations(inputs.Pod, warn));
+        (_addresses, _identity) = (_pod.Addresses(), _annotations.ServiceName());
+        _listed = [.. inputs.Slices.SelectMany(slice => SliceEndpoint.Of(slice).Where(e => e.Is(_pod)).Select(e => (e, slice)))];
+        _services =
+        [
+            .. inputs.Services.Where(s => s.HasSelector() ? s.Selects(_pod) : _listed.Any(l => l.Endpoint.Service == s.Name()))
+                .OrderBy(s => s.Name(), StringComparer.Ordinal),
+        ];
+    }
+
+    private bool HasSidecar => _identity is not null && _pod.IsInjected();
+
+    private string Address => _addresses.FirstOrDefault()?.ToString() ?? NoAddress;
+
+    /// <summary>The node, then each instance followed by its check. Empty if the pod does not belong in the catalog.</summary>
+    public static IReadOnlyList<CatalogRecord> Translate(PodInputs inputs, Action<SyncWarning> warn) =>
+        inputs.Pod.IsFinished() ? [] : new PodTranslator(inputs, warn).Records();
+
+    private List<CatalogRecord> Records()
+    {
+        var (tags, labels) = (_annotations.Tags(), _annotations.Labels());
+        var records = new List<CatalogRecord>();
+        foreach (var target in Targets())
+        {
+            var instance = new CatalogService(target.Name, target.Name, _pod.Namespace()) { Port = target.Port, Tags = tags, Meta = labels };
+            records.AddRange(instance, Check(instance, target.Problem));
+            if (HasSidecar && Proxy(instance, target.Protocol) is var proxy)
+                records.AddRange(proxy, Check(proxy, target.Problem));
+        }
+
+        return records.Count == 0 ? [] : [Node(), .. records];
+    }
+
+    /// <summary>The pod's own service first, then one for each other port of a Service that leads to it.</summary>
+    private List<Target> Targets()
+    {
+        var ports = _services.SelectMany(PortsOf).ToList();
+        List<Target> targets = [];
+        if (_identity is not null && (HasSidecar || _addresses.Count > 0))
+        {
+            var problem = _inputs.Services.Any(s => s.Name() == _identity && s.CatalogPorts().Any())
+                ? $"The pod is not an endpoint of Service {_identity}"
+                : Problem(_pod.IsReady());
+            targets.Add(ports.Find(p => p.Name == _identity) ?? new(_identity, _annotations.ServicePort(), ServiceProtocol.Auto, problem));
+        }
+
+        foreach (var port in ports.Where(p => p.Name != _identity && _addresses.Count > 0))
+        {
+            if (HasSidecar && targets.Find(t => t.Name == CatalogService.ProxyName(port.Name) || port.Name == CatalogService.ProxyName(t.Name))
+                is { } other)
+                _warn(SyncWarning.On(_pod, "NotRegistered", $"Service name \"{port.Name}\" conflicts with \"{other.Name}\" and its proxy"));
+            else
+                targets.Add(port);
+        }
+
+        return targets;
+    }
+
+    private IEnumerable<Target> PortsOf(V1Service service)
+    {
+        var listed = _listed.FindAll(l => l.Endpoint.Service == service.Name());
+
+        // A new pod is in no slice yet, and the slice will say the same.
+        var ready = listed.Count > 0 ? listed.Exists(l => l.Endpoint.Ready) : service.Spec.PublishNotReadyAddresses == true || _pod.IsReady();
+        foreach (var (qualified, port) in service.CatalogPorts())
+        {
+            var name = QualifiedName.NameOf(qualified);
+            var target = service.HasSelector()
+                ? port.TargetPort?.Value is { Length: > 0 } text and not "0" ? _pod.ResolvePort(text) : port.Port
+                : listed.SelectMany(l => l.Slice.Ports ?? []).FirstOrDefault(p => (p.Name ?? "") == (port.Name ?? ""))?.Port;
+            if (ServiceFacts.CheckName(_pod.Namespace(), name) is { } reason)
+                _warn(SyncWarning.On(service, "NotRegistered", $"Service name \"{name}\" {reason}"));
+            else if (target is { } number)
+                yield return new(name, number, port.MeshProtocol(), Problem(ready));
+        }
+    }
+
+    private string? Problem(bool ready) =>
+        _pod.DeletionTimestamp() is not null ? "The pod is terminating" : ready && _addresses.Count > 0 ? null : "The pod is not ready";
+
+    private CatalogNode Node()
+    {
+        var node = new CatalogNode(_pod.NodeName(), Address)
+        {
+            Meta = { [KubernetesCatalog.NamespaceKey] = _pod.Namespace(), [KubernetesCatalog.PodUidKey] = _pod.Uid() },
+        };
+        foreach (var address in _addresses)
+            node.TaggedAddresses[address.AddressFamily == AddressFamily.InterNetwork ? "lan_ipv4" : "lan_ipv6"] = address.ToString();
+        if (_pod.GetLabel("topology.kubernetes.io/region") is { } region)
+            node.Meta["region"] = region;
+        if ((_pod.GetLabel("topology.kubernetes.io/zone") ?? _listed.Max(l => l.Endpoint.Zone)) is { } zone)
+            node.Meta["zone"] = zone;
+        return node;
+    }
+
+    private CatalogService Proxy(CatalogService instance, ServiceProtocol protocol)
+    {
+        var own = instance.Service == _identity;
+        var meta = new SortedDictionary<string, string>(instance.Meta);
+        if (!own)
+            meta[KubernetesCatalog.IdentityKey] = QualifiedName.Of(_pod.Namespace(), _identity!);
+        else if (_annotations.MutualTlsMode(_services, _inputs.Namespace) is { } mode)
+            meta[KubernetesCatalog.MutualTlsModeKey] = mode;
+        var transparent = AnnotationValues.Switch(_pod.GetAnnotation(Annotations.TransparentProxy)) == true;
+        return instance with
+        {
+            ID = CatalogService.ProxyName(instance.ID),
+            Service = CatalogService.ProxyName(instance.Service),
+            Kind = "connect-proxy",
+            Port = SidecarDefaults.InboundPort,
+            Meta = meta,
+            Proxy = new(instance.Service, instance.ID)
+            {
+                Mode = transparent ? "transparent" : "direct",
+
+                // With capture the app listens as it did without the mesh, and what it binds to loopback stays private.
+                LocalServiceAddress = transparent ? Address : "127.0.0.1",
+                LocalServicePort = instance.Port,
+                Config = new("0.0.0.0", protocol == ServiceProtocol.Auto ? null : protocol.ToString().ToLowerInvariant()),
+                Upstreams = own ? _annotations.Upstreams() : [],
+            },
+        };
+    }
+
+    private CatalogCheck Check(CatalogService instance, string? problem) => new(
+        _pod.NodeName(), $"service:{instance.ID}", "Kubernetes readiness", instance.ID, problem is null ? "passing" : "critical",
+        problem ?? "The pod is ready", instance.Namespace);
+
+    /// <summary>A service that the pod provides. It is healthy if there is no problem.</summary>
+    private sealed record Target(string Name, int Port, ServiceProtocol Protocol, string? Problem);
+}

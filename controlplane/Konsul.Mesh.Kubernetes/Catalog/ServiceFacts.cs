@@ -1,0 +1,56 @@
+using System.Net;
+using k8s.Models;
+using Konsul.Mesh.Model;
+using Konsul.Mesh.Model.Catalog;
+
+namespace Konsul.Mesh.Kubernetes.Catalog;
+
+/// <summary>How a Kubernetes Service maps to services of the catalog.</summary>
+internal static class ServiceFacts
+{
+    public const string MeshGateway = "mesh-gateway";
+    public const string IngressGateway = "ingress-gateway";
+
+    /// <summary>Names in the default namespace that no pod or Service may take.</summary>
+    public static IReadOnlyList<string> ReservedNames { get; } = [Names.ServerService, MeshGateway, IngressGateway];
+
+    /// <summary>The TCP ports, each with the qualified name of its catalog service. An ExternalName Service has none.</summary>
+    public static IEnumerable<(string Name, V1ServicePort Port)> CatalogPorts(this V1Service service) =>
+        (service.Spec.Ports ?? []).Where(p => p.Protocol is null or "TCP" && service.Spec.Type != "ExternalName")
+            .Select((p, i) => (KubernetesCatalog.ServiceName(service.Namespace(), service.Name(), i == 0, p.Name), p));
+
+    /// <summary>Null if a service of the catalog may have this name, else the reason.</summary>
+    public static string? CheckName(string ns, string name) =>
+        Names.CheckName(name) ?? (Names.CheckName(CatalogService.ProxyName(name)) is not null ? "is too long"
+            : ReservedNames.Contains(QualifiedName.Of(ns, name)) ? "is reserved"
+            : null);
+
+    public static bool HasSelector(this V1Service service) => service.Spec is { Selector.Count: > 0, Type: not "ExternalName" };
+
+    public static bool Selects(this V1Service service, V1Pod pod) =>
+        service.HasSelector() && service.Spec.Selector.All(label => pod.GetLabel(label.Key) == label.Value);
+
+    /// <summary>Empty for a headless Service.</summary>
+    public static IEnumerable<IPAddress> ClusterAddresses(this V1Service service) => (service.Spec.ClusterIPs ?? [service.Spec.ClusterIP])
+        .Select(text => IPAddress.TryParse(text, out var address) ? address : null).OfType<IPAddress>();
+
+    /// <summary>From appProtocol, else the name (PROTOCOL or PROTOCOL-SUFFIX), else the number.</summary>
+    public static ServiceProtocol MeshProtocol(this V1ServicePort port) =>
+        Named(port.AppProtocol) ?? Named(port.Name) ?? Named(port.Name?.Split('-')[0]) ?? port.Port switch
+        {
+            // FTP, SSH, SMTP, MySQL and NATS servers speak first, so protocol detection would wait for the client in vain.
+            21 or 22 or 25 or 587 or 3306 or 4222 => ServiceProtocol.Tcp,
+            _ => ServiceProtocol.Auto,
+        };
+
+    private static ServiceProtocol? Named(string? word) => word?.ToLowerInvariant() switch
+    {
+        "http" or "ws" or "kubernetes.io/ws" => ServiceProtocol.Http,
+        "http2" or "h2c" or "kubernetes.io/h2c" => ServiceProtocol.Http2,
+        "grpc" => ServiceProtocol.Grpc,
+        "tcp" or "tls" or "https" or "wss" or "kubernetes.io/wss" or "mysql" or "postgres" or "postgresql" or "redis" or "mongo"
+            or "mongodb" or "smtp" => ServiceProtocol.Tcp,
+        { } other when other.StartsWith("grpc-web", StringComparison.Ordinal) => ServiceProtocol.Auto,
+        _ => null,
+    };
+}

@@ -1,0 +1,88 @@
+using System.Net;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using k8s.Models;
+using Konsul.Mesh.Kubernetes.Runtime;
+using Konsul.Mesh.Model;
+using Microsoft.Extensions.Logging;
+
+namespace Konsul.Mesh.Kubernetes.Catalog;
+
+/// <summary>
+/// Gives each catalog service the ClusterIP:port of its Kubernetes Service as a manual virtual IP. Those without a port belong to the
+/// operator and are kept.
+/// </summary>
+internal sealed class VirtualIpSync(ClusterCache cache, MeshedNamespaces meshed, ServerClient server, TimeProvider time, ILogger log)
+    : IReconciler
+{
+    private const string Path = "/v1/internal/service-virtual-ip";
+
+    /// <summary>Concurrent writes share a Raft commit.</summary>
+    private const int Workers = 16;
+
+    private volatile Dictionary<string, string[]> _stored = [];
+
+    public async Task RunAsync(CancellationToken cancellationToken)
+    {
+        var queue = new WorkQueue<string>("Setting virtual IPs", time, log);
+        Task? writing = null;
+        cache.Services.Changed += OnService;
+        meshed.Changed += OnMeshed;
+        await new ServerWatch(server, time, log).RunAsync($"{Path}?ns=*", body =>
+        {
+            _stored = body.Deserialize<Stored[]>()!.ToDictionary(s => QualifiedName.Of(s.Namespace, s.ServiceName), s => s.ManualVIPs);
+            var stored = _stored.SelectMany(s => s.Value.Where(HasPort).Select(address => (s.Key, address)));
+            AddDifferences(stored, cache.Services.All.SelectMany(AddressesOf));
+            writing ??= queue.RunAsync(WriteAsync, Workers, cancellationToken);
+            return Task.FromResult(ServerWatch.PauseAfter(_stored.Count));
+        }, cancellationToken);
+        cache.Services.Changed -= OnService;
+        meshed.Changed -= OnMeshed;
+        await (writing ?? Task.CompletedTask);
+
+        void OnService(V1Service? old, V1Service? now) => AddDifferences(AddressesOf(old), AddressesOf(now));
+
+        void OnMeshed(string ns)
+        {
+            foreach (var (name, _) in cache.Services.InNamespace(ns).SelectMany(s => s.CatalogPorts()).Where(p => IsValid(p.Name)))
+                queue.Add(name);
+        }
+
+        void AddDifferences(IEnumerable<(string Service, string Address)> before, IEnumerable<(string Service, string Address)> after)
+        {
+            var different = before.ToHashSet();
+            different.SymmetricExceptWith(after);
+            foreach (var (name, _) in different)
+                queue.Add(name);
+        }
+    }
+
+    /// <summary>
+    /// A Service without a selector counts in every namespace, because it may stand for workloads outside the cluster. The API server's
+    /// own Service is one, and is left out.
+    /// </summary>
+    private IEnumerable<(string Service, string Address)> AddressesOf(V1Service? service) =>
+        service is null || (service.HasSelector() && !meshed.Contains(service.Namespace()))
+            ? []
+            : from port in service.CatalogPorts()
+              where port.Name != "kubernetes" && IsValid(port.Name)
+              from address in service.ClusterAddresses()
+              select (port.Name, new IPEndPoint(address, port.Port.Port).ToString());
+
+    private async Task WriteAsync(string qualified, CancellationToken cancellationToken)
+    {
+        // A Kubernetes name has no '_', which separates the port's name.
+        var (ns, name) = QualifiedName.Split(qualified);
+        var addresses = AddressesOf(cache.Services.Get(ns, name.Split('_')[0])).Where(a => a.Service == qualified).Select(a => a.Address)
+            .Concat(_stored.GetValueOrDefault(qualified, []).Where(address => !HasPort(address)));
+        var body = new JsonObject { ["ServiceName"] = name, ["ManualVIPs"] = new JsonArray([.. addresses.Select(a => (JsonNode)a)]) };
+        await server.PutAsync($"{Path}?ns={Uri.EscapeDataString(ns)}", body, cancellationToken);
+    }
+
+    private static bool IsValid(string qualified) =>
+        ServiceFacts.CheckName(QualifiedName.NamespaceOf(qualified), QualifiedName.NameOf(qualified)) is null;
+
+    private static bool HasPort(string address) => IPEndPoint.TryParse(address, out var endpoint) && endpoint.Port > 0;
+
+    private sealed record Stored(string ServiceName, string[] ManualVIPs, string Namespace = Names.DefaultNamespace);
+}

@@ -1,0 +1,32 @@
+using k8s;
+using Konsul.Mesh.Kubernetes.Catalog;
+using Konsul.Mesh.Kubernetes.Configuration;
+using Konsul.Mesh.Kubernetes.Runtime;
+using Konsul.Mesh.Kubernetes.Trust;
+using Microsoft.Extensions.Logging;
+
+namespace Konsul.Mesh.Kubernetes.Startup;
+
+/// <summary>The reconcilers that put pods into the catalog and let their sidecars log in.</summary>
+internal static class PodReconcilers
+{
+    /// <summary>Call it before the cache runs.</summary>
+    public static IEnumerable<IReconciler> Create(
+        ControllerSettings settings, ClusterCache cache, IKubernetes client, ServerClient server, Func<string> redisSecret,
+        TimeProvider time, ILoggerFactory loggers)
+    {
+        var (catalog, trust) = (loggers.CreateLogger<CatalogSync>(), loggers.CreateLogger<LoginSetup>());
+        var (meshed, events) = (new MeshedNamespaces(cache), new EventRecorder(client, time, catalog));
+        IReconciler[] always =
+        [
+            events,
+            new CatalogSync(cache, meshed, server, events.Record, time, catalog),
+            new VirtualIpSync(cache, meshed, server, time, catalog),
+            new RootsPublisher(cache.Namespaces, meshed, settings.Namespace, client, server, time, trust),
+            new RedisSecretPublisher(cache.Namespaces, meshed, settings.Namespace, redisSecret, client, time, trust),
+        ];
+        return settings.TokenFile is null
+            ? always
+            : [.. always, new LoginSetup(server, settings.Namespace, time, trust), new TokenReaper(cache.Pods, client, server, time, trust)];
+    }
+}
