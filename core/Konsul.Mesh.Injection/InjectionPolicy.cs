@@ -5,6 +5,9 @@ namespace Konsul.Mesh.Injection;
 /// <summary>Decides which pods get a sidecar. The selectors of the chart's webhook configuration must let those pods through.</summary>
 public static class InjectionPolicy
 {
+    /// <summary>Never injected: the mesh itself needs the cluster's DNS and network to start.</summary>
+    public const string SystemNamespace = "kube-system";
+
     private static readonly string[] PodKeys = [Annotations.Inject, Annotations.InjectAgent, Annotations.MeshEnabled];
 
     /// <summary>Why the pod must stay as it is, whatever requests injection; null if it may be injected.</summary>

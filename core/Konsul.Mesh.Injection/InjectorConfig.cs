@@ -54,6 +54,9 @@ public sealed record InjectorConfig
     public bool PrometheusAnnotations { get; init; }
 
     /// <summary>When false, the webhook injects nothing.</summary>
+    public bool Enabled { get; init; } = true;
+
+    /// <summary>When false, only a pod itself can request injection; its namespace and Services cannot.</summary>
     public bool AutoInject { get; init; } = true;
 
     public RedisConfig Redis { get; init; } = new();

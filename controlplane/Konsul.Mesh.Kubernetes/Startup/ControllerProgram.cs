@@ -7,6 +7,7 @@ using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Kubernetes.Configuration;
 using Konsul.Mesh.Kubernetes.Runtime;
+using Konsul.Mesh.Kubernetes.Webhooks;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Kubernetes.Startup;
@@ -25,10 +26,14 @@ internal static class ControllerProgram
         using var signals = context.WatchSignals(DrainTimeout);
         using var kubernetes = new k8s.Kubernetes(KubernetesConfig(settings));
         using var server = ServerClient.Create(settings, time);
+        using var injectorConfig = new InjectorConfigSource(
+            settings.InjectorConfigFile, settings.Namespace, time, loggers.CreateLogger<InjectorConfigSource>());
         var cache = new ClusterCache();
         var synced = context.Readiness.Add("cache", "listing Kubernetes resources");
         List<IReconciler> reconcilers = [];
 
+        await using var webhooks = new WebhookHost(context, settings, kubernetes, cache, injectorConfig, validator: null);
+        await webhooks.StartAsync(stopping);
         await using var health = new AdminEndpoint(
             context.Admin(settings.HealthAddress, DrainTimeout) with { WriteFrom = [IPNetwork.Parse("127.0.0.0/8")] });
         await health.StartAsync(stopping);
