@@ -22,7 +22,10 @@ metadata:
   {{- include "konsul.metadata" (list . "server") | nindent 2 }}
   annotations:
     {{- if $v.controller.enabled }}
-    konsul.io/replicas: {{ $desired | quote }}
+    # What the controller maintains unless a KonsulCluster overrides it.
+    konsul.io/release: {{ dict "replicas" $desired "datacenter" $v.datacenter "federated" $v.global.federation.enabled
+      "primaryDatacenter" ($v.global.primaryDatacenter | default $v.datacenter) "etcd" (not (empty $v.etcd.endpoints))
+      "logLevel" $v.logLevel "defaultIntentionPolicy" $v.server.defaultIntentionPolicy | toJson | quote }}
     {{- end }}
     {{- with $expected }}
     # Create these before the first start and keep them out of version control.
@@ -59,7 +62,9 @@ spec:
             - --node-id=$(POD_NAME)
             {{- if not $v.etcd.endpoints }}
             - --bootstrap-expect={{ $desired }}
+            {{- if gt $desired 1 }}
             - --retry-join={{ join "," $peers }}
+            {{- end }}
             {{- end }}
           env:
             - name: POD_NAME

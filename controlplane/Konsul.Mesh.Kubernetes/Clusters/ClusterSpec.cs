@@ -1,0 +1,67 @@
+using System.Text.Json.Nodes;
+using k8s.Models;
+using Konsul.Mesh.Injection;
+using Konsul.Mesh.Kubernetes.Runtime;
+
+namespace Konsul.Mesh.Kubernetes.Clusters;
+
+/// <summary>The spec of a KonsulCluster, which the API server has checked against the CRD. Unset fields keep the release's values.</summary>
+internal sealed class ClusterSpec(JsonObject? spec)
+{
+    public static readonly ResourceType Type = new("konsul.io", "v1alpha1", "konsulclusters");
+
+    public int? Replicas => (int?)spec?["replicas"];
+
+    public string? LogLevel => (string?)spec?["observability"]?["logging"]?["level"];
+
+    public string? DefaultIntentionPolicy => (bool?)spec?["mesh"]?["intentions"] switch { true => "deny", false => "allow", null => null };
+
+    private JsonObject? Resources => spec?["agent"]?["sidecar"]?["resources"] as JsonObject;
+
+    /// <summary>The resource in force: the oldest in the release's namespace.</summary>
+    public static CustomResource? Active(ResourceCache<CustomResource> clusters, string ns) =>
+        clusters.InNamespace(ns).OrderBy(c => c.CreationTimestamp()).ThenBy(c => c.Name(), StringComparer.Ordinal).FirstOrDefault();
+
+    public InjectorConfig Overlay(InjectorConfig config) => config with
+    {
+        AutoInject = (bool?)spec?["agent"]?["enabled"] != false && (bool?)spec?["mesh"]?["enabled"] != false
+            && ((bool?)spec?["agent"]?["autoInject"] ?? config.AutoInject),
+        Resources = Resources is { } resources && ResourcesError() is null ? resources : config.Resources,
+        LogLevel = LogLevel ?? config.LogLevel,
+        PrometheusAnnotations = (bool?)spec?["observability"]?["metrics"] ?? config.PrometheusAnnotations,
+    };
+
+    /// <summary>"FIELD: REASON" for each field that asks for something the release cannot do.</summary>
+    public IEnumerable<string> Unapplied(Release release)
+    {
+        if ((string?)spec?["datacenter"] is { } datacenter && datacenter != release.Datacenter)
+            yield return $"spec.datacenter: this datacenter is {release.Datacenter} and cannot be renamed";
+        if ((string?)spec?["agent"]?["mode"] is not (null or "sidecar"))
+            yield return "spec.agent.mode: there are no node agents; pods get sidecars";
+        if (ResourcesError() is { } error)
+            yield return $"spec.agent.sidecar.resources: {error}";
+        if ((bool?)spec?["mesh"]?["mTLS"] == false)
+            yield return $"spec.mesh.mTLS: sidecars always use mutual TLS; to admit plaintext, set {Annotations.MutualTlsMode}=permissive";
+        if ((bool?)spec?["federation"]?["enabled"] == !release.Federated)
+            yield return "spec.federation.enabled: can only be changed with the Helm value global.federation.enabled";
+        if ((string?)spec?["federation"]?["primaryDatacenter"] is { } primary && primary != release.PrimaryDatacenter)
+            yield return $"spec.federation.primaryDatacenter: the primary is {release.PrimaryDatacenter} and cannot be changed";
+        if ((bool?)spec?["federation"]?["membershipGossip"] == true)
+            yield return "spec.federation.membershipGossip: there is no gossip; datacenters find each other through the primary";
+        if ((bool?)spec?["observability"]?["tracing"] == true)
+            yield return "spec.observability.tracing: proxies forward trace headers but do not emit spans";
+    }
+
+    private string? ResourcesError()
+    {
+        try
+        {
+            new InjectorConfig { Resources = Resources ?? [] }.Validate();
+            return null;
+        }
+        catch (InjectionException e)
+        {
+            return e.Message;
+        }
+    }
+}
