@@ -5,6 +5,7 @@ using Konsul.Mesh.Hosting;
 using Konsul.Mesh.Hosting.Admin;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Hosting.Options;
+using Konsul.Mesh.Kubernetes.Clusters;
 using Konsul.Mesh.Kubernetes.Configuration;
 using Konsul.Mesh.Kubernetes.Runtime;
 using Konsul.Mesh.Kubernetes.Webhooks;
@@ -31,6 +32,8 @@ internal static class ControllerProgram
         var cache = new ClusterCache();
         var synced = context.Readiness.Add("cache", "listing Kubernetes resources");
         List<IReconciler> reconcilers = [];
+        var clusters = new ClusterReconciler(kubernetes, cache, server, settings.Namespace, time, loggers.CreateLogger<ClusterReconciler>());
+        reconcilers.Add(clusters);
 
         await using var webhooks = new WebhookHost(context, settings, kubernetes, cache, injectorConfig, validator: null);
         await webhooks.StartAsync(stopping);

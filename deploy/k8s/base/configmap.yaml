@@ -1,3 +1,4 @@
+# Generated from the chart by generate-base.sh. Do not edit.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -10,14 +11,13 @@ metadata:
     app.kubernetes.io/managed-by: kustomize
 data:
   konsul-server.yaml: |
-    datacenter: dc1
     data_dir: /var/lib/konsul
-    http_addr: 0.0.0.0:8500
-    grpc_addr: 0.0.0.0:8503
-    dns_addr: 0.0.0.0:8600
-    raft_addr: 0.0.0.0:7000
-    leaf_ttl: 72h
-    # Traffic is denied until an intention allows it.
+    datacenter: dc1
     default_intention_policy: deny
-    log_level: info
+    dns_addr: 0.0.0.0:8600
+    grpc_addr: 0.0.0.0:8503
+    http_addr: 0.0.0.0:8500
+    leaf_ttl: 72h
     log_format: json
+    log_level: info
+    raft_addr: 0.0.0.0:7000

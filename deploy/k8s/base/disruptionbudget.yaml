@@ -1,3 +1,4 @@
+# Generated from the chart by generate-base.sh. Do not edit.
 # Keeps quorum: node drains evict one server at a time.
 apiVersion: policy/v1
 kind: PodDisruptionBudget

@@ -1,4 +1,4 @@
-# HTTP and Raft are open to this namespace, gRPC to mesh namespaces, DNS to all.
+# Generated from the chart by generate-base.sh. Do not edit.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -23,6 +23,7 @@ spec:
         - port: http
         - port: grpc
         - port: raft
+    # Without ACLs, whoever reaches this port controls the mesh.
     - from:
         - namespaceSelector:
             matchLabels:

@@ -1,3 +1,4 @@
+# Generated from the chart by generate-base.sh. Do not edit.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -8,5 +9,4 @@ metadata:
     app.kubernetes.io/part-of: konsul-mesh
     app.kubernetes.io/version: "0.1.0"
     app.kubernetes.io/managed-by: kustomize
-# The server does not use the Kubernetes API.
 automountServiceAccountToken: false

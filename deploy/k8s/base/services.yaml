@@ -1,3 +1,4 @@
+# Generated from the chart by generate-base.sh. Do not edit.
 # For proxies and users.
 apiVersion: v1
 kind: Service

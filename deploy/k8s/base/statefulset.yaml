@@ -1,3 +1,4 @@
+# Generated from the chart by generate-base.sh. Do not edit.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -9,10 +10,9 @@ metadata:
     app.kubernetes.io/version: "0.1.0"
     app.kubernetes.io/managed-by: kustomize
   annotations:
-    # Create these before the first start (deploy/k8s/README.md) and keep them out of version control.
-    konsul.io/expects-secrets: konsul-kek,konsul-join
+    # Create these before the first start and keep them out of version control.
+    konsul.io/expects-secrets: konsul-join,konsul-kek
 spec:
-  # Three or five. Change --bootstrap-expect and --retry-join with it.
   replicas: 3
   serviceName: konsul-server-peers
   # No server is ready without a quorum, so all must start together. Updates still roll one pod at a time.
@@ -34,6 +34,8 @@ spec:
       automountServiceAccountToken: false
       # On SIGTERM a server transfers leadership, drains requests (--drain-timeout) and closes its log.
       terminationGracePeriodSeconds: 45
+      # Variables such as KONSUL_SERVER_PORT would be taken for options.
+      enableServiceLinks: false
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
@@ -53,7 +55,6 @@ spec:
       containers:
         - name: konsul-server
           image: konsul-mesh/konsul-server:0.1.0
-          imagePullPolicy: IfNotPresent
           args:
             - --config=/etc/konsul/konsul-server.yaml
             - --node-id=$(POD_NAME)
@@ -87,18 +88,22 @@ spec:
           startupProbe:
             httpGet:
               path: /health/live
+              scheme: HTTP
               port: http
             periodSeconds: 1
+            timeoutSeconds: 3
             failureThreshold: 120
           livenessProbe:
             httpGet:
               path: /health/live
+              scheme: HTTP
               port: http
             periodSeconds: 10
             timeoutSeconds: 3
           readinessProbe:
             httpGet:
               path: /health/ready
+              scheme: HTTP
               port: http
             periodSeconds: 2
             timeoutSeconds: 2
@@ -107,12 +112,13 @@ spec:
               # Lets endpoint removal reach every node; new connections are refused after SIGTERM.
               sleep:
                 seconds: 5
+          imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           resources:
+            limits:
+              memory: 512Mi
             requests:
               cpu: 250m
-              memory: 512Mi
-            limits:
               memory: 512Mi
           securityContext:
             allowPrivilegeEscalation: false

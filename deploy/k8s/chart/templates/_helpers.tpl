@@ -18,7 +18,7 @@ app.kubernetes.io/instance: {{ $.Release.Name | quote }}
 
 {{/* (list $ COMPONENT [NAME]): the metadata of a cluster-scoped object. */}}
 {{- define "konsul.clusterMetadata" -}}
-name: {{ eq (len .) 3 | ternary (last .) (print "konsul-" (index . 1)) | quote }}
+name: {{ eq (len .) 3 | ternary (last .) (print "konsul-" (index . 1)) | toYaml }}
 labels:
   {{- include "konsul.labels" . | nindent 2 }}
 {{- end }}

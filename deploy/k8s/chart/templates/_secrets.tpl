@@ -62,6 +62,6 @@ A Secret that already exists keeps its data. One that exists without belonging t
 - name: {{ first . }}
   valueFrom:
     secretKeyRef:
-      name: {{ (last .).name | quote }}
+      name: {{ (last .).name | toYaml }}
       key: {{ (last .).key }}
 {{- end }}

@@ -21,7 +21,6 @@ spec:
       targetPort: dns-udp
     - name: dns-tcp
       port: 8600
-      protocol: TCP
       targetPort: dns-tcp
 ---
 # Gives each server a stable name; servers must find one another before they are ready.

@@ -29,7 +29,7 @@ metadata:
     {{- end }}
     {{- with $expected }}
     # Create these before the first start and keep them out of version control.
-    konsul.io/expects-secrets: {{ uniq . | sortAlpha | join "," | quote }}
+    konsul.io/expects-secrets: {{ uniq . | sortAlpha | join "," | toYaml }}
     {{- end }}
 spec:
   replicas: {{ $replicas }}
@@ -56,7 +56,7 @@ spec:
       {{- include "konsul.pod" (list . "server" $v.server 1654) | nindent 6 }}
       containers:
         - name: konsul-server
-          image: {{ include "konsul.image" (list . "konsul-server") | quote }}
+          image: {{ include "konsul.image" (list . "konsul-server") | toYaml }}
           args:
             - --config=/etc/konsul/konsul-server.yaml
             - --node-id=$(POD_NAME)
@@ -92,7 +92,6 @@ spec:
               protocol: UDP
             - name: dns-tcp
               containerPort: 8600
-              protocol: TCP
             - name: raft
               containerPort: 7000
           {{- include "konsul.probes" (list $api (upper $api) "/health/live" "/health/ready") | nindent 10 }}
@@ -125,7 +124,7 @@ spec:
         {{- if $secret }}
         - name: {{ $volume }}
           secret:
-            secretName: {{ $secret | quote }}
+            secretName: {{ toYaml $secret }}
             # 0440, in decimal because YAML versions differ on octal
             defaultMode: 288
         {{- end }}
