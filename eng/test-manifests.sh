@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# make test-manifests: checks deploy/k8s with kustomize and a real API server. NO_BUILD=1 uses the existing Release build.
+# make test-manifests: checks deploy/k8s with Helm, kustomize and a real API server. NO_BUILD=1 uses the existing Release build.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 project=Konsul.Mesh.Manifests.Tests
@@ -7,6 +7,7 @@ project=Konsul.Mesh.Manifests.Tests
 # shellcheck source=eng/k8s/tools.sh
 . eng/k8s/tools.sh
 install_kubernetes || echo "tests that need the Kubernetes tools will be skipped"
+install_helm || echo "tests that need Helm will be skipped"
 [ -n "${NO_BUILD:-}" ] || dotnet build tests/e2e/$project -c Release -v q -nologo -clp:NoSummary
 eng/build.sh
 export KONSUL_BIN=${KONSUL_BIN:-$PWD/artifacts/programs}

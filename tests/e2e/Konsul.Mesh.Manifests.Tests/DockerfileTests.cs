@@ -88,6 +88,26 @@ public sealed partial class DockerfileTests
         Assert.Contains(program == "konsul-server" ? "8503/tcp" : "9090/tcp", ports);
     }
 
+    [Fact]
+    public void ServerImage_IncludesTheControllerAndTheCli()
+    {
+        var build = string.Join(' ', Read("Dockerfile.controlplane").Stages[0].Select(i => i.Arguments));
+
+        Assert.Equal(
+            ["controlplane/Konsul.Mesh.Server", "controlplane/Konsul.Mesh.Kubernetes", "cli/Konsul.Mesh.Cli"],
+            PublishedProject().Matches(build).Select(match => match.Groups[1].Value));
+        Assert.Contains("/out/app /out/server/konsul-server /out/controller/konsul-controller /out/ctl/konsulctl", build, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void InitImage_RunsNftFromAVersionedBase()
+    {
+        var stage = Assert.Single(Read("Dockerfile.init").Stages);
+
+        Assert.Matches(@":\d+\.\d+$", stage[0].Arguments);
+        Assert.Equal(new Instruction("ENTRYPOINT", "[\"/usr/sbin/nft\"]"), stage[^1]);
+    }
+
     private static Dockerfile Read(string file) => Dockerfile.Parse(File.ReadAllText(Path.Combine(Programs.Root, file)));
 
     private static HashSet<string> Closure(string project)

@@ -1,0 +1,161 @@
+using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
+using Konsul.Mesh.Injection;
+using Konsul.Mesh.TestKit;
+using Konsul.Mesh.TestKit.Processes;
+
+namespace Konsul.Mesh.Manifests.Tests;
+
+/// <summary>What the chart renders, without a cluster.</summary>
+public sealed partial class ChartTests
+{
+    public static TheoryData<string> Groups => [.. ChartValues.Groups.Keys];
+
+    [Theory]
+    [MemberData(nameof(Groups))]
+    public async Task Value_WhenSet_ReachesItsObject(string group)
+    {
+        var (chart, defaults) = (await Chart.RenderAsync(ChartValues.SetOf(group)), await Chart.RenderAsync());
+
+        Assert.All(ChartValues.Groups[group], row =>
+        {
+            Assert.Contains(row.Expected, Text(chart, row.Object), StringComparison.Ordinal);
+            Assert.DoesNotContain(row.Expected, Text(defaults, row.Object), StringComparison.Ordinal);
+        });
+    }
+
+    [Fact]
+    public void Values_AreAllTested()
+    {
+        var tested = ChartValues.Groups.Keys.SelectMany(group => ChartValues.SetOf(group).Split(',')).Append("audit.enabled=true").ToList();
+        var values = Leaves(Chart.Parse(File.ReadAllText(Path.Combine(Chart.Folder, "values.yaml"))).Single());
+
+        Assert.All(values, path => Assert.Contains(tested, set => set.StartsWith(path, StringComparison.Ordinal)));
+
+        static IEnumerable<string> Leaves(JsonNode node) => node is JsonObject { Count: > 0 } map && !map.ContainsKey("requests")
+            ? map.SelectMany(child => Leaves(child.Value!))
+            : [node.GetPath()["$.".Length..]];
+    }
+
+    [Theory]
+    [InlineData("audit.enabled=true", "has no audit log")]
+    [InlineData("cluster.replica=5", "replica")]
+    [InlineData("global.primaryDatacentre=east", "global.primaryDatacentre is not a value")]
+    [InlineData("global.primaryDatacenter=east,global.federation.enabled=true", "requires global.federation.primaryServers")]
+    [InlineData("tls.enabled=false", "controller.enabled requires tls.enabled")]
+    [InlineData("etcd.prefix=/mesh/", "require etcd.endpoints")]
+    [InlineData("server.extraConfig.acl_enabled=false", "acl_enabled is set by the chart")]
+    public async Task Value_UnknownOrContradictory_IsRefused(string set, string expected)
+    {
+        Tools.Require("helm");
+
+        var (code, output) = await Chart.TemplateAsync(set);
+
+        Assert.Equal(1, code);
+        Assert.Contains(expected, output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Roles_GrantNoWildcard_AndNoSecretExceptByName()
+    {
+        var chart = await Chart.RenderAsync(ChartValues.SetOf("primary"));
+
+        var rules = chart.Objects.SelectMany(o => o["rules"] as JsonArray ?? []).Select(rule => rule!.ToJsonString()).ToList();
+
+        Assert.DoesNotContain(rules, rule => rule.Contains('*', StringComparison.Ordinal));
+        Assert.Equal([true, true], rules.Where(r => r.Contains("\"secrets\"", StringComparison.Ordinal))
+            .Select(rule => rule.Contains("resourceNames", StringComparison.Ordinal)));
+    }
+
+    [Fact]
+    public async Task EveryDefinition_IsWatched_AndValidatedUnlessItIsTheCluster()
+    {
+        var chart = await Chart.RenderAsync();
+
+        var defined = Directory.GetFiles(Path.Combine(Chart.Folder, "definitions")).Select(Path.GetFileNameWithoutExtension).Order().ToList();
+        var watched = chart["ClusterRole/konsul-controller"]["rules"]!.AsArray().First(r => (string?)r!["apiGroups"]![0] == "konsul.io")!;
+        var validated = chart["ValidatingWebhookConfiguration/konsul-validator"]["webhooks"]![0]!["rules"]![0]!;
+
+        Assert.Equal(defined, Strings(watched["resources"]).Order());
+        Assert.Equal(defined, Strings(validated["resources"]).Append("konsulclusters").Order());
+    }
+
+    [Theory]
+    [InlineData("primary", "konsul-redis.mesh.svc:6379")]
+    [InlineData("secondary", "redis.example:6380")]
+    public async Task InjectorConfig_IsAcceptedByTheInjector(string group, string redis)
+    {
+        var chart = await Chart.RenderAsync(ChartValues.SetOf(group));
+
+        var config = InjectorConfig.Parse((string)chart["ConfigMap/konsul-injector"]["data"]!["config.json"]!);
+
+        Assert.Equal(("konsul-server.mesh.svc:8503", "kubernetes", redis), (config.Server, config.AuthMethod, config.Redis.Address));
+    }
+
+    [Theory]
+    [InlineData("konsul-server", "StatefulSet/konsul-server")]
+    [InlineData("konsul-controller", "Deployment/konsul-controller")]
+    [InlineData("konsul-proxy", "Deployment/konsul-mesh-gateway", "Deployment/konsul-ingress-gateway")]
+    public async Task Options_SetByTheChart_AreInTheProgramsHelp(string program, params string[] workloads)
+    {
+        Assert.SkipUnless(File.Exists(Path.Combine(Programs.Folder, program)), $"no {program} in {Programs.Folder}");
+        Chart[] charts = [await Chart.RenderAsync(ChartValues.SetOf("primary")), await Chart.RenderAsync(ChartValues.SetOf("secondary"))];
+        var containers = charts.SelectMany(c => workloads.Select(w => c[w]["spec"]!["template"]!["spec"]!["containers"]![0]!)).ToList();
+        var arguments = containers.SelectMany(c => Strings(c["args"])).ToLookup(a => a.StartsWith("--", StringComparison.Ordinal));
+        var variables = containers.SelectMany(c => c["env"] as JsonArray ?? []).Select(v => ((string)v!["name"]!).Split("KONSUL_"));
+        var keys = charts.Where(_ => program == "konsul-server")
+            .SelectMany(c => Chart.Parse((string)c["ConfigMap/konsul-server"]["data"]!["konsul-server.yaml"]!).Single().AsObject());
+
+        await using var help = ProgramProcess.Start(program, Programs.In(Programs.Folder, program), [.. arguments[false].Distinct(), "--help"]);
+
+        Assert.Equal(0, await help.WaitForExitAsync(TimeSpan.FromMinutes(2)));
+        var known = Flag().Matches(help.Output).Select(match => match.Value[2..]).ToHashSet();
+        string[] used =
+        [
+            .. arguments[true].Select(a => a[2..].Split('=')[0]), .. variables.Where(v => v.Length == 2).Select(v => v[1]),
+            .. keys.Select(k => k.Key),
+        ];
+        Assert.All(used, option => Assert.Contains(option.ToLowerInvariant().Replace('_', '-'), known));
+    }
+
+    [Fact]
+    public async Task Base_IsWhatTheChartGenerates()
+    {
+        Tools.Require("helm", "bash");
+        using var folder = new TemporaryFolder();
+
+        var (code, output) = await Tools.RunAsync("bash", [ManifestFiles.At("generate-base.sh"), folder.Path]);
+
+        Assert.True(code == 0, output);
+        var generated = Directory.GetFiles(folder.Path).Select(file => Path.GetFileName(file)).ToList();
+        var listed = Strings(Chart.Parse(File.ReadAllText(ManifestFiles.At("base/kustomization.yaml"))).Single()["resources"]);
+        Assert.Equal(listed.Order(), generated.Append("namespace.yaml").Order());
+        Assert.All(generated, file => Assert.Equal(File.ReadAllText(folder.File(file)), File.ReadAllText(ManifestFiles.At($"base/{file}"))));
+    }
+
+    [Fact]
+    public void Base_KeepsTheImmutableFieldsOfTheFirstRelease()
+    {
+        var spec = Chart.Parse(File.ReadAllText(ManifestFiles.At("base/statefulset.yaml"))).Single()["spec"]!.AsObject();
+
+        Array.ForEach(["replicas", "template"], mutable => spec.Remove(mutable));
+
+        Assert.Equal(
+            "{serviceName:konsul-server-peers,podManagementPolicy:Parallel,"
+            + "selector:{matchLabels:{app.kubernetes.io/name:konsul-server,app.kubernetes.io/component:server}},"
+            + "volumeClaimTemplates:[{metadata:{name:data},spec:{accessModes:[ReadWriteOnce],resources:{requests:{storage:4Gi}}}}]}",
+            Text(spec));
+    }
+
+    private static IEnumerable<string> Strings(JsonNode? list) => list!.AsArray().Select(item => (string)item!);
+
+    private static string Text(Chart chart, string id) =>
+        chart.Objects.SingleOrDefault(o => Chart.Id(o) == id) is { } found ? Text(found) : ChartValues.Absent;
+
+    /// <summary>One line of JSON without quotes.</summary>
+    private static string Text(JsonNode node) =>
+        Regex.Unescape(node.ToJsonString()).Replace("\"", "", StringComparison.Ordinal).Replace('\n', ' ');
+
+    [GeneratedRegex("--[a-z0-9-]+")]
+    private static partial Regex Flag();
+}

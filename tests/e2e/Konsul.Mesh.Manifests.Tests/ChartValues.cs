@@ -1,0 +1,118 @@
+namespace Konsul.Mesh.Manifests.Tests;
+
+/// <summary>Each value of the chart, with an object and the text that it must put there. The rows of a group are rendered together.</summary>
+internal static class ChartValues
+{
+    /// <summary>As the expected text: the object is not rendered.</summary>
+    public const string Absent = "(absent)";
+
+    private const string Servers = "StatefulSet/konsul-server";
+    private const string Config = "ConfigMap/konsul-server";
+    private const string Injector = "ConfigMap/konsul-injector";
+    private const string Mesh = "Deployment/konsul-mesh-gateway";
+    private const string Ingress = "Deployment/konsul-ingress-gateway";
+
+    public static readonly Dictionary<string, (string Set, string Object, string Expected)[]> Groups = new()
+    {
+        ["primary"] =
+        [
+            ("datacenter=east", Config, "datacenter: east"),
+            ("logLevel=debug", Config, "log_level: debug"),
+            ("logFormat=text", "Deployment/konsul-controller", "--log-format=text"),
+            ("image.registry=registry.example/mesh", Injector, "proxyImage: registry.example/mesh/konsul-proxy:"),
+            ("image.tag=1.2.3", Servers, "/konsul-server:1.2.3"),
+            ("image.pullPolicy=Always", Mesh, "imagePullPolicy:Always"),
+            ("image.pullSecrets={pull}", Servers, "imagePullSecrets:[{name:pull}]"),
+            ("global.federation.enabled=true", Config, "primary_datacenter: east"),
+            ("global.federation.createFederationSecret=true", "Secret/wan", "joinToken:"),
+            ("global.federation.secretName=wan", "Secret/wan", "managementToken:"),
+            ("cluster.replicas=5", Servers, "--bootstrap-expect=5"),
+            ("persistence.size=20Gi", Servers, "storage:20Gi"),
+            ("persistence.storageClass=fast", Servers, "storageClassName:fast"),
+            ("server.defaultIntentionPolicy=allow", Config, "default_intention_policy: allow"),
+            ("server.leafTTL=12h", Config, "leaf_ttl: 12h"),
+            ("server.extraConfig.dns_only_passing=true", Config, "dns_only_passing: true"),
+            ("controller.replicas=4", "Deployment/konsul-controller", "replicas:4"),
+            ("injector.failurePolicy=Ignore", "MutatingWebhookConfiguration/konsul-injector", "failurePolicy:Ignore,timeoutSeconds:10"),
+            ("injector.transparentProxy=false", Injector, "transparentProxy: false"),
+            ("injector.env.KONSUL_HEAD_TIMEOUT=3s", Injector, "KONSUL_HEAD_TIMEOUT: 3s"),
+            ("injector.resources.limits.memory=96Mi", Injector, "memory: 96Mi"),
+            ("meshGateway.enabled=true", Mesh, "--kind=mesh,--service=mesh-gateway"),
+            ("meshGateway.replicas=6", Mesh, "replicas:6"),
+            ("meshGateway.advertiseAddress=192.0.2.7", Mesh, "--service-address=192.0.2.7"),
+            ("ingressGateway.enabled=true", Ingress, "--kind=ingress,--service=ingress-gateway"),
+            ("ingressGateway.replicas=7", Ingress, "replicas:7"),
+            ("ingressGateway.ports[0].name=db,ingressGateway.ports[0].port=54,ingressGateway.ports[0].targetPort=5432", Ingress, "0.0.0.0:5432"),
+            ("ingressGateway.tlsSecret=edge", Ingress, "secretName:edge"),
+            ("redis.enabled=true", Injector, "address: konsul-redis.mesh.svc:6379"),
+            ("redis.image=valkey:8", "Deployment/konsul-redis", "image:valkey:8"),
+            ("metrics.serviceMonitor.enabled=true", "ServiceMonitor/konsul-control-plane", "serverName:konsul-server.mesh.svc"),
+            ("metrics.serviceMonitor.interval=7s", "PodMonitor/konsul-sidecars", "interval:7s"),
+            ("metrics.serviceMonitor.labels.release=prom", "PodMonitor/konsul-gateways", "release:prom"),
+            .. Pod("server", Servers), .. Pod("controller", "Deployment/konsul-controller"), .. Pod("redis", "Deployment/konsul-redis"),
+            .. Pod("meshGateway", Mesh), .. Pod("ingressGateway", Ingress),
+        ],
+        ["secondary"] =
+        [
+            ("datacenter=west,global.federation.enabled=true", Servers, "name:konsul-federation,key:joinToken"),
+            ("global.primaryDatacenter=east", Config, "primary_datacenter: east"),
+            ("global.federation.primaryServers={east.example:8503}", Config, "retry_join_wan: - east.example:8503"),
+            ("etcd.endpoints={https://etcd.example:2379}", Config, "etcd_endpoints: - https://etcd.example:2379"),
+            ("etcd.prefix=/west/", Config, "etcd_prefix: /west/"),
+            ("etcd.user=konsul", Config, "etcd_user: konsul"),
+            ("etcd.passwordSecret=pw", Servers, "name:etcd-user,secret:{secretName:pw"),
+            ("etcd.caSecret=ca", Servers, "name:etcd-ca,secret:{secretName:ca"),
+            ("etcd.clientCertSecret=client", Config, "etcd_key: /var/run/konsul/etcd-client/tls.key"),
+            ("redis.external.address=redis.example:6380", Ingress, "--redis=redis.example:6380"),
+            ("redis.external.tls=true", Injector, "tls: true"),
+            ("redis.external.user=mesh", Ingress, "--redis-user=mesh"),
+            ("redis.existingPassword=true", Injector, "passwordSecret: konsul-redis-auth"),
+            ("crds.enabled=true", "CustomResourceDefinition/konsulclusters.konsul.io", "group:konsul.io"),
+            ("crds.keep=false", "CustomResourceDefinition/konsulclusters.konsul.io", "metadata:{labels:"),
+            .. Gateway("meshGateway", "konsul-mesh-gateway"), .. Gateway("ingressGateway", "konsul-ingress-gateway"),
+        ],
+        ["own secrets"] =
+        [
+            ("kek.existingSecret=own-kek", Servers, "secretName:own-kek"),
+            ("joinToken.existingSecret=own-join", Servers, "KONSUL_JOIN_TOKEN,valueFrom:{secretKeyRef:{name:own-join"),
+            ("acl.existingSecret=own-token", "Deployment/konsul-controller", "secretName:own-token"),
+            ("tls.existingSecret=own-tls", Servers, "secretName:own-tls"),
+            ("injector.enabled=false", Injector, "autoInject: false"),
+            ("metrics.enabled=false", Injector, "prometheusAnnotations: false"),
+            ("rbac.enabled=false", "ClusterRole/konsul-controller", Absent),
+        ],
+        ["minimal"] =
+        [
+            ("cluster.enabled=false", Servers, "--bootstrap-expect=1]"),
+            ("persistence.enabled=false", Servers, "name:data,emptyDir:{}"),
+            ("acl.enabled=false", "Secret/konsul-management-token", Absent),
+            ("tls.enabled=false", Config, "http_addr: 0.0.0.0:8500"),
+            ("controller.enabled=false", "MutatingWebhookConfiguration/konsul-injector", Absent),
+            ("podDisruptionBudget.enabled=false", "PodDisruptionBudget/konsul-server", Absent),
+            ("networkPolicy.enabled=false", "NetworkPolicy/konsul-server", Absent),
+        ],
+    };
+
+    public static string SetOf(string group) => string.Join(',', Groups[group].Select(row => row.Set));
+
+    private static (string, string, string)[] Pod(string values, string workload) =>
+    [
+        ($"{values}.resources.requests.cpu=123m", workload, "cpu:123m"),
+        ($"{values}.nodeSelector.pool={values}", workload, $"nodeSelector:{{pool:{values}}}"),
+        ($"{values}.tolerations[0].key={values}", workload, $"tolerations:[{{key:{values}}}]"),
+        ($"{values}.affinity.nodeAffinity.preferredDuringSchedulingIgnoredDuringExecution[0].weight=9", workload, "weight:9"),
+        ($"{values}.priorityClassName=high", workload, "priorityClassName:high"),
+    ];
+
+    private static (string, string, string)[] Gateway(string values, string name) =>
+    [
+        ($"{values}.enabled=true", $"PodDisruptionBudget/{name}", "maxUnavailable:1"),
+        ($"{values}.service.type=LoadBalancer", $"Service/{name}", "type:LoadBalancer"),
+        ($"{values}.service.annotations.zone=a", $"Service/{name}", "annotations:{zone:a}"),
+        ($"{values}.autoscaling.enabled=true", $"Deployment/{name}", "spec:{strategy:{rollingUpdate:{maxSurge:25%,maxUnavailable:0}}"),
+        ($"{values}.autoscaling.minReplicas=3", $"HorizontalPodAutoscaler/{name}", "minReplicas:3"),
+        ($"{values}.autoscaling.maxReplicas=9", $"HorizontalPodAutoscaler/{name}", "maxReplicas:9"),
+        ($"{values}.autoscaling.targetCPUUtilizationPercentage=55", $"HorizontalPodAutoscaler/{name}", "cpu,target:{type:Utilization,averageUtilization:55"),
+        ($"{values}.autoscaling.targetMemoryUtilizationPercentage=66", $"HorizontalPodAutoscaler/{name}", "averageUtilization:66"),
+    ];
+}
