@@ -24,8 +24,9 @@ internal sealed class ClusterSpec(JsonObject? spec)
 
     public InjectorConfig Overlay(InjectorConfig config) => config with
     {
-        AutoInject = (bool?)spec?["agent"]?["enabled"] != false && (bool?)spec?["mesh"]?["enabled"] != false
-            && ((bool?)spec?["agent"]?["autoInject"] ?? config.AutoInject),
+        Enabled = (bool?)spec?["mesh"]?["enabled"] != false
+            && ((bool?)spec?["agent"]?["enabled"] ?? (bool?)spec?["mesh"]?["enabled"] ?? config.Enabled),
+        AutoInject = (bool?)spec?["agent"]?["autoInject"] ?? config.AutoInject,
         Resources = Resources is { } resources && ResourcesError() is null ? resources : config.Resources,
         LogLevel = LogLevel ?? config.LogLevel,
         PrometheusAnnotations = (bool?)spec?["observability"]?["metrics"] ?? config.PrometheusAnnotations,

@@ -34,6 +34,7 @@ internal static class ControllerProgram
         List<IReconciler> reconcilers = [];
         var clusters = new ClusterReconciler(kubernetes, cache, server, settings.Namespace, time, loggers.CreateLogger<ClusterReconciler>());
         reconcilers.Add(clusters);
+        injectorConfig.Overlay = clusters.Overlay;
 
         await using var webhooks = new WebhookHost(context, settings, kubernetes, cache, injectorConfig, validator: null);
         await webhooks.StartAsync(stopping);

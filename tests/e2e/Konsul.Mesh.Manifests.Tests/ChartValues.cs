@@ -77,7 +77,7 @@ internal static class ChartValues
             ("joinToken.existingSecret=own-join", Servers, "KONSUL_JOIN_TOKEN,valueFrom:{secretKeyRef:{name:own-join"),
             ("acl.existingSecret=own-token", "Deployment/konsul-controller", "secretName:own-token"),
             ("tls.existingSecret=own-tls", Servers, "secretName:own-tls"),
-            ("injector.enabled=false", Injector, "autoInject: false"),
+            ("injector.enabled=false", Injector, "enabled: false"),
             ("metrics.enabled=false", Injector, "prometheusAnnotations: false"),
             ("rbac.enabled=false", "ClusterRole/konsul-controller", Absent),
         ],

@@ -58,7 +58,7 @@ spec:
                       type: string
                       enum: [sidecar, daemonset]
                     autoInject:
-                      description: Whether new pods that opt in get a sidecar.
+                      description: If false, only pods that opt in themselves get a sidecar, regardless of their namespace and Services.
                       type: boolean
                     sidecar:
                       type: object

@@ -44,26 +44,26 @@ public sealed class ClusterSpecTests
     }
 
     [Theory]
-    [InlineData("""{"agent": {"autoInject": false}}""", true, false)]
-    [InlineData("""{"agent": {"autoInject": true}}""", false, true)]
-    [InlineData("""{"agent": {"autoInject": true, "enabled": false}}""", true, false)]
-    [InlineData("""{"mesh": {"enabled": false}}""", true, false)]
-    [InlineData("""{"mesh": {"enabled": true}}""", false, false)]
+    [InlineData("{}", false, false)]
+    [InlineData("""{"agent": {"enabled": false}, "mesh": {"enabled": true}}""", true, false)]
+    [InlineData("""{"agent": {"enabled": true}, "mesh": {"enabled": false}}""", true, false)]
+    [InlineData("""{"mesh": {"enabled": true}}""", false, true)]
     public void Overlay_Switches_DecideInjection(string spec, bool release, bool expected) =>
-        Assert.Equal(expected, new ClusterSpec(Cluster(spec).Spec).Overlay(new InjectorConfig { AutoInject = release }).AutoInject);
+        Assert.Equal(expected, new ClusterSpec(Cluster(spec).Spec).Overlay(new InjectorConfig { Enabled = release }).Enabled);
 
     [Fact]
     public void Overlay_SidecarSettings_ReplaceThoseOfTheRelease()
     {
         var cluster = Cluster("""
-            {"agent": {"sidecar": {"resources": {"limits": {"memory": "96Mi"}}}},
+            {"agent": {"autoInject": false, "sidecar": {"resources": {"limits": {"memory": "96Mi"}}}},
              "observability": {"metrics": true, "logging": {"level": "warn"}}}
             """);
 
         var config = new ClusterSpec(cluster.Spec).Overlay(new InjectorConfig());
 
         Assert.Equal(
-            ("""{"limits":{"memory":"96Mi"}}""", "warn", true), (config.Resources.ToJsonString(), config.LogLevel, config.PrometheusAnnotations));
+            ("""{"limits":{"memory":"96Mi"}}""", "warn", true, false),
+            (config.Resources.ToJsonString(), config.LogLevel, config.PrometheusAnnotations, config.AutoInject));
     }
 
     [Fact]

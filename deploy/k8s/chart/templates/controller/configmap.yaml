@@ -6,7 +6,7 @@
   "imagePullPolicy" $v.image.pullPolicy "imagePullSecrets" $v.image.pullSecrets
   "server" (print (include "konsul.serverHost" .) ":8503") "authMethod" ($v.acl.enabled | ternary "kubernetes" "")
   "resources" $v.injector.resources "logLevel" $v.logLevel "logFormat" $v.logFormat "transparentProxy" $v.injector.transparentProxy
-  "prometheusAnnotations" $v.metrics.enabled "autoInject" $v.injector.enabled "redis" $redis "env" $v.injector.env -}}
+  "prometheusAnnotations" $v.metrics.enabled "enabled" $v.injector.enabled "redis" $redis "env" $v.injector.env -}}
 apiVersion: v1
 kind: ConfigMap
 metadata:

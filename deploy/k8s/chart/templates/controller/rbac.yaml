@@ -13,7 +13,7 @@ rules:
   # What sidecars mount. Server-side apply is authorized by name, even when it creates the object.
   - {apiGroups: [""], resources: [configmaps], resourceNames: [konsul-ca-roots], verbs: [list, watch, create, patch]}
   {{- with include "konsul.redisSecret" . }}
-  - {apiGroups: [""], resources: [secrets], resourceNames: [{{ . }}], verbs: [get, create, patch, delete]}
+  - {apiGroups: [""], resources: [secrets], resourceNames: [{{ . }}], verbs: [get, create, patch]}
   {{- end }}
   # This role owns those copies, so that uninstalling removes them.
   - {apiGroups: [rbac.authorization.k8s.io], resources: [clusterroles], resourceNames: [konsul-controller], verbs: [get]}
@@ -21,11 +21,11 @@ rules:
   - apiGroups: [admissionregistration.k8s.io]
     resources: [mutatingwebhookconfigurations]
     resourceNames: [konsul-injector]
-    verbs: [get, list, watch, patch]
+    verbs: [get, patch]
   - apiGroups: [admissionregistration.k8s.io]
     resources: [validatingwebhookconfigurations]
     resourceNames: [konsul-validator]
-    verbs: [get, list, watch, patch]
+    verbs: [get, patch]
   # Custom resources.
   - {apiGroups: [konsul.io], resources: [{{ $entries }}, konsulclusters], verbs: [get, list, watch]}
   - {apiGroups: [konsul.io], resources: [{{ replace "," "/status," $entries }}/status, konsulclusters/status], verbs: [update, patch]}
@@ -39,7 +39,7 @@ metadata:
 rules:
   - {apiGroups: [coordination.k8s.io], resources: [leases], verbs: [create]}
   - {apiGroups: [coordination.k8s.io], resources: [leases], resourceNames: [konsul-controller], verbs: [get, update]}
-  - {apiGroups: [""], resources: [secrets], resourceNames: [konsul-webhook-tls], verbs: [get, list, watch, update]}
+  - {apiGroups: [""], resources: [secrets], resourceNames: [konsul-webhook-tls], verbs: [get, update]}
   # Scaling the servers. A removed server's data cannot be used again; the first server is never removed.
   - {apiGroups: [apps], resources: [statefulsets], resourceNames: [konsul-server], verbs: [get, patch]}
   - apiGroups: [""]
