@@ -118,5 +118,7 @@ public sealed class DiscoveryService : Wire.V1.Discovery.DiscoveryBase, IAsyncDi
         {
             _context.Cache.Clear();
         }
+
+        _context.Services.Publish(change);
     }
 }

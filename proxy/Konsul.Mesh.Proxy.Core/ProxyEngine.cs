@@ -65,7 +65,7 @@ public sealed partial class ProxyEngine : IAsyncDisposable
     private readonly GatewayCompiler _gateway;
     private readonly ClusterCompiler _clusters;
     private readonly ListenerSet _listeners;
-    private readonly DirectInstances _direct = new();
+    private readonly DirectInstances _direct;
     private readonly RedisLink? _redis;
     private readonly RedisBudgets? _budgets;
     private readonly ServiceProvider _services;
@@ -132,8 +132,8 @@ public sealed partial class ProxyEngine : IAsyncDisposable
 
         var dialer = new MeshDialer(_sockets, options.PeerAckTimeout, clock, new TlsOrigination(_files));
         _renewals = new RenewalClient(dialer, clock, log);
-        _clusters = new ClusterCompiler(
-            (config, source) => new RoutedCluster(config, source, dialer, _identity, options, metrics, clock, rng, log));
+        RoutedCluster Create(Cluster config, string source) => new(config, source, dialer, _identity, options, metrics, clock, rng, log);
+        (_clusters, _direct) = (new ClusterCompiler(Create), new DirectInstances(Create));
         _gateway = new GatewayCompiler(options, _files);
         _listeners = new ListenerSet(
             (socket, model) => new ListenerState(socket, model, options, _sockets, pending, _memory, metrics.Bounds, clock, log),
@@ -147,6 +147,8 @@ public sealed partial class ProxyEngine : IAsyncDisposable
 
     /// <summary>Whether a peer still knows an open connection by an earlier certificate.</summary>
     internal bool HasUnannouncedRenewals => _renewals.HasUnannounced(_identity.Current);
+
+    private IEnumerable<RoutedCluster> AllClusters => _model.Clusters.Values.Concat(_direct.Clusters);
 
     /// <summary>Starts Kestrel; ports are bound by snapshots.</summary>
     public Task StartAsync(CancellationToken cancellation = default) => _http.StartAsync(_dispatcher, cancellation);
@@ -170,7 +172,7 @@ public sealed partial class ProxyEngine : IAsyncDisposable
         await _writer.WaitAsync(cancellation).ConfigureAwait(false);
         try
         {
-            return _draining ? "This proxy is draining." : Apply(_direct.AddTo(snapshot));
+            return _draining ? "This proxy is draining." : Apply(snapshot);
         }
         finally
         {
@@ -222,7 +224,7 @@ public sealed partial class ProxyEngine : IAsyncDisposable
         _relays.AbortAll();
         _authorizer.AbortAll();
         await _http.DisposeAsync().ConfigureAwait(false);
-        foreach (var cluster in _model.Clusters.Values)
+        foreach (var cluster in AllClusters)
         {
             cluster.Retire();
         }
@@ -280,7 +282,7 @@ public sealed partial class ProxyEngine : IAsyncDisposable
             return unusable;
         }
 
-        var (plan, refusal) = ListenerPlan.Of(next, clusters, ports);
+        var (plan, refusal) = ListenerPlan.Of(next, clusters, ports, CaptureModel.Of(next, clusters, _direct));
         if (plan is null)
         {
             return refusal;
@@ -300,6 +302,7 @@ public sealed partial class ProxyEngine : IAsyncDisposable
         _app.ConnectTimeout = next.Inbound is { ConnectTimeout.Ticks: > 0 } inbound ? inbound.ConnectTimeout : _options.LocalConnectTimeout;
         ClusterCompiler.Update(clusters, old, next);
         RouteTableCompiler.Publish(routes, clusters);
+        _direct.Publish(next);
         _identity.UseBundle(next.TrustBundle);
         _tokens.Use(next.Intentions.TokenProviders,
             next.OutsideIntentions.Values.SelectMany(i => i.TokenProviders).Concat(next.Gateway?.TokenProviders ?? []));
@@ -328,6 +331,8 @@ public sealed partial class ProxyEngine : IAsyncDisposable
         }
 
         ClusterCompiler.Retire(clusters, old);
+        _app.Keep(models.SelectMany(m => m.Model.Ports?.All ?? (m.Model.Inbound is { } app ? [app] : [])));
+        _exposed.Keep(models.SelectMany(m => m.Model.Exposed.Select(e => e.App)));
         _files.Keep([.. ports.SelectMany(p => p.Model.Ingress?.Secrets ?? [])]);
         _metrics.Snapshot.Version.Set((long)next.Version);
         return null;
@@ -357,7 +362,7 @@ public sealed partial class ProxyEngine : IAsyncDisposable
         _memory.Sweep(_model.Listeners.Values.Sum(l => l.OpenConnections));
         _files.Refresh();
         RetireStaleLinks();
-        foreach (var cluster in _model.Clusters.Values)
+        foreach (var cluster in AllClusters)
         {
             cluster.Sweep();
         }
@@ -365,7 +370,7 @@ public sealed partial class ProxyEngine : IAsyncDisposable
 
     private void RetireStaleLinks()
     {
-        foreach (var cluster in _model.Clusters.Values)
+        foreach (var cluster in AllClusters)
         {
             cluster.RetireStale(_identity.Current);
         }

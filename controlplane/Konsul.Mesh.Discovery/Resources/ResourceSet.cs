@@ -13,9 +13,20 @@ public sealed class ResourceSet
             group => group.Key,
             group => group.ToImmutableDictionary(r => r.Name, StringComparer.Ordinal));
 
+    private ResourceSet(ImmutableDictionary<ResourceType, ImmutableDictionary<string, EncodedResource>> byType) => _byType = byType;
+
     /// <summary>What a proxy that is gone should have.</summary>
-    public static ResourceSet Empty { get; } = new([]);
+    public static ResourceSet Empty { get; } = new(Enumerable.Empty<EncodedResource>());
 
     public ImmutableDictionary<string, EncodedResource> Of(ResourceType type) =>
         _byType.GetValueOrDefault(type) ?? ImmutableDictionary<string, EncodedResource>.Empty;
+
+    /// <summary>The same with other endpoints for one cluster. The resources of all other types stay the same objects.</summary>
+    internal ResourceSet WithEndpoints(string cluster, IReadOnlyList<EncodedResource> parts)
+    {
+        var (endpoints, prefix) = (Of(ResourceType.Endpoints), $"{cluster}#");
+        var next = endpoints.RemoveRange(endpoints.Keys.Where(name => name.StartsWith(prefix, StringComparison.Ordinal)))
+            .SetItems(parts.Select(part => KeyValuePair.Create(part.Name, part)));
+        return new ResourceSet(_byType.SetItem(ResourceType.Endpoints, next));
+    }
 }

@@ -5,8 +5,6 @@ using Konsul.Mesh.Discovery.Remote;
 using Konsul.Mesh.Discovery.Resources;
 using Konsul.Mesh.Discovery.Translation;
 using Konsul.Mesh.Model.Identity;
-using Konsul.Mesh.State;
-using Konsul.Mesh.State.Events;
 using Konsul.Mesh.Wire.Mapping;
 using Konsul.Mesh.Wire.V1;
 using Microsoft.Extensions.Logging;
@@ -90,7 +88,9 @@ internal sealed class ProxyStream(
         while (true)
         {
             using var watch = context.Store.Watch(ProxyTranslator.RegistrationTopics(_node, proxy.ProxyId).Concat(visibility.Topics));
-            if (Translate() is not null)
+            var translation = ProxyTranslator.Translate(
+                context.Store.View, _node, proxy.ProxyId, context.Options, context.Cache, visibility.Look(), context.Remote.View);
+            if (Adopt(translation))
             {
                 return;
             }
@@ -105,62 +105,40 @@ internal sealed class ProxyStream(
 
     private async Task PushAsync(CancellationToken cancellation)
     {
-        IReadOnlySet<Topic>? watched = null;
-        StateWatch? watch = null;
-        Task changed = Task.CompletedTask;
+        using var tracker = new TranslationTracker(context, _node, proxy.ProxyId, visibility);
         Task requested = Task.CompletedTask;
-        try
+        while (true)
         {
-            while (true)
+            var started = context.Time.GetTimestamp();
+            if (tracker.Changed.IsCompleted && !Adopt(tracker.Update(_translation!)))
             {
-                var started = context.Time.GetTimestamp();
-                if (watch is null || watch.HasFired || !watched!.SetEquals(_translation!.Topics))
-                {
-                    watch?.Dispose();
-                    watched = _translation!.Topics;
-                    watch = context.Store.Watch(watched.Concat(visibility.Topics));
-                    changed = watch.WaitAsync(cancellation);
-                    if (Translate() is null)
-                    {
-                        throw new RpcException(new Status(StatusCode.NotFound, $"The sidecar \"{proxy.ProxyId}\" was deregistered."));
-                    }
-
-                    if (!watched.SetEquals(_translation.Topics))
-                    {
-                        continue;
-                    }
-                }
-
-                if (!await AnswerAsync(cancellation))
-                {
-                    return;
-                }
-
-                await SendAsync(started, cancellation);
-                requested = requested.IsCompleted ? _requests.Reader.WaitToReadAsync(cancellation).AsTask() : requested;
-                await Task.WhenAny(changed, requested);
-                cancellation.ThrowIfCancellationRequested();
-                await CoalesceAsync(changed, started, cancellation);
+                throw new RpcException(new Status(StatusCode.NotFound, $"The sidecar \"{proxy.ProxyId}\" was deregistered."));
             }
-        }
-        finally
-        {
-            watch?.Dispose();
+
+            if (!await AnswerAsync(cancellation))
+            {
+                return;
+            }
+
+            await SendAsync(started, cancellation);
+            requested = requested.IsCompleted ? _requests.Reader.WaitToReadAsync(cancellation).AsTask() : requested;
+            await Task.WhenAny(tracker.Changed, requested);
+            cancellation.ThrowIfCancellationRequested();
+            await CoalesceAsync(tracker.Changed, started, cancellation);
         }
     }
 
-    private ProxyTranslation? Translate()
+    private bool Adopt(ProxyTranslation? translation)
     {
-        _translation = ProxyTranslator.Translate(
-            context.Store.View, _node, proxy.ProxyId, context.Options, context.Cache, visibility.Look(), context.Remote.View);
-        if (_translation is { } made && !made.Remote.SetEquals(_remote))
+        _translation = translation;
+        if (translation is not null && !translation.Remote.SetEquals(_remote))
         {
             var before = _following;
-            (_remote, _following) = (made.Remote, context.Remote.Follow(made.Remote));
+            (_remote, _following) = (translation.Remote, context.Remote.Follow(translation.Remote));
             before?.Dispose();
         }
 
-        return _translation;
+        return translation is not null;
     }
 
     /// <summary>Takes what the proxy sent meanwhile. False when it closed its side.</summary>

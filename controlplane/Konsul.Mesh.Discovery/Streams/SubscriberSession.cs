@@ -46,7 +46,7 @@ internal sealed class SubscriberSession
     {
         var responses = new List<DeltaResponse>();
         var blocked = false;
-        foreach (var type in _types)
+        foreach (var type in _types.Where(t => !t.IsSettled(wanted)))
         {
             var isNamedByOthers = type.Type is ResourceType.Cluster or ResourceType.Endpoints;
             var missing = type.Missing(wanted).ToList();
@@ -87,7 +87,7 @@ internal sealed class SubscriberSession
             return;
         }
 
-        foreach (var type in _types.Where(t => t.IsWanted))
+        foreach (var type in _types.Where(t => t.IsWanted && !t.IsSettled(wanted)))
         {
             if (type.Surplus(wanted).ToList() is { Count: > 0 } removed)
             {

@@ -19,6 +19,9 @@ internal sealed class TypeSubscription(ResourceType type)
     private bool _everything;
     private DeltaResponse? _inFlight;
 
+    /// <summary>Resources that were found to need no response, so that a change of one type does not compare all others again.</summary>
+    private object? _settled;
+
     public ResourceType Type => type;
 
     public long Sent { get; private set; }
@@ -36,6 +39,7 @@ internal sealed class TypeSubscription(ResourceType type)
     /// <summary>False when the proxy names more than <see cref="MaxNames"/>.</summary>
     public bool Subscribe(DeltaRequest request)
     {
+        _settled = null;
         foreach (var (name, version) in request.InitialVersions)
         {
             _held[name] = version;
@@ -65,7 +69,7 @@ internal sealed class TypeSubscription(ResourceType type)
             return false;
         }
 
-        _inFlight = null;
+        (_inFlight, _settled) = (null, null);
         if (error is null)
         {
             Acked++;
@@ -92,6 +96,17 @@ internal sealed class TypeSubscription(ResourceType type)
 
     /// <summary>The version of a resource that the proxy has accepted, or said it has; null for none.</summary>
     public string? HeldVersion(string name) => _held.GetValueOrDefault(name);
+
+    /// <summary>Whether nothing is missing or surplus.</summary>
+    public bool IsSettled(ResourceSet wanted)
+    {
+        if (!ReferenceEquals(_settled, wanted.Of(type)))
+        {
+            _settled = Missing(wanted).Any() || Surplus(wanted).Any() ? null : wanted.Of(type);
+        }
+
+        return _settled is not null;
+    }
 
     /// <summary>What the proxy lacks or has in another version; nothing while a response is in flight.</summary>
     public IEnumerable<EncodedResource> Missing(ResourceSet wanted) => wanted.Of(type).Values

@@ -1,3 +1,4 @@
+using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Model.ConfigEntries;
@@ -14,7 +15,7 @@ internal static class CaptureTranslator
 {
     private const string Transparent = "transparent";
 
-    /// <summary>What <see cref="Reachable"/> depends on besides the service's own entries.</summary>
+    /// <summary>What the reachable services depend on besides the service's own entries.</summary>
     public static IEnumerable<Topic> Topics { get; } = [Topic.Intentions, .. VirtualServices.Topics];
 
     /// <summary>Null while the service's traffic is not captured: its sidecar's registration decides, else its own defaults, else those of all.</summary>
@@ -36,11 +37,13 @@ internal static class CaptureTranslator
     public static bool IsDialedDirectly(IConfigEntrySet entries, string service) =>
         (entries.Defaults(service)?.TransparentProxy ?? entries.ProxyDefaults()?.TransparentProxy)?.DialedDirectly ?? false;
 
-    /// <summary>Every service that has a virtual address and that the caller may talk to, at least with some requests.</summary>
-    public static IEnumerable<string> Reachable(StateView view, string caller, bool defaultAllow)
+    /// <summary>The namespaces in which the caller may reach anything; null for all.</summary>
+    public static HashSet<string>? Namespaces(StateView view, string caller, bool defaultAllow)
     {
-        var otherwise = defaultAllow ? IntentionAction.Allow : IntentionAction.Deny;
-        return VirtualServices.Names(view).Where(service => service != caller
-            && IntentionPolicy.Compile(service, view.Intentions.ForDestination(service), otherwise).Decide(caller) is { Allowed: true } or { Permissions: not null });
+        var allowed = view.Intentions.ForSource(caller).Where(i => i.Action == IntentionAction.Allow || !i.Permissions.IsEmpty)
+            .Select(i => i.DestinationName).ToList();
+        return defaultAllow || allowed.Contains(Intention.Everything)
+            ? null
+            : [.. allowed.Append(caller).Select(QualifiedName.NamespaceOf)];
     }
 }

@@ -53,5 +53,18 @@ internal static class ChainTranslator
             protocol, common, [clusters.Values.FirstOrDefault(c => c.Name == own.Name) ?? own, .. clusters.Values.Where(c => c.Name != own.Name)], table, asked);
     }
 
+    /// <summary>A chain that reveals nothing about the upstream, and depends on the same entries as the real one.</summary>
+    public static UpstreamChain Hide(UpstreamChain chain, UpstreamTarget target)
+    {
+        var own = new ClusterTarget
+        {
+            Service = target.Service,
+            Datacenter = target.Datacenter,
+            ConnectTimeout = DefaultConnectTimeout,
+            IsHidden = true,
+        };
+        return new UpstreamChain(target.Protocol, ServiceProtocol.Auto, [own], null, chain.Entries);
+    }
+
     private static ServiceProtocol Parse(string? word) => Enum.TryParse<ServiceProtocol>(word, ignoreCase: true, out var protocol) ? protocol : ServiceProtocol.Auto;
 }

@@ -44,6 +44,12 @@ internal sealed record ClusterTarget
     /// <summary>The same, given by hand.</summary>
     public ImmutableArray<string> ManualAddresses { get; init; } = [];
 
+    /// <summary>False lets connections to the manual addresses that have a port pass through.</summary>
+    public bool CapturesPorts { get; init; }
+
+    /// <summary>The caller may not learn its config entries and addresses.</summary>
+    public bool IsHidden { get; init; }
+
     /// <summary>All instances of the service, not some of them.</summary>
     public bool IsWhole => SubsetName.Length == 0;
 
@@ -52,7 +58,9 @@ internal sealed record ClusterTarget
 
     public string Name => Peer.Length > 0
         ? ResourceNames.Cluster(Service, "external", Peer, SubsetName)
-        : ResourceNames.Cluster(IsAmbiguous ? Service.Replace('.', '~') : Service, Names.DefaultNamespace, Datacenter, SubsetName);
+        : ResourceNames.ClusterOf(
+            IsAmbiguous ? QualifiedName.Of(QualifiedName.NamespaceOf(Service), QualifiedName.NameOf(Service).Replace('.', '~')) : Service,
+            Datacenter, SubsetName);
 
     /// <summary>By what other datacenters are asked for it.</summary>
     public RemoteService Remote => new(Datacenter, Service, Subset);
@@ -73,9 +81,10 @@ internal sealed record ClusterTarget
     public ClusterTarget Disambiguate(IConfigEntrySet entries)
     {
         var prefix = IsWhole ? "" : $"{SubsetName}.";
-        for (var dot = Service.IndexOf('.'); dot >= 0; dot = Service.IndexOf('.', dot + 1))
+        var (ns, name) = QualifiedName.Split(Service);
+        for (var dot = name.IndexOf('.'); dot >= 0; dot = name.IndexOf('.', dot + 1))
         {
-            if (entries.Resolver(Service[(dot + 1)..])?.Subsets.ContainsKey(prefix + Service[..dot]) == true)
+            if (entries.Resolver(QualifiedName.Of(ns, name[(dot + 1)..]))?.Subsets.ContainsKey(prefix + name[..dot]) == true)
             {
                 return this with { IsAmbiguous = true };
             }

@@ -1,3 +1,4 @@
+using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
 using Konsul.Mesh.Model.Snapshots;
@@ -19,6 +20,10 @@ internal static class EndpointsTranslator
     public static ulong Stamp(StateView view, string service) =>
         Math.Max(GatewayLink.WaysOutIndex(view, service), Math.Max(view.Catalog.ConnectIndex(service), view.Catalog.ServiceIndex(service)));
 
+    public static IEnumerable<ServiceInstance> Instances(StateView view, string service) =>
+        view.Catalog.ConnectInstances(service).Concat(GatewayLink.WaysOut(view, service));
+
+    /// <summary>Includes the pods that are not ready, as <see cref="Endpoint.IsDirectOnly"/>.</summary>
     /// <param name="view">The state.</param>
     /// <param name="service">Whose instances.</param>
     /// <param name="subset">Which of them; null for all.</param>
@@ -28,7 +33,7 @@ internal static class EndpointsTranslator
     public static IReadOnlyList<Endpoint> Translate(
         StateView view, string service, ServiceSubset? subset = null, Func<ServiceInstance, bool>? sees = null, bool isDialedDirectly = false, EndpointMemo? memo = null)
     {
-        var instances = view.Catalog.ConnectInstances(service).Concat(GatewayLink.WaysOut(view, service));
+        var instances = Instances(view, service);
         subset ??= new ServiceSubset();
         return Of(view, instances.Where(i => sees is null || sees(i)), new SubsetFilter(subset), isDialedDirectly, isDialedDirectly || subset != new ServiceSubset() ? null : memo);
     }
@@ -81,17 +86,34 @@ internal static class EndpointsTranslator
         var weight = status == CheckStatus.Passing ? instance.PassingWeight : instance.WarningWeight;
         var node = view.Catalog.Node(instance.Node);
         var address = instance.Address.Length > 0 ? instance.Address : node?.Address ?? "";
-        if (status == CheckStatus.Critical || weight < 1 || address.Length == 0 || instance.Port == 0 || !filter.Takes(node, instance, status))
+        var (isPod, isReady) = (PodRecords.IsOnPod(view.Catalog, instance), status != CheckStatus.Critical && weight >= 1);
+        if (!(isReady || (isPod && address != PodRecords.NoAddress)) || address.Length == 0 || instance.Port == 0
+            || !PodRecords.Serves(view.Catalog, instance) || !filter.Takes(node, instance, status))
         {
             return null;
         }
 
         var place = LocalityTranslator.Of(view, instance);
-        return new Endpoint($"{instance.Node}/{(destination.Length > 0 ? destination : instance.Id)}", address, instance.Port, Math.Min(weight, EndpointsMapping.MaxWeight))
+        var id = $"{instance.Node}/{(destination.Length > 0 ? destination : instance.Id)}";
+        var endpoint = new Endpoint(id, address, instance.Port, Math.Clamp(weight, 1, EndpointsMapping.MaxWeight))
         {
             Region = place.Region,
             Zone = place.Zone,
             DirectPort = isDialedDirectly ? view.Catalog.Instance(instance.Node, destination)?.Port ?? 0 : 0,
+        };
+        if (!isPod)
+        {
+            return endpoint;
+        }
+
+        var service = instance.Proxy!.DestinationServiceName;
+        var identity = PodRecords.IdentityOf(view.Catalog, instance, service);
+        return endpoint with
+        {
+            DirectPort = PodRecords.LocalPort(view.Catalog, instance),
+            SecondaryAddress = node!.TaggedAddresses.GetValueOrDefault(address.Contains(':') ? "lan_ipv4" : "lan_ipv6") ?? "",
+            IsDirectOnly = !isReady,
+            Identities = identity == service ? "" : QualifiedName.NameOf(identity),
         };
     }
 

@@ -12,8 +12,9 @@ internal static class InboundSettings
 {
     private const int MaxMilliseconds = 24 * 60 * 60 * 1000;
 
-    public static InboundListener Apply(InboundListener listener, IConfigEntrySet entries, string service, ProxyRegistration proxy)
+    public static InboundListener Apply(InboundListener listener, IConfigEntrySet entries, string service, ServiceInstance sidecar)
     {
+        var proxy = sidecar.Proxy!;
         var (own, common) = (entries.Defaults(service), entries.ProxyDefaults());
         var settings = ProxyConfigMap.Layered(proxy, own, common);
         var mayBePermissive = entries.Find(MeshConfig.KindWord, MeshConfig.KindWord) is MeshConfig { AllowEnablingPermissiveMutualTls: true };
@@ -23,8 +24,15 @@ internal static class InboundSettings
             ConnectTimeout = TimeSpan.FromMilliseconds(Math.Min(Number("local_connect_timeout_ms"), MaxMilliseconds)),
             RequestTimeout = TimeSpan.FromMilliseconds(Math.Min(Number("local_request_timeout_ms"), MaxMilliseconds)),
             AccessLogs = common?.AccessLogs,
-            IsPermissive = mayBePermissive && (own?.MutualTlsMode is { Length: > 0 } mode ? mode : common?.MutualTlsMode) == "permissive",
-            Exposed = [.. ExposedPaths.Of(proxy, own, common).Select(p => p with { LocalPathPort = p.LocalPathPort > 0 ? p.LocalPathPort : listener.LocalPort })],
+            IsPermissive = listener.IsPod && sidecar.Meta.TryGetValue(KubernetesCatalog.MutualTlsModeKey, out var annotated)
+                ? annotated == "permissive"
+                : mayBePermissive && (own?.MutualTlsMode is { Length: > 0 } mode ? mode : common?.MutualTlsMode) == "permissive",
+            Exposed =
+            [
+                .. ExposedPaths.Of(proxy, own, common)
+                    .Select(p => p with { LocalPathPort = p.LocalPathPort > 0 ? p.LocalPathPort : listener.LocalPort })
+                    .Where(p => p.LocalPathPort > 0 || !listener.IsPod),
+            ],
         };
 
         // A value that is not a positive integer falls through to the next layer.

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Konsul.Mesh.Discovery.Configuration;
 using Konsul.Mesh.Discovery.Remote;
 using Konsul.Mesh.Discovery.Resources;
+using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Model.ConfigEntries;
@@ -17,6 +18,7 @@ using Konsul.Mesh.Wire.V1;
 using Gateway = Konsul.Mesh.Model.Snapshots.Gateway;
 using IngressHost = Konsul.Mesh.Model.Snapshots.IngressHost;
 using IngressPort = Konsul.Mesh.Model.Snapshots.IngressPort;
+using Intention = Konsul.Mesh.Model.Intentions.Intention;
 
 namespace Konsul.Mesh.Discovery.Translation;
 
@@ -26,7 +28,7 @@ internal static class IngressTranslator
     private const string Any = "*";
 
     public static ProxyTranslation Translate(
-        StateView view, ServiceInstance gateway, TrustDomain domain, DiscoveryOptions options, ResourceCache cache, Func<ServiceInstance, bool>? sees,
+        StateView view, ServiceInstance gateway, TrustDomain domain, DiscoveryOptions options, ResourceCache cache, ReadAccess? access,
         RemoteView remote)
     {
         var entry = view.Config.Find(IngressGateway.KindWord, gateway.Name) as IngressGateway ?? new IngressGateway { Name = gateway.Name };
@@ -37,12 +39,12 @@ internal static class IngressTranslator
         };
         topics.UnionWith(IntentionsTranslator.Topics(gateway.Name));
         topics.UnionWith(RateLimitsTranslator.Topics(view, gateway.Name));
-        if (entry.Listeners.Any(l => l.Services.Any(s => s.Name == Any)))
+        if (entry.Listeners.Any(l => l.Services.Any(s => Intention.IsWildcard(s.Name))))
         {
             topics.Add(Topic.Services);
         }
 
-        var reached = new ReachableServices(gateway.Name);
+        var reached = new ReachableServices(gateway.Name, new ServiceVisibility(view, gateway.Name, access, options, cache));
         var links = GatewayLink.Of(view, gateway.Name).ToLookup(l => l.Port);
         var side = new Gateway
         {
@@ -60,10 +62,8 @@ internal static class IngressTranslator
             cache.Intentions(view, gateway.Name, options.DefaultAllow),
             .. RateLimitsTranslator.Translate(view, gateway.Name, () => view.Catalog.Instances(gateway.Name).Count()),
             new EncodedResource(ResourceType.Listener, ResourceNames.Gateway, GatewayMapping.ToWire(side, gateway.Name)),
-            .. reached.Encode(view, domain, options, cache, sees, remote, (service, rules) => Limited(entry, service, rules)),
         ];
-        topics.UnionWith(reached.Topics(view, options));
-        return new ProxyTranslation(gateway.Name, new ResourceSet(resources.DistinctBy(r => (r.Type, r.Name))), topics) { Remote = reached.Remote(options) };
+        return reached.Complete(resources, topics, view, domain, options, cache, remote, (service, rules) => Limited(entry, service, rules));
 
         IngressPort Port(IngressListener listener, IEnumerable<IngressHost> hosts) =>
             new(listener.Port, ProtocolOf(listener), entry.TlsOf(listener), [.. hosts.DistinctBy(h => h.Host)]);
@@ -82,7 +82,7 @@ internal static class IngressTranslator
 
                 var chain = cache.Chain(view, target, domain);
                 reached.Add(chain, protocol);
-                var written = listener.Services.First(s => s.Name == (link.FromWildcard ? Any : link.Service));
+                var written = Written(listener.Services, link.Service)!;
                 foreach (var host in HostsOf(link, protocol))
                 {
                     yield return new IngressHost(host, chain.Cluster)
@@ -100,15 +100,22 @@ internal static class IngressTranslator
 
     private static IEnumerable<string> HostsOf(GatewayLink link, ServiceProtocol protocol) =>
         protocol == ServiceProtocol.Tcp ? [Any]
-        : link.Hosts.IsEmpty ? [$"{link.Service.ToLowerInvariant()}.ingress.*"]
+        : link.Hosts.IsEmpty ? [DefaultHost(link.Service).ToLowerInvariant()]
         : link.Hosts.Select(IngressNames.WithoutPort);
+
+    private static string DefaultHost(string service) =>
+        QualifiedName.Split(service) is (not Names.DefaultNamespace and var ns, var name) ? $"{name}.ingress.{ns}.*" : $"{service}.ingress.*";
+
+    /// <summary>The service's own item, else the wildcard that covers it.</summary>
+    private static IngressService? Written(IReadOnlyList<IngressService> services, string service) =>
+        services.FirstOrDefault(s => s.Name == service) ?? services.FirstOrDefault(s => Intention.Covers(s.Name, service));
 
     /// <summary>The entry's limits for a service, else for all, take the place of those that the gateway's own defaults give. A service on several
     /// ports has those of the first: its instances do not care by which port a request came.</summary>
     private static ClusterRules Limited(IngressGateway entry, string service, ClusterRules rules)
     {
         var services = entry.Listeners.SelectMany(l => l.Services).ToList();
-        var written = services.FirstOrDefault(s => s.Name == service) ?? services.FirstOrDefault(s => s.Name == Any) ?? new IngressService();
+        var written = Written(services, service) ?? new IngressService();
         var defaults = entry.Defaults ?? new IngressServiceDefaults();
         var limits = new ConnectionLimits
         {

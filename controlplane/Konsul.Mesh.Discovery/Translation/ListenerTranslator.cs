@@ -13,18 +13,19 @@ internal static class ListenerTranslator
 {
     private const string AnyAddress = "0.0.0.0";
 
-    /// <summary>Null while the registration lacks a port to listen on or one to forward to.</summary>
+    /// <summary>Null while the registration lacks a port to listen on or, outside of pods, one to forward to.</summary>
     public static InboundListener? Inbound(StateView view, ServiceInstance sidecar, ProxyRegistration proxy)
     {
-        var localPort = proxy.LocalServicePort > 0
-            ? proxy.LocalServicePort
-            : view.Catalog.Instance(sidecar.Node, proxy.DestinationServiceId)?.Port ?? 0;
+        var isPod = PodRecords.IsOnPod(view.Catalog, sidecar);
+        var localPort = PodRecords.Serves(view.Catalog, sidecar) ? PodRecords.LocalPort(view.Catalog, sidecar) : 0;
         var place = LocalityTranslator.Of(view, sidecar);
-        return sidecar.Port == 0 || (localPort == 0 && !proxy.IsOnSocket)
+        return sidecar.Port == 0 || (localPort == 0 && !proxy.IsOnSocket && !isPod)
             ? null
             : new InboundListener
             {
-                Address = BindAddress(sidecar),
+                // A pod's address families are unknown when its sidecar starts, and a bound port cannot be widened.
+                Address = isPod && BindAddress(sidecar) == AnyAddress ? "::" : BindAddress(sidecar),
+                IsPod = isPod,
                 Port = BindPort(sidecar),
                 Protocol = proxy.Protocol,
                 LocalAddress = proxy.LocalServiceAddress,

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using Konsul.Mesh.Discovery.Configuration;
 using Konsul.Mesh.Discovery.Remote;
 using Konsul.Mesh.Discovery.Resources;
-using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Model.ConfigEntries;
@@ -26,7 +25,7 @@ internal static class MeshGatewayTranslator
     private const string Gateways = "mesh-gateways";
 
     public static ProxyTranslation Translate(
-        StateView view, ServiceInstance gateway, TrustDomain domain, DiscoveryOptions options, ResourceCache cache, Func<ServiceInstance, bool>? sees, RemoteView remote)
+        StateView view, ServiceInstance gateway, TrustDomain domain, DiscoveryOptions options, ResourceCache cache, ReadAccess? access, RemoteView remote)
     {
         var topics = new HashSet<Topic>(ProxyTranslator.RegistrationTopics(gateway.Node, gateway.Id))
         {
@@ -37,7 +36,8 @@ internal static class MeshGatewayTranslator
         var clusters = new List<string>();
         foreach (var target in view.Catalog.Services().Where(s => view.Catalog.ConnectInstances(s.Name).Any()).SelectMany(s => Targets(view, s.Name, options)))
         {
-            Add(target, ServiceSni.For(target.Service, Names.DefaultNamespace, target.Datacenter, domain, target.IsWhole ? null : target.SubsetName), cache.Endpoints(view, target, sees));
+            var sni = ServiceSni.ForService(target.Service, target.Datacenter, domain, target.IsWhole ? null : target.SubsetName);
+            Add(target, sni, cache.Endpoints(view, target, access?.FilterFor(target.Service)));
             topics.UnionWith(EndpointsTranslator.Topics(target.Service));
         }
 
@@ -70,7 +70,7 @@ internal static class MeshGatewayTranslator
                 Service = target.Service,
                 Datacenter = target.Datacenter,
                 Sni = name,
-                Identity = SpiffeId.ForService(domain, Names.DefaultNamespace, target.Datacenter, target.Service),
+                Identity = SpiffeId.ForService(domain, target.Datacenter, target.Service),
                 Protocol = ServiceProtocol.Tcp,
                 ConnectTimeout = target.ConnectTimeout,
                 Outside = new OutsideRules(),

@@ -12,4 +12,14 @@ public sealed record ProxyTranslation(string Service, ResourceSet Resources, IRe
 {
     /// <summary>What must be known of other datacenters for it.</summary>
     public IReadOnlySet<RemoteService> Remote { get; init; } = ImmutableHashSet<RemoteService>.Empty;
+
+    /// <summary>
+    /// If set, <see cref="Topic.Services"/> matters only when a service in one of these namespaces joins or leaves the mesh, or gains or
+    /// loses an identity. An empty set stands for all namespaces.
+    /// </summary>
+    internal IReadOnlySet<string>? Namespaces { get; init; }
+
+    /// <summary>Services whose instances decide only the endpoints of these clusters, as long as the facts hold.</summary>
+    internal IReadOnlyDictionary<string, (ServiceFacts Facts, ClusterTarget[] Clusters)> Refreshable { get; init; } =
+        ImmutableDictionary<string, (ServiceFacts, ClusterTarget[])>.Empty;
 }

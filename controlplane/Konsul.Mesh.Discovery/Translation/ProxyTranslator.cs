@@ -1,6 +1,7 @@
 using Konsul.Mesh.Discovery.Configuration;
 using Konsul.Mesh.Discovery.Remote;
 using Konsul.Mesh.Discovery.Resources;
+using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
@@ -22,10 +23,10 @@ public static class ProxyTranslator
     /// <param name="proxyId">Under which id.</param>
     /// <param name="options">What holds for all proxies.</param>
     /// <param name="cache">Shared by all.</param>
-    /// <param name="sees">Which instances the proxy may know of; null for all.</param>
+    /// <param name="access">What the proxy's token may read; null for everything.</param>
     /// <param name="remote">See <see cref="IRemoteServices.View"/>; null for nothing.</param>
     public static ProxyTranslation? Translate(
-        StateView view, string node, string proxyId, DiscoveryOptions options, ResourceCache cache, Func<ServiceInstance, bool>? sees = null,
+        StateView view, string node, string proxyId, DiscoveryOptions options, ResourceCache cache, ReadAccess? access = null,
         RemoteView? remote = null)
     {
         remote ??= RemoteView.Empty;
@@ -39,15 +40,15 @@ public static class ProxyTranslator
         {
             return sidecar.Kind switch
             {
-                ServiceKind.IngressGateway => IngressTranslator.Translate(view, sidecar, domain, options, cache, sees, remote),
-                ServiceKind.MeshGateway => MeshGatewayTranslator.Translate(view, sidecar, domain, options, cache, sees, remote),
-                ServiceKind.TerminatingGateway => TerminatingTranslator.Translate(view, sidecar, domain, options, cache, sees),
+                ServiceKind.IngressGateway => IngressTranslator.Translate(view, sidecar, domain, options, cache, access, remote),
+                ServiceKind.MeshGateway => MeshGatewayTranslator.Translate(view, sidecar, domain, options, cache, access, remote),
+                ServiceKind.TerminatingGateway => TerminatingTranslator.Translate(view, sidecar, domain, options, cache, access),
                 _ => null,
             };
         }
 
         var service = proxy.DestinationServiceName;
-        var resources = new Dictionary<(ResourceType, string), EncodedResource>();
+        var isPod = PodRecords.IsOnPod(view.Catalog, sidecar);
         var topics = new HashSet<Topic>(RegistrationTopics(node, proxyId))
         {
             Topic.Proxy(node, proxy.DestinationServiceId), Topic.ConfigEntry(MeshConfig.KindWord, MeshConfig.KindWord),
@@ -58,35 +59,33 @@ public static class ProxyTranslator
         var capture = CaptureTranslator.Of(view.Config, service, proxy);
         var normalization = (view.Config.Find(MeshConfig.KindWord, MeshConfig.KindWord) as MeshConfig)?.Http?.Incoming?.RequestNormalization;
 
-        void Add(EncodedResource resource) => resources.TryAdd((resource.Type, resource.Name), resource);
+        List<EncodedResource> resources =
+        [
+            cache.TrustBundle(view, domain),
+            cache.Intentions(view, service, options.DefaultAllow),
+            .. RateLimitsTranslator.Translate(view, service, () => cache.Spread(view, service).Count),
+        ];
 
-        Add(cache.TrustBundle(view, domain));
-        Add(cache.Intentions(view, service, options.DefaultAllow));
-        foreach (var limits in RateLimitsTranslator.Translate(view, service, () => cache.Spread(view, service).Count))
-        {
-            Add(limits);
-        }
-
-        var reached = new ReachableServices(service);
+        var visibility = new ServiceVisibility(view, service, access, options, cache);
+        var reached = new ReachableServices(service, visibility);
         var gatewayMode = ProxyConfigValues.MeshGatewayMode(proxy);
         var configs = ProxyConfigValues.Upstreams(proxy).ToList();
         foreach (var (i, upstream) in proxy.Upstreams.Index().Where(u => UpstreamTarget.IsUsable(u.Item)))
         {
             var target = UpstreamTarget.Of(upstream, options.Datacenter);
-            var (cluster, protocol) = Reach(target, configs.ElementAtOrDefault(i));
-            var listener = ListenerTranslator.Outbound(upstream, cluster, protocol) with { Normalization = normalization };
-            Add(new EncodedResource(ResourceType.Listener, listener.Name, ListenerMapping.ToWire(listener)));
-        }
-
-        if (capture is not null)
-        {
-            topics.UnionWith(CaptureTranslator.Topics);
-            foreach (var reachable in CaptureTranslator.Reachable(view, service, options.DefaultAllow))
+            var chain = ChainOf(target);
+            if (visibility.IsHidden(target.Service, chain))
             {
-                Reach(UpstreamTarget.Of(reachable, options.Datacenter));
+                topics.UnionWith(chain.Clusters.SelectMany(c => EndpointsTranslator.Topics(c.Service)));
+                chain = ChainTranslator.Hide(chain, target);
             }
+
+            var protocol = Reach(target, chain, byHost: true, configs.ElementAtOrDefault(i));
+            var listener = ListenerTranslator.Outbound(upstream, chain.Cluster, protocol) with { Normalization = normalization };
+            resources.Add(new EncodedResource(ResourceType.Listener, listener.Name, ListenerMapping.ToWire(listener)));
         }
 
+        var namespaces = capture is null ? null : ReachCaptured();
         if (ListenerTranslator.Inbound(view, sidecar, proxy) is { } inbound)
         {
             if (inbound.Place != Place.Unknown && reached.PrefersNear(view))
@@ -95,34 +94,86 @@ public static class ProxyTranslator
                 topics.UnionWith(EndpointsTranslator.Topics(service));
             }
 
-            Add(new EncodedResource(ResourceType.Listener, ResourceNames.Inbound, ListenerMapping.ToWire(
-                InboundSettings.Apply(inbound with { Normalization = normalization, Capture = capture }, view.Config, service, proxy),
+            if (isPod)
+            {
+                inbound = inbound with { Ports = [.. PodRecords.Ports(view.Catalog, node, service, options.Datacenter, domain)] };
+                topics.Add(Topic.Node(node));
+            }
+
+            resources.Add(new EncodedResource(ResourceType.Listener, ResourceNames.Inbound, ListenerMapping.ToWire(
+                InboundSettings.Apply(inbound with { Normalization = normalization, Capture = capture }, view.Config, service, sidecar),
                 service)));
         }
 
-        foreach (var resource in reached.Encode(view, domain, options, cache, sees, remote))
+        var translation = reached.Complete(resources, topics, view, domain, options, cache, remote);
+        if (namespaces is null)
         {
-            Add(resource);
+            return translation;
         }
 
-        topics.UnionWith(reached.Topics(view, options));
-        return new ProxyTranslation(service, new ResourceSet(resources.Values), topics) { Remote = reached.Remote(options) };
+        var needsEveryRegistration = topics.Contains(Topic.Services) || !view.Catalog.AssignsVirtualAddresses;
+        topics.UnionWith(CaptureTranslator.Topics);
+        return translation with { Topics = topics, Namespaces = needsEveryRegistration ? null : namespaces };
 
-        // All that requests to a service need; what callers speak there.
-        (string Cluster, ServiceProtocol Protocol) Reach(UpstreamTarget target, UpstreamSettings? registered = null)
+        UpstreamChain ChainOf(UpstreamTarget target) =>
+            cache.Chain(view, ClusterRules.Of(view.Config, service, target.Service).Complete(target, gatewayMode), domain);
+
+        // Adds all that requests to a service need, and returns what callers speak there.
+        ServiceProtocol Reach(UpstreamTarget target, UpstreamChain chain, bool byHost, UpstreamSettings? registered = null)
         {
-            var rules = ClusterRules.Of(view.Config, service, target.Service);
-            var chain = cache.Chain(view, rules.Complete(target, gatewayMode), domain);
-            var protocol = new[] { chain.Protocol, target.RegisteredProtocol(view, options.Datacenter), chain.CommonProtocol }
+            var isKnown = target.Datacenter == options.Datacenter && !chain.Clusters[0].IsHidden;
+            var protocol = new[] { chain.Protocol, isKnown ? cache.Facts(view, target.Service).Protocol : default, chain.CommonProtocol }
                 .FirstOrDefault(p => p != ServiceProtocol.Auto);
             reached.Add(chain, protocol, registered);
-            foreach (var route in RouteTranslator.Translate(target, chain.Cluster, options.Datacenter))
+            resources.AddRange(byHost ? RouteTranslator.Translate(target, chain.Cluster, options.Datacenter, service).Select(cache.Route) : []);
+            return protocol;
+        }
+
+        // What intentions allow, and the caller's whole namespace, so that a denied call is refused by its destination with the reason.
+        // Outside of pods the default namespace is no tenant's own. Returns the namespaces that it searched.
+        HashSet<string> ReachCaptured()
+        {
+            var own = QualifiedName.NamespaceOf(service);
+            var searched = CaptureTranslator.Namespaces(view, service, options.DefaultAllow);
+            var services = cache.MeshServices(view);
+            foreach (var ns in searched?.Order(StringComparer.Ordinal) ?? services.Select(s => s.Key))
             {
-                Add(cache.Route(route));
+                var isOwn = ns == own && (isPod || ns != Names.DefaultNamespace);
+                foreach (var target in services[ns].Select(s => UpstreamTarget.Of(s, options.Datacenter)))
+                {
+                    var chain = ChainOf(target);
+                    if (isOwn || (target.Service != service && visibility.MayCall(chain)))
+                    {
+                        Reach(target, chain, byHost: !isPod);
+                    }
+                }
             }
 
-            return (chain.Cluster, protocol);
+            return searched ?? [];
         }
+    }
+
+    /// <summary>Replaces the endpoints of the changed services, without looking at any other. Null if more than that has changed.</summary>
+    internal static ProxyTranslation? Refresh(
+        ProxyTranslation previous, IEnumerable<string> changed, StateView view, DiscoveryOptions options, ResourceCache cache,
+        ReadAccess? access)
+    {
+        var visibility = new ServiceVisibility(view, previous.Service, access, options, cache);
+        var resources = previous.Resources;
+        foreach (var service in changed)
+        {
+            if (!previous.Refreshable.TryGetValue(service, out var known) || known.Facts != cache.Facts(view, service))
+            {
+                return null;
+            }
+
+            foreach (var cluster in known.Clusters)
+            {
+                resources = resources.WithEndpoints(cluster.Name, cache.Endpoints(view, cluster, visibility.Instances(service)));
+            }
+        }
+
+        return previous with { Resources = resources };
     }
 
     public static IEnumerable<Topic> RegistrationTopics(string node, string proxyId) => [Topic.Proxy(node, proxyId), Topic.CaRoots];

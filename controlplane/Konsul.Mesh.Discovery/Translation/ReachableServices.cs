@@ -13,10 +13,12 @@ namespace Konsul.Mesh.Discovery.Translation;
 
 /// <summary>The services a proxy can reach through the discovery chains of its upstreams.</summary>
 /// <param name="caller">The service that the proxy stands for.</param>
-internal sealed class ReachableServices(string caller)
+/// <param name="visibility">What it may learn.</param>
+internal sealed class ReachableServices(string caller, ServiceVisibility visibility)
 {
     private readonly Dictionary<string, ClusterTarget> _clusters = new(StringComparer.Ordinal);
     private readonly Dictionary<string, UpstreamSettings> _registered = new(StringComparer.Ordinal);
+    private readonly List<UpstreamChain> _chains = [];
     private readonly List<RouteTable> _tables = [];
     private readonly HashSet<Topic> _entries = [];
 
@@ -30,12 +32,13 @@ internal sealed class ReachableServices(string caller)
             }
 
             // Where a cluster only stands in for others, it is not said who stands in for it.
-            if (!_clusters.TryGetValue(cluster.Name, out var known) || (known.Failover.IsEmpty && !cluster.Failover.IsEmpty))
+            if (!_clusters.TryGetValue(cluster.Name, out var known) || known.IsHidden || (known.Failover.IsEmpty && !cluster.Failover.IsEmpty))
             {
                 _clusters[cluster.Name] = cluster with { Protocol = protocol };
             }
         }
 
+        _chains.Add(chain);
         _entries.UnionWith(chain.Entries.Topics);
         if (chain.Table is { } table)
         {
@@ -46,30 +49,56 @@ internal sealed class ReachableServices(string caller)
     /// <summary>Whether it matters how far away an instance of any of them is.</summary>
     public bool PrefersNear(StateView view) => _clusters.Values.Any(c => ClusterRules.Of(view.Config, caller, c.Service).PrefersNear);
 
+    /// <summary>Adds their resources, and what those depend on, to the proxy's own.</summary>
     /// <param name="adapt">Says more about how a service is called than the caller's entries do.</param>
-    public IEnumerable<EncodedResource> Encode(
-        StateView view, TrustDomain domain, DiscoveryOptions options, ResourceCache cache, Func<ServiceInstance, bool>? sees,
-        RemoteView remote,
-        Func<string, ClusterRules, ClusterRules>? adapt = null) => _tables.Select(cache.RouteTable).Concat(_clusters.Values.SelectMany(cluster =>
+    public ProxyTranslation Complete(
+        IEnumerable<EncodedResource> own, HashSet<Topic> topics, StateView view, TrustDomain domain, DiscoveryOptions options,
+        ResourceCache cache, RemoteView remote, Func<string, ClusterRules, ClusterRules>? adapt = null)
+    {
+        List<EncodedResource> resources = [.. own, .. _tables.Select(cache.RouteTable)];
+        var captured = Captured(view, options, cache);
+        foreach (var (name, cluster) in _clusters)
         {
-            var rules = ClusterRules.Of(view.Config, caller, cluster.Service).With(_registered.GetValueOrDefault(cluster.Name));
-            if (cluster.IsWhole && cluster.IsIn(options.Datacenter))
+            var isLocal = cluster.IsIn(options.Datacenter);
+            var addressed = !cluster.IsWhole || !isLocal || cluster.IsHidden ? cluster : cluster with
             {
-                cluster = cluster with { VirtualAddress = view.Catalog.MeshAddress(cluster.Service), ManualAddresses = view.Catalog.ManualAddresses(cluster.Service) };
-            }
+                VirtualAddress = cache.Facts(view, cluster.Service).VirtualAddress,
+                ManualAddresses = view.Catalog.ManualAddresses(cluster.Service),
+                CapturesPorts = captured.Contains(name) || cache.Facts(view, cluster.Service).IsMeshed,
+            };
+            var rules = ClusterRules.Of(view.Config, caller, cluster.Service).With(_registered.GetValueOrDefault(name));
+            rules = cluster.IsHidden ? rules with { Resolver = null } : rules;
+            resources.Add(cache.Cluster(addressed, domain, adapt?.Invoke(cluster.Service, rules) ?? rules));
+            resources.AddRange(isLocal
+                ? cache.Endpoints(view, cluster, visibility.Instances(cluster.Service))
+                : cache.Endpoints(name, cluster.Peer.Length > 0 ? [] : RemoteEndpoints.Of(view, cluster, remote, visibility)));
+            topics.UnionWith(ClusterRules.Topics(caller, cluster.Service).Concat(isLocal ? [] : RemoteEndpoints.Topics(view, cluster)));
+        }
 
-            return (EncodedResource[])
-            [
-                cache.Cluster(cluster, domain, adapt?.Invoke(cluster.Service, rules) ?? rules), .. cluster.IsIn(options.Datacenter) ? cache.Endpoints(view, cluster, sees)
-                    : cache.Endpoints(cluster.Name, cluster.Peer.Length > 0 ? [] : RemoteEndpoints.Of(view, cluster, remote, sees)),
-            ];
-        }));
+        // Where other resources depend on a service's instances too, replacing its endpoints is not enough.
+        var local = _clusters.Values.Where(c => c.IsIn(options.Datacenter)).GroupBy(c => c.Service).ToList();
+        var refreshable = local.Where(s => !EndpointsTranslator.Topics(s.Key).Any(topics.Contains))
+            .ToDictionary(s => s.Key, s => (cache.Facts(view, s.Key), s.ToArray()), StringComparer.Ordinal);
+        topics.UnionWith(_entries.Concat(local.SelectMany(s => EndpointsTranslator.Topics(s.Key))));
+        if (visibility.UsedIntentions)
+        {
+            topics.Add(Topic.Intentions);
+        }
 
-    /// <summary>Those in other datacenters.</summary>
-    public ImmutableHashSet<RemoteService> Remote(DiscoveryOptions options) =>
-        [.. _clusters.Values.Where(c => c.Peer.Length == 0 && !c.IsIn(options.Datacenter)).SelectMany(RemoteEndpoints.Needs)];
+        return new ProxyTranslation(caller, new ResourceSet(resources.DistinctBy(r => (r.Type, r.Name))), topics)
+        {
+            Remote = _clusters.Values.Where(c => c.Peer.Length == 0 && !c.IsIn(options.Datacenter))
+                .SelectMany(RemoteEndpoints.Needs).ToImmutableHashSet(),
+            Refreshable = refreshable,
+        };
+    }
 
-    /// <summary>A change of none of these changes anything here.</summary>
-    public IEnumerable<Topic> Topics(StateView view, DiscoveryOptions options) => _entries.Concat(_clusters.Values.SelectMany(cluster =>
-        ClusterRules.Topics(caller, cluster.Service).Concat(cluster.IsIn(options.Datacenter) ? EndpointsTranslator.Topics(cluster.Service) : RemoteEndpoints.Topics(view, cluster))));
+    /// <summary>The clusters whose routes or failover lead into the mesh, even if none of their own instances is in it.</summary>
+    private HashSet<string> Captured(StateView view, DiscoveryOptions options, ResourceCache cache) =>
+    [
+        .. from chain in _chains
+           where chain.Clusters.Skip(1).Any(c => !c.IsIn(options.Datacenter) || cache.Facts(view, c.Service).IsMeshed)
+               || (chain.Table is not null && !chain.Clusters.Any(c => cache.Facts(view, c.Service).HasUnmeshedPods))
+           select chain.Cluster,
+    ];
 }

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using Konsul.Mesh.Discovery.Remote;
-using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Events;
@@ -17,25 +17,32 @@ internal static class RemoteEndpoints
     /// <param name="view">The state here.</param>
     /// <param name="target">In another datacenter.</param>
     /// <param name="remote">What is known of that.</param>
-    /// <param name="sees">Leaves out instances that one proxy may not know of.</param>
-    public static ImmutableArray<Endpoint> Of(StateView view, ClusterTarget target, RemoteView remote, Func<ServiceInstance, bool>? sees)
+    /// <param name="visibility">Leaves out instances that one proxy may not know of.</param>
+    public static ImmutableArray<Endpoint> Of(StateView view, ClusterTarget target, RemoteView remote, ServiceVisibility visibility)
     {
         if (!remote.Services.TryGetValue(target.Remote, out var instances))
         {
             return default;
         }
 
-        if (sees is not null)
+        instances = instances.RemoveAll(e => !visibility.Sees(target.Service, e));
+        if (instances.IsEmpty || target.MeshGateway is not (Local or Remote))
         {
-            instances = [.. instances.Where(e => sees(InstanceOf(target.Service, e)))];
+            return instances;
         }
 
-        return instances.IsEmpty ? instances : target.MeshGateway switch
+        var gateways = target.MeshGateway == Local
+            ? [.. MeshGateways.Of(view, fromAfar: false)]
+            : remote.Services.GetValueOrDefault(RemoteService.GatewaysOf(target.Datacenter));
+        if (gateways.IsDefault || instances.All(e => e.Identities.Length == 0))
         {
-            Local => [.. MeshGateways.Of(view, fromAfar: false)],
-            Remote => remote.Services.GetValueOrDefault(RemoteService.GatewaysOf(target.Datacenter)),
-            _ => instances,
-        };
+            return gateways;
+        }
+
+        // The gateway picks the instance, so any of their identities may answer.
+        var names = instances.Select(e => e.Identities.Length > 0 ? e.Identities : QualifiedName.NameOf(target.Service));
+        var identities = string.Join(',', names.Distinct().Order(StringComparer.Ordinal));
+        return [.. gateways.Select(g => g with { Identities = identities })];
     }
 
     /// <summary>What must be known for it.</summary>
@@ -45,11 +52,4 @@ internal static class RemoteEndpoints
     /// <summary>A change of none of these changes the way.</summary>
     public static IEnumerable<Topic> Topics(StateView view, ClusterTarget target) =>
         Needs(target).Select(s => Topic.Remote(s.Datacenter, s.Service)).Concat(target.MeshGateway == Local ? MeshGateways.Topics(view) : []);
-
-    /// <summary>As far as it matters to who may know of it.</summary>
-    private static ServiceInstance InstanceOf(string service, Endpoint endpoint)
-    {
-        var slash = endpoint.Id.IndexOf('/', StringComparison.Ordinal);
-        return new ServiceInstance { Node = endpoint.Id[..Math.Max(slash, 0)], Id = endpoint.Id[(slash + 1)..], Name = service };
-    }
 }

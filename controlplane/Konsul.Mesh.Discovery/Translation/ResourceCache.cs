@@ -8,7 +8,9 @@ using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
 using Konsul.Mesh.Model.Identity;
+using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.State;
+using Konsul.Mesh.State.Queries;
 using Konsul.Mesh.Wire.Mapping;
 using Konsul.Mesh.Wire.V1;
 using Cluster = Konsul.Mesh.Model.Snapshots.Cluster;
@@ -26,13 +28,15 @@ namespace Konsul.Mesh.Discovery.Translation;
 public sealed class ResourceCache
 {
     /// <summary>Past this the cache starts anew, so that services that came and went do not add up.</summary>
-    private const int MaxEntries = 50_000;
+    internal const int MaxEntries = 50_000;
 
     private readonly ConcurrentDictionary<(ResourceType Type, string Name), Entry> _entries = new();
     private readonly ConcurrentDictionary<UpstreamTarget, UpstreamChain> _chains = new();
-    private readonly ConcurrentDictionary<string, ((ulong, ServiceSubset, bool) Stamp, IReadOnlyList<EncodedResource> Resources)> _endpoints = new(StringComparer.Ordinal);
-    private readonly ConcurrentDictionary<string, (ulong Stamp, ServiceDistribution Spread)> _spreads = new(StringComparer.Ordinal);
-
+    private readonly IndexedCache<(ulong, ServiceSubset, bool), IReadOnlyList<EncodedResource>> _endpoints = new();
+    private readonly IndexedCache<ulong, ServiceDistribution> _spreads = new();
+    private readonly IndexedCache<(ulong, bool), ServiceFacts> _facts = new();
+    private readonly IndexedCache<(ulong, bool), IntentionPolicy> _policies = new();
+    private readonly IndexedCache<ulong, ILookup<string, string>> _names = new();
     private volatile EndpointMemo _memo = new();
 
     /// <summary>After a restore indexes may mean something else.</summary>
@@ -42,27 +46,26 @@ public sealed class ResourceCache
         _chains.Clear();
         _spreads.Clear();
         _endpoints.Clear();
+        _facts.Clear();
+        _policies.Clear();
+        _names.Clear();
         _memo = new EndpointMemo();
     }
 
     /// <summary>Counted once for all instances of the service, each of which asks.</summary>
-    internal ServiceDistribution Spread(StateView view, string service)
-    {
-        var stamp = EndpointsTranslator.Stamp(view, service);
-        if (_spreads.TryGetValue(service, out var known) && known.Stamp == stamp)
-        {
-            return known.Spread;
-        }
+    internal ServiceDistribution Spread(StateView view, string service) => _spreads.Get(service, EndpointsTranslator.Stamp(view, service), () =>
+        new(EndpointsTranslator.Translate(view, service, memo: _memo).Where(e => !e.IsDirectOnly).Select(e => (e.Region, e.Zone))));
 
-        if (_spreads.Count >= MaxEntries)
-        {
-            _spreads.Clear();
-        }
+    internal ServiceFacts Facts(StateView view, string service) => _facts.Get(
+        service, (EndpointsTranslator.Stamp(view, service), view.Catalog.AssignsVirtualAddresses), () => ServiceFacts.Of(view, service, _memo));
 
-        var spread = new ServiceDistribution(EndpointsTranslator.Translate(view, service, memo: _memo).Select(e => (e.Region, e.Zone)));
-        _spreads[service] = (stamp, spread);
-        return spread;
-    }
+    internal IntentionPolicy Policy(StateView view, string service, bool defaultAllow) =>
+        _policies.Get(service, (view.Intentions.Index, defaultAllow), () => IntentionPolicy.Compile(
+            service, view.Intentions.ForDestination(service), defaultAllow ? IntentionAction.Allow : IntentionAction.Deny));
+
+    /// <summary>The services that captured traffic can name, by namespace.</summary>
+    internal ILookup<string, string> MeshServices(StateView view) => _names.Get("", view.Index, () =>
+        VirtualServices.Names(view).Where(s => QualifiedName.Check(s) is null).ToLookup(QualifiedName.NamespaceOf, StringComparer.Ordinal));
 
     /// <summary>Compiled once for all proxies, and anew only when an entry that it depends on is another.</summary>
     internal UpstreamChain Chain(StateView view, UpstreamTarget target, TrustDomain domain)
@@ -90,25 +93,13 @@ public sealed class ResourceCache
     internal IReadOnlyList<EncodedResource> Endpoints(StateView view, ClusterTarget target, Func<ServiceInstance, bool>? sees = null)
     {
         var isDirect = CaptureTranslator.IsDialedDirectly(view.Config, target.Service);
-        var stamp = (EndpointsTranslator.Stamp(view, target.Service), target.Subset, isDirect);
-        if (sees is null && _endpoints.TryGetValue(target.Name, out var known) && known.Stamp == stamp)
-        {
-            return known.Resources;
-        }
+        return sees is null || EndpointsTranslator.Instances(view, target.Service).All(sees)
+            ? _endpoints.Get(target.Name, (EndpointsTranslator.Stamp(view, target.Service), target.Subset, isDirect), () => Encode(null))
+            : Encode(sees);
 
         // Told apart by what is in them: parts that a change does not touch are not made again, and who sees the same gets the same bytes.
-        var resources = Endpoints(target.Name, EndpointsTranslator.Translate(view, target.Service, target.Subset, sees, isDirect, _memo));
-        if (sees is null)
-        {
-            if (_endpoints.Count >= MaxEntries)
-            {
-                _endpoints.Clear();
-            }
-
-            _endpoints[target.Name] = (stamp, resources);
-        }
-
-        return resources;
+        IReadOnlyList<EncodedResource> Encode(Func<ServiceInstance, bool>? filter) =>
+            Endpoints(target.Name, EndpointsTranslator.Translate(view, target.Service, target.Subset, filter, isDirect, _memo));
     }
 
     /// <summary>The same for instances elsewhere.</summary>
@@ -127,14 +118,15 @@ public sealed class ResourceCache
             Name = target.Name,
             Service = target.Service,
             Datacenter = target.Datacenter,
-            Sni = target.ExternalSni ?? ServiceSni.For(
-                target.Service, Names.DefaultNamespace, target.Datacenter, domain, target.SubsetName.Length > 0 ? target.SubsetName : null),
-            Identity = SpiffeId.ForService(domain, Names.DefaultNamespace, target.Datacenter, target.Service),
+            Sni = target.ExternalSni
+                ?? ServiceSni.ForService(target.Service, target.Datacenter, domain, target.IsWhole ? null : target.SubsetName),
+            Identity = SpiffeId.ForService(domain, target.Datacenter, target.Service),
             Protocol = target.Protocol,
             ConnectTimeout = target.ConnectTimeout,
             Failover = target.Failover,
             VirtualAddress = target.VirtualAddress,
-            ManualAddresses = [.. target.ManualAddresses.Select(IPAddress.Parse)],
+            ManualAddresses = [.. target.ManualAddresses.Select(IPEndPoint.Parse).Where(a => a.Port == 0).Select(a => a.Address)],
+            ManualPorts = target.CapturesPorts ? [.. target.ManualAddresses.Select(IPEndPoint.Parse).Where(a => a.Port > 0)] : [],
         })));
 
     internal EncodedResource Route(Route route) => Get(ResourceType.Route, route.Host, route.Cluster, () => RouteMapping.ToWire(route));

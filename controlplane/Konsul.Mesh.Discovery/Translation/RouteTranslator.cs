@@ -1,3 +1,4 @@
+using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Snapshots;
 
 namespace Konsul.Mesh.Discovery.Translation;
@@ -5,13 +6,25 @@ namespace Konsul.Mesh.Discovery.Translation;
 /// <summary>The hosts under which the by-host listener offers an upstream.</summary>
 internal static class RouteTranslator
 {
-    public static IEnumerable<Route> Translate(UpstreamTarget target, string cluster, string ownDatacenter)
+    public static IEnumerable<Route> Translate(UpstreamTarget target, string cluster, string ownDatacenter, string caller)
     {
-        var service = target.Service.ToLowerInvariant();
+        var (ns, service) = QualifiedName.Split(target.Service.ToLowerInvariant());
+        var (isDefault, isLocal) = (service.Length == target.Service.Length, target.Datacenter == ownDatacenter);
         var datacenter = target.Datacenter.ToLowerInvariant();
-        string[] hosts = target.Datacenter == ownDatacenter
-            ? [service, $"{service}.service.konsul", $"{service}.service.consul", $"{service}.virtual.konsul"]
-            : [$"{service}.service.{datacenter}.konsul", $"{service}.service.{datacenter}.consul"];
+
+        // As in DNS.
+        var scope = isDefault ? (isLocal ? "" : $"{datacenter}.") : isLocal ? $"{ns}.ns." : $"{ns}.ns.{datacenter}.dc.";
+        List<string> hosts = [$"{service}.service.{scope}konsul", $"{service}.service.{scope}consul"];
+        if (isLocal)
+        {
+            hosts.Add($"{service}.virtual.{scope}konsul");
+        }
+
+        if (isLocal && QualifiedName.NamespaceOf(target.Service) == QualifiedName.NamespaceOf(caller))
+        {
+            hosts.Add(service);
+        }
+
         return hosts.Select(host => new Route(host, cluster));
     }
 }

@@ -19,8 +19,9 @@ public static class ServiceExporter
     public static ulong Index(StateView view, RemoteService asked) =>
         Math.Max(asked.Service.Length == 0 ? MeshGateways.Stamp(view) : EndpointsTranslator.Stamp(view, asked.Service), 1);
 
-    public static byte[] Encode(StateView view, RemoteService asked) => EndpointsMapping
-        .ToWire(asked.Service.Length == 0 ? MeshGateways.Of(view, fromAfar: true) : EndpointsTranslator.Translate(view, asked.Service, asked.Subset)).ToByteArray();
+    public static byte[] Encode(StateView view, RemoteService asked) => EndpointsMapping.ToWire(asked.Service.Length == 0
+        ? MeshGateways.Of(view, fromAfar: true)
+        : EndpointsTranslator.Translate(view, asked.Service, asked.Subset).Where(e => !e.IsDirectOnly)).ToByteArray();
 
     /// <summary>What another datacenter told.</summary>
     /// <exception cref="InvalidDataException">That is no answer; says why.</exception>

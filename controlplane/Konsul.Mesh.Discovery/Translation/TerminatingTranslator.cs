@@ -1,6 +1,5 @@
 using Konsul.Mesh.Discovery.Configuration;
 using Konsul.Mesh.Discovery.Resources;
-using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Model.ConfigEntries;
@@ -13,6 +12,7 @@ using Konsul.Mesh.Wire.Mapping;
 using Konsul.Mesh.Wire.V1;
 using Cluster = Konsul.Mesh.Model.Snapshots.Cluster;
 using Gateway = Konsul.Mesh.Model.Snapshots.Gateway;
+using Intention = Konsul.Mesh.Model.Intentions.Intention;
 using OutsideRules = Konsul.Mesh.Model.Snapshots.OutsideRules;
 
 namespace Konsul.Mesh.Discovery.Translation;
@@ -21,7 +21,7 @@ namespace Konsul.Mesh.Discovery.Translation;
 internal static class TerminatingTranslator
 {
     public static ProxyTranslation Translate(
-        StateView view, ServiceInstance gateway, TrustDomain domain, DiscoveryOptions options, ResourceCache cache, Func<ServiceInstance, bool>? sees)
+        StateView view, ServiceInstance gateway, TrustDomain domain, DiscoveryOptions options, ResourceCache cache, ReadAccess? access)
     {
         var links = GatewayLink.Of(view, gateway.Name).Where(l => l.Outside is not null).ToList();
         var topics = new HashSet<Topic>(ProxyTranslator.RegistrationTopics(gateway.Node, gateway.Id))
@@ -30,7 +30,7 @@ internal static class TerminatingTranslator
             Topic.ConfigEntry(ProxyDefaults.KindWord, "global"),
         };
         topics.UnionWith(IntentionsTranslator.Topics(gateway.Name));
-        if (view.Config.Find(TerminatingGateway.KindWord, gateway.Name) is TerminatingGateway entry && entry.Services.Any(s => s.Name == "*"))
+        if (view.Config.Find(TerminatingGateway.KindWord, gateway.Name) is TerminatingGateway entry && entry.Services.Any(s => Intention.IsWildcard(s.Name)))
         {
             topics.Add(Topic.Services);
         }
@@ -51,7 +51,8 @@ internal static class TerminatingTranslator
             // Its own objects, not the cache's: under the same names sidecars have the way to this gateway.
             var cluster = ClusterRules.Of(view.Config, gateway.Name, link.Service).Apply(ClusterOf(view, link, domain, options));
             resources.Add(new EncodedResource(ResourceType.Cluster, cluster.Name, ClusterMapping.ToWire(cluster)));
-            resources.Add(new EncodedResource(ResourceType.Endpoints, cluster.Name, EndpointsMapping.ToWire(EndpointsTranslator.Outside(view, link.Service, sees))));
+            var endpoints = EndpointsTranslator.Outside(view, link.Service, access?.FilterFor(link.Service));
+            resources.Add(new EncodedResource(ResourceType.Endpoints, cluster.Name, EndpointsMapping.ToWire(endpoints)));
             resources.Add(cache.Intentions(view, link.Service, options.DefaultAllow));
             resources.AddRange(RateLimitsTranslator.Translate(view, link.Service, () => view.Catalog.Instances(gateway.Name).Count()));
             topics.UnionWith(RateLimitsTranslator.Topics(view, link.Service));
@@ -67,8 +68,8 @@ internal static class TerminatingTranslator
         Name = NameOf(link.Service, options),
         Service = link.Service,
         Datacenter = options.Datacenter,
-        Sni = ServiceSni.For(link.Service, Names.DefaultNamespace, options.Datacenter, domain),
-        Identity = SpiffeId.ForService(domain, Names.DefaultNamespace, options.Datacenter, link.Service),
+        Sni = ServiceSni.ForService(link.Service, options.Datacenter, domain),
+        Identity = SpiffeId.ForService(domain, options.Datacenter, link.Service),
         Protocol = Enum.TryParse<ServiceProtocol>(view.Config.DeclaredProtocolOf(link.Service), ignoreCase: true, out var protocol) ? protocol : ServiceProtocol.Auto,
         Outside = new OutsideRules
         {
@@ -80,5 +81,5 @@ internal static class TerminatingTranslator
         },
     };
 
-    private static string NameOf(string service, DiscoveryOptions options) => ResourceNames.Cluster(service, Names.DefaultNamespace, options.Datacenter);
+    private static string NameOf(string service, DiscoveryOptions options) => ResourceNames.ClusterOf(service, options.Datacenter);
 }

@@ -1,6 +1,5 @@
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
-using Konsul.Mesh.State;
 
 namespace Konsul.Mesh.Discovery.Translation;
 
@@ -19,7 +18,7 @@ internal sealed record UpstreamTarget(string Service, string Datacenter, Service
 
     /// <summary>The registration's own checks are the server's; here a bad upstream must only not harm the good ones beside it.</summary>
     public static bool IsUsable(Upstream upstream) =>
-        Names.CheckName(upstream.DestinationName) is null
+        QualifiedName.Check(upstream.DestinationName) is null
         && (upstream.Datacenter.Length == 0 || Names.CheckName(upstream.Datacenter) is null)
         && upstream.LocalBindPort is > 0 and <= ushort.MaxValue
         && upstream.LocalBindAddress.Length > 0;
@@ -35,9 +34,4 @@ internal sealed record UpstreamTarget(string Service, string Datacenter, Service
 
     /// <summary>A service that is reached without a registered upstream.</summary>
     public static UpstreamTarget Of(string service, string datacenter) => new(service, datacenter, ServiceProtocol.Auto, TimeSpan.Zero);
-
-    /// <summary>What the destination's sidecars were registered with; auto when none says anything.</summary>
-    public ServiceProtocol RegisteredProtocol(StateView view, string ownDatacenter) => Datacenter != ownDatacenter
-        ? ServiceProtocol.Auto
-        : view.Catalog.ConnectInstances(Service).Select(i => i.Proxy?.Protocol ?? ServiceProtocol.Auto).FirstOrDefault(p => p != ServiceProtocol.Auto);
 }

@@ -11,6 +11,7 @@ public sealed record Cluster
     /// <summary><c>service.namespace.datacenter</c>.</summary>
     public required string Name { get; init; }
 
+    /// <summary>The qualified name.</summary>
     public required string Service { get; init; }
 
     public required string Datacenter { get; init; }
@@ -18,7 +19,7 @@ public sealed record Cluster
     /// <summary>Server name sent in the handshake.</summary>
     public required string Sni { get; init; }
 
-    /// <summary>The identity every instance must prove; any other certificate of the mesh is refused.</summary>
+    /// <summary>The identity that an instance must prove, unless it has <see cref="Endpoint.Identities"/>.</summary>
     public required SpiffeId Identity { get; init; }
 
     public ServiceProtocol Protocol { get; init; }
@@ -49,4 +50,7 @@ public sealed record Cluster
 
     /// <summary>More addresses with the same meaning, given by hand.</summary>
     public ImmutableArray<IPAddress> ManualAddresses { get; init; } = [];
+
+    /// <summary>Addresses that name the service on one port only, such as the cluster IP of a Kubernetes Service.</summary>
+    public ImmutableArray<IPEndPoint> ManualPorts { get; init; } = [];
 }

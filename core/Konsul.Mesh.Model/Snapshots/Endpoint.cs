@@ -1,6 +1,6 @@
 namespace Konsul.Mesh.Model.Snapshots;
 
-/// <summary>One instance of a cluster: the inbound listener of its sidecar. Only instances that may get traffic are listed.</summary>
+/// <summary>One instance of a cluster: the inbound listener of its sidecar.</summary>
 /// <param name="Id">Unique in its cluster and stable over changes of address: <c>node/service-id</c> of the instance.</param>
 public sealed record Endpoint(string Id, string Address, int Port, int Weight)
 {
@@ -12,4 +12,16 @@ public sealed record Endpoint(string Id, string Address, int Port, int Weight)
 
     /// <summary>The app's own port, where captured connections may name this very instance by its address; 0 where they may not.</summary>
     public int DirectPort { get; init; }
+
+    /// <summary>The other address of a dual-stack pod, which captured connections may name too; empty if there is none.</summary>
+    public string SecondaryAddress { get; init; } = "";
+
+    /// <summary>Not ready: it takes the connections that name its address, but no load-balanced traffic.</summary>
+    public bool IsDirectOnly { get; init; }
+
+    /// <summary>
+    /// The service in its certificate, within the cluster's namespace; empty for the cluster's own. A mesh gateway has those of all
+    /// instances behind it, separated by commas.
+    /// </summary>
+    public string Identities { get; init; } = "";
 }

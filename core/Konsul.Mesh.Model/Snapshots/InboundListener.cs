@@ -16,6 +16,7 @@ public sealed record InboundListener
     /// <summary>An address, or the absolute path of a Unix socket, which has no port.</summary>
     public required string LocalAddress { get; init; }
 
+    /// <summary>0 on a Unix socket, and in a pod that serves nothing under the sidecar's own name.</summary>
     public required int LocalPort { get; init; }
 
     /// <summary>Null for the default.</summary>
@@ -38,9 +39,15 @@ public sealed record InboundListener
     /// <summary>From a request's head to the end of the app's answer; zero for no limit.</summary>
     public TimeSpan RequestTimeout { get; init; }
 
-    /// <summary>Whether captured connections that were meant for the app's own port go there as they are, from whoever they come.</summary>
+    /// <summary>Whether captured plaintext connections are relayed to the app's port or, in a pod, to any port.</summary>
     public bool IsPermissive { get; init; }
 
     /// <summary>Paths of the app that everybody may ask for, without mTLS, at ports of their own.</summary>
     public ImmutableArray<ExposePath> Exposed { get; init => field = value.IsDefaultOrEmpty ? [] : value; } = [];
+
+    /// <summary>The sidecar has its network namespace to itself and its app, and selects the app's port from <see cref="Ports"/>.</summary>
+    public bool IsPod { get; init; }
+
+    /// <summary>The server names that a pod accepts.</summary>
+    public ImmutableArray<InboundPort> Ports { get; init => field = value.IsDefaultOrEmpty ? [] : value; } = [];
 }

@@ -1,5 +1,6 @@
 using System.Net;
 using Google.Protobuf;
+using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Wire.V1;
 using Cluster = Konsul.Mesh.Model.Snapshots.Cluster;
@@ -13,7 +14,8 @@ public static class ClusterMapping
 
     public static V1.Cluster ToWire(Cluster cluster) => new()
     {
-        Service = cluster.Service,
+        Service = QualifiedName.NameOf(cluster.Service),
+        Namespace = QualifiedName.Split(cluster.Service) is (not Names.DefaultNamespace and var ns, _) ? ns : "",
         Datacenter = cluster.Datacenter,
         Sni = cluster.Sni,
         Identity = cluster.Identity.ToString(),
@@ -26,6 +28,7 @@ public static class ClusterMapping
         Failover = { cluster.Failover },
         VirtualAddress = cluster.VirtualAddress?.ToString() ?? "",
         ManualAddresses = { cluster.ManualAddresses.Select(a => a.ToString()) },
+        ManualPorts = { cluster.ManualPorts.Select(p => p.ToString()) },
         Outside = cluster.Outside is { } outside
             ? new V1.OutsideRules { CaFile = outside.CaFile, CertFile = outside.CertFile, KeyFile = outside.KeyFile, Sni = outside.Sni, KeepHost = outside.KeepHost }
             : null,
@@ -62,10 +65,17 @@ public static class ClusterMapping
             fields.Fail("manual_addresses", "contains an invalid IP address");
         }
 
+        var ports = wire.ManualPorts.Select(p => IPEndPoint.TryParse(p, out var port) && port.Port > 0 ? port : null).ToList();
+        if (ports.Contains(null))
+        {
+            fields.Fail("manual_ports", "contains an invalid IP:PORT pair");
+        }
+
+        var ns = wire.Namespace.Length == 0 ? "" : fields.Name("namespace", wire.Namespace);
         var read = new Cluster
         {
             Name = name,
-            Service = fields.Name("service", wire.Service),
+            Service = QualifiedName.Of(ns, fields.Name("service", wire.Service)),
             Datacenter = fields.Name("datacenter", wire.Datacenter),
             Sni = fields.Text("sni", wire.Sni),
             Identity = identity,
@@ -78,6 +88,7 @@ public static class ClusterMapping
             Failover = wire.Failover.Count == 0 ? [] : [.. wire.Failover.Select(other => fields.Text("failover", other))],
             VirtualAddress = address,
             ManualAddresses = wire.ManualAddresses.Count == 0 ? [] : [.. wire.ManualAddresses.Select(a => IPAddress.TryParse(a, out var manual) ? manual : IPAddress.None)],
+            ManualPorts = ports.Count == 0 ? [] : [.. ports.OfType<IPEndPoint>()],
             Outside = wire.Outside is { } outside
                 ? new OutsideRules { CaFile = outside.CaFile, CertFile = outside.CertFile, KeyFile = outside.KeyFile, Sni = outside.Sni, KeepHost = outside.KeepHost }
                 : null,

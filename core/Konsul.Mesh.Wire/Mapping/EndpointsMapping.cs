@@ -14,8 +14,9 @@ public static class EndpointsMapping
     public static Endpoints ToWire(IEnumerable<Endpoint> endpoints, int parts = 0)
     {
         var wire = new Endpoints { Parts = (uint)parts };
-        wire.Endpoints_.AddRange(endpoints.Select(e =>
-            new V1.Endpoint
+        foreach (var e in endpoints)
+        {
+            (e.IsDirectOnly ? wire.DirectOnly : wire.Endpoints_).Add(new V1.Endpoint
             {
                 Id = e.Id,
                 Address = e.Address,
@@ -24,7 +25,11 @@ public static class EndpointsMapping
                 Region = e.Region,
                 Zone = e.Zone,
                 DirectPort = (uint)e.DirectPort,
-            }));
+                SecondaryAddress = e.SecondaryAddress,
+                Identities = { e.Identities.Split(',', StringSplitOptions.RemoveEmptyEntries) },
+            });
+        }
+
         return wire;
     }
 
@@ -38,14 +43,15 @@ public static class EndpointsMapping
             return fields.Error;
         }
 
-        if (wire.Parts != 0 && (!EndpointParts.IsGood((int)Math.Min(wire.Parts, int.MaxValue)) || wire.Endpoints_.Count > 0))
+        var count = wire.Endpoints_.Count + wire.DirectOnly.Count;
+        if (wire.Parts != 0 && (!EndpointParts.IsGood((int)Math.Min(wire.Parts, int.MaxValue)) || count > 0))
         {
             fields.Fail("parts", "must be a power of two and cannot be combined with inline endpoints");
         }
 
-        var read = ImmutableArray.CreateBuilder<Endpoint>(wire.Endpoints_.Count);
-        var ids = new HashSet<string>(wire.Endpoints_.Count, StringComparer.Ordinal);
-        foreach (var endpoint in wire.Endpoints_)
+        var read = ImmutableArray.CreateBuilder<Endpoint>(count);
+        var ids = new HashSet<string>(count, StringComparer.Ordinal);
+        foreach (var endpoint in wire.Endpoints_.Concat(wire.DirectOnly))
         {
             var field = $"endpoint \"{endpoint.Id}\"";
             if (!ids.Add(fields.Text("endpoints.id", endpoint.Id)))
@@ -72,6 +78,9 @@ public static class EndpointsMapping
                 Region = endpoint.Region,
                 Zone = endpoint.Zone,
                 DirectPort = endpoint.DirectPort == 0 ? 0 : fields.Port($"{field}: direct_port", endpoint.DirectPort),
+                SecondaryAddress = endpoint.SecondaryAddress,
+                IsDirectOnly = read.Count >= wire.Endpoints_.Count,
+                Identities = string.Join(',', endpoint.Identities.Select(i => fields.Name($"{field}: identities", i))),
             });
         }
 

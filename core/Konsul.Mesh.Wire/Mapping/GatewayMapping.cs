@@ -33,7 +33,7 @@ public static class GatewayMapping
 
     internal static Gateway Read(ResourceFields fields, Listener wire, RequestNormalization? normalization)
     {
-        fields.Name("gateway.service", wire.Gateway.Service);
+        fields.Service("gateway.service", wire.Gateway.Service);
         if (wire.Gateway.Ingress.Count > MostPorts || wire.Gateway.Ingress.Sum(p => p.Hosts.Count + p.GuardedHosts.Count) > MostHosts)
         {
             fields.Fail("gateway.ingress", $"has more than {MostPorts} ports or {MostHosts} hosts");

@@ -24,6 +24,16 @@ public static class ListenerMapping
             ConnectTimeoutMs = (uint)listener.ConnectTimeout.TotalMilliseconds,
             RequestTimeoutMs = (uint)listener.RequestTimeout.TotalMilliseconds,
             Permissive = listener.IsPermissive,
+            Pod = listener.IsPod,
+            Ports =
+            {
+                listener.Ports.Select(p => new Listener.Types.InboundPort
+                {
+                    Sni = p.Sni,
+                    LocalPort = (uint)p.LocalPort,
+                    Protocol = ProtocolMapping.ToWire(p.Protocol),
+                }),
+            },
             Exposed =
             {
                 listener.Exposed.Select(e => new Listener.Types.ExposedPath
@@ -80,14 +90,16 @@ public static class ListenerMapping
 
     private static ListenerResource ReadInbound(ResourceFields fields, Listener wire)
     {
-        var service = fields.Name("inbound.service", wire.Inbound.Service);
+        var service = fields.Service("inbound.service", wire.Inbound.Service);
         var inbound = new InboundListener
         {
             Address = fields.Text("address", wire.Address),
             Port = fields.Port("port", wire.Port),
             Protocol = fields.Protocol(wire.Protocol),
             LocalAddress = fields.Text("inbound.local_address", wire.Inbound.LocalAddress),
-            LocalPort = wire.Inbound.LocalAddress.StartsWith('/') ? 0 : fields.Port("inbound.local_port", wire.Inbound.LocalPort),
+            LocalPort = wire.Inbound.LocalAddress.StartsWith('/') || wire.Inbound is { Pod: true, LocalPort: 0 }
+                ? 0
+                : fields.Port("inbound.local_port", wire.Inbound.LocalPort),
             Normalization = ToModel(wire.Http),
             Place = LocalityMapping.Read(fields, wire.Place),
             AccessLogs = AccessLogMapping.ToModel(wire.AccessLog),
@@ -96,6 +108,14 @@ public static class ListenerMapping
             ConnectTimeout = fields.Milliseconds("inbound.connect_timeout_ms", wire.Inbound.ConnectTimeoutMs, least: 0),
             RequestTimeout = fields.Milliseconds("inbound.request_timeout_ms", wire.Inbound.RequestTimeoutMs, least: 0),
             IsPermissive = wire.Inbound.Permissive,
+            IsPod = wire.Inbound.Pod,
+            Ports =
+            [
+                .. wire.Inbound.Ports.Select(p => new InboundPort(
+                    fields.Text("inbound.ports.sni", p.Sni),
+                    fields.Port("inbound.ports.local_port", p.LocalPort),
+                    fields.Protocol(p.Protocol))),
+            ],
             Exposed =
             [
                 .. wire.Inbound.Exposed.Select(e => new ExposePath

@@ -58,6 +58,17 @@ internal sealed class ResourceFields(ResourceType type, string name)
         return value;
     }
 
+    /// <summary>A qualified service name.</summary>
+    public string Service(string field, string value)
+    {
+        if (QualifiedName.Check(value) is { } reason)
+        {
+            Fail(field, reason);
+        }
+
+        return value;
+    }
+
     public int Number(string field, uint value, uint least, uint most)
     {
         if (value < least || value > most)

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Konsul.Mesh.Model;
 
 namespace Konsul.Mesh.Wire.Mapping;
 
@@ -26,4 +27,8 @@ public static class ResourceNames
     /// <param name="subset">Empty for all of them.</param>
     public static string Cluster(string service, string ns, string datacenter, string subset = "") =>
         subset.Length == 0 ? $"{service}.{ns}.{datacenter}" : $"{subset}.{service}.{ns}.{datacenter}";
+
+    /// <summary>The same by qualified name. Dots in the namespace are replaced, so that no two namespaces share a name.</summary>
+    public static string ClusterOf(string service, string datacenter, string subset = "") =>
+        Cluster(QualifiedName.NameOf(service), QualifiedName.NamespaceOf(service).Replace('.', '~'), datacenter, subset);
 }

@@ -40,7 +40,8 @@ internal sealed class ClusterModelBuilder(Place own, ulong proxy, RoundRobinCoun
         ClusterModel old, Cluster config, ImmutableArray<Endpoint> source, Func<Endpoint, PeerTarget, EndpointState> make, out IReadOnlyCollection<EndpointState> gone)
     {
         var balancing = config.Balancing;
-        var chosen = Subset.Of(source, balancing.SubsetSize, proxy);
+        var ready = source.Any(e => e.IsDirectOnly) ? source.RemoveAll(e => e.IsDirectOnly) : source;
+        var chosen = Subset.Of(ready, balancing.SubsetSize, proxy);
         chosen = balancing.PreferNear ? [.. chosen.OrderBy(own.DistanceTo)] : chosen;
         var (head, tail) = SameEnds(old, config, chosen);
         var endpoints = WithEnds(old.Endpoints, head, tail, chosen.Length);

@@ -5,7 +5,8 @@ using Konsul.Mesh.Model.Identity;
 namespace Konsul.Mesh.Proxy.Core.Identity;
 
 /// <summary>Validates the peer's SPIFFE certificate during one TLS handshake and keeps the verified identity.</summary>
-internal sealed class PeerCertificateValidator(TrustBundle bundle, SvidUsage usage, SpiffeId? expected, TimeProvider time)
+/// <remarks>The peer must have one of the <c>expected</c> identities; null accepts any of the mesh.</remarks>
+internal sealed class PeerCertificateValidator(TrustBundle bundle, SvidUsage usage, SpiffeId[]? expected, TimeProvider time)
 {
     public SpiffeId? Id { get; private set; }
 
@@ -22,7 +23,14 @@ internal sealed class PeerCertificateValidator(TrustBundle bundle, SvidUsage usa
     {
         Leaf = certificate as X509Certificate2;
         var others = chain?.ChainPolicy.ExtraStore;
-        var result = SvidVerifier.For(bundle).Verify(Leaf, others, time.GetUtcNow(), usage, expected);
+        var verifier = SvidVerifier.For(bundle);
+        var result = verifier.Verify(Leaf, others, time.GetUtcNow(), usage, expected is [var only] ? only : null);
+        if (expected is [var first, _, ..] && result.Accepted && !expected.Contains(result.Id))
+        {
+            // Fails with the verifier's own reason.
+            result = verifier.Verify(Leaf, others, time.GetUtcNow(), usage, first);
+        }
+
         Id = result.Id;
         FailureReason = result.Reason;
         if (result.Accepted && others is { Count: > 0 })

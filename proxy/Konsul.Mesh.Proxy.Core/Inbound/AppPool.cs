@@ -14,7 +14,7 @@ namespace Konsul.Mesh.Proxy.Core.Inbound;
 internal sealed class AppPool(ProxyEngineOptions options, SocketTransport sockets, TimeProvider time) : IDisposable
 {
     private readonly Lock _lock = new();
-    private volatile Pair? _current;
+    private volatile Pair[] _pairs = [];
 
     /// <summary>For connections that are opened from now on.</summary>
     public TimeSpan ConnectTimeout { get; set; } = options.LocalConnectTimeout;
@@ -48,26 +48,45 @@ internal sealed class AppPool(ProxyEngineOptions options, SocketTransport socket
         }
     }
 
-    public void Dispose() => _current?.Dispose();
-
-    private Pair For(InboundListener inbound)
-    {
-        var pair = _current;
-        return pair is not null && pair.Port == inbound.LocalPort && pair.Address == inbound.LocalAddress ? pair : Replace(inbound);
-    }
-
-    private Pair Replace(InboundListener inbound)
+    /// <summary>Retires the pools of all other ports. Their requests finish, and their idle connections close.</summary>
+    public void Keep(IEnumerable<InboundListener> ports)
     {
         lock (_lock)
         {
-            if (_current is { } other && other.Port == inbound.LocalPort && other.Address == inbound.LocalAddress)
+            var unused = _pairs.Where(pair => !ports.Any(pair.Serves)).ToList();
+            _pairs = [.. _pairs.Except(unused)];
+            unused.ForEach(pair => pair.Retire());
+        }
+    }
+
+    public void Dispose() => Array.ForEach(_pairs, pair => pair.Dispose());
+
+    private Pair For(InboundListener inbound) => Find(inbound) ?? Add(inbound);
+
+    private Pair? Find(InboundListener inbound)
+    {
+        foreach (var pair in _pairs)
+        {
+            if (pair.Serves(inbound))
             {
-                return other;
+                return pair;
+            }
+        }
+
+        return null;
+    }
+
+    private Pair Add(InboundListener inbound)
+    {
+        lock (_lock)
+        {
+            if (Find(inbound) is not { } pair)
+            {
+                pair = new Pair(inbound.LocalAddress, inbound.LocalPort, this, options, time);
+                _pairs = [.. _pairs, pair];
             }
 
-            // The old ones are left to their requests; idle connections close at once, or by their own timeout.
-            _current?.Retire();
-            return _current = new Pair(inbound.LocalAddress, inbound.LocalPort, this, options, time);
+            return pair;
         }
     }
 
@@ -98,6 +117,8 @@ internal sealed class AppPool(ProxyEngineOptions options, SocketTransport socket
         public HttpMessageInvoker Http2 { get; }
 
         public Http2Probe Http2Probe { get; }
+
+        public bool Serves(InboundListener inbound) => Port == inbound.LocalPort && Address == inbound.LocalAddress;
 
         public void Retire() => Direct.Retire();
 

@@ -25,7 +25,7 @@ internal sealed class InboundFastPath(
 
     public override async ValueTask BeginAsync(PlainRequestView request, FastPathProgress begun, CancellationToken cancellation)
     {
-        if (peer is not { ExternalService: null, Listener.Model.Inbound: { } inbound }
+        if (peer is not { ExternalService: null, App: { } inbound }
             || inbound.Protocol is ServiceProtocol.Http2 or ServiceProtocol.Grpc
             || tokens.ByName.Count > 0 || !IsAllowed(request))
         {

@@ -32,7 +32,7 @@ internal sealed class InboundForwarder(
         if (!decision.Allowed && !IsAllowed(context, decision))
         {
             await AuthorizationReply.WriteAsync(
-                context, $"access denied: {connection.Peer!.Service} may not call {connection.Service}").ConfigureAwait(false);
+                context, $"access denied: {connection.Peer!.QualifiedService} may not call {connection.Service}").ConfigureAwait(false);
             return;
         }
 
@@ -48,7 +48,7 @@ internal sealed class InboundForwarder(
             return;
         }
 
-        if (connection.Listener.Model.Inbound is not { } inbound)
+        if (connection.App is not { } inbound)
         {
             await LocalReply.WriteAsync(
                 context, StatusCodes.Status404NotFound, ResponseFlag.NR, "the service was removed from this proxy").ConfigureAwait(false);

@@ -4,6 +4,7 @@ using System.Net.Security;
 using System.Net.Sockets;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Identity;
+using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Proxy.Core.Authorization;
 using Konsul.Mesh.Proxy.Core.Clusters;
 using Konsul.Mesh.Proxy.Core.Configuration;
@@ -28,21 +29,21 @@ internal sealed class InboundHandler(
     KestrelHost http, Func<ConnectionState, FastPathUpstream> createLane, AppPool app, TcpProxy tcp, PermissiveInbound permissive,
     ProxyEngineOptions options, MeshMetrics metrics, TimeProvider time) : IConnectionHandler
 {
-    private readonly ConcurrentDictionary<(SpiffeId Peer, string Service), TrafficRecorders> _traffic = new();
+    private readonly ConcurrentDictionary<(SpiffeId Peer, string Service, ServiceProtocol Protocol), TrafficRecorders> _traffic = new();
     private readonly RenewalServer _renewals = new(identity, options.HandshakeTimeout, time);
     private long _lastId;
 
     public async Task HandleAsync(ListenerState listener, NetworkStream client, PendingConnections.Entry pending)
     {
         SocketTuning.DetectVanishedPeer(client.Socket, options.PeerAckTimeout);
-        if (PermissiveInbound.Admits(listener.Model.Inbound, client.Socket))
+        if (PermissiveInbound.DestinationOf(listener.Model.Inbound, client.Socket) is { } plaintext)
         {
             pending.Dispose();
-            await permissive.RelayAsync(listener.Model.Service, listener.Model.Inbound!, client).ConfigureAwait(false);
+            await permissive.HandleAsync(listener.Model.Service, listener.Model.Inbound!, client, plaintext).ConfigureAwait(false);
             return;
         }
 
-        var (tls, validator, outside) = await handshakes.HandshakeAsync(listener, client).ConfigureAwait(false);
+        var (tls, validator, outside, sni) = await handshakes.HandshakeAsync(listener, client).ConfigureAwait(false);
         await using var owned = tls.ConfigureAwait(false);
         var alpn = tls.NegotiatedApplicationProtocol;
         if (alpn == TlsRules.Renewal)
@@ -52,7 +53,7 @@ internal sealed class InboundHandler(
             return;
         }
 
-        var peer = new Peer(listener, client, pending, new PeerSession(validator, tls.GetConnectionId()), outside);
+        var peer = new Peer(listener, client, pending, new PeerSession(validator, tls.GetConnectionId()), outside, sni);
         LoopAffinity.Stay(client);
         _renewals.Add(peer.Session);
         try
@@ -163,7 +164,7 @@ internal sealed class InboundHandler(
         var flag = ResponseFlag.None;
         try
         {
-            if (state.Denied || state.Listener.Model.Inbound is not { } inbound)
+            if (state.Denied || state.App is not { } inbound)
             {
                 flag = state.Denied ? ResponseFlag.INT : ResponseFlag.NR;
                 return;
@@ -213,8 +214,9 @@ internal sealed class InboundHandler(
             IsLink = isLink,
             Pending = peer.Pending,
             Peer = id,
+            ServerName = peer.Sni,
             ExternalService = peer.ExternalService,
-            Traffic = TrafficOf(id, peer.ExternalService?.Model.Config.Service ?? model.Service, model),
+            Traffic = TrafficOf(id, peer.ExternalService?.Model.Config.Service ?? model.Service, model.AppFor(peer.Sni)),
             ClientCertificateHeader = $"By={identity.Current?.Identity.Id};URI={id}",
         };
     }
@@ -232,23 +234,26 @@ internal sealed class InboundHandler(
     }
 
     /// <summary>Bounded by the services of the mesh: only proven ids come here.</summary>
-    private TrafficRecorders TrafficOf(SpiffeId peer, string service, ListenerModel model) => _traffic.GetOrAdd((peer, service), key => new TrafficRecorders(
-        metrics,
-        new TrafficLabels
-        {
-            Reporter = Reporter.Destination,
-            SourceService = key.Peer.Service ?? "",
-            SourceNamespace = key.Peer.Namespace ?? Konsul.Mesh.Model.Names.DefaultNamespace,
-            SourcePrincipal = key.Peer.ToString(),
-            DestinationService = key.Service,
-            Protocol = "",
-        },
-        model.Protocol));
+    private TrafficRecorders TrafficOf(SpiffeId peer, string service, InboundListener? port) =>
+        _traffic.GetOrAdd((peer, service, port?.Protocol ?? ServiceProtocol.Auto), key => new TrafficRecorders(
+            metrics,
+            new TrafficLabels
+            {
+                Reporter = Reporter.Destination,
+                SourceService = key.Peer.Service ?? "",
+                SourceNamespace = key.Peer.Namespace ?? Konsul.Mesh.Model.Names.DefaultNamespace,
+                SourcePrincipal = key.Peer.ToString(),
+                DestinationService = key.Service,
+                Protocol = "",
+            },
+            key.Protocol));
 
     /// <summary>An authenticated connection, before it is known what it carries.</summary>
     private sealed record Peer(
-        ListenerState Listener, NetworkStream Client, PendingConnections.Entry Pending, PeerSession Session, RoutedCluster? ExternalService)
+        ListenerState Listener, NetworkStream Client, PendingConnections.Entry Pending, PeerSession Session, RoutedCluster? ExternalService,
+        string? Sni)
     {
-        public ServiceProtocol Protocol => ExternalService?.Model.Config.Protocol ?? Listener.Model.Protocol;
+        public ServiceProtocol Protocol =>
+            ExternalService?.Model.Config.Protocol ?? Listener.Model.AppFor(Sni)?.Protocol ?? Listener.Model.Protocol;
     }
 }

@@ -31,7 +31,7 @@ internal sealed class InboundTls(
 
     public void Dispose() => _handshakes.Dispose();
 
-    public async Task<(TlsStream Tls, PeerCertificateValidator Validator, RoutedCluster? ExternalService)> HandshakeAsync(
+    public async Task<(TlsStream Tls, PeerCertificateValidator Validator, RoutedCluster? ExternalService, string? Sni)> HandshakeAsync(
         ListenerState listener, NetworkStream client)
     {
         using var limit = new CancellationTokenSource(options.HandshakeTimeout, time);
@@ -39,6 +39,7 @@ internal sealed class InboundTls(
         var credentials = identity.Current ?? throw new AuthenticationException("No workload certificate has been issued yet.");
         var validator = new PeerCertificateValidator(credentials.Bundle, SvidUsage.Client, null, time);
         RoutedCluster? outside = null;
+        string? sni = null;
         var tls = new TlsStream(client);
         try
         {
@@ -58,6 +59,19 @@ internal sealed class InboundTls(
                     null,
                     limit.Token).ConfigureAwait(false);
             }
+            else if (listener.Model.Ports is { } ports)
+            {
+                await tls.AuthenticateAsServerAsync(
+                    (_, hello, _, _) =>
+                    {
+                        sni = hello.ServerName ?? "";
+                        var app = ports.Find(sni) ?? throw new AuthenticationException($"No port of this pod matches SNI \"{sni}\".");
+                        return ValueTask.FromResult(
+                            TlsRules.Server(credentials, Protocols(app.Protocol, app.MaxConnections > 0), validator.Validate));
+                    },
+                    null,
+                    limit.Token).ConfigureAwait(false);
+            }
             else
             {
                 var rules = TlsRules.Server(
@@ -66,7 +80,7 @@ internal sealed class InboundTls(
             }
 
             return validator.Id is not null
-                ? (tls, validator, outside)
+                ? (tls, validator, outside, sni)
                 : throw new AuthenticationException(validator.FailureReason);
         }
         catch (Exception e)

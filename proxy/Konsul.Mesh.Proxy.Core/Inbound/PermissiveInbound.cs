@@ -1,9 +1,11 @@
+using System.Net;
 using System.Net.Sockets;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Proxy.Core.Clusters;
 using Konsul.Mesh.Proxy.Core.Forwarding.Tcp;
 using Konsul.Mesh.Proxy.Core.Networking;
+using Konsul.Mesh.Proxy.Core.Outbound;
 using Konsul.Mesh.Telemetry.Families;
 
 namespace Konsul.Mesh.Proxy.Core.Inbound;
@@ -16,18 +18,31 @@ internal sealed class PermissiveInbound(AppPool app, OpenTcpConnections relays, 
 {
     private TrafficRecorders? _traffic;
 
-    public static bool Admits(InboundListener? inbound, Socket socket) =>
-        inbound is { IsPermissive: true, Capture: not null } && OriginalDestination.Of(socket) is { } meant && meant.Port == inbound.LocalPort;
+    /// <summary>Where a connection that is not meant for the mTLS port was going; null to start the handshake.</summary>
+    public static IPEndPoint? DestinationOf(InboundListener? inbound, Socket socket) =>
+        inbound is { Capture: not null } and ({ IsPermissive: true } or { IsPod: true }) && OriginalDestination.Of(socket) is { } original
+        && (inbound.IsPod ? original.Port != inbound.Port : original.Port == inbound.LocalPort)
+            ? original
+            : null;
 
-    public async Task RelayAsync(string service, InboundListener inbound, NetworkStream peer)
+    /// <summary>Relays the connection, or resets it in strict mode.</summary>
+    public async Task HandleAsync(string service, InboundListener inbound, NetworkStream peer, IPEndPoint destination)
     {
+        if (!inbound.IsPermissive)
+        {
+            OriginalDestinationProxy.Refuse(peer.Socket);
+            return;
+        }
+
+        // The address that accepted the connection is the pod's own, and reaches none of the sidecar's loopback ports.
+        var address = inbound.IsPod ? OriginalDestination.LocalOf(peer.Socket).Address.ToString() : inbound.LocalAddress;
         var traffic = (_traffic ??= Recorders(service)).Tcp;
         using var entry = relays.Enter(peer);
         traffic.Opened();
         var flag = ResponseFlag.UF;
         try
         {
-            var local = await app.ConnectAsync(inbound.LocalAddress, inbound.LocalPort, default).ConfigureAwait(false);
+            var local = await app.ConnectAsync(address, destination.Port, default).ConfigureAwait(false);
             await using var owned = local.ConfigureAwait(false);
             flag = ResponseFlag.None;
             await TcpRelay.BetweenAsync(peer, local, traffic, default).ConfigureAwait(false);

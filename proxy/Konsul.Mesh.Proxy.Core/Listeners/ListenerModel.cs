@@ -23,6 +23,9 @@ internal sealed record ListenerModel(
     /// <summary>Set where connections may have been redirected that were meant for somebody else.</summary>
     public CaptureModel? Capture { get; init; }
 
+    /// <summary>Set on the inbound listener of a pod only.</summary>
+    public AppPorts? Ports { get; init; }
+
     /// <summary>How requests are brought to one form.</summary>
     public PathNormalizer Normalizer { get; init; } = PathNormalizer.Default;
 
@@ -42,4 +45,7 @@ internal sealed record ListenerModel(
     public bool AcceptsPeers => Inbound is not null || SniRoutes is not null;
 
     public bool IsHttp => Protocol is ServiceProtocol.Http or ServiceProtocol.Http2 or ServiceProtocol.Grpc;
+
+    /// <summary>Where the traffic of a peer that sent <paramref name="sni"/> goes; null if nothing here serves it.</summary>
+    public InboundListener? AppFor(string? sni) => Ports is null ? Inbound : Ports.Find(sni ?? "");
 }

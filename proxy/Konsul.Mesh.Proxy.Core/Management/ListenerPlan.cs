@@ -19,9 +19,11 @@ internal sealed record ListenerPlan(IReadOnlyList<(string Key, IPEndPoint Addres
     /// <param name="snapshot">What is wanted.</param>
     /// <param name="clusters">Its clusters.</param>
     /// <param name="gateway">What the ports of its gateway do.</param>
+    /// <param name="capture">Where captured connections go.</param>
     /// <returns>The plan, or the reason why there is none.</returns>
     public static (ListenerPlan? Plan, string? Refusal) Of(
-        ProxySnapshot snapshot, ImmutableDictionary<string, RoutedCluster> clusters, IReadOnlyList<(int Port, ListenerModel Model)> gateway)
+        ProxySnapshot snapshot, ImmutableDictionary<string, RoutedCluster> clusters, IReadOnlyList<(int Port, ListenerModel Model)> gateway,
+        CaptureModel? capture)
     {
         var wanted = new List<(string, IPEndPoint, ListenerModel)>();
         var addresses = new Dictionary<IPEndPoint, string>();
@@ -30,6 +32,7 @@ internal sealed record ListenerPlan(IReadOnlyList<(string Key, IPEndPoint Addres
             var model = new ListenerModel("inbound", snapshot.Service, inbound.Protocol, inbound, null)
             {
                 Normalizer = PathNormalizer.Of(inbound.Normalization),
+                Ports = inbound.IsPod ? new AppPorts(inbound) : null,
             };
             if (Add(model.Name, inbound.Address, inbound.Port, model) is { } refusal)
             {
@@ -50,7 +53,6 @@ internal sealed record ListenerPlan(IReadOnlyList<(string Key, IPEndPoint Addres
             }
         }
 
-        var capture = CaptureModel.Of(snapshot, clusters);
         foreach (var outbound in snapshot.Outbound)
         {
             RoutedCluster? cluster = null;

@@ -28,6 +28,13 @@ internal static class OriginalDestination
 
         // struct sockaddr_in has the address behind the port, sockaddr_in6 behind the flow as well.
         var found = new IPEndPoint(new IPAddress(isIpv6 ? address[8..24] : address[4..8]), BinaryPrimitives.ReadUInt16BigEndian(address[2..]));
-        return found.Equals(accepted.LocalEndPoint) ? null : found;
+        return found.Equals(LocalOf(accepted)) ? null : found;
+    }
+
+    /// <summary>The local end, as IPv4 if a dual-stack socket accepted an IPv4 connection.</summary>
+    public static IPEndPoint LocalOf(Socket accepted)
+    {
+        var local = (IPEndPoint)accepted.LocalEndPoint!;
+        return local.Address.IsIPv4MappedToIPv6 ? new IPEndPoint(local.Address.MapToIPv4(), local.Port) : local;
     }
 }

@@ -2,6 +2,7 @@ using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 using Konsul.Mesh.Proxy.Core.Identity;
 using Konsul.Mesh.Proxy.Core.Routing;
 using Konsul.Mesh.Telemetry.Families;
+using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 
@@ -15,11 +16,19 @@ internal sealed class OutboundForwarder(
     {
         return (context.FastPath?.Plan ?? router.Plan(context)) is { } plan
             ? ForwardAsync(context, plan)
+            : context.Connection.Destination is not null ? RejectStaleAsync(context)
             : LocalReply.WriteAsync(context, StatusCodes.Status404NotFound, ResponseFlag.NR, "no route for this host");
     }
 
     /// <summary>For a request whose destination is known.</summary>
     public Task ForwardAsync(RequestContext context, RoutedCluster cluster) => ForwardAsync(context, router.Plan(context, cluster));
+
+    /// <summary>The captured address has left the mesh. Closing the connection lets the client's next one pass through.</summary>
+    private static Task RejectStaleAsync(RequestContext context)
+    {
+        context.Http.Features.Get<IConnectionLifetimeNotificationFeature>()?.RequestClose();
+        return LocalReply.WriteAsync(context, StatusCodes.Status503ServiceUnavailable, ResponseFlag.UH, "no healthy upstream");
+    }
 
     private Task ForwardAsync(RequestContext context, RequestPlan plan)
     {

@@ -7,7 +7,6 @@ using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Forwarding.Kestrel;
 using Konsul.Mesh.Proxy.Core.Forwarding.Tcp;
 using Konsul.Mesh.Proxy.Core.Listeners;
-using Konsul.Mesh.Proxy.Core.Listeners.Capture;
 using Konsul.Mesh.Proxy.Core.Networking;
 using Konsul.Mesh.Proxy.Core.Requests;
 using Konsul.Mesh.Proxy.Core.Routing;
@@ -30,12 +29,16 @@ internal sealed class OutboundHandler(
     {
         var model = listener.Model;
         var destination = model.Capture is null ? null : OriginalDestination.Of(client.Socket);
-        var cluster = destination is null ? model.Cluster : model.Capture!.Find(destination);
+
+        // The source address of a connection to a local address is that address. What stays within a pod needs no intention.
+        var isOwnPod = destination is not null && model.Capture!.IsPod
+            && destination.Address.Equals((client.Socket.RemoteEndPoint as IPEndPoint)?.Address);
+        var cluster = destination is null ? model.Cluster : isOwnPod ? null : model.Capture!.Find(destination);
         if (destination is not null && cluster is null)
         {
             pending.Dispose();
             await LoopAffinity.Spread(client);
-            await LetThroughAsync(model.Capture!, client, destination).ConfigureAwait(false);
+            await LetThroughAsync(model.Capture!.MeshOnly && !isOwnPod, client, destination).ConfigureAwait(false);
             return;
         }
 
@@ -110,9 +113,9 @@ internal sealed class OutboundHandler(
         await tcp.RelayAsync(cluster.Routes?.Connection() ?? cluster, stream, from, caller, sniffer: sniffer).ConfigureAwait(false);
     }
 
-    private async Task LetThroughAsync(CaptureModel capture, NetworkStream client, IPEndPoint destination)
+    private async Task LetThroughAsync(bool meshOnly, NetworkStream client, IPEndPoint destination)
     {
-        if (capture.MeshOnly)
+        if (meshOnly)
         {
             log.LogDebug("Rejected a connection to {Destination}: not a mesh destination.", destination);
             OriginalDestinationProxy.Refuse(client.Socket);

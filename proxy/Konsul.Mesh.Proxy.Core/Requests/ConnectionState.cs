@@ -1,6 +1,7 @@
 using System.Net;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Model.Intentions;
+using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Proxy.Core.Clusters;
 using Konsul.Mesh.Proxy.Core.Listeners;
 using Konsul.Mesh.Proxy.Core.Resilience;
@@ -16,6 +17,7 @@ internal sealed class ConnectionState
 
     private readonly Action _abort;
     private volatile IntentionDecision? _decision;
+    private volatile ResolvedApp? _app;
 
     /// <param name="listener">Where it was accepted.</param>
     /// <param name="remote">The client's address.</param>
@@ -54,8 +56,20 @@ internal sealed class ConnectionState
     /// <summary>The service that the client wants.</summary>
     public string Service => ExternalService?.Model.Config.Service ?? Listener.Model.Service;
 
-    /// <summary>The host that a client from outside asked for in its handshake; null or empty when it asked for none.</summary>
+    /// <summary>The SNI of the client's handshake, on ingress ports and in pods; null or empty if it sent none.</summary>
     public string? ServerName { get; init; }
+
+    /// <summary>Where a peer's traffic goes; null if nothing here serves it any more. Looked up once per configuration.</summary>
+    public InboundListener? App
+    {
+        get
+        {
+            var model = Listener.Model;
+            return model.Ports is not { } ports ? model.Inbound
+                : _app is { } known && ReferenceEquals(known.Ports, ports) ? known.App
+                : (_app = new ResolvedApp(ports, model.AppFor(ServerName))).App;
+        }
+    }
 
     /// <summary>The recorders of the peer; null on outbound connections, where the cluster has them.</summary>
     public TrafficRecorders? Traffic { get; init; }
@@ -114,4 +128,6 @@ internal sealed class ConnectionState
     }
 
     private bool IsDenied(IntentionDecision? decision) => decision is { Allowed: false } && !(IsHttp && decision.Permissions is not null);
+
+    private sealed record ResolvedApp(AppPorts Ports, InboundListener? App);
 }

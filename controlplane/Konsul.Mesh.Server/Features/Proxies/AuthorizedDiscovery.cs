@@ -1,7 +1,7 @@
 using Grpc.Core;
 using Konsul.Mesh.Discovery;
+using Konsul.Mesh.Discovery.Configuration;
 using Konsul.Mesh.Discovery.Streams;
-using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Server.Authorization;
 using Konsul.Mesh.Server.Features.Ca;
 using Konsul.Mesh.Wire.V1;
@@ -24,14 +24,25 @@ internal sealed class AuthorizedDiscovery(DiscoveryService inner, CallerIdentity
         var proxy = first.Node.ProxyId;
         var node = first.Node.Node = callers.NodeOf(proxy, first.Node.Node);
         var caller = callers.Authorize(context, proxy, node);
-        var sight = new EndpointVisibility(AclTopics.All, () => Seen(callers.Renew(caller, proxy, node)));
-        await inner.ServeAsync(new Replayed(first, requestStream), responseStream, context, sight).ConfigureAwait(false);
+        (AclCaller Token, ReadAccess? Reads)? known = null;
+        await inner.ServeAsync(new Replayed(first, requestStream), responseStream, context, new EndpointVisibility(AclTopics.All, Look))
+            .ConfigureAwait(false);
+
+        // The same object while the token's rules are, so that another pod's login costs this stream no translation.
+        ReadAccess? Look()
+        {
+            var sees = callers.Renew(caller, proxy, node);
+            if (!ReferenceEquals(known?.Token, caller.Access.Caller))
+                known = (caller.Access.Caller, sees.WholeCatalog ? null : Reads(caller.Access));
+            return known!.Value.Reads;
+        }
     }
 
     /// <summary>Whoever may not see a service does not see what stands before it.</summary>
-    private static Func<ServiceInstance, bool>? Seen(AclFilter sees) => sees.WholeCatalog
-        ? null
-        : instance => sees.Instance(instance) && (instance.Proxy is null || sees.Service(instance.Proxy.DestinationServiceName));
+    private static ReadAccess Reads(RequestAccess access) => new(
+        ns => access.Sees.WholeNamespace(ns),
+        service => access.Sees.Service(service),
+        instance => access.Sees.Instance(instance) && (instance.Proxy is null || access.Sees.Service(instance.Proxy.DestinationServiceName)));
 
     /// <summary>Gives the request that was read here once more, then the rest.</summary>
     private sealed class Replayed(DeltaRequest first, IAsyncStreamReader<DeltaRequest> rest) : IAsyncStreamReader<DeltaRequest>

@@ -38,7 +38,7 @@ internal sealed class MeshDialer(SocketTransport sockets, TimeSpan ackTimeout, T
         using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellation);
         NetworkStream? plain = null;
         PeerStream? tls = null;
-        var validator = new PeerCertificateValidator(credentials.Bundle, SvidUsage.Server, target.Identity, time);
+        var validator = new PeerCertificateValidator(credentials.Bundle, SvidUsage.Server, target.Accepted, time);
         try
         {
             plain = await sockets.ConnectAsync(target.Address, either.Token).ConfigureAwait(false);

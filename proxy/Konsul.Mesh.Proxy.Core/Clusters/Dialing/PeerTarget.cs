@@ -10,12 +10,24 @@ internal sealed record PeerTarget(EndPoint Address, string Sni, SpiffeId Identit
     /// <summary>Without its port.</summary>
     public string Host => Address is DnsEndPoint dns ? dns.Host : ((IPEndPoint)Address).Address.ToString();
 
+    /// <summary>Services that are accepted in place of <see cref="Identity"/>; see <see cref="Endpoint.Identities"/>.</summary>
+    public string Identities { get; init; } = "";
+
+    /// <summary>The peer must prove one of these.</summary>
+    public SpiffeId[] Accepted => Identities.Length == 0 ? [Identity] :
+    [
+        .. Identities.Split(',').Select(s => SpiffeId.ForService(Identity.TrustDomain, Identity.Namespace!, Identity.Datacenter!, s)),
+    ];
+
     public static PeerTarget Of(Cluster cluster, Endpoint endpoint) => new(
         IPAddress.TryParse(endpoint.Address, out var ip) ? new IPEndPoint(ip, endpoint.Port) : new DnsEndPoint(endpoint.Address, endpoint.Port),
         cluster.Sni,
         cluster.Identity,
         cluster.ConnectTimeout,
-        cluster.Outside);
+        cluster.Outside)
+    {
+        Identities = endpoint.Identities,
+    };
 
     public override string ToString() => Address is DnsEndPoint dns ? $"{dns.Host}:{dns.Port}" : Address.ToString()!;
 }

@@ -35,7 +35,7 @@ internal sealed partial class RequestContext
         if (Cluster is not null && httpContext.Request.Headers.Host.Count == 0)
         {
             // HTTP/1.0 needs no Host, but the next hop does.
-            proxyRequest.Headers.TryAddWithoutValidation("Host", Cluster.Model.Config.Service);
+            proxyRequest.Headers.TryAddWithoutValidation("Host", Cluster.Model.Config.Identity.Service);
         }
 
         if (NeedsHttp2Hint)

@@ -1,4 +1,3 @@
-using System.Collections.Frozen;
 using System.Collections.Immutable;
 using System.Net;
 using Konsul.Mesh.Model.Snapshots;
@@ -6,45 +5,51 @@ using Konsul.Mesh.Proxy.Core.Routing;
 
 namespace Konsul.Mesh.Proxy.Core.Listeners.Capture;
 
-/// <summary>Which destinations of captured connections are services: virtual addresses whatever the port, and instances that may be named directly.</summary>
-internal sealed record CaptureModel(
-    FrozenDictionary<IPAddress, RoutedCluster> Virtual, FrozenDictionary<IPEndPoint, RoutedCluster> Direct, bool MeshOnly)
+/// <summary>Maps the original destination of a captured connection to a service, or to one instance of it.</summary>
+internal sealed class CaptureModel
 {
+    private readonly Dictionary<IPEndPoint, RoutedCluster> _ports = [];
+    private readonly Dictionary<IPAddress, RoutedCluster> _addresses = [];
+    private readonly DirectInstances _instances;
+
+    private CaptureModel(DirectInstances instances) => _instances = instances;
+
+    public bool MeshOnly { get; private init; }
+
+    public bool IsPod { get; private init; }
+
     /// <summary>Null where nothing is captured.</summary>
-    public static CaptureModel? Of(ProxySnapshot snapshot, ImmutableDictionary<string, RoutedCluster> clusters)
+    public static CaptureModel? Of(ProxySnapshot snapshot, ImmutableDictionary<string, RoutedCluster> clusters, DirectInstances instances)
     {
-        if (snapshot.Inbound?.Capture is not { } capture)
+        if (snapshot.Inbound is not { Capture: { } capture } inbound)
         {
             return null;
         }
 
-        var services = new Dictionary<IPAddress, RoutedCluster>();
-        var instances = new Dictionary<IPEndPoint, RoutedCluster>();
+        var model = new CaptureModel(instances) { MeshOnly = capture.MeshOnly, IsPod = inbound.IsPod };
         foreach (var (name, cluster) in snapshot.Clusters)
         {
             if (cluster.VirtualAddress is { } address)
             {
-                services[address] = clusters[name];
+                model._addresses[address] = clusters[name];
             }
 
             foreach (var manual in cluster.ManualAddresses)
             {
-                services[manual] = clusters[name];
+                model._addresses[manual] = clusters[name];
             }
 
-            foreach (var endpoint in snapshot.Endpoints.GetValueOrDefault(name, []))
+            foreach (var port in cluster.ManualPorts)
             {
-                if (endpoint.DirectPort > 0 && IPAddress.TryParse(endpoint.Address, out var ip)
-                    && clusters.TryGetValue(DirectInstances.NameOf(name, endpoint), out var instance))
-                {
-                    instances[new IPEndPoint(ip, endpoint.DirectPort)] = instance;
-                }
+                model._ports[port] = clusters[name];
             }
         }
 
-        return new CaptureModel(services.ToFrozenDictionary(), instances.ToFrozenDictionary(), capture.MeshOnly);
+        return model;
     }
 
     public RoutedCluster? Find(IPEndPoint destination) =>
-        Virtual.TryGetValue(destination.Address, out var service) ? service : Direct.GetValueOrDefault(destination);
+        _ports.TryGetValue(destination, out var service) || _addresses.TryGetValue(destination.Address, out service)
+            ? service
+            : _instances.Find(destination);
 }

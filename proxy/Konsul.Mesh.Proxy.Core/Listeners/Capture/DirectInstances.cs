@@ -1,46 +1,105 @@
-using System.Collections.Immutable;
+using System.Collections.Concurrent;
+using System.Net;
 using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Proxy.Core.Routing;
 
 namespace Konsul.Mesh.Proxy.Core.Listeners.Capture;
 
-/// <summary>Gives every instance that captured connections may name directly a cluster of its own, so that all else treats it like a service.</summary>
-internal sealed class DirectInstances
+/// <summary>
+/// Gives an instance that captured connections name by its address a cluster of its own. Clusters are created on first use, because a
+/// sidecar knows every pod of its namespace and calls few of them.
+/// </summary>
+internal sealed class DirectInstances(Func<Cluster, string, RoutedCluster> create)
 {
-    private ProxySnapshot _last = ProxySnapshot.Empty;
-    private ProxySnapshot _lastWith = ProxySnapshot.Empty;
+    private readonly Lock _lock = new();
+    private readonly ConcurrentDictionary<IPEndPoint, RoutedCluster> _used = new();
+    private ProxySnapshot _snapshot = ProxySnapshot.Empty;
+    private Dictionary<IPEndPoint, (Cluster Cluster, Endpoint Endpoint)>? _index;
 
-    public static string NameOf(string cluster, Endpoint endpoint) => $"{endpoint.Id}@{cluster}";
+    public IEnumerable<RoutedCluster> Clusters => _used.Select(u => u.Value);
 
-    /// <summary>Unchanged parts stay the same objects.</summary>
-    public ProxySnapshot AddTo(ProxySnapshot snapshot)
+    public RoutedCluster? Find(IPEndPoint destination)
     {
-        if (snapshot.Inbound?.Capture is null)
+        if (_used.TryGetValue(destination, out var cluster))
         {
-            return snapshot;
+            return cluster;
         }
 
-        if (!ReferenceEquals(snapshot.Clusters, _last.Clusters) || !ReferenceEquals(snapshot.Endpoints, _last.Endpoints))
+        lock (_lock)
         {
-            (_last, _lastWith) = (snapshot, Expand(snapshot));
-        }
+            if (!_used.TryGetValue(destination, out cluster) && Describe(destination) is var (config, endpoint))
+            {
+                cluster = create(config, _snapshot.Service);
+                cluster.Update(config, [endpoint]);
+                _used[destination] = cluster;
+            }
 
-        return snapshot with { Clusters = _lastWith.Clusters, Endpoints = _lastWith.Endpoints };
+            return cluster;
+        }
     }
 
-    private static ProxySnapshot Expand(ProxySnapshot snapshot)
+    /// <summary>Updates the clusters in use, and retires those whose instance is gone.</summary>
+    public void Publish(ProxySnapshot snapshot)
     {
-        var clusters = snapshot.Clusters.ToBuilder();
-        var endpoints = snapshot.Endpoints.ToBuilder();
-        foreach (var (name, cluster) in snapshot.Clusters.Where(c => c.Value.VirtualAddress is not null))
+        lock (_lock)
         {
-            foreach (var endpoint in snapshot.Endpoints.GetValueOrDefault(name, []).Where(e => e.DirectPort > 0))
+            (_snapshot, _index) = (snapshot, null);
+            foreach (var (destination, cluster) in _used)
             {
-                var own = NameOf(name, endpoint);
-                clusters[own] = cluster with { Name = own, VirtualAddress = null, ManualAddresses = [], Failover = [], HealthCheck = null };
-                endpoints[own] = [endpoint with { DirectPort = 0 }];
+                if (Describe(destination) is var (config, endpoint) && config.Name == cluster.Model.Config.Name)
+                {
+                    cluster.Update(config, [endpoint]);
+                }
+                else
+                {
+                    _used.TryRemove(destination, out _);
+                    cluster.Retire();
+                }
+            }
+        }
+    }
+
+    private (Cluster Config, Endpoint Endpoint)? Describe(IPEndPoint destination)
+    {
+        if (!(_index ??= Index(_snapshot)).TryGetValue(destination, out var found))
+        {
+            return null;
+        }
+
+        var config = found.Cluster with
+        {
+            Name = $"{found.Endpoint.Id}@{found.Cluster.Name}",
+            VirtualAddress = null,
+            ManualAddresses = [],
+            ManualPorts = [],
+            Failover = [],
+            HealthCheck = null,
+        };
+        return (config, found.Endpoint with { DirectPort = 0, IsDirectOnly = false });
+    }
+
+    private static Dictionary<IPEndPoint, (Cluster, Endpoint)> Index(ProxySnapshot snapshot)
+    {
+        var index = new Dictionary<IPEndPoint, (Cluster Cluster, Endpoint Endpoint)>();
+        foreach (var cluster in snapshot.Clusters.Values.Where(c => c.VirtualAddress is not null))
+        {
+            foreach (var endpoint in snapshot.Endpoints.GetValueOrDefault(cluster.Name, []).Where(e => e.DirectPort > 0))
+            {
+                Add(endpoint.Address, cluster, endpoint);
+                Add(endpoint.SecondaryAddress, cluster, endpoint);
             }
         }
 
-        return snapshot with { Clusters = clusters.ToImmutable(), Endpoints = endpoints.ToImmutable() };
+        return index;
+
+        // A ready pod wins over a terminating one whose address it has taken.
+        void Add(string address, Cluster cluster, Endpoint endpoint)
+        {
+            if (IPAddress.TryParse(address, out var ip) && new IPEndPoint(ip, endpoint.DirectPort) is var key
+                && (!index.TryGetValue(key, out var other) || (other.Endpoint.IsDirectOnly && !endpoint.IsDirectOnly)))
+            {
+                index[key] = (cluster, endpoint);
+            }
+        }
     }
 }

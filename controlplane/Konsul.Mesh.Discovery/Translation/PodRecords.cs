@@ -1,0 +1,50 @@
+using Konsul.Mesh.Model;
+using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.Identity;
+using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.State.Catalog;
+
+namespace Konsul.Mesh.Discovery.Translation;
+
+/// <summary>Reads the proxy records of a pod: its sidecar's own, and one alias for each other Service port that selects the pod.</summary>
+internal static class PodRecords
+{
+    /// <summary>The node address of a pod that has no IP address yet.</summary>
+    public const string NoAddress = "127.0.0.1";
+
+    public static bool IsOnPod(CatalogView catalog, ServiceInstance instance) =>
+        instance.Kind == ServiceKind.ConnectProxy && KubernetesCatalog.IsPod(catalog.Node(instance.Node));
+
+    /// <summary>The qualified name in the certificate of an instance that accepts mTLS for <paramref name="service"/>.</summary>
+    /// <remarks>Anyone may set metadata on their own registration, so it counts only on pods, and only within the namespace.</remarks>
+    public static string IdentityOf(CatalogView catalog, ServiceInstance instance, string service) =>
+        instance.Meta.TryGetValue(KubernetesCatalog.IdentityKey, out var identity) && IsOnPod(catalog, instance)
+        && QualifiedName.Check(identity) is null && QualifiedName.NamespaceOf(identity) == QualifiedName.NamespaceOf(service)
+            ? QualifiedName.Resolve("", identity)
+            : service;
+
+    /// <summary>The app's port behind a proxy record; 0 if there is none.</summary>
+    public static int LocalPort(CatalogView catalog, ServiceInstance sidecar) => sidecar.Proxy switch
+    {
+        null => 0,
+        { LocalServicePort: > 0 and var port } => port,
+        var proxy => catalog.Instance(sidecar.Node, proxy.DestinationServiceId)?.Port ?? 0,
+    };
+
+    /// <summary>False for a pod that only calls others. A port that is the sidecar's own would loop.</summary>
+    public static bool Serves(CatalogView catalog, ServiceInstance instance) =>
+        !IsOnPod(catalog, instance) || (LocalPort(catalog, instance) is > 0 and var port && port != instance.Port);
+
+    /// <summary>What the sidecar with <paramref name="identity"/> serves on its pod.</summary>
+    public static IEnumerable<InboundPort> Ports(CatalogView catalog, string node, string identity, string datacenter, TrustDomain domain) =>
+        from record in catalog.InstancesOn(node)
+        where record is { Kind: ServiceKind.ConnectProxy, Proxy: not null } && Serves(catalog, record)
+        let service = record.Proxy!.DestinationServiceName
+        where IdentityOf(catalog, record, service) == identity
+        select new InboundPort(ServiceSni.ForService(service, datacenter, domain), LocalPort(catalog, record), record.Proxy!.Protocol);
+
+    /// <summary>Whether a plain instance is a pod without a sidecar.</summary>
+    public static bool IsUnmeshed(CatalogView catalog, ServiceInstance instance) =>
+        KubernetesCatalog.IsPod(catalog.Node(instance.Node))
+        && !catalog.InstancesOn(instance.Node).Any(i => i.Kind == ServiceKind.ConnectProxy);
+}

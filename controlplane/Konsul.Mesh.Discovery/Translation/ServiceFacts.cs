@@ -1,0 +1,47 @@
+using System.Net;
+using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.State;
+using Konsul.Mesh.State.Queries;
+
+namespace Konsul.Mesh.Discovery.Translation;
+
+/// <summary>What a caller's configuration takes from a service's instances, besides its endpoints. Few changes of an instance alter it.</summary>
+internal sealed record ServiceFacts
+{
+    /// <summary>What its sidecars were registered with; auto when none says anything.</summary>
+    public ServiceProtocol Protocol { get; private init; }
+
+    public IPAddress? VirtualAddress { get; private init; }
+
+    /// <summary>The qualified names that its instances prove, sorted.</summary>
+    public IReadOnlyList<string> Identities { get; private init; } = [];
+
+    public bool HasUnmeshedPods { get; private init; }
+
+    /// <summary>Whether the mesh can serve it. While only pods without a sidecar are ready, kube-proxy must.</summary>
+    public bool IsMeshed { get; private init; }
+
+    public static ServiceFacts Of(StateView view, string service, EndpointMemo memo)
+    {
+        var catalog = view.Catalog;
+        var instances = catalog.ConnectInstances(service).Concat(GatewayLink.WaysOut(view, service)).ToList();
+        var hasUnmeshed = catalog.Instances(service).Any(i => PodRecords.IsUnmeshed(catalog, i));
+        return new ServiceFacts
+        {
+            Protocol = catalog.ConnectInstances(service).Select(i => i.Proxy?.Protocol ?? ServiceProtocol.Auto)
+                .FirstOrDefault(p => p != ServiceProtocol.Auto),
+            VirtualAddress = catalog.MeshAddress(service),
+            Identities = [.. instances.Select(i => PodRecords.IdentityOf(catalog, i, service)).Distinct().Order(StringComparer.Ordinal)],
+            HasUnmeshedPods = hasUnmeshed,
+            IsMeshed = hasUnmeshed
+                ? EndpointsTranslator.Translate(view, service, memo: memo).Any(e => !e.IsDirectOnly)
+                : instances.Any(i => PodRecords.Serves(catalog, i)),
+        };
+    }
+
+    public bool Equals(ServiceFacts? other) =>
+        other is not null && (Protocol, HasUnmeshedPods, IsMeshed) == (other.Protocol, other.HasUnmeshedPods, other.IsMeshed)
+        && Equals(VirtualAddress, other.VirtualAddress) && Identities.SequenceEqual(other.Identities);
+
+    public override int GetHashCode() => HashCode.Combine(Protocol, VirtualAddress, HasUnmeshedPods, IsMeshed);
+}

@@ -1,0 +1,69 @@
+using Konsul.Mesh.Discovery.Configuration;
+using Konsul.Mesh.Model;
+using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.State;
+
+namespace Konsul.Mesh.Discovery.Translation;
+
+/// <summary>What a caller may learn: what its token reads and, in other namespaces, the instances that intentions let it call.</summary>
+/// <param name="view">The state.</param>
+/// <param name="caller">The service that the proxy stands for.</param>
+/// <param name="access">Null if its token reads everything.</param>
+/// <param name="options">What holds for all proxies.</param>
+/// <param name="cache">Shared by all.</param>
+internal sealed class ServiceVisibility(StateView view, string caller, ReadAccess? access, DiscoveryOptions options, ResourceCache cache)
+{
+    private readonly string _namespace = QualifiedName.NamespaceOf(caller);
+
+    /// <summary>Whether any result so far was read from intentions.</summary>
+    public bool UsedIntentions { get; private set; }
+
+    /// <summary>Whether intentions allow at least some requests to any end of the chain.</summary>
+    public bool MayCall(UpstreamChain chain) => chain.Clusters.Any(c =>
+        c.IsIn(options.Datacenter) && cache.Facts(view, c.Service).Identities is { Count: > 0 } identities
+            ? identities.Any(MayCall)
+            : MayCall(c.Service));
+
+    /// <summary>Whether the config entries and addresses of an upstream are none of the caller's business.</summary>
+    public bool IsHidden(string service, UpstreamChain chain) =>
+        access is not null && IsForeign(service) && !access.Service(service) && !MayCall(chain);
+
+    /// <summary>Null if all instances are visible.</summary>
+    public Func<ServiceInstance, bool>? Instances(string service)
+    {
+        var reads = access?.FilterFor(service);
+        return reads is null || !IsForeign(service) ? reads
+            : cache.Facts(view, service).Identities.All(MayCall) ? null
+            : instance => reads(instance) || MayCall(PodRecords.IdentityOf(view.Catalog, instance, service));
+    }
+
+    /// <summary>The same for an instance in another datacenter.</summary>
+    public bool Sees(string service, Endpoint endpoint)
+    {
+        if (access?.FilterFor(service) is not { } reads)
+        {
+            return true;
+        }
+
+        var ns = QualifiedName.NamespaceOf(service);
+        var slash = endpoint.Id.IndexOf('/', StringComparison.Ordinal);
+        var instance = new ServiceInstance
+        {
+            Node = endpoint.Id[..Math.Max(slash, 0)],
+            Id = endpoint.Id[(slash + 1)..],
+            Name = service,
+            Namespace = ns == Names.DefaultNamespace ? null : ns,
+        };
+        return reads(instance)
+            || (IsForeign(service) && MayCall(endpoint.Identities.Length > 0 ? QualifiedName.Of(ns, endpoint.Identities) : service));
+    }
+
+    private bool IsForeign(string service) => QualifiedName.NamespaceOf(service) != _namespace;
+
+    private bool MayCall(string identity)
+    {
+        UsedIntentions = true;
+        return cache.Policy(view, identity, options.DefaultAllow).Decide(caller) is { Allowed: true } or { Permissions: not null };
+    }
+}
