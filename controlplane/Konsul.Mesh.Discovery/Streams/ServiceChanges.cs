@@ -38,7 +38,7 @@ internal sealed class ServiceChanges
 
     private void NotifyIfOnlyIn(CatalogView catalog, CatalogView other, string node, string id)
     {
-        if (catalog.Instance(node, id) is not ({ Kind: ServiceKind.ConnectProxy } or { ConnectNative: true }) instance)
+        if (catalog.Instance(node, id) is not { } instance || !(instance.Kind == ServiceKind.ConnectProxy || instance.ConnectNative))
         {
             return;
         }

@@ -10,6 +10,8 @@ public sealed record AssignManualAddresses : Command
 {
     public required string Service { get; init; }
 
-    /// <summary>IPv4, in their shortest form.</summary>
+    /// <summary>In their shortest form: an IPv4 address for all ports, or IPv4:PORT or [IPv6]:PORT for one.</summary>
     public ImmutableArray<string> Addresses { get; init; } = [];
+
+    public override bool UsesNamespaces() => Addresses.Any(a => a.Contains(':', StringComparison.Ordinal));
 }

@@ -1,27 +1,56 @@
+using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Server.Errors;
 using Konsul.Mesh.Server.Http;
+using Konsul.Mesh.Server.Http.Blocking;
 using Konsul.Mesh.Server.Json;
 using Konsul.Mesh.Server.Replication;
+using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.Events;
 using Konsul.Mesh.State.Queries;
 
 namespace Konsul.Mesh.Server.Features.Catalog;
 
 /// <summary><c>/v1/internal/service-virtual-ip</c>: gives a service addresses by which captured traffic names it, those of a Kubernetes service say.</summary>
-internal sealed class ManualAddressEndpoints(ReplicatedState state, string version) : IEndpoints
+internal sealed class ManualAddressEndpoints(ReplicatedState state, BlockingQueries queries, string version) : IEndpoints
 {
+    private readonly ManualAddressList _list = new();
+
     public IEnumerable<ApiRoute> Routes =>
-        [new ApiRoute("/v1/internal/service-virtual-ip").Put(RouteRule.Write(AclResource.Mesh), AssignAsync)];
+        [new ApiRoute("/v1/internal/service-virtual-ip") { AllNamespaces = true }
+            .Get(RouteRule.Filtered, ListAsync).Put(RouteRule.Write(AclResource.Mesh), AssignAsync)];
+
+    private async Task ListAsync(ApiContext context)
+    {
+        var rows = await queries.ReadAsync(context, [Topic.Services], view =>
+        {
+            var (index, all) = _list.Read(view);
+            return new BlockingResult<IEnumerable<AssignManualAddresses>>(index, all);
+        }).ConfigureAwait(false);
+        var shown = rows.Where(r => context.Includes(QualifiedName.NamespaceOf(r.Service)) && context.Sees.Service(r.Service)).ToList();
+        await context.JsonAsync(w => w.WriteList(shown, static (item, row) =>
+        {
+            item.WriteStartObject();
+            item.WriteString("ServiceName", QualifiedName.NameOf(row.Service));
+            item.WriteString("Namespace", QualifiedName.NamespaceOf(row.Service));
+            item.WriteStrings("ManualVIPs", row.Addresses);
+            item.WriteEndObject();
+        })).ConfigureAwait(false);
+    }
 
     private async Task AssignAsync(ApiContext context)
     {
-        var command = (await context.DecodeAsync(ManualAddressesRequest.Shape).ConfigureAwait(false)).ToCommand();
+        var command = (await context.DecodeAsync(ManualAddressesRequest.Shape).ConfigureAwait(false)).ToCommand(context);
         if (state.View.Cluster.Servers.FirstOrDefault(s => s.Version != version) is { } other)
             throw ApiException.Failed(
                 $"Server {other.Name} runs version {other.Version}, which may not support this operation: upgrade all servers first, "
                 + $"or remove it");
         var found = VirtualServices.AddressOf(state.View, command.Service) is not null;
-        var result = found ? await state.ProposeAsync(command, context.Aborted).ConfigureAwait(false) : null;
+
+        // A cluster IP exists before the pods behind it, and must be released after they are gone.
+        var isStored = found || command.UsesNamespaces() || command.Addresses.IsEmpty
+            || !state.View.Catalog.ManualAddresses(command.Service).IsEmpty;
+        var result = isStored ? await state.ProposeAsync(command, context.Aborted).ConfigureAwait(false) : null;
         await context.JsonAsync(w =>
         {
             w.WriteStartObject();
@@ -31,7 +60,9 @@ internal sealed class ManualAddressEndpoints(ReplicatedState state, string versi
             {
                 item.WriteStartObject();
                 item.WriteStartObject("ServiceName");
-                item.WriteString("Name", service);
+                item.WriteString("Name", QualifiedName.NameOf(service));
+                if (QualifiedName.NamespaceOf(service) is not Names.DefaultNamespace and var ns)
+                    item.WriteString("Namespace", ns);
                 item.WriteEndObject();
                 item.WriteString("Peer", "");
                 item.WriteEndObject();

@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
 using System.Net;
 using System.Net.Sockets;
+using Konsul.Mesh.Model;
 using Konsul.Mesh.Server.Errors;
+using Konsul.Mesh.Server.Http;
 using Konsul.Mesh.Server.Json;
 using Konsul.Mesh.State.Commands;
 
@@ -14,25 +16,37 @@ internal sealed class ManualAddressesRequest
     private const int MostAddresses = 8;
 
     private string _service = "";
+    private string _namespace = "";
     private ImmutableArray<string> _addresses = [];
 
     public static JsonShape<ManualAddressesRequest> Shape { get; } = new JsonShape<ManualAddressesRequest>(() => new ManualAddressesRequest())
         .Add("Service", static (ref r, d, p) => d._service = JsonValues.String(ref r, p))
+        .Add("ServiceName", static (ref r, d, p) => d._service = JsonValues.String(ref r, p))
+        .Add("Namespace", static (ref r, d, p) => d._namespace = JsonValues.String(ref r, p))
         .Add("ManualVIPs", static (ref r, d, p) => d._addresses = JsonValues.Strings(ref r, p))
-        .Ignore("Datacenter", "Namespace", "Partition", "WriteRequest");
+        .Ignore("Datacenter", "Partition", "WriteRequest");
 
     /// <exception cref="DecodeException">No service, too many addresses, or one that is none.</exception>
-    public AssignManualAddresses ToCommand()
+    public AssignManualAddresses ToCommand(ApiContext context)
     {
         if (_service.Length == 0)
             throw new DecodeException("field \"Service\" must be set");
         if (_addresses.Length > MostAddresses)
             throw new DecodeException($"cannot associate more than {MostAddresses} manual virtual IPs with the same service");
-        return new AssignManualAddresses { Service = _service, Addresses = [.. _addresses.Select(Address).Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal)] };
+        var command = new AssignManualAddresses
+        {
+            Service = QualifiedName.Resolve(context.NamespaceOr(_namespace), _service),
+            Addresses = [.. _addresses.Select(Address).Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal)],
+        };
+        return command.UsesNamespaces() && QualifiedName.Check(command.Service) is { } reason
+            ? throw new DecodeException($"the service name {reason}")
+            : command;
     }
 
-    private static string Address(string text) =>
-        IPAddress.TryParse(text, out var address) && address.AddressFamily == AddressFamily.InterNetwork && address.ToString() == text
-            ? text
-            : throw new DecodeException($"\"{JsonValues.Shown(text)}\" is not a valid IPv4 address");
+    private static string Address(string text) => IPEndPoint.TryParse(text, out var parsed) switch
+    {
+        true when parsed!.AddressFamily == AddressFamily.InterNetworkV6 && parsed.Port > 0 => parsed.ToString(),
+        true when parsed!.AddressFamily == AddressFamily.InterNetwork && text == (parsed.Port > 0 ? $"{parsed}" : $"{parsed.Address}") => text,
+        _ => throw new DecodeException($"\"{JsonValues.Shown(text)}\" is not a valid IPv4 address, IPv4:PORT or [IPv6]:PORT"),
+    };
 }

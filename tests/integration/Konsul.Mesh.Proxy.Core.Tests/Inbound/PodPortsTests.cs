@@ -1,0 +1,135 @@
+using System.Net;
+using System.Net.Sockets;
+using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.Identity;
+using Konsul.Mesh.Model.Intentions;
+using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Proxy.Core.Configuration;
+using Konsul.Mesh.TestKit;
+using Konsul.Mesh.TestKit.Apps;
+using Microsoft.AspNetCore.Http;
+
+namespace Konsul.Mesh.Proxy.Core.Tests.Inbound;
+
+/// <summary>A pod with the identity "backend" that serves the services "api", "admin" and "db" on three ports.</summary>
+public sealed class PodPortsTests : IAsyncLifetime
+{
+    private readonly CertFactory _certs = new();
+    private readonly TcpEcho _db = TcpEcho.Start();
+    private FakeApp _api = null!;
+    private FakeApp _admin = null!;
+    private Sidecar _pod = null!;
+    private Sidecar _web = null!;
+
+    public async ValueTask InitializeAsync()
+    {
+        _api = await FakeApp.StartAsync(c => c.Response.WriteAsync("api"));
+        _admin = await FakeApp.StartAsync(c => c.Response.WriteAsync("admin"));
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _web.DisposeAsync();
+        await _pod.DisposeAsync();
+        await _api.DisposeAsync();
+        await _admin.DisposeAsync();
+        _db.Dispose();
+        _certs.Dispose();
+    }
+
+    [Theory]
+    [InlineData(true, Lane.Fast)]
+    [InlineData(true, Lane.Pipeline)]
+    [InlineData(false, Lane.Fast)]
+    public async Task Traffic_OfEachService_ReachesItsOwnPort(bool useKmux, Lane lane)
+    {
+        await StartAsync(Sidecar.Patient with { UseKmux = useKmux, FastestLane = lane });
+        using var api = Sidecar.Client(await UpstreamAsync("api"));
+        using var admin = Sidecar.Client(await UpstreamAsync("admin"));
+        using var db = new TcpClient();
+        await db.ConnectAsync(IPAddress.Loopback, await UpstreamAsync("db", protocol: ServiceProtocol.Tcp));
+
+        for (var i = 0; i < 3; i++)
+        {
+            Assert.Equal(("api", "admin"), (await api.GetStringAsync("/"), await admin.GetStringAsync("/")));
+            Assert.Equal("GET / HTTP/1.1\r\n\r\n", await TcpEcho.RoundTripAsync(db, "GET / HTTP/1.1\r\n\r\n"));
+        }
+    }
+
+    [Theory]
+    [InlineData("api", "other,backend", HttpStatusCode.OK)]
+    [InlineData("api", "other,third", HttpStatusCode.ServiceUnavailable)]
+    [InlineData("api", "", HttpStatusCode.ServiceUnavailable)]
+    [InlineData("v1.api", "backend", HttpStatusCode.OK)]
+    [InlineData("unknown", "backend", HttpStatusCode.ServiceUnavailable)]
+    [InlineData("backend", "", HttpStatusCode.ServiceUnavailable)]
+    public async Task Request_NeedsAKnownNameAndAnExpectedIdentity(string service, string identities, HttpStatusCode status)
+    {
+        await StartAsync(Sidecar.Patient);
+        using var client = Sidecar.Client(await UpstreamAsync(service, identities));
+
+        using var response = await client.GetAsync("/");
+
+        Assert.Equal(status, response.StatusCode);
+    }
+
+    [Fact]
+    public async Task Request_OnAnOpenConnection_FollowsItsRecordUntilThatIsRemoved()
+    {
+        await StartAsync(Sidecar.Patient);
+        using var client = Sidecar.Client(await UpstreamAsync("api"));
+        Assert.Equal("api", await client.GetStringAsync("/"));
+
+        await _pod.MustApplyAsync(s => s with { Inbound = s.Inbound! with { Ports = [Port("api", _admin.Port, ServiceProtocol.Http)] } });
+        Assert.Equal("admin", await client.GetStringAsync("/"));
+
+        await _pod.MustApplyAsync(s => s with { Inbound = s.Inbound! with { LocalPort = _api.Port, Ports = [] } });
+        using var response = await client.GetAsync("/");
+        Assert.Equal(HttpStatusCode.NotFound, response.StatusCode);
+    }
+
+    [Fact]
+    public async Task Endpoint_ThatIsNotReady_GetsNoBalancedTraffic()
+    {
+        await StartAsync(Sidecar.Patient);
+        using var client = Sidecar.Client(await UpstreamAsync("api", isDirectOnly: true));
+
+        using var response = await client.GetAsync("/");
+
+        Assert.Contains("(UH)", await response.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+    }
+
+    private InboundPort Port(string service, int port, ServiceProtocol protocol) =>
+        new(ServiceSni.ForService(service, "dc1", _certs.Id(service).TrustDomain), port, protocol);
+
+    private async Task StartAsync(ProxyEngineOptions options)
+    {
+        (_pod, _web) = (await Sidecar.StartAsync(_certs, "backend", options), await Sidecar.StartAsync(_certs, "web", options));
+        await _pod.MustApplyAsync(s => s with
+        {
+            Intentions = Sidecar.Policy("backend", IntentionAction.Allow),
+            Inbound = new InboundListener
+            {
+                Address = "127.0.0.1",
+                Port = 0,
+                LocalAddress = "127.0.0.1",
+                LocalPort = 0,
+                IsPod = true,
+                Ports =
+                [
+                    Port("api", _api.Port, ServiceProtocol.Http), Port("admin", _admin.Port, ServiceProtocol.Auto),
+                    Port("db", _db.Port, ServiceProtocol.Tcp),
+                ],
+            },
+        });
+    }
+
+    private async Task<int> UpstreamAsync(
+        string service, string identities = "backend", ServiceProtocol protocol = ServiceProtocol.Http, bool isDirectOnly = false)
+    {
+        var port = await _web.AddUpstreamAsync(service, protocol);
+        var endpoint = new Model.Snapshots.Endpoint("pod", "127.0.0.1", _pod.InboundPort, 1) { Identities = identities, IsDirectOnly = isDirectOnly };
+        await _web.MustApplyAsync(s => s with { Endpoints = s.Endpoints.SetItem($"{service}.default.dc1", [endpoint]) });
+        return port;
+    }
+}
