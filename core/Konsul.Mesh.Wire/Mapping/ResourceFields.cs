@@ -48,9 +48,9 @@ internal sealed class ResourceFields(ResourceType type, string name)
         return value;
     }
 
-    public string Name(string field, string value, bool orWildcard = false)
+    public string Name(string field, string value)
     {
-        if (!(orWildcard && value == "*") && Names.CheckName(value) is { } reason)
+        if (Names.CheckName(value) is { } reason)
         {
             Fail(field, reason);
         }

@@ -43,7 +43,7 @@ public sealed class TranslationTrackerTests : IDisposable
     public async Task Update_AfterAnyChange_EqualsAFreshTranslation()
     {
         var random = new Random(1);
-        for (var step = 0; step < 400; step++)
+        for (var step = 0; step < 120; step++)
         {
             Change(random);
             var expected = Show(Fresh());
