@@ -6,7 +6,7 @@ using Konsul.Mesh.TestKit.Processes;
 namespace Konsul.Mesh.EndToEnd.Tests.Capture;
 
 /// <summary>An app that knows nothing calls a service by its plain name; nftables and its sidecar do the rest. Three machines as network namespaces.</summary>
-public sealed class TransparentTests
+public sealed partial class TransparentTests
 {
     private const string Nobody = "65534";
 
