@@ -10,7 +10,7 @@ internal sealed record Lookup(StateView View, RecordType Type, DnsZone Zone, str
 {
     public bool Sees(ServiceInstance instance) => SeesNode(instance.Node) && SeesService(instance.QualifiedName);
 
-    public bool SeesNode(string name) => Authorizer.Allows(AclResource.Node, AclAccess.Read, name);
+    public bool SeesNode(string name) => View.Catalog.Node(name) is { } node && Authorizer.AllowsNode(node);
 
     public bool SeesService(string name) => Authorizer.Allows(AclResource.Service, AclAccess.Read, name);
 

@@ -110,7 +110,7 @@ internal sealed class CatalogEndpoints(ReplicatedState state, BlockingQueries qu
     private async Task ServicesAsync(ApiContext context)
     {
         var (filter, narrowed) = (InstanceFilter.Parse(context.Query), context.Query.Has("filter") || context.Query.Has("node-meta"));
-        var place = narrowed ? null : answers.PlaceOf(context);
+        var place = narrowed ? null : answers.PlaceOf(context, isOneNamespace: true);
         var (index, catalog, _) = await queries.RunAsync(
             context, [Topic.Services], view => new BlockingResult<CatalogView>(view.Catalog.ServicesIndex, view.Catalog)).ConfigureAwait(false);
         context.SetReadHeaders(index);
@@ -138,7 +138,7 @@ internal sealed class CatalogEndpoints(ReplicatedState state, BlockingQueries qu
     private async Task InstancesAsync(ApiContext context, InstanceSource asked)
     {
         var ((source, name), filter) = (asked.For(context), InstanceFilter.Parse(context.Query));
-        var place = answers.PlaceOf(context);
+        var place = answers.PlaceOf(context, isOneNamespace: asked == InstanceSource.Named);
         var (index, view, _) = await queries.RunAsync(
             context, source.Topics(name), view => new BlockingResult<State.StateView>(source.Index(view, name), view)).ConfigureAwait(false);
         context.SetReadHeaders(index);

@@ -28,7 +28,7 @@ internal sealed class HealthEndpoints(BlockingQueries queries, ResponseCache ans
     {
         var (source, name) = asked.For(context);
         var (filter, passing) = (InstanceFilter.Parse(context.Query), Passing(context.Query));
-        var place = answers.PlaceOf(context);
+        var place = answers.PlaceOf(context, isOneNamespace: asked == InstanceSource.Named);
         var (index, view, _) = await queries.RunAsync(
             context, source.Topics(name), view => new BlockingResult<State.StateView>(source.Index(view, name), view)).ConfigureAwait(false);
         context.SetReadHeaders(index);

@@ -17,8 +17,10 @@ internal sealed class ResponseCache
     private long _bytes;
 
     /// <summary>Where the answer to a request is kept. Thousands may wait for it, so it is looked up before they do.</summary>
+    /// <param name="context">The request.</param>
+    /// <param name="isOneNamespace">The response holds only services of the request's namespace.</param>
     /// <returns>Null for answers by nearness and indented ones, which are not kept.</returns>
-    public Place? PlaceOf(ApiContext context)
+    public Place? PlaceOf(ApiContext context, bool isOneNamespace = false)
     {
         if (context.Query.Has("near") || context.Query.Has("pretty"))
             return null;
@@ -27,7 +29,7 @@ internal sealed class ResponseCache
             return place;
         if (_places.Count >= MostQuestions)
             Forget();
-        return _places.GetOrAdd(question, static _ => new Place());
+        return _places.GetOrAdd(question, static (_, one) => new Place { IsOneNamespace = one }, isOneNamespace);
     }
 
     /// <param name="context">The request.</param>
@@ -37,7 +39,7 @@ internal sealed class ResponseCache
     public ReadOnlyMemory<byte> Get(ApiContext context, Place? place, ulong index, Func<ReadOnlyMemory<byte>> write)
     {
         // What is kept is what all get who see every node and service; whoever sees less neither gets it nor leaves a part of it for others.
-        if (place is null || !context.Sees.WholeCatalog)
+        if (place is null || !(place.IsOneNamespace ? context.Sees.WholeNamespace(context.Namespace) : context.Sees.WholeCatalog))
             return write();
         ReadOnlyMemory<byte> answer;
         long grown;
@@ -72,6 +74,8 @@ internal sealed class ResponseCache
 
     internal sealed class Place
     {
+        public bool IsOneNamespace { get; init; }
+
         /// <summary>0: no answer yet, for none has that index.</summary>
         public ulong Index { get; set; }
 

@@ -3,6 +3,7 @@ using System.Text.Json;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Server.ConsulAgent;
 using Konsul.Mesh.Server.Features.Liveness;
+using Konsul.Mesh.Server.Tests.Features.Acl;
 
 namespace Konsul.Mesh.Server.Tests.Functional;
 
@@ -36,6 +37,7 @@ public sealed class NamespaceTests(SharedServer shared) : IClassFixture<SharedSe
         Assert.DoesNotContain("Namespace", (await Server.GetAsync("/v1/health/service/api")).Text, StringComparison.Ordinal);
         Assert.Equal([1, 2, 3], await PortsAsync("/v1/catalog/service/api?ns=*"));
         Assert.Equal([3], await PortsAsync("/v1/catalog/service/api?ns=*&filter=Namespace==staging"));
+        Assert.Equal([1], await PortsAsync("/v1/catalog/service/api?ns=*&filter=Namespace+is+empty"));
 
         // The header selects the namespace too, and responses are not shared across it.
         await Server.GetAsync("/v1/catalog/services");
@@ -180,6 +182,52 @@ public sealed class NamespaceTests(SharedServer shared) : IClassFixture<SharedSe
 
         await Server.MustPutAsync("/v1/txn", """[{"Check":{"Verb":"delete","Check":{"Node":"job-0.batch","CheckID":"ready","Namespace":"batch"}}}]""");
         Assert.Empty(await ListAsync("/v1/health/node/job-0.batch?ns=batch"));
+    }
+
+    [Fact]
+    public async Task Tenant_SeesNeitherOtherNamespacesNorDefaultNamesWithItsPrefix()
+    {
+        await using var acl = new AclServer();
+        await acl.InitializeAsync();
+        await acl.MustAsync("PUT", Register, """{"ID":"prod/old","Name":"prod/api","Check":{"TTL":"1h","Notes":"hidden"},"Tags":["hidden"]}""");
+        await acl.MustAsync("PUT", "/v1/catalog/register?ns=staging", """
+            {"Node":"hidden.staging","Address":"10.0.0.2","NodeMeta":{"konsul-pod-namespace":"staging"},"Service":{"Service":"api","Tags":["hidden"]}}
+            """);
+        const string Nodes = """node_prefix "" { policy = "read" }""";
+        var tenant = await acl.TokenAsync($$"""namespace "prod" { service_prefix "" { policy = "write" } } {{Nodes}}""");
+        var outsider = await acl.TokenAsync($$"""service_prefix "prod/" { policy = "write" } {{Nodes}}""");
+
+        Assert.Equal(HttpStatusCode.OK, (await acl.AsAsync(tenant, "PUT", $"{Register}?ns=prod", """{"Name":"api","Tags":["own"]}""")).Status);
+
+        string[] paths =
+        [
+            "catalog/services", "catalog/nodes", "catalog/service/api", "catalog/service/prod%2Fapi", "health/service/api", "health/state/any",
+            "agent/services", "agent/checks", "internal/ui/nodes", "internal/ui/services",
+        ];
+        foreach (var path in paths.SelectMany(p => new[] { "*", "default", "prod", "staging" }.Select(ns => $"/v1/{p}?ns={ns}")))
+        {
+            await acl.MustAsync("GET", path);
+            Assert.DoesNotContain("hidden", (await acl.AsAsync(tenant, "GET", path)).Text, StringComparison.Ordinal);
+            Assert.DoesNotContain("\"own\"", (await acl.AsAsync(outsider, "GET", path)).Text, StringComparison.Ordinal);
+        }
+
+        Assert.Equal("""{"prod/api":["own"]}""", (await acl.AsAsync(tenant, "GET", "/v1/catalog/services?ns=*")).Text);
+        Assert.Equal("""{"prod/api":["hidden"]}""", (await acl.AsAsync(outsider, "GET", "/v1/catalog/services")).Text);
+        Assert.Equal(HttpStatusCode.Forbidden, (await acl.AsAsync(tenant, "PUT", Register, """{"Name":"prod/new"}""")).Status);
+        Assert.Equal(HttpStatusCode.Forbidden, (await acl.AsAsync(outsider, "PUT", $"{Register}?ns=prod", """{"Name":"new"}""")).Status);
+    }
+
+    [Fact]
+    public async Task Restore_SnapshotWithoutThisServer_NamespacesBecomeAvailableAgain()
+    {
+        await using var other = await TestServer.StartAsync(change: s => s with { NodeName = "other" });
+        using var snapshot = new ByteArrayContent((await Server.GetAsync("/v1/snapshot")).Body);
+        using var restored = await other.Client.PutAsync(new Uri("/v1/snapshot", UriKind.Relative), snapshot);
+        Assert.Equal(HttpStatusCode.OK, restored.StatusCode);
+
+        await other.UntilAsync("/v1/catalog/node/other", r => r.Text.Contains("ft_namespaces", StringComparison.Ordinal));
+
+        await other.MustPutAsync($"{Register}?ns=restored", """{"Name":"api"}""");
     }
 
     [Fact]
