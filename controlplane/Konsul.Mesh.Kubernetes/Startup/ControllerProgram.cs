@@ -44,7 +44,7 @@ internal static class ControllerProgram
         context.Ports.Add("health", health.Port);
         context.Ports.Write();
 
-        reconcilers.AddRange(PodReconcilers.Create(settings, cache, kubernetes, server, () => "", time, loggers));
+        reconcilers.AddRange(PodReconcilers.Create(settings, cache, kubernetes, server, injectorConfig, time, loggers));
         var informers = cache.RunAsync(kubernetes, time, loggers.CreateLogger<ClusterCache>(), stopping);
         await cache.WhenSyncedAsync(stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         synced.Met();

@@ -3,6 +3,7 @@ using Konsul.Mesh.Kubernetes.Catalog;
 using Konsul.Mesh.Kubernetes.Configuration;
 using Konsul.Mesh.Kubernetes.Runtime;
 using Konsul.Mesh.Kubernetes.Trust;
+using Konsul.Mesh.Kubernetes.Webhooks;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Kubernetes.Startup;
@@ -12,7 +13,7 @@ internal static class PodReconcilers
 {
     /// <summary>Call it before the cache runs.</summary>
     public static IEnumerable<IReconciler> Create(
-        ControllerSettings settings, ClusterCache cache, IKubernetes client, ServerClient server, Func<string> redisSecret,
+        ControllerSettings settings, ClusterCache cache, IKubernetes client, ServerClient server, InjectorConfigSource injector,
         TimeProvider time, ILoggerFactory loggers)
     {
         var (catalog, trust) = (loggers.CreateLogger<CatalogSync>(), loggers.CreateLogger<LoginSetup>());
@@ -23,7 +24,8 @@ internal static class PodReconcilers
             new CatalogSync(cache, meshed, server, events.Record, time, catalog),
             new VirtualIpSync(cache, meshed, server, time, catalog),
             new RootsPublisher(cache.Namespaces, meshed, settings.Namespace, client, server, time, trust),
-            new RedisSecretPublisher(cache.Namespaces, meshed, settings.Namespace, redisSecret, client, time, trust),
+            new RedisSecretPublisher(
+                cache.Namespaces, meshed, settings.Namespace, () => injector.Current.Redis.PasswordSecret, client, time, trust),
         ];
         return settings.TokenFile is null
             ? always
