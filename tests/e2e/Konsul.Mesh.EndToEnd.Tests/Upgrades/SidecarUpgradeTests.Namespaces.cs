@@ -31,7 +31,8 @@ public sealed partial class SidecarUpgradeTests
         using var handler = new SocketsHttpHandler { UseProxy = false };
         handler.SslOptions.ClientCertificateContext = SslStreamCertificateContext.Create(certificate, null, offline: true);
         handler.SslOptions.RemoteCertificateValidationCallback = (_, peer, _, _) => peer?.Issuer == certificate.Issuer;
-        using var client = new HttpClient(handler);
+        // A sidecar requires ALPN, which HttpClient omits for HTTP/1.1.
+        using var client = new HttpClient(handler) { DefaultRequestVersion = HttpVersion.Version20 };
         return await client.GetStringAsync($"https://127.0.0.1:{port}/");
     }
 }
