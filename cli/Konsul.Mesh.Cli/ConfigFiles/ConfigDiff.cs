@@ -2,7 +2,7 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Konsul.Mesh.Model.ConfigEntries;
-using Konsul.Mesh.Model.ConfigEntries.Parts;
+using Konsul.Mesh.Model.ConfigFiles;
 
 namespace Konsul.Mesh.Cli.ConfigFiles;
 
@@ -38,29 +38,11 @@ internal static class ConfigDiff
         var members = new Dictionary<string, string>(StringComparer.Ordinal);
         if (entry is not null)
         {
-            Walk(JsonNode.Parse(ConfigEntryWriter.ToBytes(Written(entry))), "", members);
+            Walk(JsonNode.Parse(EntryContent.Of(entry)), "", members);
         }
 
         return members;
     }
-
-    /// <summary>Without what the server adds, and in an order that the server does not change.</summary>
-    private static ConfigEntry Written(ConfigEntry entry)
-    {
-        var plain = entry with { CreateIndex = 0, ModifyIndex = 0 };
-        return plain is ServiceIntentions intentions
-            ? intentions with { Sources = [.. intentions.Sources.Select(Written).OrderBy(s => s.Name, StringComparer.Ordinal)] }
-            : plain;
-    }
-
-    private static SourceIntention Written(SourceIntention source) => new()
-    {
-        Name = source.Name,
-        Action = source.Action,
-        Permissions = source.Permissions,
-        Description = source.Description,
-        LegacyMeta = source.LegacyMeta,
-    };
 
     private static void Walk(JsonNode? node, string path, Dictionary<string, string> members)
     {

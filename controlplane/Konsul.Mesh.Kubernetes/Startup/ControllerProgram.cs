@@ -7,6 +7,7 @@ using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Kubernetes.Clusters;
 using Konsul.Mesh.Kubernetes.Configuration;
+using Konsul.Mesh.Kubernetes.Resources;
 using Konsul.Mesh.Kubernetes.Runtime;
 using Konsul.Mesh.Kubernetes.Webhooks;
 using Microsoft.Extensions.Logging;
@@ -36,7 +37,8 @@ internal static class ControllerProgram
         reconcilers.Add(clusters);
         injectorConfig.Overlay = clusters.Overlay;
 
-        await using var webhooks = new WebhookHost(context, settings, kubernetes, cache, injectorConfig, validator: null);
+        var validator = new ResourceValidator(settings.Namespace);
+        await using var webhooks = new WebhookHost(context, settings, kubernetes, cache, injectorConfig, validator);
         await webhooks.StartAsync(stopping);
         await using var health = new AdminEndpoint(
             context.Admin(settings.HealthAddress, DrainTimeout) with { WriteFrom = [IPNetwork.Parse("127.0.0.0/8")] });
@@ -45,6 +47,8 @@ internal static class ControllerProgram
         context.Ports.Write();
 
         reconcilers.AddRange(PodReconcilers.Create(settings, cache, kubernetes, server, injectorConfig, time, loggers));
+        reconcilers.Add(
+            new ResourceReconciler(cache, server, kubernetes, settings.Namespace, time, loggers.CreateLogger<ResourceReconciler>()));
         var informers = cache.RunAsync(kubernetes, time, loggers.CreateLogger<ClusterCache>(), stopping);
         await cache.WhenSyncedAsync(stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         synced.Met();

@@ -1,12 +1,14 @@
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.Text;
 
-namespace Konsul.Mesh.Cli.ConfigFiles;
+namespace Konsul.Mesh.Model.ConfigFiles;
 
-/// <summary>Converts the custom resources of consul-k8s to config entries. A resource's spec has the fields of its entry.</summary>
-internal static class KubernetesResources
+/// <summary>Converts konsul.io and consul-k8s resources to config entries. A resource's spec has the fields of its entry.</summary>
+public static class KubernetesResources
 {
-    private const string ApiVersion = "consul.hashicorp.com/v1alpha1";
+    public const string ApiVersion = "konsul.io/v1alpha1";
+
+    private const string ConsulApiVersion = "consul.hashicorp.com/v1alpha1";
 
     private static readonly string[] ResourceFields = ["apiVersion", "kind", "metadata", "spec", "status"];
 
@@ -15,6 +17,10 @@ internal static class KubernetesResources
         "name", "namespace", "labels", "annotations", "finalizers", "uid", "resourceVersion", "generation", "generateName", "selfLink",
         "creationTimestamp", "deletionTimestamp", "deletionGracePeriodSeconds", "ownerReferences", "managedFields",
     ];
+
+    /// <summary>Whether a konsul.io resource for this kind of entry configures a service in its Kubernetes namespace.</summary>
+    public static bool IsServiceKind(string kind) => kind is ServiceDefaults.KindWord or ServiceIntentions.KindWord or RateLimit.KindWord
+        or ServiceRouter.KindWord or ServiceSplitter.KindWord or ServiceResolver.KindWord;
 
     /// <summary>The items of a top-level list or of a <c>List</c> as kubectl prints it; otherwise the document itself.</summary>
     public static IEnumerable<ConfigNode> Flatten(ConfigNode document) =>
@@ -36,8 +42,8 @@ internal static class KubernetesResources
     {
         if (resource.Find("apiVersion") is not { } version)
             return resource;
-        if (version.Text != ApiVersion)
-            throw new ConfigFileException(version.Line, $"apiVersion must be {ApiVersion}");
+        if (version.Text is not (ApiVersion or ConsulApiVersion))
+            throw new ConfigFileException(version.Line, $"apiVersion must be {ConsulApiVersion} or {ApiVersion}");
         RejectUnknown(resource, "", ResourceFields);
         var kindNode = resource.Find("kind")!;
         var kind = EntryKind(kindNode.Text ?? "")
@@ -56,15 +62,23 @@ internal static class KubernetesResources
             fields.Add(("Name", NameOf(destination, "spec.destination")));
             fields.AddRange(destination.Members!.Where(m => m.Name == "namespace"));
         }
-        else
+        else if (version.Text != ApiVersion || spec.Find("name") is null)
         {
             fields.Add(("Name", NameOf(metadata, "metadata")));
+        }
+
+        if (version.Text == ApiVersion && IsServiceKind(kind) && metadata.Find("namespace") is { IsNull: false } ns)
+        {
+            fields.RemoveAll(f => f.Name == "namespace" && string.IsNullOrEmpty(f.Value.Text));
+            if (!fields.Exists(f => f.Name == "namespace"))
+                fields.Add(("namespace", ns));
         }
 
         return resource with { Members = fields };
     }
 
-    private static string? EntryKind(string resourceKind) => ConfigEntryReader.Kinds.FirstOrDefault(
+    /// <summary>The kind of entry for a kind of resource, or null.</summary>
+    public static string? EntryKind(string resourceKind) => ConfigEntryReader.Kinds.FirstOrDefault(
         kind => string.Equals(Unhyphenated(kind), Unhyphenated(resourceKind), StringComparison.OrdinalIgnoreCase));
 
     private static string Unhyphenated(string kind) => kind.Replace("-", "", StringComparison.Ordinal);

@@ -1,0 +1,290 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
+using Konsul.Mesh.Model;
+using Konsul.Mesh.Model.ConfigEntries;
+using Konsul.Mesh.Model.ConfigEntries.Parts;
+using Konsul.Mesh.Model.Text;
+using static Konsul.Mesh.Kubernetes.GatewayApi.RouteSpec;
+
+namespace Konsul.Mesh.Kubernetes.GatewayApi;
+
+/// <summary>Reads an HTTPRoute or GRPCRoute and rejects what the proxies cannot do.</summary>
+internal sealed partial class RouteParser
+{
+    public const string Group = "gateway.networking.k8s.io";
+
+    private const int MaxWeight = 1_000_000;
+    private const string Incompatible = "IncompatibleFilters";
+
+    private readonly bool _grpc;
+    private readonly string _namespace;
+
+    /// <summary>One router route per field, so that an error from the config entry rules can be traced to its field.</summary>
+    private readonly List<(string Field, ServiceRoute Route)> _probes = [];
+
+    private RouteParser(bool grpc, string ns) => (_grpc, _namespace) = (grpc, ns);
+
+    /// <exception cref="SpecException">Names the first field that is invalid or not supported.</exception>
+    public static RouteSpec Parse(bool grpc, string ns, JsonObject? spec) => new RouteParser(grpc, ns).Parse(spec);
+
+    private RouteSpec Parse(JsonObject? json)
+    {
+        var spec = new SpecNode(json, "spec").Only("parentRefs", "hostnames", "rules", "useDefaultGateways");
+        var ours = ServiceParents(json);
+        var parents = spec["parentRefs"].Items;
+
+        // GEP-1294: hostnames select a Gateway's listeners and mean nothing for a Service.
+        if (spec["hostnames"].Items.Count > 0 && ours.Count == parents.Count && !spec["useDefaultGateways"].IsSet)
+            throw spec["hostnames"].Error("is not supported with only Service parents; match the Host header instead");
+        var rules = spec["rules"].IsSet || _grpc ? spec["rules"].Items : [new SpecNode(null, "spec.rules[0]")];
+        var route = new RouteSpec(_grpc, [.. parents.Where(p => ours.Contains(p.Json)).Select(ParseParent)], [.. rules.Select(ParseRule)]);
+        CheckProbes();
+        return route;
+    }
+
+    private Parent ParseParent(SpecNode parent)
+    {
+        parent.Only("group", "kind", "namespace", "name", "port", "sectionName");
+        if (parent["group"].Text is null or Group)
+            throw parent["group"].Error("must be \"\" for a Service");
+        if ((parent["namespace"].Text ?? _namespace) != _namespace)
+            throw parent["namespace"].Error("consumer routes are not supported; create the route in the Service's namespace");
+        return new Parent(parent.Path, parent["name"].Required, parent["port"].Number(1, 65535), parent["sectionName"].Text);
+    }
+
+    private Rule ParseRule(SpecNode rule)
+    {
+        rule.Only(_grpc ? ["name", "matches", "filters", "backendRefs"] : ["name", "matches", "filters", "backendRefs", "timeouts", "retry"]);
+        var written = rule["matches"].Items is { Count: > 0 } items ? items : [new SpecNode(null, $"{rule.Path}.matches")];
+        List<RouteSpec.Match> matches = [.. written.Select(m => _grpc ? ParseGrpcMatch(m) : ParseHttpMatch(m))];
+        var filters = ParseFilters(rule["filters"], matches);
+        var backends = new List<Backend>();
+        foreach (var node in rule["backendRefs"].Items)
+        {
+            if (filters.Redirect is not null)
+                throw new SpecException(node.Path, "cannot be combined with a RequestRedirect filter", Incompatible);
+            node.Only("group", "kind", "namespace", "name", "port", "weight", "filters");
+            var backend = new Backend(ParseReference(node), node["weight"].Number(0, MaxWeight) ?? 1, ParseFilters(node["filters"], null));
+            var same = backends.FindIndex(b => b.Target with { Field = node.Path } == backend.Target);
+            if (same < 0)
+                backends.Add(backend);
+            else if (backends[same].Filters == backend.Filters)
+                backends[same] = backends[same] with { Weight = backends[same].Weight + backend.Weight };
+            else
+                throw node.Error("the same backend cannot be listed twice with filters");
+        }
+
+        return new Rule(matches, backends, filters, ParsePolicy(rule));
+    }
+
+    private Reference ParseReference(SpecNode node)
+    {
+        var isService = node["group"].Text is null or "" or "core" && node["kind"].Text is null or "Service";
+        var port = node["port"].Number(1, 65535) ?? (isService ? throw node["port"].Error("is required for a Service") : 0);
+        return new Reference(node.Path, isService, node["namespace"].Text ?? _namespace, node["name"].Required, port);
+    }
+
+    private static ServiceRouteDestination ParsePolicy(SpecNode rule)
+    {
+        var timeouts = rule["timeouts"].Only("request", "backendRequest");
+        var (request, backend) = (timeouts["request"].Duration(), timeouts["backendRequest"].Duration());
+        if (request > TimeSpan.Zero && backend > request)
+            throw timeouts["backendRequest"].Error("must not be longer than the request timeout");
+        var retry = rule["retry"].Only("attempts", "codes");
+        var attempts = retry["attempts"].Number(0, 1000) ?? (retry.IsSet ? 1 : 0);
+
+        // Without retries there is one backend request, and RequestTimeout also covers its response body.
+        return attempts == 0 ? new() { RequestTimeout = backend > TimeSpan.Zero ? backend : request } : new()
+        {
+            RequestTimeout = request,
+            PerTryTimeout = backend,
+            NumRetries = attempts,
+            RetryOn = ["connect-failure", "reset"],
+            RetryOnStatusCodes = [.. retry["codes"].Items.Select(code => code.Number(400, 599) ?? throw code.Error("is required"))],
+        };
+    }
+
+    private RouteSpec.Match ParseHttpMatch(SpecNode node)
+    {
+        var path = node.Only("path", "headers", "queryParams", "method")["path"].Only("type", "value");
+        var value = path["value"].IsSet ? path["value"].Required : "/";
+        var (rank, match) = path["type"].OneOf("PathPrefix", "Exact", "RegularExpression") switch
+        {
+            "Exact" => (2, new ServiceRouteHttpMatch { PathExact = value }),
+            "RegularExpression" => (1, new ServiceRouteHttpMatch { PathRegex = value }),
+            _ => (0, new ServiceRouteHttpMatch { PathPrefix = value.TrimEnd('/') + "/" }),
+        };
+        Probe(path["value"], match);
+        var method = node["method"];
+        match = match with
+        {
+            Methods = method.IsSet ? Probe(method, new() { Methods = [method.Required] }).Methods : [],
+            Header = ParseHeaderMatches(node),
+            QueryParam = [.. Pairs(node["queryParams"], StringComparer.Ordinal).SelectMany(
+                p => Probe(p.Node, new() { QueryParam = [new() { Name = p.Name, Exact = p.Exact, Regex = p.Regex }] }).QueryParam)],
+        };
+        return new(match, (rank, match.PathPrefix.Length, match.Methods.Length, match.Header.Length, match.QueryParam.Length));
+    }
+
+    private RouteSpec.Match ParseGrpcMatch(SpecNode node)
+    {
+        var call = node.Only("method", "headers")["method"].Only("type", "service", "method");
+        var (service, method) = (call["service"].Text ?? "", call["method"].Text ?? "");
+        var exact = call["type"].OneOf("Exact", "RegularExpression") == "Exact";
+        var match = (exact, service, method) switch
+        {
+            (_, "", "") => new ServiceRouteHttpMatch(),
+            (true, _, "") => new() { PathPrefix = $"/{service.TrimStart('.')}/" },
+            (true, not "", _) => new() { PathExact = $"/{service.TrimStart('.')}/{method}" },
+            _ => new() { PathRegex = $"/{Element(service)}/{Element(exact ? Regex.Escape(method) : method)}" },
+        };
+        match = Probe(call, match) with { Header = ParseHeaderMatches(node) };
+        return new(match, (service.Length, method.Length, match.Header.Length, 0, 0));
+
+        static string Element(string pattern) => pattern.Length == 0 ? "[^/]+" : $"(?:{Anchors().Replace(pattern, "")})";
+    }
+
+    private ImmutableArray<HeaderMatch> ParseHeaderMatches(SpecNode match) =>
+    [
+        .. Pairs(match["headers"], StringComparer.OrdinalIgnoreCase)
+            .SelectMany(p => Probe(p.Node, new() { Header = [new() { Name = p.Name, Exact = p.Exact, Regex = p.Regex }] }).Header),
+    ];
+
+    /// <summary>Only the first match on each name counts.</summary>
+    private static IEnumerable<(SpecNode Node, string Name, string Exact, string Regex)> Pairs(SpecNode list, StringComparer names) =>
+        list.Items.DistinctBy(item => item["name"].Required, names).Select(item =>
+            item.Only("type", "name", "value")["type"].OneOf("Exact", "RegularExpression") == "Exact"
+                ? (item, item["name"].Required, item["value"].Required, "")
+                : (item, item["name"].Required, "", item["value"].Required));
+
+    /// <param name="list">The filters.</param>
+    /// <param name="matches">The rule's matches; null for the filters of a backend.</param>
+    private Filters ParseFilters(SpecNode list, List<RouteSpec.Match>? matches)
+    {
+        string[] headers = ["RequestHeaderModifier", "ResponseHeaderModifier"];
+        string[] supported = matches is null ? headers
+            : _grpc ? [.. headers, "RequestMirror"]
+            : [.. headers, "RequestMirror", "RequestRedirect", "URLRewrite"];
+        var (filters, seen) = (new Filters(), new HashSet<string>());
+        foreach (var item in list.Items)
+        {
+            _ = item["type"].Required;
+            var type = item["type"].OneOf(supported);
+            if (!seen.Add(type))
+                throw new SpecException(item.Path, $"only one {type} filter is supported", Incompatible);
+            if (seen.Contains("RequestRedirect") && seen.FirstOrDefault(t => t is not ("RequestRedirect" or "RequestHeaderModifier")) is { } other)
+                throw new SpecException(item.Path, $"RequestRedirect cannot be combined with {other}", Incompatible);
+            var name = JsonNamingPolicy.CamelCase.ConvertName(type);
+            var config = item.Only("type", name)[name] is { IsSet: true } set ? set : throw item[name].Error("is required");
+            filters = type switch
+            {
+                "RequestHeaderModifier" => filters with { RequestHeaders = ParseModifiers(config) },
+                "ResponseHeaderModifier" => filters with { ResponseHeaders = ParseModifiers(config) },
+                "RequestMirror" => ParseMirror(config, filters),
+                "RequestRedirect" => ParseRedirect(config, ParsePath(config["path"], filters, matches!)),
+                _ => ParseRewrite(config, filters, matches!),
+            };
+        }
+
+        return filters.Host is null ? filters : filters with
+        {
+            RequestHeaders = HeaderModifiers.Join(filters.RequestHeaders, new() { Set = new HeaderModifiers().Set.Add("Host", filters.Host) }),
+        };
+    }
+
+    private HeaderModifiers ParseModifiers(SpecNode node)
+    {
+        node.Only("set", "add", "remove");
+        var edits = new HeaderModifiers { Set = Map(node["set"]), Add = Map(node["add"]), Remove = [.. node["remove"].Items.Select(n => n.Required)] };
+        _probes.Add((node.Path, new() { Destination = new() { RequestHeaders = edits } }));
+        return edits;
+
+        static ImmutableSortedDictionary<string, string> Map(SpecNode list) => list.Items
+            .DistinctBy(header => header.Only("name", "value")["name"].Required, StringComparer.OrdinalIgnoreCase)
+            .ToImmutableSortedDictionary(header => header["name"].Required, header => header["value"].Text ?? "");
+    }
+
+    private Filters ParseMirror(SpecNode node, Filters filters)
+    {
+        var fraction = node.Only("backendRef", "percent", "fraction")["fraction"].Only("numerator", "denominator");
+        if (fraction.IsSet && node["percent"].IsSet)
+            throw node.Error("only one of percent and fraction may be set");
+        var denominator = fraction["denominator"].Number(1, int.MaxValue) ?? 100;
+        return filters with
+        {
+            Mirror = ParseReference(node["backendRef"].Only("group", "kind", "namespace", "name", "port")),
+            MirrorPercent = fraction.IsSet
+                ? 100.0 * (fraction["numerator"].Number(0, denominator) ?? throw fraction["numerator"].Error("is required")) / denominator
+                : node["percent"].Number(0, 100),
+        };
+    }
+
+    private Filters ParseRedirect(SpecNode node, Filters filters)
+    {
+        node.Only("scheme", "hostname", "port", "path", "statusCode");
+        var redirect = new ServiceRouteRedirect
+        {
+            Scheme = node["scheme"].Text ?? "",
+            Host = node["hostname"].Text ?? "",
+            Port = node["port"].Number(1, 65535) ?? 0,
+            StatusCode = node["statusCode"].Number(300, 399) ?? 302,
+        };
+        _probes.Add((node.Path, new() { Redirect = redirect with { Path = "/" } }));
+        return filters with { Redirect = redirect };
+    }
+
+    private static Filters ParseRewrite(SpecNode node, Filters filters, List<RouteSpec.Match> matches)
+    {
+        var host = node.Only("hostname", "path")["hostname"].Text;
+        if (host is not null && !Names.IsHostName(host))
+            throw node["hostname"].Error("must be a host name");
+        filters = ParsePath(node["path"], filters with { Host = host }, matches);
+        return filters.FullPath is null || matches.TrueForAll(m => m.Http.PathExact.Length > 0)
+            ? filters
+            : throw node["path"]["type"].Error("ReplaceFullPath is supported only with Exact path matches");
+    }
+
+    private static Filters ParsePath(SpecNode path, Filters filters, List<RouteSpec.Match> matches)
+    {
+        if (!path.IsSet)
+            return filters;
+        _ = path["type"].Required;
+        var isFull = path["type"].OneOf("ReplaceFullPath", "ReplacePrefixMatch") == "ReplaceFullPath";
+        var name = isFull ? "replaceFullPath" : "replacePrefixMatch";
+        var value = path.Only("type", name)[name].Text ?? throw path[name].Error("is required");
+        if (value is [not '/', ..] || value.Any(c => char.IsControl(c) || c is ' ' or '?' or '#'))
+            throw path[name].Error($"\"{DisplayText.Of(value)}\" is not an absolute path");
+        return isFull ? filters with { FullPath = value.Length > 0 ? value : "/" }
+            : matches.TrueForAll(m => m.Http.PathPrefix.Length > 0) ? filters with { Prefix = value.TrimEnd('/') }
+            : throw path["type"].Error("ReplacePrefixMatch requires PathPrefix matches");
+    }
+
+    private ServiceRouteHttpMatch Probe(SpecNode field, ServiceRouteHttpMatch match)
+    {
+        _probes.Add((field.Path, new() { Match = new() { Http = match } }));
+        return match;
+    }
+
+    private void CheckProbes()
+    {
+        try
+        {
+            ConfigEntryReader.ReadNew(ConfigEntryWriter.ToBytes(new ServiceRouter { Name = "route", Routes = [.. _probes.Select(p => p.Route)] }));
+        }
+        catch (ConfigEntryException e)
+        {
+            throw EntryPath().Match(e.Path) is { Success: true } path
+                ? new SpecException(_probes[int.Parse(path.Groups[1].Value, CultureInfo.InvariantCulture)].Field, EntryPath().Replace(e.Message, ""))
+                : new SpecException("spec.rules", e.Message);
+        }
+    }
+
+    [GeneratedRegex(@"\ARoutes\[(\d+)\]\S* ?")]
+    private static partial Regex EntryPath();
+
+    [GeneratedRegex(@"\A\^|(?<!\\)\$\z")]
+    private static partial Regex Anchors();
+}

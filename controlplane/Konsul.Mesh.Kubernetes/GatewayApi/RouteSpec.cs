@@ -1,0 +1,55 @@
+using System.Text.Json.Nodes;
+using Konsul.Mesh.Model.ConfigEntries.Parts;
+
+namespace Konsul.Mesh.Kubernetes.GatewayApi;
+
+/// <summary>A valid HTTPRoute or GRPCRoute, with defaults applied and references not yet resolved.</summary>
+internal sealed record RouteSpec(bool IsGrpc, IReadOnlyList<RouteSpec.Parent> Parents, IReadOnlyList<RouteSpec.Rule> Rules)
+{
+    /// <summary>A Service in the route's namespace.</summary>
+    public sealed record Parent(string Field, string Name, int? Port, string? SectionName);
+
+    /// <param name="Matches">Alternatives.</param>
+    /// <param name="Backends">In the order of the spec.</param>
+    /// <param name="Filters">For all backends.</param>
+    /// <param name="Policy">Timeouts and retries.</param>
+    public sealed record Rule(IReadOnlyList<Match> Matches, IReadOnlyList<Backend> Backends, Filters Filters, ServiceRouteDestination Policy);
+
+    /// <param name="Http">A PathPrefix here matches whole path elements and ends with a slash.</param>
+    /// <param name="Precedence">The greater one wins.</param>
+    public sealed record Match(ServiceRouteHttpMatch Http, (int, int, int, int, int) Precedence);
+
+    public sealed record Backend(Reference Target, int Weight, Filters Filters);
+
+    public sealed record Reference(string Field, bool IsService, string Namespace, string Name, int Port);
+
+    public sealed record Filters
+    {
+        public HeaderModifiers? RequestHeaders { get; init; }
+
+        public HeaderModifiers? ResponseHeaders { get; init; }
+
+        public ServiceRouteRedirect? Redirect { get; init; }
+
+        public Reference? Mirror { get; init; }
+
+        public double? MirrorPercent { get; init; }
+
+        /// <summary>The new host of a rewrite. <see cref="RequestHeaders"/> sets it.</summary>
+        public string? Host { get; init; }
+
+        /// <summary>The new path of a rewrite or redirect.</summary>
+        public string? FullPath { get; init; }
+
+        /// <summary>The new prefix of a rewrite or redirect, without a trailing slash.</summary>
+        public string? Prefix { get; init; }
+    }
+
+    /// <summary>The parentRefs that are this controller's. It never throws: a malformed reference is not one of them.</summary>
+    public static IReadOnlyList<JsonObject> ServiceParents(JsonObject? spec) =>
+        [.. (spec?["parentRefs"] as JsonArray ?? []).OfType<JsonObject>().Where(IsServiceParent)];
+
+    /// <summary>Includes a Service in the default group, which is a mistake that no other controller would report.</summary>
+    private static bool IsServiceParent(JsonObject parent) =>
+        parent["kind"]?.ToString() == "Service" && parent["group"]?.ToString() is null or "" or "core" or RouteParser.Group;
+}

@@ -1,0 +1,32 @@
+using Konsul.Mesh.Kubernetes.GatewayApi;
+
+namespace Konsul.Mesh.Kubernetes.Resources;
+
+/// <summary>The result for a resource, or for one parent of a route: a problem, or the entries that put it in force.</summary>
+internal sealed class Outcome
+{
+    public Problem? Problem { get; set; }
+
+    public List<EntryKey> Entries { get; } = [];
+}
+
+/// <param name="Resource">The resource.</param>
+/// <param name="Outcomes">One for each of a route's parents; exactly one for other kinds.</param>
+/// <param name="Warning">A route's first invalid backend, or an intention's identity mismatch.</param>
+internal sealed record Report(ParsedResource Resource, Outcome[] Outcomes, Problem? Warning = null);
+
+/// <summary>What one pass wants on the servers. An owned entry that is neither desired nor kept is deleted.</summary>
+internal sealed class EntryPlan
+{
+    public Dictionary<EntryKey, ManagedEntry> Desired { get; } = [];
+
+    public HashSet<EntryKey> Kept { get; } = [];
+
+    /// <summary>The konsul.io resource that won each entry.</summary>
+    public Dictionary<EntryKey, Report> Claims { get; } = [];
+
+    public List<Report> Reports { get; } = [];
+
+    /// <summary>The Services that routes refer to, whether or not they exist.</summary>
+    public HashSet<(string Namespace, string Name)> Services { get; } = [];
+}

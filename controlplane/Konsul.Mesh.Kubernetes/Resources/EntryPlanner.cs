@@ -1,0 +1,85 @@
+using k8s.Models;
+using Konsul.Mesh.Kubernetes.GatewayApi;
+using Konsul.Mesh.Kubernetes.Runtime;
+using Konsul.Mesh.Model.ConfigEntries;
+
+namespace Konsul.Mesh.Kubernetes.Resources;
+
+/// <summary>Computes the desired entries from all resources. Parsing and translation are repeated only for what changed.</summary>
+internal sealed class EntryPlanner(ClusterCache cache, EntryStore store, ServiceIdentities identities, string releaseNamespace)
+{
+    private readonly Memo<(ResourceId, string?, long?), (ParsedResource Resource, ManagedEntry? Entry)> _parsed = new();
+    private readonly RoutePlanner _routes = new(new RouteResolver(cache), store);
+
+    public EntryPlan Plan()
+    {
+        _parsed.NextPass();
+        var plan = new EntryPlan();
+        var invalid = new Dictionary<string, Report>();
+        foreach (var (resource, entry) in ResourceKind.Entries.SelectMany(Parse))
+        {
+            var warning = entry?.Entry is ServiceIntentions intentions ? identities.Mismatch(intentions.Name) : null;
+            var report = new Report(resource, [new Outcome { Problem = resource.Problem }], warning);
+            plan.Reports.Add(report);
+            if (entry is null)
+                invalid[resource.Name] = report;
+            else
+                Claim(plan, report, entry);
+        }
+
+        // An invalid resource stands for the entry that it last wrote.
+        var owned = store.Owned.ToList();
+        foreach (var entry in owned)
+        {
+            if (entry.Resource is { } name && invalid.TryGetValue(name, out var report))
+                Claim(plan, report, entry);
+        }
+
+        _routes.Plan(plan, ResourceKind.Routes.SelectMany(Parse).Select(route => route.Resource), owned);
+
+        // A resource that now names another service keeps its old entry until the new one is written.
+        var unsettled = plan.Reports
+            .Where(r => r.Resource.Entry is not null)
+            .Where(r => r.Outcomes[0] is not { Problem: null, Entries: [var key] } || !store.Holds(plan.Desired[key]))
+            .Select(r => r.Resource.Name)
+            .ToHashSet();
+        plan.Kept.UnionWith(owned.Where(e => e.Resource is { } name && unsettled.Contains(name)).Select(e => e.Key));
+        return plan;
+    }
+
+    private void Claim(EntryPlan plan, Report report, ManagedEntry entry)
+    {
+        var (key, outcome) = (entry.Key, report.Outcomes[0]);
+        if (store.Conflict(key, "Conflict") is { } foreign)
+        {
+            outcome.Problem ??= foreign;
+            return;
+        }
+
+        outcome.Entries.Add(key);
+        if (plan.Claims.TryGetValue(key, out var rival))
+        {
+            var wins = ParsedResource.ByAge.Compare(report.Resource, rival.Resource) < 0;
+            (wins ? rival : report).Outcomes[0].Problem ??= new("Conflict", $"{key} is configured by an older resource");
+            if (!wins)
+                return;
+        }
+
+        (plan.Claims[key], plan.Desired[key]) = (report, entry);
+    }
+
+    private IEnumerable<(ParsedResource Resource, ManagedEntry? Entry)> Parse(ResourceKind kind) => cache.Watch(kind.Type).All.Select(item =>
+    {
+        var id = new ResourceId(kind, item.Namespace(), item.Name());
+        return _parsed.Get((id, item.Uid(), item.Generation()), () =>
+        {
+            var resource = new ParsedResource(id, item.Spec, releaseNamespace)
+            {
+                Uid = item.Uid(),
+                Generation = item.Generation(),
+                Created = item.CreationTimestamp() ?? default,
+            };
+            return (resource, resource.Entry is { } entry ? ManagedEntry.Owned(entry, store.Datacenter, resource) : null);
+        });
+    });
+}

@@ -1,0 +1,174 @@
+using System.Collections.Concurrent;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Konsul.Mesh.Kubernetes.GatewayApi;
+using Konsul.Mesh.Kubernetes.Runtime;
+using Konsul.Mesh.Model;
+using Konsul.Mesh.Model.ConfigEntries;
+using Konsul.Mesh.Model.ConfigFiles;
+using Microsoft.Extensions.Logging;
+
+namespace Konsul.Mesh.Kubernetes.Resources;
+
+/// <summary>A copy of the servers' config entries. Every write is a check-and-set against it, so no other writer's entry is lost.</summary>
+internal sealed class EntryStore(ServerClient server, string datacenter, Action changed, TimeProvider time, ILogger log)
+{
+    private const int Parallelism = 16;
+    private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromSeconds(30);
+
+    private readonly ConcurrentDictionary<EntryKey, ManagedEntry> _entries = new();
+    private readonly ConcurrentDictionary<EntryKey, Failure> _failures = new();
+
+    /// <summary>Counts changes by namespace, and under "" those of other kinds than services'. One may be what a refused write lacked.</summary>
+    private readonly ConcurrentDictionary<string, long> _changes = new();
+
+    /// <summary>By kind, the names read singly since the current list request began. Their copies may be newer than its response.</summary>
+    private readonly Dictionary<string, HashSet<string>> _reread = ConfigEntryReader.Kinds.ToDictionary(k => k, _ => new HashSet<string>());
+
+    public string Datacenter => datacenter;
+
+    public IEnumerable<ManagedEntry> Owned => _entries.Select(e => e.Value).Where(e => e.Datacenter == datacenter);
+
+    /// <summary>When the next failed write is due again.</summary>
+    public DateTimeOffset? NextRetry => _failures.Min(f => (DateTimeOffset?)f.Value.RetryAt);
+
+    public ManagedEntry? Find(EntryKey key) => _entries.GetValueOrDefault(key);
+
+    public bool Holds(ManagedEntry desired) => Find(desired.Key)?.Digest == desired.Digest;
+
+    /// <summary>Null unless the entry exists and is someone else's.</summary>
+    public Problem? Conflict(EntryKey key, string reason) => Find(key) switch
+    {
+        { Datacenter: null } => new(reason, $"{key} was not created from Kubernetes; delete it with konsulctl to let this resource take over"),
+        { Datacenter: var other } when other != datacenter => new(reason, $"{key} is managed from datacenter {other}"),
+        _ => null,
+    };
+
+    public Problem? FailureOf(EntryKey key) => _failures.GetValueOrDefault(key)?.Problem;
+
+    /// <summary>Whether the entry's last write failed and nothing has changed since that might let it succeed.</summary>
+    public bool IsStuck(EntryKey key) => _failures.TryGetValue(key, out var failure) && failure.Changes == ChangesAround(key);
+
+    /// <summary>Reads all entries of a kind once its index has passed <paramref name="index"/>, and returns the new index.</summary>
+    public async Task<ulong> ListAsync(string kind, ulong index, CancellationToken cancellationToken)
+    {
+        var reread = _reread[kind];
+        lock (reread)
+            reread.Clear();
+        var (body, next) = await server.WatchAsync($"/v1/config/{kind}?ns=*", index, cancellationToken);
+        var listed = (body?.AsArray() ?? []).Select(item => Parse(kind, item!)).ToDictionary(e => e.Key);
+        lock (reread)
+        {
+            foreach (var key in _entries.Select(e => e.Key).Where(key => key.Kind == kind).Union(listed.Keys).ToList())
+            {
+                if (!reread.Contains(key.Name) || !(Find(key)?.Entry.ModifyIndex > next))
+                    Update(key, listed.GetValueOrDefault(key));
+            }
+        }
+
+        return Math.Max(next, 1);
+    }
+
+    /// <summary>Writes what differs in dependency order, then deletes in the reverse order.</summary>
+    public async Task ApplyAsync(EntryPlan plan, CancellationToken cancellationToken)
+    {
+        var writes = plan.Desired.Values.Where(e => !Holds(e)).ToList();
+        var deletes = Owned.Where(e => !plan.Desired.ContainsKey(e.Key) && !plan.Kept.Contains(e.Key)).ToList();
+        foreach (var key in _failures.Keys.Except(writes.Concat(deletes).Select(e => e.Key)))
+            _failures.TryRemove(key, out _);
+
+        // After one connection failure the rest of the pass fails at once, instead of each write waiting for its timeout.
+        Problem? unreachable = null;
+        var options = new ParallelOptions { MaxDegreeOfParallelism = Parallelism, CancellationToken = cancellationToken };
+        foreach (var step in writes.GroupBy(e => EntryOrder.Of(e.Entry)).OrderBy(g => g.Key))
+            await Parallel.ForEachAsync(step, options, (entry, _) => ChangeAsync(entry.Key, entry));
+        foreach (var step in deletes.GroupBy(e => EntryOrder.Of(e.Entry)).OrderByDescending(g => g.Key))
+            await Parallel.ForEachAsync(step, options, (entry, _) => ChangeAsync(entry.Key, null));
+
+        async ValueTask ChangeAsync(EntryKey key, ManagedEntry? desired)
+        {
+            var last = _failures.GetValueOrDefault(key) is { } failure && failure.Digest == desired?.Digest ? failure : null;
+            if (last is not null && IsStuck(key) && time.GetUtcNow() < last.RetryAt)
+                return;
+            var changes = ChangesAround(key);
+            Problem? problem;
+            try
+            {
+                problem = unreachable ?? await WriteAsync(key, desired, cancellationToken);
+            }
+            catch (ServerException e)
+            {
+                problem = e.Status < 500 ? new("Refused", $"the server refused {key}: {e.Text}") : new("ServerError", e.Message);
+            }
+            catch (HttpRequestException e)
+            {
+                problem = unreachable = new("ServerError", $"cannot reach the servers: {e.Message}");
+            }
+
+            if (problem is null)
+            {
+                _failures.TryRemove(key, out _);
+                return;
+            }
+
+            var attempts = (last?.Attempts ?? 0) + 1;
+            if (attempts == 3)
+                log.LogWarning("Cannot {Action} {Entry}, retrying: {Reason}", desired is null ? "delete" : "write", key, problem.Message);
+            var delay = TimeSpan.FromSeconds(Math.Min(Math.Pow(2, attempts - 3), problem.Reason == "Refused" ? MaxRetryDelay.TotalSeconds : 2));
+            _failures[key] = new Failure(desired?.Digest, problem, attempts, time.GetUtcNow() + delay, changes);
+            if (problem != last?.Problem)
+                changed();
+        }
+    }
+
+    private async Task<Problem?> WriteAsync(EntryKey key, ManagedEntry? desired, CancellationToken cancellationToken)
+    {
+        var stored = Find(key);
+        if (stored is null ? desired is null : stored.Datacenter != datacenter)
+            return null;
+        var (ns, name) = QualifiedName.Split(key.Name);
+        var path = $"/v1/config/{key.Kind}/{Uri.EscapeDataString(name)}?ns={Uri.EscapeDataString(ns)}";
+        var cas = $"cas={stored?.Entry.ModifyIndex ?? 0}";
+        var response = desired is null
+            ? await server.DeleteAsync($"{path}&{cas}", cancellationToken)
+            : await server.PutAsync($"/v1/config?{cas}", JsonNode.Parse(EntryContent.Of(desired.Entry))!, cancellationToken);
+        if (response?.GetValueKind() == JsonValueKind.True)
+            log.LogInformation("{Action} {Entry}", desired is null ? "Deleted" : "Wrote", key);
+        var current = await server.GetAsync(path, cancellationToken) is { } json ? Parse(key.Kind, json) : null;
+        lock (_reread[key.Kind])
+        {
+            _reread[key.Kind].Add(key.Name);
+
+            // If the watch has changed the copy meanwhile, it may know a later state than this read.
+            if (Find(key) == stored || current?.Entry.ModifyIndex > Find(key)?.Entry.ModifyIndex)
+                Update(key, current);
+        }
+
+        // Another writer came first, or a secondary datacenter has yet to replicate the write.
+        return current?.Digest == desired?.Digest ? null : new("Pending", $"waiting for the servers to store {key}");
+    }
+
+    private ManagedEntry Parse(string kind, JsonNode json) =>
+        Find(new(kind, QualifiedName.Of((string?)json["Namespace"] ?? "", (string?)json["Name"] ?? ""))) is { } known
+        && known.Entry.ModifyIndex == (ulong?)json["ModifyIndex"]
+            ? known
+            : new(ConfigEntryReader.ReadStored(JsonSerializer.SerializeToUtf8Bytes(json)));
+
+    private void Update(EntryKey key, ManagedEntry? entry)
+    {
+        if (Find(key)?.Entry.ModifyIndex == entry?.Entry.ModifyIndex)
+            return;
+        if (entry is null)
+            _entries.TryRemove(key, out _);
+        else
+            _entries[key] = entry;
+        _changes.AddOrUpdate(KubernetesResources.IsServiceKind(key.Kind) ? QualifiedName.NamespaceOf(key.Name) : "", 1, (_, n) => n + 1);
+        changed();
+    }
+
+    private long ChangesAround(EntryKey key) => _changes.GetValueOrDefault("") + (KubernetesResources.IsServiceKind(key.Kind)
+        ? _changes.GetValueOrDefault(QualifiedName.NamespaceOf(key.Name))
+        : _changes.Sum(c => c.Value));
+
+    private sealed record Failure(string? Digest, Problem Problem, int Attempts, DateTimeOffset RetryAt, long Changes);
+}

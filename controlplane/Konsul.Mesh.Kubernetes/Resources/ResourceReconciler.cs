@@ -1,0 +1,163 @@
+using System.Collections.Concurrent;
+using System.Net;
+using System.Text.Json.Nodes;
+using System.Threading.Channels;
+using k8s;
+using k8s.Autorest;
+using k8s.Models;
+using Konsul.Mesh.Kubernetes.GatewayApi;
+using Konsul.Mesh.Kubernetes.Runtime;
+using Konsul.Mesh.Model.ConfigEntries;
+using Microsoft.Extensions.Logging;
+
+namespace Konsul.Mesh.Kubernetes.Resources;
+
+/// <summary>Keeps the servers' config entries in step with the custom resources and routes, and reports the result in their status.</summary>
+internal sealed class ResourceReconciler : IReconciler
+{
+    private const int StatusWorkers = 4;
+    private static readonly TimeSpan MaxPause = TimeSpan.FromMilliseconds(250);
+
+    private readonly ClusterCache _cache;
+    private readonly ServerClient _server;
+    private readonly IKubernetes _kubernetes;
+    private readonly string _namespace;
+    private readonly TimeProvider _time;
+    private readonly ILogger _log;
+    private readonly Channel<bool> _wake = Channel.CreateBounded<bool>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
+    private readonly ConcurrentDictionary<ResourceId, ResourceStatus> _statuses = new();
+    private readonly ServiceIdentities _identities;
+
+    /// <summary>Null unless this replica leads.</summary>
+    private volatile WorkQueue<ResourceId>? _statusQueue;
+
+    /// <summary>Null while a plan is being made, when any Service may matter.</summary>
+    private volatile EntryPlan? _plan;
+
+    public ResourceReconciler(ClusterCache cache, ServerClient server, IKubernetes kubernetes, string releaseNamespace, TimeProvider time, ILogger log)
+    {
+        (_cache, _server, _kubernetes, _namespace, _time, _log) = (cache, server, kubernetes, releaseNamespace, time, log);
+        _identities = new ServiceIdentities(cache.Pods);
+        foreach (var kind in ResourceKind.All)
+            cache.Watch(kind.Type).Changed += (old, now) => OnResource(kind, old, now);
+        cache.Watch(RouteResolver.ReferenceGrants).Changed += (_, _) => Wake();
+        cache.Services.Changed += (old, now) =>
+        {
+            if (_plan?.Services.Contains(((now ?? old).Namespace(), (now ?? old).Name())) != false)
+                Wake();
+        };
+        cache.EndpointSlices.Changed += (old, now) => OnSlice((now ?? old)!, now is null);
+    }
+
+    public async Task RunAsync(CancellationToken cancellationToken)
+    {
+        var self = await _server.GetAsync("/v1/agent/self", cancellationToken);
+        var store = new EntryStore(_server, (string)self!["Config"]!["Datacenter"]!, Wake, _time, _log);
+        var indexes = await Task.WhenAll(ConfigEntryReader.Kinds.Select(kind => store.ListAsync(kind, 0, cancellationToken)));
+
+        // At startup a slice may have been listed before its pods.
+        foreach (var slice in _cache.EndpointSlices.All)
+            OnSlice(slice, false);
+        _statuses.Clear();
+        var queue = _statusQueue = new WorkQueue<ResourceId>("Status update", _time, _log);
+        using var term = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        Task[] tasks =
+        [
+            ReconcileAsync(store, queue, term.Token),
+            queue.RunAsync(WriteStatusAsync, StatusWorkers, term.Token),
+            .. ConfigEntryReader.Kinds.Select((kind, i) => WatchAsync(store, kind, indexes[i], term.Token)),
+        ];
+        var first = await Task.WhenAny(tasks);
+        await term.CancelAsync();
+        await Task.WhenAll(tasks).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        (_statusQueue, _plan) = (null, null);
+        await first;
+    }
+
+    private void Wake() => _wake.Writer.TryWrite(true);
+
+    private void OnResource(ResourceKind kind, CustomResource? old, CustomResource? now)
+    {
+        if (old?.Uid() != now?.Uid() || old?.Generation() != now?.Generation())
+            Wake();
+        _statusQueue?.Add(new ResourceId(kind, (now ?? old).Namespace(), (now ?? old).Name()));
+    }
+
+    private void OnSlice(V1EndpointSlice slice, bool deleted)
+    {
+        if (_identities.Update(slice, deleted) is { } service && _plan?.Claims.ContainsKey(new(ServiceIntentions.KindWord, service)) != false)
+            Wake();
+    }
+
+    private async Task ReconcileAsync(EntryStore store, WorkQueue<ResourceId> queue, CancellationToken cancellationToken)
+    {
+        var planner = new EntryPlanner(_cache, store, _identities, _namespace);
+        using var retry = _time.CreateTimer(_ => Wake(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        while (true)
+        {
+            var start = _time.GetTimestamp();
+            _plan = null;
+            var plan = _plan = planner.Plan();
+            var cost = _time.GetElapsedTime(start);
+            await store.ApplyAsync(plan, cancellationToken);
+            foreach (var status in StatusTranslator.Translate(plan, store).Where(s => !s.SameAs(_statuses.GetValueOrDefault(s.Resource.Id))))
+            {
+                _statuses[status.Resource.Id] = status;
+                queue.Add(status.Resource.Id);
+            }
+
+            if (store.NextRetry - _time.GetUtcNow() is { } due)
+                retry.Change(due > MaxPause ? due : MaxPause, Timeout.InfiniteTimeSpan);
+
+            // A pass visits every resource. Pausing in proportion batches a stream of events, which keeps the total work linear.
+            await Task.Delay(cost * 2 < MaxPause ? cost * 2 : MaxPause, _time, cancellationToken);
+            await _wake.Reader.ReadAsync(cancellationToken);
+        }
+    }
+
+    /// <summary>Notices other writers. Each response holds all entries of the kind, so a burst of writes is read once a second.</summary>
+    private async Task WatchAsync(EntryStore store, string kind, ulong index, CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            try
+            {
+                index = await store.ListAsync(kind, index, cancellationToken);
+            }
+            catch (Exception e) when (e is ServerException or HttpRequestException)
+            {
+                _log.LogDebug("Cannot watch {Kind} entries, retrying: {Reason}", kind, e.Message);
+                index = 0;
+            }
+
+            await Task.Delay(TimeSpan.FromSeconds(1), _time, cancellationToken);
+        }
+    }
+
+    private async Task WriteStatusAsync(ResourceId id, CancellationToken cancellationToken)
+    {
+        var type = id.Kind.Type;
+        if (!_statuses.TryGetValue(id, out var status))
+            return;
+        var resource = _cache.Watch(type).Get(id.Namespace, id.Name);
+        if (resource is null || resource.Uid() != status.Resource.Uid || resource.Generation() != status.Resource.Generation)
+        {
+            _statuses.TryRemove(KeyValuePair.Create(id, status));
+            return;
+        }
+
+        if (status.Update(resource.Status, _time.GetUtcNow()) is not { } update)
+            return;
+        var patch = new JsonObject { ["metadata"] = new JsonObject { ["resourceVersion"] = resource.ResourceVersion() }, ["status"] = update };
+        try
+        {
+            await _kubernetes.CustomObjects.PatchNamespacedCustomObjectStatusAsync(
+                new V1Patch(patch.ToJsonString(), V1Patch.PatchType.MergePatch), type.Group, type.Version, id.Namespace, type.Plural, id.Name,
+                cancellationToken: cancellationToken);
+        }
+        catch (HttpOperationException e) when (e.Response.StatusCode is HttpStatusCode.Conflict or HttpStatusCode.NotFound)
+        {
+            // The change that came first is on its way to the cache, and queues the resource again.
+        }
+    }
+}

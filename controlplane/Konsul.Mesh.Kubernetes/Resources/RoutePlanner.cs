@@ -1,0 +1,228 @@
+using System.Text.Json;
+using Konsul.Mesh.Kubernetes.GatewayApi;
+using Konsul.Mesh.Model.Chains;
+using Konsul.Mesh.Model.ConfigEntries;
+
+namespace Konsul.Mesh.Kubernetes.Resources;
+
+/// <summary>Adds the routers and splitters of Gateway API routes to a plan, and the protocols that they need.</summary>
+internal sealed class RoutePlanner(RouteResolver resolver, EntryStore store)
+{
+    /// <summary>A Meta value has at most 512 characters.</summary>
+    private const int MaxListedRoutes = 56;
+
+    private static readonly EntryKey ProxyDefaultsKey = new(ProxyDefaults.KindWord, "global");
+
+    private readonly Memo<string, Translation> _translations = new();
+    private readonly Memo<(string Service, string Protocol, ManagedEntry? Resource), ManagedEntry> _defaults = new();
+
+    /// <summary>The protocols chosen so far in this pass.</summary>
+    private readonly Dictionary<string, string> _protocols = [];
+
+    public void Plan(EntryPlan plan, IEnumerable<ParsedResource> routes, IReadOnlyList<ManagedEntry> owned)
+    {
+        _translations.NextPass();
+        _defaults.NextPass();
+        _protocols.Clear();
+        var parents = new OrderedDictionary<string, List<Attachment>>();
+        var invalid = new Dictionary<string, ParsedResource>();
+        foreach (var route in routes.Order(ParsedResource.ByAge))
+        {
+            var outcomes = route.Parents.Select(_ => new Outcome { Problem = route.Problem }).ToArray();
+            plan.Reports.Add(new Report(route, outcomes, route.Route is null ? null : Attach(plan, route, outcomes, parents)));
+            if (route.Problem is not null)
+                invalid[route.Digest] = route;
+        }
+
+        // The last valid spec of a route exists only as part of the router, so the whole router stays as it is.
+        var routers = owned.Where(e => e.Routes is not null).ToList();
+        foreach (var router in invalid.Count > 0 ? routers : [])
+        {
+            var culprit = router.Routes == "*"
+                ? invalid.Values.FirstOrDefault(r => r.Id.Namespace == Model.QualifiedName.NamespaceOf(router.Key.Name))
+                : router.Routes!.Split(' ').Select(invalid.GetValueOrDefault).FirstOrDefault(r => r is not null);
+            if (culprit is null)
+                continue;
+            Hold(plan, router.Key.Name);
+            if (parents.TryGetValue(router.Key.Name, out var waiting))
+            {
+                Reject(waiting, new("Pending", $"changes to this Service's routes wait until {culprit.Name} is corrected or deleted"));
+                waiting.Clear();
+            }
+        }
+
+        foreach (var attached in parents.Values.Where(attached => attached.Count > 0))
+            PlanParent(plan, attached, routers);
+        foreach (var (service, protocol) in _protocols)
+            RequireProtocol(plan, service, protocol);
+
+        // What a stored router leads to outlives it by one pass.
+        foreach (var service in routers.SelectMany(StoredChain))
+        {
+            plan.Kept.UnionWith(
+                new[] { EntryKey.Defaults(service), EntryKey.Splitter(service) }.Where(key => store.Find(key) is { Resource: null }));
+        }
+    }
+
+    /// <returns>The first invalid backend reference.</returns>
+    private Problem? Attach(EntryPlan plan, ParsedResource route, Outcome[] outcomes, OrderedDictionary<string, List<Attachment>> parents)
+    {
+        var (spec, ns) = (route.Route!, route.Id.Namespace);
+        var backends = new Dictionary<RouteSpec.Reference, ServicePort>(ReferenceEqualityComparer.Instance);
+        var version = new List<string?> { route.Name, route.Uid, $"{route.Generation}" };
+        Problem? unresolved = null;
+        foreach (var target in spec.Rules.SelectMany(r => r.Backends.Select(b => b.Target).Append(r.Filters.Mirror)).OfType<RouteSpec.Reference>())
+        {
+            plan.Services.Add((target.Namespace, target.Name));
+            var (port, problem) = resolver.Backend(route.Id.Kind.Name, ns, target);
+            if (port is not null)
+                backends[target] = port;
+            version.Add(port?.Service);
+            unresolved ??= problem;
+        }
+
+        var resolved = new ResolvedRoute(route.Name, spec, backends);
+        foreach (var (parent, outcome) in spec.Parents.Zip(outcomes))
+        {
+            plan.Services.Add((ns, parent.Name));
+            (var ports, outcome.Problem) = resolver.Parent(ns, parent);
+            foreach (var port in ports)
+            {
+                parents.TryAdd(port.Service, []);
+                parents[port.Service].Add(new Attachment(route, resolved, string.Join(' ', version), port, outcome));
+            }
+        }
+
+        return unresolved;
+    }
+
+    private void PlanParent(EntryPlan plan, List<Attachment> attached, List<ManagedEntry> routers)
+    {
+        var (parent, key) = (attached[0].Port, EntryKey.Router(attached[0].Port.Service));
+
+        // GEP-1294: one kind of route applies to a port, and GRPCRoute comes first.
+        var grpc = attached.Exists(a => a.Route.Spec.IsGrpc);
+        Reject(attached.Where(a => a.Route.Spec.IsGrpc != grpc), new("Conflicted", $"a GRPCRoute is attached to port {parent.Port}"));
+        attached.RemoveAll(a => a.Route.Spec.IsGrpc != grpc);
+        var rival = plan.Claims.GetValueOrDefault(key);
+        if (rival is not null && ParsedResource.ByAge.Compare(rival.Resource, attached[0].Resource) < 0)
+        {
+            Reject(attached, new("Conflicted", $"{key} is configured by the older {rival.Resource.Name}"));
+            return;
+        }
+
+        var translation = _translations.Get(
+            $"{parent.Service} {parent.Port} {string.Join(' ', attached.Select(a => a.Version))}", () => Translate(parent, attached));
+        var protocol = translation.Services.Select(s => FixedProtocol(plan, s)).FirstOrDefault(p => p is not null)
+            ?? attached.SelectMany(a => a.Route.Backends.Values).Prepend(parent).Select(p => p.Protocol).Append(GlobalProtocol(plan))
+                .FirstOrDefault(p => p is "http2" or "grpc" || (p == "http" && !grpc))
+            ?? (grpc ? "grpc" : "http");
+        if ((store.Conflict(key, "Conflicted") ?? ProtocolConflict(plan, translation.Services, protocol)) is { } problem)
+        {
+            Reject(attached, problem);
+            Hold(plan, parent.Service);
+            return;
+        }
+
+        if (rival is not null)
+            rival.Outcomes[0].Problem ??= new("Conflict", $"{key} is configured by the older {attached[0].Resource.Name}");
+        foreach (var service in translation.Services)
+            _protocols[service] = protocol;
+
+        // Entries are written one at a time and a chain must always have one protocol, so changing it takes the chain down for a pass.
+        if (store.Find(key) is { Routes: not null } stored && StoredProtocol(parent.Service) != protocol
+            && store.FailureOf(EntryKey.Defaults(parent.Service))?.Message.Contains("inconsistent protocols", StringComparison.Ordinal) == true)
+        {
+            routers.Remove(stored);
+            plan.Desired.Remove(key);
+        }
+        else
+        {
+            foreach (var entry in translation.Entries)
+                plan.Desired[entry.Key] = entry;
+        }
+
+        foreach (var attachment in attached)
+            attachment.Outcome.Entries.AddRange(translation.Entries.Select(e => e.Key));
+    }
+
+    private Translation Translate(ServicePort parent, List<Attachment> attached)
+    {
+        var routes = attached.DistinctBy(a => a.Resource).ToList();
+        var (router, splitters) = RouterTranslator.Translate(parent, [.. routes.Select(a => a.Route)]);
+        var digests = routes.Count > MaxListedRoutes ? "*" : string.Join(' ', routes.Select(a => a.Resource.Digest));
+        return new Translation(
+            [
+                .. splitters.Select(splitter => ManagedEntry.Owned(splitter, store.Datacenter)),
+                ManagedEntry.Owned(router with { Meta = router.Meta.Add(ManagedEntry.RoutesKey, digests) }, store.Datacenter, routes[0].Resource),
+            ],
+            [.. splitters.Prepend<ConfigEntry>(router).SelectMany(ConfigLinks.Of).Prepend(parent.Service).Distinct()]);
+    }
+
+    /// <summary>Keeps the stored router of a service in force, if routes made it.</summary>
+    private void Hold(EntryPlan plan, string service)
+    {
+        if (store.Find(EntryKey.Router(service)) is not { Routes: not null } router || router.Datacenter != store.Datacenter)
+            return;
+        plan.Kept.Add(router.Key);
+        if (StoredProtocol(service) is { } protocol)
+        {
+            foreach (var member in StoredChain(router))
+                _protocols.TryAdd(member, protocol);
+        }
+    }
+
+    private IEnumerable<string> StoredChain(ManagedEntry router) => ConfigLinks.Of(router.Entry)
+        .SelectMany(next => store.Find(EntryKey.Splitter(next)) is { } splitter ? ConfigLinks.Of(splitter.Entry).Append(next) : [next])
+        .Append(router.Key.Name);
+
+    private Problem? ProtocolConflict(EntryPlan plan, IReadOnlyList<string> services, string protocol) =>
+        services.FirstOrDefault(s => FixedProtocol(plan, s) is { } own && (own != protocol || !ConfigEntrySets.IsHttpLike(own))) is { } other
+            ? new("UnsupportedProtocol", $"service {other} has protocol {FixedProtocol(plan, other)}; "
+                + $"the parent and its backends must all have {(ConfigEntrySets.IsHttpLike(protocol) ? protocol : "http, http2 or grpc")}")
+            : null;
+
+    /// <summary>The protocol of a service if this route cannot choose it.</summary>
+    private string? FixedProtocol(EntryPlan plan, string service)
+    {
+        var key = EntryKey.Defaults(service);
+        return store.Find(key) is { } stored && stored.Datacenter != store.Datacenter
+            ? ProtocolOf(stored) ?? GlobalProtocol(plan) ?? "tcp"
+            : ProtocolOf(plan.Desired.GetValueOrDefault(key)) ?? _protocols.GetValueOrDefault(service);
+    }
+
+    private void RequireProtocol(EntryPlan plan, string service, string protocol)
+    {
+        var key = EntryKey.Defaults(service);
+        var resource = plan.Desired.GetValueOrDefault(key);
+        if (ProtocolOf(resource) is null && store.Conflict(key, "Conflict") is null)
+        {
+            plan.Desired[key] = _defaults.Get((service, protocol, resource), () => ManagedEntry.Owned(
+                (resource?.Entry as ServiceDefaults ?? new ServiceDefaults { Name = service }) with { Protocol = protocol }, store.Datacenter));
+        }
+    }
+
+    private string? StoredProtocol(string service) => ProtocolOf(store.Find(EntryKey.Defaults(service))) ?? ProtocolOf(store.Find(ProxyDefaultsKey));
+
+    private string? GlobalProtocol(EntryPlan plan) => ProtocolOf(plan.Desired.GetValueOrDefault(ProxyDefaultsKey) ?? store.Find(ProxyDefaultsKey));
+
+    private static string? ProtocolOf(ManagedEntry? entry) => entry?.Entry switch
+    {
+        ServiceDefaults { Protocol: not "" } defaults => defaults.Protocol,
+        ProxyDefaults all when all.Config.GetValueOrDefault("protocol") is { ValueKind: JsonValueKind.String } value =>
+            value.GetString() is { Length: > 0 } protocol ? protocol.ToLowerInvariant() : null,
+        _ => null,
+    };
+
+    private static void Reject(IEnumerable<Attachment> attached, Problem problem)
+    {
+        foreach (var attachment in attached)
+            attachment.Outcome.Problem ??= problem;
+    }
+
+    /// <summary>A route on one port. The version changes with anything that affects its translation.</summary>
+    private sealed record Attachment(ParsedResource Resource, ResolvedRoute Route, string Version, ServicePort Port, Outcome Outcome);
+
+    /// <summary>The splitters and the router of a port, and the services that they connect, the parent first.</summary>
+    private sealed record Translation(IReadOnlyList<ManagedEntry> Entries, IReadOnlyList<string> Services);
+}

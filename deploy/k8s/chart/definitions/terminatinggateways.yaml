@@ -1,0 +1,64 @@
+# Generated from the config entry types by CrdTests. To update it, run the test with KONSUL_UPDATE_GOLDEN=1.
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  name: terminatinggateways.konsul.io
+spec:
+  group: konsul.io
+  scope: Namespaced
+  names:
+    kind: TerminatingGateway
+    plural: terminatinggateways
+    shortNames: [terminating-gateway, ktg]
+    categories: [konsul]
+  versions:
+    - name: v1alpha1
+      served: true
+      storage: true
+      subresources: {status: {}}
+      additionalPrinterColumns:
+        - {name: Synced, type: string, jsonPath: '.status.conditions[?(@.type=="Synced")].status'}
+        - {name: Reason, type: string, jsonPath: '.status.conditions[?(@.type=="Synced")].reason'}
+        - {name: Message, type: string, priority: 1, jsonPath: '.status.conditions[?(@.type=="Synced")].message'}
+        - {name: Age, type: date, jsonPath: .metadata.creationTimestamp}
+      schema:
+        openAPIV3Schema:
+          description: The external services behind a terminating gateway. It must be in the namespace of the Konsul Mesh release.
+          type: object
+          properties:
+            spec:
+              type: object
+              properties:
+                services:
+                  description: The external services and their TLS settings.
+                  type: array
+                  items:
+                    type: object
+                    properties:
+                      name: {type: string}
+                      caFile: {type: string}
+                      certFile: {type: string}
+                      keyFile: {type: string}
+                      sni: {type: string}
+                      disableAutoHostRewrite: {type: boolean}
+                      namespace: {type: string}
+                      partition: {type: string}
+            status:
+              type: object
+              properties:
+                observedGeneration: {type: integer, format: int64}
+                conditions:
+                  description: Accepted is true if the resource is valid and owns its entry, and Synced once the servers have it.
+                  type: array
+                  x-kubernetes-list-type: map
+                  x-kubernetes-list-map-keys: [type]
+                  items:
+                    type: object
+                    required: [type, status]
+                    properties:
+                      type: {type: string}
+                      status: {type: string, enum: ["True", "False", Unknown]}
+                      reason: {type: string}
+                      message: {type: string}
+                      observedGeneration: {type: integer, format: int64}
+                      lastTransitionTime: {type: string, format: date-time}

@@ -1,0 +1,110 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using k8s.Models;
+using Konsul.Mesh.Kubernetes.Resources;
+using Konsul.Mesh.Kubernetes.Runtime;
+using Konsul.Mesh.Model.ConfigEntries;
+using Konsul.Mesh.TestKit;
+using Microsoft.Extensions.Logging.Abstractions;
+using YamlDotNet.Serialization;
+
+namespace Konsul.Mesh.Kubernetes.Tests.Resources;
+
+/// <summary>Runs the reconciler's passes one at a time, between plain caches and a <see cref="FakeConfigServer"/>.</summary>
+internal sealed class ResourceHarness
+{
+    public const string Release = "konsul-system";
+
+    private static readonly IDeserializer Yaml = new DeserializerBuilder().WithAttemptingUnquotedStringTypeDeserialization().Build();
+
+    private EntryStore _store = null!;
+    private EntryPlanner _planner = null!;
+    private bool _changed;
+    private int _created;
+
+    public ResourceHarness()
+    {
+        Identities = new ServiceIdentities(Cache.Pods);
+        Restart();
+    }
+
+    public ClusterCache Cache { get; } = new();
+
+    public FakeConfigServer Server { get; } = new();
+
+    public ManualTimeProvider Time { get; } = new();
+
+    public ServiceIdentities Identities { get; }
+
+    public static JsonObject Spec(string yaml) => JsonSerializer.SerializeToNode(Yaml.Deserialize<object>(yaml))!.AsObject();
+
+    /// <summary>Forgets everything that a controller holds in memory.</summary>
+    public void Restart()
+    {
+        var client = new ServerClient(Server, new Uri("http://127.0.0.1"), () => null, Time);
+        _store = new EntryStore(client, "dc1", () => _changed = true, Time, NullLogger.Instance);
+        _planner = new EntryPlanner(Cache, _store, Identities, Release);
+    }
+
+    public CustomResource Apply(string kind, string name, string spec, string ns = "prod")
+    {
+        var old = CacheOf(kind).Get(ns, name);
+        var resource = new CustomResource
+        {
+            Metadata = new()
+            {
+                NamespaceProperty = ns,
+                Name = name,
+                Uid = old?.Uid() ?? $"uid-{++_created}",
+                Generation = old?.Generation() + 1 ?? 1,
+                CreationTimestamp = old?.CreationTimestamp() ?? DateTime.UnixEpoch.AddSeconds(_created),
+            },
+            Spec = Spec(spec),
+            Status = old?.Status,
+        };
+        CacheOf(kind).Upsert(resource);
+        return resource;
+    }
+
+    public void Delete(string kind, string name, string ns = "prod") => CacheOf(kind).Remove(CacheOf(kind).Get(ns, name)!);
+
+    public void AddService(string name, string ns = "prod", params V1ServicePort[] ports) => Cache.Services.Upsert(new V1Service
+    {
+        Metadata = new() { NamespaceProperty = ns, Name = name },
+        Spec = new() { ClusterIP = "10.96.0.5", Ports = ports.Length > 0 ? ports : [new() { Port = 80 }] },
+    });
+
+    /// <summary>Runs passes until one changes nothing, and returns the attempted writes.</summary>
+    public async Task<List<string>> SettleAsync(bool watch = true)
+    {
+        Server.Writes.Clear();
+        foreach (var kind in watch ? ConfigEntryReader.Kinds : [])
+            await _store.ListAsync(kind, 0, CancellationToken.None);
+        for (var (pass, again) = (0, true); again; (pass, again) = (pass + 1, _changed))
+        {
+            Assert.True(pass < 10, $"no convergence: {string.Join(", ", Server.Writes)}");
+            _changed = false;
+            var plan = _planner.Plan();
+            await _store.ApplyAsync(plan, CancellationToken.None);
+            foreach (var status in StatusTranslator.Translate(plan, _store))
+            {
+                var resource = Cache.Watch(status.Resource.Id.Kind.Type).Get(status.Resource.Id.Namespace, status.Resource.Id.Name)!;
+                resource.Status = status.Update(resource.Status, Time.GetUtcNow()) ?? resource.Status;
+            }
+        }
+
+        return [.. Server.Writes];
+    }
+
+    /// <summary>"True", or "REASON: MESSAGE" for a false condition. For a route it is about the last parent.</summary>
+    public static string? Condition(CustomResource resource, string type)
+    {
+        var holder = resource.Status?["parents"]?.AsArray()[^1] ?? resource.Status;
+        if (holder?["conditions"]?.AsArray().SingleOrDefault(c => (string?)c!["type"] == type) is not { } condition)
+            return null;
+        Assert.Equal(resource.Generation(), (long?)condition["observedGeneration"]);
+        return (string?)condition["status"] == "True" ? "True" : $"{condition["reason"]}: {condition["message"]}";
+    }
+
+    private ResourceCache<CustomResource> CacheOf(string kind) => Cache.Watch(ResourceKind.All.Single(k => k.Name == kind).Type);
+}
