@@ -17,7 +17,7 @@ internal sealed class ServiceChanges
     /// <summary>By <see cref="Topic.Service"/>, <see cref="Topic.Connect"/> or <see cref="Members"/>.</summary>
     private readonly Dictionary<Topic, HashSet<Subscription>> _subscriptions = [];
 
-    /// <summary>A service of the namespace joined or left the mesh, or gained or lost an identity. Empty stands for any namespace.</summary>
+    /// <summary>A service of the namespace joined or left the mesh, or gained or lost an identity. Empty means any namespace.</summary>
     public static Topic Members(string ns) => new(TopicKind.Services, ns);
 
     public void Publish(StateChange change)

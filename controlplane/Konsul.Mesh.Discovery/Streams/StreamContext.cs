@@ -8,7 +8,8 @@ namespace Konsul.Mesh.Discovery.Streams;
 
 /// <summary>What all streams of a server share.</summary>
 internal sealed record StreamContext(
-    StateStore Store, DiscoveryOptions Options, ResourceCache Cache, IRemoteServices Remote, DiscoveryMeter Meter, TimeProvider Time, ILogger Log)
+    StateStore Store, DiscoveryOptions Options, ResourceCache Cache, IRemoteServices Remote, DiscoveryMeter Meter,
+    TimeProvider Time, ILogger Log)
 {
     public ServiceChanges Services { get; } = new();
 }

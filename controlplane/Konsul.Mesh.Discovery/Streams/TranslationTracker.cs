@@ -62,7 +62,8 @@ internal sealed class TranslationTracker(StreamContext context, string node, str
 
             var view = context.Store.View;
             _access = visibility.Look();
-            _intentions = (view.Intentions.Index, watched.Topics.Contains(Topic.Intentions) ? view.Intentions.ForSource(watched.Service) : []);
+            var usesIntentions = watched.Topics.Contains(Topic.Intentions);
+            _intentions = (view.Intentions.Index, usesIntentions ? view.Intentions.ForSource(watched.Service) : []);
             var next = ProxyTranslator.Translate(view, node, proxyId, context.Options, context.Cache, _access, context.Remote.View);
             if (next is null || (next.Topics.SetEquals(watched.Topics) && HasSameNamespaces(next, watched)))
             {
@@ -76,7 +77,8 @@ internal sealed class TranslationTracker(StreamContext context, string node, str
     private HashSet<Topic> ArmWake(ProxyTranslation translation)
     {
         _wake?.Dispose();
-        _wake = context.Store.Watch(translation.Topics.Contains(Topic.Intentions) ? [.. visibility.Topics, Topic.Intentions] : visibility.Topics);
+        _wake = context.Store.Watch(
+            translation.Topics.Contains(Topic.Intentions) ? [.. visibility.Topics, Topic.Intentions] : visibility.Topics);
         return _services.Take(_wake);
     }
 
@@ -89,5 +91,7 @@ internal sealed class TranslationTracker(StreamContext context, string node, str
     }
 
     private static bool HasSameNamespaces(ProxyTranslation one, ProxyTranslation other) =>
-        one.Namespaces is null || other.Namespaces is null ? one.Namespaces == other.Namespaces : one.Namespaces.SetEquals(other.Namespaces);
+        one.Namespaces is null || other.Namespaces is null
+            ? one.Namespaces == other.Namespaces
+            : one.Namespaces.SetEquals(other.Namespaces);
 }

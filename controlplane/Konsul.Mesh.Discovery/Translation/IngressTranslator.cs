@@ -63,7 +63,8 @@ internal static class IngressTranslator
             .. RateLimitsTranslator.Translate(view, gateway.Name, () => view.Catalog.Instances(gateway.Name).Count()),
             new EncodedResource(ResourceType.Listener, ResourceNames.Gateway, GatewayMapping.ToWire(side, gateway.Name)),
         ];
-        return reached.Complete(resources, topics, view, domain, options, cache, remote, (service, rules) => Limited(entry, service, rules));
+        return reached.Complete(
+            resources, topics, view, domain, options, cache, remote, (service, rules) => Limited(entry, service, rules));
 
         IngressPort Port(IngressListener listener, IEnumerable<IngressHost> hosts) =>
             new(listener.Port, ProtocolOf(listener), entry.TlsOf(listener), [.. hosts.DistinctBy(h => h.Host)]);
@@ -104,7 +105,9 @@ internal static class IngressTranslator
         : link.Hosts.Select(IngressNames.WithoutPort);
 
     private static string DefaultHost(string service) =>
-        QualifiedName.Split(service) is (not Names.DefaultNamespace and var ns, var name) ? $"{name}.ingress.{ns}.*" : $"{service}.ingress.*";
+        QualifiedName.Split(service) is (not Names.DefaultNamespace and var ns, var name)
+            ? $"{name}.ingress.{ns}.*"
+            : $"{service}.ingress.*";
 
     /// <summary>The service's own item, else the wildcard that covers it.</summary>
     private static IngressService? Written(IReadOnlyList<IngressService> services, string service) =>

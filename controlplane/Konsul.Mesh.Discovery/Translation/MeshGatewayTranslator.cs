@@ -25,7 +25,8 @@ internal static class MeshGatewayTranslator
     private const string Gateways = "mesh-gateways";
 
     public static ProxyTranslation Translate(
-        StateView view, ServiceInstance gateway, TrustDomain domain, DiscoveryOptions options, ResourceCache cache, ReadAccess? access, RemoteView remote)
+        StateView view, ServiceInstance gateway, TrustDomain domain, DiscoveryOptions options, ResourceCache cache, ReadAccess? access,
+        RemoteView remote)
     {
         var topics = new HashSet<Topic>(ProxyTranslator.RegistrationTopics(gateway.Node, gateway.Id))
         {

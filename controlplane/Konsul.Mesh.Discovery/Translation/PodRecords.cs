@@ -36,7 +36,8 @@ internal static class PodRecords
         !IsOnPod(catalog, instance) || (LocalPort(catalog, instance) is > 0 and var port && port != instance.Port);
 
     /// <summary>What the sidecar with <paramref name="identity"/> serves on its pod.</summary>
-    public static IEnumerable<InboundPort> Ports(CatalogView catalog, string node, string identity, string datacenter, TrustDomain domain) =>
+    public static IEnumerable<InboundPort> Ports(
+        CatalogView catalog, string node, string identity, string datacenter, TrustDomain domain) =>
         from record in catalog.InstancesOn(node)
         where record is { Kind: ServiceKind.ConnectProxy, Proxy: not null } && Serves(catalog, record)
         let service = record.Proxy!.DestinationServiceName

@@ -125,7 +125,8 @@ public static class ProxyTranslator
             var protocol = new[] { chain.Protocol, isKnown ? cache.Facts(view, target.Service).Protocol : default, chain.CommonProtocol }
                 .FirstOrDefault(p => p != ServiceProtocol.Auto);
             reached.Add(chain, protocol, registered);
-            resources.AddRange(byHost ? RouteTranslator.Translate(target, chain.Cluster, options.Datacenter, service).Select(cache.Route) : []);
+            var routes = byHost ? RouteTranslator.Translate(target, chain.Cluster, options.Datacenter, service) : [];
+            resources.AddRange(routes.Select(cache.Route));
             return protocol;
         }
 

@@ -32,7 +32,8 @@ internal sealed class ReachableServices(string caller, ServiceVisibility visibil
             }
 
             // Where a cluster only stands in for others, it is not said who stands in for it.
-            if (!_clusters.TryGetValue(cluster.Name, out var known) || known.IsHidden || (known.Failover.IsEmpty && !cluster.Failover.IsEmpty))
+            if (!_clusters.TryGetValue(cluster.Name, out var known) || known.IsHidden
+                || (known.Failover.IsEmpty && !cluster.Failover.IsEmpty))
             {
                 _clusters[cluster.Name] = cluster with { Protocol = protocol };
             }

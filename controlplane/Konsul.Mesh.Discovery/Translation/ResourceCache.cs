@@ -53,11 +53,13 @@ public sealed class ResourceCache
     }
 
     /// <summary>Counted once for all instances of the service, each of which asks.</summary>
-    internal ServiceDistribution Spread(StateView view, string service) => _spreads.Get(service, EndpointsTranslator.Stamp(view, service), () =>
-        new(EndpointsTranslator.Translate(view, service, memo: _memo).Where(e => !e.IsDirectOnly).Select(e => (e.Region, e.Zone))));
+    internal ServiceDistribution Spread(StateView view, string service) => _spreads.Get(
+        service, EndpointsTranslator.Stamp(view, service),
+        () => new(EndpointsTranslator.Translate(view, service, memo: _memo).Where(e => !e.IsDirectOnly).Select(e => (e.Region, e.Zone))));
 
     internal ServiceFacts Facts(StateView view, string service) => _facts.Get(
-        service, (EndpointsTranslator.Stamp(view, service), view.Catalog.AssignsVirtualAddresses), () => ServiceFacts.Of(view, service, _memo));
+        service, (EndpointsTranslator.Stamp(view, service), view.Catalog.AssignsVirtualAddresses),
+        () => ServiceFacts.Of(view, service, _memo));
 
     internal IntentionPolicy Policy(StateView view, string service, bool defaultAllow) =>
         _policies.Get(service, (view.Intentions.Index, defaultAllow), () => IntentionPolicy.Compile(

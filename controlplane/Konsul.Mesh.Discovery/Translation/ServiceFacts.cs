@@ -5,7 +5,7 @@ using Konsul.Mesh.State.Queries;
 
 namespace Konsul.Mesh.Discovery.Translation;
 
-/// <summary>What a caller's configuration takes from a service's instances, besides its endpoints. Few changes of an instance alter it.</summary>
+/// <summary>What a caller's configuration takes from a service's instances besides its endpoints. It rarely changes.</summary>
 internal sealed record ServiceFacts
 {
     /// <summary>What its sidecars were registered with; auto when none says anything.</summary>

@@ -30,7 +30,8 @@ internal static class TerminatingTranslator
             Topic.ConfigEntry(ProxyDefaults.KindWord, "global"),
         };
         topics.UnionWith(IntentionsTranslator.Topics(gateway.Name));
-        if (view.Config.Find(TerminatingGateway.KindWord, gateway.Name) is TerminatingGateway entry && entry.Services.Any(s => Intention.IsWildcard(s.Name)))
+        if (view.Config.Find(TerminatingGateway.KindWord, gateway.Name) is TerminatingGateway entry
+            && entry.Services.Any(s => Intention.IsWildcard(s.Name)))
         {
             topics.Add(Topic.Services);
         }

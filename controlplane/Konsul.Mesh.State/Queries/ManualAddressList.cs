@@ -2,7 +2,7 @@ using Konsul.Mesh.State.Commands;
 
 namespace Konsul.Mesh.State.Queries;
 
-/// <summary>Lists the manual addresses for blocking queries. The table stores no index, so this remembers when it first saw a version.</summary>
+/// <summary>Lists the manual addresses for blocking queries. The table has no index, so this notes when it first saw a version.</summary>
 public sealed class ManualAddressList
 {
     private volatile Tuple<object, ulong>? _seen;

@@ -46,7 +46,8 @@ internal sealed class ManualAddressesRequest
     private static string Address(string text) => IPEndPoint.TryParse(text, out var parsed) switch
     {
         true when parsed!.AddressFamily == AddressFamily.InterNetworkV6 && parsed.Port > 0 => parsed.ToString(),
-        true when parsed!.AddressFamily == AddressFamily.InterNetwork && text == (parsed.Port > 0 ? $"{parsed}" : $"{parsed.Address}") => text,
+        true when parsed!.AddressFamily == AddressFamily.InterNetwork
+            && text == (parsed.Port > 0 ? $"{parsed}" : $"{parsed.Address}") => text,
         _ => throw new DecodeException($"\"{JsonValues.Shown(text)}\" is not a valid IPv4 address, IPv4:PORT or [IPv6]:PORT"),
     };
 }

@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using Konsul.Mesh.Discovery;
+using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Server.Http;
 using Konsul.Mesh.Server.Json;
@@ -28,10 +29,11 @@ internal sealed class MeshEndpoints(
         await context.JsonAsync(w => w.WriteList(proxies, static (writer, proxy) => proxy.WriteTo(writer))).ConfigureAwait(false);
     }
 
-    /// <summary>Resources name other services: they are for those who may read all, or may open that proxy's stream themselves.</summary>
+    /// <summary>Resources name other services: they are for those who may read the whole namespace, or open that stream.</summary>
     private static bool Sees(ApiContext context, string node, string service, bool resources) =>
         context.Sees.Node(node) && context.Sees.Service(service)
-        && (!resources || context.Sees.WholeCatalog || context.Sees.Note(context.Access.Allows(AclResource.Service, AclAccess.Write, service)));
+        && (!resources || context.Sees.WholeNamespace(QualifiedName.NamespaceOf(service))
+            || context.Sees.Note(context.Access.Allows(AclResource.Service, AclAccess.Write, service)));
 
     private static IEnumerable<JsonElement> Elements(ReadOnlyMemory<byte> list)
     {

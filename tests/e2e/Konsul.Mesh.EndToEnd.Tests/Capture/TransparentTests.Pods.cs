@@ -8,7 +8,7 @@ namespace Konsul.Mesh.EndToEnd.Tests.Capture;
 
 public sealed partial class TransparentTests
 {
-    /// <summary>The records are those that konsul-controller writes: the pod "api" has the identity prod/backend and two Service ports.</summary>
+    /// <summary>Records as konsul-controller writes them: the pod "api" has the identity prod/backend and two Service ports.</summary>
     [Fact]
     public async Task Curl_ClusterIpsAndPodAddresses_ReachTheRightPortOfThePod()
     {
@@ -59,13 +59,18 @@ public sealed partial class TransparentTests
         await Assert.ThrowsAnyAsync<HttpRequestException>(() => outsider.GetAsync($"http://{api.At(19000)}/ready"));
 
         Task AnswersAsync(Site from, string authority, string text) => Eventually.HoldsAsync(
-            $"{authority} answers {text}", async () => await CurlAsync(from, folder, $"http://{authority}/") is var got && got == text ? null : $"got \"{got}\"");
+            $"{authority} answers {text}",
+            async () => await CurlAsync(from, folder, $"http://{authority}/") is var got && got == text ? null : $"got \"{got}\"");
 
         ProgramProcess StartSidecar(Site site, string node, string identity) => site.Start(
             $"sidecar-{node}", Programs.Proxy,
-            ["sidecar", "--sidecar-for", $"prod/{identity}", "--node", node, "--server", control.At(8503), "--admin-addr", "127.0.0.1:19000"]);
+            [
+                "sidecar", "--sidecar-for", $"prod/{identity}", "--node", node, "--server", control.At(8503),
+                "--admin-addr", "127.0.0.1:19000",
+            ]);
 
-        Task RegisterAsync(string node, Site site, string identity, string name, int port, string status = "passing", string mode = "strict") =>
+        Task RegisterAsync(
+            string node, Site site, string identity, string name, int port, string status = "passing", string mode = "strict") =>
             PutAsync("/v1/catalog/register?ns=prod", new
             {
                 Node = node,

@@ -128,7 +128,11 @@ public sealed class PodPortsTests : IAsyncLifetime
         string service, string identities = "backend", ServiceProtocol protocol = ServiceProtocol.Http, bool isDirectOnly = false)
     {
         var port = await _web.AddUpstreamAsync(service, protocol);
-        var endpoint = new Model.Snapshots.Endpoint("pod", "127.0.0.1", _pod.InboundPort, 1) { Identities = identities, IsDirectOnly = isDirectOnly };
+        var endpoint = new Model.Snapshots.Endpoint("pod", "127.0.0.1", _pod.InboundPort, 1)
+        {
+            Identities = identities,
+            IsDirectOnly = isDirectOnly,
+        };
         await _web.MustApplyAsync(s => s with { Endpoints = s.Endpoints.SetItem($"{service}.default.dc1", [endpoint]) });
         return port;
     }

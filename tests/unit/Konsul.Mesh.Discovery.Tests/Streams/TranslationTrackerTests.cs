@@ -101,7 +101,8 @@ public sealed class TranslationTrackerTests : IDisposable
                 break;
             default:
                 _mesh.Pod(
-                    $"{ns}-{service}-{pod}", ns, $"10.1.1.{pod}", [($"i{pod % 2}", 0), (service, 80)], random.Next(2) == 0, hasSidecar: pod > 0);
+                    $"{ns}-{service}-{pod}", ns, $"10.1.1.{pod}", [($"i{pod % 2}", 0), (service, 80)], random.Next(2) == 0,
+                    hasSidecar: pod > 0);
                 break;
         }
     }
