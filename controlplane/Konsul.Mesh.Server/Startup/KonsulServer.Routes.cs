@@ -80,7 +80,7 @@ internal sealed partial class KonsulServer
             new EventEndpoints(state, queries),
             new CoordinateEndpoints(state, queries, members, settings),
             new UiEndpoints(queries, settings),
-            new ManualAddressEndpoints(state, identity.Version),
+            new ManualAddressEndpoints(state, queries, identity.Version),
             new UsageEndpoints(queries, settings),
             new KvEndpoints(state, queries, _settings.KeyListPolicy),
             new SessionEndpoints(state, queries, renewal, settings),

@@ -12,11 +12,31 @@ using Konsul.Mesh.State.Queries;
 namespace Konsul.Mesh.Server.Features.Catalog;
 
 /// <summary><c>/v1/internal/service-virtual-ip</c>: gives a service addresses by which captured traffic names it, those of a Kubernetes service say.</summary>
-internal sealed class ManualAddressEndpoints(ReplicatedState state, string version) : IEndpoints
+internal sealed class ManualAddressEndpoints(ReplicatedState state, BlockingQueries queries, string version) : IEndpoints
 {
+    private readonly ManualAddressList _list = new();
+
     public IEnumerable<ApiRoute> Routes =>
         [new ApiRoute("/v1/internal/service-virtual-ip") { AllNamespaces = true }
-            .Put(RouteRule.Write(AclResource.Mesh), AssignAsync)];
+            .Get(RouteRule.Filtered, ListAsync).Put(RouteRule.Write(AclResource.Mesh), AssignAsync)];
+
+    private async Task ListAsync(ApiContext context)
+    {
+        var rows = await queries.ReadAsync(context, [Topic.Services], view =>
+        {
+            var (index, all) = _list.Read(view);
+            return new BlockingResult<IEnumerable<AssignManualAddresses>>(index, all);
+        }).ConfigureAwait(false);
+        var shown = rows.Where(r => context.Includes(QualifiedName.NamespaceOf(r.Service)) && context.Sees.Service(r.Service)).ToList();
+        await context.JsonAsync(w => w.WriteList(shown, static (item, row) =>
+        {
+            item.WriteStartObject();
+            item.WriteString("ServiceName", QualifiedName.NameOf(row.Service));
+            item.WriteString("Namespace", QualifiedName.NamespaceOf(row.Service));
+            item.WriteStrings("ManualVIPs", row.Addresses);
+            item.WriteEndObject();
+        })).ConfigureAwait(false);
+    }
 
     private async Task AssignAsync(ApiContext context)
     {
