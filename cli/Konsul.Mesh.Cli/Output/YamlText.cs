@@ -9,18 +9,19 @@ namespace Konsul.Mesh.Cli.Output;
 /// <summary>JSON as YAML, event by event: no reflection, so no start-up cost.</summary>
 internal static class YamlText
 {
-    public static void Write(JsonNode data, Stream output)
+    /// <param name="sourceOf">How a value, or a key of an object, was written in the YAML that the data came from.</param>
+    public static void Write(JsonNode data, Stream output, Func<JsonNode, string?, Scalar?>? sourceOf = null)
     {
         using var writer = new StreamWriter(output, new UTF8Encoding(false), leaveOpen: true) { NewLine = "\n" };
         var emitter = new Emitter(writer, new EmitterSettings().WithMaxSimpleKeyLength(512).WithNewLine("\n").WithBestWidth(int.MaxValue));
         emitter.Emit(new StreamStart());
         emitter.Emit(new DocumentStart(null, null, isImplicit: true));
-        Emit(emitter, data);
+        Emit(emitter, data, sourceOf);
         emitter.Emit(new DocumentEnd(isImplicit: true));
         emitter.Emit(new StreamEnd());
     }
 
-    private static void Emit(Emitter emitter, JsonNode? node)
+    private static void Emit(Emitter emitter, JsonNode? node, Func<JsonNode, string?, Scalar?>? sourceOf)
     {
         switch (node)
         {
@@ -28,8 +29,8 @@ internal static class YamlText
                 emitter.Emit(new MappingStart(AnchorName.Empty, TagName.Empty, true, map.Count == 0 ? MappingStyle.Flow : MappingStyle.Block));
                 foreach (var (key, value) in map)
                 {
-                    EmitText(emitter, key);
-                    Emit(emitter, value);
+                    EmitText(emitter, key, sourceOf?.Invoke(map, key));
+                    Emit(emitter, value, sourceOf);
                 }
 
                 emitter.Emit(new MappingEnd());
@@ -38,10 +39,13 @@ internal static class YamlText
                 emitter.Emit(new SequenceStart(AnchorName.Empty, TagName.Empty, true, list.Count == 0 ? SequenceStyle.Flow : SequenceStyle.Block));
                 foreach (var item in list)
                 {
-                    Emit(emitter, item);
+                    Emit(emitter, item, sourceOf);
                 }
 
                 emitter.Emit(new SequenceEnd());
+                break;
+            case JsonValue value when sourceOf?.Invoke(value, null) is { } source:
+                EmitText(emitter, source.Value, source);
                 break;
             case JsonValue value when value.GetValueKind() == JsonValueKind.String:
                 EmitText(emitter, value.GetValue<string>());
@@ -52,8 +56,17 @@ internal static class YamlText
         }
     }
 
-    private static void EmitText(Emitter emitter, string text) =>
-        emitter.Emit(new Scalar(AnchorName.Empty, TagName.Empty, text, IsPlain(text) ? ScalarStyle.Plain : ScalarStyle.DoubleQuoted, true, true));
+    private static void EmitText(Emitter emitter, string text, Scalar? source = null)
+    {
+        var style = source?.Style switch
+        {
+            null => IsPlain(text) ? ScalarStyle.Plain : ScalarStyle.DoubleQuoted,
+            ScalarStyle.Folded => ScalarStyle.Literal,
+            { } written => written,
+        };
+        var tag = source?.Tag ?? TagName.Empty;
+        emitter.Emit(new Scalar(AnchorName.Empty, tag, text, style, tag.IsEmpty, tag.IsEmpty));
+    }
 
     /// <summary>Only what no YAML reader takes for a number, a boolean, a date or null.</summary>
     private static bool IsPlain(string text) =>

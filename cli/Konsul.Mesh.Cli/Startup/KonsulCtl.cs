@@ -7,6 +7,7 @@ using Konsul.Mesh.Cli.Commands.Config;
 using Konsul.Mesh.Cli.Commands.Connect;
 using Konsul.Mesh.Cli.Commands.Datacenter;
 using Konsul.Mesh.Cli.Commands.Dns;
+using Konsul.Mesh.Cli.Commands.Inject;
 using Konsul.Mesh.Cli.Commands.Intention;
 using Konsul.Mesh.Cli.Commands.Kv;
 using Konsul.Mesh.Cli.Commands.Lock;
@@ -68,6 +69,7 @@ internal static class KonsulCtl
             ProxyCommands.Create(environment),
             RateLimitCommands.Create(environment),
             ConnectCommands.Create(environment),
+            InjectCommand.Create(environment),
             CaCommands.Create(environment),
             AclCommands.Create(environment),
             RbacCommands.Create(environment),
