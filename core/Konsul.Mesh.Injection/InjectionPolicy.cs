@@ -19,7 +19,7 @@ public static class InjectionPolicy
             return "it uses the host network";
         if (pod.TextAt("spec", "os", "name") == "windows" || pod.TextAt("spec", "nodeSelector", "kubernetes.io/os") == "windows")
             return "it runs on Windows";
-        return !PodInjector.IsInjected(pod) && PodSpec.Containers(pod).Any(c => c.TextAt("name") == SidecarDefaults.ContainerName)
+        return !PodInjector.IsInjected(pod) && PodSpec.HasContainer(pod, SidecarDefaults.ContainerName)
             ? $"it has its own {SidecarDefaults.ContainerName} container"
             : null;
     }

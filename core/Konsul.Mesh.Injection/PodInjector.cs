@@ -21,8 +21,14 @@ public static class PodInjector
             throw new InjectionException("spec.containers must be a list of at least one container");
         var warnings = new List<string>();
         var settings = PodSettings.Read(pod, context, config, warnings);
-        if (!IsInjected(pod))
+        if (IsInjected(pod))
         {
+            CheckSidecar(pod, settings);
+        }
+        else
+        {
+            // A copy of an injected pod may have lost its init containers, as with kubectl debug.
+            RemoveSidecar(pod);
             AddContainers(pod, settings, SidecarResources.For(pod, context, config), config);
             AddPreStopSleep(pod, settings.PreStopSeconds, hasService: context.Services.Count > 0);
             AddMetadata(pod, settings, config);
@@ -33,13 +39,34 @@ public static class PodInjector
         return warnings;
     }
 
+    /// <summary>Removes the containers and volumes of an earlier injection, so that the next one applies current settings.</summary>
+    public static void RemoveSidecar(JsonObject pod)
+    {
+        if (pod.Annotation(Annotations.Status) != SidecarDefaults.Injected)
+            return;
+        if (PodSpec.Sidecar(pod) is { } sidecar)
+            ProbeRewriter.Undo(pod, sidecar);
+        (pod.At("spec", "initContainers") as JsonArray)?.RemoveAll(PodSpec.IsMeshContainer);
+        (pod.At("spec", "volumes") as JsonArray)?.RemoveAll(SidecarContainers.IsOwnVolume);
+    }
+
+    /// <summary>The catalog follows the annotations, so a sidecar that was made for others would never become ready.</summary>
+    private static void CheckSidecar(JsonObject pod, PodSettings settings)
+    {
+        var arguments = (PodSpec.Sidecar(pod).At("args") as JsonArray ?? []).Select(argument => argument.TextAt());
+        var changed = !arguments.Contains(SidecarContainers.ServiceArgument(settings)) ? Annotations.ServiceName
+            : PodSpec.HasContainer(pod, SidecarDefaults.InitContainerName) != (settings.Redirect is not null) ? Annotations.TransparentProxy
+            : null;
+        if (changed is not null)
+            throw new InjectionException($"{changed} was changed after injection; run konsulctl inject again");
+    }
+
     private static void AddContainers(JsonObject pod, PodSettings settings, JsonObject resources, InjectorConfig config)
     {
         var spec = pod.EnsureObject("spec");
-        var volumes = SidecarContainers.Volumes(config);
-        if (PodSpec.Containers(pod).Any(container => container.TextAt("name") == SidecarDefaults.InitContainerName))
+        if (PodSpec.HasContainer(pod, SidecarDefaults.InitContainerName))
             throw new InjectionException($"the container name {SidecarDefaults.InitContainerName} is reserved for the mesh");
-        if (volumes.Select(v => v.TextAt("name")).Intersect(spec.ObjectsAt("volumes").Select(v => v.TextAt("name"))).FirstOrDefault() is { } taken)
+        if (spec.ObjectsAt("volumes").FirstOrDefault(SidecarContainers.IsOwnVolume).TextAt("name") is { } taken)
             throw new InjectionException($"the volume name {taken} is reserved for the mesh");
 
         // First, so that the app's own init containers can use the network.
@@ -47,7 +74,7 @@ public static class PodInjector
         initContainers.Insert(0, SidecarContainers.Proxy(settings, resources, config));
         if (settings.Redirect is { } rules)
             initContainers.Insert(0, SidecarContainers.Init(rules, resources, config));
-        foreach (JsonNode volume in volumes)
+        foreach (JsonNode volume in SidecarContainers.Volumes(config))
             spec.EnsureArray("volumes").Add(volume);
         foreach (var secret in config.ImagePullSecrets.Except(spec.ObjectsAt("imagePullSecrets").Select(s => s.TextAt("name"))).ToList())
             spec.EnsureArray("imagePullSecrets").Add((JsonNode)new JsonObject { ["name"] = secret });

@@ -9,8 +9,12 @@ internal static class PodSpec
         pod.ObjectsAt("spec", "initContainers").Concat(pod.ObjectsAt("spec", "containers"));
 
     /// <summary>All containers that the injector did not add.</summary>
-    public static IEnumerable<JsonObject> AppContainers(JsonObject pod) =>
-        Containers(pod).Where(c => c.TextAt("name") is not (SidecarDefaults.ContainerName or SidecarDefaults.InitContainerName));
+    public static IEnumerable<JsonObject> AppContainers(JsonObject pod) => Containers(pod).Where(c => !IsMeshContainer(c));
+
+    public static bool IsMeshContainer(JsonNode? container) =>
+        container.TextAt("name") is SidecarDefaults.ContainerName or SidecarDefaults.InitContainerName;
+
+    public static bool HasContainer(JsonObject pod, string name) => Containers(pod).Any(c => c.TextAt("name") == name);
 
     public static JsonObject? Sidecar(JsonObject pod) =>
         pod.ObjectsAt("spec", "initContainers").FirstOrDefault(c => c.TextAt("name") == SidecarDefaults.ContainerName);

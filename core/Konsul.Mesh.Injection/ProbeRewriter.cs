@@ -10,6 +10,7 @@ namespace Konsul.Mesh.Injection;
 internal static class ProbeRewriter
 {
     private const string ProbesFlag = "--app-probes=";
+    private const string ProbePath = "/app-health/";
 
     /// <summary>The kubelet puts no timeout of its own on an HTTP hook.</summary>
     private const int HookTimeoutSeconds = 3600;
@@ -20,17 +21,15 @@ internal static class ProbeRewriter
         var added = new List<(string Name, JsonObject Handler)>();
         foreach (var container in PodSpec.AppContainers(pod))
         {
-            foreach (var kind in new[] { "startup", "readiness", "liveness" })
-                Rewrite(container, kind, container[kind + "Probe"], container.NumberAt(kind + "Probe", "timeoutSeconds") ?? 1);
-            foreach (var kind in new[] { "postStart", "preStop" })
-                Rewrite(container, kind, container.At("lifecycle", kind), HookTimeoutSeconds);
+            foreach (var (kind, handler, timeoutSeconds) in Handlers(container))
+                Rewrite(container, kind, handler, timeoutSeconds);
         }
 
         if (added.Count == 0)
             return;
         var arguments = sidecar.EnsureArray("args");
-        var previous = arguments.FirstOrDefault(argument => argument.TextAt()?.StartsWith(ProbesFlag, StringComparison.Ordinal) == true);
-        var probes = previous is null ? [] : ParseProbes(previous.TextAt()![ProbesFlag.Length..]);
+        var previous = ProbesArgument(sidecar);
+        var probes = ParseProbes(previous);
         foreach (var (name, handler) in added)
             probes[name] = handler;
         if (previous is null)
@@ -55,20 +54,50 @@ internal static class ProbeRewriter
             if (excludedPorts.Contains(port))
                 return;
             handler.Remove(type);
-            handler["httpGet"] = SidecarContainers.HealthRequest($"/app-health/{name}");
+            handler["httpGet"] = SidecarContainers.HealthRequest(ProbePath + name);
             action["port"] = port;
             added.Add((name, new JsonObject { [type] = action, ["timeoutSeconds"] = Math.Max(timeoutSeconds, 1) }));
         }
     }
 
+    /// <summary>Puts the original handlers back, with named ports as numbers.</summary>
+    public static void Undo(JsonObject pod, JsonObject sidecar)
+    {
+        var probes = ParseProbes(ProbesArgument(sidecar));
+        foreach (var container in PodSpec.AppContainers(pod))
+        {
+            foreach (var (kind, node, _) in Handlers(container))
+            {
+                var name = $"{container.TextAt("name")}.{kind}";
+                if (node is JsonObject handler && handler.TextAt("httpGet", "path") == ProbePath + name
+                    && (probes[name] as JsonObject)?.FirstOrDefault(IsNetworkAction) is { Value: { } action, Key: var type })
+                {
+                    handler.Remove("httpGet");
+                    handler[type] = action.DeepClone();
+                }
+            }
+        }
+    }
+
+    private static IEnumerable<(string Kind, JsonNode? Handler, long TimeoutSeconds)> Handlers(JsonObject container)
+    {
+        foreach (var kind in new[] { "startup", "readiness", "liveness" })
+            yield return (kind, container[kind + "Probe"], container.NumberAt(kind + "Probe", "timeoutSeconds") ?? 1);
+        foreach (var kind in new[] { "postStart", "preStop" })
+            yield return (kind, container.At("lifecycle", kind), HookTimeoutSeconds);
+    }
+
+    private static JsonNode? ProbesArgument(JsonObject sidecar) =>
+        (sidecar["args"] as JsonArray)?.FirstOrDefault(argument => argument.TextAt()?.StartsWith(ProbesFlag, StringComparison.Ordinal) == true);
+
     private static bool IsNetworkAction(KeyValuePair<string, JsonNode?> field) =>
         field is { Key: "httpGet" or "tcpSocket" or "grpc", Value: not null };
 
-    private static JsonObject ParseProbes(string json)
+    private static JsonObject ParseProbes(JsonNode? argument)
     {
         try
         {
-            return JsonSerializer.Deserialize<JsonObject>(json) ?? [];
+            return argument is null ? [] : JsonSerializer.Deserialize<JsonObject>(argument.TextAt()![ProbesFlag.Length..]) ?? [];
         }
         catch (JsonException)
         {

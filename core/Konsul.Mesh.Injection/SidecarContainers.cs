@@ -29,7 +29,7 @@ internal static class SidecarContainers
         container["args"] = Strings(
         [
             "sidecar",
-            $"--sidecar-for=$(POD_NAMESPACE)/{settings.ServiceName}",
+            ServiceArgument(settings),
             "--pod=$(POD_NAMESPACE)/$(POD_NAME)",
             $"--server={config.Server}",
             $"--ca-cert={IdentityPath}/{SidecarDefaults.RootsKey}",
@@ -75,6 +75,11 @@ internal static class SidecarContainers
             new() { ["name"] = TempVolume, ["emptyDir"] = new JsonObject { ["medium"] = "Memory" } },
         ];
     }
+
+    public static bool IsOwnVolume(JsonNode? volume) => volume.TextAt("name") is IdentityVolume or DataVolume or TempVolume;
+
+    /// <summary>The namespace is left to the kubelet, because a template may be applied to any.</summary>
+    public static string ServiceArgument(PodSettings settings) => $"--sidecar-for=$(POD_NAMESPACE)/{settings.ServiceName}";
 
     public static JsonObject HealthRequest(string path) => new() { ["path"] = path, ["port"] = SidecarDefaults.HealthPort };
 

@@ -75,6 +75,7 @@ internal sealed class ManifestInjector(
         // Running the command is the request, but the webhook would still refuse a malformed one.
         _ = InjectionPolicy.IsRequested(pod, context);
         var before = pod.DeepClone();
+        PodInjector.RemoveSidecar(pod);
         foreach (var warning in PodInjector.Inject(pod, context, config))
             warn(warning);
         return !JsonNode.DeepEquals(before, pod);
