@@ -34,10 +34,12 @@ public static partial class ServiceIdentity
             ?? throw new InjectionException($"the pod has no name to derive a service name from; set {Annotations.ServiceName}");
         if (Names.CheckName(name) is { } reason)
             throw AnnotationValues.Invalid(Annotations.ServiceName, name, reason);
-        if (owned is null && context.ServiceAccounts.FirstOrDefault(a => OwnedName(a) == name).TextAt("metadata", "name") is { } owner)
+        var owner = context.ServiceAccounts.Where(a => OwnedName(a) == name || a.TextAt("metadata", "name") == name)
+            .Select(a => a.TextAt("metadata", "name")).FirstOrDefault(other => other != DefaultAccount);
+        if (owned is null && owner is not null)
         {
             throw new InjectionException(
-                $"service name \"{name}\" belongs to ServiceAccount {owner}; set serviceAccountName to it, or choose another name with {Annotations.ServiceName}");
+                $"service name \"{name}\" belongs to ServiceAccount {owner}; use that account, or set {Annotations.ServiceName}");
         }
 
         return name;
