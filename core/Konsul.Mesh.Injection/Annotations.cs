@@ -15,7 +15,7 @@ public static class Annotations
     /// <summary>Label and annotation that the injector sets to "injected".</summary>
     public const string Status = "konsul.io/status";
 
-    /// <summary>The pod's identity within its namespace. The injector always sets it; on a ServiceAccount it renames the identity.</summary>
+    /// <summary>The pod's identity within its namespace. The injector always sets it; on a ServiceAccount it renames it.</summary>
     public const string ServiceName = "konsul.io/service-name";
 
     /// <summary>The app's port, by number or name, for a pod that no Service of that name selects.</summary>

@@ -31,7 +31,11 @@ public static class InjectionPolicy
         var isRequested = PodInjector.IsInjected(pod) || pod.ObjectsAt("spec", "containers").SelectMany(c => c.ObjectsAt("env"))
             .Any(variable => variable.TextAt("name") == "KONSUL_ENABLED" && variable.TextAt("value") == "true");
         foreach (var (key, value) in Switches(pod, context))
-            isRequested |= AnnotationValues.Switch(value) ?? throw AnnotationValues.Invalid(key, value, "must be enabled, disabled, true or false");
+        {
+            isRequested |= AnnotationValues.Switch(value)
+                ?? throw AnnotationValues.Invalid(key, value, "must be enabled, disabled, true or false");
+        }
+
         return isRequested;
     }
 

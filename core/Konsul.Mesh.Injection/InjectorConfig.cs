@@ -69,7 +69,7 @@ public sealed record InjectorConfig
     {
         try
         {
-            return (JsonSerializer.Deserialize<InjectorConfig>(json, Json) ?? throw new InjectionException("must be a JSON object")).Validate();
+            return JsonSerializer.Deserialize<InjectorConfig>(json, Json)?.Validate() ?? throw new InjectionException("expected an object");
         }
         catch (JsonException e)
         {
@@ -93,8 +93,8 @@ public sealed record InjectorConfig
         OneOf("logFormat", LogFormat, ["text", "json"]);
         if (PreStopSeconds is < 0 or > MaxPreStopSeconds)
             throw new InjectionException($"preStopSeconds must be between 0 and {MaxPreStopSeconds}");
-        if (Redis.Address.Contains('@', StringComparison.Ordinal) || Env.Keys.Any(name => name.EndsWith("_PASSWORD", StringComparison.Ordinal)))
-            throw new InjectionException("a password in redis.address or env would be readable in every pod spec; use redis.passwordSecret");
+        if (Redis.Address.Contains('@') || Env.Keys.Any(name => name.EndsWith("_PASSWORD", StringComparison.Ordinal)))
+            throw new InjectionException("a password in redis.address or env would be in every pod spec; use redis.passwordSecret");
         SidecarResources.Validate(Resources);
         return this;
     }

@@ -80,7 +80,7 @@ public static class PodInjector
             spec.EnsureArray("imagePullSecrets").Add((JsonNode)new JsonObject { ["name"] = secret });
     }
 
-    /// <summary>Callers learn that a pod is terminating at the same time as its kubelet, so the app has to keep serving for a moment.</summary>
+    /// <summary>Callers learn of a deletion no sooner than the kubelet, so the app has to keep serving for a moment.</summary>
     private static void AddPreStopSleep(JsonObject pod, int seconds, bool hasService)
     {
         var containers = pod.ObjectsAt("spec", "containers").ToList();

@@ -41,10 +41,12 @@ internal sealed record PodSettings(string ServiceName, RedirectRules? Redirect, 
         return new PodSettings(
             ServiceIdentity.Choose(pod, context),
             redirect,
-            InjectorConfig.OneOf(Annotations.ProxyLogLevel, pod.Annotation(Annotations.ProxyLogLevel) ?? config.LogLevel, InjectorConfig.LogLevels),
+            InjectorConfig.OneOf(
+                Annotations.ProxyLogLevel, pod.Annotation(Annotations.ProxyLogLevel) ?? config.LogLevel, InjectorConfig.LogLevels),
             pod.Annotation(Annotations.PreStopSeconds) is not { } text ? config.PreStopSeconds
             : Unsigned(text) is <= InjectorConfig.MaxPreStopSeconds and var seconds ? (int)seconds
-            : throw AnnotationValues.Invalid(Annotations.PreStopSeconds, text, $"must be between 0 and {InjectorConfig.MaxPreStopSeconds}"));
+            : throw AnnotationValues.Invalid(
+                Annotations.PreStopSeconds, text, $"must be between 0 and {InjectorConfig.MaxPreStopSeconds}"));
     }
 
     private static bool IsTransparent(JsonObject pod, InjectionContext context, InjectorConfig config, List<string> warnings)
@@ -52,9 +54,11 @@ internal sealed record PodSettings(string ServiceName, RedirectRules? Redirect, 
         const string Key = Annotations.TransparentProxy;
         if ((pod.Annotation(Key) ?? context.Namespace.Annotation(Key) ?? context.Namespace.Label(Key)) is { } text)
             return AnnotationValues.Switch(text) ?? throw AnnotationValues.Invalid(Key, text, "must be true or false");
-        if (!config.TransparentProxy || context.Namespace.Label("pod-security.kubernetes.io/enforce") is not (var level and ("baseline" or "restricted")))
+        if (!config.TransparentProxy
+            || context.Namespace.Label("pod-security.kubernetes.io/enforce") is not (var level and ("baseline" or "restricted")))
             return config.TransparentProxy;
-        warnings.Add($"Pod Security \"{level}\" forbids NET_ADMIN, so traffic is not captured; declare upstreams in {Annotations.Upstreams}");
+        warnings.Add(
+            $"Pod Security \"{level}\" forbids NET_ADMIN, so traffic is not captured; declare upstreams in {Annotations.Upstreams}");
         return false;
     }
 
@@ -66,21 +70,24 @@ internal sealed record PodSettings(string ServiceName, RedirectRules? Redirect, 
             if (user == SidecarDefaults.UserId)
             {
                 throw new InjectionException(
-                    $"container {container.TextAt("name")} runs as user {user}, which is reserved for the sidecar; its traffic would bypass the mesh");
+                    $"container {container.TextAt("name")} runs as user {user}, the sidecar's, whose traffic bypasses the mesh");
             }
         }
 
         return new RedirectRules(SidecarDefaults.UserId, SidecarDefaults.InboundPort, SidecarDefaults.OutboundPort)
         {
-            OpenInboundPorts = [SidecarDefaults.HealthPort, .. Each(Annotations.ExcludeInboundPorts, (key, item) => AppPort(pod, key, item))],
+            OpenInboundPorts =
+                [SidecarDefaults.HealthPort, .. Each(Annotations.ExcludeInboundPorts, (key, item) => AppPort(pod, key, item))],
             OpenOutboundPorts = Each(Annotations.ExcludeOutboundPorts, (key, item) =>
                 AnnotationValues.Port(item) ?? throw AnnotationValues.Invalid(key, item, "must be a port between 1 and 65535")),
             OpenNetworks = Each(Annotations.ExcludeOutboundCidrs, (key, item) =>
                 RedirectRules.ParseNetwork(item) ?? throw AnnotationValues.Invalid(key, item, "must be an IP address or a CIDR block")),
-            OpenUsers = Each(Annotations.ExcludeUids, (key, item) => Unsigned(item) ?? throw AnnotationValues.Invalid(key, item, "must be a user ID")),
+            OpenUsers = Each(Annotations.ExcludeUids, (key, item) =>
+                Unsigned(item) ?? throw AnnotationValues.Invalid(key, item, "must be a user ID")),
         };
 
-        T[] Each<T>(string key, Func<string, string, T> parse) => [.. AnnotationValues.List(pod.Annotation(key)).Select(item => parse(key, item))];
+        T[] Each<T>(string key, Func<string, string, T> parse) =>
+            [.. AnnotationValues.List(pod.Annotation(key)).Select(item => parse(key, item))];
     }
 
     /// <summary>The containers of a pod share one network namespace, so each port can have one listener.</summary>
@@ -95,19 +102,22 @@ internal sealed record PodSettings(string ServiceName, RedirectRules? Redirect, 
 
         if (pod.Annotation(Annotations.ServicePort) is { } servicePort)
             AddAppPort(AppPort(pod, Annotations.ServicePort, servicePort), Annotations.ServicePort);
-        foreach (var port in UpstreamAnnotation.Parse(pod.Annotation(Annotations.Upstreams), Names.DefaultNamespace).Select(u => u.LocalBindPort))
+        var upstreams = UpstreamAnnotation.Parse(pod.Annotation(Annotations.Upstreams), Names.DefaultNamespace);
+        foreach (var port in upstreams.Select(upstream => upstream.LocalBindPort))
         {
             if (owners.TryGetValue(port, out var owner))
                 throw new InjectionException($"{Annotations.Upstreams}: local port {port} is already used by {owner}");
         }
 
         void AddAppPort(long port, string owner) => owners[port] = SidecarPorts.Any(reserved => reserved == port)
-            ? throw new InjectionException($"{owner} uses port {port}, but the sidecar listens on {string.Join(", ", SidecarPorts.Order())}")
+            ? throw new InjectionException(
+                $"{owner} uses port {port}, but the sidecar listens on {string.Join(", ", SidecarPorts.Order())}")
             : owner;
     }
 
     private static int AppPort(JsonObject pod, string key, string text) => PodSpec.ResolvePort(text, PodSpec.AppContainers(pod))
         ?? throw AnnotationValues.Invalid(key, text, "must be a port between 1 and 65535, or the name of a container's TCP port");
 
-    private static uint? Unsigned(string text) => uint.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var n) ? n : null;
+    private static uint? Unsigned(string text) =>
+        uint.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var n) ? n : null;
 }

@@ -88,7 +88,8 @@ internal static class ProbeRewriter
     }
 
     private static JsonNode? ProbesArgument(JsonObject sidecar) =>
-        (sidecar["args"] as JsonArray)?.FirstOrDefault(argument => argument.TextAt()?.StartsWith(ProbesFlag, StringComparison.Ordinal) == true);
+        (sidecar["args"] as JsonArray)
+            ?.FirstOrDefault(argument => argument.TextAt()?.StartsWith(ProbesFlag, StringComparison.Ordinal) == true);
 
     private static bool IsNetworkAction(KeyValuePair<string, JsonNode?> field) =>
         field is { Key: "httpGet" or "tcpSocket" or "grpc", Value: not null };

@@ -20,7 +20,8 @@ internal static class Quantity
             return null;
         var (suffix, factor) = Units.First(unit => text.EndsWith(unit.Suffix, StringComparison.Ordinal));
         var styles = NumberStyles.AllowDecimalPoint | (suffix.Length == 0 ? NumberStyles.AllowExponent : NumberStyles.None);
-        return decimal.TryParse(text[..^suffix.Length], styles, CultureInfo.InvariantCulture, out var number) && number <= long.MaxValue / factor
+        return decimal.TryParse(text[..^suffix.Length], styles, CultureInfo.InvariantCulture, out var number)
+            && number <= long.MaxValue / factor
             ? number * factor
             : null;
     }

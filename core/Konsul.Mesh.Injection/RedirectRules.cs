@@ -57,7 +57,8 @@ public sealed record RedirectRules(uint ProxyUser, int InboundPort, int Outbound
 
     private static string Open(IReadOnlyList<int> ports) => ports.Count == 0 ? "" : $"    tcp dport {{ {List(ports)} }} return\n";
 
-    private static string List<T>(IEnumerable<T> items) => string.Join(", ", items.Distinct().Select(i => Convert.ToString(i, CultureInfo.InvariantCulture)));
+    private static string List<T>(IEnumerable<T> items) =>
+        string.Join(", ", items.Distinct().Select(i => Convert.ToString(i, CultureInfo.InvariantCulture)));
 
     private static string Text(int port) => port.ToString(CultureInfo.InvariantCulture);
 }

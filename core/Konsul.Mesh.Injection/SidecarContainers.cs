@@ -111,7 +111,8 @@ internal static class SidecarContainers
         // Without a CPU limit the proxy would start an event loop for each core of the node, and outgrow its memory limit.
         if (resources.At("limits", "cpu") is null)
             values["KONSUL_EVENT_LOOPS"] = "2";
-        List<JsonNode> variables = [Field("POD_NAME", "metadata.name"), Field("POD_NAMESPACE", "metadata.namespace"), Field("POD_IP", "status.podIP")];
+        List<JsonNode> variables =
+            [Field("POD_NAME", "metadata.name"), Field("POD_NAMESPACE", "metadata.namespace"), Field("POD_IP", "status.podIP")];
         if (config.Redis is { Address.Length: > 0 } redis)
         {
             values["KONSUL_REDIS"] = redis.Address;
@@ -120,7 +121,10 @@ internal static class SidecarContainers
             if (redis.User.Length > 0)
                 values["KONSUL_REDIS_USER"] = redis.User;
             if (redis.PasswordSecret.Length > 0)
-                variables.Add(From("KONSUL_REDIS_PASSWORD", "secretKeyRef", new() { ["name"] = redis.PasswordSecret, ["key"] = SidecarDefaults.RedisPasswordKey }));
+            {
+                var key = new JsonObject { ["name"] = redis.PasswordSecret, ["key"] = SidecarDefaults.RedisPasswordKey };
+                variables.Add(From("KONSUL_REDIS_PASSWORD", "secretKeyRef", key));
+            }
         }
 
         foreach (var (name, value) in config.Env)
@@ -128,7 +132,8 @@ internal static class SidecarContainers
         return new JsonArray([.. variables, .. values.Select(v => new JsonObject { ["name"] = v.Key, ["value"] = v.Value })]);
 
         static JsonObject Field(string name, string path) => From(name, "fieldRef", new() { ["fieldPath"] = path });
-        static JsonObject From(string name, string kind, JsonObject source) => new() { ["name"] = name, ["valueFrom"] = new JsonObject { [kind] = source } };
+        static JsonObject From(string name, string kind, JsonObject source) =>
+            new() { ["name"] = name, ["valueFrom"] = new JsonObject { [kind] = source } };
     }
 
     private static JsonObject Probe(string path, int periodSeconds, int failureThreshold) => new()

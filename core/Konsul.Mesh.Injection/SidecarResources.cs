@@ -20,7 +20,8 @@ internal static class SidecarResources
                 throw new InjectionException($"resources.{kind}: expected only the objects requests and limits");
             foreach (var (name, value) in values as JsonObject ?? [])
             {
-                if (value is not null && Read($"resources.{kind}.{name}", value.TextAt() ?? "") > Quantity.Parse(resources.TextAt("limits", name)))
+                var quantity = Read($"resources.{kind}.{name}", value is null ? null : value.TextAt() ?? "");
+                if (quantity > Quantity.Parse(resources.TextAt("limits", name)))
                     throw new InjectionException($"resources.requests.{name} exceeds resources.limits.{name}");
             }
         }
@@ -54,10 +55,12 @@ internal static class SidecarResources
         return resources;
     }
 
-    private static (decimal? Request, decimal? Limit) Fit(string name, decimal? request, decimal? limit, decimal needed, InjectionContext context)
+    private static (decimal? Request, decimal? Limit) Fit(
+        string name, decimal? request, decimal? limit, decimal needed, InjectionContext context)
     {
         var ranges = context.LimitRanges.SelectMany(range => range.ObjectsAt("spec", "limits")).ToList();
-        var (min, max, ratio) = (Values("Container", "min").Max(), Values("Container", "max").Min(), Values("Container", "maxLimitRequestRatio").Min());
+        var (min, max) = (Values("Container", "min").Max(), Values("Container", "max").Min());
+        var ratio = Values("Container", "maxLimitRequestRatio").Min();
         var needsLimit = (max ?? ratio ?? Values("Pod", "max").Min()) is not null || HasQuota($"limits.{name}");
         limit ??= AtLeast(Values("Container", "default").Min() ?? (needsLimit ? needed : null), request);
         if (min is not null || HasQuota($"requests.{name}") || HasQuota(name))

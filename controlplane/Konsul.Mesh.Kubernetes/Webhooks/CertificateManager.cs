@@ -56,7 +56,8 @@ internal sealed class CertificateManager(IKubernetes client, string ns, Readines
                     log.LogWarning("Syncing the webhook certificate failed, retrying: {Reason}", e.Message);
             }
 
-            await Task.Delay(failures == 0 ? Interval : RetryInterval, time, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(failures == 0 ? Interval : RetryInterval, time, cancellation)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
@@ -106,7 +107,8 @@ internal sealed class CertificateManager(IKubernetes client, string ns, Readines
     {
         if (set.Current != _known?.Current)
         {
-            _serving = SslStreamCertificateContext.Create(X509Certificate2.CreateFromPem(set.Current.Pem, set.Current.KeyPem), null, offline: true);
+            _serving = SslStreamCertificateContext.Create(
+                X509Certificate2.CreateFromPem(set.Current.Pem, set.Current.KeyPem), null, offline: true);
             log.LogInformation("Serving webhooks with a certificate that expires at {Expires:u}.", set.Current.Expires);
         }
 
@@ -132,7 +134,8 @@ internal sealed class CertificateManager(IKubernetes client, string ns, Readines
         JsonArray patch =
         [
             JsonPatch.Operation(JsonPatch.Add, "/metadata/resourceVersion", configuration.TextAt("metadata", "resourceVersion")),
-            .. Bundles(configuration).Select((_, i) => JsonPatch.Operation(JsonPatch.Add, $"/webhooks/{i}/clientConfig/caBundle", Encode(set))),
+            .. Bundles(configuration)
+                .Select((_, i) => JsonPatch.Operation(JsonPatch.Add, $"/webhooks/{i}/clientConfig/caBundle", Encode(set))),
         ];
         await client.CustomObjects.PatchClusterCustomObjectAsync(
             new V1Patch(patch.ToJsonString(), V1Patch.PatchType.JsonPatch), Group, "v1", plural, name, cancellationToken: cancellation);

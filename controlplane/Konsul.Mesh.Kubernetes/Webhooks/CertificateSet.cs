@@ -53,7 +53,10 @@ internal sealed record CertificateSet(WebhookCertificate Current, WebhookCertifi
     public Dictionary<string, byte[]> ToData()
     {
         (string Key, string? Value)[] entries =
-            [("tls.crt", Current.Pem), ("tls.key", Current.KeyPem), ("next.crt", Next?.Pem), ("next.key", Next?.KeyPem), ("previous.crt", PreviousPem)];
+        [
+            ("tls.crt", Current.Pem), ("tls.key", Current.KeyPem), ("next.crt", Next?.Pem), ("next.key", Next?.KeyPem),
+            ("previous.crt", PreviousPem),
+        ];
         return entries.Where(e => !string.IsNullOrEmpty(e.Value)).ToDictionary(e => e.Key, e => Encoding.UTF8.GetBytes(e.Value!));
     }
 }

@@ -13,7 +13,8 @@ namespace Konsul.Mesh.Kubernetes.Webhooks;
 /// Asks the API server rather than the cache where it can: one <c>kubectl apply</c> often labels a namespace or creates an account
 /// milliseconds before the pod. The cache takes over when the API server is slow.
 /// </summary>
-internal sealed class ClusterContextProvider(IKubernetes client, ClusterCache cache, TimeProvider time, ILogger log) : IInjectionContextProvider
+internal sealed class ClusterContextProvider(IKubernetes client, ClusterCache cache, TimeProvider time, ILogger log)
+    : IInjectionContextProvider
 {
     private static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(1);
 
@@ -31,7 +32,8 @@ internal sealed class ClusterContextProvider(IKubernetes client, ClusterCache ca
     public async Task<InjectionContext> CompleteAsync(InjectionContext context, string ns, JsonObject pod, CancellationToken cancellation)
     {
         var name = ServiceIdentity.AccountOf(pod);
-        var account = TryAsync("ServiceAccount", t => client.CoreV1.ReadNamespacedServiceAccountAsync(name, ns, cancellationToken: t), cancellation);
+        var account = TryAsync(
+            "ServiceAccount", t => client.CoreV1.ReadNamespacedServiceAccountAsync(name, ns, cancellationToken: t), cancellation);
         var (ranges, quotas) = (ListAsync("limitranges"), ListAsync("resourcequotas"));
         var accounts = cache.ServiceAccounts.InNamespace(ns).Prepend(await account).OfType<V1ServiceAccount>();
         return context with
@@ -42,15 +44,19 @@ internal sealed class ClusterContextProvider(IKubernetes client, ClusterCache ca
         };
 
         Task<JsonObject?> ListAsync(string plural) => TryAsync(
-            plural, t => client.CustomObjects.ListNamespacedCustomObjectAsync<JsonObject>("", "v1", ns, plural, cancellationToken: t), cancellation);
+            plural,
+            t => client.CustomObjects.ListNamespacedCustomObjectAsync<JsonObject>("", "v1", ns, plural, cancellationToken: t),
+            cancellation);
     }
 
     private static JsonObject MetadataOf(IMetadata<V1ObjectMeta> resource)
     {
-        var metadata = new JsonObject { ["name"] = resource.Name(), ["labels"] = Map(resource.Labels()), ["annotations"] = Map(resource.Annotations()) };
+        var (labels, annotations) = (Map(resource.Labels()), Map(resource.Annotations()));
+        var metadata = new JsonObject { ["name"] = resource.Name(), ["labels"] = labels, ["annotations"] = annotations };
         return new JsonObject { ["metadata"] = metadata };
 
-        static JsonObject Map(IDictionary<string, string>? map) => new(map?.Select(m => KeyValuePair.Create(m.Key, (JsonNode?)m.Value)) ?? []);
+        static JsonObject Map(IDictionary<string, string>? map) =>
+            new(map?.Select(m => KeyValuePair.Create(m.Key, (JsonNode?)m.Value)) ?? []);
     }
 
     private async Task<T?> TryAsync<T>(string what, Func<CancellationToken, Task<T>> read, CancellationToken cancellation)

@@ -18,7 +18,8 @@ internal sealed class InjectionWebhook(InjectorConfigSource configs, IInjectionC
         var context = await contexts.ReadTriggersAsync(ns, pod, cancellation);
         try
         {
-            if (InjectionPolicy.SkipReason(pod, context) is not null || !InjectionPolicy.IsRequested(pod, config.AutoInject ? context : new()))
+            var triggers = config.AutoInject ? context : new InjectionContext();
+            if (InjectionPolicy.SkipReason(pod, context) is not null || !InjectionPolicy.IsRequested(pod, triggers))
                 return AdmissionResult.Allowed;
             context = await contexts.CompleteAsync(context, ns, pod, cancellation);
             var injected = (JsonObject)pod.DeepClone();

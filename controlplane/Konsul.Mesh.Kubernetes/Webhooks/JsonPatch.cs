@@ -10,7 +10,8 @@ internal static class JsonPatch
     /// <summary>The operations that turn <paramref name="before"/> into <paramref name="after"/>.</summary>
     public static JsonArray Diff(JsonNode before, JsonNode after) => [.. Diff("", before, after)];
 
-    public static JsonObject Operation(string op, string path, JsonNode? value) => new() { ["op"] = op, ["path"] = path, ["value"] = value };
+    public static JsonObject Operation(string op, string path, JsonNode? value) =>
+        new() { ["op"] = op, ["path"] = path, ["value"] = value };
 
     private static IEnumerable<JsonNode> Diff(string path, JsonNode? before, JsonNode? after) => (before, after) switch
     {

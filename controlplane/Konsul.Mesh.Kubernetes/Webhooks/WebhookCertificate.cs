@@ -16,12 +16,14 @@ internal sealed record WebhookCertificate(string Pem, string KeyPem, DateTimeOff
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
 
         // Unique, so that a verifier never takes one certificate of a bundle for the issuer of another.
-        var request = new CertificateRequest($"CN=konsul-webhook-{RandomNumberGenerator.GetHexString(16, lowercase: true)}", key, HashAlgorithmName.SHA256);
+        var request = new CertificateRequest(
+            $"CN=konsul-webhook-{RandomNumberGenerator.GetHexString(16, lowercase: true)}", key, HashAlgorithmName.SHA256);
         var names = new SubjectAlternativeNameBuilder();
         names.AddDnsName(host);
         request.CertificateExtensions.Add(names.Build());
         request.CertificateExtensions.Add(X509BasicConstraintsExtension.CreateForCertificateAuthority(pathLengthConstraint: 0));
-        request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.DigitalSignature | X509KeyUsageFlags.KeyCertSign, true));
+        request.CertificateExtensions.Add(
+            new X509KeyUsageExtension(X509KeyUsageFlags.DigitalSignature | X509KeyUsageFlags.KeyCertSign, true));
         request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension([new Oid("1.3.6.1.5.5.7.3.1")], false));
         using var certificate = request.CreateSelfSigned(now - Backdate, now + Lifetime);
         return Of(certificate, key.ExportPkcs8PrivateKeyPem() + "\n");
@@ -45,5 +47,8 @@ internal sealed record WebhookCertificate(string Pem, string KeyPem, DateTimeOff
     public override string ToString() => Pem;
 
     private static WebhookCertificate Of(X509Certificate2 certificate, string keyPem) => new(
-        certificate.ExportCertificatePem() + "\n", keyPem, certificate.NotBefore.ToUniversalTime() + Backdate, certificate.NotAfter.ToUniversalTime());
+        certificate.ExportCertificatePem() + "\n",
+        keyPem,
+        certificate.NotBefore.ToUniversalTime() + Backdate,
+        certificate.NotAfter.ToUniversalTime());
 }

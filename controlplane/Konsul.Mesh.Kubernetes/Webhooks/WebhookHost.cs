@@ -9,7 +9,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Kubernetes.Webhooks;
 
-/// <summary>The admission webhooks of one replica. The replica is ready once the API server trusts it and a request has warmed it up.</summary>
+/// <summary>The admission webhooks of one replica, which is ready once the API server trusts it and a request has warmed it up.</summary>
 internal sealed class WebhookHost : IAsyncDisposable
 {
     private const string WarmUpReview = $$$"""
@@ -42,7 +42,8 @@ internal sealed class WebhookHost : IAsyncDisposable
         _warm = context.Readiness.Add("webhooks", "warming up");
         _certificates = new CertificateManager(client, settings.Namespace, trusted, context.Time, _log);
         var injector = new InjectionWebhook(configs, new ClusterContextProvider(client, cache, context.Time, _log), settings.Namespace);
-        Dictionary<string, Func<AdmissionRequest, CancellationToken, Task<AdmissionResult>>> handlers = new() { ["/inject"] = injector.MutateAsync };
+        Dictionary<string, Func<AdmissionRequest, CancellationToken, Task<AdmissionResult>>> handlers =
+            new() { ["/inject"] = injector.MutateAsync };
         if (validator is not null)
             handlers["/validate"] = validator.ValidateAsync;
         _listener = new WebhookListener(handlers, () => _certificates.Serving, context.Logging);

@@ -17,7 +17,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Kubernetes.Webhooks;
 
-/// <summary>Serves AdmissionReviews over HTTPS. An internal error is a 500, which leaves the decision to the webhook's failurePolicy.</summary>
+/// <summary>Serves AdmissionReviews over HTTPS. An internal error is a 500, so the webhook's failurePolicy decides.</summary>
 /// <param name="handlers">By path.</param>
 internal sealed class WebhookListener(
     IReadOnlyDictionary<string, Func<AdmissionRequest, CancellationToken, Task<AdmissionResult>>> handlers,
@@ -88,7 +88,7 @@ internal sealed class WebhookListener(
             var (uid, request) = AdmissionReview.Read(body);
             var result = await handler(request, http.RequestAborted);
             if (!result.IsAllowed)
-                _log.LogInformation("Denied {Kind} {Namespace}/{Name}: {Reason}", request.Kind, request.Namespace, request.Name, result.Message);
+                _log.LogInformation("Denied a {Kind} in {Namespace}: {Reason}", request.Kind, request.Namespace, result.Message);
             http.Response.ContentType = "application/json";
             await http.Response.WriteAsync(AdmissionReview.Write(uid, result).ToJsonString(), http.RequestAborted);
         }
@@ -96,7 +96,8 @@ internal sealed class WebhookListener(
         {
             await PlainResponse.WriteAsync(http, 400, e.Message + "\n");
         }
-        catch (Exception e) when (e is not Microsoft.AspNetCore.Http.BadHttpRequestException && !http.RequestAborted.IsCancellationRequested)
+        catch (Exception e)
+            when (e is not Microsoft.AspNetCore.Http.BadHttpRequestException && !http.RequestAborted.IsCancellationRequested)
         {
             _log.LogError(e, "Admission request to {Path} failed.", http.Request.Path);
             await PlainResponse.WriteAsync(http, 500, "internal error; see the log of konsul-controller\n");

@@ -43,7 +43,8 @@ public sealed class InjectTests
     [Fact]
     public async Task Inject_Scalars_KeepTheirTypesAndQuoting()
     {
-        string[] scalars = ["\"on\"", "on", "'0755'", "0755", "\"1e3\"", "1e3", "1.10", "0x1F", "2030-01-01", "''", "!!str 12", "12345678901234567890"];
+        string[] scalars =
+            ["\"on\"", "on", "'0755'", "0755", "\"1e3\"", "1e3", "1.10", "0x1F", "2030-01-01", "''", "!!str 12", "12345678901234567890"];
         var input = Deployment + "extra:\n" + string.Concat(scalars.Select(scalar => $"- {scalar}\n"))
             + "\"on\": |\n  two\n  lines\nbase: &base {a: 1, b: 'x'}\nmerged: {<<: *base, a: 2}\n";
 
@@ -52,7 +53,8 @@ public sealed class InjectTests
         Assert.Contains(string.Concat(scalars.Select(scalar => $"- {scalar}\n")), yaml.Out, StringComparison.Ordinal);
         Assert.Contains("\"on\": |\n  two\n  lines\n", yaml.Out, StringComparison.Ordinal);
         Assert.Contains("merged:\n  a: 2\n  b: 'x'\n", yaml.Out, StringComparison.Ordinal);
-        Assert.StartsWith("""["on",true,"0755",493,"1e3",1000,1.1,31,"2030-01-01","","12",""", json["extra"]!.ToJsonString(), StringComparison.Ordinal);
+        Assert.StartsWith(
+            """["on",true,"0755",493,"1e3",1000,1.1,31,"2030-01-01","","12",""", json["extra"]!.ToJsonString(), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -83,7 +85,8 @@ public sealed class InjectTests
         await File.WriteAllTextAsync(folder.File("config.json"), """{"proxyImage":"from-file","logLevel":"warn"}""");
 
         var run = await RunAsync(
-            Deployment, "--injector-config", folder.File("config.json"), "--proxy-log-level", "debug", "--explicit-upstreams", "--auth-method", "",
+            Deployment, "--injector-config", folder.File("config.json"), "--proxy-log-level", "debug",
+            "--explicit-upstreams", "--auth-method", "",
             "--proxy-server", "mesh:1", "--image-pull-secret", "registry", "--image-pull-policy", "Never");
 
         Assert.All(

@@ -24,15 +24,18 @@ public sealed class InjectionPolicyTests
     }
 
     [Theory]
-    [InlineData("'annotations':{'konsul.io/inject':'false'},'labels':{'konsul.io/inject':'enabled'}", "", "enabled", "true", "konsul.io/inject is")]
-    [InlineData("'annotations':{'konsul.io/inject':'true'},'labels':{'konsul.io/inject':'disabled'}", "", "enabled", "true", "konsul.io/inject is")]
+    [InlineData(
+        "'annotations':{'konsul.io/inject':'false'},'labels':{'konsul.io/inject':'enabled'}", "", "enabled", "true", "konsul.io/inject is")]
+    [InlineData(
+        "'annotations':{'konsul.io/inject':'true'},'labels':{'konsul.io/inject':'disabled'}", "", "enabled", "true", "konsul.io/inject is")]
     [InlineData("'annotations':{'konsul.io/inject-agent':'False'}", "", "enabled", "", "inject-agent")]
     [InlineData("'annotations':{'konsul.io/inject':'true'}", "", "disabled", "true", "of the namespace")]
     [InlineData("", "", "enabled", "false", "of Service web")]
     [InlineData("", "'hostNetwork':true", "enabled", "", "host network")]
     [InlineData("", "'os':{'name':'windows'}", "enabled", "", "Windows")]
     [InlineData("", "'initContainers':[{'name':'konsul-proxy'}]", "enabled", "", "its own konsul-proxy")]
-    public void SkipReason_OptOut_WinsOverEveryTrigger(string metadata, string spec, string ns, string service, string reason) => Assert.Contains(
+    public void SkipReason_OptOut_WinsOverEveryTrigger(
+        string metadata, string spec, string ns, string service, string reason) => Assert.Contains(
         reason, InjectionPolicy.SkipReason(Pod(metadata, spec, EnabledByVariable), Context(ns, service)), StringComparison.Ordinal);
 
     [Fact]

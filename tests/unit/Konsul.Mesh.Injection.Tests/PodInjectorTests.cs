@@ -8,7 +8,8 @@ public sealed class PodInjectorTests
     private const string Serving = "'ports':[{'name':'http','containerPort':8080}]";
     private const string Probed = Serving + """
         ,'startupProbe':{'tcpSocket':{'port':'http'},'failureThreshold':30}
-        ,'readinessProbe':{'httpGet':{'port':'http','scheme':'HTTPS','path':'/$(X)','httpHeaders':[{'name':'A','value':'b'}]},'timeoutSeconds':3}
+        ,'readinessProbe':{'httpGet':{'port':'http','scheme':'HTTPS','path':'/$(X)','httpHeaders':[{'name':'A','value':'b'}]},
+            'timeoutSeconds':3}
         ,'livenessProbe':{'grpc':{'port':9000,'service':'db'}}
         ,'lifecycle':{'preStop':{'httpGet':{'port':8080,'path':'/quit'}}}
         """;
@@ -35,7 +36,8 @@ public sealed class PodInjectorTests
         AssertJson(
             """
             {'app.startup':{'tcpSocket':{'port':8080},'timeoutSeconds':1},
-             'app.readiness':{'httpGet':{'port':8080,'scheme':'HTTPS','path':'/$(X)','httpHeaders':[{'name':'A','value':'b'}]},'timeoutSeconds':3},
+             'app.readiness':{'httpGet':{'port':8080,'scheme':'HTTPS','path':'/$(X)','httpHeaders':[{'name':'A','value':'b'}]},
+                 'timeoutSeconds':3},
              'app.liveness':{'grpc':{'port':9000,'service':'db'},'timeoutSeconds':1},
              'app.preStop':{'httpGet':{'port':8080,'path':'/quit'},'timeoutSeconds':3600}}
             """,
@@ -120,7 +122,8 @@ public sealed class PodInjectorTests
     [Fact]
     public void Inject_ServiceSelectsContainerWithoutPorts_SleepsAsAnnotated() => Assert.Equal(
         "9",
-        Annotated("pre-stop-seconds", "9").Injected(new() { Services = [Resource("web")] }).App().TextAt("lifecycle", "preStop", "sleep", "seconds"));
+        Annotated("pre-stop-seconds", "9").Injected(new() { Services = [Resource("web")] })
+            .App().TextAt("lifecycle", "preStop", "sleep", "seconds"));
 
     [Fact]
     public void Inject_Exclusions_ReachTheRules()
@@ -227,5 +230,6 @@ public sealed class PodInjectorTests
     [Fact]
     public void ParseUpstreams_BareNames_BelongToThePodsNamespace() => Assert.Equal(
         [("prod/api", 1, ""), ("db", 2, "dc2"), ("staging/db", 3, "")],
-        UpstreamAnnotation.Parse("api:1, default/db:2:dc2,\nstaging/db:3,", "prod").Select(u => (u.DestinationName, u.LocalBindPort, u.Datacenter)));
+        UpstreamAnnotation.Parse("api:1, default/db:2:dc2,\nstaging/db:3,", "prod")
+            .Select(u => (u.DestinationName, u.LocalBindPort, u.Datacenter)));
 }

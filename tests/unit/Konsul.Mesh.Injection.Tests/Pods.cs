@@ -14,7 +14,8 @@ internal static class Pods
     public static JsonObject Annotated(string key, string value, string container = "") =>
         Pod($"'annotations':{{'konsul.io/{key}':'{value}'}}", container: container);
 
-    public static JsonObject Resource(string name, string metadata = "") => Json("{'metadata':{" + Join($"'name':'{name}'", metadata) + "}}");
+    public static JsonObject Resource(string name, string metadata = "") =>
+        Json("{'metadata':{" + Join($"'name':'{name}'", metadata) + "}}");
 
     public static JsonObject Injected(this JsonObject pod, InjectionContext? context = null, InjectorConfig? config = null)
     {
@@ -29,7 +30,8 @@ internal static class Pods
 
     public static JsonObject Sidecar(this JsonObject pod) => PodSpec.Sidecar(pod)!;
 
-    public static IEnumerable<string?> InitNames(this JsonObject pod) => pod.ObjectsAt("spec", "initContainers").Select(c => c.TextAt("name"));
+    public static IEnumerable<string?> InitNames(this JsonObject pod) =>
+        pod.ObjectsAt("spec", "initContainers").Select(c => c.TextAt("name"));
 
     public static string? Flag(this JsonObject pod, string name) => pod.Sidecar()["args"]!.AsArray().Select(argument => (string)argument!)
         .SingleOrDefault(argument => argument.StartsWith($"--{name}=", StringComparison.Ordinal))?[(name.Length + 3)..];

@@ -15,7 +15,8 @@ public sealed class ServiceIdentityTests
     [InlineData("unseen", "'annotations':{'konsul.io/service-name':'cart'}", "cart")]
     [InlineData("default", "'annotations':{'konsul.io/service-name':'a'},'labels':{'app':'b'}", "a")]
     [InlineData("", "'labels':{'app':'b','app.kubernetes.io/name':'c'}", "c")]
-    [InlineData("", "'labels':{'pod-template-hash':'5d9'},'ownerReferences':[{'controller':true,'kind':'ReplicaSet','name':'shop-5d9'}]", "shop")]
+    [InlineData(
+        "", "'labels':{'pod-template-hash':'5d9'},'ownerReferences':[{'controller':true,'kind':'ReplicaSet','name':'shop-5d9'}]", "shop")]
     [InlineData("", "'ownerReferences':[{'controller':true,'kind':'Job','name':'backup-29970840'}]", "backup")]
     [InlineData("", "", "web")]
     public void Choose_PrefersTheAccount(string account, string metadata, string expected) =>

@@ -19,14 +19,16 @@ internal static class InjectCommand
     private static readonly Option<string?> ConfigFile = Flag(
         "injector-config", "FILE", "The injector's settings, as in config.json of ConfigMap konsul-injector; other flags override them");
     private static readonly Option<string?> ProxyImage = Flag("proxy-image", "IMAGE", $"Sidecar image [default: {Defaults.ProxyImage}]");
-    private static readonly Option<string?> InitImage = Flag("init-image", "IMAGE", $"Init container image [default: {Defaults.InitImage}]");
+    private static readonly Option<string?> InitImage = Flag(
+        "init-image", "IMAGE", $"Init container image [default: {Defaults.InitImage}]");
     private static readonly Option<string?> PullPolicy = Flag(
         "image-pull-policy", "POLICY", $"Always, IfNotPresent or Never [default: {Defaults.ImagePullPolicy}]");
     private static readonly Option<string?> Server = Flag(
         "proxy-server", "HOST:PORT", $"Address at which sidecars reach the servers [default: {Defaults.Server}]");
     private static readonly Option<string?> AuthMethod = Flag(
         "auth-method", "NAME", $"Auth method that sidecars log in with; \"\" if ACLs are off [default: {Defaults.AuthMethod}]");
-    private static readonly Option<string?> LogLevel = Flag("proxy-log-level", "LEVEL", $"Sidecar log level [default: {Defaults.LogLevel}]");
+    private static readonly Option<string?> LogLevel = Flag(
+        "proxy-log-level", "LEVEL", $"Sidecar log level [default: {Defaults.LogLevel}]");
     private static readonly Option<string[]> PullSecrets = new("--image-pull-secret")
     {
         Description = "Secret for pulling the images (repeatable)",
@@ -50,15 +52,22 @@ internal static class InjectCommand
             throw new CliException(CliExit.Usage, "--output must be yaml or json");
         var config = ConfigOf(run);
         var documents = run.Value(Paths)!
-            .SelectMany(path => path == "-" ? ManifestDocument.ReadAll(run.Environment.In, "stdin") : Read(path, s => ManifestDocument.ReadAll(s, path)))
+            .SelectMany(path => path == "-"
+                ? ManifestDocument.ReadAll(run.Environment.In, "stdin")
+                : Read(path, s => ManifestDocument.ReadAll(s, path)))
             .ToList();
         if (documents.TrueForAll(document => document.Root is null))
             throw new CliException(CliExit.BadFile, "the input has no Kubernetes objects");
         var count = new ManifestInjector(
-            documents, config, run.Settings.Namespace ?? Names.DefaultNamespace, line => Renderer.WriteText(run.Environment.Error, $"konsulctl: {line}\n")).Run();
+            documents,
+            config,
+            run.Settings.Namespace ?? Names.DefaultNamespace,
+            line => Renderer.WriteText(run.Environment.Error, $"konsulctl: {line}\n")).Run();
         Renderer.WriteText(
             run.Environment.Out,
-            run.Settings.Format is OutputFormat.Json ? ManifestDocument.ToJson(documents) : ManifestDocument.Join(documents, run.Settings.Format is OutputFormat.Yaml));
+            run.Settings.Format is OutputFormat.Json
+                ? ManifestDocument.ToJson(documents)
+                : ManifestDocument.Join(documents, run.Settings.Format is OutputFormat.Yaml));
         return Task.FromResult(new CommandResult { Message = $"Injected {count} {(count == 1 ? "workload" : "workloads")}." });
     }
 
@@ -98,7 +107,8 @@ internal static class InjectCommand
             using var stream = Directory.Exists(path) ? throw new IOException("it is a directory") : File.OpenRead(path);
             return parse(stream);
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or InjectionException || (e is ArgumentException && path.Length == 0))
+        catch (Exception e)
+            when (e is IOException or UnauthorizedAccessException or InjectionException || (e is ArgumentException && path.Length == 0))
         {
             throw new CliException(CliExit.BadFile, $"cannot read {path}: {e.Message}");
         }

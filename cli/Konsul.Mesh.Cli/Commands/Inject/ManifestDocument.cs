@@ -35,7 +35,9 @@ internal sealed partial class ManifestDocument
         try
         {
             _yaml = JsonStart().IsMatch(content) ? null : new YamlManifest(content);
-            Root = _yaml is null ? JsonFileParser.Parse(content, lenient: false).ToJson((map, name, value) => map[name] = value) : _yaml.Root;
+            Root = _yaml is null
+                ? JsonFileParser.Parse(content, lenient: false).ToJson((map, name, value) => map[name] = value)
+                : _yaml.Root;
             if (Root is not null && Root.TextAt("kind") is null)
                 throw new ConfigFileException(1, "not a Kubernetes object: kind is missing");
         }
@@ -60,7 +62,8 @@ internal sealed partial class ManifestDocument
     {
         try
         {
-            var text = ConfigText.Read(stream, MaxFile) ?? throw new CliException(CliExit.BadFile, $"{file} is larger than {MaxFile >> 20} MiB");
+            var text = ConfigText.Read(stream, MaxFile)
+                ?? throw new CliException(CliExit.BadFile, $"{file} is larger than {MaxFile >> 20} MiB");
             var (documents, line) = (new List<ManifestDocument>(), 1);
             foreach (var part in Separator().Split(text).Where(part => part.Length > 0))
             {

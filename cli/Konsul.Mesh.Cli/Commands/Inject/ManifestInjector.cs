@@ -49,7 +49,8 @@ internal sealed class ManifestInjector(
         _ => null,
     };
 
-    private static string? NameOf(JsonObject item) => item.TextAt("metadata", "name") ?? item.TextAt("metadata", "generateName")?.TrimEnd('-', '.');
+    private static string? NameOf(JsonObject item) =>
+        item.TextAt("metadata", "name") ?? item.TextAt("metadata", "generateName")?.TrimEnd('-', '.');
 
     private bool Inject(JsonObject workload, JsonObject pod, Action<string> warn)
     {

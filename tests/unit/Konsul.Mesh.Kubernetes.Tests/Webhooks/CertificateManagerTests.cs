@@ -84,7 +84,7 @@ public sealed class CertificateManagerTests
         await StepAsync(TimeSpan.Zero, trusted: 1);
     }
 
-    /// <summary>Syncs one replica after the other, checks that both stay trusted, and returns the certificate that they then share.</summary>
+    /// <summary>Syncs the replicas in turn, checks that both stay trusted, and returns the certificate that they then share.</summary>
     private async Task<string> StepAsync(TimeSpan elapsed, int trusted)
     {
         _time.Advance(elapsed);
@@ -92,7 +92,8 @@ public sealed class CertificateManagerTests
         foreach (var replica in replicas)
         {
             await replica.SyncAsync(CancellationToken.None);
-            var bundles = JsonNode.Parse(_api[Injector]).ObjectsAt("webhooks").Select(webhook => webhook.TextAt("clientConfig", "caBundle"));
+            var bundles = JsonNode.Parse(_api[Injector]).ObjectsAt("webhooks")
+                .Select(webhook => webhook.TextAt("clientConfig", "caBundle"));
             var bundle = new X509Certificate2Collection();
             bundle.ImportFromPem(Encoding.UTF8.GetString(Convert.FromBase64String(Assert.Single(bundles.Distinct())!)));
             Assert.Equal(trusted, bundle.Count);

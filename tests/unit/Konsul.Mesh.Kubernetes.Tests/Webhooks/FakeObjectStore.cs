@@ -22,12 +22,14 @@ internal sealed class FakeObjectStore
         set
         {
             var item = JsonNode.Parse(value)!;
-            (item["metadata"] ??= new JsonObject())["resourceVersion"] = Interlocked.Increment(ref _version).ToString(CultureInfo.InvariantCulture);
+            (item["metadata"] ??= new JsonObject())["resourceVersion"] =
+                Interlocked.Increment(ref _version).ToString(CultureInfo.InvariantCulture);
             _objects[key] = item.ToJsonString();
         }
     }
 
-    public IKubernetes CreateClient() => new k8s.Kubernetes(new KubernetesClientConfiguration { Host = "http://127.0.0.1:1" }, new Handler(this));
+    public IKubernetes CreateClient() =>
+        new k8s.Kubernetes(new KubernetesClientConfiguration { Host = "http://127.0.0.1:1" }, new Handler(this));
 
     private static JsonNode Patch(JsonNode item, JsonNode patch)
     {
@@ -61,8 +63,10 @@ internal sealed class FakeObjectStore
         protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
         {
             var key = request.RequestUri!.AbsolutePath.Split("/v1/", 2)[1];
-            var status = store.Apply(request.Method, key, request.Content is null ? null : await request.Content.ReadAsStringAsync(cancellationToken));
-            return new HttpResponseMessage(status) { RequestMessage = request, Content = new StringContent(status == HttpStatusCode.OK ? store[key] : "{}") };
+            var status = store.Apply(
+                request.Method, key, request.Content is null ? null : await request.Content.ReadAsStringAsync(cancellationToken));
+            var content = new StringContent(status == HttpStatusCode.OK ? store[key] : "{}");
+            return new HttpResponseMessage(status) { RequestMessage = request, Content = content };
         }
     }
 }

@@ -14,7 +14,8 @@ namespace Konsul.Mesh.Kubernetes.Tests.Webhooks;
 public sealed class InjectionWebhookTests(WebhookFixture webhook) : IClassFixture<WebhookFixture>
 {
     private const string Unchanged = """{"uid":"1","allowed":true}""";
-    private static readonly JsonSerializerOptions Readable = new() { WriteIndented = true, Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+    private static readonly JsonSerializerOptions Readable =
+        new() { WriteIndented = true, Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     [Theory]
     [InlineData("web")]
@@ -140,5 +141,6 @@ public sealed class InjectionWebhookTests(WebhookFixture webhook) : IClassFixtur
 
     private static JsonNode Review(string name) => JsonNode.Parse(File.ReadAllText(Golden($"{name}.review.json")))!;
 
-    private static string Golden(string name, [CallerFilePath] string caller = "") => Path.Combine(Path.GetDirectoryName(caller)!, "Golden", name);
+    private static string Golden(string name, [CallerFilePath] string caller = "") =>
+        Path.Combine(Path.GetDirectoryName(caller)!, "Golden", name);
 }

@@ -28,7 +28,8 @@ public sealed class WebhookFixture : IAsyncLifetime
     {
         ["namespaces/prod"] = """{"metadata":{"name":"prod","labels":{"konsul.io/inject":"enabled"}}}""",
         ["namespaces/restricted"] = """{"metadata":{"name":"restricted","labels":{"pod-security.kubernetes.io/enforce":"restricted"}}}""",
-        ["namespaces/restricted/serviceaccounts/report"] = """{"metadata":{"name":"report","annotations":{"konsul.io/service-name":"stats"}}}""",
+        ["namespaces/restricted/serviceaccounts/report"] =
+            """{"metadata":{"name":"report","annotations":{"konsul.io/service-name":"stats"}}}""",
         ["namespaces/restricted/resourcequotas"] = """{"items":[{"spec":{"hard":{"limits.cpu":"4"}}}]}""",
     };
 
@@ -66,7 +67,8 @@ public sealed class WebhookFixture : IAsyncLifetime
         _metrics.Dispose();
     }
 
-    internal Task<HttpResponseMessage> PostAsync(string body) => _http.PostAsync("/inject", new StringContent(body, Encoding.UTF8, "application/json"));
+    internal Task<HttpResponseMessage> PostAsync(string body) =>
+        _http.PostAsync("/inject", new StringContent(body, Encoding.UTF8, "application/json"));
 
     /// <summary>The review's response, with its patch decoded.</summary>
     internal async Task<JsonNode> AdmitAsync(JsonNode review)
