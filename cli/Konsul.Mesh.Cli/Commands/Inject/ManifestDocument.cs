@@ -127,6 +127,6 @@ internal sealed partial class ManifestDocument
     [GeneratedRegex(@"\A(?:---(?!\S)[ \t]*)?(?>[ \t]*(?:#[^\n]*|%(?:YAML|TAG) [^\n]*)?(?:\n|\z))*")]
     private static partial Regex Header();
 
-    [GeneratedRegex("""\A\s*\{\s*["/]""")]
+    [GeneratedRegex("""\A\s*(?:/|\{\s*["/])""")]
     private static partial Regex JsonStart();
 }
