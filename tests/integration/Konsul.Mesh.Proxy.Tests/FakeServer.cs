@@ -38,6 +38,9 @@ internal sealed class FakeServer : IAsyncDisposable
     /// <summary>What discovery sends; read at each stream.</summary>
     public IReadOnlyList<DeltaResponse> Resources { get; set; } = [];
 
+    /// <summary>Discovery denies streams that come with this token.</summary>
+    public string? DeniedToken { get; set; }
+
     /// <summary>Certificates shown by clients on discovery streams.</summary>
     public ConcurrentQueue<string> ClientIds { get; } = new();
 
@@ -180,6 +183,11 @@ internal sealed class FakeServer : IAsyncDisposable
                 .Verify(client, null, DateTimeOffset.UtcNow, SvidUsage.Client).Id?.ToString() ?? "refused");
             server.Requests.Enqueue(new FakeRequest(
                 $"STREAM {requestStream.Current.Node.Node}/{requestStream.Current.Node.ProxyId}", "", context.RequestHeaders.GetValue("x-consul-token") ?? ""));
+            if (server.DeniedToken is { } denied && context.RequestHeaders.GetValue("x-consul-token") == denied)
+            {
+                throw new RpcException(new Status(StatusCode.PermissionDenied, "ACL not found"));
+            }
+
             foreach (var response in server.Resources)
             {
                 await responseStream.WriteAsync(response);

@@ -34,6 +34,15 @@ public sealed class OptionsTests
         { "sidecar --service web --service-port 1 --drain-timeout soon", "--drain-timeout must be a duration" },
         { "sidecar --sidecar-for a --max-connections 0", "--max-connections must be an integer of at least 1" },
         { "sidecar --sidecar-for a --head-timeout 0s", "--head-timeout must be greater than 0s" },
+        { "sidecar --service a/b/c --service-port 1", "--service may contain only" },
+        { "sidecar --service web --service-port 1 --pod prod/web-0", "--pod requires --sidecar-for" },
+        { "sidecar --sidecar-for a --pod web-0", "--pod must be NAMESPACE/NAME" },
+        { "sidecar --sidecar-for a --login-method k8s", "--login-bearer-token-file must be set together" },
+        { "sidecar --sidecar-for a --login-method k8s --login-bearer-token-file f --token t", "cannot be combined with --token" },
+        { "sidecar --sidecar-for a --app-probes {}", "--app-probes requires --health-addr" },
+        { "sidecar --sidecar-for a --health-addr 127.0.0.1:0 --app-probes [", "--app-probes is invalid" },
+        { """sidecar --sidecar-for a --health-addr 127.0.0.1:0 --app-probes {"p":{"exec":{}}}""", "probe \"p\": expected exactly one of" },
+        { """sidecar --sidecar-for a --health-addr 127.0.0.1:0 --app-probes {"p":{"grpc":{"port":"web"}}}""", "port must be a number" },
         { "sidecar --servic web", "unknown option --servic" },
     };
 
