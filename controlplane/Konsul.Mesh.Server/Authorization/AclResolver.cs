@@ -47,7 +47,8 @@ internal sealed class AclResolver(ReplicatedState state, AclSettings settings, s
             return FixedAuthorizer.AllowAll;
         try
         {
-            return AclAuthorizer.Compile(policies.SelectMany(p => _rules.GetValue(p, static policy => new Parsed(AclRuleParser.Parse(policy))).Rules), AllowsByDefault);
+            var rules = policies.SelectMany(p => _rules.GetValue(p, static policy => new Parsed(AclRuleParser.Parse(policy))).Rules);
+            return AclAuthorizer.Compile(rules, AllowsByDefault);
         }
         catch (FormatException e)
         {

@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Proxy.Control;
 
-/// <summary>Keeps the proxy logged in: gets a new token after 50 to 70% of the current one's lifetime, or when a server rejects it.</summary>
+/// <summary>Keeps the proxy logged in: gets a new token after 50 to 70% of the current one's lifetime, or on a rejection.</summary>
 internal sealed class AclLogin(LoginOptions options, ServerPool servers, ServerApi api, TimeProvider time, IRandom random, ILogger log)
 {
     /// <summary>A rejection sooner than this after a login counts as a failure, since the next token is unlikely to fare better.</summary>

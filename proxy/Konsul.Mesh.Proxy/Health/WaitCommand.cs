@@ -11,7 +11,9 @@ internal static class WaitCommand
     /// <exception cref="StartupException">The proxy was not ready in time (69).</exception>
     public static async Task<int> RunAsync(WaitOptions options, TimeProvider time)
     {
-        var address = options.HealthAddress is { Host: "" or "0.0.0.0" or "::" } any ? any with { Host = "127.0.0.1" } : options.HealthAddress;
+        var address = options.HealthAddress is { Host: "" or "0.0.0.0" or "::" } any
+            ? any with { Host = "127.0.0.1" }
+            : options.HealthAddress;
         using var client = new HttpClient(new SocketsHttpHandler { UseProxy = false, AllowAutoRedirect = false })
         {
             Timeout = Timeout.InfiniteTimeSpan,

@@ -93,7 +93,8 @@ internal sealed record Bindings(AclGrants Grants, ImmutableArray<string> Roles)
         || (template.Accepts(name) && (pattern.Contains('/', StringComparison.Ordinal) || pattern == "${pod.service}"));
 
     private Bindings With(AclTemplatedPolicy policy, string pattern) =>
-        AclTemplate.All.TryGetValue(policy.TemplateName, out var template) && (!template.TakesName || Accepts(template, pattern, policy.Name))
+        AclTemplate.All.TryGetValue(policy.TemplateName, out var template)
+        && (!template.TakesName || Accepts(template, pattern, policy.Name))
             ? this with { Grants = Grants with { TemplatedPolicies = Grants.TemplatedPolicies.Add(policy.Canonical()) } }
             : this;
 
@@ -105,7 +106,10 @@ internal sealed record Bindings(AclGrants Grants, ImmutableArray<string> Roles)
             new AclTemplatedPolicy { TemplateName = name, Name = Fill(rule.TemplateVariable, identity) }, rule.TemplateVariable),
         AclBindType.Service when Accepts(AclTemplate.Service, rule.BindName, name) => this with
         {
-            Grants = Grants with { ServiceIdentities = Grants.ServiceIdentities.Add(new() { ServiceName = QualifiedName.Resolve("", name) }) },
+            Grants = Grants with
+            {
+                ServiceIdentities = Grants.ServiceIdentities.Add(new() { ServiceName = QualifiedName.Resolve("", name) }),
+            },
         },
         _ when !AclTemplate.IsName(name) => this,
         _ => this with { Grants = Grants with { NodeIdentities = Grants.NodeIdentities.Add(new AclNodeIdentity { NodeName = name, Datacenter = datacenter }) } },

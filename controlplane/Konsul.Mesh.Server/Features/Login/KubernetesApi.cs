@@ -81,7 +81,11 @@ internal sealed class KubernetesApi(
             _clients.Clear();
         return _clients.GetOrAdd(roots, static pem =>
         {
-            var policy = new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck };
+            var policy = new X509ChainPolicy
+            {
+                TrustMode = X509ChainTrustMode.CustomRootTrust,
+                RevocationMode = X509RevocationMode.NoCheck,
+            };
             policy.CustomTrustStore.ImportFromPem(pem);
             var handler = new SocketsHttpHandler
             {

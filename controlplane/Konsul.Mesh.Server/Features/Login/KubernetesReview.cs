@@ -40,7 +40,8 @@ internal sealed class KubernetesReview(KubernetesConfig config, KubernetesApi ap
         return identity;
     }
 
-    private static JsonObject Pod(string name, string uid, string service) => new() { ["name"] = name, ["uid"] = uid, ["service"] = service };
+    private static JsonObject Pod(string name, string uid, string service) =>
+        new() { ["name"] = name, ["uid"] = uid, ["service"] = service };
 
     private static string Text(JsonNode? node) => (string?)node ?? "";
 
@@ -88,7 +89,7 @@ internal sealed class KubernetesReview(KubernetesConfig config, KubernetesApi ap
         return Pod(name, uid, QualifiedName.Of(ns, service));
     }
 
-    /// <summary>An account owns its name and the one in its annotation. Pods of the default account may use any name that none owns.</summary>
+    /// <summary>An account owns its name and the one in its annotation. The default account may use any unowned name.</summary>
     private async Task<string?> RefusalAsync(string ns, string account, string service, CancellationToken cancellationToken)
     {
         if (Names.CheckName(service) is { } invalid)

@@ -55,7 +55,8 @@ public sealed class LoginTests : IAsyncLifetime
     public async Task Token_BeforeItExpires_IsReplacedOnTheStreamAndInTheRegistration()
     {
         _firstTokenExpires = true;
-        await using var proxy = await LoginAsync("--service", "prod/web", "--service-port", "1", "--service-id", "w", "--upstream", "default/db:7001");
+        await using var proxy = await LoginAsync(
+            "--service", "prod/web", "--service-port", "1", "--service-id", "w", "--upstream", "default/db:7001");
 
         await _server.RequestAsync("STREAM node-7/prod/w-sidecar-proxy", r => r.Token == "token-2");
         await _server.RequestAsync("PUT /v1/agent/check/update/konsul-app%3Aw?ns=prod", r => r.Token == "token-2");
@@ -118,7 +119,8 @@ public sealed class LoginTests : IAsyncLifetime
         Write("ca.crt", RootsFile.ToPem(retired.Bundle));
         Write("token", "\uFEFFold\r\n");
         await using var proxy = await RunningProxy.StartAsync(
-            "--server", _server.Address, "--sidecar-for", "web", "--token-file", _folder.File("token"), "--ca-cert", _folder.File("ca.crt"));
+            "--server", _server.Address, "--sidecar-for", "web", "--token-file", _folder.File("token"),
+            "--ca-cert", _folder.File("ca.crt"));
         await Eventually.TrueAsync(() => proxy.Log.Contains("Rejected the server certificate", StringComparison.Ordinal), () => proxy.Log);
 
         Write("ca.crt", RootsFile.ToPem(_certificates.Bundle));

@@ -46,7 +46,8 @@ public sealed class HealthEndpointTests
             ["timeoutSeconds"] = c.Handler.Contains("hang", StringComparison.Ordinal) ? null : 100,
         })));
         await using var proxy = await RunningProxy.StartAsync(
-            "--server", $"127.0.0.1:{closed}", "--sidecar-for", "web", "--health-addr", "127.0.0.1:0", "--app-probes", probes.ToJsonString());
+            "--server", $"127.0.0.1:{closed}", "--sidecar-for", "web", "--health-addr", "127.0.0.1:0",
+            "--app-probes", probes.ToJsonString());
         using var client = new HttpClient { BaseAddress = new Uri($"http://127.0.0.1:{proxy.Port("health")}") };
         client.DefaultRequestHeaders.Add("User-Agent", "kube-probe/1.34");
 

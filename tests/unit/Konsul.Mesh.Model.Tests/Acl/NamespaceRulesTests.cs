@@ -59,7 +59,8 @@ public sealed class NamespaceRulesTests
     {
         const string all = """service_prefix "" { policy = "read" intentions = "write" }""";
         string[] wildcards = ["*", "prod/*", "*/*"];
-        IEnumerable<string> Writable(string rules) => wildcards.Where(w => Compile(rules).Allows(AclResource.Intention, AclAccess.Write, w));
+        IEnumerable<string> Writable(string rules) =>
+            wildcards.Where(w => Compile(rules).Allows(AclResource.Intention, AclAccess.Write, w));
 
         Assert.Equal(["*"], Writable(all));
         Assert.Equal(["prod/*"], Writable($$"""namespace "prod" { {{all}} }"""));
@@ -87,8 +88,9 @@ public sealed class NamespaceRulesTests
         static AclAuthorizer With(AclPolicy builtIn, string rules) =>
             AclAuthorizer.Compile(AclRuleParser.Parse(builtIn).Concat(AclRuleParser.Parse(rules)), allowsByDefault: false);
         var reader = With(AclPolicy.GlobalReadOnly, """namespace_prefix "" { service_prefix "a" { policy = "write" } }""");
+        var manager = With(AclPolicy.GlobalManagement, AclTemplate.Service.Render("prod/api"));
 
-        Assert.True(With(AclPolicy.GlobalManagement, AclTemplate.Service.Render("prod/api")).AllowsPrefix(AclResource.Service, AclAccess.Write, ""));
+        Assert.True(manager.AllowsPrefix(AclResource.Service, AclAccess.Write, ""));
         Assert.True(reader.AllowsPrefix(AclResource.Service, AclAccess.Read, ""));
         Assert.True(reader.Allows(AclResource.Service, AclAccess.Write, "prod/api"));
         Assert.True(Compile(AclTemplate.All["builtin/dns"].Text).AllowsPrefix(AclResource.Service, AclAccess.Read, ""));

@@ -77,7 +77,8 @@ public sealed class KubernetesLoginTests(AclServer acl) : IClassFixture<AclServe
             Assert.True((int)reply.Status == status && reply.Text.Contains(text, StringComparison.Ordinal), $"{bearer}: {reply.Text}");
         }
 
-        Assert.Equal("""token created via login: {"pod":"prod/api","pod-uid":"uid-api"}""", (await LoginAsync("api.api")).Json.Text("Description"));
+        var description = (await LoginAsync("api.api")).Json.Text("Description");
+        Assert.Equal("""token created via login: {"pod":"prod/api","pod-uid":"uid-api"}""", description);
         Assert.Single(_requests.Distinct());
         await _api.StopAsync();
         Assert.Equal(HttpStatusCode.ServiceUnavailable, (await LoginAsync("api.api")).Status);
@@ -95,7 +96,8 @@ public sealed class KubernetesLoginTests(AclServer acl) : IClassFixture<AclServe
         {
             await File.WriteAllTextAsync(account.File("token"), token);
             await File.WriteAllTextAsync(account.File("ca.crt"), ca.ExportCertificatePem());
-            await new KubernetesReview(KubernetesConfig.Parse("""{"InCluster":true}"""), api).VerifyAsync("api.api", CancellationToken.None);
+            var review = new KubernetesReview(KubernetesConfig.Parse("""{"InCluster":true}"""), api);
+            await review.VerifyAsync("api.api", CancellationToken.None);
         }
 
         await Assert.ThrowsAsync<KubernetesApiException>(() => VerifyAsync("zero", stale));
