@@ -7,7 +7,11 @@ namespace Konsul.Mesh.Manifests.Tests;
 public sealed class ChartReleaseTests(ApiServer server) : IDisposable
 {
     private const string Namespace = "release-test";
-    private const string Everything = "meshGateway.enabled=true,meshGateway.autoscaling.enabled=true,ingressGateway.enabled=true,redis.enabled=true";
+
+    /// <summary>All workloads, but not the CRDs, which would take most of the time.</summary>
+    private const string Everything =
+        "meshGateway.enabled=true,meshGateway.autoscaling.enabled=true,ingressGateway.enabled=true,redis.enabled=true,crds.enabled=false";
+
     private readonly TemporaryFolder _folder = new();
 
     [Fact]
@@ -17,6 +21,7 @@ public sealed class ChartReleaseTests(ApiServer server) : IDisposable
         await KubectlAsync("create", "-f", Write($$"""
             {apiVersion: v1, kind: Namespace, metadata: {name: {{Namespace}}, labels: {pod-security.kubernetes.io/warn: restricted} } }
             """));
+        await KubectlAsync("create", "-f", Path.Combine(Chart.Folder, "definitions", "konsulclusters.yaml"));
 
         Assert.DoesNotContain("Warning", await HelmAsync("install", "konsul", Chart.Folder, $"--set={Everything}"), StringComparison.Ordinal);
         await KubectlAsync("apply", "--server-side", "--force-conflicts", "--field-manager=konsul-controller", "-f", Write("""

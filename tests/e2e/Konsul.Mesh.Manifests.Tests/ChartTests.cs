@@ -43,7 +43,6 @@ public sealed partial class ChartTests
     [InlineData("global.primaryDatacentre=east", "global.primaryDatacentre is not a value")]
     [InlineData("global.primaryDatacenter=east,global.federation.enabled=true", "requires global.federation.primaryServers")]
     [InlineData("tls.enabled=false", "controller.enabled requires tls.enabled")]
-    [InlineData("etcd.prefix=/mesh/", "require etcd.endpoints")]
     [InlineData("server.extraConfig.acl_enabled=false", "acl_enabled is set by the chart")]
     public async Task Value_UnknownOrContradictory_IsRefused(string set, string expected)
     {

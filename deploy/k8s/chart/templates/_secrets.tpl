@@ -7,6 +7,8 @@ A Secret that already exists keeps its data. One that exists without belonging t
 */}}
 {{- define "konsul.resolveSecrets" -}}
 {{- if not (hasKey .Values "secrets") }}
+{{- /* Here, so that it runs before the first template that relies on it, in whatever order Helm renders them. */}}
+{{- include "konsul.validate" . }}
 {{- $v := .Values }}
 {{- $secrets := dict "kek" (dict "existing" $v.kek.existingSecret "name" "konsul-kek" "key" "kek") }}
 {{- $join := dict "existing" $v.joinToken.existingSecret "name" "konsul-join" "key" "token" }}

@@ -1,4 +1,5 @@
-{{- /* Refuses values that contradict each other or would have no effect. values.schema.json checks names and types. */}}
+{{/* Refuses values that contradict each other or would have no effect. values.schema.json checks names and types. */}}
+{{- define "konsul.validate" }}
 {{- $v := .Values }}
 {{- $federation := $v.global.federation }}
 {{- $secondary := include "konsul.isSecondary" . }}
@@ -44,5 +45,6 @@
   {{- fail (printf "datacenter cannot be changed from %s to %s: it is part of every certificate" $live.datacenter $v.datacenter) }}
 {{- else if ne (empty $live.etcd_endpoints) (empty $v.etcd.endpoints) }}
   {{- fail "etcd.endpoints cannot be added or removed after installation: there is no migration between Raft and etcd" }}
+{{- end }}
 {{- end }}
 {{- end }}
