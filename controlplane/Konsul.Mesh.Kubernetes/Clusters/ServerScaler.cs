@@ -23,7 +23,8 @@ internal sealed class ServerScaler(ServerClient server, ResourceCache<V1Pod> pod
             env = env.Add("KONSUL_DEFAULT_INTENTION_POLICY", policy);
 
         // A release of one server has no join addresses, so each added server would create a cluster of its own.
-        var isCluster = (spec.Replicas ?? set.Release.Replicas) > 1 || (set.Replicas > 1 && set.Env.ContainsKey(JoinVariable));
+        // The variable then stays, because removing it would restart the last server for nothing.
+        var isCluster = (spec.Replicas ?? set.Release.Replicas) > 1 || set.Env.ContainsKey(JoinVariable);
         if (isCluster && !set.HasJoinAddresses && !set.Release.Etcd)
             env = env.Add(JoinVariable, $"{ServerSet.Name}-peers.{set.Namespace}.svc:7000");
         return env;
