@@ -101,7 +101,8 @@ public sealed partial class ChartTests
         Chart[] charts = [await Chart.RenderAsync(ChartValues.SetOf("primary")), await Chart.RenderAsync(ChartValues.SetOf("secondary"))];
         var containers = charts.SelectMany(c => workloads.Select(w => c[w]["spec"]!["template"]!["spec"]!["containers"]![0]!)).ToList();
         var arguments = containers.SelectMany(c => Strings(c["args"])).ToLookup(a => a.StartsWith("--", StringComparison.Ordinal));
-        var variables = containers.SelectMany(c => c["env"] as JsonArray ?? []).Select(v => ((string)v!["name"]!).Split("KONSUL_"));
+        var variables = containers.SelectMany(c => c["env"] as JsonArray ?? []).Where(v => (string?)v!["value"] != "")
+            .Select(v => ((string)v!["name"]!).Split("KONSUL_"));
         var keys = charts.Where(_ => program == "konsul-server")
             .SelectMany(c => Chart.Parse((string)c["ConfigMap/konsul-server"]["data"]!["konsul-server.yaml"]!).Single().AsObject());
 

@@ -48,6 +48,9 @@ spec:
             - --webhook-addr=0.0.0.0:9443
             - --log-level={{ $v.logLevel }}
             - --log-format={{ $v.logFormat }}
+          env:
+            # The image sets this for konsul-server.
+            - {name: KONSUL_DATA_DIR, value: ""}
           ports:
             - {name: webhook, containerPort: 9443}
             - {name: metrics, containerPort: 8080}
