@@ -24,7 +24,14 @@ public static class IngressNames
 
         var own = Zones.SelectMany(zone => (string[])[$"*.ingress.{zone}", $"*.ingress.{datacenter.ToLowerInvariant()}.{zone}"]);
         var hosts = shown.SelectMany(l => l.Services).SelectMany(s => s.Hosts).Select(WithoutPort).Where(IsDnsName);
-        return [.. own.Where(name => Names.IsHostName(name[2..])).Concat(hosts).Distinct(StringComparer.Ordinal).Take(Most)];
+        var namespaced =
+            from ns in shown.SelectMany(l => l.Services).Select(s => QualifiedName.NamespaceOf(s.Name).ToLowerInvariant())
+            where ns != Names.DefaultNamespace
+            from zone in Zones
+            select $"*.ingress.{ns}.ns.{zone}";
+        return [.. own.Where(IsValid).Concat(hosts).Concat(namespaced.Where(IsValid)).Distinct(StringComparer.Ordinal).Take(Most)];
+
+        static bool IsValid(string wildcard) => Names.IsHostName(wildcard[2..]);
     }
 
     /// <summary>A host of an entry in lower case; its port says nothing that the listener's does not.</summary>

@@ -194,7 +194,7 @@ public sealed class ConfigFileFormatTests
         await server.InitializeAsync();
         server.On("PUT /v1/config?cas=0", "true");
         foreach (var kind in ConfigEntryReader.Kinds)
-            server.On($"GET /v1/config/{kind}", "[]");
+            server.On($"GET /v1/config/{kind}?ns=*", "[]");
 
         var run = await CliRun.OfAsync(["--address", server.Address, "config", "apply", folder.Path]);
 

@@ -105,8 +105,8 @@ public sealed class ConfigVerbTests : IAsyncLifetime
         File("b-defaults.yaml", Defaults);
         File("c-resolver.json", Resolver);
         Nothing();
-        _server.On("GET /v1/config/service-resolver", $"[{Resolver.Replace("\"v2\":{}", "\"v3\":{},\"v2\":{\"OnlyPassing\":true}", StringComparison.Ordinal)[..^1]},\"CreateIndex\":3,\"ModifyIndex\":9}}]");
-        _server.On("GET /v1/config/service-defaults", """[{"Kind":"service-defaults","Name":"web","Protocol":"http","CreateIndex":1,"ModifyIndex":2},{"Kind":"service-defaults","Name":"admin","Protocol":"http"}]""");
+        _server.On("GET /v1/config/service-resolver?ns=*", $"[{Resolver.Replace("\"v2\":{}", "\"v3\":{},\"v2\":{\"OnlyPassing\":true}", StringComparison.Ordinal)[..^1]},\"CreateIndex\":3,\"ModifyIndex\":9}}]");
+        _server.On("GET /v1/config/service-defaults?ns=*", """[{"Kind":"service-defaults","Name":"web","Protocol":"http","CreateIndex":1,"ModifyIndex":2},{"Kind":"service-defaults","Name":"admin","Protocol":"http"}]""");
         _server.On("PUT /v1/config?cas=0", "true").On("PUT /v1/config?cas=9", "true");
 
         var dry = await RunAsync("config", "apply", _folder, "--dry-run");
@@ -227,7 +227,7 @@ public sealed class ConfigVerbTests : IAsyncLifetime
     {
         foreach (var kind in ConfigEntryReader.Kinds)
         {
-            _server.On($"GET /v1/config/{kind}", "[]");
+            _server.On($"GET /v1/config/{kind}", "[]").On($"GET /v1/config/{kind}?ns=*", "[]");
         }
     }
 

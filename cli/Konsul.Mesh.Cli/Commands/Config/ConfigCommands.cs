@@ -48,13 +48,14 @@ internal static class ConfigCommands
     internal static async Task<EntrySet> FetchAsync(Invocation run, IEnumerable<string> kinds)
     {
         var entries = new EntrySet();
-        using var api = new ApiClient(run.Settings.Address, run.Settings with { Namespace = "*" }, run.Environment);
         foreach (var kind in kinds)
         {
-            foreach (var node in (await api.GetAsync($"/v1/config/{kind}", run.Cancellation)).Array().OfType<JsonNode>())
+            foreach (var node in (await run.Api.GetAsync($"/v1/config/{kind}?ns=*", run.Cancellation)).Array().OfType<JsonNode>())
             {
                 entries.Put(Read(node));
             }
+
+            run.Progress();
         }
 
         return entries;

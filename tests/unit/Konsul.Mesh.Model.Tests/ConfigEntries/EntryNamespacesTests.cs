@@ -1,6 +1,7 @@
 using System.Text;
 using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Model.ConfigEntries;
+using Konsul.Mesh.Model.Identity;
 
 namespace Konsul.Mesh.Model.Tests.ConfigEntries;
 
@@ -48,6 +49,17 @@ public sealed class EntryNamespacesTests
         var entry = Read("""{"redirect":{"namespace":"staging"},"kind":"service-resolver","namespace":"prod","name":"api"}""", "other");
 
         Assert.Equal(("prod/api", "staging/api"), (entry.Name, Assert.Single(ConfigLinks.Of(entry))));
+    }
+
+    [Fact]
+    public void IngressCertificate_CoversTheNamespacesOfItsServices()
+    {
+        var gateway = (IngressGateway)Read("""
+            {"Kind":"ingress-gateway","Name":"edge","TLS":{"Enabled":true},
+             "Listeners":[{"Port":443,"Protocol":"http","Services":[{"Name":"*","Namespace":"prod"}]}]}
+            """);
+
+        Assert.Contains("*.ingress.prod.ns.konsul", IngressNames.Of(gateway, "dc1").AsEnumerable());
     }
 
     [Fact]
