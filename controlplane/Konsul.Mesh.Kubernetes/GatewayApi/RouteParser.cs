@@ -57,7 +57,8 @@ internal sealed partial class RouteParser
 
     private Rule ParseRule(SpecNode rule)
     {
-        rule.Only(_grpc ? ["name", "matches", "filters", "backendRefs"] : ["name", "matches", "filters", "backendRefs", "timeouts", "retry"]);
+        string[] common = ["name", "matches", "filters", "backendRefs"];
+        rule.Only(_grpc ? common : [.. common, "timeouts", "retry"]);
         var written = rule["matches"].Items is { Count: > 0 } items ? items : [new SpecNode(null, $"{rule.Path}.matches")];
         List<RouteSpec.Match> matches = [.. written.Select(m => _grpc ? ParseGrpcMatch(m) : ParseHttpMatch(m))];
         var filters = ParseFilters(rule["filters"], matches);
@@ -175,7 +176,8 @@ internal sealed partial class RouteParser
             var type = item["type"].OneOf(supported);
             if (!seen.Add(type))
                 throw new SpecException(item.Path, $"only one {type} filter is supported", Incompatible);
-            if (seen.Contains("RequestRedirect") && seen.FirstOrDefault(t => t is not ("RequestRedirect" or "RequestHeaderModifier")) is { } other)
+            if (seen.Contains("RequestRedirect")
+                && seen.FirstOrDefault(t => t is not ("RequestRedirect" or "RequestHeaderModifier")) is { } other)
                 throw new SpecException(item.Path, $"RequestRedirect cannot be combined with {other}", Incompatible);
             var name = JsonNamingPolicy.CamelCase.ConvertName(type);
             var config = item.Only("type", name)[name] is { IsSet: true } set ? set : throw item[name].Error("is required");
@@ -191,14 +193,16 @@ internal sealed partial class RouteParser
 
         return filters.Host is null ? filters : filters with
         {
-            RequestHeaders = HeaderModifiers.Join(filters.RequestHeaders, new() { Set = new HeaderModifiers().Set.Add("Host", filters.Host) }),
+            RequestHeaders = HeaderModifiers.Join(
+                filters.RequestHeaders, new() { Set = new HeaderModifiers().Set.Add("Host", filters.Host) }),
         };
     }
 
     private HeaderModifiers ParseModifiers(SpecNode node)
     {
         node.Only("set", "add", "remove");
-        var edits = new HeaderModifiers { Set = Map(node["set"]), Add = Map(node["add"]), Remove = [.. node["remove"].Items.Select(n => n.Required)] };
+        var remove = node["remove"].Items.Select(name => name.Required);
+        var edits = new HeaderModifiers { Set = Map(node["set"]), Add = Map(node["add"]), Remove = [.. remove] };
         _probes.Add((node.Path, new() { Destination = new() { RequestHeaders = edits } }));
         return edits;
 
@@ -272,13 +276,15 @@ internal sealed partial class RouteParser
     {
         try
         {
-            ConfigEntryReader.ReadNew(ConfigEntryWriter.ToBytes(new ServiceRouter { Name = "route", Routes = [.. _probes.Select(p => p.Route)] }));
+            ConfigEntryReader.ReadNew(
+                ConfigEntryWriter.ToBytes(new ServiceRouter { Name = "route", Routes = [.. _probes.Select(p => p.Route)] }));
         }
         catch (ConfigEntryException e)
         {
-            throw EntryPath().Match(e.Path) is { Success: true } path
-                ? new SpecException(_probes[int.Parse(path.Groups[1].Value, CultureInfo.InvariantCulture)].Field, EntryPath().Replace(e.Message, ""))
-                : new SpecException("spec.rules", e.Message);
+            var field = EntryPath().Match(e.Path) is { Success: true } path
+                ? _probes[int.Parse(path.Groups[1].Value, CultureInfo.InvariantCulture)].Field
+                : "spec.rules";
+            throw new SpecException(field, EntryPath().Replace(e.Message, ""));
         }
     }
 

@@ -42,7 +42,8 @@ internal sealed class RouteResolver(ClusterCache cache)
         var service = cache.Services.Get(target.Namespace, target.Name);
         return service is null ? Invalid("BackendNotFound", "does not exist")
             : service.Spec.Type == "ExternalName" ? Invalid("InvalidKind", "is of type ExternalName")
-            : Ports(service, p => p.Port == target.Port) is not [var port, ..] ? Invalid("BackendNotFound", $"has no TCP port {target.Port}")
+            : Ports(service, p => p.Port == target.Port) is not [var port, ..]
+                ? Invalid("BackendNotFound", $"has no TCP port {target.Port}")
             : port.Protocol == "tcp" ? Invalid("UnsupportedProtocol", $"declares a protocol other than HTTP for port {target.Port}")
             : (port, null);
 

@@ -13,7 +13,8 @@ internal sealed record RouteSpec(bool IsGrpc, IReadOnlyList<RouteSpec.Parent> Pa
     /// <param name="Backends">In the order of the spec.</param>
     /// <param name="Filters">For all backends.</param>
     /// <param name="Policy">Timeouts and retries.</param>
-    public sealed record Rule(IReadOnlyList<Match> Matches, IReadOnlyList<Backend> Backends, Filters Filters, ServiceRouteDestination Policy);
+    public sealed record Rule(
+        IReadOnlyList<Match> Matches, IReadOnlyList<Backend> Backends, Filters Filters, ServiceRouteDestination Policy);
 
     /// <param name="Http">A PathPrefix here matches whole path elements and ends with a slash.</param>
     /// <param name="Precedence">The greater one wins.</param>

@@ -28,7 +28,7 @@ internal static class RouterTranslator
             foreach (var rule in route.Spec.Rules)
             {
                 var action = rule.Filters.Redirect is { } redirect
-                    ? new ServiceRoute { Redirect = WithPort(redirect, (rule.Filters.FullPath ?? rule.Filters.Prefix) is not null, parent.Port) }
+                    ? new ServiceRoute { Redirect = WithPort(redirect, rule.Filters, parent.Port) }
                     : Forward(parent, route, rule, splitters);
                 matches.AddRange(rule.Matches.Select(match => (match, rule.Filters, action)));
             }
@@ -42,7 +42,8 @@ internal static class RouterTranslator
         return (router, [.. splitters.Values]);
     }
 
-    private static ServiceRoute Forward(ServicePort parent, ResolvedRoute route, RouteSpec.Rule rule, Dictionary<string, ServiceSplitter> splitters)
+    private static ServiceRoute Forward(
+        ServicePort parent, ResolvedRoute route, RouteSpec.Rule rule, Dictionary<string, ServiceSplitter> splitters)
     {
         // gRPC clients read 503 as UNAVAILABLE.
         var invalidStatus = route.Spec.IsGrpc ? 503 : 500;
@@ -105,8 +106,8 @@ internal static class RouterTranslator
     /// <summary>A prefix matches whole path elements: /a is the exact path /a and the prefix /a/.</summary>
     private static IEnumerable<ServiceRoute> Expand(ServiceRouteHttpMatch match, RouteSpec.Filters filters, ServiceRoute action)
     {
-        if (match.PathPrefix.Length > 1)
-            yield return Route(match with { PathExact = match.PathPrefix[..^1], PathPrefix = "" }, filters.Prefix is "" ? "/" : filters.Prefix);
+        if (match.PathPrefix is [.. { Length: > 0 } exact, '/'])
+            yield return Route(match with { PathExact = exact, PathPrefix = "" }, filters.Prefix is "" ? "/" : filters.Prefix);
         yield return Route(match, filters.Prefix is null ? null : filters.Prefix + "/");
 
         ServiceRoute Route(ServiceRouteHttpMatch http, string? prefix) => action with
@@ -118,9 +119,10 @@ internal static class RouterTranslator
     }
 
     /// <summary>Without a scheme the port defaults to the Service's, and a scheme's own port is left out of the location.</summary>
-    private static ServiceRouteRedirect WithPort(ServiceRouteRedirect redirect, bool changesPath, int servicePort)
+    private static ServiceRouteRedirect WithPort(ServiceRouteRedirect redirect, RouteSpec.Filters filters, int servicePort)
     {
         // A redirect that changes only the path is relative.
+        var changesPath = (filters.FullPath ?? filters.Prefix) is not null;
         var port = redirect is { Port: 0, Scheme: "" } && (redirect.Host.Length > 0 || !changesPath) ? servicePort : redirect.Port;
         return (redirect.Scheme, port) switch
         {

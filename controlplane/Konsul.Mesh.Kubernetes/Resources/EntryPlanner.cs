@@ -8,7 +8,7 @@ namespace Konsul.Mesh.Kubernetes.Resources;
 /// <summary>Computes the desired entries from all resources. Parsing and translation are repeated only for what changed.</summary>
 internal sealed class EntryPlanner(ClusterCache cache, EntryStore store, ServiceIdentities identities, string releaseNamespace)
 {
-    private readonly Memo<(ResourceId, string?, long?), (ParsedResource Resource, ManagedEntry? Entry)> _parsed = new();
+    private readonly Memo<(ResourceId, string?, long?), Parsed> _parsed = new();
     private readonly RoutePlanner _routes = new(new RouteResolver(cache), store);
 
     public EntryPlan Plan()
@@ -68,7 +68,7 @@ internal sealed class EntryPlanner(ClusterCache cache, EntryStore store, Service
         (plan.Claims[key], plan.Desired[key]) = (report, entry);
     }
 
-    private IEnumerable<(ParsedResource Resource, ManagedEntry? Entry)> Parse(ResourceKind kind) => cache.Watch(kind.Type).All.Select(item =>
+    private IEnumerable<Parsed> Parse(ResourceKind kind) => cache.Watch(kind.Type).All.Select(item =>
     {
         var id = new ResourceId(kind, item.Namespace(), item.Name());
         return _parsed.Get((id, item.Uid(), item.Generation()), () =>
@@ -79,7 +79,9 @@ internal sealed class EntryPlanner(ClusterCache cache, EntryStore store, Service
                 Generation = item.Generation(),
                 Created = item.CreationTimestamp() ?? default,
             };
-            return (resource, resource.Entry is { } entry ? ManagedEntry.Owned(entry, store.Datacenter, resource) : null);
+            return new Parsed(resource, resource.Entry is { } entry ? ManagedEntry.Owned(entry, store.Datacenter, resource) : null);
         });
     });
+
+    private sealed record Parsed(ParsedResource Resource, ManagedEntry? Entry);
 }

@@ -14,12 +14,11 @@ namespace Konsul.Mesh.Kubernetes.Resources;
 internal sealed class EntryStore(ServerClient server, string datacenter, Action changed, TimeProvider time, ILogger log)
 {
     private const int Parallelism = 16;
-    private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromSeconds(30);
 
     private readonly ConcurrentDictionary<EntryKey, ManagedEntry> _entries = new();
     private readonly ConcurrentDictionary<EntryKey, Failure> _failures = new();
 
-    /// <summary>Counts changes by namespace, and under "" those of other kinds than services'. One may be what a refused write lacked.</summary>
+    /// <summary>Counts changes by namespace, with "" for mesh-wide kinds. A change may be what a refused write lacked.</summary>
     private readonly ConcurrentDictionary<string, long> _changes = new();
 
     /// <summary>By kind, the names read singly since the current list request began. Their copies may be newer than its response.</summary>
@@ -39,7 +38,7 @@ internal sealed class EntryStore(ServerClient server, string datacenter, Action 
     /// <summary>Null unless the entry exists and is someone else's.</summary>
     public Problem? Conflict(EntryKey key, string reason) => Find(key) switch
     {
-        { Datacenter: null } => new(reason, $"{key} was not created from Kubernetes; delete it with konsulctl to let this resource take over"),
+        { Datacenter: null } => new(reason, $"{key} was not created from Kubernetes; delete it with konsulctl to replace it"),
         { Datacenter: var other } when other != datacenter => new(reason, $"{key} is managed from datacenter {other}"),
         _ => null,
     };
@@ -114,7 +113,7 @@ internal sealed class EntryStore(ServerClient server, string datacenter, Action 
             var attempts = (last?.Attempts ?? 0) + 1;
             if (attempts == 3)
                 log.LogWarning("Cannot {Action} {Entry}, retrying: {Reason}", desired is null ? "delete" : "write", key, problem.Message);
-            var delay = TimeSpan.FromSeconds(Math.Min(Math.Pow(2, attempts - 3), problem.Reason == "Refused" ? MaxRetryDelay.TotalSeconds : 2));
+            var delay = TimeSpan.FromSeconds(Math.Min(Math.Pow(2, attempts - 3), problem.Reason == "Refused" ? 30 : 2));
             _failures[key] = new Failure(desired?.Digest, problem, attempts, time.GetUtcNow() + delay, changes);
             if (problem != last?.Problem)
                 changed();

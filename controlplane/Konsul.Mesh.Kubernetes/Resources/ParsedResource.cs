@@ -84,7 +84,8 @@ internal sealed partial class ParsedResource
             ["spec"] = spec.DeepClone(),
         };
         var document = KubernetesResources.ToEntry(JsonFileParser.Parse(resource.ToJsonString(), lenient: false));
-        var entry = ConfigEntryReader.ReadNew(JsonSerializer.SerializeToUtf8Bytes(document.ToJson((json, name, value) => json[name] = value)));
+        var entry = ConfigEntryReader.ReadNew(
+            JsonSerializer.SerializeToUtf8Bytes(document.ToJson((json, name, value) => json[name] = value)));
         return isRelease ? entry
             : QualifiedName.NamespaceOf(entry.Name) != Id.Namespace ? throw Forbidden("Namespace", "another namespace")
             : ServiceFacts.ReservedNames.Contains(entry.Name) ? throw Forbidden("Name", entry.Name)
@@ -113,8 +114,9 @@ internal sealed partial class ParsedResource
 
         // A name that the spec has in this spelling is a map key.
         var json = spec.ToJsonString();
-        return "spec." + Member().Replace(path, name =>
-            json.Contains($"\"{name.Value}\":", StringComparison.Ordinal) ? name.Value : JsonNamingPolicy.CamelCase.ConvertName(name.Value));
+        return "spec." + Member().Replace(path, name => json.Contains($"\"{name.Value}\":", StringComparison.Ordinal)
+            ? name.Value
+            : JsonNamingPolicy.CamelCase.ConvertName(name.Value));
     }
 
     [GeneratedRegex("""\b(\w+)(?:\.[\w-]+|\[(?:\d+|"[^"]*")\])*""")]

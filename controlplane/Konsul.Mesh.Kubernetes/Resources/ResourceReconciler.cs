@@ -12,7 +12,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Kubernetes.Resources;
 
-/// <summary>Keeps the servers' config entries in step with the custom resources and routes, and reports the result in their status.</summary>
+/// <summary>Keeps the servers' config entries in step with the custom resources and routes, and updates their status.</summary>
 internal sealed class ResourceReconciler : IReconciler
 {
     private const int StatusWorkers = 4;
@@ -24,7 +24,8 @@ internal sealed class ResourceReconciler : IReconciler
     private readonly string _namespace;
     private readonly TimeProvider _time;
     private readonly ILogger _log;
-    private readonly Channel<bool> _wake = Channel.CreateBounded<bool>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
+    private readonly Channel<bool> _wake =
+        Channel.CreateBounded<bool>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
     private readonly ConcurrentDictionary<ResourceId, ResourceStatus> _statuses = new();
     private readonly ServiceIdentities _identities;
 
@@ -34,7 +35,8 @@ internal sealed class ResourceReconciler : IReconciler
     /// <summary>Null while a plan is being made, when any Service may matter.</summary>
     private volatile EntryPlan? _plan;
 
-    public ResourceReconciler(ClusterCache cache, ServerClient server, IKubernetes kubernetes, string releaseNamespace, TimeProvider time, ILogger log)
+    public ResourceReconciler(
+        ClusterCache cache, ServerClient server, IKubernetes kubernetes, string releaseNamespace, TimeProvider time, ILogger log)
     {
         (_cache, _server, _kubernetes, _namespace, _time, _log) = (cache, server, kubernetes, releaseNamespace, time, log);
         _identities = new ServiceIdentities(cache.Pods);
@@ -85,7 +87,8 @@ internal sealed class ResourceReconciler : IReconciler
 
     private void OnSlice(V1EndpointSlice slice, bool deleted)
     {
-        if (_identities.Update(slice, deleted) is { } service && _plan?.Claims.ContainsKey(new(ServiceIntentions.KindWord, service)) != false)
+        if (_identities.Update(slice, deleted) is { } service
+            && _plan?.Claims.ContainsKey(new(ServiceIntentions.KindWord, service)) != false)
             Wake();
     }
 
@@ -100,8 +103,10 @@ internal sealed class ResourceReconciler : IReconciler
             var plan = _plan = planner.Plan();
             var cost = _time.GetElapsedTime(start);
             await store.ApplyAsync(plan, cancellationToken);
-            foreach (var status in StatusTranslator.Translate(plan, store).Where(s => !s.SameAs(_statuses.GetValueOrDefault(s.Resource.Id))))
+            foreach (var status in StatusTranslator.Translate(plan, store))
             {
+                if (status.SameAs(_statuses.GetValueOrDefault(status.Resource.Id)))
+                    continue;
                 _statuses[status.Resource.Id] = status;
                 queue.Add(status.Resource.Id);
             }
@@ -148,12 +153,13 @@ internal sealed class ResourceReconciler : IReconciler
 
         if (status.Update(resource.Status, _time.GetUtcNow()) is not { } update)
             return;
-        var patch = new JsonObject { ["metadata"] = new JsonObject { ["resourceVersion"] = resource.ResourceVersion() }, ["status"] = update };
+        var metadata = new JsonObject { ["resourceVersion"] = resource.ResourceVersion() };
+        var patch = new V1Patch(
+            new JsonObject { ["metadata"] = metadata, ["status"] = update }.ToJsonString(), V1Patch.PatchType.MergePatch);
         try
         {
             await _kubernetes.CustomObjects.PatchNamespacedCustomObjectStatusAsync(
-                new V1Patch(patch.ToJsonString(), V1Patch.PatchType.MergePatch), type.Group, type.Version, id.Namespace, type.Plural, id.Name,
-                cancellationToken: cancellationToken);
+                patch, type.Group, type.Version, id.Namespace, type.Plural, id.Name, cancellationToken: cancellationToken);
         }
         catch (HttpOperationException e) when (e.Response.StatusCode is HttpStatusCode.Conflict or HttpStatusCode.NotFound)
         {

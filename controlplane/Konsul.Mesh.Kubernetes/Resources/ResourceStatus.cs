@@ -14,7 +14,8 @@ internal sealed record ResourceStatus(ParsedResource Resource, (Problem? Rejecte
 
     private const int MaxMessageLength = 4096;
 
-    public bool SameAs(ResourceStatus? other) => Resource == other?.Resource && Warning == other.Warning && Results.SequenceEqual(other.Results);
+    public bool SameAs(ResourceStatus? other) =>
+        Resource == other?.Resource && Warning == other.Warning && Results.SequenceEqual(other.Results);
 
     /// <summary>The new status, or null if <paramref name="current"/> is up to date.</summary>
     public JsonObject? Update(JsonObject? current, DateTimeOffset now)
@@ -41,7 +42,8 @@ internal sealed record ResourceStatus(ParsedResource Resource, (Problem? Rejecte
             JsonArray conditions = [Condition("Accepted", result.Rejected ?? result.Failed, old, now)];
             if (Resource.Route is not null)
                 conditions.Add(Condition("ResolvedRefs", Warning, old, now));
-            return new JsonObject { ["parentRef"] = reference.DeepClone(), ["controllerName"] = ControllerName, ["conditions"] = conditions };
+            var copy = reference.DeepClone();
+            return new JsonObject { ["parentRef"] = copy, ["controllerName"] = ControllerName, ["conditions"] = conditions };
         }).ToList();
         return ours.Count == existing[true].Count() && ours.TrueForAll(p => existing[true].Any(old => JsonNode.DeepEquals(old, p)))
             ? null
@@ -51,7 +53,8 @@ internal sealed record ResourceStatus(ParsedResource Resource, (Problem? Rejecte
     private JsonObject Condition(string type, Problem? problem, JsonNode? old, DateTimeOffset now)
     {
         var status = problem is null ? "True" : "False";
-        var unchanged = (old?["conditions"] as JsonArray)?.FirstOrDefault(c => c?["type"]?.ToString() == type && c["status"]?.ToString() == status);
+        var unchanged = (old?["conditions"] as JsonArray)
+            ?.FirstOrDefault(c => c?["type"]?.ToString() == type && c["status"]?.ToString() == status);
         return new JsonObject
         {
             ["type"] = type,
@@ -59,8 +62,8 @@ internal sealed record ResourceStatus(ParsedResource Resource, (Problem? Rejecte
             ["reason"] = problem?.Reason ?? type,
             ["message"] = problem is null ? "" : problem.Message[..Math.Min(problem.Message.Length, MaxMessageLength)],
             ["observedGeneration"] = Resource.Generation,
-            ["lastTransitionTime"] =
-                unchanged?["lastTransitionTime"]?.DeepClone() ?? now.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture),
+            ["lastTransitionTime"] = unchanged?["lastTransitionTime"]?.DeepClone()
+                ?? now.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture),
         };
     }
 }

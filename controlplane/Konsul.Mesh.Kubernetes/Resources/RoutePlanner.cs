@@ -71,7 +71,8 @@ internal sealed class RoutePlanner(RouteResolver resolver, EntryStore store)
         var backends = new Dictionary<RouteSpec.Reference, ServicePort>(ReferenceEqualityComparer.Instance);
         var version = new List<string?> { route.Name, route.Uid, $"{route.Generation}" };
         Problem? unresolved = null;
-        foreach (var target in spec.Rules.SelectMany(r => r.Backends.Select(b => b.Target).Append(r.Filters.Mirror)).OfType<RouteSpec.Reference>())
+        var targets = spec.Rules.SelectMany(r => r.Backends.Select(b => b.Target).Append(r.Filters.Mirror));
+        foreach (var target in targets.OfType<RouteSpec.Reference>())
         {
             plan.Services.Add((target.Namespace, target.Name));
             var (port, problem) = resolver.Backend(route.Id.Kind.Name, ns, target);
@@ -131,7 +132,8 @@ internal sealed class RoutePlanner(RouteResolver resolver, EntryStore store)
 
         // Entries are written one at a time and a chain must always have one protocol, so changing it takes the chain down for a pass.
         if (store.Find(key) is { Routes: not null } stored && StoredProtocol(parent.Service) != protocol
-            && store.FailureOf(EntryKey.Defaults(parent.Service))?.Message.Contains("inconsistent protocols", StringComparison.Ordinal) == true)
+            && store.FailureOf(EntryKey.Defaults(parent.Service)) is { } refusal
+            && refusal.Message.Contains("inconsistent protocols", StringComparison.Ordinal))
         {
             routers.Remove(stored);
             plan.Desired.Remove(key);
@@ -151,10 +153,11 @@ internal sealed class RoutePlanner(RouteResolver resolver, EntryStore store)
         var routes = attached.DistinctBy(a => a.Resource).ToList();
         var (router, splitters) = RouterTranslator.Translate(parent, [.. routes.Select(a => a.Route)]);
         var digests = routes.Count > MaxListedRoutes ? "*" : string.Join(' ', routes.Select(a => a.Resource.Digest));
+        router = router with { Meta = router.Meta.Add(ManagedEntry.RoutesKey, digests) };
         return new Translation(
             [
                 .. splitters.Select(splitter => ManagedEntry.Owned(splitter, store.Datacenter)),
-                ManagedEntry.Owned(router with { Meta = router.Meta.Add(ManagedEntry.RoutesKey, digests) }, store.Datacenter, routes[0].Resource),
+                ManagedEntry.Owned(router, store.Datacenter, routes[0].Resource),
             ],
             [.. splitters.Prepend<ConfigEntry>(router).SelectMany(ConfigLinks.Of).Prepend(parent.Service).Distinct()]);
     }
@@ -177,7 +180,8 @@ internal sealed class RoutePlanner(RouteResolver resolver, EntryStore store)
         .Append(router.Key.Name);
 
     private Problem? ProtocolConflict(EntryPlan plan, IReadOnlyList<string> services, string protocol) =>
-        services.FirstOrDefault(s => FixedProtocol(plan, s) is { } own && (own != protocol || !ConfigEntrySets.IsHttpLike(own))) is { } other
+        services.FirstOrDefault(s => FixedProtocol(plan, s) is { } own && (own != protocol || !ConfigEntrySets.IsHttpLike(own)))
+            is { } other
             ? new("UnsupportedProtocol", $"service {other} has protocol {FixedProtocol(plan, other)}; "
                 + $"the parent and its backends must all have {(ConfigEntrySets.IsHttpLike(protocol) ? protocol : "http, http2 or grpc")}")
             : null;
@@ -198,13 +202,16 @@ internal sealed class RoutePlanner(RouteResolver resolver, EntryStore store)
         if (ProtocolOf(resource) is null && store.Conflict(key, "Conflict") is null)
         {
             plan.Desired[key] = _defaults.Get((service, protocol, resource), () => ManagedEntry.Owned(
-                (resource?.Entry as ServiceDefaults ?? new ServiceDefaults { Name = service }) with { Protocol = protocol }, store.Datacenter));
+                (resource?.Entry as ServiceDefaults ?? new ServiceDefaults { Name = service }) with { Protocol = protocol },
+                store.Datacenter));
         }
     }
 
-    private string? StoredProtocol(string service) => ProtocolOf(store.Find(EntryKey.Defaults(service))) ?? ProtocolOf(store.Find(ProxyDefaultsKey));
+    private string? StoredProtocol(string service) =>
+        ProtocolOf(store.Find(EntryKey.Defaults(service))) ?? ProtocolOf(store.Find(ProxyDefaultsKey));
 
-    private string? GlobalProtocol(EntryPlan plan) => ProtocolOf(plan.Desired.GetValueOrDefault(ProxyDefaultsKey) ?? store.Find(ProxyDefaultsKey));
+    private string? GlobalProtocol(EntryPlan plan) =>
+        ProtocolOf(plan.Desired.GetValueOrDefault(ProxyDefaultsKey) ?? store.Find(ProxyDefaultsKey));
 
     private static string? ProtocolOf(ManagedEntry? entry) => entry?.Entry switch
     {

@@ -6,7 +6,7 @@ using Konsul.Mesh.Model;
 
 namespace Konsul.Mesh.Kubernetes.Resources;
 
-/// <summary>Finds Services whose pods have another identity than the Service's name. Intentions for that name do not apply to them.</summary>
+/// <summary>Finds Services whose name is not their pods' identity. Intentions for that name do not apply to those pods.</summary>
 internal sealed class ServiceIdentities(ResourceCache<V1Pod> pods)
 {
     /// <summary>By qualified Service name, then by EndpointSlice: the other identity.</summary>

@@ -141,7 +141,7 @@ spec:
               properties:
                 observedGeneration: {type: integer, format: int64}
                 conditions:
-                  description: Accepted is true if the resource is valid and owns its entry, and Synced once the servers have it.
+                  description: Accepted is true for a valid resource that owns its entry, and Synced once that is stored.
                   type: array
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [type]

@@ -59,7 +59,8 @@ public sealed class RouteTests
     {
         var http = Route("http", $"[{{{ToA}}}]");
         Route("grpc", """
-            [{matches: [{method: {method: Get}}, {method: {type: RegularExpression, service: '^pay\..*$'}}], backendRefs: [{name: c, port: 80}]},
+            [{matches: [{method: {method: Get}}, {method: {type: RegularExpression, service: '^pay\..*$'}}],
+             backendRefs: [{name: c, port: 80}]},
              {matches: [{method: {service: shop.Cart}}], backendRefs: [{name: a, port: 80}]},
              {matches: [{method: {service: shop.Cart, method: Add}}], backendRefs: [{name: b, port: 80}]}]
             """, "GRPCRoute");
@@ -74,7 +75,8 @@ public sealed class RouteTests
     {
         Route("r", """
             [{matches: [{path: {value: /x}}], backendRefs: [{name: a, port: 80}, {name: b, port: 80}, {name: c, port: 80}]},
-             {matches: [{path: {value: /y}}], backendRefs: [{name: api, port: 80, weight: 3}, {name: a, port: 80}, {name: b, port: 80, weight: 0}]}]
+             {matches: [{path: {value: /y}}],
+              backendRefs: [{name: api, port: 80, weight: 3}, {name: a, port: 80}, {name: b, port: 80, weight: 0}]}]
             """);
         Route("of-a", Canary, parent: "name: a");
         await _mesh.SettleAsync();
@@ -131,7 +133,9 @@ public sealed class RouteTests
         grants.Upsert(new CustomResource
         {
             Metadata = new() { NamespaceProperty = "staging", Name = "g" },
-            Spec = Spec($"{{from: [{{group: {RouteParser.Group}, kind: {kind}, namespace: {from}}}], to: [{{group: '', kind: Service, name: {to}}}]}}"),
+            Spec = Spec(
+                $"{{from: [{{group: {RouteParser.Group}, kind: {kind}, namespace: {from}}}],"
+                + $" to: [{{group: '', kind: Service, name: {to}}}]}}"),
         });
         await _mesh.SettleAsync();
         Assert.Equal(expected, Trace("GET /"));
@@ -150,7 +154,9 @@ public sealed class RouteTests
     [InlineData("name: gone", "")]
     public async Task ParentRef_SelectsPorts(string parent, string routers)
     {
-        _mesh.AddService("multi", "prod", new() { Name = "web", Port = 80 }, new() { Name = "admin", Port = 9000 }, new() { Name = "redis", Port = 6379 });
+        _mesh.AddService(
+            "multi", "prod",
+            new() { Name = "web", Port = 80 }, new() { Name = "admin", Port = 9000 }, new() { Name = "redis", Port = 6379 });
         var route = Route("r", $"[{{{ToA}}}]", parent: parent);
         await _mesh.SettleAsync();
 
@@ -175,7 +181,8 @@ public sealed class RouteTests
         await _mesh.SettleAsync();
 
         var route = Find($"GET {path}").Definition;
-        Assert.Equal(expected, RequestPath.Rewrite(path, route.Match!.Http!.PathExact + route.Match.Http.PathPrefix, route.Destination!.PrefixRewrite));
+        var matched = route.Match!.Http!.PathExact + route.Match.Http.PathPrefix;
+        Assert.Equal(expected, RequestPath.Rewrite(path, matched, route.Destination!.PrefixRewrite));
     }
 
     [Theory]
@@ -203,13 +210,15 @@ public sealed class RouteTests
               filters: [{type: RequestHeaderModifier, requestHeaderModifier: {set: [{name: x-a, value: rule}], remove: [x-b]}},
                         {type: URLRewrite, urlRewrite: {hostname: a.example}},
                         {type: RequestMirror, requestMirror: {backendRef: {name: b, port: 80}, fraction: {numerator: 1, denominator: 8}}}],
-              backendRefs: [{name: a, port: 80, filters: [{type: ResponseHeaderModifier, responseHeaderModifier: {add: [{name: x-c, value: a}]}}]}]}]
+              backendRefs: [{name: a, port: 80,
+                filters: [{type: ResponseHeaderModifier, responseHeaderModifier: {add: [{name: x-c, value: a}]}}]}]}]
             """);
         await _mesh.SettleAsync();
 
         var route = Find("GET /").Definition;
         var to = route.Destination!;
-        Assert.Equal(("rule", "x-b", "a"), (to.RequestHeaders!.Set["x-a"], to.RequestHeaders.Remove.Single(), to.ResponseHeaders!.Add["x-c"]));
+        Assert.Equal(
+            ("rule", "x-b", "a"), (to.RequestHeaders!.Set["x-a"], to.RequestHeaders.Remove.Single(), to.ResponseHeaders!.Add["x-c"]));
         Assert.Equal((5, 1, 2, 503), (to.RequestTimeout.Seconds, to.PerTryTimeout.Seconds, to.NumRetries, to.RetryOnStatusCodes.Single()));
         Assert.Equal("a.example", to.RequestHeaders.Set["Host"]);
         Assert.Equal(("prod/b", 12.5), (route.Mirror!.Service, route.Mirror.Percent));
@@ -291,7 +300,9 @@ public sealed class RouteTests
         var route = Route("r", Canary);
         route.Status = theirs;
         await _mesh.SettleAsync();
-        Assert.Equal(["example.com/gateway", "konsul.io/mesh-controller"], route.Status["parents"]!.AsArray().Select(p => (string?)p!["controllerName"]));
+        Assert.Equal(
+            ["example.com/gateway", "konsul.io/mesh-controller"],
+            route.Status["parents"]!.AsArray().Select(p => (string?)p!["controllerName"]));
 
         route = _mesh.Apply("HTTPRoute", "r", "{parentRefs: [{name: gateway}], rules: [{filters: [{type: CORS}]}]}");
         await _mesh.SettleAsync();

@@ -42,7 +42,7 @@ internal sealed partial class CrdGenerator(ResourceKind kind)
             .Single(t => t.IsSubclassOf(typeof(ConfigEntry)) && Equals(t.GetField("KindWord")?.GetValue(null), kind.EntryKind));
         List<string> spec = [];
         if (type == typeof(ServiceIntentions))
-            spec.AddRange(Field("destination", ["type: object", "properties:", $"  name: {Text}", $"  namespace: {Text}"], described: true));
+            spec.AddRange(Field("destination", ["type: object", "properties:", $"  name: {Text}", $"  namespace: {Text}"], true));
         else if (KubernetesResources.IsServiceKind(kind.EntryKind!))
             spec.AddRange([.. Field("name", ["type: string"], described: true), .. Field("namespace", ["type: string"], described: true)]);
         spec.AddRange(Fields(type, []));
@@ -81,7 +81,7 @@ internal sealed partial class CrdGenerator(ResourceKind kind)
                           properties:
                             observedGeneration: {type: integer, format: int64}
                             conditions:
-                              description: Accepted is true if the resource is valid and owns its entry, and Synced once the servers have it.
+                              description: Accepted is true for a valid resource that owns its entry, and Synced once that is stored.
                               type: array
                               x-kubernetes-list-type: map
                               x-kubernetes-list-map-keys: [type]
@@ -176,7 +176,8 @@ internal sealed partial class CrdGenerator(ResourceKind kind)
         return copy;
     }
 
-    private static string Indented(int spaces, IEnumerable<string> lines) => string.Join('\n', lines.Select(line => new string(' ', spaces) + line));
+    private static string Indented(int spaces, IEnumerable<string> lines) =>
+        string.Join('\n', lines.Select(line => new string(' ', spaces) + line));
 
     [GeneratedRegex("""must be one of (.+), got "\?"$""")]
     private static partial Regex OneOf();

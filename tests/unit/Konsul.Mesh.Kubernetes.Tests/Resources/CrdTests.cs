@@ -7,7 +7,8 @@ namespace Konsul.Mesh.Kubernetes.Tests.Resources;
 public sealed class CrdTests
 {
     [Fact]
-    public void Kinds_CoverEveryKindOfConfigEntry() => Assert.Equal(ConfigEntryReader.Kinds, ResourceKind.Entries.Select(k => k.EntryKind).Order());
+    public void Kinds_CoverEveryKindOfConfigEntry() =>
+        Assert.Equal(ConfigEntryReader.Kinds, ResourceKind.Entries.Select(k => k.EntryKind).Order());
 
     [Fact]
     public void Definitions_MatchTheModel() => Assert.All(ResourceKind.Entries, kind =>

@@ -8,7 +8,8 @@ internal static class CrdText
 
     public static readonly Dictionary<string, Kind> Kinds = new()
     {
-        ["ExportedServices"] = new("exported-services", $"Stored without effect, because there is no cluster peering. Its name is default. {Release}"),
+        ["ExportedServices"] = new(
+            "exported-services", $"Stored without effect, because there is no cluster peering. Its name is default. {Release}"),
         ["IngressGateway"] = new("ingress-gateway, kig", $"The listeners of an ingress gateway. {Release}")
         {
             Samples = ["""{"Listeners": [{"Port": 1, "Services": [{"Name": "a"}]}]}"""],

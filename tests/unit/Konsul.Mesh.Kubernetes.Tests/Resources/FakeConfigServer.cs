@@ -34,8 +34,11 @@ internal sealed class FakeConfigServer : HttpMessageHandler, IConfigEntrySet
 
     protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
-        var body = request.Content is null ? null : ConfigEntryReader.ReadNew(await request.Content.ReadAsByteArrayAsync(cancellationToken));
-        var query = HttpUtility.ParseQueryString(request.RequestUri!.Query);
+        if (request.RequestUri!.AbsolutePath == "/v1/agent/self")
+            return Respond(HttpStatusCode.OK, """{"Config": {"Datacenter": "dc1"}}""");
+        var body = request.Content is null ? null
+            : ConfigEntryReader.ReadNew(await request.Content.ReadAsByteArrayAsync(cancellationToken));
+        var query = HttpUtility.ParseQueryString(request.RequestUri.Query);
         var path = request.RequestUri.AbsolutePath.Split('/');
         var kind = body?.Kind ?? path[3];
         var name = body?.Name ?? (path.Length > 4 ? QualifiedName.Of(query["ns"]!, Uri.UnescapeDataString(path[4])) : null);

@@ -159,13 +159,16 @@ public sealed class ResourceSyncTests
     public async Task ReleaseNamespace_ConfiguresGatewaysAndOtherNamespaces()
     {
         _mesh.Apply("ProxyDefaults", "global", "{config: {protocol: http}}", Release);
-        _mesh.Apply("IngressGateway", "ingress-gateway", "{listeners: [{port: 80, protocol: http, services: [{name: a, namespace: prod}]}]}", Release);
-        _mesh.Apply("ServiceIntentions", "all", "{destination: {name: '*', namespace: '*'}, sources: [{name: '*', namespace: '*', action: deny}]}", Release);
+        _mesh.Apply("IngressGateway", "ingress-gateway",
+            "{listeners: [{port: 80, protocol: http, services: [{name: a, namespace: prod}]}]}", Release);
+        _mesh.Apply("ServiceIntentions", "all",
+            "{destination: {name: '*', namespace: '*'}, sources: [{name: '*', namespace: '*', action: deny}]}", Release);
         _mesh.Apply("ServiceDefaults", "admin", "{name: api_admin, namespace: prod}", Release);
         await _mesh.SettleAsync();
 
         Assert.Equal(
-            ["ingress-gateway ingress-gateway", "proxy-defaults global", "service-defaults prod/api_admin", "service-intentions */*"], Server.Keys);
+            ["ingress-gateway ingress-gateway", "proxy-defaults global", "service-defaults prod/api_admin", "service-intentions */*"],
+            Server.Keys);
         Assert.Empty(await _mesh.SettleAsync());
     }
 

@@ -11,14 +11,18 @@ public sealed class ResourceValidatorTests
     private const string Web = "sources: [{name: web, action: allow}]";
 
     [Theory]
-    [InlineData("ServiceIntentions", "{destination: {name: a}, sources: [{name: b, action: deny}, {name: c}]}", "spec.sources[1].action must be")]
-    [InlineData("ServiceIntentions", "{destination: {name: a}, sources: [{name: b, action: deny, partition: x}]}", "spec.sources[0].partition")]
+    [InlineData("ServiceIntentions", "{destination: {name: a}, sources: [{name: b, action: deny}, {name: c}]}",
+        "spec.sources[1].action must be")]
+    [InlineData("ServiceIntentions", "{destination: {name: a}, sources: [{name: b, action: deny, partition: x}]}",
+        "spec.sources[0].partition")]
     [InlineData("ServiceIntentions", "{destination: {name: a}}", "spec.sources: At least one source")]
     [InlineData("ServiceIntentions", $"{{{Web}}}", "spec.destination.name is required")]
     [InlineData("ServiceIntentions", $"{{destination: {{name: 'a b'}}, {Web}}}", "spec.destination.name \"prod/a b\" may contain only")]
     [InlineData("ServiceIntentions", $"{{destination: {{name: staging/api}}, {Web}}}", "spec.destination.name")]
-    [InlineData("ServiceIntentions", $"{{destination: {{name: a, namespace: staging}}, {Web}}}", "spec.destination.namespace: only resources in")]
-    [InlineData("ServiceIntentions", $"{{destination: {{name: '*', namespace: '*'}}, {Web}}}", "spec.destination.namespace: only resources in")]
+    [InlineData("ServiceIntentions", $"{{destination: {{name: a, namespace: staging}}, {Web}}}",
+        "spec.destination.namespace: only resources in")]
+    [InlineData("ServiceIntentions", $"{{destination: {{name: '*', namespace: '*'}}, {Web}}}",
+        "spec.destination.namespace: only resources in")]
     [InlineData("ServiceDefaults", "{namespace: default}", "spec.namespace: only resources in namespace konsul-system")]
     [InlineData("ServiceDefaults", "{mutualTLSMode: off-ish}", "spec.mutualTLSMode must be one of strict, permissive")]
     [InlineData("ServiceRouter", "{routes: [{match: {http: {pathRegex: '('}}}]}", "spec.routes[0].match.http.pathRegex ")]
@@ -27,7 +31,8 @@ public sealed class ResourceValidatorTests
     [InlineData("ProxyDefaults", "{}", "metadata.namespace: ProxyDefaults affects the whole mesh and must be in namespace konsul-system")]
     [InlineData("TerminatingGateway", "{}", "metadata.namespace: ")]
     [InlineData("HTTPRoute", "{parentRefs: [{kind: Service, name: api}]}", "spec.parentRefs[0].group: must be \"\"")]
-    [InlineData("HTTPRoute", "{parentRefs: [{name: gw}, {group: core, kind: Service, name: a, namespace: x}]}", "spec.parentRefs[1].namespace: consumer")]
+    [InlineData("HTTPRoute", "{parentRefs: [{name: gw}, {group: core, kind: Service, name: a, namespace: x}]}",
+        "spec.parentRefs[1].namespace: consumer")]
     [InlineData("HTTPRoute", $"{{{Parent}, hostnames: [a.example]}}", "spec.hostnames: is not supported")]
     public async Task InvalidResource_IsDeniedWithItsField(string kind, string spec, string message) =>
         Assert.Contains(message, await DenialAsync(kind, spec));
@@ -36,13 +41,17 @@ public sealed class ResourceValidatorTests
     [InlineData("{sessionPersistence: {type: Cookie}}", "sessionPersistence: is not supported")]
     [InlineData("{retry: {backoff: 1s}}", "retry.backoff: is not supported")]
     [InlineData("{filters: [{type: CORS, cors: {}}]}", "filters[0].type: \"CORS\" is not supported")]
-    [InlineData("{filters: [{type: URLRewrite, urlRewrite: {path: {type: ReplaceFullPath, replaceFullPath: /a}}}]}", "filters[0].urlRewrite.path.type: ")]
-    [InlineData("{filters: [{type: RequestRedirect, requestRedirect: {port: 1}}], backendRefs: [{name: a, port: 1}]}", "backendRefs[0]: cannot be")]
-    [InlineData("{filters: [{type: RequestHeaderModifier, requestHeaderModifier: {remove: ['a b']}}]}", "filters[0].requestHeaderModifier: \"a b\"")]
+    [InlineData("{filters: [{type: URLRewrite, urlRewrite: {path: {type: ReplaceFullPath, replaceFullPath: /a}}}]}",
+        "filters[0].urlRewrite.path.type: ")]
+    [InlineData("{filters: [{type: RequestRedirect, requestRedirect: {port: 1}}], backendRefs: [{name: a, port: 1}]}",
+        "backendRefs[0]: cannot be")]
+    [InlineData("{filters: [{type: RequestHeaderModifier, requestHeaderModifier: {remove: ['a b']}}]}",
+        "filters[0].requestHeaderModifier: \"a b\"")]
     [InlineData("{backendRefs: [{name: a}]}", "backendRefs[0].port: is required")]
     [InlineData("{backendRefs: [{name: a, port: 1, weight: -1}]}", "backendRefs[0].weight: must be between")]
     [InlineData("{backendRefs: [{name: a, port: 1, filters: [{type: URLRewrite}]}]}", "backendRefs[0].filters[0].type: ")]
-    [InlineData("{matches: [{}, {headers: [{name: a, value: b}, {type: RegularExpression, name: b, value: '('}]}]}", "matches[1].headers[1]: ")]
+    [InlineData("{matches: [{}, {headers: [{name: a, value: b}, {type: RegularExpression, name: b, value: '('}]}]}",
+        "matches[1].headers[1]: ")]
     [InlineData("{matches: [{path: {value: a}}]}", "matches[0].path.value: doesn't start with '/'")]
     [InlineData("{matches: 3}", "matches: must be a list")]
     [InlineData("{timeouts: {request: 1s, backendRequest: 2s}}", "timeouts.backendRequest: ")]
@@ -72,7 +81,8 @@ public sealed class ResourceValidatorTests
     {
         var resource = new JsonObject { ["metadata"] = new JsonObject { ["name"] = "api" }, ["spec"] = Spec(spec) };
         var group = ResourceKind.All.Single(k => k.Name == kind).Type.Group;
-        var request = new AdmissionRequest(unchanged ? "UPDATE" : "CREATE", group, kind, ns, "api", resource, unchanged ? resource : null, false);
+        var request = new AdmissionRequest(
+            unchanged ? "UPDATE" : "CREATE", group, kind, ns, "api", resource, unchanged ? resource : null, false);
         return (await new ResourceValidator(Release).ValidateAsync(request, CancellationToken.None)).Message;
     }
 }
