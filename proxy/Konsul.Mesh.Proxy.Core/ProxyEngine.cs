@@ -132,7 +132,8 @@ public sealed partial class ProxyEngine : IAsyncDisposable
 
         var dialer = new MeshDialer(_sockets, options.PeerAckTimeout, clock, new TlsOrigination(_files));
         _renewals = new RenewalClient(dialer, clock, log);
-        RoutedCluster Create(Cluster config, string source) => new(config, source, dialer, _identity, options, metrics, clock, rng, log);
+        RoutedCluster Create(Cluster config, ProxySnapshot snapshot) => new(
+            config, snapshot.Service, dialer, _identity, options, metrics, clock, rng, log, snapshot.Inbound is { IsPod: true });
         (_clusters, _direct) = (new ClusterCompiler(Create), new DirectInstances(Create));
         _gateway = new GatewayCompiler(options, _files);
         _listeners = new ListenerSet(

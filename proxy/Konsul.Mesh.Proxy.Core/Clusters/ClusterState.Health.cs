@@ -168,8 +168,7 @@ internal partial class ClusterState
             Panic = _failover.Length == 0 && fit * 100L < (long)model.Config.Balancing.PanicPercent * total,
             Shares = model.Tiers.Length == 1 ? model.Shares : Shares(model),
         };
-        Upstream.Healthy.Set(fit);
-        Upstream.Ejected.Set(_out.Count);
+        ReportEndpoints();
     }
 
     private int[] Shares(ClusterModel model)

@@ -34,11 +34,13 @@ internal partial class ClusterState
     private HealthChecker? _checker;
     private volatile ClusterModel _model;
     private volatile ClusterState[] _failover = [];
+    private volatile CircuitBreaker? _circuit;
 
     /// <summary>Starts without endpoints; <see cref="Update"/> adds them. <paramref name="sourceService"/> labels the metrics.</summary>
+    /// <remarks><paramref name="deferMetrics"/> exports no series until the cluster is used: a pod knows many and calls few.</remarks>
     public ClusterState(
         Cluster config, string sourceService, MeshDialer dialer, IdentityState identity, ProxyEngineOptions options,
-        MeshMetrics metrics, TimeProvider time, IRandom random, ILogger log)
+        MeshMetrics metrics, TimeProvider time, IRandom random, ILogger log, bool deferMetrics = false)
     {
         (_dialer, _identity, _options, _metrics, _time, _random, _log) = (dialer, identity, options, metrics, time, random, log);
         _turns = new RoundRobinCounter(random.Next(int.MaxValue));
@@ -46,8 +48,7 @@ internal partial class ClusterState
         _models = new ClusterModelBuilder(Place.Unknown, _proxy, _turns, time.TimestampFrequency);
         _model = ClusterModelBuilder.Empty(config);
         _shares = new LocalityWeights(Ticks(ReturnHold));
-        Upstream = metrics.Upstreams.For(config.Name);
-        Circuit = new CircuitBreaker(Upstream, time.TimestampFrequency, random) { Limits = config.Limits };
+        _circuit = deferMetrics ? null : Activate();
         Traffic = new TrafficRecorders(
             metrics,
             new TrafficLabels
@@ -63,11 +64,14 @@ internal partial class ClusterState
 
     public ClusterModel Model => _model;
 
-    public UpstreamSeries Upstream { get; }
+    public UpstreamSeries Upstream => Circuit.Metrics;
 
     public TrafficRecorders Traffic { get; }
 
-    public CircuitBreaker Circuit { get; }
+    public CircuitBreaker Circuit => _circuit ?? Activate();
+
+    /// <summary>Null until the first use of a cluster whose metrics are deferred.</summary>
+    public CircuitBreaker? ActiveCircuit => _circuit;
 
     /// <summary>Clusters that answer while this one has no endpoint that is fit, in this order. Their own are not asked.</summary>
     public ClusterState[] Failover
@@ -127,9 +131,8 @@ internal partial class ClusterState
             var since = old.Endpoints.Length == 0 ? 0 : _time.GetTimestamp();
             var next = _models.Next(old, config, endpoints, (endpoint, target) => Create(endpoint, target, leastPass, since), out gone);
             Forget(gone);
-            Circuit.Limits = config.Limits;
+            _circuit?.Limits = config.Limits;
             Publish(next);
-            Upstream.Total.Set(next.Endpoints.Length);
             if (old.Config.HealthCheck != config.HealthCheck || (_checker is null && config.HealthCheck is not null))
             {
                 _checker?.Dispose();
@@ -168,6 +171,30 @@ internal partial class ClusterState
         _metrics.Upstreams.Remove(_model.Config.Name);
         _metrics.Retries.Remove(_model.Config.Name);
         _metrics.Mirrors.Remove(_model.Config.Name);
+    }
+
+    private CircuitBreaker Activate()
+    {
+        lock (_writer)
+        {
+            var config = _model.Config;
+            _circuit ??= new CircuitBreaker(_metrics.Upstreams.For(config.Name), _time.TimestampFrequency, _random)
+            {
+                Limits = config.Limits,
+            };
+            ReportEndpoints();
+            return _circuit;
+        }
+    }
+
+    private void ReportEndpoints()
+    {
+        if (_circuit?.Metrics is { } series)
+        {
+            series.Total.Set(_model.Endpoints.Length);
+            series.Healthy.Set(_model.Healthy);
+            series.Ejected.Set(_out.Count);
+        }
     }
 
     private static double LeastPass(EndpointLoad[] loads)

@@ -5,7 +5,7 @@ using Konsul.Mesh.Proxy.Core.Routing;
 namespace Konsul.Mesh.Proxy.Core.Management;
 
 /// <summary>From the clusters of one snapshot to those of the next: what did not change is not touched, and costs a reference comparison.</summary>
-internal sealed class ClusterCompiler(Func<Cluster, string, RoutedCluster> create)
+internal sealed class ClusterCompiler(Func<Cluster, ProxySnapshot, RoutedCluster> create)
 {
     public ImmutableDictionary<string, RoutedCluster> Next(EngineModel old, ProxySnapshot next)
     {
@@ -19,7 +19,7 @@ internal sealed class ClusterCompiler(Func<Cluster, string, RoutedCluster> creat
         {
             if (!clusters.ContainsKey(name))
             {
-                clusters[name] = create(config, next.Service);
+                clusters[name] = create(config, next);
             }
         }
 

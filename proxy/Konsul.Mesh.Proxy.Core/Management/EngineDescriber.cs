@@ -45,9 +45,9 @@ internal static class EngineDescriber
         {
             Balancing = BalancingNames.Of(config.Balancing.Algorithm),
             Panic = model.Panic,
-            Requests = cluster.Circuit.Requests,
-            Waiting = cluster.Circuit.Waiting,
-            Connections = cluster.Circuit.Connections,
+            Requests = cluster.ActiveCircuit?.Requests ?? 0,
+            Waiting = cluster.ActiveCircuit?.Waiting ?? 0,
+            Connections = cluster.ActiveCircuit?.Connections ?? 0,
         };
     }
 

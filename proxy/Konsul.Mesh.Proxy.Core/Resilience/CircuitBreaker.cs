@@ -26,6 +26,8 @@ internal sealed class CircuitBreaker(UpstreamSeries metrics, long frequency, IRa
         }
     }
 
+    public UpstreamSeries Metrics => metrics;
+
     public int Requests => Volatile.Read(ref _requests);
 
     public int Waiting => Volatile.Read(ref _waiting);

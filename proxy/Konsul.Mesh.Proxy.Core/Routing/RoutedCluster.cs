@@ -12,8 +12,8 @@ namespace Konsul.Mesh.Proxy.Core.Routing;
 /// <summary>A cluster as the destination that clients address: its route table may send their requests to other clusters.</summary>
 internal sealed class RoutedCluster(
     Cluster config, string sourceService, MeshDialer dialer, IdentityState identity, ProxyEngineOptions options,
-    MeshMetrics metrics, TimeProvider time, IRandom random, ILogger log)
-    : ClusterState(config, sourceService, dialer, identity, options, metrics, time, random, log)
+    MeshMetrics metrics, TimeProvider time, IRandom random, ILogger log, bool deferMetrics = false)
+    : ClusterState(config, sourceService, dialer, identity, options, metrics, time, random, log, deferMetrics)
 {
     private volatile RouteTableModel? _routes;
 

@@ -9,7 +9,7 @@ namespace Konsul.Mesh.Proxy.Core.Listeners.Capture;
 /// Gives an instance that captured connections name by its address a cluster of its own. Clusters are created on first use, because a
 /// sidecar knows every pod of its namespace and calls few of them.
 /// </summary>
-internal sealed class DirectInstances(Func<Cluster, string, RoutedCluster> create)
+internal sealed class DirectInstances(Func<Cluster, ProxySnapshot, RoutedCluster> create)
 {
     private readonly Lock _lock = new();
     private readonly ConcurrentDictionary<IPEndPoint, RoutedCluster> _used = new();
@@ -29,7 +29,7 @@ internal sealed class DirectInstances(Func<Cluster, string, RoutedCluster> creat
         {
             if (!_used.TryGetValue(destination, out cluster) && Describe(destination) is var (config, endpoint))
             {
-                cluster = create(config, _snapshot.Service);
+                cluster = create(config, _snapshot);
                 cluster.Update(config, [endpoint]);
                 _used[destination] = cluster;
             }

@@ -99,6 +99,19 @@ public sealed class PodPortsTests : IAsyncLifetime
         Assert.Contains("(UH)", await response.Content.ReadAsStringAsync(), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task UpstreamMetrics_OfAPod_AppearWithTheFirstCall()
+    {
+        await StartAsync(Sidecar.Patient);
+        await _web.MustApplyAsync(s => s with { Inbound = _pod.Engine.Current.Inbound });
+        using var client = Sidecar.Client(await UpstreamAsync("api"));
+        Assert.Empty(_web.MetricLines("konsul_proxy_upstream_healthy"));
+
+        await client.GetStringAsync("/");
+
+        Assert.EndsWith("} 1", Assert.Single(_web.MetricLines("konsul_proxy_upstream_healthy")).TrimEnd(), StringComparison.Ordinal);
+    }
+
     private InboundPort Port(string service, int port, ServiceProtocol protocol) =>
         new(ServiceSni.ForService(service, "dc1", _certs.Id(service).TrustDomain), port, protocol);
 
