@@ -56,7 +56,7 @@ internal sealed class ClusterReconciler : IReconciler
         var now = _time.GetUtcNow();
         foreach (var cluster in _clusters.All)
         {
-            var status = cluster.Namespace() != _namespace ? ClusterStatus.Ignored(cluster, $"must be in the namespace {_namespace}", now)
+            var status = cluster.Namespace() != _namespace ? ClusterStatus.Ignored(cluster, $"must be in namespace {_namespace}", now)
                 : active is null || cluster.Uid() != active.Uid() ? ClusterStatus.Ignored(cluster, "an older KonsulCluster is in force", now)
                 : set is null ? ClusterStatus.Ignored(cluster, $"the chart's StatefulSet {ServerSet.Name} was not found", now)
                 : ClusterStatus.Of(active, set, waiting, now);
@@ -71,7 +71,8 @@ internal sealed class ClusterReconciler : IReconciler
         V1StatefulSet live;
         try
         {
-            live = await _kubernetes.AppsV1.ReadNamespacedStatefulSetAsync(ServerSet.Name, _namespace, cancellationToken: cancellationToken);
+            live = await _kubernetes.AppsV1.ReadNamespacedStatefulSetAsync(
+                ServerSet.Name, _namespace, cancellationToken: cancellationToken);
         }
         catch (HttpOperationException e) when (e.Response.StatusCode == HttpStatusCode.NotFound)
         {

@@ -5,7 +5,7 @@ using Konsul.Mesh.Kubernetes.Runtime;
 
 namespace Konsul.Mesh.Kubernetes.Clusters;
 
-/// <summary>The spec of a KonsulCluster, which the API server has checked against the CRD. Unset fields keep the release's values.</summary>
+/// <summary>The spec of a KonsulCluster, already checked against the CRD. Unset fields keep the release's values.</summary>
 internal sealed class ClusterSpec(JsonObject? spec)
 {
     public static readonly ResourceType Type = new("konsul.io", "v1alpha1", "konsulclusters");

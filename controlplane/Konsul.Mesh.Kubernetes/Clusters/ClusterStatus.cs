@@ -5,7 +5,7 @@ using Konsul.Mesh.Kubernetes.Runtime;
 
 namespace Konsul.Mesh.Kubernetes.Clusters;
 
-/// <summary>Builds the status of a KonsulCluster. Applied: no field is left out. Ready: the servers have reached the applied spec.</summary>
+/// <summary>The status of a KonsulCluster. Applied: no field is left out. Ready: the servers have reached the applied spec.</summary>
 internal static class ClusterStatus
 {
     public static JsonObject Ignored(CustomResource cluster, string why, DateTimeOffset now) => new()
@@ -49,7 +49,8 @@ internal static class ClusterStatus
     private static JsonObject Condition(CustomResource cluster, string type, bool holds, string reason, string message, DateTimeOffset now)
     {
         var status = holds ? "True" : "False";
-        var same = (cluster.Status?["conditions"] as JsonArray)?.FirstOrDefault(c => (string?)c?["type"] == type && (string?)c["status"] == status);
+        var same = (cluster.Status?["conditions"] as JsonArray)
+            ?.FirstOrDefault(c => (string?)c?["type"] == type && (string?)c["status"] == status);
         return new JsonObject
         {
             ["type"] = type,
@@ -57,7 +58,8 @@ internal static class ClusterStatus
             ["reason"] = reason,
             ["message"] = message,
             ["observedGeneration"] = cluster.Generation(),
-            ["lastTransitionTime"] = (string?)same?["lastTransitionTime"] ?? now.UtcDateTime.ToString("s", CultureInfo.InvariantCulture) + "Z",
+            ["lastTransitionTime"] = (string?)same?["lastTransitionTime"]
+                ?? now.UtcDateTime.ToString("s", CultureInfo.InvariantCulture) + "Z",
         };
     }
 }

@@ -47,7 +47,8 @@ internal sealed record ServerSet(Release Release, string Namespace)
             Replicas = replicas,
             Members = state?.Members ?? 0,
             IsRemoving = state?.Removing ?? false,
-            Env = (container.Env ?? []).Where(e => state?.Env.Contains(e.Name) == true).ToImmutableSortedDictionary(e => e.Name, e => e.Value),
+            Env = (container.Env ?? []).Where(e => state?.Env.Contains(e.Name) == true)
+                .ToImmutableSortedDictionary(e => e.Name, e => e.Value),
             HasVolumes = set.Spec.VolumeClaimTemplates is { Count: > 0 },
             HasJoinAddresses = container.Args?.Any(a => a.StartsWith("--retry-join=", StringComparison.Ordinal)) ?? false,
             ReadyReplicas = set.Status?.ReadyReplicas ?? 0,
@@ -81,7 +82,11 @@ internal sealed record ServerSet(Release Release, string Namespace)
         var state = JsonSerializer.Serialize(new State(next.Members, next.IsRemoving, [.. next.Env.Keys]), JsonSerializerOptions.Web);
         return new JsonObject
         {
-            ["metadata"] = new JsonObject { ["resourceVersion"] = resourceVersion, ["annotations"] = new JsonObject { [StateKey] = state } },
+            ["metadata"] = new JsonObject
+            {
+                ["resourceVersion"] = resourceVersion,
+                ["annotations"] = new JsonObject { [StateKey] = state },
+            },
             ["spec"] = spec,
         };
     }

@@ -23,7 +23,8 @@ public sealed class ChartReleaseTests(ApiServer server) : IDisposable
             """));
         await KubectlAsync("create", "-f", Path.Combine(Chart.Folder, "definitions", "konsulclusters.yaml"));
 
-        Assert.DoesNotContain("Warning", await HelmAsync("install", "konsul", Chart.Folder, $"--set={Everything}"), StringComparison.Ordinal);
+        var installed = await HelmAsync("install", "konsul", Chart.Folder, $"--set={Everything}");
+        Assert.DoesNotContain("Warning", installed, StringComparison.Ordinal);
         await KubectlAsync("apply", "--server-side", "--force-conflicts", "--field-manager=konsul-controller", "-f", Write("""
             {apiVersion: v1, kind: Secret, metadata: {name: konsul-webhook-tls}, data: {tls.crt: Y2VydA==}}
             ---
@@ -40,7 +41,8 @@ public sealed class ChartReleaseTests(ApiServer server) : IDisposable
         var after = await ReadAsync();
         Assert.All(before.Objects.Where(o => o["data"] is not null), secret =>
             Assert.True(JsonNode.DeepEquals(secret["data"], after[Chart.Id(secret)]["data"]), $"{Chart.Id(secret)} changed"));
-        Assert.Equal("Y2VydA==", (string?)after["MutatingWebhookConfiguration/konsul-injector"]["webhooks"]![1]!["clientConfig"]!["caBundle"]);
+        var webhook = after["MutatingWebhookConfiguration/konsul-injector"]["webhooks"]![1]!;
+        Assert.Equal("Y2VydA==", (string?)webhook["clientConfig"]!["caBundle"]);
         Assert.Equal(5, (int?)after["StatefulSet/konsul-server"]["spec"]!["replicas"]);
         Assert.Contains("KONSUL_LOG_LEVEL", Template(after, "StatefulSet/konsul-server"), StringComparison.Ordinal);
         Assert.Equal(

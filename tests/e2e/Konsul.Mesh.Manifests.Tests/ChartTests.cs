@@ -71,7 +71,8 @@ public sealed partial class ChartTests
     {
         var chart = await Chart.RenderAsync();
 
-        var defined = Directory.GetFiles(Path.Combine(Chart.Folder, "definitions")).Select(Path.GetFileNameWithoutExtension).Order().ToList();
+        var defined = Directory.GetFiles(Path.Combine(Chart.Folder, "definitions"))
+            .Select(Path.GetFileNameWithoutExtension).Order().ToList();
         var watched = chart["ClusterRole/konsul-controller"]["rules"]!.AsArray().First(r => (string?)r!["apiGroups"]![0] == "konsul.io")!;
         var validated = chart["ValidatingWebhookConfiguration/konsul-validator"]["webhooks"]![0]!["rules"]![0]!;
 
@@ -106,7 +107,8 @@ public sealed partial class ChartTests
         var keys = charts.Where(_ => program == "konsul-server")
             .SelectMany(c => Chart.Parse((string)c["ConfigMap/konsul-server"]["data"]!["konsul-server.yaml"]!).Single().AsObject());
 
-        await using var help = ProgramProcess.Start(program, Programs.In(Programs.Folder, program), [.. arguments[false].Distinct(), "--help"]);
+        await using var help = ProgramProcess.Start(
+            program, Programs.In(Programs.Folder, program), [.. arguments[false].Distinct(), "--help"]);
 
         Assert.Equal(0, await help.WaitForExitAsync(TimeSpan.FromMinutes(2)));
         var known = Flag().Matches(help.Output).Select(match => match.Value[2..]).ToHashSet();
@@ -130,7 +132,8 @@ public sealed partial class ChartTests
         var generated = Directory.GetFiles(folder.Path).Select(file => Path.GetFileName(file)).ToList();
         var listed = Strings(Chart.Parse(File.ReadAllText(ManifestFiles.At("base/kustomization.yaml"))).Single()["resources"]);
         Assert.Equal(listed.Order(), generated.Append("namespace.yaml").Order());
-        Assert.All(generated, file => Assert.Equal(File.ReadAllText(folder.File(file)), File.ReadAllText(ManifestFiles.At($"base/{file}"))));
+        Assert.All(
+            generated, file => Assert.Equal(File.ReadAllText(folder.File(file)), File.ReadAllText(ManifestFiles.At($"base/{file}"))));
     }
 
     [Fact]

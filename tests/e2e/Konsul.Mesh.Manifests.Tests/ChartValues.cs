@@ -1,6 +1,6 @@
 namespace Konsul.Mesh.Manifests.Tests;
 
-/// <summary>Each value of the chart, with an object and the text that it must put there. The rows of a group are rendered together.</summary>
+/// <summary>Each value of the chart, with an object and the text that it must put there. A group is rendered at once.</summary>
 internal static class ChartValues
 {
     /// <summary>As the expected text: the object is not rendered.</summary>
@@ -42,7 +42,8 @@ internal static class ChartValues
             ("meshGateway.advertiseAddress=192.0.2.7", Mesh, "--service-address=192.0.2.7"),
             ("ingressGateway.enabled=true", Ingress, "--kind=ingress,--service=ingress-gateway"),
             ("ingressGateway.replicas=7", Ingress, "replicas:7"),
-            ("ingressGateway.ports[0].name=db,ingressGateway.ports[0].port=54,ingressGateway.ports[0].targetPort=5432", Ingress, "0.0.0.0:5432"),
+            ("ingressGateway.ports[0].name=db,ingressGateway.ports[0].port=54,ingressGateway.ports[0].targetPort=5432",
+                Ingress, "0.0.0.0:5432"),
             ("ingressGateway.tlsSecret=edge", Ingress, "secretName:edge"),
             ("redis.enabled=true", Injector, "address: konsul-redis.mesh.svc:6379"),
             ("redis.image=valkey:8", "Deployment/konsul-redis", "image:valkey:8"),
@@ -112,7 +113,8 @@ internal static class ChartValues
         ($"{values}.autoscaling.enabled=true", $"Deployment/{name}", "spec:{strategy:{rollingUpdate:{maxSurge:25%,maxUnavailable:0}}"),
         ($"{values}.autoscaling.minReplicas=3", $"HorizontalPodAutoscaler/{name}", "minReplicas:3"),
         ($"{values}.autoscaling.maxReplicas=9", $"HorizontalPodAutoscaler/{name}", "maxReplicas:9"),
-        ($"{values}.autoscaling.targetCPUUtilizationPercentage=55", $"HorizontalPodAutoscaler/{name}", "cpu,target:{type:Utilization,averageUtilization:55"),
+        ($"{values}.autoscaling.targetCPUUtilizationPercentage=55", $"HorizontalPodAutoscaler/{name}",
+            "cpu,target:{type:Utilization,averageUtilization:55"),
         ($"{values}.autoscaling.targetMemoryUtilizationPercentage=66", $"HorizontalPodAutoscaler/{name}", "averageUtilization:66"),
     ];
 }

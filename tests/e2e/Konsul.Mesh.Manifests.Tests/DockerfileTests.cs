@@ -96,7 +96,8 @@ public sealed partial class DockerfileTests
         Assert.Equal(
             ["controlplane/Konsul.Mesh.Server", "controlplane/Konsul.Mesh.Kubernetes", "cli/Konsul.Mesh.Cli"],
             PublishedProject().Matches(build).Select(match => match.Groups[1].Value));
-        Assert.Contains("/out/app /out/server/konsul-server /out/controller/konsul-controller /out/ctl/konsulctl", build, StringComparison.Ordinal);
+        Assert.Contains(
+            "/out/app /out/server/konsul-server /out/controller/konsul-controller /out/ctl/konsulctl", build, StringComparison.Ordinal);
     }
 
     [Fact]

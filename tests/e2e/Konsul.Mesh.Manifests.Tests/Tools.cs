@@ -12,9 +12,11 @@ internal static class Tools
         Assert.SkipWhen(missing.Length > 0, $"not installed: {string.Join(", ", missing)}");
     }
 
-    public static async Task<(int Code, string Output)> RunAsync(string tool, string[] arguments, Dictionary<string, string>? environment = null)
+    public static async Task<(int Code, string Output)> RunAsync(
+        string tool, string[] arguments, Dictionary<string, string>? environment = null)
     {
-        await using var process = ProgramProcess.Start(tool, Programs.Find(tool)!, arguments, environment, ManifestFiles.At("check"));
+        await using var process = ProgramProcess.Start(
+            tool, Programs.Find(tool)!, arguments, environment, ManifestFiles.At("check"));
         return (await process.WaitForExitAsync(TimeSpan.FromMinutes(5)), process.Output);
     }
 }

@@ -8,13 +8,20 @@ namespace Konsul.Mesh.Kubernetes.Tests.Clusters;
 
 public sealed class ClusterSpecTests
 {
-    private static readonly ServerSet Running =
-        new(ServerScalerTests.Installed, "mesh") { Replicas = 3, Members = 3, ReadyReplicas = 3, IsRolledOut = true, HasJoinAddresses = true };
+    private static readonly ServerSet Running = new(ServerScalerTests.Installed, "mesh")
+    {
+        Replicas = 3,
+        Members = 3,
+        ReadyReplicas = 3,
+        IsRolledOut = true,
+        HasJoinAddresses = true,
+    };
 
     [Theory]
     [InlineData("""{"datacenter": "west"}""", "spec.datacenter")]
     [InlineData("""{"agent": {"mode": "daemonset"}}""", "spec.agent.mode")]
-    [InlineData("""{"agent": {"sidecar": {"resources": {"requests": {"cpu": 2}, "limits": {"cpu": "1"}}}}}""", "spec.agent.sidecar.resources")]
+    [InlineData("""{"agent": {"sidecar": {"resources": {"requests": {"cpu": 2}, "limits": {"cpu": "1"}}}}}""",
+        "spec.agent.sidecar.resources")]
     [InlineData("""{"mesh": {"mTLS": false}}""", "spec.mesh.mTLS")]
     [InlineData("""{"federation": {"enabled": true}}""", "spec.federation.enabled")]
     [InlineData("""{"federation": {"primaryDatacenter": "west"}}""", "spec.federation.primaryDatacenter")]
@@ -39,7 +46,8 @@ public sealed class ClusterSpecTests
         cluster.Status = ClusterStatus.Of(cluster, growing, null, DateTimeOffset.UnixEpoch);
 
         Assert.Equal(
-            ["all fields are applied", "3 of 5 servers are ready"], cluster.Status["conditions"]!.AsArray().Select(c => (string?)c!["message"]));
+            ["all fields are applied", "3 of 5 servers are ready"],
+            cluster.Status["conditions"]!.AsArray().Select(c => (string?)c!["message"]));
         Assert.True(JsonNode.DeepEquals(cluster.Status, ClusterStatus.Of(cluster, growing, null, DateTimeOffset.UnixEpoch.AddHours(1))));
     }
 
@@ -79,7 +87,7 @@ public sealed class ClusterSpecTests
 
     private static CustomResource Cluster(string spec, string ns = "mesh", string name = "konsul", int day = 0) => new()
     {
-        Metadata = new V1ObjectMeta { Name = name, NamespaceProperty = ns, Generation = 1, CreationTimestamp = DateTime.UnixEpoch.AddDays(day) },
+        Metadata = new() { Name = name, NamespaceProperty = ns, Generation = 1, CreationTimestamp = DateTime.UnixEpoch.AddDays(day) },
         Spec = JsonNode.Parse(spec)!.AsObject(),
     };
 }

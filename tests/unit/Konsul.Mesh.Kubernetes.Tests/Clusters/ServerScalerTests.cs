@@ -193,9 +193,15 @@ public sealed class ServerScalerTests : IDisposable
             var body = "";
             if (request.Method == HttpMethod.Get)
             {
-                body = request.RequestUri!.AbsolutePath == "/v1/operator/raft/configuration"
-                    ? $$"""{"Servers": [{{string.Join(',', Members.Select(i => $$"""{"ID": "{{i}}", "Node": "konsul-server-{{i}}"}"""))}}]}"""
-                    : $$"""{"Servers": { {{string.Join(',', Members.Select(i => $$""" "{{i}}": {"ID": "{{i}}", "Name": "konsul-server-{{i}}"}"""))}} } }""";
+                var (raft, autopilot) = (new JsonArray(), new JsonObject());
+                foreach (var id in Members)
+                {
+                    raft.Add(new JsonObject { ["ID"] = $"{id}", ["Node"] = ServerSet.PodName(id) });
+                    autopilot[$"{id}"] = new JsonObject { ["ID"] = $"{id}", ["Name"] = ServerSet.PodName(id) };
+                }
+
+                var isRaft = request.RequestUri!.AbsolutePath == "/v1/operator/raft/configuration";
+                body = new JsonObject { ["Servers"] = isRaft ? (JsonNode)raft : autopilot }.ToJsonString();
             }
             else if (Refuses)
             {
