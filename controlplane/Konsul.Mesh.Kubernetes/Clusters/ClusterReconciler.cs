@@ -57,7 +57,7 @@ internal sealed class ClusterReconciler : IReconciler
         foreach (var cluster in _clusters.All)
         {
             var status = cluster.Namespace() != _namespace ? ClusterStatus.Ignored(cluster, $"must be in namespace {_namespace}", now)
-                : active is null || cluster.Uid() != active.Uid() ? ClusterStatus.Ignored(cluster, "an older KonsulCluster is in force", now)
+                : active is null || cluster.Uid() != active.Uid() ? ClusterStatus.Ignored(cluster, "an older KonsulCluster applies", now)
                 : set is null ? ClusterStatus.Ignored(cluster, $"the chart's StatefulSet {ServerSet.Name} was not found", now)
                 : ClusterStatus.Of(active, set, waiting, now);
             if (!JsonNode.DeepEquals(status, cluster.Status))

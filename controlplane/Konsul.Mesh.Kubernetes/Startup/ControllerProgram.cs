@@ -33,7 +33,8 @@ internal static class ControllerProgram
         var cache = new ClusterCache();
         var synced = context.Readiness.Add("cache", "listing Kubernetes resources");
         List<IReconciler> reconcilers = [];
-        var clusters = new ClusterReconciler(kubernetes, cache, server, settings.Namespace, time, loggers.CreateLogger<ClusterReconciler>());
+        var clusters = new ClusterReconciler(
+            kubernetes, cache, server, settings.Namespace, time, loggers.CreateLogger<ClusterReconciler>());
         reconcilers.Add(clusters);
         injectorConfig.Overlay = clusters.Overlay;
 
