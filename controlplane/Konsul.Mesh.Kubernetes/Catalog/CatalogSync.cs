@@ -6,7 +6,8 @@ namespace Konsul.Mesh.Kubernetes.Catalog;
 
 /// <summary>Keeps the pods of the meshed namespaces in the catalog. Events drive the writes; rereading the catalog repairs drift.</summary>
 internal sealed class CatalogSync(
-    ClusterCache cache, MeshedNamespaces meshed, ServerClient server, Action<SyncWarning> warn, TimeProvider time, ILogger log) : IReconciler
+    ClusterCache cache, MeshedNamespaces meshed, ServerClient server, Action<SyncWarning> warn, TimeProvider time, ILogger log)
+    : IReconciler
 {
     public async Task RunAsync(CancellationToken cancellationToken)
     {

@@ -61,7 +61,7 @@ internal sealed class PodAnnotations(V1Pod pod, Action<SyncWarning> warn)
         return own ?? (ofServices.Contains(Strict) ? Strict : ofServices.Contains(Permissive) ? Permissive : ofNamespace);
     }
 
-    /// <summary>The labels as instance metadata. Keys that start with "konsul" are left out: they would override the controller's.</summary>
+    /// <summary>The labels as instance metadata. Keys that start with "konsul" are the controller's, and are left out.</summary>
     public SortedDictionary<string, string> Labels() => new(
         (pod.Labels() ?? new Dictionary<string, string>())
             .Where(label => label.Key.Length <= MaxKeyLength && !label.Key.StartsWith("konsul", StringComparison.OrdinalIgnoreCase))

@@ -44,11 +44,11 @@ internal sealed class PodTranslator
 
     private List<CatalogRecord> Records()
     {
-        var (tags, labels) = (_annotations.Tags(), _annotations.Labels());
+        var (ns, tags, labels) = (_pod.Namespace(), _annotations.Tags(), _annotations.Labels());
         var records = new List<CatalogRecord>();
         foreach (var target in Targets())
         {
-            var instance = new CatalogService(target.Name, target.Name, _pod.Namespace()) { Port = target.Port, Tags = tags, Meta = labels };
+            var instance = new CatalogService(target.Name, target.Name, ns) { Port = target.Port, Tags = tags, Meta = labels };
             records.AddRange(instance, Check(instance, target.Problem));
             if (HasSidecar && Proxy(instance, target.Protocol) is var proxy)
                 records.AddRange(proxy, Check(proxy, target.Problem));
@@ -72,8 +72,8 @@ internal sealed class PodTranslator
 
         foreach (var port in ports.Where(p => p.Name != _identity && _addresses.Count > 0))
         {
-            if (HasSidecar && targets.Find(t => t.Name == CatalogService.ProxyName(port.Name) || port.Name == CatalogService.ProxyName(t.Name))
-                is { } other)
+            var other = targets.Find(t => t.Name == CatalogService.ProxyName(port.Name) || port.Name == CatalogService.ProxyName(t.Name));
+            if (HasSidecar && other is not null)
                 _warn(SyncWarning.On(_pod, "NotRegistered", $"Service name \"{port.Name}\" conflicts with \"{other.Name}\" and its proxy"));
             else
                 targets.Add(port);
@@ -87,7 +87,9 @@ internal sealed class PodTranslator
         var listed = _listed.FindAll(l => l.Endpoint.Service == service.Name());
 
         // A new pod is in no slice yet, and the slice will say the same.
-        var ready = listed.Count > 0 ? listed.Exists(l => l.Endpoint.Ready) : service.Spec.PublishNotReadyAddresses == true || _pod.IsReady();
+        var ready = listed.Count > 0
+            ? listed.Exists(l => l.Endpoint.Ready)
+            : service.Spec.PublishNotReadyAddresses == true || _pod.IsReady();
         foreach (var (qualified, port) in service.CatalogPorts())
         {
             var name = QualifiedName.NameOf(qualified);

@@ -30,7 +30,7 @@ internal sealed record RecordChange(string Verb, RecordKey Key, byte[] Json)
             "Check" => new JsonObject { ["Node"] = node, ["CheckID"] = Key.Id, ["Namespace"] = Key.Namespace },
             _ => new JsonObject { ["Node"] = node },
         };
-        var operation = new JsonObject { ["Verb"] = Verb, [Key.Kind] = record };
+        var operation = new JsonObject { [nameof(Verb)] = Verb, [Key.Kind] = record };
         if (Key.Kind == "Service")
             operation["Node"] = node;
         return new JsonObject { [Key.Kind] = operation };

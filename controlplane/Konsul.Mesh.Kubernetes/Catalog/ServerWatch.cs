@@ -13,7 +13,7 @@ internal sealed class ServerWatch(ServerClient server, TimeProvider time, ILogge
     /// <summary>A pause after reading a list, which keeps the cost of rereading it independent of its length.</summary>
     public static TimeSpan PauseAfter(int items) => TimeSpan.FromMilliseconds(1000 + (5 * items));
 
-    /// <summary>Passes each response to the handler, which returns how long to pause. A failure of either is retried. Returns when canceled.</summary>
+    /// <summary>Until canceled, passes each response to the handler, which returns how long to pause. Failures are retried.</summary>
     public async Task RunAsync(string path, Func<JsonNode, Task<TimeSpan>> handler, CancellationToken cancellationToken)
     {
         var (index, failures) = (0UL, 0);

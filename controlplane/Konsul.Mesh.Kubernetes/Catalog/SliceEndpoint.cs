@@ -9,7 +9,8 @@ internal sealed record SliceEndpoint(string Service, string Pod, string? PodUid,
 
     public static IEnumerable<SliceEndpoint> Of(V1EndpointSlice? slice) => slice is not null
         ? from endpoint in slice.Endpoints ?? []
-          where endpoint.TargetRef is { Kind: "Pod", Name: not null } pod && (pod.NamespaceProperty ?? slice.Namespace()) == slice.Namespace()
+          where endpoint.TargetRef is { Kind: "Pod", Name: not null } pod
+              && (pod.NamespaceProperty ?? slice.Namespace()) == slice.Namespace()
           let ready = endpoint.Conditions is not ({ Ready: false } or { Terminating: true })
           select new SliceEndpoint(ServiceOf(slice), endpoint.TargetRef.Name, endpoint.TargetRef.Uid, ready, endpoint.Zone)
         : [];

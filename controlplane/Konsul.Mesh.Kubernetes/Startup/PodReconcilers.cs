@@ -27,8 +27,9 @@ internal static class PodReconcilers
             new RedisSecretPublisher(
                 cache.Namespaces, meshed, settings.Namespace, () => injector.Current.Redis.PasswordSecret, client, time, trust),
         ];
-        return settings.TokenFile is null
-            ? always
-            : [.. always, new LoginSetup(server, settings.Namespace, time, trust), new TokenReaper(cache.Pods, client, server, time, trust)];
+        if (settings.TokenFile is null)
+            return always;
+        var login = new LoginSetup(server, settings.Namespace, time, trust);
+        return [.. always, login, new TokenReaper(cache.Pods, client, server, time, trust)];
     }
 }

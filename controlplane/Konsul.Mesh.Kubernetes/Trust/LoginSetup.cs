@@ -50,7 +50,8 @@ internal sealed class LoginSetup(ServerClient server, string ns, TimeProvider ti
                 ["VerifyPod"] = true,
             },
         };
-        await PutAsync("auth-method", method, await server.GetAsync($"/v1/acl/auth-method/{SidecarDefaults.AuthMethod}", cancellationToken));
+        var existing = await server.GetAsync($"/v1/acl/auth-method/{SidecarDefaults.AuthMethod}", cancellationToken);
+        await PutAsync("auth-method", method, existing);
         var exclusions = ServiceFacts.ReservedNames.Prepend("").Select(name => $"pod.service != \"{name}\"");
         await BindAsync("pods", string.Join(" and ", exclusions), "service", "${pod.service}");
 

@@ -39,7 +39,8 @@ internal sealed class RedisSecretPublisher(
 
     private async Task CopyAsync(string ns, CancellationToken cancellationToken)
     {
-        if (secretName() is not { Length: > 0 } name || ns == release || !meshed.Contains(ns) || ManagedObjects.IsGone(namespaces.Get("", ns)))
+        if (secretName() is not { Length: > 0 } name || ns == release || !meshed.Contains(ns)
+            || ManagedObjects.IsGone(namespaces.Get("", ns)))
             return;
         var source = await client.CoreV1.ReadNamespacedSecretAsync(name, release, cancellationToken: cancellationToken);
         if (source.Data is null || !source.Data.TryGetValue(Key, out var password))

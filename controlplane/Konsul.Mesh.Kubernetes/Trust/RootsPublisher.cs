@@ -13,11 +13,12 @@ internal sealed class RootsPublisher(
     TimeProvider time, ILogger log) : IReconciler
 {
     private const int Workers = 4;
+    private static readonly ResourceType ConfigMaps = new("", "v1", "configmaps") { Name = SidecarDefaults.RootsConfigMap };
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         var (queue, published) = (new WorkQueue<string>("Publishing the CA roots", time, log), new ResourceCache<V1ConfigMap>());
-        var informer = new Informer<V1ConfigMap>(client, new("", "v1", "configmaps") { Name = SidecarDefaults.RootsConfigMap }, published, time, log);
+        var informer = new Informer<V1ConfigMap>(client, ConfigMaps, published, time, log);
         string? bundle = null;
         published.Changed += (old, now) => queue.Add((now ?? old).Namespace());
         namespaces.Changed += OnNamespace;
@@ -28,7 +29,8 @@ internal sealed class RootsPublisher(
             new ServerWatch(server, time, log).RunAsync("/v1/connect/ca/roots", async body =>
             {
                 await informer.Synced.WaitAsync(cancellationToken);
-                var roots = body["Roots"]!.AsArray().Select(root => $"{((string)root!["RootCert"]!).Trim()}\n").Order(StringComparer.Ordinal);
+                var roots = body["Roots"]!.AsArray().Select(root => $"{((string)root!["RootCert"]!).Trim()}\n")
+                    .Order(StringComparer.Ordinal);
                 if (string.Concat(roots) is { Length: > 0 } latest && Interlocked.Exchange(ref bundle, latest) != latest)
                 {
                     foreach (var ns in namespaces.All)
@@ -51,9 +53,9 @@ internal sealed class RootsPublisher(
                 || copy?.Data?.Contains(new(SidecarDefaults.RootsKey, roots)) == true)
                 return;
             var map = new V1ConfigMap { Data = new Dictionary<string, string> { [SidecarDefaults.RootsKey] = roots } };
+            var patch = await ManagedObjects.ApplyPatchAsync(client, map, SidecarDefaults.RootsConfigMap, token);
             await client.CoreV1.PatchNamespacedConfigMapAsync(
-                await ManagedObjects.ApplyPatchAsync(client, map, SidecarDefaults.RootsConfigMap, token), SidecarDefaults.RootsConfigMap, ns,
-                fieldManager: ManagedObjects.Manager, force: true, cancellationToken: token);
+                patch, SidecarDefaults.RootsConfigMap, ns, fieldManager: ManagedObjects.Manager, force: true, cancellationToken: token);
         }
     }
 }

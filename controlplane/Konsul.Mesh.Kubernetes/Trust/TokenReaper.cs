@@ -38,7 +38,8 @@ internal sealed class TokenReaper(ResourceCache<V1Pod> pods, IKubernetes client,
 
         void OnPod(V1Pod? old, V1Pod? now)
         {
-            if (old is not null && new TokenOwner(old.Namespace(), old.Name(), old.Uid()) is var owner && !owner.Is(now) && _tokens.Contains(owner))
+            if (old is not null && new TokenOwner(old.Namespace(), old.Name(), old.Uid()) is var owner
+                && !owner.Is(now) && _tokens.Contains(owner))
                 queue.Add(owner);
         }
     }

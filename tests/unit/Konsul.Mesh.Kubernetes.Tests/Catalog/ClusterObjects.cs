@@ -31,7 +31,8 @@ internal static class ClusterObjects
 
     /// <summary>A Service that selects app=APP, or nothing if APP is null. Its default port is 80, to the container port "web".</summary>
     public static V1Service Service(
-        string name = "api", string? app = "api", string ns = "prod", string clusterIp = "10.96.0.5", V1ServicePort[]? ports = null) => new()
+        string name = "api", string? app = "api", string ns = "prod", string clusterIp = "10.96.0.5", V1ServicePort[]? ports = null) =>
+        new()
         {
             Metadata = Metadata(ns, name),
             Spec = new()

@@ -128,7 +128,8 @@ public sealed class PodTranslatorTests
 
         var node = Assert.IsType<CatalogNode>(Translate(pod, Service(), slice)[0]);
 
-        Assert.Equal(("10.1.0.5", "fd00::5", "eu", "eu-1"), (node.Address, node.TaggedAddresses["lan_ipv6"], node.Meta["region"], node.Meta["zone"]));
+        Assert.Equal(("10.1.0.5", "fd00::5"), (node.Address, node.TaggedAddresses["lan_ipv6"]));
+        Assert.Equal(("eu", "eu-1"), (node.Meta["region"], node.Meta["zone"]));
     }
 
     [Theory]
@@ -141,7 +142,8 @@ public sealed class PodTranslatorTests
     {
         const string Key = Annotations.MutualTlsMode;
         var records = Translate(
-            Pod().Annotated(Key, pod), Service().Annotated(Key, first), Service("second").Annotated(Key, second), Namespace().Annotated(Key, ns));
+            Pod().Annotated(Key, pod), Service().Annotated(Key, first), Service("second").Annotated(Key, second),
+            Namespace().Annotated(Key, ns));
 
         Assert.Equal(mode, OwnProxy(records).Meta.GetValueOrDefault(KubernetesCatalog.MutualTlsModeKey));
     }
@@ -151,7 +153,8 @@ public sealed class PodTranslatorTests
     {
         var pod = Pod().Annotated(Annotations.Upstreams, "db").Annotated(Annotations.ServicePort, "70000");
         var records = Translate(
-            pod, Service("other").Annotated(Annotations.MutualTlsMode, "off"), Namespace().Annotated(Annotations.MutualTlsMode, "permissive"));
+            pod, Service("other").Annotated(Annotations.MutualTlsMode, "off"),
+            Namespace().Annotated(Annotations.MutualTlsMode, "permissive"));
 
         Assert.Equal("strict", OwnProxy(records).Meta[KubernetesCatalog.MutualTlsModeKey]);
         Assert.Equal(
@@ -217,7 +220,8 @@ public sealed class PodTranslatorTests
         new(pod, others.OfType<V1Namespace>().FirstOrDefault(), [.. others.OfType<V1Service>()], [.. others.OfType<V1EndpointSlice>()]),
         _warnings.Add);
 
-    private static CatalogService OwnProxy(IEnumerable<CatalogRecord> records) => records.OfType<CatalogService>().First(s => s.Proxy is not null);
+    private static CatalogService OwnProxy(IEnumerable<CatalogRecord> records) =>
+        records.OfType<CatalogService>().First(s => s.Proxy is not null);
 
     private static IEnumerable<string> Instances(IReadOnlyList<CatalogRecord> records) => records.OfType<CatalogService>()
         .Select(s => $"{s.ID}:{s.Port} {records.OfType<CatalogCheck>().Single(c => c.ServiceID == s.ID).Status}");
