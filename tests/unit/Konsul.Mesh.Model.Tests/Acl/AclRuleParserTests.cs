@@ -99,7 +99,7 @@ public sealed class AclRuleParserTests
     [Fact]
     public void Parse_GlobalManagement_GrantsEverything()
     {
-        var authorizer = AclAuthorizer.Compile(AclRuleParser.Parse(AclPolicy.GlobalManagement.Rules), allowsByDefault: false);
+        var authorizer = AclAuthorizer.Compile(AclRuleParser.Parse(AclPolicy.GlobalManagement), allowsByDefault: false);
 
         Assert.All(Enum.GetValues<AclResource>(), resource => Assert.True(authorizer.AllowsPrefix(resource, AclAccess.Write, "")));
     }
