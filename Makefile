@@ -10,7 +10,7 @@ demo: ## build and run a small mesh step by step (ONCE=1: exit after the steps)
 build: ## compile the solution, with analyzers
 	@dotnet build Konsul.Mesh.sln -c Release -v q -nologo
 
-dist: ## publish konsul-server, konsul-proxy and konsulctl to dist/bin
+dist: ## publish the programs to dist/bin
 	@eng/dist.sh
 
 package: ## build a versioned release tarball with checksums
@@ -58,7 +58,7 @@ test-manifests: ## the Kubernetes manifests, with kustomize and a real API serve
 e2e-transparent: ## transparent proxying in network namespaces (root)
 	@eng/test.sh e2e -- -class '*.TransparentTests'
 
-e2e-k8s: ## traffic between pods while everything restarts (root; CLUSTER=kubeconfig: the current context)
+e2e-k8s: ## the Helm chart and the kustomize manifests on real pods (root; CLUSTER=kubeconfig: the current context)
 	@eng/k8s/e2e.sh
 
 soak: ## random restarts, pauses and partitions on Raft and etcd (root; MINUTES=20 SEED=1)
@@ -87,6 +87,9 @@ bench-control: ## benchmark one server: catalog, blocking queries, DNS
 
 bench-sidecar: ## benchmark sidecars: added latency, faults, many endpoints and connections
 	@eng/bench.sh sidecar
+
+bench-k8s: ## benchmark Kubernetes: install, pod start, enforcement, controller scale (root)
+	@bench/k8s/run
 
 bench-restore: ## benchmark restoring a large snapshot (BEFORE=programs to compare with)
 	@eng/bench.sh restore

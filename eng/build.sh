@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Builds konsul-server, konsul-proxy and konsulctl without analyzers and writes launchers for them to artifacts/programs.
+# Builds the programs without analyzers and writes launchers for them to artifacts/programs.
 # They run on the SDK's runtime; eng/dist.sh publishes standalone programs.
-#   eng/build.sh [SOLUTION]   builds a solution or solution filter that includes the programs
+#   eng/build.sh [SOLUTION]   builds a solution or solution filter and writes launchers for its programs
 #   NO_BUILD=1                only writes the launchers, for an existing Release build
 #   ANALYZERS=true            runs the analyzers, so that a later make build reuses the output
 set -euo pipefail
@@ -19,8 +19,9 @@ fi
 root=$(dotnet --list-runtimes | sed -nE '/^Microsoft\.AspNetCore\.App /s|.* \[(.*)/shared/.*|\1|p' | tail -n 1)
 quote() { printf "'%s'" "${1//\'/\'\\\'\'}"; }
 mkdir -p artifacts/programs
-for pair in Server=konsul-server Proxy=konsul-proxy Cli=konsulctl; do
+for pair in Server=konsul-server Proxy=konsul-proxy Cli=konsulctl Kubernetes=konsul-controller; do
   program=$PWD/artifacts/bin/Konsul.Mesh.${pair%=*}/release/${pair#*=} launcher=artifacts/programs/${pair#*=}
+  [ -z "${1:-}" ] || grep -q "Konsul.Mesh.${pair%=*}.csproj" "$1" || continue
   [ -x "$program" ] || { echo "build: $program is missing" >&2; exit 1; }
   printf '#!/bin/sh\nexport DOTNET_ROOT=%s\nexec %s "$@"\n' "$(quote "$root")" "$(quote "$program")" >"$launcher.$$"
   chmod +x "$launcher.$$"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# make dist: publishes konsul-server, konsul-proxy and konsulctl to dist/bin, each as one self-contained file.
+# make dist: publishes konsul-server, konsul-proxy, konsul-controller and konsulctl to dist/bin, each as one self-contained file.
 # Does nothing if the sources, the commit and the SDK are unchanged. Directory.Build.props describes the Dist* properties.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -20,7 +20,7 @@ fingerprint() {
     echo "$rid $linker $(dotnet --version) ${SourceRevisionId:-}"
     [ ! -e .git ] || git rev-parse HEAD 2>/dev/null || true
     find core ca proxy controlplane cli Directory.* global.json eng/dist.sh -type f ! -name '*.md' -exec cksum {} + | sort
-    cksum dist/bin/{konsul-server,konsul-proxy,konsulctl} 2>/dev/null || true
+    cksum dist/bin/{konsul-server,konsul-proxy,konsul-controller,konsulctl} 2>/dev/null || true
   } | cksum
 }
 
@@ -67,7 +67,7 @@ dotnet publish eng/programs.slnf -c Release --no-restore "${properties[@]}" ${li
 
 # Renamed into place, so that running programs are not disturbed.
 mkdir -p $work/bin dist
-for pair in Server=konsul-server Proxy=konsul-proxy Cli=konsulctl; do
+for pair in Server=konsul-server Proxy=konsul-proxy Cli=konsulctl Kubernetes=konsul-controller; do
   mv "artifacts/publish/Konsul.Mesh.${pair%=*}/release_$rid/${pair#*=}" $work/bin/
 done
 rm -rf dist/bin

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# make e2e-k8s: provides a cluster and the images, then runs scenario.sh.
+# make e2e-k8s: provides a cluster and the images, then runs helm-scenario.sh and scenario.sh (kustomize).
 #   CLUSTER=local (default)  a one-node cluster in namespaces of its own, removed afterwards
-#   CLUSTER=kubeconfig       the current context. For kind, Docker builds the images; any other cluster must be able to pull them
+#   CLUSTER=kubeconfig       scenario.sh on the current context. For kind, Docker builds the images; any other cluster must be able to pull them
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 
@@ -38,4 +38,9 @@ trap 'eng/k8s/cluster.sh down "$dir"' EXIT
 eng/k8s/cluster.sh up "$dir"
 eng/k8s/images.sh "$dir" >/dev/null
 echo "images loaded at $SECONDS s"
-eng/k8s/cluster.sh run "$dir" eng/k8s/scenario.sh
+code=0
+for scenario in helm-scenario scenario; do
+  [ $code != 0 ] || eng/k8s/cluster.sh run "$dir" "eng/k8s/$scenario.sh" | tee -a "$dir/results" || code=1
+done
+awk '/^[0-9]+ passed, / {passed += $1; failed += $3} END {print passed + 0 " passed, " failed + 0 " failed"}' "$dir/results"
+exit $code

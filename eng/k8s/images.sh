@@ -6,6 +6,7 @@ cd "$(dirname "$0")/../.."
 dir=$1 work=$1/images
 cluster() { eng/k8s/cluster.sh "$1" "$dir" "${@:2}"; }
 image_of() { grep -rhoE "image: \S*$1\S*" deploy/k8s/base deploy/k8s/samples | sort -u | cut -d ' ' -f 2; }
+chart_image() { helm template deploy/k8s/chart --set redis.enabled=true | grep -oE "[a-z/-]*$1:[0-9]+\.[-.0-9a-z]+" | sort -u; }
 
 # ROOT FILE...: copies the files and the libraries that they link to.
 copy_linked() {
@@ -30,16 +31,19 @@ copy_linked "$work/base/root" "${libraries[@]}"
 printf 'FROM scratch\nCOPY root/ /\n' >"$work/base/Dockerfile"
 cluster run buildah bud -q --pull-never -t "$(awk '/^FROM /{base = $2} END{print base}' Dockerfile.proxy)" "$work/base"
 
-build Dockerfile.controlplane konsul-server dist/bin/{konsul-server,konsulctl} &
+build Dockerfile.controlplane konsul-server dist/bin/{konsul-server,konsul-controller,konsulctl} &
 server=$!
 build Dockerfile.proxy konsul-proxy dist/bin/konsul-proxy
 
-# This machine's nginx and busybox stand in for the samples' image.
-root=$work/nginx nginx=$(command -v nginx)
-copy_linked "$root" "$nginx"
-mkdir -p "$root"/{bin,tmp,etc/nginx/conf.d}
-cp "$(command -v busybox)" "$root/bin/busybox"
-for applet in sh wget sleep grep date timeout; do ln -s busybox "$root/bin/$applet"; done
+# This machine's programs stand in for the base image of konsul-init, the samples' nginx and the chart's Redis.
+root=$work/apps nginx=$(command -v nginx)
+mkdir -p "$root"/{bin,etc/nginx/conf.d} && mkdir -m 1777 "$root/tmp"
+for program in nginx curl redis-server redis-cli nft; do
+  copy_linked "$root" "$(command -v $program)"
+  [ -e "$root/bin/$program" ] || ln -s "$(command -v $program)" "$root/bin/"
+done
+cp "$(command -v busybox)" "$(command -v etcd)" "$(command -v etcdctl)" "$root/bin/"
+for applet in sh wget sleep grep date timeout cat rm touch true; do ln -s busybox "$root/bin/$applet"; done
 cat >"$root/etc/nginx/nginx.conf" <<END
 daemon off;
 pid /tmp/nginx.pid;
@@ -50,7 +54,11 @@ http {
   include /etc/nginx/conf.d/*.conf;
 }
 END
+# The images share their only layer.
+cluster image konsul-mesh/e2e-apps:0.1.0 "$root" '{"Env": ["PATH=/bin"], "User": "101"}'
 cluster image "$(image_of nginx)" "$root" \
   "{\"Entrypoint\": [\"$nginx\", \"-e\", \"stderr\"], \"Env\": [\"PATH=/bin\"], \"User\": \"101\", \"StopSignal\": \"SIGQUIT\"}"
+cluster image "$(chart_image konsul-init)" "$root" '{"Entrypoint": ["nft"], "Env": ["PATH=/bin"]}'
+cluster image "$(chart_image redis)" "$root" '{"Env": ["PATH=/bin"]}'
 wait $server
 rm -r "$work"

@@ -3,22 +3,14 @@
 # --clean-up removes them at the end.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
+# shellcheck source=eng/k8s/common.sh
+. eng/k8s/common.sh
 namespaces=(konsul-system mesh-sample konsul-e2e) clean_up=${1:-} passed=0 current=install
 
-system() { kubectl -n konsul-system "$@"; }
 sample() { kubectl -n mesh-sample "$@"; }
 requests() { kubectl -n konsul-e2e logs load; }
 api() { kubectl get --raw "/api/v1/namespaces/konsul-system/services/konsul-server:8500/proxy/v1/$1"; }
 konsulctl() { system exec konsul-server-0 -- konsulctl "$@"; }
-
-# SECONDS COMMAND...
-within() {
-  local end=$((SECONDS + $1)) output
-  until output=$("${@:2}" 2>&1); do
-    [ $SECONDS -lt $end ] || { printf 'timed out after %s s: %s\n%s\n' "$1" "${*:2}" "$output" >&2; return 1; }
-    sleep 1
-  done
-}
 
 finish() {
   local failed=$(($? != 0))
