@@ -80,7 +80,7 @@ def sidecars() -> dict[int, str]:
 
 
 def resources() -> None:
-    run("helm", "upgrade", *HELM, "--set", "injector.sidecar.resources.limits.cpu=100m")
+    run("helm", "upgrade", *HELM, "--set", "injector.resources.limits.cpu=100m")
     run("kubectl", "-n", "shop", "delete", "-f", "eng/k8s/apps/shop.yaml", "--cascade=foreground")
     run(*APPS)
     run("kubectl", "-n", "shop", "rollout", "status", "deployment/api-v1")

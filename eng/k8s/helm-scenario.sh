@@ -8,7 +8,8 @@ cd "$(dirname "$0")/../.."
 apps=eng/k8s/apps passed=0 current=start work=$(mktemp -d) vm=''
 
 # The node has two CPUs for all pods.
-values=(--set redis.enabled=true --set injector.sidecar.resources.requests.cpu=10m)
+values=(--set 'redis.enabled=true,injector.resources.requests.cpu=10m,crds.keep=false'
+  --set 'ingressGateway.enabled=true,ingressGateway.replicas=1,meshGateway.enabled=true,meshGateway.replicas=1')
 
 web() { shop exec web -c web -- "$@"; }
 konsulctl() { system exec konsul-server-0 -- konsulctl "$@"; }
@@ -178,6 +179,25 @@ vm_workload() {
   vm=''
 }
 
+ingress() {
+  shop apply -f - <<END
+apiVersion: konsul.io/v1alpha1
+kind: ServiceDefaults
+metadata: {name: api}
+spec: {protocol: http}
+END
+  system apply -f - <<END
+apiVersion: konsul.io/v1alpha1
+kind: IngressGateway
+metadata: {name: ingress-gateway}
+spec:
+  listeners: [{port: 8080, protocol: http, services: [{name: api, namespace: shop, hosts: [shop.example]}]}]
+END
+  intentions api web:allow default/ingress-gateway:allow | shop apply -f -
+  within 30 prints '^api api-v1.*/svc/ingress-gateway' \
+    curl -sS -m 5 -H 'Host: shop.example' http://konsul-ingress-gateway.konsul-system.svc.cluster.local
+}
+
 # V1-WEIGHT V2-WEIGHT
 route() {
   shop apply -f - <<END
@@ -263,7 +283,7 @@ server_uids() { system get pods -l app.kubernetes.io/component=server -o 'jsonpa
 upgrade() {
   local before uids
   before=$(secrets) uids=$(server_uids)
-  helm upgrade konsul deploy/k8s/chart -n konsul-system --wait --timeout 5m "${values[@]}" --set global.logLevel=warn
+  helm upgrade konsul deploy/k8s/chart -n konsul-system --wait --timeout 5m "${values[@]}" --set logLevel=warn
   system rollout status --timeout 180s statefulset/konsul-server deployment/konsul-controller
   [ "$(secrets)" = "$before" ] || { echo "the upgrade changed a secret" >&2; return 1; }
   [ -z "$(comm -12 <(echo "$uids") <(server_uids))" ] || { echo "the upgrade did not replace every server" >&2; return 1; }
@@ -280,7 +300,7 @@ uninstall() {
 }
 
 steps=(install default_deny allow_by_crd deny_by_crd invalid_resource_is_refused second_port plaintext_is_refused permissive_mode
-  grpc_app stateful_set job restricted_namespace tenant_isolation vm_workload canary shared_rate_limit
+  grpc_app stateful_set job restricted_namespace tenant_isolation vm_workload ingress canary shared_rate_limit
   'under_load restart_api_server' 'under_load upgrade' uninstall)
 [ $# = 0 ] || steps=("$@")
 trap finish EXIT
