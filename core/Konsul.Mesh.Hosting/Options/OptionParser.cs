@@ -81,7 +81,7 @@ internal sealed class OptionParser(OptionSchema schema, ProcessEnvironment envir
 
         foreach (var name in environment.Variables.Keys.Where(n => n.StartsWith("KONSUL_", StringComparison.Ordinal)).Order(StringComparer.Ordinal))
         {
-            if (!known.Contains(name) && !IsServiceLink(name))
+            if (!known.Contains(name) && !IsServiceLink(name) && environment.Variables[name].Length > 0)
             {
                 _warnings.Add($"Ignoring unknown environment variable {name}{Suggestion.For(name, known)}");
             }
