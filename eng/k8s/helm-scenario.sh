@@ -56,7 +56,7 @@ install() {
 
 default_deny() {
   within 30 prints ' 403$' responses http://api 1
-  prints 'Permission denied' konsulctl acl token list --token 00000000-0000-0000-0000-000000000002
+  prints 'Permission denied' api GET acl/tokens ''
 }
 
 allow_by_crd() {
