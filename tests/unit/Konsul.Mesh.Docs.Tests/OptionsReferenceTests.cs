@@ -9,7 +9,7 @@ public sealed class OptionsReferenceTests
     private const string Introduction = """
         # Options
 
-        Each option of `konsul-server` and `konsul-proxy` is a flag, an environment variable and a key in the YAML file named by
+        Each option of the server, the proxy and the controller is a flag, an environment variable and a key in the YAML file named by
         `--config`. A flag overrides a variable, and a variable overrides the file.
 
         - Durations use Go's syntax: `100ms`, `30s`, `1m30s`.
@@ -28,6 +28,7 @@ public sealed class OptionsReferenceTests
     {
         var server = SchemaOf("konsul-server", "ServerOptions");
         var proxy = SchemaOf("konsul-proxy", "ProxySchema");
+        var controller = SchemaOf("konsul-controller", "ControllerOptions");
 
         AssertCurrent("options.md",
         [
@@ -35,6 +36,7 @@ public sealed class OptionsReferenceTests
             .. Section(server.Program, server.Summary, server.Common),
             .. Section(proxy.Program, "These options apply to every command.", proxy.Common),
             .. proxy.Verbs.SelectMany(verb => Section($"{proxy.Program} {verb.Name}", verb.Help, verb.Options)),
+            .. Section(controller.Program, controller.Summary, controller.Common),
         ]);
     }
 
