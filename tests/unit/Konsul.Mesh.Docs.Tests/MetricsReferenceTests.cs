@@ -63,7 +63,7 @@ public sealed partial class MetricsReferenceTests
 
     /// <summary>A metric's name, followed by its unit and help text.</summary>
     [GeneratedRegex("""
-        "(?<name>(konsul|process)\.[a-z_.]+)",\s+"[^"]*",\s+"
+        "(?!konsul\.io")(?<name>(konsul|process)\.[a-z_.]+)",\s+"[^"]*",\s+"
         """)]
     private static partial Regex Declaration();
 }

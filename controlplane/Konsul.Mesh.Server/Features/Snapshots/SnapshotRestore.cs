@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.Federation;
 using Konsul.Mesh.State.Snapshots;
 
 namespace Konsul.Mesh.Server.Features.Snapshots;

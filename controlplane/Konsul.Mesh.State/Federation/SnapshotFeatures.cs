@@ -1,9 +1,9 @@
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.State.Commands;
-using Konsul.Mesh.State.Federation;
+using Konsul.Mesh.State.Snapshots;
 
-namespace Konsul.Mesh.State.Snapshots;
+namespace Konsul.Mesh.State.Federation;
 
 /// <summary>What a snapshot requires of the servers that restore it.</summary>
 public static class SnapshotFeatures
