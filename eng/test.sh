@@ -21,8 +21,9 @@ filter() {
 
 # PROJECT OPTION...
 # A shell ignores SIGINT in background jobs and their children, but some tests send it. Spinning pool threads and
-# profile-guided recompilation cost short-lived processes more CPU than they save.
+# recompiling methods with fewer than 5,000 (0x1388) calls cost short-lived processes more CPU than they save.
 xunit() {
+  [ "$1" != $e2e ] || local -x DOTNET_TC_CallCountThreshold=1388
   DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0 DOTNET_TieredPGO=0 timeout --foreground 30m \
     env --default-signal=INT dotnet "artifacts/bin/$1/release/$1.dll" -noLogo -noColor "${@:2}"
 }

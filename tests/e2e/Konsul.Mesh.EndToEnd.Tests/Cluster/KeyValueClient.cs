@@ -15,6 +15,10 @@ internal sealed class KeyValueClient(int number, Uri server, string prefix, Hist
 {
     public const int SharedKeys = 4;
 
+    /// <summary>Bursts keep operations of several clients overlapping, and leave CPU for the suites that run beside this one.</summary>
+    private const int BurstLength = 20;
+
+    private static readonly TimeSpan BurstPause = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(3);
 
     /// <summary>A server may be cut off for as long as the others take to go on.</summary>
@@ -61,6 +65,10 @@ internal sealed class KeyValueClient(int number, Uri server, string prefix, Hist
             if (!done)
             {
                 await WaitForLeaderAsync(stop);
+            }
+            else if (i % BurstLength == BurstLength - 1)
+            {
+                await Task.Delay(BurstPause, CancellationToken.None);
             }
         }
     }

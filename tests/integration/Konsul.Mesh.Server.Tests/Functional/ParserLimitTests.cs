@@ -101,7 +101,7 @@ public sealed class ParserLimitTests(ParserLimitTests.CappedServer server) : ICl
         await server.ExpectAsync("PUT", "/v1/acl/policy", Policy(Repeat("a{", 100_000)), Root, 400, "levels of nesting");
         await server.ExpectAsync("PUT", "/v1/acl/policy", Policy("a=" + Repeat("[", 100_000)), Root, 400, "levels of nesting");
         await server.ExpectAsync("PUT", "/v1/acl/policy", Policy("key " + Repeat("\"\"", 40_000) + "{}"), Root, 400, "ACL rules");
-        await server.ExpectAsync("PUT", "/v1/acl/policy", Policy("{\"key\":" + Repeat("[", 100_000)), Root, 400, "depth of 8");
+        await server.ExpectAsync("PUT", "/v1/acl/policy", Policy("{\"key\":" + Repeat("[", 100_000)), Root, 400, "depth of 12");
         await server.ExpectAsync("PUT", "/v1/acl/binding-rule", Rule($"value.a matches `{Distinct}`", "s"), null, 403, Denied);
         await server.ExpectAsync("PUT", "/v1/acl/binding-rule", Rule($"value.a matches `{Distinct}`", "s"), Root, 400, TooManyClasses);
         await server.ExpectAsync("PUT", "/v1/acl/binding-rule", Rule(Repeat("value.a==b or ", 30_000), "s"), Root, 400, "than 8192");
