@@ -62,7 +62,8 @@ def pod_start(rounds: int) -> None:
 def enforcement(rounds: int) -> None:
     """From starting kubectl apply to the first response with the new status, at 50 requests per second."""
     seconds = []
-    client = subprocess.Popen([*WEB, "timeout", "120", *STATUS, "--rate", "50/s", "http://api/?[1-6000]"], stderr=subprocess.PIPE, text=True)
+    command = [*WEB, "timeout", "120", *STATUS, "--rate", "50/s", "http://api/?[1-6000]"]
+    client = subprocess.Popen(command, stderr=subprocess.PIPE, text=True)
     statuses = iter(client.stderr or [])
     next(statuses)
     for action, status in [("deny", "403"), ("allow", "200")] * rounds:

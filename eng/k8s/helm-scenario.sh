@@ -26,7 +26,7 @@ prints() {
 # URL COUNT: the responses to web, each followed by its status.
 responses() { web curl -s -m 10 -w ' %{http_code}\n' "$1?[1-$2]"; }
 count() { responses "$1" "$2" | grep -c -- "$3" || true; }
-between() { [ "$2" -ge "$1" ] && [ "$2" -le "$3" ] || { echo "$2 is not between $1 and $3" >&2; return 1; }; }
+between() { (($1 <= $2 && $2 <= $3)) || { echo "$2 is not between $1 and $3" >&2; return 1; }; }
 
 finish() {
   local failed=$(($? != 0)) namespace
@@ -153,7 +153,7 @@ tenant_isolation() {
   prints 'konsul.io/service-name' kubectl -n staging run thief --image konsul-mesh/e2e-apps:0.1.0 --dry-run=server \
     --annotations konsul.io/service-name=web --overrides '{"spec": {"serviceAccountName": "api"}}'
 
-  # Without a chance to log out, the token still dies with the pod.
+  # The sidecar does not know this token, so only the controller can delete it.
   kubectl -n staging delete pod api
   within 30 prints 'ACL not found' api GET acl/token/self "$token"
 }
@@ -231,6 +231,11 @@ canary() {
   within 30 canary_gets 0 0
 }
 
+# Prints how many of a new caller's 40 requests passed, and how many replicas served them.
+admitted() {
+  web curl -s -H "x-caller: $RANDOM$RANDOM" 'http://api/limited?[1-40]' | awk '/^api / {n++; if (!seen[$2]++) pods++} END {print n, pods}'
+}
+
 # Each replica alone would admit 10.
 shared_rate_limit() {
   shop apply -f - <<END
@@ -240,10 +245,7 @@ metadata: {name: api}
 spec:
   limits: [{name: per-caller, match: {pathPrefix: /limited}, key: ["header:x-caller"], limit: 10, window: 1h, mode: exact}]
 END
-  admits_ten() {
-    web curl -s -H "x-caller: $RANDOM$RANDOM" 'http://api/limited?[1-40]' | awk '/^api / {n++; pods[$2]} END {print n, length(pods)}'
-  }
-  within 30 prints '^10 2$' admits_ten
+  within 30 prints '^10 2$' admitted
   shop delete ratelimit api
 }
 

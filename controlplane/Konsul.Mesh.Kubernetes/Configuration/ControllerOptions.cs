@@ -15,7 +15,8 @@ internal static class ControllerOptions
             OptionSpec.Text("server", "URL of the servers' HTTP API; must be https unless it is on loopback") with
             {
                 Placeholder = "URL",
-                Check = text => Uri.TryCreate(text, UriKind.Absolute, out var url) && (url.Scheme == "https" || url is { Scheme: "http", IsLoopback: true })
+                Check = text => Uri.TryCreate(text, UriKind.Absolute, out var url)
+                    && (url.Scheme == "https" || url is { Scheme: "http", IsLoopback: true })
                     ? null
                     : $"must be an https:// URL, or http:// on loopback, not \"{text}\"",
             },

@@ -99,5 +99,7 @@ internal sealed class Informer<T>(IKubernetes client, ResourceType type, Resourc
         }
     }
 
-    private sealed record Page([property: JsonPropertyName("metadata")] V1ListMeta Metadata, [property: JsonPropertyName("items")] List<T> Items);
+    private sealed record Page(
+        [property: JsonPropertyName("metadata")] V1ListMeta Metadata,
+        [property: JsonPropertyName("items")] List<T> Items);
 }

@@ -30,19 +30,23 @@ internal sealed class ServerClient(HttpMessageHandler handler, Uri address, Func
         };
         if (settings.CaCertFile is { } file)
         {
-            var policy = new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck };
+            var policy = new X509ChainPolicy
+            {
+                TrustMode = X509ChainTrustMode.CustomRootTrust,
+                RevocationMode = X509RevocationMode.NoCheck,
+            };
             policy.CustomTrustStore.ImportFromPemFile(file);
             handler.SslOptions.CertificateChainPolicy = policy;
         }
 
-        return new ServerClient(handler, settings.Server, () => settings.TokenFile is { } path ? File.ReadAllText(path).Trim() : null, time);
+        return new(handler, settings.Server, () => settings.TokenFile is { } path ? File.ReadAllText(path).Trim() : null, time);
     }
 
     /// <summary>Null for 404.</summary>
     public async Task<JsonNode?> GetAsync(string path, CancellationToken cancellationToken) =>
         (await SendAsync(HttpMethod.Get, path, null, RequestTimeout, cancellationToken)).Body;
 
-    /// <summary>A blocking query: returns when the result's index passes <paramref name="index"/>, or after 30 s. Index 0 returns at once.</summary>
+    /// <summary>A blocking query: returns once the index passes <paramref name="index"/>, or after 30 s. 0 does not wait.</summary>
     public Task<(JsonNode? Body, ulong Index)> WatchAsync(string path, ulong index, CancellationToken cancellationToken) => SendAsync(
         HttpMethod.Get, $"{path}{(path.Contains('?', StringComparison.Ordinal) ? '&' : '?')}index={index}&wait={WaitSeconds}s", null,
         RequestTimeout + TimeSpan.FromSeconds(WaitSeconds), cancellationToken);
@@ -67,7 +71,9 @@ internal sealed class ServerClient(HttpMessageHandler handler, Uri address, Func
         try
         {
             using var response = await _http.SendAsync(request, linked.Token);
-            var index = response.Headers.TryGetValues("X-Consul-Index", out var values) ? ulong.Parse(values.First(), CultureInfo.InvariantCulture) : 0;
+            var index = response.Headers.TryGetValues("X-Consul-Index", out var values)
+                ? ulong.Parse(values.First(), CultureInfo.InvariantCulture)
+                : 0;
             if (response.StatusCode == HttpStatusCode.NotFound && method != HttpMethod.Put)
                 return (null, index);
             if (!response.IsSuccessStatusCode)

@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Kubernetes.Runtime;
 
-/// <summary>Keys to reconcile. A waiting key is queued once, no key is handled twice at a time, and a failed key is retried with backoff.</summary>
+/// <summary>Keys to reconcile. A key is queued once, handled by one worker at a time, and retried with backoff.</summary>
 /// <param name="name">Names the work in the log.</param>
 /// <param name="time">The clock.</param>
 /// <param name="log">Receives failures.</param>

@@ -63,7 +63,8 @@ public sealed class NamespaceTests(SharedServer shared) : IClassFixture<SharedSe
         var waiting = Server.GetAsync($"{path}&index={(await Server.GetAsync(path)).Index}");
         await Server.UntilWaitingAsync(1);
 
-        await Server.MustPutAsync("/v1/catalog/register", $$"""{"Node":"n1","Address":"10.0.0.1","Service":{"Service":"{{name}}","Namespace":"late"} }""");
+        await Server.MustPutAsync(
+            "/v1/catalog/register", $$"""{"Node":"n1","Address":"10.0.0.1","Service":{"Service":"{{name}}","Namespace":"late"} }""");
 
         var reply = await waiting;
         reply = reply.Json.GetArrayLength() > 0 ? reply : await Server.GetAsync($"{path}&index={reply.Index}");
@@ -110,7 +111,8 @@ public sealed class NamespaceTests(SharedServer shared) : IClassFixture<SharedSe
 
         var stored = Assert.Single(Server.Server.Store.View.Catalog.ConnectInstances("front/web"));
         Assert.Equal(["front/a", "b", "back/c"], stored.Proxy!.Upstreams.Select(u => u.DestinationName));
-        var shown = (await Server.GetAsync("/v1/agent/service/web-sidecar-proxy?ns=front")).Json.GetProperty("Proxy").GetProperty("Upstreams");
+        var shown = (await Server.GetAsync("/v1/agent/service/web-sidecar-proxy?ns=front")).Json
+            .GetProperty("Proxy").GetProperty("Upstreams");
         Assert.Equal(("back", "c"), (shown[2].Text("DestinationNamespace"), shown[2].Text("DestinationName")));
     }
 
@@ -180,7 +182,8 @@ public sealed class NamespaceTests(SharedServer shared) : IClassFixture<SharedSe
         HashSet<ProxyKey> connected = [new("job-0.batch", "batch/job-sidecar-proxy")];
         Assert.Empty(new SidecarLiveness(TimeProvider.System).Look(Server.Server.Store.View.Catalog, connected, TimeSpan.Zero).Missing);
 
-        await Server.MustPutAsync("/v1/txn", """[{"Check":{"Verb":"delete","Check":{"Node":"job-0.batch","CheckID":"ready","Namespace":"batch"}}}]""");
+        await Server.MustPutAsync(
+            "/v1/txn", """[{"Check":{"Verb":"delete","Check":{"Node":"job-0.batch","CheckID":"ready","Namespace":"batch"}}}]""");
         Assert.Empty(await ListAsync("/v1/health/node/job-0.batch?ns=batch"));
     }
 
@@ -189,19 +192,23 @@ public sealed class NamespaceTests(SharedServer shared) : IClassFixture<SharedSe
     {
         await using var acl = new AclServer();
         await acl.InitializeAsync();
-        await acl.MustAsync("PUT", Register, """{"ID":"prod/old","Name":"prod/api","Check":{"TTL":"1h","Notes":"hidden"},"Tags":["hidden"]}""");
+        await acl.MustAsync(
+            "PUT", Register, """{"ID":"prod/old","Name":"prod/api","Check":{"TTL":"1h","Notes":"hidden"},"Tags":["hidden"]}""");
         await acl.MustAsync("PUT", "/v1/catalog/register?ns=staging", """
-            {"Node":"hidden.staging","Address":"10.0.0.2","NodeMeta":{"konsul-pod-namespace":"staging"},"Service":{"Service":"api","Tags":["hidden"]}}
+            {"Node":"hidden.staging","Address":"10.0.0.2","NodeMeta":{"konsul-pod-namespace":"staging"},
+             "Service":{"Service":"api","Tags":["hidden"]}}
             """);
         const string Nodes = """node_prefix "" { policy = "read" }""";
         var tenant = await acl.TokenAsync($$"""namespace "prod" { service_prefix "" { policy = "write" } } {{Nodes}}""");
         var outsider = await acl.TokenAsync($$"""service_prefix "prod/" { policy = "write" } {{Nodes}}""");
 
-        Assert.Equal(HttpStatusCode.OK, (await acl.AsAsync(tenant, "PUT", $"{Register}?ns=prod", """{"Name":"api","Tags":["own"]}""")).Status);
+        Assert.Equal(
+            HttpStatusCode.OK, (await acl.AsAsync(tenant, "PUT", $"{Register}?ns=prod", """{"Name":"api","Tags":["own"]}""")).Status);
 
         string[] paths =
         [
-            "catalog/services", "catalog/nodes", "catalog/service/api", "catalog/service/prod%2Fapi", "health/service/api", "health/state/any",
+            "catalog/services", "catalog/nodes", "catalog/service/api", "catalog/service/prod%2Fapi", "health/service/api",
+            "health/state/any",
             "agent/services", "agent/checks", "internal/ui/nodes", "internal/ui/services",
         ];
         foreach (var path in paths.SelectMany(p => new[] { "*", "default", "prod", "staging" }.Select(ns => $"/v1/{p}?ns={ns}")))
@@ -237,7 +244,9 @@ public sealed class NamespaceTests(SharedServer shared) : IClassFixture<SharedSe
             service {
               name = "api"
               namespace = "prod"
-              connect { sidecar_service { proxy { upstreams { destination_namespace = "data" destination_name = "db" local_bind_port = 1 } } } }
+              connect { sidecar_service { proxy {
+                upstreams { destination_namespace = "data" destination_name = "db" local_bind_port = 1 }
+              } } }
             }
             check { name = "up" service_id = "api" namespace = "prod" ttl = "1m" }
             """])!.Declared;
@@ -249,9 +258,11 @@ public sealed class NamespaceTests(SharedServer shared) : IClassFixture<SharedSe
 
     private async Task<List<JsonElement>> ListAsync(string path) => [.. (await Server.GetAsync(path)).Json.EnumerateArray()];
 
-    private async Task<List<int>> PortsAsync(string path) => [.. (await ListAsync(path)).Select(s => s.GetProperty("ServicePort").GetInt32())];
+    private async Task<List<int>> PortsAsync(string path) =>
+        [.. (await ListAsync(path)).Select(s => s.GetProperty("ServicePort").GetInt32())];
 
-    private async Task<List<string>> KeysAsync(string path) => [.. (await Server.GetAsync(path)).Json.EnumerateObject().Select(p => p.Name)];
+    private async Task<List<string>> KeysAsync(string path) =>
+        [.. (await Server.GetAsync(path)).Json.EnumerateObject().Select(p => p.Name)];
 
     private Task<Reply> SelfRegisterAsync(string node) => AsProxyAsync($"{Register}?ns=store", """
         {"Name":"shop","Address":"127.0.0.1","Port":80,"Connect":{"SidecarService":{"Checks":[]}},

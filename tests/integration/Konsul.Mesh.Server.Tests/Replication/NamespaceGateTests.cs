@@ -64,7 +64,10 @@ public sealed class NamespaceGateTests
         var pod = Plain with { Node = Plain.Node with { Meta = Plain.Node.Meta.Add(KubernetesCatalog.NamespaceKey, "default") } };
         var proxy = new ProxyRegistration { Upstreams = [new() { DestinationName = "prod/db", LocalBindPort = 1 }] };
         Register[] commands =
-            [Plain, Plain with { Services = [Api with { Name = "prod/api" }] }, Namespaced, pod, Plain with { Services = [Api with { Proxy = proxy }] }];
+        [
+            Plain, Plain with { Services = [Api with { Name = "prod/api" }] }, Namespaced, pod,
+            Plain with { Services = [Api with { Proxy = proxy }] },
+        ];
 
         Assert.Equal([1, 1, 2, 2, 2], commands.Select(c => (int)CommandCodec.Encode(c)[2]));
     }
@@ -76,7 +79,11 @@ public sealed class NamespaceGateTests
     {
         var own = OwnRegistration.Of(new ServerIdentity(name, Guid.NewGuid(), "dc1", "dc1", "10.0.0.9", "0.1.0"));
         var service = own.Services[0];
-        Apply(_state.Store, new RegisterServer { Server = new ServerMember { Id = name, Name = name, RaftAddress = "x", Version = "0.1.0" } });
-        Apply(_state.Store, isUpgraded ? own : own with { Services = [service with { Meta = service.Meta.Remove(NamespaceGate.MetaKey) }] });
+        Apply(
+            _state.Store,
+            new RegisterServer { Server = new ServerMember { Id = name, Name = name, RaftAddress = "x", Version = "0.1.0" } });
+        Apply(
+            _state.Store,
+            isUpgraded ? own : own with { Services = [service with { Meta = service.Meta.Remove(NamespaceGate.MetaKey) }] });
     }
 }

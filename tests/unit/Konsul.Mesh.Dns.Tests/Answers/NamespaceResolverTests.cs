@@ -59,7 +59,8 @@ public sealed class NamespaceResolverTests
     {
         Assert.Equal([$"{_dns.Store.View.Catalog.VirtualAddress("prod/api")}"], _dns.Ask("api.virtual.prod.ns.konsul", Message.A).Sorted);
         Assert.EndsWith(
-            "81 0a020001.addr.dc1.konsul.", Assert.Single(_dns.Ask("_api._tcp.prod.ns.konsul", Message.Srv).Sorted), StringComparison.Ordinal);
+            "81 0a020001.addr.dc1.konsul.", Assert.Single(_dns.Ask("_api._tcp.prod.ns.konsul", Message.Srv).Sorted),
+            StringComparison.Ordinal);
         Assert.Equal(["api.service.prod.ns.konsul."], _dns.Ask("1.0.2.10.in-addr.arpa", Message.Ptr).Sorted);
     }
 }
