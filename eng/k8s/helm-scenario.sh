@@ -83,11 +83,12 @@ second_port() {
   prints ' 000$' responses "http://$(pod_ip -l app=api):8082" 1
 }
 
+# curl's error depends on how early the reset arrives.
 plaintext_is_refused() {
   local ip port
   ip=$(pod_ip -l app=api)
-  for port in 8080 8081; do prints '^curl: \((52|56|1)\)' curl -sS -m 5 "http://$ip:$port"; done
-  prints '^curl: \((52|56|1)\)' curl -sS -m 5 http://api.shop.svc.cluster.local
+  for port in 8080 8081; do prints '^curl: \((1|7|52|55|56)\)' curl -sS -m 5 "http://$ip:$port"; done
+  prints '^curl: \((1|7|52|55|56)\)' curl -sS -m 5 http://api.shop.svc.cluster.local
 }
 
 permissive_mode() {
