@@ -138,7 +138,12 @@ public sealed class SocketTransportTests
 
         await pair.Own.DisposeAsync();
 
-        await Assert.ThrowsAnyAsync<IOException>(() => reading.WaitAsync(Limit));
+        // NetworkStream shuts the socket down before it closes it, so its pending read may see the end of the stream first.
+        var failure = await Record.ExceptionAsync(() => reading.WaitAsync(Limit));
+        if (kind == "runtime" && failure is null)
+            Assert.Equal(0, await reading);
+        else
+            Assert.IsAssignableFrom<IOException>(failure);
         await Assert.ThrowsAnyAsync<IOException>(() => writing.WaitAsync(Limit));
         await Assert.ThrowsAsync<ObjectDisposedException>(async () => await pair.Own.WriteAsync(new byte[1]));
     }
