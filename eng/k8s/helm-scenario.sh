@@ -59,10 +59,12 @@ default_deny() {
   prints 'Permission denied' api GET acl/tokens ''
 }
 
+every_replica_allows() { between 20 "$(count http://api.shop.svc.cluster.local 20 ' 200$')" 20; }
+
 allow_by_crd() {
   intentions api web:allow report:allow '*:deny' | shop apply -f -
   within 30 prints '^api api-v1.*/ns/shop/dc/dc1/svc/web' responses http://api 1
-  between 20 "$(count http://api.shop.svc.cluster.local 20 ' 200$')" 20
+  within 30 every_replica_allows
   shop wait --for condition=Synced --timeout 30s serviceintentions/api
 }
 
