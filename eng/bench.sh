@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# Builds what is measured, installs missing peers (Debian, as root), runs the benchmark.   bench.sh [all|pairs|figures|cluster|control|restore|sidecar]
-#   ROUNDS=3 WARMUP=5 DURATION=5 (seconds) CHANGES=10 PAIRS="konsul haproxy-tuned ..." LOADS="64x34B ..." (bench/README.md)
+# Builds what is measured, installs missing peers (Debian, as root), runs the benchmark.   bench.sh [pairs|figures|all|cluster|control|restore|sidecar]
+#   pairs (default): ROUNDS=5 DURATION=2 WARMUP=1 (seconds) PAIRS="konsul haproxy-tuned ..." LOADS="mix ..." PROFILE=folder (bench/README.md)
+#   figures: CHANGES=10; all: pairs and figures
 #   cluster: KILLS=50 SIGNALS="KILL TERM" KEYS=1000000 VALUE_BYTES=1000 PARTS="comparison failover followers transfer state"
 #   control: INSTANCES=10000 WATCHERS=10000 CHANGES=10 PARTS="catalog watchers dns"
 #   sidecar: INSTANCES=10000 CONNECTIONS=10000 CHANGES=10 PARTS="latency stream fairness footprint tcp storm faults restarts attacks idle limits leases redis endpoints upstreams"
@@ -10,8 +11,10 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 export PATH=$PATH:/usr/sbin:/sbin
 
-declare -A package=([haproxy]=haproxy [nginx]=nginx-light [caddy]=caddy [wrk]=wrk [openssl]=openssl)
-[[ "${1:-}" =~ ^(control|sidecar)$ ]] && ulimit -n "$(ulimit -Hn)"
+declare -A package=([haproxy]=haproxy [nginx]=nginx-light [wrk]=wrk [h2load]=nghttp2-client [openssl]=openssl)
+[[ "${PAIRS:-}" == *caddy* ]] && package[caddy]=caddy
+[ -n "${PROFILE:-}" ] && package[perf]=linux-perf
+ulimit -n "$(ulimit -Hn)"
 [ "${1:-}" = cluster ] && package=([etcd]=etcd-server [h2load]=nghttp2-client)
 [ "${1:-}" = control ] && package=([dnsperf]=dnsperf [taskset]=util-linux)
 [ "${1:-}" = sidecar ] && package=([haproxy]=haproxy [nginx]=nginx-light [openssl]=openssl [curl]=curl [wrk]=wrk [redis-server]=redis-server [redis-cli]=redis-tools)

@@ -1,3 +1,4 @@
+using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Text.Json;
 
@@ -10,6 +11,6 @@ public sealed class BenchException(string message, int exitCode = 1) : Exception
 
     /// <summary>Whether a part of the run that fails like this may be left out while the rest goes on.</summary>
     public static bool IsOfOnePart(Exception e, CancellationToken cancel) =>
-        e is BenchException or HttpRequestException or IOException or AuthenticationException or JsonException
+        e is BenchException or HttpRequestException or IOException or SocketException or AuthenticationException or JsonException
         || (e is OperationCanceledException && !cancel.IsCancellationRequested);
 }

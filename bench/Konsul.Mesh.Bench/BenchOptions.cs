@@ -1,13 +1,13 @@
 using System.Globalization;
-using Konsul.Mesh.Bench.Load;
 using Konsul.Mesh.Bench.Pairs;
+using Konsul.Mesh.Bench.Workloads;
 
 namespace Konsul.Mesh.Bench;
 
 /// <summary>What a run measures and for how long. Everything comes from the environment, so that <c>make bench ROUNDS=1</c> works.</summary>
 public sealed record BenchOptions
 {
-    public static readonly IReadOnlyList<string> AllPairs = ["konsul", "haproxy-tuned", "haproxy-h2", "konsul-rules", "konsul-direct", "konsul-pipeline", "haproxy-h1", "nginx-h1", "caddy-h2", "yarp-h2"];
+    public static readonly IReadOnlyList<string> AllPairs = ["konsul", "haproxy-tuned", "haproxy-h2", "konsul-rules", "konsul-pipeline", "haproxy-h1", "nginx-h1", "caddy-h2", "yarp-h2"];
 
     /// <summary>How often each pair is measured under each load; the pairs alternate within a round.</summary>
     public int Rounds { get; init; } = 3;
@@ -38,9 +38,18 @@ public sealed record BenchOptions
     /// <summary>What is measured of three servers.</summary>
     public IReadOnlyList<string> Parts { get; init; } = ["comparison", "failover", "followers", "transfer", "state"];
 
-    public IReadOnlyList<string> Pairs { get; init; } = AllPairs;
+    public IReadOnlyList<string> Pairs { get; init; } = ["konsul", "haproxy-tuned", "konsul-pipeline"];
 
-    internal IReadOnlyList<LoadShape> Loads { get; init; } = LoadShape.All;
+    /// <summary>Whether <c>PAIRS</c> is set.</summary>
+    public bool HasNamedPairs { get; init; }
+
+    internal IReadOnlyList<Workload> Loads { get; init; } = [];
+
+    /// <summary>The selected <see cref="BenchRunner.GoalParts"/>.</summary>
+    public IReadOnlyList<string> GoalParts { get; init; } = [];
+
+    /// <summary>Folder for CPU profiles of the pairs; empty for none.</summary>
+    public string ProfileFolder { get; init; } = "";
 
     /// <summary>Instances in the catalog, and requests that are held, of one server.</summary>
     public int Instances { get; init; } = 10_000;
@@ -65,9 +74,7 @@ public sealed record BenchOptions
     /// <summary>What is measured of one server or of sidecars; empty: everything.</summary>
     public IReadOnlyList<string> NamedParts { get; init; } = [];
 
-    public bool RunPairs { get; init; } = true;
-
-    public bool RunFigures { get; init; } = true;
+    public bool RunFigures { get; init; }
 
     /// <summary>Folder with konsul-server and konsul-proxy.</summary>
     public string KonsulBin { get; init; } = "dist/bin";
@@ -82,19 +89,32 @@ public sealed record BenchOptions
 
     public bool HasProgram(string name) => SearchPath.Any(folder => File.Exists(Path.Combine(folder, name)));
 
+    internal bool Measures(string pair, Workload load) => HasNamedPairs || pair != "konsul-pipeline" || load.IncludesPipeline;
+
     public static BenchOptions Read(IReadOnlyList<string> arguments, Func<string, string?> environment)
     {
-        var what = arguments.Count == 0 ? "all" : arguments[0];
+        var what = arguments.Count == 0 ? "pairs" : arguments[0];
         if (arguments.Count > 1 || what is not ("all" or "pairs" or "figures" or "cluster" or "control" or "restore" or "sidecar"))
         {
             throw new BenchException("usage: bench [all|pairs|figures|cluster|control|restore|sidecar]", 64);
         }
 
-        var defaults = new BenchOptions();
-        var pairs = environment("PAIRS") is { Length: > 0 } named ? named.Split([',', ' '], StringSplitOptions.RemoveEmptyEntries) : [.. AllPairs];
+        // Pairs are compared in many short rounds, because a ratio is only as good as its two samples are close in time.
+        var defaults = what is "all" or "pairs"
+            ? new BenchOptions { Rounds = 5, Duration = TimeSpan.FromSeconds(2), Warmup = TimeSpan.FromSeconds(1) }
+            : new BenchOptions();
+        var pairs = Names("PAIRS") ?? [.. defaults.Pairs];
         if (pairs.FirstOrDefault(p => !AllPairs.Contains(p)) is { } unknown)
         {
             throw new BenchException($"unknown pair '{unknown}' in PAIRS; valid pairs are {string.Join(", ", AllPairs)}", 64);
+        }
+
+        var loads = what == "figures" ? [] : Names("LOADS")
+            ?? [.. WorkloadCatalog.Default.Select(l => l.Name), .. BenchRunner.GoalParts.Keys.Where(_ => pairs.Contains("konsul"))];
+        string[] validLoads = [.. WorkloadCatalog.All.Select(l => l.Name), .. BenchRunner.GoalParts.Keys];
+        if (loads.Except(validLoads).FirstOrDefault() is { } unknownLoad)
+        {
+            throw new BenchException($"unknown load '{unknownLoad}' in LOADS; valid loads are {string.Join(", ", validLoads)}", 64);
         }
 
         var before = environment("BEFORE") ?? "";
@@ -126,13 +146,18 @@ public sealed record BenchOptions
             RunSidecar = what == "sidecar",
             NamedParts = environment("PARTS")?.Split([',', ' '], StringSplitOptions.RemoveEmptyEntries) ?? [],
             Pairs = pairs,
-            Loads = environment("LOADS") is { Length: > 0 } loads ? [.. loads.Split([',', ' '], StringSplitOptions.RemoveEmptyEntries).Distinct().Select(LoadShape.Of)] : defaults.Loads,
-            RunPairs = what != "figures",
-            RunFigures = what != "pairs" && (what == "figures" || pairs.Contains("konsul")),
+            HasNamedPairs = Names("PAIRS") is not null,
+            Loads = [.. loads.SelectMany(name => WorkloadCatalog.All.Where(l => l.Name == name))],
+            GoalParts = [.. loads.Where(BenchRunner.GoalParts.ContainsKey)],
+            ProfileFolder = environment("PROFILE") ?? "",
+            RunFigures = what == "figures" || (what == "all" && pairs.Contains("konsul")),
             KonsulBin = environment("KONSUL_BIN") is { Length: > 0 } bin ? bin : defaults.KonsulBin,
             ResultsFolder = environment("RESULTS") is { Length: > 0 } results ? results : defaults.ResultsFolder,
             SearchPath = (environment("PATH") ?? "").Split(':', StringSplitOptions.RemoveEmptyEntries),
         };
+
+        string[]? Names(string name) =>
+            environment(name) is { Length: > 0 } text ? [.. text.Split([',', ' '], StringSplitOptions.RemoveEmptyEntries).Distinct()] : null;
 
         int Whole(string name, int fallback, int most = 1000) => environment(name) is not { Length: > 0 } text ? fallback
             : int.TryParse(text, CultureInfo.InvariantCulture, out var value) && value >= 1 && value <= most ? value

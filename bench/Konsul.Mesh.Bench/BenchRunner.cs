@@ -2,16 +2,30 @@ using System.Globalization;
 using Konsul.Mesh.Bench.Certificates;
 using Konsul.Mesh.Bench.Figures;
 using Konsul.Mesh.Bench.Pairs;
+using Konsul.Mesh.Bench.Parts;
 using Konsul.Mesh.Bench.Report;
+using Konsul.Mesh.Bench.Sidecar;
+using Konsul.Mesh.Bench.Workloads;
 
 namespace Konsul.Mesh.Bench;
 
 /// <summary>One run: a folder of its own, the app, the pairs, the table. Whatever way it ends, its processes and its folder are gone after it.</summary>
 internal sealed class BenchRunner(BenchOptions options, TimeProvider time, TextWriter output)
 {
+    /// <summary>Goals that are measured with proxies of their own. <c>LOADS</c> selects them like loads.</summary>
+    public static readonly OrderedDictionary<string, Func<PartRun, CancellationToken, Task<IReadOnlyList<GoalRow>>>> GoalParts = new()
+    {
+        ["memory"] = (run, cancel) => PairFigures.RunAsync(run, FootprintFigures.GoalsAsync, cancel),
+    };
+
     public async Task<int> RunAsync(CancellationToken cancel)
     {
-        var missing = new[] { "nginx", "wrk", "openssl" }.Where(p => !options.HasProgram(p)).ToArray();
+        string[] required =
+        [
+            "nginx", "wrk", "openssl", .. options.Loads.Any(load => load is Http2Workload) ? ["h2load"] : Array.Empty<string>(),
+            .. options.ProfileFolder.Length > 0 ? ["perf"] : Array.Empty<string>(),
+        ];
+        var missing = required.Where(p => !options.HasProgram(p)).ToArray();
         if (missing.Length > 0)
         {
             throw new BenchException($"required programs not found: {string.Join(", ", missing)}", 69);
@@ -22,9 +36,8 @@ internal sealed class BenchRunner(BenchOptions options, TimeProvider time, TextW
         {
             var report = await MeasureAsync(folder, cancel);
             var markdown = MarkdownWriter.Write(report);
-            await output.WriteLineAsync($"\n{markdown}");
             var path = await ReportFiles.WriteAsync(options.ResultsFolder, report.At.ToString("yyyyMMdd-HHmmss", CultureInfo.InvariantCulture), report, markdown, cancel);
-            await output.WriteLineAsync($"wrote {path}.md and .json");
+            await output.WriteLineAsync($"wrote {path}.md and .json\n\n{markdown}");
             return report.Failed.Count == 0 ? 0 : 1;
         }
         finally
@@ -39,29 +52,44 @@ internal sealed class BenchRunner(BenchOptions options, TimeProvider time, TextW
         await using var app = await NginxApp.StartAsync(Path.Combine(folder, "app"), time, cancel);
         var setup = new PairSetup(folder, certificates, app.Port, time);
 
-        IReadOnlyList<ReportPair> pairs = [];
-        IReadOnlyList<ReportRow> rows = [];
-        List<string> skipped = [];
-        List<string> failed = [];
-        if (options.RunPairs)
+        var report = new BenchReport(time.GetUtcNow(), Machine.Describe(), options.Rounds, options.Duration.TotalSeconds);
+        foreach (var loads in options.Loads.GroupBy(load => load.Topology))
         {
-            await using var comparison = new PairComparison(options, setup, output);
-            (pairs, rows) = await comparison.RunAsync(skipped, failed, cancel);
+            await using var grpc = loads.Key == Topology.Grpc ? await GrpcApp.StartAsync(time, cancel) : null;
+            var own = setup.For($"{loads.Key}") with { Topology = loads.Key, AppPort = grpc?.Port ?? app.Port };
+            await using var comparison = new PairComparison(options, own, report, output);
+            await comparison.RunAsync([.. loads], cancel);
         }
 
-        IReadOnlyList<FigureRow> figures = [];
+        report.Goals.AddRange(PairGoals.Of(report.Rows));
+        foreach (var name in options.GoalParts)
+        {
+            await WithKonsulAsync(name, async () =>
+            {
+                var own = setup.For(name).Folder;
+                await using var server = await KonsulServer.StartAsync(options.KonsulBin, own, time, cancel);
+                report.Goals.AddRange(await GoalParts[name](new PartRun(options, server, own, time, output), cancel));
+            });
+        }
+
         if (options.RunFigures)
+        {
+            var runner = new FigureRunner(options, setup.For("figures"), output);
+            await WithKonsulAsync("figures", async () => report.Figures.AddRange(await runner.RunAsync(report.Failed, cancel)));
+        }
+
+        return report;
+
+        async Task WithKonsulAsync(string name, Func<Task> work)
         {
             if (PairStarter.WhyNotKonsul(options.KonsulBin) is { } reason)
             {
-                skipped.Add($"figures: {reason}");
+                report.Skipped.Add($"{name}: {reason}");
             }
             else
             {
-                figures = await new FigureRunner(options, setup.For("figures"), output).RunAsync(failed, cancel);
+                await report.TryAsync(name, work, output, cancel);
             }
         }
-
-        return new BenchReport(time.GetUtcNow(), Machine.Describe(), options.Rounds, options.Duration.TotalSeconds, pairs, skipped, failed, rows, figures);
     }
 }

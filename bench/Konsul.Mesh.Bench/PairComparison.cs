@@ -1,124 +1,107 @@
-using Konsul.Mesh.Bench.Load;
 using Konsul.Mesh.Bench.Pairs;
 using Konsul.Mesh.Bench.Report;
 using Konsul.Mesh.Bench.Verification;
+using Konsul.Mesh.Bench.Workloads;
 
 namespace Konsul.Mesh.Bench;
 
 /// <summary>
-/// All pairs run at once and idle while another is measured. Within a round each load goes through one pair right after the other, in reverse order
-/// every second time: the speed of a shared machine changes within a minute, and figures that are compared should have had the same.
+/// Measures the loads of one topology. All pairs run at once and idle while another is measured. A round sends the load through one
+/// pair right after the other, in reverse order every second time, because the speed of a shared machine changes within a minute.
 /// </summary>
-internal sealed class PairComparison(BenchOptions options, PairSetup setup, TextWriter output) : IAsyncDisposable
+/// <param name="report">Receives the results. A pair that fails a check or a request is listed as failed instead.</param>
+internal sealed class PairComparison(BenchOptions options, PairSetup setup, BenchReport report, TextWriter output) : IAsyncDisposable
 {
-    private readonly List<ProxyPair> _pairs = [];
-    private readonly Dictionary<(string Pair, string Load), List<Sample>> _samples = [];
+    private readonly List<ProxyPair> _started = [];
+    private readonly List<ProxyPair> _verified = [];
 
-    /// <param name="failed">Gets a line for each pair that does not do its work; such a pair is in no table.</param>
-    public async Task<(IReadOnlyList<ReportPair> Pairs, IReadOnlyList<ReportRow> Rows)> RunAsync(
-        List<string> skipped, List<string> failed, CancellationToken cancel)
+    public async Task RunAsync(IReadOnlyList<Workload> loads, CancellationToken cancel)
     {
-        var described = await StartAllAsync(skipped, failed, cancel);
-        foreach (var pair in _pairs.ToArray())
+        foreach (var name in options.Pairs.Where(pair => loads.Any(load => options.Measures(pair, load))))
         {
-            await OrFailAsync(pair, () => WarmUpAsync(pair, cancel), failed, cancel);
+            if (PairStarter.WhyNot(name, setup.Topology, options) is { } reason)
+            {
+                report.Skipped.Add($"{Label(name)}: {reason}");
+            }
+            else
+            {
+                await report.TryAsync(Label(name), () => StartAsync(name, cancel), output, cancel);
+            }
         }
 
-        for (var round = 0; round < options.Rounds; round++)
+        foreach (var load in loads)
         {
-            foreach (var load in options.Loads)
+            await CompareAsync(load, cancel);
+        }
+    }
+
+    public async ValueTask DisposeAsync() => await Task.WhenAll(_started.Select(pair => pair.DisposeAsync().AsTask()));
+
+    private string Label(string pair) => setup.Topology == Topology.Http ? pair : $"{pair}, {setup.Topology.ToString().ToLowerInvariant()}";
+
+    private async Task StartAsync(string name, CancellationToken cancel)
+    {
+        var pair = await PairStarter.StartAsync(name, options, setup, cancel);
+        _started.Add(pair);
+        var findings = await new PairVerifier(setup.Time).VerifyAsync(pair, setup.Certificates.LoadServer, cancel);
+        report.Pairs.Add(new ReportPair(Label(name), pair.HopProtocol, pair.Settings, findings));
+        _verified.Add(pair);
+    }
+
+    private async Task CompareAsync(Workload load, CancellationToken cancel)
+    {
+        var (rounds, duration) = load.IsBrief
+            ? ((options.Rounds + 1) / 2, TimeSpan.FromSeconds(Math.Ceiling(options.Duration.TotalSeconds / 2)))
+            : (options.Rounds, options.Duration);
+        var pairs = _verified.Where(pair => options.Measures(pair.Name, load)).ToList();
+        var samples = pairs.ToDictionary(pair => pair.Name, _ => new List<Sample>());
+        await EachAsync(pairs, pair => load.VerifyAsync(pair, cancel));
+
+        // Opens the connections between the proxies. Stock YARP also has to be compiled.
+        await EachAsync(pairs, pair => RunAsync(pair, load, pair is YarpPair ? 5 * options.Warmup : options.Warmup, cancel));
+        for (var round = 0; round < rounds; round++)
+        {
+            await EachAsync(round % 2 == 0 ? pairs : Enumerable.Reverse(pairs), async pair =>
             {
-                foreach (var pair in (round % 2 == 0 ? _pairs : Enumerable.Reverse(_pairs)).ToArray())
+                var sample = await PairMeter.MeasureAsync(pair, load, duration, setup.Folder, setup.Time, cancel);
+                samples[pair.Name].Add(sample);
+                await output.WriteLineAsync($"{load.Name,-12} round {round + 1}  {pair.Name,-15} {Describe(sample)}");
+            });
+        }
+
+        var reference = pairs.Exists(pair => pair.Name == RowBuilder.Reference) ? samples[RowBuilder.Reference] : null;
+        report.Rows.AddRange(pairs.Select(pair => RowBuilder.Build(load.Name, pair.Name, samples[pair.Name], reference)));
+        if (options.ProfileFolder.Length > 0)
+        {
+            await EachAsync(pairs, pair => ProfileAsync(pair, load, Spread.Of(samples[pair.Name].Select(s => s.CpuPerRequest)), cancel));
+        }
+
+        async Task EachAsync(IEnumerable<ProxyPair> order, Func<ProxyPair, Task> work)
+        {
+            foreach (var pair in order.ToArray())
+            {
+                if (!await report.TryAsync($"{pair.Name}, {load.Name}", () => work(pair), output, cancel))
                 {
-                    await OrFailAsync(pair, () => MeasureAsync(pair, load, round, cancel), failed, cancel);
+                    pairs.Remove(pair);
                 }
             }
         }
-
-        var left = _pairs.Select(p => p.Name).ToArray();
-        return ([.. described.Where(d => left.Contains(d.Name))], RowBuilder.Build(options.Loads, left, _samples));
     }
 
-    public async ValueTask DisposeAsync()
+    private Task<WorkloadResult> RunAsync(ProxyPair pair, Workload load, TimeSpan duration, CancellationToken cancel) =>
+        load.RunAsync(pair, duration, setup.Folder, setup.Time, cancel);
+
+    /// <summary>Profiles a run of its own, so that sampling does not add to the measured cost.</summary>
+    private async Task ProfileAsync(ProxyPair pair, Workload load, Spread cpu, CancellationToken cancel)
     {
-        foreach (var pair in _pairs)
-        {
-            await pair.DisposeAsync();
-        }
+        var path = Path.Combine(Directory.CreateDirectory(options.ProfileFolder).FullName, $"{load.Name}-{pair.Name}.data");
+        await Task.WhenAll(
+            RunAsync(pair, load, options.Duration + TimeSpan.FromSeconds(1), cancel),
+            PairProfiler.RecordAsync(pair, options.Duration, path, cancel));
+        await output.WriteLineAsync($"\n{await PairProfiler.SummarizeAsync(pair, path, cpu.Median, cancel)}");
     }
 
-    private async Task<List<ReportPair>> StartAllAsync(List<string> skipped, List<string> failed, CancellationToken cancel)
-    {
-        var described = new List<ReportPair>();
-        foreach (var name in options.Pairs)
-        {
-            if (PairStarter.WhyNot(name, options) is { } reason)
-            {
-                skipped.Add($"{name}: {reason}");
-                await output.WriteLineAsync($"{name,-15} skipped: {reason}");
-                continue;
-            }
-
-            try
-            {
-                _pairs.Add(await PairStarter.StartAsync(name, options, setup, cancel));
-            }
-            catch (Exception e) when (BenchException.IsOfOnePart(e, cancel))
-            {
-                await FailAsync(name, e, failed);
-                continue;
-            }
-
-            await OrFailAsync(_pairs[^1], () => VerifyAsync(_pairs[^1], described, cancel), failed, cancel);
-        }
-
-        return described;
-    }
-
-    private async Task VerifyAsync(ProxyPair pair, List<ReportPair> described, CancellationToken cancel)
-    {
-        var findings = await new PairVerifier(setup.Time).VerifyAsync(pair, setup.Certificates.LoadServer, cancel);
-        described.Add(new ReportPair(pair.Name, pair.HopProtocol, pair.Settings, findings));
-        await output.WriteLineAsync($"{pair.Name,-15} {string.Join("; ", findings)}");
-    }
-
-    private async Task OrFailAsync(ProxyPair pair, Func<Task> work, List<string> failed, CancellationToken cancel)
-    {
-        try
-        {
-            await work();
-        }
-        catch (Exception e) when (BenchException.IsOfOnePart(e, cancel))
-        {
-            _pairs.Remove(pair);
-            await pair.DisposeAsync();
-            await FailAsync(pair.Name, e, failed);
-        }
-    }
-
-    private async Task FailAsync(string name, Exception e, List<string> failed)
-    {
-        failed.Add($"{name}: {e.Message.Trim()}");
-        await output.WriteLineAsync($"{name,-15} FAILED: {e.Message.Trim()}");
-    }
-
-    /// <summary>.NET compiles what runs often, and again what runs very often: under each load once, so that this is not taken for what a request costs.</summary>
-    private async Task WarmUpAsync(ProxyPair pair, CancellationToken cancel)
-    {
-        foreach (var load in pair is KonsulPair or YarpPair ? options.Loads : options.Loads.Take(1))
-        {
-            await PairMeter.MeasureAsync(pair, load, options.Warmup, setup.Time, cancel);
-        }
-    }
-
-    private async Task MeasureAsync(ProxyPair pair, LoadShape load, int round, CancellationToken cancel)
-    {
-        // Pools have closed their idle connections meanwhile, and handshakes are not what is measured.
-        await Wrk.RunAsync(pair.Address(load.Body), load.Connections, TimeSpan.FromSeconds(1), cancel, load.Arguments);
-        var sample = await PairMeter.MeasureAsync(pair, load, options.Duration, setup.Time, cancel);
-        _samples.TryAdd((pair.Name, load.Name), []);
-        _samples[(pair.Name, load.Name)].Add(sample);
-        await output.WriteLineAsync(
-            $"round {round + 1}  {pair.Name,-15} {load.Name,-10} {sample.RequestsPerSecond,8:0} req/s  {sample.CpuPerRequest,7:0.0} us CPU/req  p50 {sample.P50,6:0}  p99 {sample.P99,6:0} us");
-    }
+    private static string Describe(Sample s) =>
+        $"{s.RequestsPerSecond,6:0} req/s {s.CpuPerRequest,6:0.0} us CPU ({s.Outbound.CpuPerRequest:0.0} + {s.Inbound.CpuPerRequest:0.0})"
+        + $"  p50 {s.P50,5:0}  p99 {s.P99,5:0} us" + (s.Outbound.Paths is null ? "" : $"  fast {s.Outbound.Paths} + {s.Inbound.Paths}");
 }

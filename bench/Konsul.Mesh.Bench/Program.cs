@@ -13,6 +13,12 @@ if (args is [StockYarp.Command, .. var rest])
     return 0;
 }
 
+if (args is [GrpcApp.Command, .. var ports])
+{
+    await GrpcApp.RunAsync(ports);
+    return 0;
+}
+
 using var stop = new CancellationTokenSource();
 void Stop(PosixSignalContext context)
 {

@@ -3,7 +3,7 @@ using Konsul.Mesh.Bench.Processes;
 
 namespace Konsul.Mesh.Bench.Cluster;
 
-/// <summary>nghttp2's load generator: closed loop, one request at a time on each connection. Times in microseconds.</summary>
+/// <summary>nghttp2's load generator: closed loop. Times in microseconds.</summary>
 internal sealed record H2Load(double RequestsPerSecond, double P50, double P99, double Max)
 {
     private static readonly TimeSpan Piece = TimeSpan.FromSeconds(2);
@@ -37,19 +37,22 @@ internal sealed record H2Load(double RequestsPerSecond, double P50, double P99, 
     {
         var shares = Enumerable.Range(0, targets.Count).Select(i => (clients / targets.Count) + (i < clients % targets.Count ? 1 : 0)).ToArray();
         var logs = shares.Select((_, i) => Path.Combine(folder, $"h2load-{i}.log")).ToArray();
-        Array.ForEach(logs, File.Delete);
         var took = await Task.WhenAll(targets.Select((t, i) => RunAsync(t, shares[i], duration, logs[i], cancel)));
         var times = took.SelectMany(t => t).ToArray();
         return times.Length > 0 ? times : throw new BenchException($"h2load got no response from {targets[0].Uri}");
     }
 
-    private static async Task<List<double>> RunAsync(StoreTarget target, int clients, TimeSpan duration, string log, CancellationToken cancel)
+    private static Task<List<double>> RunAsync(StoreTarget target, int clients, TimeSpan duration, string log, CancellationToken cancel) =>
+        MeasureAsync(
+            [.. target.Arguments, .. target.Arguments.Contains("-i") ? Array.Empty<string>() : [target.Uri.AbsoluteUri]],
+            clients, 1, duration, log, cancel);
+
+    /// <summary>The latency of each request, with <paramref name="streams"/> requests in flight on each connection.</summary>
+    public static async Task<List<double>> MeasureAsync(
+        IEnumerable<string> request, int clients, int streams, TimeSpan duration, string log, CancellationToken cancel)
     {
-        string[] arguments =
-        [
-            "-c", clients.ToString(CultureInfo.InvariantCulture), "-m", "1", "-D", duration.TotalSeconds.ToString("0", CultureInfo.InvariantCulture),
-            "--log-file", log, .. target.Arguments, .. target.Arguments.Contains("-i") ? Array.Empty<string>() : [target.Uri.AbsoluteUri],
-        ];
+        File.Delete(log);
+        string[] arguments = ["-c", $"{clients}", "-m", $"{streams}", "-D", $"{duration.TotalSeconds:0}", "--log-file", log, .. request];
         var result = await Tool.RunAsync("h2load", arguments, duration + TimeSpan.FromSeconds(20), cancel);
         return result.ExitCode == 0 ? Read(log) : throw new BenchException($"h2load failed: {result.Output}{result.Error}");
     }

@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using Konsul.Mesh.Bench.Load;
 using Konsul.Mesh.Bench.Pairs;
 using Konsul.Mesh.Bench.Report;
+using Konsul.Mesh.Bench.Workloads;
 
 namespace Konsul.Mesh.Bench.Figures;
 
@@ -60,9 +61,9 @@ internal sealed class FigureRunner(BenchOptions options, PairSetup setup, TextWr
     private async Task MemoryAsync(List<FigureRow> figures, ProxyPair pair, CancellationToken cancel)
     {
         await Wrk.RunAsync(pair.Address(Body.Small), 64, Warm, cancel);
-        var sample = await PairMeter.MeasureAsync(pair, LoadShape.All[0], options.Duration, setup.Time, cancel);
-        await ReportAsync(figures, new FigureRow("outbound sidecar RssAnon, 64 connections", "MB", Spread.Of([sample.OutboundBytes / 1e6]), "< 60 MB"));
-        await ReportAsync(figures, new FigureRow("inbound sidecar RssAnon, 64 connections", "MB", Spread.Of([sample.InboundBytes / 1e6]), "< 60 MB"));
+        var sample = await PairMeter.MeasureAsync(pair, WorkloadCatalog.BareGet, options.Duration, setup.Folder, setup.Time, cancel);
+        await ReportAsync(figures, new FigureRow("outbound sidecar RssAnon, 64 connections", "MB", Spread.Of([sample.Outbound.Bytes / 1e6]), "< 60 MB"));
+        await ReportAsync(figures, new FigureRow("inbound sidecar RssAnon, 64 connections", "MB", Spread.Of([sample.Inbound.Bytes / 1e6]), "< 60 MB"));
     }
 
     private async Task IntentionsAsync(List<FigureRow> figures, KonsulServer server, UpstreamWatch watch, CancellationToken cancel)

@@ -6,16 +6,22 @@ namespace Konsul.Mesh.Bench.Load;
 /// <summary>What <c>wrk --latency</c> reported; times in microseconds.</summary>
 internal sealed partial record WrkResult(long Requests, double RequestsPerSecond, double P50, double P99)
 {
-    /// <summary>Reads wrk's report. Any error that wrk counted is a failure: a pair that drops requests has no place in a table.</summary>
-    public static WrkResult Parse(string report)
+    /// <summary>Reads wrk's report. An unexpected error is a failure: a pair that drops requests has no place in a table.</summary>
+    /// <param name="errorShare">The share of the responses that must have an error status.</param>
+    public static WrkResult Parse(string report, double errorShare = 0)
     {
-        if (report.Contains("Socket errors:", StringComparison.Ordinal) || report.Contains("Non-2xx", StringComparison.Ordinal))
+        var requests = long.Parse(Find(TotalLine(), report), CultureInfo.InvariantCulture);
+        var errors = ErrorLine().Match(report) is { Success: true } line ? long.Parse(line.Groups[1].Value, CultureInfo.InvariantCulture) : 0;
+
+        // A run ends anywhere in a cycle of mixed requests.
+        var tolerance = errorShare is 0 or 1 ? 0 : 15;
+        if (requests == 0 || report.Contains("Socket errors:", StringComparison.Ordinal) || Math.Abs(errors - (errorShare * requests)) > tolerance)
         {
             throw new BenchException($"requests failed under load: {report}");
         }
 
         return new WrkResult(
-            long.Parse(Find(TotalLine(), report), CultureInfo.InvariantCulture),
+            requests,
             double.Parse(Find(RateLine(), report), CultureInfo.InvariantCulture),
             Percentile(report, "50%"),
             Percentile(report, "99%"));
@@ -37,6 +43,9 @@ internal sealed partial record WrkResult(long Requests, double RequestsPerSecond
 
     [GeneratedRegex(@"^\s*(\d+) requests in ", RegexOptions.Multiline)]
     private static partial Regex TotalLine();
+
+    [GeneratedRegex(@"Non-2xx or 3xx responses: (\d+)")]
+    private static partial Regex ErrorLine();
 
     [GeneratedRegex(@"^Requests/sec:\s+([\d.]+)", RegexOptions.Multiline)]
     private static partial Regex RateLine();

@@ -41,6 +41,7 @@ internal sealed class HaProxyPair : PeerPair
         var (outbound, inbound) = (FreePort.Next(), FreePort.Next());
         return new HaProxyPair(setup, hop)
         {
+            Topology = setup.Topology,
             OutboundPort = outbound,
             InboundPort = inbound,
             Inbound = StartInbound(setup, inbound, hop),
@@ -48,7 +49,8 @@ internal sealed class HaProxyPair : PeerPair
         };
     }
 
-    protected override ChildProcess StartOutbound(PairSetup setup, int listen, int peer) => StartOutbound(setup, listen, peer, _hop);
+    protected override ChildProcess StartOutbound(PairSetup setup, int listen, int peer) =>
+        StartOutbound(setup with { Topology = Topology.Http }, listen, peer, _hop);
 
     private static string Alpn(string hop) => hop switch
     {
@@ -62,16 +64,45 @@ internal sealed class HaProxyPair : PeerPair
           bind 127.0.0.1:{listen} ssl crt {setup.Certificates.Server} ca-file {setup.Certificates.Authority} verify required {Alpn(hop)}
           default_backend app
         backend app
-          server app 127.0.0.1:{setup.AppPort}
+          server app 127.0.0.1:{setup.AppPort} {(setup.Topology == Topology.Grpc ? "proto h2" : "")}
         """);
 
     private static ChildProcess StartOutbound(PairSetup setup, int listen, int peer, string hop) => Run(setup, $"outbound-{listen}", hop, $"""
-        frontend plain
-          bind 127.0.0.1:{listen}
-          default_backend peer
+        {Frontend(setup, listen, hop)}
         backend peer
           server peer 127.0.0.1:{peer} ssl crt {setup.Certificates.Client} ca-file {setup.Certificates.Authority} verify required verifyhost {MeshCertificates.ServerName} sni str({MeshCertificates.ServerName}) {Alpn(hop)}
         """);
+
+    /// <summary>
+    /// The ingress frontend edits the same headers as a Konsul Mesh gateway, including those that it always replaces. The HTTP/1.1
+    /// frontend ignores offers to upgrade to h2c, which HAProxy 2.6 would turn into a tunnel and confirm with a false 101.
+    /// </summary>
+    private static string Frontend(PairSetup setup, int listen, string hop) => setup.Topology == Topology.Ingress
+        ? $$"""
+            backend unknown
+              http-request return status 404
+            frontend ingress
+              bind 127.0.0.1:{{listen}} ssl crt {{setup.Certificates.Server}} alpn h2,http/1.1
+              http-request set-header x-forwarded-for %[src]
+              http-request set-header x-forwarded-proto https
+              http-request del-header x-forwarded-client-cert
+              http-request del-header x-forwarded-host
+              http-request del-header x-forwarded-port
+              http-request del-header x-real-ip
+              http-request del-header forwarded
+              http-request set-header x-gateway edge
+              http-request del-header baggage
+              http-response set-header strict-transport-security max-age=31536000
+              http-response del-header server
+              use_backend peer if { req.hdr(host),field(1,:) -i {{MeshCertificates.ServerName}} }
+              default_backend unknown
+            """
+        : $"""
+            frontend plain
+              bind 127.0.0.1:{listen} {(setup.Topology == Topology.Grpc ? "proto h2" : "")}
+              {(setup.Topology == Topology.Grpc || hop == "tcp" ? "" : "http-request del-header connection if { req.hdr(upgrade) h2c }")}
+              default_backend peer
+            """;
 
     private static ChildProcess Run(PairSetup setup, string side, string hop, string sections)
     {
@@ -90,6 +121,7 @@ internal sealed class HaProxyPair : PeerPair
               timeout client 60s
               timeout server 60s
               {(hop == "tcp" ? "" : "http-reuse always")}
+              default-server pool-purge-delay 1m
             {sections}
 
             """);

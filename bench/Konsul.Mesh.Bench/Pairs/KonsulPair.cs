@@ -1,5 +1,6 @@
 using System.Security.Cryptography.X509Certificates;
 using System.Text.Json.Nodes;
+using Konsul.Mesh.Bench.Certificates;
 using Konsul.Mesh.Bench.Processes;
 
 namespace Konsul.Mesh.Bench.Pairs;
@@ -10,10 +11,12 @@ internal sealed class KonsulPair : ProxyPair
     /// <summary>The pair of another build, measured in turns with this one.</summary>
     public const string NameBefore = "konsul-before";
 
+    private const string HttpDefaults = """{"Kind":"service-defaults","Name":"api","Protocol":"http"}""";
+
     /// <summary>What a team may well have for a service; none of it refuses a request of the benchmark.</summary>
     private static readonly string[] Rules =
     [
-        """{"Kind":"service-defaults","Name":"api","Protocol":"http"}""",
+        HttpDefaults,
         """{"Kind":"service-router","Name":"api","Routes":[{"Match":{"HTTP":{"PathPrefix":"/"}},"Destination":{"RequestTimeout":"10s"}}]}""",
         """{"Kind":"service-intentions","Name":"api","Sources":[{"Name":"web","Permissions":[{"Action":"allow","HTTP":{"PathPrefix":"/"}}]}]}""",
         """{"Kind":"rate-limit","Name":"api","Limits":[{"Name":"all","Limit":10000000,"Window":"1s","Mode":"local"}]}""",
@@ -36,6 +39,8 @@ internal sealed class KonsulPair : ProxyPair
 
     public override string HopProtocol => "h2";
 
+    private (int Outbound, int Inbound) AdminPorts { get; init; }
+
     /// <param name="server">A server that runs already and outlives the pair, or null to start one.</param>
     /// <param name="name">In reports.</param>
     /// <param name="protocol">Of the service behind it.</param>
@@ -45,6 +50,7 @@ internal sealed class KonsulPair : ProxyPair
         string bin, PairSetup setup, KonsulServer? server, CancellationToken cancel, string name = "konsul", string protocol = "http",
         string[]? arguments = null, bool hasRules = false)
     {
+        protocol = setup.Topology == Topology.Grpc ? "grpc" : protocol;
         var own = server is null;
         server ??= await KonsulServer.StartAsync(bin, setup.Folder, setup.Time, cancel);
         KonsulSidecar? api = null;
@@ -59,9 +65,11 @@ internal sealed class KonsulPair : ProxyPair
             var outbound = FreePort.Next();
             api = await KonsulSidecar.StartAsync(bin, setup.Folder, "api", server,
                 ["--service", "api", "--service-port", $"{setup.AppPort}", "--inbound-addr", "127.0.0.1:0", "--protocol", protocol, .. arguments ?? []], setup.Time, cancel);
-            web = await KonsulSidecar.StartAsync(bin, setup.Folder, "web", server,
-                ["--service", "web", "--service-port", $"{FreePort.Next()}", "--inbound-addr", "127.0.0.1:0", "--protocol", protocol,
-                    "--upstream", $"api:{outbound}", .. arguments ?? []], setup.Time, cancel);
+            web = setup.Topology == Topology.Ingress
+                ? await StartIngressAsync(bin, setup, server, outbound, arguments ?? [], cancel)
+                : await KonsulSidecar.StartAsync(bin, setup.Folder, "web", server,
+                    ["--service", "web", "--service-port", $"{FreePort.Next()}", "--inbound-addr", "127.0.0.1:0", "--protocol", protocol,
+                        "--upstream", $"api:{outbound}", .. arguments ?? []], setup.Time, cancel);
             var settings = hasRules
                 ? "a route with a timeout, an L7 intention, a rate limit"
                 : string.Join(' ', arguments ?? ["default settings"]);
@@ -71,6 +79,8 @@ internal sealed class KonsulPair : ProxyPair
                 InboundPort = api.InboundPort,
                 Outbound = web.Process,
                 Inbound = api.Process,
+                Topology = setup.Topology,
+                AdminPorts = (web.AdminPort, api.AdminPort),
             };
         }
         catch
@@ -85,6 +95,9 @@ internal sealed class KonsulPair : ProxyPair
             ? (leaf, $"api.default.dc1.internal.{await _server.TrustDomainAsync(cancel)}")
             : null;
 
+    public override async Task<(PathCounters Outbound, PathCounters Inbound)?> ReadPathsAsync(CancellationToken cancel) =>
+        (await PathCounters.ReadAsync(AdminPorts.Outbound, cancel), await PathCounters.ReadAsync(AdminPorts.Inbound, cancel));
+
     // The address it dials comes out of the catalog, and the identity it demands out of the mesh's CA.
     public override (ChildProcess Process, int Port)? StartOutboundTo(int port) => null;
 
@@ -95,6 +108,25 @@ internal sealed class KonsulPair : ProxyPair
         {
             await _server.DisposeAsync();
         }
+    }
+
+    private static async Task<KonsulSidecar> StartIngressAsync(
+        string bin, PairSetup setup, KonsulServer server, int port, string[] arguments, CancellationToken cancel)
+    {
+        await server.PutAsync("config", JsonNode.Parse(HttpDefaults), cancel);
+        await server.PutAsync("config", JsonNode.Parse($$"""
+            {"Kind": "ingress-gateway", "Name": "web", "Listeners": [{
+              "Port": {{port}}, "Protocol": "http", "TLS": {"Enabled": true},
+              "Services": [{
+                "Name": "api", "Hosts": ["{{MeshCertificates.ServerName}}"],
+                "RequestHeaders": {"Set": {"x-gateway": "edge"}, "Remove": ["baggage"]},
+                "ResponseHeaders": {"Set": {"strict-transport-security": "max-age=31536000"}, "Remove": ["server"]}
+              }]
+            }]}
+            """), cancel);
+        return await KonsulSidecar.StartGatewayAsync(bin, setup.Folder, "web", server,
+            ["--kind", "ingress", "--service", "web", "--listen", "127.0.0.1",
+                "--cert-file", setup.Certificates.Server, "--key-file", setup.Certificates.ServerKey, .. arguments], setup.Time, cancel);
     }
 
     private static async Task DisposeAllAsync(params IAsyncDisposable?[] started)

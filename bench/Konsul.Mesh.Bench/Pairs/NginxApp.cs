@@ -1,3 +1,4 @@
+using System.Text;
 using Konsul.Mesh.Bench.Processes;
 
 namespace Konsul.Mesh.Bench.Pairs;
@@ -5,6 +6,12 @@ namespace Konsul.Mesh.Bench.Pairs;
 /// <summary>The app behind every pair: one nginx worker that answers static bodies. Its CPU is counted for no pair.</summary>
 internal sealed class NginxApp : IAsyncDisposable
 {
+    /// <summary>Makes <see cref="Body.Api"/> return what the app received: the <c>request</c>, or the <c>headers</c> a gateway edits.</summary>
+    public const string EchoHeader = "X-Bench-Echo";
+
+    private const string EditedHeaders =
+        "for=$http_x_forwarded_for proto=$http_x_forwarded_proto real-ip=$http_x_real_ip gateway=$http_x_gateway baggage=$http_baggage";
+
     private readonly ChildProcess _process;
 
     private NginxApp(ChildProcess process, int port)
@@ -33,6 +40,25 @@ internal sealed class NginxApp : IAsyncDisposable
                     root {{folder}};
                     error_page 405 =200 $uri; # a POST gets the same body
                     location = {{Body.Chunked.Path}} { ssi on; ssi_types *; } # what is filtered has no known length
+
+                    # nginx discards a body unless a module asks for it. The mirror does, and the missing file then leads to @api.
+                    client_body_buffer_size 512k;
+                    open_file_cache_errors on;
+                    log_not_found off;
+                    location {{Body.Api.Path}} { mirror /mirror; error_page 404 405 = @api; }
+                    location = /mirror { internal; return 204; }
+                    location @api {
+                        default_type application/json;
+                        if ($http_x_bench_echo = request) { return 200 "$request_method $request_uri $http_authorization $request_body"; }
+                        if ($http_x_bench_echo = headers) {
+                            return 200 "{{EditedHeaders}}";
+                        }
+                        return 200 '{{Encoding.ASCII.GetString(Body.Api.Bytes)}}';
+                    }
+                    location = {{Body.Error.Path}} {
+                        default_type application/json;
+                        return 500 '{{Encoding.ASCII.GetString(Body.Error.Bytes)}}';
+                    }
                 }
             """);
         var app = new NginxApp(nginx, port);

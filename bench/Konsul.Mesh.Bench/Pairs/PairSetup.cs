@@ -5,6 +5,8 @@ namespace Konsul.Mesh.Bench.Pairs;
 /// <summary>What every pair is built from: its own folder, the certificates and the app.</summary>
 internal sealed record PairSetup(string Folder, MeshCertificates Certificates, int AppPort, TimeProvider Time)
 {
+    public Topology Topology { get; init; }
+
     public PairSetup For(string pair)
     {
         var folder = Path.Combine(Folder, pair);

@@ -3,10 +3,11 @@ namespace Konsul.Mesh.Bench.Pairs;
 /// <summary>Makes a pair by its name, or says in one sentence why it cannot.</summary>
 internal static class PairStarter
 {
-    public static string? WhyNot(string pair, BenchOptions options)
+    public static string? WhyNot(string pair, Topology topology, BenchOptions options)
     {
         var program = pair.Split('-')[0];
         return program == "konsul" ? WhyNotKonsul(pair == KonsulPair.NameBefore ? options.Before : options.KonsulBin)
+            : topology != Topology.Http && pair is not ("haproxy-tuned" or "haproxy-h2") ? "configured only for HTTP/1.1 sidecar loads"
             : program == "yarp" || options.HasProgram(program) ? null
             : $"{program} is not installed";
     }
@@ -19,8 +20,8 @@ internal static class PairStarter
     public static async Task<ProxyPair> StartAsync(string pair, BenchOptions options, PairSetup setup, CancellationToken cancel) => pair switch
     {
         "konsul" => await KonsulPair.StartAsync(options.KonsulBin, setup.For(pair), null, cancel),
-        "konsul-direct" or "konsul-pipeline" =>
-            await KonsulPair.StartAsync(options.KonsulBin, setup.For(pair), null, cancel, pair, arguments: ["--fastest-lane", pair.Split('-')[1]]),
+        "konsul-pipeline" =>
+            await KonsulPair.StartAsync(options.KonsulBin, setup.For(pair), null, cancel, pair, arguments: ["--fastest-lane", "pipeline"]),
         "konsul-rules" => await KonsulPair.StartAsync(options.KonsulBin, setup.For(pair), null, cancel, pair, hasRules: true),
         KonsulPair.NameBefore => await KonsulPair.StartAsync(options.Before, setup.For(pair), null, cancel, pair),
         "haproxy-h2" => HaProxyPair.Start(setup.For(pair), "h2"),

@@ -24,7 +24,11 @@ internal abstract class ProxyPair : IAsyncDisposable
 
     public required ChildProcess Inbound { get; init; }
 
-    public Uri Address(Body body) => new($"http://127.0.0.1:{OutboundPort}{body.Path}");
+    public Topology Topology { get; init; }
+
+    public Uri Address(Body body) => Address(body.Path);
+
+    public Uri Address(string target) => new($"{(Topology == Topology.Ingress ? "https" : "http")}://127.0.0.1:{OutboundPort}{target}");
 
     /// <summary>A certificate which the inbound proxy must accept, and the name to ask for; null when none can be had.</summary>
     public abstract Task<(X509Certificate2 Certificate, string ServerName)?> GoodClientAsync(CancellationToken cancel);
@@ -39,6 +43,12 @@ internal abstract class ProxyPair : IAsyncDisposable
     public (long Outbound, long Inbound) PrivateBytes() => (ProcStat.PrivateBytes(Outbound.Pid), ProcStat.PrivateBytes(Inbound.Pid));
 
     public double CpuMicroseconds() => ProcStat.CpuMicroseconds(Outbound.Pid) + ProcStat.CpuMicroseconds(Inbound.Pid);
+
+    public (double Outbound, double Inbound) CpuOfEach() => (ProcStat.CpuMicroseconds(Outbound.Pid), ProcStat.CpuMicroseconds(Inbound.Pid));
+
+    /// <summary>Null for proxies without data paths.</summary>
+    public virtual Task<(PathCounters Outbound, PathCounters Inbound)?> ReadPathsAsync(CancellationToken cancel) =>
+        Task.FromResult<(PathCounters, PathCounters)?>(null);
 
     public virtual async ValueTask DisposeAsync()
     {

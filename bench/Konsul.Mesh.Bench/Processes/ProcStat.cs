@@ -1,19 +1,22 @@
 using System.Globalization;
+using System.Runtime.InteropServices;
 
 namespace Konsul.Mesh.Bench.Processes;
 
 /// <summary>CPU time and private memory of a process and all its descendants, from <c>/proc</c> (proc(5)).</summary>
-internal static class ProcStat
+internal static partial class ProcStat
 {
     // USER_HZ: a constant of the kernel's interface to user space on Linux, whatever the timer frequency is.
     private const double TicksPerSecond = 100;
 
-    /// <summary>utime + stime, in microseconds. It includes threads that have ended, and children that have ended and were waited for.</summary>
+    /// <summary>
+    /// User and kernel time, from each process's CPU clock, which counts nanoseconds and includes threads that have ended. Children that
+    /// have ended and were waited for are added in clock ticks.
+    /// </summary>
     public static double CpuMicroseconds(int pid) => Tree(pid).Sum(p =>
-    {
-        var fields = StatFields(p);
-        return fields is null ? 0 : (Ticks(fields, 14) + Ticks(fields, 15) + Ticks(fields, 16) + Ticks(fields, 17)) / TicksPerSecond * 1e6;
-    });
+        StatFields(p) is { } fields && GetCpuClock(p, out var clock) == 0 && GetTime(clock, out var time) == 0
+            ? (time.Seconds * 1e6) + (time.Nanoseconds / 1e3) + ((Ticks(fields, 16) + Ticks(fields, 17)) / TicksPerSecond * 1e6)
+            : 0);
 
     /// <summary>RssAnon, in bytes: memory that belongs to the process alone and cannot be dropped.</summary>
     public static long PrivateBytes(int pid) => Tree(pid).Sum(p =>
@@ -58,4 +61,12 @@ internal static class ProcStat
             return []; // ended between listing and reading
         }
     }
+
+    [LibraryImport("libc", EntryPoint = "clock_getcpuclockid")]
+    private static partial int GetCpuClock(int pid, out int clock);
+
+    [LibraryImport("libc", EntryPoint = "clock_gettime")]
+    private static partial int GetTime(int clock, out TimeSpec time);
+
+    private readonly record struct TimeSpec(long Seconds, long Nanoseconds);
 }

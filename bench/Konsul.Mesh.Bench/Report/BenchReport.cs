@@ -1,9 +1,14 @@
+using Konsul.Mesh.Bench.Pairs;
+
 namespace Konsul.Mesh.Bench.Report;
 
 /// <summary>One pair under one load; ratios are to <see cref="RowBuilder.Reference"/> in the same round and absent when it was not measured.</summary>
 internal sealed record ReportRow(
     string Load, string Pair, Spread RequestsPerSecond, Spread CpuPerRequest, Spread P50, Spread P99, Spread OutboundBytes, Spread InboundBytes,
-    Spread? CpuRatio, Spread? RateRatio, Spread? P99Ratio);
+    Spread? CpuRatio, Spread? RateRatio, Spread? P99Ratio, Spread? OutboundCpuRatio, PathReport? OutboundPaths, PathReport? InboundPaths);
+
+/// <summary>The data paths of one proxy: the fast path's share in each round, and the counts of all rounds.</summary>
+internal sealed record PathReport(Spread FastPercent, PathCounters Total);
 
 internal sealed record ReportPair(string Name, string Hop, string Settings, IReadOnlyList<string> Verified);
 
@@ -14,6 +19,33 @@ internal sealed record FigureRow(string Name, string Unit, Spread Value, string?
 }
 
 /// <summary>Everything one run found; written as JSON, shown as Markdown.</summary>
-internal sealed record BenchReport(
-    DateTimeOffset At, string Machine, int Rounds, double DurationSeconds, IReadOnlyList<ReportPair> Pairs, IReadOnlyList<string> Skipped, IReadOnlyList<string> Failed,
-    IReadOnlyList<ReportRow> Rows, IReadOnlyList<FigureRow> Figures);
+internal sealed record BenchReport(DateTimeOffset At, string Machine, int Rounds, double DurationSeconds)
+{
+    public List<ReportPair> Pairs { get; } = [];
+
+    public List<string> Skipped { get; } = [];
+
+    public List<string> Failed { get; } = [];
+
+    public List<ReportRow> Rows { get; } = [];
+
+    public List<FigureRow> Figures { get; } = [];
+
+    public List<GoalRow> Goals { get; } = [];
+
+    /// <summary>Runs a part of the benchmark. If it fails, records why and returns false.</summary>
+    public async Task<bool> TryAsync(string name, Func<Task> work, TextWriter output, CancellationToken cancel)
+    {
+        try
+        {
+            await work();
+            return true;
+        }
+        catch (Exception e) when (BenchException.IsOfOnePart(e, cancel))
+        {
+            Failed.Add($"{name}: {e.Message.Trim()}");
+            await output.WriteLineAsync($"{name} FAILED: {e.Message.Trim()}");
+            return false;
+        }
+    }
+}

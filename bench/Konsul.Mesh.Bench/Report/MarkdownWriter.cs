@@ -16,6 +16,25 @@ internal static class MarkdownWriter
             text.Append(Plain, $"* **{pair.Name}** ({pair.Hop} over mTLS): {pair.Settings}. Verified: {string.Join("; ", pair.Verified)}.\n");
         }
 
+        if (report.Rows.Count > 0)
+        {
+            text.Append(Plain, $"\nMedian of {report.Rounds} rounds of {report.DurationSeconds:0} s (min-max); brief loads get half of each. ");
+            text.Append(Plain, $"CPU is the sum of both proxies; ratios are relative to {RowBuilder.Reference} in the same round.\n\n");
+            string[] columns =
+            [
+                "load", "pair", "requests/s", "CPU us/req", "p50 us", "p99 us", "RssAnon MB out+in", "CPU ratio", "rate ratio", "p99 ratio",
+                "fast path (fallbacks) out + in",
+            ];
+            MarkdownTable.Write(text, columns, report.Rows.Select(Cells));
+        }
+
+        if (report.Figures.Count > 0)
+        {
+            text.Append("\n## Konsul measurements\n\n");
+            MarkdownTable.WriteFigures(text, report.Figures);
+        }
+
+        text.Append("\n## Goals\n\n");
         foreach (var skipped in report.Skipped)
         {
             text.Append(Plain, $"* skipped: {skipped}\n");
@@ -26,19 +45,8 @@ internal static class MarkdownWriter
             text.Append(Plain, $"* **failed**, not measured: {failed}\n");
         }
 
-        if (report.Rows.Count > 0)
-        {
-            text.Append(Plain, $"\nMedian of {report.Rounds} rounds of {report.DurationSeconds:0} s (min-max). ");
-            text.Append(Plain, $"CPU is the sum of both proxies; ratios are relative to {RowBuilder.Reference} in the same round.\n\n");
-            MarkdownTable.Write(text, ["load", "pair", "requests/s", "CPU us/req", "p50 us", "p99 us", "RssAnon MB out+in", "CPU ratio", "rate ratio", "p99 ratio"], report.Rows.Select(Cells));
-        }
-
-        if (report.Figures.Count > 0)
-        {
-            text.Append("\n## Konsul measurements\n\n");
-            MarkdownTable.WriteFigures(text, report.Figures);
-        }
-
+        text.Append(Plain, $"{(report.Skipped.Count + report.Failed.Count > 0 ? "\n" : "")}Values without a unit are ratios to HAProxy.\n\n");
+        MarkdownTable.Write(text, ["measurement", "median (min-max)", "goal", "result"], report.Goals.Select(Cells));
         return text.ToString();
     }
 
@@ -46,7 +54,19 @@ internal static class MarkdownWriter
     [
         row.Load, row.Pair, MarkdownTable.Show(row.RequestsPerSecond, "0"), MarkdownTable.Show(row.CpuPerRequest, "0.0"), MarkdownTable.Show(row.P50, "0"), MarkdownTable.Show(row.P99, "0"),
         $"{Megabytes(row.OutboundBytes)}+{Megabytes(row.InboundBytes)}", Ratio(row.CpuRatio), Ratio(row.RateRatio), Ratio(row.P99Ratio),
+        row.OutboundPaths is null ? "-" : $"{row.OutboundPaths.Total} + {row.InboundPaths?.Total}",
     ];
+
+    private static string[] Cells(GoalRow row)
+    {
+        var format = row.Unit.Length == 0 ? "0.00" : "0.#";
+        return
+        [
+            row.Name, $"{MarkdownTable.Show(row.Value, format)} {row.Unit}",
+            row.Goal is { } goal ? $"{(row.IsMinimum ? ">=" : "<=")} {goal.ToString(format, Plain)} {row.Unit}" : "-",
+            row.IsMet switch { true => "met", false => "MISSED", null => "-" },
+        ];
+    }
 
     private static string Megabytes(Spread bytes) => (bytes.Median / 1e6).ToString("0.0", Plain);
 

@@ -1,4 +1,5 @@
-using Konsul.Mesh.Bench.Load;
+using Konsul.Mesh.Bench.Pairs;
+using Konsul.Mesh.Bench.Workloads;
 
 namespace Konsul.Mesh.Bench.Report;
 
@@ -6,20 +7,21 @@ internal static class RowBuilder
 {
     public const string Reference = "haproxy-tuned";
 
-    public static IReadOnlyList<ReportRow> Build(
-        IReadOnlyList<LoadShape> loads, IReadOnlyList<string> pairs, IReadOnlyDictionary<(string Pair, string Load), List<Sample>> samples) =>
-        [.. loads.SelectMany(load => pairs.Select(pair => Row(load.Name, pair, pairs, samples)))];
-
-    private static ReportRow Row(string load, string pair, IReadOnlyList<string> pairs, IReadOnlyDictionary<(string Pair, string Load), List<Sample>> samples)
+    /// <param name="reference">The samples of <see cref="Reference"/> in the same rounds, if it was measured.</param>
+    public static ReportRow Build(string load, string pair, List<Sample> own, List<Sample>? reference)
     {
-        var own = samples[(pair, load)];
-        var cpu = Spread.Of(own.Select(s => s.CpuPerRequest));
-        var rate = Spread.Of(own.Select(s => s.RequestsPerSecond));
         return new ReportRow(
-            load, pair, rate, cpu, Spread.Of(own.Select(s => s.P50)), Spread.Of(own.Select(s => s.P99)),
-            Spread.Of(own.Select(s => s.OutboundBytes)), Spread.Of(own.Select(s => s.InboundBytes)),
-            Ratio(s => s.CpuPerRequest), Ratio(s => s.RequestsPerSecond), Ratio(s => s.P99));
+            load, pair, Of(s => s.RequestsPerSecond), Of(s => s.CpuPerRequest), Of(s => s.P50), Of(s => s.P99),
+            Of(s => s.Outbound.Bytes), Of(s => s.Inbound.Bytes),
+            Ratio(s => s.CpuPerRequest), Ratio(s => s.RequestsPerSecond), Ratio(s => s.P99), Ratio(s => s.Outbound.CpuPerRequest),
+            Paths(s => s.Outbound), Paths(s => s.Inbound));
 
-        Spread? Ratio(Func<Sample, double> of) => pairs.Contains(Reference) ? Spread.Of(own.Zip(samples[(Reference, load)], (a, b) => of(a) / of(b))) : null;
+        Spread Of(Func<Sample, double> value) => Spread.Of(own.Select(value));
+
+        Spread? Ratio(Func<Sample, double> value) => reference is null ? null : Spread.Of(own.Zip(reference, (a, b) => value(a) / value(b)));
+
+        PathReport? Paths(Func<Sample, ProxySample> side) => own.Select(s => side(s).Paths).OfType<PathCounters>().ToArray() is [_, ..] all
+            ? new PathReport(Spread.Of(all.Select(p => p.FastPercent)), PathCounters.Sum(all))
+            : null;
     }
 }

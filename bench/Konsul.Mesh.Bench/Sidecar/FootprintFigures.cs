@@ -1,7 +1,6 @@
 using System.Globalization;
-using Konsul.Mesh.Bench.Load;
-using Konsul.Mesh.Bench.Pairs;
 using Konsul.Mesh.Bench.Report;
+using Konsul.Mesh.Bench.Workloads;
 
 namespace Konsul.Mesh.Bench.Sidecar;
 
@@ -17,18 +16,38 @@ internal static class FootprintFigures
         List<FigureRow> rows = [.. Rows("idle", [konsul.PrivateBytes()])];
         foreach (var connections in new[] { 64, 1000, run.Options.Connections })
         {
-            List<(double, double)> samples = [];
-            for (var round = 0; round < run.Options.Rounds; round++)
-            {
-                var sample = await PairMeter.MeasureAsync(konsul, new LoadShape(connections, "34B", Body.Small, "--timeout", "30s"), run.Options.Duration, run.Time, cancel);
-                samples.Add((sample.OutboundBytes, sample.InboundBytes));
-            }
-
-            rows.AddRange(Rows(string.Create(CultureInfo.InvariantCulture, $"{connections:N0} busy connections"), samples));
+            rows.AddRange(await BusyAsync(pairs, connections, run.Options.Rounds, run.Options.Duration, cancel));
         }
 
         await Task.Delay(Afterwards, run.Time, cancel);
         return [.. rows, .. Rows("70 s after the load", [konsul.PrivateBytes()])];
+    }
+
+    /// <summary>The memory goals. Opening thousands of connections takes a few seconds.</summary>
+    public static async Task<IReadOnlyList<GoalRow>> GoalsAsync(PairFigures pairs, CancellationToken cancel)
+    {
+        var options = pairs.Run.Options;
+        var rounds = (options.Rounds + 1) / 2;
+        var few = await BusyAsync(pairs, 64, rounds, options.Duration, cancel);
+        var many = await BusyAsync(pairs, options.Connections, rounds, options.Duration + TimeSpan.FromSeconds(3), cancel);
+        return
+        [
+            .. few.Select(row => new GoalRow(row.Name, row.Value, 32, Unit: row.Unit)),
+            .. many.Select(row => new GoalRow(row.Name, row.Value, options.Connections == 10_000 ? 150 : null, Unit: row.Unit)),
+        ];
+    }
+
+    private static async Task<FigureRow[]> BusyAsync(PairFigures pairs, int connections, int rounds, TimeSpan duration, CancellationToken cancel)
+    {
+        var load = WorkloadCatalog.Get("get", connections);
+        List<(double, double)> samples = [];
+        for (var round = 0; round < rounds; round++)
+        {
+            var sample = await PairMeter.MeasureAsync(pairs.Konsul, load, duration, pairs.Run.Folder, pairs.Run.Time, cancel);
+            samples.Add((sample.Outbound.Bytes, sample.Inbound.Bytes));
+        }
+
+        return Rows(string.Create(CultureInfo.InvariantCulture, $"{connections:N0} busy connections"), samples);
     }
 
     private static FigureRow[] Rows(string when, List<(double Calling, double Called)> bytes) =>

@@ -1,7 +1,6 @@
 using Konsul.Mesh.Bench.Certificates;
 using Konsul.Mesh.Bench.Pairs;
 using Konsul.Mesh.Bench.Parts;
-using Konsul.Mesh.Bench.Report;
 
 namespace Konsul.Mesh.Bench.Sidecar;
 
@@ -16,8 +15,8 @@ internal sealed record PairFigures(PartRun Run, NginxApp App, string AppFolder, 
         .. Peer is null ? [] : new[] { (Peer.Name, Peer.OutboundPort, (ProxyPair?)Peer) },
     ];
 
-    public static async Task<IReadOnlyList<FigureRow>> RunAsync(
-        PartRun run, Func<PairFigures, CancellationToken, Task<IReadOnlyList<FigureRow>>> measure, CancellationToken cancel, bool isTcp = false, string[]? arguments = null)
+    public static async Task<T> RunAsync<T>(
+        PartRun run, Func<PairFigures, CancellationToken, Task<T>> measure, CancellationToken cancel, bool isTcp = false, string[]? arguments = null)
     {
         var certificates = await MeshCertificates.CreateAsync(Path.Combine(run.Folder, "certificates"), cancel);
         var folder = Path.Combine(run.Folder, "app");

@@ -12,26 +12,37 @@ internal sealed class PairVerifier(TimeProvider time)
     /// <summary>The findings, one line each.</summary>
     public async Task<IReadOnlyList<string>> VerifyAsync(ProxyPair pair, X509CertificateSource serverCertificates, CancellationToken cancel)
     {
-        await BodiesAsync(pair, cancel);
-        var findings = new List<string> { "both response bodies match byte for byte" };
+        List<string> findings =
+        [
+            pair.Topology == Topology.Ingress ? await IngressProbe.RunAsync(pair, Deadline, time, cancel) : await BodiesAsync(pair, cancel),
+        ];
         findings.Add(await InboundAsync(pair, cancel));
         findings.Add($"without a certificate: {await RefusalProbe.RunAsync(pair.InboundPort, pair.HopProtocol, Deadline, cancel)}");
         findings.Add(await OutboundAsync(pair, serverCertificates, cancel));
         return findings;
     }
 
-    private async Task BodiesAsync(ProxyPair pair, CancellationToken cancel)
+    private async Task<string> BodiesAsync(ProxyPair pair, CancellationToken cancel)
     {
         foreach (var body in new[] { Body.Small, Body.Large })
         {
-            await Http.WaitForAsync(pair.Outbound, pair.Address(body), Deadline, time, cancel);
-            var bytes = await Http.Client.GetByteArrayAsync(pair.Address(body), cancel);
-            if (!bytes.AsSpan().SequenceEqual(body.Bytes))
+            await Poll.UntilAsync($"{pair.Name} {body.Path}", async token =>
             {
-                throw new BenchException(
-                    $"{pair.Name}: {body.Path} returned {bytes.Length} bytes that differ from the app's {body.Bytes.Length}");
-            }
+                pair.Outbound.ThrowIfExited();
+                using var request = new HttpRequestMessage(HttpMethod.Get, pair.Address(body))
+                {
+                    Version = pair.Topology == Topology.Grpc ? HttpVersion.Version20 : HttpVersion.Version11,
+                    VersionPolicy = HttpVersionPolicy.RequestVersionExact,
+                };
+                using var response = await Http.Client.SendAsync(request, token);
+                var bytes = await response.EnsureSuccessStatusCode().Content.ReadAsByteArrayAsync(token);
+                return bytes.AsSpan().SequenceEqual(body.Bytes)
+                    ? null
+                    : throw new BenchException($"{body.Path} returned {bytes.Length} bytes that differ from the app's {body.Bytes.Length}");
+            }, Deadline, time, cancel);
         }
+
+        return "both response bodies match byte for byte";
     }
 
     private static async Task<string> InboundAsync(ProxyPair pair, CancellationToken cancel)

@@ -1,0 +1,84 @@
+using System.Buffers;
+using System.Globalization;
+using System.Net;
+using Konsul.Mesh.Bench.Processes;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
+
+namespace Konsul.Mesh.Bench.Pairs;
+
+/// <summary>The app behind the gRPC pairs: a Kestrel process that echoes messages and ends each call with a status trailer.</summary>
+internal sealed record GrpcApp(ChildProcess Process, int Port) : IAsyncDisposable
+{
+    public const string Command = "grpc-app";
+    public const string UnaryPath = "/bench.Echo/Unary";
+    public const string StreamPath = "/bench.Echo/Stream";
+
+    /// <summary>The process neither recompiles nor spins, so that it takes little CPU from the proxies, and the same in every round.</summary>
+    public static async Task<GrpcApp> StartAsync(TimeProvider time, CancellationToken cancel)
+    {
+        var (port, readyPort) = (FreePort.Next(), FreePort.Next());
+        var process = ChildProcess.Start(
+            Command, Environment.ProcessPath!, [typeof(GrpcApp).Assembly.Location, Command, $"{port}", $"{readyPort}"],
+            ("DOTNET_TieredCompilation", "0"), ("DOTNET_PROCESSOR_COUNT", "1"), ("DOTNET_ThreadPool_UnfairSemaphoreSpinLimit", "0"));
+        try
+        {
+            await Http.WaitForAsync(process, new Uri($"http://127.0.0.1:{readyPort}{Body.Small.Path}"), TimeSpan.FromSeconds(30), time, cancel);
+            return new GrpcApp(process, port);
+        }
+        catch
+        {
+            await process.DisposeAsync();
+            throw;
+        }
+    }
+
+    /// <param name="ports">For HTTP/2, and for the HTTP/1.1 readiness check.</param>
+    public static async Task RunAsync(string[] ports)
+    {
+        var builder = WebApplication.CreateEmptyBuilder(new());
+        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel =>
+        {
+            kestrel.Limits.MinRequestBodyDataRate = null;
+            kestrel.Limits.MaxRequestBodySize = null;
+            kestrel.Listen(IPAddress.Loopback, int.Parse(ports[0], CultureInfo.InvariantCulture), l => l.Protocols = HttpProtocols.Http2);
+            kestrel.Listen(IPAddress.Loopback, int.Parse(ports[1], CultureInfo.InvariantCulture));
+        });
+        await using var app = builder.Build();
+        app.Run(context => context.Request.Path.Value switch
+        {
+            UnaryPath => EchoAsync(context, isStream: false),
+            StreamPath => EchoAsync(context, isStream: true),
+            var path => context.Response.Body.WriteAsync((path == Body.Large.Path ? Body.Large : Body.Small).Bytes).AsTask(),
+        });
+        await app.RunAsync();
+    }
+
+    public ValueTask DisposeAsync() => Process.DisposeAsync();
+
+    private static async Task EchoAsync(HttpContext context, bool isStream)
+    {
+        var (input, output) = (context.Request.BodyReader, context.Response.BodyWriter);
+        context.Response.ContentType = "application/grpc";
+        await context.Response.StartAsync();
+        for (var hasEnded = false; !hasEnded;)
+        {
+            var read = await input.ReadAsync();
+            foreach (var segment in read.Buffer)
+            {
+                output.Write(segment.Span);
+            }
+
+            input.AdvanceTo(read.Buffer.End);
+            hasEnded = read.IsCompleted;
+            if (isStream)
+            {
+                await output.FlushAsync();
+            }
+        }
+
+        context.Response.AppendTrailer("grpc-status", "0");
+    }
+}

@@ -1,0 +1,13 @@
+using System.Text;
+
+namespace Konsul.Mesh.Bench.Workloads;
+
+/// <summary>An HTTP/1.1 request as it is sent.</summary>
+/// <param name="EncodedBody">The body with its transfer coding.</param>
+internal sealed record RawRequest(string Method, string Target, string[] Headers, byte[] Body, byte[] EncodedBody)
+{
+    public bool ExpectsError => Target == Pairs.Body.Error.Path;
+
+    public byte[] ToBytes() =>
+        [.. Encoding.ASCII.GetBytes($"{Method} {Target} HTTP/1.1\r\n{string.Join("\r\n", Headers)}\r\n\r\n"), .. EncodedBody];
+}
