@@ -1,4 +1,3 @@
-using System.Net.Sockets;
 using System.Runtime.InteropServices;
 
 namespace Konsul.Mesh.Net;
@@ -12,7 +11,7 @@ namespace Konsul.Mesh.Net;
 public sealed partial class DescriptorGuard(long limit)
 {
     private readonly long _reserve = Math.Min(limit / 4, 1024);
-    private readonly List<SafeSocketHandle> _inReserve = [];
+    private readonly List<SafeHandle> _inReserve = [];
 
     public DescriptorGuard()
         : this(ProcessLimit())
@@ -23,7 +22,7 @@ public sealed partial class DescriptorGuard(long limit)
     /// False when the connection must be closed. Half of the reserve is never given to clients. Each listener gets a small share of
     /// the other half, so that a flood on one port leaves probes and operators a way in on the others.
     /// </summary>
-    public bool Admits(SafeSocketHandle accepted)
+    public bool Admits(SafeHandle accepted)
     {
         var free = limit - accepted.DangerousGetHandle();
         if (free > _reserve)

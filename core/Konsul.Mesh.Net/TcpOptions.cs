@@ -23,19 +23,19 @@ public static partial class TcpOptions
     public static void NoDelay(Socket socket)
     {
         if (OperatingSystem.IsLinux())
-            Set(socket, SolTcp, TcpNoDelay, 1);
+            NoDelay(socket.SafeHandle);
         else
             socket.NoDelay = true;
     }
+
+    /// <summary>Linux only.</summary>
+    public static void NoDelay(SafeHandle socket) => Set(socket, SolTcp, TcpNoDelay, 1);
 
     public static void KeepAlive(Socket socket, int idleSeconds, int intervalSeconds, int probes)
     {
         if (OperatingSystem.IsLinux())
         {
-            Set(socket, SolSocket, SoKeepAlive, 1);
-            Set(socket, SolTcp, TcpKeepIdle, idleSeconds);
-            Set(socket, SolTcp, TcpKeepInterval, intervalSeconds);
-            Set(socket, SolTcp, TcpKeepCount, probes);
+            KeepAlive(socket.SafeHandle, idleSeconds, intervalSeconds, probes);
             return;
         }
 
@@ -45,21 +45,32 @@ public static partial class TcpOptions
         socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, probes);
     }
 
+    /// <summary>Linux only.</summary>
+    public static void KeepAlive(SafeHandle socket, int idleSeconds, int intervalSeconds, int probes)
+    {
+        Set(socket, SolSocket, SoKeepAlive, 1);
+        Set(socket, SolTcp, TcpKeepIdle, idleSeconds);
+        Set(socket, SolTcp, TcpKeepInterval, intervalSeconds);
+        Set(socket, SolTcp, TcpKeepCount, probes);
+    }
+
     /// <summary>How long sent data may stay unacknowledged (RFC 5482). Linux only.</summary>
-    public static void UserTimeout(Socket socket, int milliseconds) => Set(socket, SolTcp, TcpUserTimeout, milliseconds);
+    public static void UserTimeout(Socket socket, int milliseconds) => UserTimeout(socket.SafeHandle, milliseconds);
+
+    public static void UserTimeout(SafeHandle socket, int milliseconds) => Set(socket, SolTcp, TcpUserTimeout, milliseconds);
 
     /// <summary>Linux only.</summary>
-    public static void SynRetries(Socket socket, int count) => Set(socket, SolTcp, TcpSynCount, count);
+    public static void SynRetries(Socket socket, int count) => Set(socket.SafeHandle, SolTcp, TcpSynCount, count);
 
     /// <returns>False when the algorithm is not loaded, or not allowed for this user.</returns>
-    public static bool TryCongestionControl(Socket socket, ReadOnlySpan<byte> name) => TrySet(socket, SolTcp, TcpCongestion, name);
+    public static bool TryCongestionControl(SafeHandle socket, ReadOnlySpan<byte> name) => TrySet(socket, SolTcp, TcpCongestion, name);
 
-    private static void Set(Socket socket, int level, int option, int value) =>
+    private static void Set(SafeHandle socket, int level, int option, int value) =>
         TrySet(socket, level, option, MemoryMarshal.AsBytes(new ReadOnlySpan<int>(in value)));
 
-    private static bool TrySet(Socket socket, int level, int option, ReadOnlySpan<byte> value) =>
-        OperatingSystem.IsLinux() && SetSockOpt(socket.SafeHandle, level, option, value, value.Length) == 0;
+    private static bool TrySet(SafeHandle socket, int level, int option, ReadOnlySpan<byte> value) =>
+        OperatingSystem.IsLinux() && SetSockOpt(socket, level, option, value, value.Length) == 0;
 
     [LibraryImport("libc", EntryPoint = "setsockopt")]
-    private static partial int SetSockOpt(SafeSocketHandle socket, int level, int option, ReadOnlySpan<byte> value, int length);
+    private static partial int SetSockOpt(SafeHandle socket, int level, int option, ReadOnlySpan<byte> value, int length);
 }

@@ -18,7 +18,7 @@ namespace Konsul.Mesh.Http.Http1;
 public sealed class Http1Connection(Stream stream, int maxHeadBytes)
 {
     /// <summary>Null where there is TLS.</summary>
-    private readonly Socket? _socket = (stream as NetworkStream)?.Socket;
+    private readonly SocketStream? _socket = stream as SocketStream;
 
     /// <summary>Set where it is a stream of a link to a peer.</summary>
     private readonly MuxStream? _ofLink = stream as MuxStream;
@@ -206,7 +206,7 @@ public sealed class Http1Connection(Stream stream, int maxHeadBytes)
     }
 
     private ValueTask<int> SendSomeAsync(ReadOnlyMemory<byte> bytes) =>
-        stream is LoopStream loop ? loop.SendSomeAsync(bytes) : _socket!.SendAsync(bytes, SocketFlags.None);
+        stream is LoopStream loop ? loop.SendSomeAsync(bytes) : _socket!.RuntimeSocket!.SendAsync(bytes, SocketFlags.None);
 
     private void Watch(ValueTask<int> receive) => _pending = receive;
 

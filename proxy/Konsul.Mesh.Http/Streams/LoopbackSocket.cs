@@ -1,4 +1,4 @@
-using System.Net.Sockets;
+using Konsul.Mesh.Transport.Sockets;
 
 namespace Konsul.Mesh.Http.Streams;
 
@@ -17,8 +17,8 @@ internal static class LoopbackSocket
     public static bool WasClosedByPeer(Stream connection)
     {
         Span<byte> error = stackalloc byte[sizeof(int)];
-        return OperatingSystem.IsLinux() && connection is NetworkStream { Socket: var socket }
-            && socket.GetRawSocketOption(SolSocket, SoError, error) == sizeof(int)
+        return OperatingSystem.IsLinux() && connection is SocketStream socket
+            && socket.TryGetOption(SolSocket, SoError, error)
             && BitConverter.ToInt32(error) == BrokenPipe;
     }
 }

@@ -29,7 +29,7 @@ internal sealed class AppPool(ProxyEngineOptions options, SocketTransport socket
     public Http2Probe Http2Probe(InboundListener inbound) => For(inbound).Http2Probe;
 
     /// <exception cref="DialException">Nothing listens there, or it does not answer in time.</exception>
-    public async ValueTask<NetworkStream> ConnectAsync(string address, int port, CancellationToken cancellation)
+    public async ValueTask<SocketStream> ConnectAsync(string address, int port, CancellationToken cancellation)
     {
         using var limit = new CancellationTokenSource(ConnectTimeout, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellation);
@@ -38,7 +38,7 @@ internal sealed class AppPool(ProxyEngineOptions options, SocketTransport socket
         try
         {
             var app = await sockets.ConnectAsync(target, either.Token).ConfigureAwait(false);
-            SocketTuning.Apply(app.Socket);
+            SocketTuning.Apply(app);
             return app;
         }
         catch (Exception e) when (e is SocketException or OperationCanceledException)

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Globalization;
 using System.Net.Security;
-using System.Net.Sockets;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Model.Snapshots;
@@ -20,6 +19,7 @@ using Konsul.Mesh.Proxy.Core.Routing;
 using Konsul.Mesh.Telemetry.Families;
 using Konsul.Mesh.Transport.Connections;
 using Konsul.Mesh.Transport.Mux;
+using Konsul.Mesh.Transport.Sockets;
 
 namespace Konsul.Mesh.Proxy.Core.Inbound;
 
@@ -33,10 +33,10 @@ internal sealed class InboundHandler(
     private readonly RenewalServer _renewals = new(identity, options.HandshakeTimeout, time);
     private long _lastId;
 
-    public async Task HandleAsync(ListenerState listener, NetworkStream client, PendingConnections.Entry pending)
+    public async Task HandleAsync(ListenerState listener, SocketStream client, PendingConnections.Entry pending)
     {
-        SocketTuning.DetectVanishedPeer(client.Socket, options.PeerAckTimeout);
-        if (PermissiveInbound.DestinationOf(listener.Model.Inbound, client.Socket) is { } plaintext)
+        SocketTuning.DetectVanishedPeer(client, options.PeerAckTimeout);
+        if (PermissiveInbound.DestinationOf(listener.Model.Inbound, client) is { } plaintext)
         {
             pending.Dispose();
             await permissive.HandleAsync(listener.Model.Service, listener.Model.Inbound!, client, plaintext).ConfigureAwait(false);
@@ -73,7 +73,7 @@ internal sealed class InboundHandler(
     {
         ConnectionState? state = null;
         using var link = new MuxHttpServer(
-            http, peer.Client.Socket, tls, NextId(), options.MaxStreamsPerConnection, time, s => Renew(state!, s));
+            http, peer.Client, tls, NextId(), options.MaxStreamsPerConnection, time, s => Renew(state!, s));
         state = StateOf(peer, isHttp: true, link.Dispose, isLink: true);
         using var registration = authorizer.Register(state, peer.Session);
         Count(state);
@@ -139,7 +139,7 @@ internal sealed class InboundHandler(
     {
         var isHttp2 = sniffer is not null && await sniffer.IsHttp2Async(options.ClientKeepAlive).ConfigureAwait(false);
         var connection = stream is MuxStream muxed
-            ? new StreamConnection(muxed, peer.Client.Socket, NextId(), time, isHttp2, sniffer?.Input)
+            ? new StreamConnection(muxed, peer.Client, NextId(), time, isHttp2, sniffer?.Input)
             : new StreamConnection(peer.Client, stream, NextId(), isHttp2, time, sniffer?.Input);
         var state = StateOf(peer, isHttp: true, connection.Abort);
         using var registration = authorizer.Register(state, peer.Session);
@@ -209,7 +209,7 @@ internal sealed class InboundHandler(
     private ConnectionState StateOf(Peer peer, bool isHttp, Action abort, bool isLink = false)
     {
         var (model, id) = (peer.Listener.Model, peer.Session.Peer);
-        return new ConnectionState(peer.Listener, peer.Client.Socket.RemoteEndPoint, isHttp, abort)
+        return new ConnectionState(peer.Listener, peer.Client.RemoteEndPoint, isHttp, abort)
         {
             IsLink = isLink,
             Pending = peer.Pending,
@@ -250,7 +250,7 @@ internal sealed class InboundHandler(
 
     /// <summary>An authenticated connection, before it is known what it carries.</summary>
     private sealed record Peer(
-        ListenerState Listener, NetworkStream Client, PendingConnections.Entry Pending, PeerSession Session, RoutedCluster? ExternalService,
+        ListenerState Listener, SocketStream Client, PendingConnections.Entry Pending, PeerSession Session, RoutedCluster? ExternalService,
         string? Sni)
     {
         public ServiceProtocol Protocol =>

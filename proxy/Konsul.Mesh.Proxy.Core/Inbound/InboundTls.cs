@@ -1,5 +1,4 @@
 using System.Net.Security;
-using System.Net.Sockets;
 using System.Security.Authentication;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Identity;
@@ -9,6 +8,7 @@ using Konsul.Mesh.Proxy.Core.Listeners;
 using Konsul.Mesh.Proxy.Core.RateLimiting;
 using Konsul.Mesh.Proxy.Core.Routing;
 using Konsul.Mesh.Telemetry.Families;
+using Konsul.Mesh.Transport.Sockets;
 using Konsul.Mesh.Transport.Streams;
 using Microsoft.Extensions.Logging;
 
@@ -32,7 +32,7 @@ internal sealed class InboundTls(
     public void Dispose() => _handshakes.Dispose();
 
     public async Task<(TlsStream Tls, PeerCertificateValidator Validator, RoutedCluster? ExternalService, string? Sni)> HandshakeAsync(
-        ListenerState listener, NetworkStream client)
+        ListenerState listener, SocketStream client)
     {
         using var limit = new CancellationTokenSource(options.HandshakeTimeout, time);
         using var place = await _handshakes.AcquireAsync(client, limit.Token).ConfigureAwait(false);

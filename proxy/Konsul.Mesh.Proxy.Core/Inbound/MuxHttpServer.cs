@@ -1,10 +1,10 @@
 using System.Globalization;
-using System.Net.Sockets;
 using Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
 using Konsul.Mesh.Proxy.Core.Forwarding.Kestrel;
 using Konsul.Mesh.Proxy.Core.Requests;
 using Konsul.Mesh.Transport.Connections;
 using Konsul.Mesh.Transport.Mux;
+using Konsul.Mesh.Transport.Sockets;
 
 namespace Konsul.Mesh.Proxy.Core.Inbound;
 
@@ -13,7 +13,7 @@ internal sealed class MuxHttpServer : IDisposable
 {
     private readonly KestrelHost _http;
     private readonly TimeProvider _time;
-    private readonly Socket _socket;
+    private readonly SocketStream _socket;
     private readonly string _id;
     private readonly MuxConnection _link;
     private ConnectionState? _peer;
@@ -27,7 +27,7 @@ internal sealed class MuxHttpServer : IDisposable
     /// <param name="maxStreams">Concurrent streams that the peer may open.</param>
     /// <param name="time">The clock.</param>
     /// <param name="renew">Serves a certificate renewal stream.</param>
-    public MuxHttpServer(KestrelHost http, Socket socket, Stream tls, string id, int maxStreams, TimeProvider time, Action<MuxStream> renew)
+    public MuxHttpServer(KestrelHost http, SocketStream socket, Stream tls, string id, int maxStreams, TimeProvider time, Action<MuxStream> renew)
     {
         (_http, _socket, _id, _time) = (http, socket, id, time);
         var limits = new MuxLimits { MaxStreams = Math.Clamp(maxStreams, MuxLimits.LeastStreams, ushort.MaxValue) };

@@ -1,5 +1,4 @@
 using System.Net;
-using System.Net.Sockets;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Proxy.Core.Clusters;
@@ -7,6 +6,7 @@ using Konsul.Mesh.Proxy.Core.Forwarding.Tcp;
 using Konsul.Mesh.Proxy.Core.Networking;
 using Konsul.Mesh.Proxy.Core.Outbound;
 using Konsul.Mesh.Telemetry.Families;
+using Konsul.Mesh.Transport.Sockets;
 
 namespace Konsul.Mesh.Proxy.Core.Inbound;
 
@@ -19,23 +19,23 @@ internal sealed class PermissiveInbound(AppPool app, OpenTcpConnections relays, 
     private TrafficRecorders? _traffic;
 
     /// <summary>Where a connection that is not meant for the mTLS port was going; null to start the handshake.</summary>
-    public static IPEndPoint? DestinationOf(InboundListener? inbound, Socket socket) =>
+    public static IPEndPoint? DestinationOf(InboundListener? inbound, SocketStream socket) =>
         inbound is { Capture: not null } and ({ IsPermissive: true } or { IsPod: true }) && OriginalDestination.Of(socket) is { } original
         && (inbound.IsPod ? original.Port != inbound.Port : original.Port == inbound.LocalPort)
             ? original
             : null;
 
     /// <summary>Relays the connection, or resets it in strict mode.</summary>
-    public async Task HandleAsync(string service, InboundListener inbound, NetworkStream peer, IPEndPoint destination)
+    public async Task HandleAsync(string service, InboundListener inbound, SocketStream peer, IPEndPoint destination)
     {
         if (!inbound.IsPermissive)
         {
-            OriginalDestinationProxy.Refuse(peer.Socket);
+            peer.Reset();
             return;
         }
 
         // The address that accepted the connection is the pod's own, and reaches none of the sidecar's loopback ports.
-        var address = inbound.IsPod ? OriginalDestination.LocalOf(peer.Socket).Address.ToString() : inbound.LocalAddress;
+        var address = inbound.IsPod ? OriginalDestination.LocalOf(peer).Address.ToString() : inbound.LocalAddress;
         var traffic = (_traffic ??= Recorders(service)).Tcp;
         using var entry = relays.Enter(peer);
         traffic.Opened();

@@ -1,4 +1,4 @@
-using System.Net.Sockets;
+using Konsul.Mesh.Transport.Sockets;
 
 namespace Konsul.Mesh.Proxy.Core.Listeners;
 
@@ -12,5 +12,5 @@ internal interface IConnectionHandler
     /// <param name="listener">Where it was accepted.</param>
     /// <param name="client">The connection.</param>
     /// <param name="pending">Over when it is known what the client wants.</param>
-    Task HandleAsync(ListenerState listener, NetworkStream client, PendingConnections.Entry pending);
+    Task HandleAsync(ListenerState listener, SocketStream client, PendingConnections.Entry pending);
 }

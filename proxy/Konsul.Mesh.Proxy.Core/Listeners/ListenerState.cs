@@ -23,6 +23,7 @@ internal sealed class ListenerState
     private readonly TimeProvider _time;
     private readonly int _maxConnections;
     private readonly int _maxCanceledRequests;
+    private readonly int _backlog;
     private readonly ILogger _log;
     private volatile ListenerModel _model;
     private int _open;
@@ -46,6 +47,7 @@ internal sealed class ListenerState
         _socket = socket;
         _maxConnections = options.MaxConnectionsPerListener;
         _maxCanceledRequests = options.MaxCanceledRequests;
+        _backlog = options.ListenBacklog;
         _time = time;
         _arrivals = pending;
         _sockets = sockets;
@@ -54,6 +56,7 @@ internal sealed class ListenerState
         _log = log;
         _model = model;
         Address = (IPEndPoint)socket.LocalEndPoint!;
+        SocketTuning.ApplyToListener(socket);
     }
 
     public IPEndPoint Address { get; }
@@ -110,7 +113,15 @@ internal sealed class ListenerState
             return false;
         }
 
-        await ServeAsync(serve).ConfigureAwait(false);
+        try
+        {
+            await serve().ConfigureAwait(false);
+        }
+        catch (Exception e)
+        {
+            LogFailure(e);
+        }
+
         Leave();
         return true;
     }
@@ -153,7 +164,7 @@ internal sealed class ListenerState
         var descriptors = new DescriptorGuard();
         while (!_stopped)
         {
-            Socket connection;
+            SocketStream connection;
             try
             {
                 connection = await acceptor.AcceptAsync(accepting.Token).ConfigureAwait(false);
@@ -171,54 +182,62 @@ internal sealed class ListenerState
                 continue;
             }
 
-            Interlocked.Increment(ref _accepted);
-            if (!TryEnter(descriptors.Admits(connection.SafeHandle)))
+            var number = Interlocked.Increment(ref _accepted);
+            if (!TryEnter(descriptors.Admits(connection.Handle)))
             {
                 connection.Dispose();
                 continue;
             }
 
+            // The first ones may have been in the backlog before the listener had its options.
+            var hasInherited = number > _backlog + 1L;
             if (handler.BeginsOnLoop && EventLoop.Current is not null)
             {
-                _ = ServeAsync(handler, connection, _arrivals.Add());
+                _ = ServeAsync(handler, connection, _arrivals.Add(), hasInherited);
                 continue;
             }
 
+            (connection as LoopStream)?.Spread();
             ThreadPool.UnsafeQueueUserWorkItem(
-                static work => _ = work.Listener.ServeAsync(work.Handler, work.Socket, work.Arrival),
-                (Listener: this, Handler: handler, Socket: connection, Arrival: _arrivals.Add()),
+                static work => _ = work.Listener.ServeAsync(work.Handler, work.Client, work.Arrival, work.HasInherited),
+                (Listener: this, Handler: handler, Client: connection, Arrival: _arrivals.Add(), HasInherited: hasInherited),
                 preferLocal: false);
         }
     }
 
-    private async Task ServeAsync(IConnectionHandler handler, Socket socket, PendingConnections.Entry arrival)
+    private async Detached ServeAsync(IConnectionHandler handler, SocketStream client, PendingConnections.Entry arrival, bool hasInherited)
     {
-        NetworkStream? client = null;
-        await ServeAsync(() =>
+        try
         {
-            SocketTuning.Apply(socket);
-            client = _sockets.Take(socket, ownsSocket: false);
-            return handler.HandleAsync(this, client, arrival);
-        }).ConfigureAwait(false);
+            if (hasInherited)
+            {
+                SocketTuning.ApplyUninherited(client, Address);
+            }
+            else
+            {
+                SocketTuning.Apply(client);
+            }
+
+            await handler.HandleAsync(this, client, arrival).ConfigureAwait(false);
+        }
+        catch (Exception e)
+        {
+            LogFailure(e);
+        }
+
         arrival.Dispose();
-        client?.Dispose();
-        socket.Dispose();
+        client.Dispose();
         Leave();
     }
 
     /// <summary>Whatever goes wrong is one client's trouble.</summary>
-    private async Task ServeAsync(Func<Task> serve)
+    private void LogFailure(Exception e)
     {
-        try
-        {
-            await serve().ConfigureAwait(false);
-        }
-        catch (Exception e) when (
-            e is IOException or SocketException or AuthenticationException or OperationCanceledException or ObjectDisposedException)
+        if (e is IOException or SocketException or AuthenticationException or OperationCanceledException or ObjectDisposedException)
         {
             _log.LogDebug(e, "Listener {Listener}: connection closed: {Reason}", _model.Name, e.Message);
         }
-        catch (Exception e)
+        else
         {
             _log.LogError(e, "Listener {Listener}: unhandled connection error", _model.Name);
         }

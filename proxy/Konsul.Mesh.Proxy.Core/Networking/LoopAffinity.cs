@@ -1,4 +1,3 @@
-using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 using Konsul.Mesh.Transport.Sockets;
 
@@ -8,7 +7,7 @@ namespace Konsul.Mesh.Proxy.Core.Networking;
 internal static class LoopAffinity
 {
     /// <summary>Where there are event loops, what the connection brings is handled upon its loop from here on.</summary>
-    public static NetworkStream Stay(NetworkStream connection)
+    public static SocketStream Stay(SocketStream connection)
     {
         if (connection is LoopStream loop)
         {
@@ -19,7 +18,7 @@ internal static class LoopAffinity
     }
 
     /// <summary>For one that cannot move when the load grows: it leaves the loop that accepted it for the next in turn, and who waits for the thread pool.</summary>
-    public static ConfiguredTaskAwaitable Spread(NetworkStream connection)
+    public static ConfiguredTaskAwaitable Spread(SocketStream connection)
     {
         (connection as LoopStream)?.Spread();
         return Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);

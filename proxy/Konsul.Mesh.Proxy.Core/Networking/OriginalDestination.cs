@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Net;
 using System.Net.Sockets;
+using Konsul.Mesh.Transport.Sockets;
 
 namespace Konsul.Mesh.Proxy.Core.Networking;
 
@@ -12,15 +13,11 @@ internal static class OriginalDestination
     private const int Option = 80;
 
     /// <returns>Null for a connection that was meant for this proxy.</returns>
-    public static IPEndPoint? Of(Socket accepted)
+    public static IPEndPoint? Of(SocketStream accepted)
     {
         var isIpv6 = accepted.LocalEndPoint is IPEndPoint { Address: { AddressFamily: AddressFamily.InterNetworkV6, IsIPv4MappedToIPv6: false } };
         Span<byte> address = stackalloc byte[28];
-        try
-        {
-            accepted.GetRawSocketOption(isIpv6 ? LevelIpv6 : LevelIp, Option, address);
-        }
-        catch (SocketException)
+        if (!accepted.TryGetOption(isIpv6 ? LevelIpv6 : LevelIp, Option, address))
         {
             // Nothing on this machine tracks connections.
             return null;
@@ -32,9 +29,9 @@ internal static class OriginalDestination
     }
 
     /// <summary>The local end, as IPv4 if a dual-stack socket accepted an IPv4 connection.</summary>
-    public static IPEndPoint LocalOf(Socket accepted)
+    public static IPEndPoint LocalOf(SocketStream accepted)
     {
-        var local = (IPEndPoint)accepted.LocalEndPoint!;
+        var local = accepted.LocalEndPoint as IPEndPoint ?? throw new IOException("The connection is closed.");
         return local.Address.IsIPv4MappedToIPv6 ? new IPEndPoint(local.Address.MapToIPv4(), local.Port) : local;
     }
 }

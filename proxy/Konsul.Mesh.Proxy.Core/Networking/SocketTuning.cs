@@ -1,6 +1,8 @@
 using System.Net;
 using System.Net.Sockets;
+using System.Runtime.InteropServices;
 using Konsul.Mesh.Net;
+using Konsul.Mesh.Transport.Sockets;
 
 namespace Konsul.Mesh.Proxy.Core.Networking;
 
@@ -12,25 +14,67 @@ internal static class SocketTuning
     /// <summary>BBR measures bandwidth and paces by timers, which within one machine only costs.</summary>
     private static volatile bool _pacesLoopback = File.Exists(DefaultCongestion) && File.ReadAllText(DefaultCongestion).StartsWith("bbr", StringComparison.Ordinal);
 
-    public static void Apply(Socket socket)
+    public static void Apply(SocketStream connection)
     {
-        if (socket.AddressFamily == AddressFamily.Unix)
+        if (connection.RemoteEndPoint is not IPEndPoint peer)
         {
             return;
         }
 
-        TcpOptions.NoDelay(socket);
-        if (_pacesLoopback && socket.RemoteEndPoint is IPEndPoint { Address: var peer } && IPAddress.IsLoopback(peer))
+        if (connection.RuntimeSocket is { } socket)
         {
-            // Reno is built into every kernel and allowed for every user.
-            _pacesLoopback = TcpOptions.TryCongestionControl(socket, "cubic"u8) || TcpOptions.TryCongestionControl(socket, "reno"u8);
+            TcpOptions.NoDelay(socket);
+        }
+        else
+        {
+            TcpOptions.NoDelay(connection.Handle);
+        }
+
+        AvoidPacing(connection.Handle, peer);
+    }
+
+    /// <summary>On Linux, connections that are established from now on inherit the options of their listener.</summary>
+    public static void ApplyToListener(Socket listening)
+    {
+        TcpOptions.NoDelay(listening);
+        AvoidPacing(listening.SafeHandle, (IPEndPoint)listening.LocalEndPoint!);
+    }
+
+    /// <summary>Sets what a connection cannot inherit from a listener that went through <see cref="ApplyToListener"/>.</summary>
+    public static void ApplyUninherited(SocketStream accepted, IPEndPoint listener)
+    {
+        if (!OperatingSystem.IsLinux())
+        {
+            Apply(accepted);
+        }
+        else if (!IPAddress.IsLoopback(listener.Address) && accepted.RemoteEndPoint is IPEndPoint peer)
+        {
+            AvoidPacing(accepted.Handle, peer);
         }
     }
 
     /// <summary>Without these a peer that vanished is noticed after about 15 minutes of errors.</summary>
-    public static void DetectVanishedPeer(Socket socket, TimeSpan ackTimeout)
+    public static void DetectVanishedPeer(SocketStream connection, TimeSpan ackTimeout)
     {
-        TcpOptions.KeepAlive(socket, idleSeconds: 15, intervalSeconds: 5, probes: 3);
-        TcpOptions.UserTimeout(socket, (int)ackTimeout.TotalMilliseconds);
+        var (idleSeconds, intervalSeconds, probes) = (15, 5, 3);
+        if (connection.RuntimeSocket is { } socket)
+        {
+            TcpOptions.KeepAlive(socket, idleSeconds, intervalSeconds, probes);
+        }
+        else
+        {
+            TcpOptions.KeepAlive(connection.Handle, idleSeconds, intervalSeconds, probes);
+        }
+
+        TcpOptions.UserTimeout(connection.Handle, (int)ackTimeout.TotalMilliseconds);
+    }
+
+    private static void AvoidPacing(SafeHandle socket, IPEndPoint end)
+    {
+        if (_pacesLoopback && IPAddress.IsLoopback(end.Address))
+        {
+            // Reno is built into every kernel and allowed for every user.
+            _pacesLoopback = TcpOptions.TryCongestionControl(socket, "cubic"u8) || TcpOptions.TryCongestionControl(socket, "reno"u8);
+        }
     }
 }

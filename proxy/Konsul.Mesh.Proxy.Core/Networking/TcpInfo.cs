@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using Konsul.Mesh.Transport.Sockets;
 
 namespace Konsul.Mesh.Proxy.Core.Networking;
 
@@ -13,20 +14,16 @@ internal readonly record struct TcpInfo(bool IsClosed, long Backlog)
     private const int NotSentOffset = 144;
 
     /// <returns>The default value for a disposed socket, a Unix socket and other systems.</returns>
-    public static TcpInfo Of(Socket socket)
+    public static TcpInfo Of(SocketStream socket)
     {
-        if (!OperatingSystem.IsLinux() || socket.AddressFamily == AddressFamily.Unix)
+        if (!OperatingSystem.IsLinux() || socket.RemoteEndPoint is UnixDomainSocketEndPoint)
         {
             return default;
         }
 
         Span<byte> info = stackalloc byte[NotSentOffset + sizeof(uint)];
         info.Clear();
-        try
-        {
-            socket.GetRawSocketOption((int)ProtocolType.Tcp, Option, info);
-        }
-        catch (Exception e) when (e is SocketException or ObjectDisposedException)
+        if (!socket.TryGetOption((int)ProtocolType.Tcp, Option, info))
         {
             return default;
         }

@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using Konsul.Mesh.Proxy.Core.Forwarding.Tcp;
 using Konsul.Mesh.Proxy.Core.Networking;
+using Konsul.Mesh.Transport.Sockets;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Proxy.Core.Outbound;
@@ -17,9 +18,9 @@ internal sealed class OriginalDestinationProxy(TimeSpan connectTimeout, TimeProv
 
     /// <exception cref="SocketException">Nobody answers there.</exception>
     /// <exception cref="OperationCanceledException">Nobody answers there in time.</exception>
-    public async Task RelayAsync(NetworkStream client, IPEndPoint destination)
+    public async Task RelayAsync(SocketStream client, IPEndPoint destination)
     {
-        if (_own.ContainsKey(((IPEndPoint)client.Socket.RemoteEndPoint!).Port))
+        if (_own.ContainsKey(((IPEndPoint)client.RemoteEndPoint!).Port))
         {
             // It would go round for ever.
             if (Interlocked.Exchange(ref _told, 1) == 0)
@@ -27,7 +28,7 @@ internal sealed class OriginalDestinationProxy(TimeSpan connectTimeout, TimeProv
                 log.LogError("Redirect loop: the traffic redirection rules must exclude the user that the proxy runs as.");
             }
 
-            Refuse(client.Socket);
+            client.Reset();
             return;
         }
 
@@ -38,15 +39,15 @@ internal sealed class OriginalDestinationProxy(TimeSpan connectTimeout, TimeProv
         try
         {
             using var limit = new CancellationTokenSource(connectTimeout, time);
-            SocketTuning.Apply(socket);
             await socket.ConnectAsync(destination, limit.Token).ConfigureAwait(false);
-            var upstream = new NetworkStream(socket);
+            var upstream = SocketStream.Wrap(socket);
             await using var owned = upstream.ConfigureAwait(false);
+            SocketTuning.Apply(upstream);
             await TcpRelay.BetweenAsync(client, upstream, null, default).ConfigureAwait(false);
         }
         catch (Exception e) when (e is SocketException or OperationCanceledException)
         {
-            Refuse(client.Socket);
+            client.Reset();
             throw;
         }
         finally
@@ -54,7 +55,4 @@ internal sealed class OriginalDestinationProxy(TimeSpan connectTimeout, TimeProv
             _own.TryRemove(port, out _);
         }
     }
-
-    /// <summary>The client is told by a reset, not by a response that ends before it began.</summary>
-    public static void Refuse(Socket client) => client.LingerState = new LingerOption(enable: true, seconds: 0);
 }

@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Net;
 using System.Net.Security;
-using System.Net.Sockets;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Forwarding.Kestrel;
@@ -12,6 +11,7 @@ using Konsul.Mesh.Proxy.Core.Requests;
 using Konsul.Mesh.Proxy.Core.Routing;
 using Konsul.Mesh.Telemetry.Families;
 using Konsul.Mesh.Transport.Connections;
+using Konsul.Mesh.Transport.Sockets;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Proxy.Core.Outbound;
@@ -25,14 +25,14 @@ internal sealed class OutboundHandler(
 
     public bool BeginsOnLoop => true;
 
-    public async Task HandleAsync(ListenerState listener, NetworkStream client, PendingConnections.Entry pending)
+    public async Task HandleAsync(ListenerState listener, SocketStream client, PendingConnections.Entry pending)
     {
         var model = listener.Model;
-        var destination = model.Capture is null ? null : OriginalDestination.Of(client.Socket);
+        var destination = model.Capture is null ? null : OriginalDestination.Of(client);
 
         // The source address of a connection to a local address is that address. What stays within a pod needs no intention.
         var isOwnPod = destination is not null && model.Capture!.IsPod
-            && destination.Address.Equals((client.Socket.RemoteEndPoint as IPEndPoint)?.Address);
+            && destination.Address.Equals((client.RemoteEndPoint as IPEndPoint)?.Address);
         var cluster = destination is null ? model.Cluster : isOwnPod ? null : model.Capture!.Find(destination);
         if (destination is not null && cluster is null)
         {
@@ -61,7 +61,7 @@ internal sealed class OutboundHandler(
         }
 
         var sniffer = new HttpSniffer(client, time);
-        if (client.Socket.Available > 0)
+        if (client.IsDataAvailable)
         {
             await sniffer.ReadAsync(options.DetectionTimeout).ConfigureAwait(false);
         }
@@ -84,18 +84,18 @@ internal sealed class OutboundHandler(
     /// <param name="protocol">What the client speaks.</param>
     /// <param name="pending">Over when it is known what the client wants.</param>
     public Task ServeAsync(
-        ListenerState listener, NetworkStream client, Stream stream, DetectedProtocol protocol, PendingConnections.Entry pending) =>
+        ListenerState listener, SocketStream client, Stream stream, DetectedProtocol protocol, PendingConnections.Entry pending) =>
         ServeAsync(listener, client, stream, protocol, listener.Model.Cluster, destination: null, pending);
 
     private Task ServeAsync(
-        ListenerState listener, NetworkStream client, Stream stream, DetectedProtocol protocol, RoutedCluster? cluster,
+        ListenerState listener, SocketStream client, Stream stream, DetectedProtocol protocol, RoutedCluster? cluster,
         IPEndPoint? destination, PendingConnections.Entry pending) =>
         protocol == DetectedProtocol.Unknown
             ? RelayAsync(listener, client, stream, cluster, pending, sniffer: null)
             : ServeHttpAsync(listener, client, stream, protocol == DetectedProtocol.Http2, destination, pending);
 
     private async Task RelayAsync(
-        ListenerState listener, NetworkStream client, Stream stream, RoutedCluster? cluster, PendingConnections.Entry pending,
+        ListenerState listener, SocketStream client, Stream stream, RoutedCluster? cluster, PendingConnections.Entry pending,
         HttpSniffer? sniffer)
     {
         pending.Dispose();
@@ -107,18 +107,18 @@ internal sealed class OutboundHandler(
         using var entry = relays.Enter(client);
 
         // Callers from outside are held to the gateway's limits, the app beside us to none.
-        var from = client.Socket.RemoteEndPoint;
+        var from = client.RemoteEndPoint;
         var caller = listener.Model.Ingress is null ? null
             : new ConnectionState(listener, from, isHttp: false, () => OpenTcpConnections.Abort(client)) { Pending = pending };
         await tcp.RelayAsync(cluster.Routes?.Connection() ?? cluster, stream, from, caller, sniffer: sniffer).ConfigureAwait(false);
     }
 
-    private async Task LetThroughAsync(bool meshOnly, NetworkStream client, IPEndPoint destination)
+    private async Task LetThroughAsync(bool meshOnly, SocketStream client, IPEndPoint destination)
     {
         if (meshOnly)
         {
             log.LogDebug("Rejected a connection to {Destination}: not a mesh destination.", destination);
-            OriginalDestinationProxy.Refuse(client.Socket);
+            client.Reset();
             return;
         }
 
@@ -126,7 +126,7 @@ internal sealed class OutboundHandler(
         await passthrough.RelayAsync(client, destination).ConfigureAwait(false);
     }
 
-    private async ValueTask<DetectedProtocol> ProtocolOfAsync(ServiceProtocol declared, NetworkStream client)
+    private async ValueTask<DetectedProtocol> ProtocolOfAsync(ServiceProtocol declared, SocketStream client)
     {
         switch (declared)
         {
@@ -141,7 +141,7 @@ internal sealed class OutboundHandler(
         }
     }
 
-    private Task ServeHttpAsync(ListenerState listener, NetworkStream client, Stream stream, bool isHttp2, IPEndPoint? destination,
+    private Task ServeHttpAsync(ListenerState listener, SocketStream client, Stream stream, bool isHttp2, IPEndPoint? destination,
         PendingConnections.Entry pending, Stream? input = null)
     {
         var id = string.Create(CultureInfo.InvariantCulture, $"out-{Interlocked.Increment(ref _lastId)}");

@@ -13,6 +13,8 @@ public sealed class FlushBuffer
 
     public int Count { get; private set; }
 
+    public Span<byte> Written => _bytes.AsSpan(0, Count);
+
     /// <returns>Room for so many bytes behind what is there; it must be filled at once.</returns>
     public Span<byte> Append(int size)
     {

@@ -25,7 +25,10 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
     private static readonly TimeSpan LastResponseTimeout = TimeSpan.FromMinutes(5);
 
     /// <summary>Null where it is a stream of a link to a peer.</summary>
-    private readonly NetworkStream? _socket;
+    private readonly SocketStream? _socket;
+
+    /// <summary>The socket whose addresses it has.</summary>
+    private readonly SocketStream _carrier;
     private readonly Stream _stream;
     private readonly TimeProvider _time;
     private readonly PrefetchPipeReader _input;
@@ -37,14 +40,14 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
     private int _aborted;
     private volatile bool _isTunnel;
 
-    /// <param name="socket">The connection itself; it and its socket are owned from here on.</param>
+    /// <param name="socket">The connection itself; owned.</param>
     /// <param name="stream">The plain or decrypted view of it; owned.</param>
     /// <param name="id">For Kestrel's logs.</param>
     /// <param name="shared">Whether many streams write to it at the same time (HTTP/2).</param>
     /// <param name="time">The clock.</param>
     /// <param name="input">Read instead of <paramref name="stream"/> where what comes is judged first.</param>
-    public StreamConnection(NetworkStream socket, Stream stream, string id, bool shared, TimeProvider time, Stream? input = null)
-        : this(socket, socket.Socket, stream, id, shared, time, input)
+    public StreamConnection(SocketStream socket, Stream stream, string id, bool shared, TimeProvider time, Stream? input = null)
+        : this(socket, socket, stream, id, shared, time, input)
     {
     }
 
@@ -55,29 +58,31 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
     /// <param name="time">The clock.</param>
     /// <param name="shared">Whether many streams write to it at the same time (HTTP/2).</param>
     /// <param name="input">Read instead of <paramref name="stream"/> where what comes is judged first.</param>
-    public StreamConnection(MuxStream stream, Socket link, string id, TimeProvider time, bool shared = false, Stream? input = null)
+    public StreamConnection(MuxStream stream, SocketStream link, string id, TimeProvider time, bool shared = false, Stream? input = null)
         : this(null, link, stream, id, shared, time, input)
     {
     }
 
-    private StreamConnection(NetworkStream? socket, Socket ends, Stream stream, string id, bool shared, TimeProvider time, Stream? input)
+    private StreamConnection(
+        SocketStream? socket, SocketStream carrier, Stream stream, string id, bool shared, TimeProvider time, Stream? input)
     {
         _time = time;
         _socket = socket;
         _stream = stream;
         ConnectionId = id;
         ConnectionClosed = _closed.Token;
-        LocalEndPoint = ends.LocalEndPoint;
-        RemoteEndPoint = ends.RemoteEndPoint;
+        _carrier = carrier;
+        RemoteEndPoint = carrier.RemoteEndPoint;
         var onLoop = socket as LoopStream;
         if (onLoop is not null)
         {
             onLoop.StaysOnLoop = true;
         }
 
-        _input = new PrefetchPipeReader(input ?? stream, waitsWithoutBlock: onLoop is not null, BlockPool.Instance, OnInputEnded)
+        var waitsWithoutBlock = onLoop is not null || socket is null;
+        _input = new PrefetchPipeReader(input ?? stream, waitsWithoutBlock, BlockPool.Instance, OnInputEnded)
         {
-            Movable = shared || input is not null ? null : stream as LoopStream,
+            Movable = shared || input is not null ? null : onLoop,
             HalfClose = shared ? null : new HalfClose(time),
         };
         _gathering = shared ? new GatheringPipeWriter(stream, onLoop?.Loop) : null;
@@ -96,7 +101,7 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
 
     public override CancellationToken ConnectionClosed { get; set; }
 
-    public override EndPoint? LocalEndPoint { get; set; }
+    public override EndPoint? LocalEndPoint { get => field ??= _carrier.LocalEndPoint; set; }
 
     public override EndPoint? RemoteEndPoint { get; set; }
 
@@ -202,6 +207,10 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
         await Output.WriteAsync(bytes).ConfigureAwait(false);
     }
 
+    /// <summary>Writes to <see cref="Stream"/> for the last time. A plain connection sends its FIN in the same segment.</summary>
+    public ValueTask WriteLastAsync(ReadOnlyMemory<byte> bytes) =>
+        _stream is LoopStream plain ? plain.WriteLastAsync(bytes) : _stream.WriteAsync(bytes);
+
     /// <summary>The engine has ended a request and read all of it: what it reads next is the head of another one.</summary>
     public void ExpectRequest() => _input.ExpectRequest();
 
@@ -232,14 +241,11 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
             await tls.ShutdownAsync().ConfigureAwait(false);
         }
 
-        if (_gathering is null)
+        _socket!.ShutdownSend();
+        if (_gathering is not null)
         {
-            _socket!.Socket.Shutdown(SocketShutdown.Both);
-            return;
+            await ReadRestAsync().ConfigureAwait(false);
         }
-
-        _socket!.Socket.Shutdown(SocketShutdown.Send);
-        await ReadRestAsync().ConfigureAwait(false);
     }
 
     /// <summary>
@@ -258,18 +264,7 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
         }
     }
 
-    /// <summary>Whoever waits for the stream is told first.</summary>
-    private void Close()
-    {
-        if (_socket is null)
-        {
-            _stream.Dispose();
-            return;
-        }
-
-        _socket.Dispose();
-        _socket.Socket.Dispose();
-    }
+    private void Close() => (_socket ?? _stream).Dispose();
 
     private void OnInputEnded(Exception? error)
     {

@@ -1,5 +1,4 @@
 using System.ComponentModel;
-using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
 
@@ -13,6 +12,7 @@ internal sealed unsafe partial class Epoll : IDisposable
     private const int NonBlocking = 0x800;
     private const int Add = 1;
     private const int Delete = 2;
+    private const int Modify = 3;
     private const uint EdgeTriggered = 1u << 31;
 
     /// <summary>struct epoll_event is packed on x86-64 only.</summary>
@@ -22,21 +22,25 @@ internal sealed unsafe partial class Epoll : IDisposable
     private readonly SafeFileHandle _alarm = Own(CreateEvent(0, CloseOnExec | NonBlocking));
     private readonly byte[] _events = GC.AllocateArray<byte>(MaxEvents * EventSize, pinned: true);
 
-    public Epoll() => Watch(_alarm, 0, Readiness.Input);
+    public Epoll()
+    {
+        if (!TryWatch(_alarm, 0, Readiness.Input, isNew: true))
+        {
+            throw new Win32Exception(Marshal.GetLastPInvokeError());
+        }
+    }
 
     /// <param name="descriptor">What to watch. Until <see cref="Forget"/>: a close alone does not end it where another process has the descriptor too.</param>
     /// <param name="key">Not 0; told with each event.</param>
     /// <param name="wanted">Errors and hang-ups are always told.</param>
-    /// <exception cref="SocketException">The system watches as many as it may.</exception>
-    public void Watch(SafeHandle descriptor, ulong key, Readiness wanted)
+    /// <param name="isNew">False changes the events of a descriptor that is watched already.</param>
+    /// <returns>False when the system's limit on watched descriptors is reached.</returns>
+    public bool TryWatch(SafeHandle descriptor, ulong key, Readiness wanted, bool isNew)
     {
         var change = stackalloc byte[EventSize];
         *(uint*)change = (uint)wanted | EdgeTriggered;
         Marshal.WriteInt64((nint)(change + KeyAt), (long)key);
-        if (Control(_epoll, Add, descriptor, change) < 0)
-        {
-            throw new SocketException((int)SocketError.NoBufferSpaceAvailable);
-        }
+        return Control(_epoll, isNew ? Add : Modify, descriptor, change) == 0;
     }
 
     public void Forget(SafeHandle descriptor)

@@ -1,4 +1,5 @@
 using System.IO.Pipelines;
+using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using Microsoft.Extensions.Logging;
 
@@ -85,38 +86,53 @@ public sealed class EventLoop : PipeScheduler, IAsyncDisposable
     /// <summary>On the loop: makes a call as soon as those who are ready now have asked for theirs.</summary>
     internal void Gather(IGatheredCall call) => _calls.Add(call);
 
+    /// <summary>Registers a handler and watches its descriptor.</summary>
     /// <returns>For <see cref="Unregister"/>.</returns>
-    /// <exception cref="ObjectDisposedException">The loop has ended.</exception>
-    /// <exception cref="System.Net.Sockets.SocketException">The system watches as many as it may.</exception>
+    /// <exception cref="ObjectDisposedException">The loop has stopped.</exception>
+    /// <exception cref="SocketException">The system's limit on watched descriptors is reached.</exception>
     internal ulong Register(SafeHandle descriptor, IReadinessHandler handler, Readiness wanted)
     {
+        if (TryRegister(handler, out var key) && TryWatch(descriptor, key, wanted, isNew: true))
+        {
+            return key;
+        }
+
+        Unregister(key);
         ObjectDisposedException.ThrowIf(_isStopping, this);
-        var key = _registrations.Add(handler);
-        try
-        {
-            _epoll.Watch(descriptor, key, wanted);
-        }
-        catch
-        {
-            _registrations.Remove(key);
-            throw;
-        }
-
-        if (_isStopping)
-        {
-            // Too late for the loop to see it.
-            handler.Abort();
-        }
-
-        return key;
+        throw new SocketException((int)SocketError.NoBufferSpaceAvailable);
     }
 
-    /// <summary>To be called before the descriptor is closed.</summary>
-    internal void Unregister(SafeHandle descriptor, ulong key)
+    /// <summary>The handler is aborted when the loop stops, and gets events after <see cref="TryWatch"/>.</summary>
+    /// <returns>False when it may be too late for that.</returns>
+    internal bool TryRegister(IReadinessHandler handler, out ulong key)
+    {
+        key = _registrations.Add(handler);
+        return !_isStopping;
+    }
+
+    /// <inheritdoc cref="Epoll.TryWatch"/>
+    internal bool TryWatch(SafeHandle descriptor, ulong key, Readiness wanted, bool isNew)
     {
         try
         {
-            _epoll.Forget(descriptor);
+            return _epoll.TryWatch(descriptor, key, wanted, isNew);
+        }
+        catch (ObjectDisposedException)
+        {
+            return false;
+        }
+    }
+
+    /// <param name="key">Of the handler.</param>
+    /// <param name="descriptor">Null if it is not watched, or is about to be closed and no other process has it.</param>
+    internal void Unregister(ulong key, SafeHandle? descriptor = null)
+    {
+        try
+        {
+            if (descriptor is not null)
+            {
+                _epoll.Forget(descriptor);
+            }
         }
         catch (ObjectDisposedException)
         {

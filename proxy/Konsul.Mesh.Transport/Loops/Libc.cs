@@ -1,3 +1,4 @@
+using System.Net;
 using System.Runtime.InteropServices;
 
 namespace Konsul.Mesh.Transport.Loops;
@@ -14,10 +15,18 @@ internal static unsafe partial class Libc
     public const int Refused = 111;
     public const int Already = 114;
     public const int InProgress = 115;
+    public const int Canceled = 125;
+
+    /// <summary>The size of struct sockaddr_storage.</summary>
+    public const int MaxAddressSize = 128;
 
     /// <summary>MSG_DONTWAIT | MSG_NOSIGNAL.</summary>
     private const int NeverWait = 0x40 | 0x4000;
     private const int Peek = 2;
+    private const int More = 0x8000;
+    private const int ShutWrite = 1;
+    private const int SolSocket = 1;
+    private const int SoLinger = 13;
 
     /// <summary>SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC.</summary>
     private const int NewStream = 1 | 0x800 | 0x80000;
@@ -35,12 +44,13 @@ internal static unsafe partial class Libc
     /// <summary>Nanoseconds.</summary>
     private const int ShortestSlice = 100_000;
 
-    public static int Receive(SafeHandle socket, Span<byte> buffer)
+    public static int Receive(SafeHandle socket, Span<byte> buffer, bool peeks = false)
     {
         fixed (byte* start = buffer)
         {
             nint count;
-            while ((count = Receive(socket, start, (nuint)buffer.Length, NeverWait)) < 0 && Marshal.GetLastPInvokeError() == Interrupted)
+            var flags = peeks ? NeverWait | Peek : NeverWait;
+            while ((count = Receive(socket, start, (nuint)buffer.Length, flags)) < 0 && Marshal.GetLastPInvokeError() == Interrupted)
             {
             }
 
@@ -48,19 +58,14 @@ internal static unsafe partial class Libc
         }
     }
 
-    /// <summary>0 when there is something to receive, or an end; it stays where it is.</summary>
-    public static int Look(SafeHandle socket)
-    {
-        byte first;
-        return Math.Min(Result(Receive(socket, &first, 1, NeverWait | Peek)), 0);
-    }
-
-    public static int Send(SafeHandle socket, ReadOnlySpan<byte> bytes)
+    /// <summary>With <paramref name="isCorked"/> (MSG_MORE), a partial segment waits for what follows.</summary>
+    public static int Send(SafeHandle socket, ReadOnlySpan<byte> bytes, bool isCorked = false)
     {
         fixed (byte* start = bytes)
         {
             nint count;
-            while ((count = Send(socket, start, (nuint)bytes.Length, NeverWait)) < 0 && Marshal.GetLastPInvokeError() == Interrupted)
+            var flags = isCorked ? NeverWait | More : NeverWait;
+            while ((count = Send(socket, start, (nuint)bytes.Length, flags)) < 0 && Marshal.GetLastPInvokeError() == Interrupted)
             {
             }
 
@@ -68,8 +73,45 @@ internal static unsafe partial class Libc
         }
     }
 
-    /// <summary>A descriptor; whoever gets it owns it. Only for listening sockets that do not block.</summary>
-    public static int Accept(SafeHandle listening) => Result(Accept(listening, null, null, CloseOnExec));
+    /// <param name="listening">Non-blocking.</param>
+    /// <param name="peer">Of <see cref="MaxAddressSize"/>; receives the client's address.</param>
+    /// <returns>A non-blocking descriptor, which the caller owns.</returns>
+    public static int Accept(SafeHandle listening, SocketAddress peer)
+    {
+        var length = peer.Size = MaxAddressSize;
+        fixed (byte* start = peer.Buffer.Span)
+        {
+            var descriptor = Result(Accept(listening, start, &length, NonBlocking | CloseOnExec));
+            peer.Size = length;
+            return descriptor;
+        }
+    }
+
+    public static int GetLocalAddress(SafeHandle socket, SocketAddress address)
+    {
+        var length = address.Size;
+        fixed (byte* start = address.Buffer.Span)
+        {
+            var result = GetName(socket, start, &length);
+            address.Size = length;
+            return result;
+        }
+    }
+
+    public static int GetOption(SafeHandle socket, int level, int name, Span<byte> value)
+    {
+        var length = value.Length;
+        return GetOption(socket, level, name, value, &length);
+    }
+
+    public static int ShutdownSend(SafeHandle socket) => Shutdown(socket, ShutWrite);
+
+    public static void ResetOnClose(SafeHandle socket)
+    {
+        // struct linger: on, for 0 seconds.
+        var linger = stackalloc int[] { 1, 0 };
+        _ = SetOption(socket, SolSocket, SoLinger, linger, 2 * sizeof(int));
+    }
 
     /// <summary>A descriptor that does not block.</summary>
     public static int NewSocket(int family) => Result(Socket(family, NewStream, 0));
@@ -85,12 +127,7 @@ internal static unsafe partial class Libc
         }
     }
 
-    /// <summary>Whether calls without a flag of their own may wait.</summary>
-    public static void SetBlocking(SafeHandle socket, bool blocks)
-    {
-        var flags = Control(socket, GetFlags, 0);
-        _ = Control(socket, SetFlags, blocks ? flags & ~NonBlocking : flags | NonBlocking);
-    }
+    public static void SetNonBlocking(SafeHandle socket) => _ = Control(socket, SetFlags, Control(socket, GetFlags, 0) | NonBlocking);
 
     /// <summary>CPU time of the thread that asks.</summary>
     public static TimeSpan ThreadTime()
@@ -118,6 +155,9 @@ internal static unsafe partial class Libc
     [LibraryImport("libc", EntryPoint = "syscall")]
     public static partial nint Call(nint number, nint first, nint second, nint third, nint fourth);
 
+    [LibraryImport("libc", EntryPoint = "close")]
+    public static partial int Close(int descriptor);
+
     private static int Result(nint result) => result >= 0 ? (int)result : -Marshal.GetLastPInvokeError();
 
     [LibraryImport("libc", EntryPoint = "recv", SetLastError = true)]
@@ -128,6 +168,18 @@ internal static unsafe partial class Libc
 
     [LibraryImport("libc", EntryPoint = "accept4", SetLastError = true)]
     private static partial int Accept(SafeHandle socket, void* address, void* length, int flags);
+
+    [LibraryImport("libc", EntryPoint = "getsockname")]
+    private static partial int GetName(SafeHandle socket, byte* address, int* length);
+
+    [LibraryImport("libc", EntryPoint = "getsockopt")]
+    private static partial int GetOption(SafeHandle socket, int level, int name, Span<byte> value, int* length);
+
+    [LibraryImport("libc", EntryPoint = "setsockopt")]
+    private static partial int SetOption(SafeHandle socket, int level, int name, void* value, int length);
+
+    [LibraryImport("libc", EntryPoint = "shutdown")]
+    private static partial int Shutdown(SafeHandle socket, int how);
 
     [LibraryImport("libc", EntryPoint = "socket", SetLastError = true)]
     private static partial int Socket(int family, int type, int protocol);

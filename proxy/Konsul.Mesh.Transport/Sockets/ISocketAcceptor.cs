@@ -5,9 +5,9 @@ namespace Konsul.Mesh.Transport.Sockets;
 /// <summary>Takes connections from one listening socket, which is closed with it. One caller at a time.</summary>
 public interface ISocketAcceptor : IDisposable
 {
-    /// <summary>Where there are event loops the caller goes on upon one, and must not block.</summary>
+    /// <summary>Where there are event loops the caller continues on one, which also serves the connection.</summary>
     /// <exception cref="SocketException">One connection could not be taken: it is gone already, or there is no free descriptor.</exception>
     /// <exception cref="ObjectDisposedException">It is closed.</exception>
     /// <exception cref="OperationCanceledException">Nobody waits any more.</exception>
-    ValueTask<Socket> AcceptAsync(CancellationToken cancellation);
+    ValueTask<SocketStream> AcceptAsync(CancellationToken cancellation);
 }

@@ -1,4 +1,6 @@
+using System.Net;
 using System.Net.Sockets;
+using System.Runtime.CompilerServices;
 using Konsul.Mesh.Transport.Loops;
 
 namespace Konsul.Mesh.Transport.Sockets;
@@ -10,6 +12,8 @@ internal sealed class LoopAccept : LoopOperation, IReadinessHandler, ISocketAcce
     private const int Burst = 16;
     private readonly EventLoop _loop;
     private readonly Socket _listening;
+    private readonly EndPoint _local;
+    private readonly SocketAddress _peer;
     private readonly ulong _key;
     private volatile int _isDisposed;
     private uint _taken;
@@ -20,13 +24,16 @@ internal sealed class LoopAccept : LoopOperation, IReadinessHandler, ISocketAcce
     {
         _loop = loop;
         _listening = listening;
-        Libc.SetBlocking(listening.SafeHandle, false);
+        _local = listening.LocalEndPoint!;
+        _peer = new SocketAddress(_local.AddressFamily, Libc.MaxAddressSize);
+        Libc.SetNonBlocking(listening.SafeHandle);
         _key = loop.Register(listening.SafeHandle, this, Readiness.Input);
     }
 
     protected override bool IsCall => _taken % Burst == 0;
 
-    public async ValueTask<Socket> AcceptAsync(CancellationToken cancellation)
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    public async ValueTask<SocketStream> AcceptAsync(CancellationToken cancellation)
     {
         if (!TryFinish(cancellation, out var descriptor))
         {
@@ -34,7 +41,7 @@ internal sealed class LoopAccept : LoopOperation, IReadinessHandler, ISocketAcce
         }
 
         _taken++;
-        return descriptor >= 0 ? new Socket(new SafeSocketHandle(descriptor, ownsHandle: true)) : throw FailureOf(descriptor);
+        return descriptor >= 0 ? new LoopStream(_loop, descriptor, _local.Create(_peer)) : throw FailureOf(descriptor);
     }
 
     public void OnReady(Readiness readiness) => Changed();
@@ -45,13 +52,13 @@ internal sealed class LoopAccept : LoopOperation, IReadinessHandler, ISocketAcce
     {
         if (Interlocked.Exchange(ref _isDisposed, 1) == 0)
         {
-            _loop.Unregister(_listening.SafeHandle, _key);
+            _loop.Unregister(_key, _listening.SafeHandle);
             Close();
             _listening.Dispose();
         }
     }
 
-    protected override int Attempt() => Libc.Accept(_listening.SafeHandle);
+    protected override int Attempt() => Libc.Accept(_listening.SafeHandle, _peer);
 
     protected override Exception Failure(SocketError error) => new SocketException((int)error);
 }

@@ -23,6 +23,9 @@ internal abstract class LoopOperation : IValueTaskSource<int>, IValueTaskSource,
     private int _triedAt;
     private int _blockedAt = -1;
     private int? _result;
+
+    /// <summary>The negative errno that the operation ended with. It becomes an exception only if the result is asked for.</summary>
+    private int _error;
     private bool _isWaiting;
     private bool _isGathered;
     private volatile bool _isClosed;
@@ -84,7 +87,7 @@ internal abstract class LoopOperation : IValueTaskSource<int>, IValueTaskSource,
             _isWaiting = false;
         }
 
-        Fail(Failure(SocketError.OperationAborted));
+        Fail(null);
     }
 
     public virtual SocketCall? Describe() => null;
@@ -118,28 +121,22 @@ internal abstract class LoopOperation : IValueTaskSource<int>, IValueTaskSource,
             Forget();
             LoopStallMonitor.GoOnWith(_waiter);
             _source.RunContinuationsAsynchronously = !StaysOnLoop;
-            if (result >= 0)
-            {
-                _source.SetResult(result);
-            }
-            else
-            {
-                _source.SetException(FailureOf(result));
-            }
+            _error = Math.Min(result, 0);
+            _source.SetResult(result);
         }
         catch (ObjectDisposedException)
         {
-            Fail(Failure(SocketError.OperationAborted));
+            Fail(null);
         }
     }
 
-    int IValueTaskSource<int>.GetResult(short token) => _source.GetResult(token);
+    int IValueTaskSource<int>.GetResult(short token) => GetResult(token);
 
-    void IValueTaskSource.GetResult(short token) => _source.GetResult(token);
+    void IValueTaskSource.GetResult(short token) => GetResult(token);
 
-    ValueTaskSourceStatus IValueTaskSource<int>.GetStatus(short token) => _source.GetStatus(token);
+    ValueTaskSourceStatus IValueTaskSource<int>.GetStatus(short token) => GetStatus(token);
 
-    ValueTaskSourceStatus IValueTaskSource.GetStatus(short token) => _source.GetStatus(token);
+    ValueTaskSourceStatus IValueTaskSource.GetStatus(short token) => GetStatus(token);
 
     void IValueTaskSource<int>.OnCompleted(Action<object?> continuation, object? state, short token, ValueTaskSourceOnCompletedFlags flags) =>
         OnCompleted(continuation, state, token, flags);
@@ -158,6 +155,14 @@ internal abstract class LoopOperation : IValueTaskSource<int>, IValueTaskSource,
     protected virtual int Made(int result) => result;
 
     protected abstract Exception Failure(SocketError error);
+
+    /// <summary>Only <see cref="Changed"/> continues the operation now, so the socket must be watched.</summary>
+    protected virtual void WaitsForReadiness()
+    {
+    }
+
+    /// <summary>Precedes a call that is made outside of an operation and may lead to <see cref="IsExhausted"/>.</summary>
+    protected void Tries() => _triedAt = Volatile.Read(ref _changes);
 
     /// <summary>Told where a result shows that another call would have to wait.</summary>
     protected void IsExhausted() => _blockedAt = _triedAt;
@@ -191,7 +196,7 @@ internal abstract class LoopOperation : IValueTaskSource<int>, IValueTaskSource,
     private bool Try(out int result)
     {
         result = 0;
-        _triedAt = Volatile.Read(ref _changes);
+        Tries();
         return _triedAt != _blockedAt && IsOver(result = Attempt());
     }
 
@@ -213,7 +218,7 @@ internal abstract class LoopOperation : IValueTaskSource<int>, IValueTaskSource,
     private bool TryWait(EventLoop? gatherer, CancellationToken cancellation)
     {
         _source.Reset();
-        _cancellation = cancellation;
+        (_cancellation, _error) = (cancellation, 0);
         _registration = cancellation.UnsafeRegister(static (o, token) => ((LoopOperation)o!).Cancel(token), this);
         bool isWorthIt;
         bool waits;
@@ -233,6 +238,10 @@ internal abstract class LoopOperation : IValueTaskSource<int>, IValueTaskSource,
         if (isWorthIt)
         {
             gatherer!.Gather(this);
+        }
+        else
+        {
+            WaitsForReadiness();
         }
 
         // It may be over already.
@@ -258,11 +267,15 @@ internal abstract class LoopOperation : IValueTaskSource<int>, IValueTaskSource,
 
         if (!waits)
         {
-            Fail(_isClosed ? Failure(SocketError.OperationAborted) : new OperationCanceledException(_cancellation));
+            Fail(_isClosed ? null : new OperationCanceledException(_cancellation));
         }
         else if (isWorthIt)
         {
             EventLoop.Current!.Gather(this);
+        }
+        else
+        {
+            WaitsForReadiness();
         }
     }
 
@@ -283,20 +296,40 @@ internal abstract class LoopOperation : IValueTaskSource<int>, IValueTaskSource,
     }
 
     /// <summary>Never goes on within the call, whose maker may hold locks.</summary>
-    private void Fail(Exception e)
+    /// <param name="canceled">Null when the socket was closed.</param>
+    private void Fail(OperationCanceledException? canceled)
     {
         Forget();
         var loop = StaysOnLoop ? EventLoop.Current : null;
         _source.RunContinuationsAsynchronously = loop is null;
         if (loop is null)
         {
+            SetFailure(canceled);
+        }
+        else
+        {
+            loop.Schedule(SetFailure, canceled);
+        }
+    }
+
+    private void SetFailure(object? canceled)
+    {
+        if (canceled is Exception e)
+        {
             _source.SetException(e);
         }
         else
         {
-            loop.Schedule(failure => _source.SetException((Exception)failure!), e);
+            _source.SetResult(_error = -Libc.Canceled);
         }
     }
+
+    private int GetResult(short token) => _source.GetResult(token) is var result && result >= 0 ? result : throw FailureOf(result);
+
+    private ValueTaskSourceStatus GetStatus(short token) =>
+        _source.GetStatus(token) is var status && status == ValueTaskSourceStatus.Succeeded && _error < 0
+            ? ValueTaskSourceStatus.Faulted
+            : status;
 
     private void Forget()
     {

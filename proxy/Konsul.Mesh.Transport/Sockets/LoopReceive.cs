@@ -1,33 +1,58 @@
 using System.Net.Sockets;
-using System.Runtime.InteropServices;
 using Konsul.Mesh.Transport.Loops;
 
 namespace Konsul.Mesh.Transport.Sockets;
 
 /// <summary>Receives what there is; into no memory, it waits until there is something.</summary>
-internal sealed class LoopReceive(EventLoop loop, SafeHandle socket) : LoopOperation
+internal sealed class LoopReceive(LoopStream stream) : LoopOperation
 {
-    private EventLoop _loop = loop;
     private Memory<byte> _buffer;
 
     /// <summary>The turns in which bytes were last taken, and in which the kernel last told of some.</summary>
-    private int _takenAt = loop.Turn;
-    private int _toldAt = loop.Turn;
+    private int _takenAt = stream.Loop.Turn - 2;
+    private int _toldAt = stream.Loop.Turn - 2;
+
+    /// <summary>A peek has found data or the end, and nothing was received since.</summary>
+    private bool _isReadable;
 
     /// <summary>The peer has ended its side, or the connection is broken: there will be no further change to wait for.</summary>
     private volatile bool _isOver;
+
+    public bool HasEnded => _isOver;
 
     protected override bool IsCall => !_buffer.IsEmpty;
 
     public void Changed(Readiness readiness)
     {
-        _toldAt = _loop.Turn;
+        _toldAt = stream.Loop.Turn;
         _isOver |= (readiness & (Readiness.InputEnded | Readiness.HangUp | Readiness.Error)) != 0;
         Changed();
     }
 
     /// <summary>Another loop watches the socket from now on.</summary>
-    public void MoveTo(EventLoop other) => (_loop, _takenAt, _toldAt) = (other, other.Turn, other.Turn);
+    public void Moved() => _takenAt = _toldAt = stream.Loop.Turn;
+
+    /// <summary>The first receive waits for readiness without trying.</summary>
+    public void AssumeEmpty()
+    {
+        Tries();
+        IsExhausted();
+    }
+
+    /// <inheritdoc cref="SocketStream.Peek"/>
+    public int Peek(Span<byte> buffer)
+    {
+        Tries();
+        var count = Libc.Receive(stream.Handle, buffer, peeks: true);
+        _isReadable = count >= 0;
+        if (count != -Libc.Again)
+        {
+            return _isReadable ? count : throw FailureOf(count);
+        }
+
+        IsExhausted();
+        return -1;
+    }
 
     public ValueTask<int> ReceiveAsync(Memory<byte> buffer, CancellationToken cancellation)
     {
@@ -40,19 +65,22 @@ internal sealed class LoopReceive(EventLoop loop, SafeHandle socket) : LoopOpera
         return count >= 0 ? new ValueTask<int>(count) : ValueTask.FromException<int>(FailureOf(count));
     }
 
-    public override SocketCall? Describe() => IsCall ? new SocketCall(socket, _buffer, IsSend: false) : null;
+    public override SocketCall? Describe() => IsCall ? new SocketCall(stream.Handle, _buffer, IsSend: false) : null;
 
     /// <remarks>What the kernel tells just after bytes were taken may have been about them. What it tells later is about new ones.</remarks>
     protected override int Attempt() =>
-        IsCall ? Made(Libc.Receive(socket, _buffer.Span))
-        : _toldAt - _takenAt > 1 ? 0
-        : Libc.Look(socket);
+        IsCall ? Made(Libc.Receive(stream.Handle, _buffer.Span))
+        : _isReadable || _toldAt - _takenAt > 1 ? 0
+        : Math.Min(Libc.Receive(stream.Handle, stackalloc byte[1], peeks: true), 0);
+
+    protected override void WaitsForReadiness() => stream.Watch(Readiness.Input);
 
     protected override int Made(int count)
     {
+        _isReadable = false;
         if (count >= 0)
         {
-            _takenAt = _loop.Turn;
+            _takenAt = stream.Loop.Turn;
             if (count < _buffer.Length && !_isOver)
             {
                 IsExhausted();

@@ -1,18 +1,19 @@
 using System.Net.Sockets;
-using System.Runtime.InteropServices;
 using Konsul.Mesh.Transport.Loops;
 
 namespace Konsul.Mesh.Transport.Sockets;
 
 /// <summary>Sends all of some bytes, or for <see cref="SendSomeAsync"/> what the kernel takes at once.</summary>
-internal sealed class LoopSend(SafeHandle socket) : LoopOperation
+internal sealed class LoopSend(LoopStream stream) : LoopOperation
 {
     private ReadOnlyMemory<byte> _rest;
     private bool _sendsAll;
+    private bool _isLast;
 
-    public ValueTask SendAllAsync(ReadOnlyMemory<byte> bytes, CancellationToken cancellation)
+    /// <summary>With <paramref name="isLast"/>, FIN follows the bytes.</summary>
+    public ValueTask SendAllAsync(ReadOnlyMemory<byte> bytes, bool isLast, CancellationToken cancellation)
     {
-        (_rest, _sendsAll) = (bytes, true);
+        (_rest, _sendsAll, _isLast) = (bytes, true, isLast);
         if (!TryFinish(cancellation, out var result))
         {
             return new ValueTask(this, Token);
@@ -24,7 +25,7 @@ internal sealed class LoopSend(SafeHandle socket) : LoopOperation
     /// <returns>How many were sent.</returns>
     public ValueTask<int> SendSomeAsync(ReadOnlyMemory<byte> bytes, CancellationToken cancellation)
     {
-        (_rest, _sendsAll) = (bytes, false);
+        (_rest, _sendsAll, _isLast) = (bytes, false, false);
         if (!TryFinish(cancellation, out var count))
         {
             return new ValueTask<int>(this, Token);
@@ -33,13 +34,13 @@ internal sealed class LoopSend(SafeHandle socket) : LoopOperation
         return count >= 0 ? new ValueTask<int>(count) : ValueTask.FromException<int>(FailureOf(count));
     }
 
-    public override SocketCall? Describe() => new SocketCall(socket, _rest, IsSend: true);
+    public override SocketCall? Describe() => _isLast ? null : new SocketCall(stream.Handle, _rest, IsSend: true);
 
     protected override int Attempt()
     {
         while (!_rest.IsEmpty)
         {
-            var count = Libc.Send(socket, _rest.Span);
+            var count = Libc.Send(stream.Handle, _rest.Span, isCorked: _isLast);
             if (count < 0 || !_sendsAll)
             {
                 return count;
@@ -48,8 +49,15 @@ internal sealed class LoopSend(SafeHandle socket) : LoopOperation
             _rest = _rest[count..];
         }
 
+        if (_isLast)
+        {
+            stream.ShutdownSend();
+        }
+
         return 0;
     }
+
+    protected override void WaitsForReadiness() => stream.Watch(Readiness.Output);
 
     protected override int Made(int count)
     {

@@ -1,92 +1,196 @@
+using System.Net;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using Konsul.Mesh.Transport.Loops;
 
 namespace Konsul.Mesh.Transport.Sockets;
 
-/// <summary>
-/// A connection whose waiting is done by an event loop. One read and one write at a time, each from any thread. A read into no memory waits until there is
-/// something, so that nobody needs a buffer for a silent connection.
-/// </summary>
-/// <remarks>The socket is for options and addresses. Who closes it must dispose the stream before: else those who wait wait for ever.</remarks>
-public sealed class LoopStream : NetworkStream, IReadinessHandler
+/// <summary>A connection on an event loop. It enters the loop's epoll set only when an operation first has to wait.</summary>
+public sealed class LoopStream : SocketStream, IReadinessHandler
 {
     private static int _last;
-    private readonly int _number = Interlocked.Increment(ref _last);
-    private readonly SafeHandle _handle;
+
+    private readonly SocketHandle _handle;
     private readonly LoopReceive _receive;
     private readonly LoopSend _send;
 
-    /// <summary>Null while it is registered for the first time; a loop that ends may close it even then.</summary>
-    private volatile Place? _place;
-    private int _isClosed;
+    /// <summary>Guards the loop, the key and the watched events, which change together.</summary>
+    private readonly Lock _lock = new();
+    private volatile EventLoop _loop;
+    private ulong _key;
+    private volatile Readiness _watched;
 
-    internal LoopStream(EventLoop loop, Socket connected, bool ownsSocket)
-        : base(connected, ownsSocket)
+    private volatile LoopConnect? _connect;
+    private volatile LoopOperation? _relayInput;
+    private volatile LoopOperation? _relayOutput;
+    private EndPoint? _local;
+    private bool _isDialed;
+    private volatile bool _isShutDown;
+    private volatile bool _isClosed;
+
+    /// <param name="loop">Closes the stream if it has stopped.</param>
+    /// <param name="descriptor">Non-blocking; owned.</param>
+    /// <param name="remote">The peer's address.</param>
+    internal LoopStream(EventLoop loop, int descriptor, EndPoint remote)
     {
-        _handle = connected.SafeHandle;
-        Libc.SetBlocking(_handle, false);
-        _receive = new LoopReceive(loop, _handle);
-        _send = new LoopSend(_handle);
-        _place = Register(loop);
+        (_loop, _handle, RemoteEndPoint) = (loop, new SocketHandle(descriptor), remote);
+        (_receive, _send) = (new LoopReceive(this), new LoopSend(this));
+        if (!loop.TryRegister(this, out _key))
+        {
+            Dispose();
+        }
     }
 
-    /// <summary>Which one waits for it.</summary>
-    public EventLoop Loop => _place!.Loop;
+    public EventLoop Loop => _loop;
 
-    /// <summary>Whether those who wait go on upon the loop, where nothing may block or take long. Else, as at first, on the thread pool.</summary>
+    public override SafeHandle Handle => _handle;
+
+    public override EndPoint RemoteEndPoint { get; }
+
+    public override EndPoint? LocalEndPoint => _local ??= FindLocalEndPoint();
+
+    /// <summary>Whether continuations run on the loop, where nothing may block. By default they run on the thread pool.</summary>
     public bool StaysOnLoop
     {
         get => _receive.StaysOnLoop;
         set => _receive.StaysOnLoop = _send.StaysOnLoop = value;
     }
 
-    public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
-        cancellationToken.IsCancellationRequested ? ValueTask.FromCanceled<int>(cancellationToken) : _receive.ReceiveAsync(buffer, cancellationToken);
+    /// <summary>Decides its loop; see <see cref="EventLoops.For"/>.</summary>
+    internal int Number { get; } = Interlocked.Increment(ref _last);
 
-    public override Task<int> ReadAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
-        ReadAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
+    internal bool IsClosed => _isClosed;
+
+    /// <summary>Whether epoll has reported FIN or an error.</summary>
+    internal bool HasInputEnded => _receive.HasEnded;
+
+    /// <summary>A relay's operation on this socket: notified and closed together with reads.</summary>
+    internal LoopOperation? RelayInput { get => _relayInput; set => _relayInput = value; }
+
+    /// <summary>The same for writes.</summary>
+    internal LoopOperation? RelayOutput { get => _relayOutput; set => _relayOutput = value; }
+
+    public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
+        cancellationToken.IsCancellationRequested
+            ? ValueTask.FromCanceled<int>(cancellationToken)
+            : _receive.ReceiveAsync(buffer, cancellationToken);
 
     public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default) =>
-        cancellationToken.IsCancellationRequested ? ValueTask.FromCanceled(cancellationToken) : _send.SendAllAsync(buffer, cancellationToken);
+        cancellationToken.IsCancellationRequested
+            ? ValueTask.FromCanceled(cancellationToken)
+            : _send.SendAllAsync(buffer, isLast: false, cancellationToken);
 
-    public override Task WriteAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
-        WriteAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
+    /// <summary>Sends the last bytes of the connection. FIN leaves in the same segment, which saves the peer a packet.</summary>
+    public ValueTask WriteLastAsync(ReadOnlyMemory<byte> bytes) => _send.SendAllAsync(bytes, isLast: true, default);
 
     /// <summary>Sends what the kernel takes at once.</summary>
     /// <returns>How many bytes that were.</returns>
-    public ValueTask<int> SendSomeAsync(ReadOnlyMemory<byte> bytes, CancellationToken cancellation = default) => _send.SendSomeAsync(bytes, cancellation);
+    public ValueTask<int> SendSomeAsync(ReadOnlyMemory<byte> bytes, CancellationToken cancellation = default) =>
+        _send.SendSomeAsync(bytes, cancellation);
 
-    /// <summary>Closes the socket with RST, owned or not. Disposing would send FIN first.</summary>
-    public void Reset()
+    /// <summary>Best effort, for the alert that ends a failed TLS handshake.</summary>
+    public override void Write(byte[] buffer, int offset, int count)
     {
-        Unregister();
-        Socket.Close(timeout: 0);
-    }
-
-    /// <summary>While nobody reads or writes, for a connection that will never move again: such ones are spread over all loops.</summary>
-    public void Spread()
-    {
-        if (Loop.All.InTurn() is var next && next != Loop)
+        if (Libc.Send(_handle, buffer.AsSpan(offset, count)) != count)
         {
-            MoveTo(next);
+            throw new IOException("Unable to write to the connection without blocking.");
         }
     }
 
-    /// <summary>On its loop, while nobody reads or writes: leaves it for the one that is to serve it now, if that is another.</summary>
-    /// <param name="then">What goes on there.</param>
+    public override int Peek(Span<byte> buffer) => _receive.Peek(buffer);
+
+    public override void ShutdownSend()
+    {
+        if (!_isShutDown)
+        {
+            // It fails only if the connection is broken, which the next read reports.
+            _ = Libc.ShutdownSend(_handle);
+            _isShutDown = true;
+        }
+    }
+
+    public override void Reset() => Close(resets: true);
+
+    public override bool TryGetOption(int level, int name, Span<byte> value)
+    {
+        try
+        {
+            return Libc.GetOption(_handle, level, name, value) == 0;
+        }
+        catch (ObjectDisposedException)
+        {
+            return false;
+        }
+    }
+
+    /// <summary>For a connection that will not migrate: such connections are assigned round robin. No read may be pending.</summary>
+    public void Spread() => MoveTo(_loop.All.InTurn());
+
+    /// <summary>On its loop, while no read is pending: migrates to the loop that should serve it at the present load.</summary>
     /// <returns>False when it stays.</returns>
+    public bool TryRebalance() => _loop.IsCurrent && MoveTo(_loop.All.For(Number));
+
+    /// <summary>The same, and posts <paramref name="then"/> to the new loop.</summary>
     internal bool TryMove(IThreadPoolWorkItem then)
     {
-        var better = Loop.All.For(_number);
-        if (better == Loop || !Loop.IsCurrent)
+        if (!TryRebalance())
         {
             return false;
         }
 
-        MoveTo(better);
-        better.Post(then);
+        _loop.Post(then);
         return true;
+    }
+
+    /// <summary>A caller on the same loop continues there.</summary>
+    /// <exception cref="SocketException">The connection was refused or failed.</exception>
+    /// <exception cref="OperationCanceledException">The attempt was canceled.</exception>
+    internal static async ValueTask<SocketStream> ConnectAsync(EventLoop loop, EndPoint to, CancellationToken cancellation)
+    {
+        var address = to.Serialize();
+        var descriptor = Libc.NewSocket(MemoryMarshal.Read<ushort>(address.Buffer.Span));
+        if (descriptor < 0)
+        {
+            throw new SocketException((int)SocketErrors.Of(-descriptor));
+        }
+
+        var stream = new LoopStream(loop, descriptor, to);
+        try
+        {
+            stream._receive.AssumeEmpty();
+            var connect = stream._connect = new LoopConnect(stream, address) { StaysOnLoop = loop.IsCurrent };
+            ObjectDisposedException.ThrowIf(stream._isClosed, loop);
+            await connect.ConnectAsync(cancellation).ConfigureAwait(false);
+            (stream._connect, stream._isDialed) = (null, true);
+            return stream;
+        }
+        catch
+        {
+            await stream.DisposeAsync().ConfigureAwait(false);
+            throw;
+        }
+    }
+
+    /// <summary>An operation waits for these events. The kernel also reports those that have happened already.</summary>
+    internal void Watch(Readiness events)
+    {
+        if ((_watched & events) == events)
+        {
+            return;
+        }
+
+        bool isWatched;
+        lock (_lock)
+        {
+            var all = _watched | events | Readiness.Input | Readiness.InputEnded;
+            isWatched = _isClosed || _loop.TryWatch(_handle, _key, all, isNew: _watched == Readiness.None);
+            _watched = all;
+        }
+
+        if (!isWatched)
+        {
+            Dispose();
+        }
     }
 
     void IReadinessHandler.OnReady(Readiness readiness)
@@ -94,11 +198,14 @@ public sealed class LoopStream : NetworkStream, IReadinessHandler
         if ((readiness & ~Readiness.Output) != 0)
         {
             _receive.Changed(readiness);
+            _relayInput?.Changed();
         }
 
         if ((readiness & (Readiness.Output | Readiness.HangUp | Readiness.Error)) != 0)
         {
+            _connect?.Changed();
             _send.Changed();
+            _relayOutput?.Changed();
         }
     }
 
@@ -108,47 +215,85 @@ public sealed class LoopStream : NetworkStream, IReadinessHandler
     {
         if (disposing)
         {
-            Unregister();
+            Close(resets: false);
         }
 
         base.Dispose(disposing);
     }
 
-    private void Unregister()
+    /// <remarks>Closing removes the descriptor from the epoll set. Events that are under way carry a key that matches nothing.</remarks>
+    private void Close(bool resets)
     {
-        if (Interlocked.Exchange(ref _isClosed, 1) == 0)
+        lock (_lock)
         {
-            _place?.Leave(_handle);
-            _receive.Close();
-            _send.Close();
+            if (_isClosed)
+            {
+                return;
+            }
+
+            _isClosed = true;
+            _loop.Unregister(_key);
         }
+
+        _connect?.Close();
+        _receive.Close();
+        _send.Close();
+        _relayInput?.Close();
+        _relayOutput?.Close();
+        if (resets)
+        {
+            Libc.ResetOnClose(_handle);
+        }
+        else if (_isDialed)
+        {
+            // With unread data, a close alone would send RST without FIN.
+            ShutdownSend();
+        }
+
+        _handle.Dispose();
     }
 
-    private void MoveTo(EventLoop other)
+    /// <returns>False when it is there already, or closed.</returns>
+    internal bool MoveTo(EventLoop other)
     {
-        _place?.Leave(_handle);
-        _receive.MoveTo(other);
-        try
+        if (other == _loop)
         {
-            _place = Register(other);
+            return false;
         }
-        catch (Exception e) when (e is SocketException or ObjectDisposedException)
+
+        bool hasArrived;
+        lock (_lock)
+        {
+            if (_isClosed)
+            {
+                return false;
+            }
+
+            _loop.Unregister(_key, _watched == Readiness.None ? null : _handle);
+            _loop = other;
+            _receive.Moved();
+            hasArrived = other.TryRegister(this, out _key)
+                && (_watched == Readiness.None || other.TryWatch(_handle, _key, _watched, isNew: true));
+        }
+
+        if (!hasArrived)
         {
             Dispose();
         }
 
-        if (Volatile.Read(ref _isClosed) != 0)
-        {
-            // By somebody else, who may have looked for it where it was before.
-            _place?.Leave(_handle);
-        }
+        return true;
     }
 
-    private Place Register(EventLoop loop) => new(loop, loop.Register(_handle, this, Readiness.Input | Readiness.Output | Readiness.InputEnded));
-
-    /// <summary>A key means something to its own loop only, so both change together.</summary>
-    private sealed record Place(EventLoop Loop, ulong Key)
+    private EndPoint? FindLocalEndPoint()
     {
-        public void Leave(SafeHandle socket) => Loop.Unregister(socket, Key);
+        try
+        {
+            var address = new SocketAddress(RemoteEndPoint.AddressFamily, Libc.MaxAddressSize);
+            return Libc.GetLocalAddress(_handle, address) == 0 ? RemoteEndPoint.Create(address) : null;
+        }
+        catch (ObjectDisposedException)
+        {
+            return null;
+        }
     }
 }

@@ -11,21 +11,8 @@ internal sealed class LoopTransport(EventLoopOptions options, ILogger log) : Soc
 {
     private readonly EventLoops _loops = new(options, log);
 
-    public override NetworkStream Take(Socket connected, bool ownsSocket = true) => new LoopStream(_loops.Next(), connected, ownsSocket);
-
-    public override async ValueTask<NetworkStream> ConnectAsync(EndPoint to, CancellationToken cancellation)
-    {
-        var loop = _loops.Next();
-        if (to is not DnsEndPoint name)
-        {
-            return new LoopStream(loop, await LoopConnect.ConnectAsync(loop, to, cancellation).ConfigureAwait(false), ownsSocket: true);
-        }
-
-        var endpoints = await HappyEyeballs.ResolveAsync(name.Host, name.Port, cancellation).ConfigureAwait(false);
-        var socket = await HappyEyeballs.RaceAsync(
-            endpoints, (one, c) => LoopConnect.ConnectAsync(loop, one, c).AsTask(), TimeProvider.System, cancellation).ConfigureAwait(false);
-        return new LoopStream(loop, socket, ownsSocket: true);
-    }
+    public override ValueTask<SocketStream> ConnectAsync(EndPoint to, CancellationToken cancellation) =>
+        to is DnsEndPoint name ? ConnectAsync(_loops.Next(), name, cancellation) : LoopStream.ConnectAsync(_loops.Next(), to, cancellation);
 
     public override LoopSwitch SwitchToLoop(int index) => new(_loops.All[index % _loops.All.Count]);
 
@@ -33,4 +20,11 @@ internal sealed class LoopTransport(EventLoopOptions options, ILogger log) : Soc
     public override ISocketAcceptor AcceptFrom(Socket listening) => new LoopAccept(_loops.All[0], listening) { StaysOnLoop = true };
 
     public override ValueTask DisposeAsync() => _loops.DisposeAsync();
+
+    private static async ValueTask<SocketStream> ConnectAsync(EventLoop loop, DnsEndPoint name, CancellationToken cancellation)
+    {
+        var endpoints = await HappyEyeballs.ResolveAsync(name.Host, name.Port, cancellation).ConfigureAwait(false);
+        return await HappyEyeballs.RaceAsync(
+            endpoints, (one, c) => LoopStream.ConnectAsync(loop, one, c).AsTask(), TimeProvider.System, cancellation).ConfigureAwait(false);
+    }
 }

@@ -7,13 +7,11 @@ namespace Konsul.Mesh.Transport.Sockets;
 /// <summary>Connections as .NET has them: its own engine waits, the thread pool goes on.</summary>
 internal sealed class RuntimeTransport : SocketTransport
 {
-    public override NetworkStream Take(Socket connected, bool ownsSocket = true) => new(connected, ownsSocket);
-
-    public override async ValueTask<NetworkStream> ConnectAsync(EndPoint to, CancellationToken cancellation)
+    public override async ValueTask<SocketStream> ConnectAsync(EndPoint to, CancellationToken cancellation)
     {
         if (to is DnsEndPoint name)
         {
-            return Take(await HappyEyeballs.ConnectAsync(name.Host, name.Port, cancellation).ConfigureAwait(false));
+            return SocketStream.Wrap(await HappyEyeballs.ConnectAsync(name.Host, name.Port, cancellation).ConfigureAwait(false));
         }
 
         var socket = to is UnixDomainSocketEndPoint
@@ -22,7 +20,7 @@ internal sealed class RuntimeTransport : SocketTransport
         try
         {
             await socket.ConnectAsync(to, cancellation).ConfigureAwait(false);
-            return new NetworkStream(socket, ownsSocket: true);
+            return SocketStream.Wrap(socket);
         }
         catch
         {
@@ -37,7 +35,8 @@ internal sealed class RuntimeTransport : SocketTransport
 
     private sealed class Acceptor(Socket listening) : ISocketAcceptor
     {
-        public ValueTask<Socket> AcceptAsync(CancellationToken cancellation) => listening.AcceptAsync(cancellation);
+        public async ValueTask<SocketStream> AcceptAsync(CancellationToken cancellation) =>
+            SocketStream.Wrap(await listening.AcceptAsync(cancellation).ConfigureAwait(false));
 
         public void Dispose() => listening.Dispose();
     }

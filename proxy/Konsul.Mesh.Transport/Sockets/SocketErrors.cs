@@ -23,6 +23,7 @@ internal static class SocketErrors
         111 => SocketError.ConnectionRefused,
         112 => SocketError.HostDown,
         113 => SocketError.HostUnreachable,
+        125 => SocketError.OperationAborted,
         _ => SocketError.SocketError,
     };
 }

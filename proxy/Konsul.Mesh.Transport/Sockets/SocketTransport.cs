@@ -13,15 +13,10 @@ public abstract class SocketTransport : IAsyncDisposable
     public static SocketTransport Create(EventLoopOptions? options, ILogger log) =>
         options is not null && EventLoops.AreSupported ? new LoopTransport(options, log) : new RuntimeTransport();
 
-    /// <summary>Takes over a connection, whoever has accepted or opened it. Nothing may have been awaited on it.</summary>
-    /// <param name="connected">The connection.</param>
-    /// <param name="ownsSocket">Whether it is closed with the stream. Whoever closes it otherwise disposes the stream before.</param>
-    public abstract NetworkStream Take(Socket connected, bool ownsSocket = true);
-
     /// <summary>Opens a connection. A name is resolved on the thread pool, and its addresses are tried in turn.</summary>
     /// <exception cref="SocketException">Nobody answers there.</exception>
     /// <exception cref="OperationCanceledException">It was given up.</exception>
-    public abstract ValueTask<NetworkStream> ConnectAsync(EndPoint to, CancellationToken cancellation);
+    public abstract ValueTask<SocketStream> ConnectAsync(EndPoint to, CancellationToken cancellation);
 
     /// <summary>Who waits for this goes on upon an event loop, so that what it opens next is that loop's; at once where there are none.</summary>
     /// <param name="index">Of the loop; beyond the last one it begins with the first again.</param>

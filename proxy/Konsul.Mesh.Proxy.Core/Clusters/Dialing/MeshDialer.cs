@@ -36,14 +36,14 @@ internal sealed class MeshDialer(SocketTransport sockets, TimeSpan ackTimeout, T
     {
         using var limit = new CancellationTokenSource(target.ConnectTimeout, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellation);
-        NetworkStream? plain = null;
+        SocketStream? plain = null;
         PeerStream? tls = null;
         var validator = new PeerCertificateValidator(credentials.Bundle, SvidUsage.Server, target.Accepted, time);
         try
         {
             plain = await sockets.ConnectAsync(target.Address, either.Token).ConfigureAwait(false);
-            SocketTuning.Apply(plain.Socket);
-            SocketTuning.DetectVanishedPeer(plain.Socket, ackTimeout);
+            SocketTuning.Apply(plain);
+            SocketTuning.DetectVanishedPeer(plain, ackTimeout);
             if (EventLoop.Current is not null)
             {
                 // A handshake computes for a millisecond and more.

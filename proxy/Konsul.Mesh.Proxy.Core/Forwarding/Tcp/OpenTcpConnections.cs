@@ -1,11 +1,11 @@
-using System.Net.Sockets;
+using Konsul.Mesh.Transport.Sockets;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Tcp;
 
 /// <summary>Tracks proxied TCP connections so that a drain can wait for them and abort them at its deadline.</summary>
 internal sealed class OpenTcpConnections
 {
-    private readonly HashSet<NetworkStream> _open = [];
+    private readonly HashSet<SocketStream> _open = [];
 
     public int Count
     {
@@ -18,7 +18,7 @@ internal sealed class OpenTcpConnections
         }
     }
 
-    public Entry Enter(NetworkStream client)
+    public Entry Enter(SocketStream client)
     {
         lock (_open)
         {
@@ -30,7 +30,7 @@ internal sealed class OpenTcpConnections
 
     public void AbortAll()
     {
-        NetworkStream[] open;
+        SocketStream[] open;
         lock (_open)
         {
             open = [.. _open];
@@ -39,14 +39,10 @@ internal sealed class OpenTcpConnections
         Array.ForEach(open, Abort);
     }
 
-    /// <summary>Ends a connection at once. Whoever waits for it is told before the socket is gone.</summary>
-    public static void Abort(NetworkStream client)
-    {
-        client.Dispose();
-        client.Socket.Dispose();
-    }
+    /// <summary>Closes a connection at once, and fails its pending operations.</summary>
+    public static void Abort(SocketStream client) => client.Dispose();
 
-    private void Leave(NetworkStream client)
+    private void Leave(SocketStream client)
     {
         lock (_open)
         {
@@ -54,7 +50,7 @@ internal sealed class OpenTcpConnections
         }
     }
 
-    internal readonly struct Entry(OpenTcpConnections relays, NetworkStream client) : IDisposable
+    internal readonly struct Entry(OpenTcpConnections relays, SocketStream client) : IDisposable
     {
         public void Dispose() => relays.Leave(client);
     }

@@ -1,4 +1,4 @@
-using System.Net.Sockets;
+using Konsul.Mesh.Transport.Sockets;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Tcp;
 
@@ -25,7 +25,10 @@ internal static class ProtocolDetector
     /// <param name="silence">How long to wait for enough bytes.</param>
     /// <param name="time">The clock for it.</param>
     /// <returns><see cref="DetectedProtocol.Unknown"/> for other bytes, for silence and for a client that ended.</returns>
-    public static async ValueTask<DetectedProtocol> DetectAsync(NetworkStream client, TimeSpan silence, TimeProvider time)
+    public static ValueTask<DetectedProtocol> DetectAsync(SocketStream client, TimeSpan silence, TimeProvider time) =>
+        Classify(client) is { } found ? new(found) : WaitAsync(client, silence, time);
+
+    private static async ValueTask<DetectedProtocol> WaitAsync(SocketStream client, TimeSpan silence, TimeProvider time)
     {
         using var limit = new CancellationTokenSource(silence, time);
         try
@@ -33,7 +36,7 @@ internal static class ProtocolDetector
             for (var pause = FirstRecheck; ; pause = pause < LastRecheck ? pause * 2 : pause)
             {
                 await client.ReadAsync(Memory<byte>.Empty, limit.Token).ConfigureAwait(false);
-                if (Classify(client.Socket) is { } found)
+                if (Classify(client) is { } found)
                 {
                     return found;
                 }
@@ -77,10 +80,10 @@ internal static class ProtocolDetector
         return DetectedProtocol.Unknown;
     }
 
-    private static DetectedProtocol? Classify(Socket socket)
+    private static DetectedProtocol? Classify(SocketStream client)
     {
         Span<byte> bytes = stackalloc byte[MaxPeek];
-        var count = socket.Receive(bytes, SocketFlags.Peek);
-        return count == 0 ? DetectedProtocol.Unknown : Classify(bytes[..count]);
+        var count = client.Peek(bytes);
+        return count < 0 ? null : count == 0 ? DetectedProtocol.Unknown : Classify(bytes[..count]);
     }
 }

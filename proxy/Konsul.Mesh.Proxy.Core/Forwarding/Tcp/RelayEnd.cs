@@ -19,9 +19,9 @@ internal sealed class RelayEnd(Stream stream)
 
     public Stream Stream => stream;
 
-    public NetworkStream? Connection => (_carrier is TlsStream tls ? tls.Transport : _carrier) as NetworkStream;
+    public SocketStream? Connection => (_carrier is TlsStream tls ? tls.Transport : _carrier) as SocketStream;
 
-    public bool CanHalfClose => _carrier is SslStream or MuxStream or NetworkStream;
+    public bool CanHalfClose => _carrier is SslStream or MuxStream or SocketStream;
 
     public bool HasWriteFailed => _writeError is not null;
 
@@ -57,7 +57,7 @@ internal sealed class RelayEnd(Stream stream)
         {
             await FlushAsync(cancellation).ConfigureAwait(false);
             (_carrier as MuxStream)?.End();
-            (_carrier as NetworkStream)?.Socket.Shutdown(SocketShutdown.Send);
+            (_carrier as SocketStream)?.ShutdownSend();
             await ((_carrier as SslStream)?.ShutdownAsync() ?? Task.CompletedTask).ConfigureAwait(false);
         }
         catch (Exception e) when (IsConnectionError(e))
@@ -76,7 +76,7 @@ internal sealed class RelayEnd(Stream stream)
     /// </summary>
     public async ValueTask<bool> WasResetAsync()
     {
-        while (_isWriting && Connection is { } connection && TcpInfo.Of(connection.Socket).IsClosed)
+        while (_isWriting && Connection is { } connection && TcpInfo.Of(connection).IsClosed)
         {
             // A write to a closed connection is about to fail.
             await Task.Yield();
@@ -92,7 +92,7 @@ internal sealed class RelayEnd(Stream stream)
         {
             await FlushAsync(cancellation).ConfigureAwait(false);
             var (last, pause) = (long.MaxValue, FirstPoll);
-            while (Connection is { } connection && TcpInfo.Of(connection.Socket) is { IsClosed: false, Backlog: > 0 and var backlog })
+            while (Connection is { } connection && TcpInfo.Of(connection) is { IsClosed: false, Backlog: > 0 and var backlog })
             {
                 if (backlog < last)
                 {
@@ -112,14 +112,7 @@ internal sealed class RelayEnd(Stream stream)
     public void Reset()
     {
         (_carrier as MuxStream)?.Reset();
-        if (Connection is LoopStream onLoop)
-        {
-            onLoop.Reset();
-        }
-        else
-        {
-            Connection?.Socket.Close(timeout: 0);
-        }
+        Connection?.Reset();
     }
 
     private static Stream CarrierOf(Stream stream) => stream switch

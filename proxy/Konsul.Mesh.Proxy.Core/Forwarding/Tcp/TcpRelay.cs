@@ -1,7 +1,7 @@
 using System.Buffers;
-using System.Net.Sockets;
 using Konsul.Mesh.Proxy.Core.Networking;
 using Konsul.Mesh.Telemetry.Families;
+using Konsul.Mesh.Transport.Sockets;
 using Prometheus;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Tcp;
@@ -52,7 +52,7 @@ internal sealed class TcpRelay : IDisposable
 
     private async Task<long> RunAsync(TcpRecorder? traffic)
     {
-        foreach (var connection in new[] { _client.Connection, _upstream.Connection }.OfType<NetworkStream>())
+        foreach (var connection in new[] { _client.Connection, _upstream.Connection }.OfType<SocketStream>())
         {
             LoopAffinity.Stay(connection);
         }

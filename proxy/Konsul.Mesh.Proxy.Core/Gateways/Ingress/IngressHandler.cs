@@ -1,5 +1,4 @@
 using System.Net.Security;
-using System.Net.Sockets;
 using System.Security.Authentication;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Forwarding.Tcp;
@@ -9,6 +8,7 @@ using Konsul.Mesh.Proxy.Core.Listeners.Ingress;
 using Konsul.Mesh.Proxy.Core.Networking;
 using Konsul.Mesh.Proxy.Core.Outbound;
 using Konsul.Mesh.Proxy.Core.RateLimiting;
+using Konsul.Mesh.Transport.Sockets;
 using Konsul.Mesh.Transport.Streams;
 
 namespace Konsul.Mesh.Proxy.Core.Gateways.Ingress;
@@ -19,9 +19,9 @@ internal sealed class IngressHandler(OutboundHandler outbound, IdentityState ide
 {
     private readonly HandshakeLimiter _places = new(options, time);
 
-    public async Task HandleAsync(ListenerState listener, NetworkStream client, PendingConnections.Entry pending)
+    public async Task HandleAsync(ListenerState listener, SocketStream client, PendingConnections.Entry pending)
     {
-        SocketTuning.DetectVanishedPeer(client.Socket, options.PeerAckTimeout);
+        SocketTuning.DetectVanishedPeer(client, options.PeerAckTimeout);
         if (listener.Model is not { Ingress: { Tls: not null } ingress } model)
         {
             await outbound.HandleAsync(listener, client, pending).ConfigureAwait(false);
@@ -37,7 +37,7 @@ internal sealed class IngressHandler(OutboundHandler outbound, IdentityState ide
 
     public void Dispose() => _places.Dispose();
 
-    private async Task<SslStream> HandshakeAsync(IngressModel ingress, bool isHttp, NetworkStream client)
+    private async Task<SslStream> HandshakeAsync(IngressModel ingress, bool isHttp, SocketStream client)
     {
         using var limit = new CancellationTokenSource(options.HandshakeTimeout, time);
         using var place = await _places.AcquireAsync(client, limit.Token).ConfigureAwait(false);

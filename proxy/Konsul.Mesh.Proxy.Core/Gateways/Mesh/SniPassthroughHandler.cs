@@ -1,7 +1,7 @@
 using System.Buffers;
-using System.Net.Sockets;
 using Konsul.Mesh.Proxy.Core.Forwarding.Tcp;
 using Konsul.Mesh.Proxy.Core.Listeners;
+using Konsul.Mesh.Transport.Sockets;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Proxy.Core.Gateways.Mesh;
@@ -14,7 +14,7 @@ internal sealed class SniPassthroughHandler(
     TcpProxy tcp, OpenTcpConnections relays, TimeSpan handshakeTimeout, TimeProvider time, ILogger log)
     : IConnectionHandler
 {
-    public async Task HandleAsync(ListenerState listener, NetworkStream client, PendingConnections.Entry pending)
+    public async Task HandleAsync(ListenerState listener, SocketStream client, PendingConnections.Entry pending)
     {
         using var entry = relays.Enter(client);
         var buffer = ArrayPool<byte>.Shared.Rent(ClientHello.MaxLength);
@@ -24,7 +24,7 @@ internal sealed class SniPassthroughHandler(
             pending.Dispose();
             if (listener.Model.SniRoutes?.Find(name) is { } cluster)
             {
-                await tcp.RelayAsync(cluster, client, client.Socket.RemoteEndPoint, read: buffer.AsMemory(0, length)).ConfigureAwait(false);
+                await tcp.RelayAsync(cluster, client, client.RemoteEndPoint, read: buffer.AsMemory(0, length)).ConfigureAwait(false);
             }
             else
             {
@@ -33,7 +33,7 @@ internal sealed class SniPassthroughHandler(
         }
         catch (InvalidDataException e)
         {
-            log.LogDebug("{Client}: {Reason}", client.Socket.RemoteEndPoint, e.Message);
+            log.LogDebug("{Client}: {Reason}", client.RemoteEndPoint, e.Message);
         }
         finally
         {
@@ -43,7 +43,7 @@ internal sealed class SniPassthroughHandler(
 
     /// <exception cref="InvalidDataException">It is no TLS client, or its first message is too long.</exception>
     /// <exception cref="OperationCanceledException">It took too long.</exception>
-    private async Task<(string Name, int Length)> ReadAsync(NetworkStream client, Memory<byte> buffer)
+    private async Task<(string Name, int Length)> ReadAsync(SocketStream client, Memory<byte> buffer)
     {
         using var deadline = new CancellationTokenSource(handshakeTimeout, time);
         for (var length = 0; length < buffer.Length;)

@@ -19,8 +19,8 @@ public sealed class CallBatchTests : IDisposable
     {
         await using var all = await Pairs.OpenAsync(100);
         var calls = all.Each.Select((pair, i) => i % 4 == 3
-            ? new Call(pair.Own.Socket.SafeHandle, Encoding.ASCII.GetBytes($"out {i}"), IsSend: true)
-            : new Call(pair.Own.Socket.SafeHandle, new byte[100], IsSend: false)).ToArray();
+            ? new Call(pair.Own.Handle, Encoding.ASCII.GetBytes($"out {i}"), IsSend: true)
+            : new Call(pair.Own.Handle, new byte[100], IsSend: false)).ToArray();
         for (var i = 0; i < calls.Length; i++)
         {
             if (i % 4 == 0)
@@ -66,10 +66,10 @@ public sealed class CallBatchTests : IDisposable
         await using var all = await Pairs.OpenAsync(2);
         foreach (var pair in all.Each)
         {
-            pair.Own.Socket.Shutdown(SocketShutdown.Send);
+            pair.Own.ShutdownSend();
         }
 
-        var calls = all.Each.Select(p => new Call(p.Own.Socket.SafeHandle, new byte[10], IsSend: true)).ToArray();
+        var calls = all.Each.Select(p => new Call(p.Own.Handle, new byte[10], IsSend: true)).ToArray();
         Array.ForEach(calls, _batch.Add);
         _batch.Make();
 
@@ -80,7 +80,7 @@ public sealed class CallBatchTests : IDisposable
     public async Task Make_WithCallsThatNobodyWantsOrThatCannotBeMadeTogether_LeavesThem()
     {
         await using var all = await Pairs.OpenAsync(5);
-        var handles = all.Each.Select(p => p.Own.Socket.SafeHandle).ToArray();
+        var handles = all.Each.Select(p => p.Own.Handle).ToArray();
         var unwanted = new Call(handles[0], new byte[1], IsSend: true) { IsWanted = false };
         var closed = new Call(new SafeSocketHandle(-1, ownsHandle: false), new byte[1], IsSend: true);
         closed.Socket.Dispose();
@@ -131,7 +131,7 @@ public sealed class CallBatchTests : IDisposable
             for (var i = 0; i < count; i++)
             {
                 each[i] = await Pair.OpenAsync("runtime");
-                each[i].Own.Socket.Blocking = false;
+                each[i].Own.RuntimeSocket!.Blocking = false;
             }
 
             return new Pairs(each);

@@ -6,9 +6,9 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Konsul.Mesh.Transport.Tests.Sockets;
 
 /// <summary>A connection of a transport, whose other end is an ordinary socket of the test.</summary>
-internal sealed class Pair(SocketTransport transport, NetworkStream own, Socket peer) : IAsyncDisposable
+internal sealed class Pair(SocketTransport transport, SocketStream own, Socket peer) : IAsyncDisposable
 {
-    public NetworkStream Own => own;
+    public SocketStream Own => own;
 
     public Socket Peer => peer;
 

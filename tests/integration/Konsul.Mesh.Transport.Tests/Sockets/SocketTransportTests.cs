@@ -103,7 +103,7 @@ public sealed class SocketTransportTests
         Assert.Equal(4, await pair.Own.ReadAsync(buffer).AsTask().WaitAsync(Limit));
         Assert.Equal(0, await pair.Own.ReadAsync(buffer).AsTask().WaitAsync(Limit));
         await pair.Own.WriteAsync("answer"u8.ToArray());
-        pair.Own.Socket.Shutdown(SocketShutdown.Send);
+        pair.Own.ShutdownSend();
 
         Assert.Equal(6, await pair.Peer.ReceiveAsync(buffer));
         Assert.Equal(0, await pair.Peer.ReceiveAsync(buffer));
@@ -198,7 +198,7 @@ public sealed class SocketTransportTests
             await client.WriteAsync("x"u8.ToArray());
 
             Assert.Equal(1, await server.ReadAsync(new byte[5]));
-            Assert.Equal(port, ((IPEndPoint)client.Socket.RemoteEndPoint!).Port);
+            Assert.Equal(port, ((IPEndPoint)client.RemoteEndPoint!).Port);
         }
     }
 
@@ -269,7 +269,7 @@ public sealed class SocketTransportTests
     }
 
     [Fact]
-    public async Task Take_WithSeveralLoops_UsesEach()
+    public async Task Spread_WithSeveralLoops_UsesEach()
     {
         await using var transport = Pair.Transport("loops");
         using var listener = new TestListener(transport);

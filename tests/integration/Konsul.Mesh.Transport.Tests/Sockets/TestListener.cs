@@ -4,10 +4,9 @@ using Konsul.Mesh.Transport.Sockets;
 
 namespace Konsul.Mesh.Transport.Tests.Sockets;
 
-/// <summary>Accepts connections as the proxy's listeners do: with AcceptFrom and Take.</summary>
+/// <summary>Accepts connections as the proxy's listeners do.</summary>
 internal sealed class TestListener : IDisposable
 {
-    private readonly SocketTransport _transport;
     private readonly ISocketAcceptor _acceptor;
 
     public TestListener(SocketTransport transport, EndPoint? address = null)
@@ -16,17 +15,19 @@ internal sealed class TestListener : IDisposable
         var socket = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Unspecified);
         socket.Bind(address);
         socket.Listen();
-        (_transport, EndPoint) = (transport, socket.LocalEndPoint!);
+        EndPoint = socket.LocalEndPoint!;
         _acceptor = transport.AcceptFrom(socket);
     }
 
     public EndPoint EndPoint { get; }
 
-    /// <summary>Takes the connection on the thread pool, like a handler that performs a handshake.</summary>
-    public async Task<NetworkStream> AcceptAsync()
+    /// <summary>Spreads the connection and leaves the loop, as for a handler that performs a handshake.</summary>
+    public async Task<SocketStream> AcceptAsync()
     {
         var accepted = await _acceptor.AcceptAsync(default);
-        return await Task.Run(() => _transport.Take(accepted));
+        (accepted as LoopStream)?.Spread();
+        await Task.Yield();
+        return accepted;
     }
 
     public void Dispose() => _acceptor.Dispose();

@@ -33,7 +33,7 @@ public sealed class NetTests
         listener.Start();
         using var socket = await HappyEyeballs.ConnectAsync("localhost", ((IPEndPoint)listener.LocalEndpoint).Port, default);
 
-        Assert.False(TcpOptions.TryCongestionControl(socket, ""u8));
+        Assert.False(TcpOptions.TryCongestionControl(socket.SafeHandle, ""u8));
         TcpOptions.UserTimeout(socket, -1);
 
         Assert.True(socket.Connected);

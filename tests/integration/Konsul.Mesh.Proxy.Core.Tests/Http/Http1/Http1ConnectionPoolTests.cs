@@ -4,6 +4,7 @@ using System.Text;
 using Konsul.Mesh.Http.Http1;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.TestKit;
+using Konsul.Mesh.Transport.Sockets;
 
 namespace Konsul.Mesh.Proxy.Core.Tests.Http.Http1;
 
@@ -275,7 +276,7 @@ public sealed partial class Http1ConnectionPoolTests
         {
             var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
             await socket.ConnectAsync(new IPEndPoint(IPAddress.Loopback, app.Port), cancellation);
-            return new NetworkStream(socket, ownsSocket: true);
+            return SocketStream.Wrap(socket);
         },
         time ?? new ManualTimeProvider()));
 

@@ -1,0 +1,51 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Runtime.InteropServices;
+using Konsul.Mesh.Transport.Streams;
+
+namespace Konsul.Mesh.Transport.Sockets;
+
+/// <summary>
+/// A connected socket, which is closed with the stream. One read and one write at a time, each from any thread. A zero-byte read waits for
+/// data, so that an idle connection needs no buffer.
+/// </summary>
+/// <remarks>
+/// On event loops there is no <see cref="Socket"/> behind it: wrapping a descriptor in one takes eight system calls.
+/// </remarks>
+public abstract class SocketStream : DuplexStream
+{
+    /// <summary>For socket options and system calls that this class does not offer.</summary>
+    public abstract SafeHandle Handle { get; }
+
+    /// <summary>Null on an event loop.</summary>
+    public virtual Socket? RuntimeSocket => null;
+
+    /// <summary>May be null if it is first asked for after the stream was disposed.</summary>
+    public abstract EndPoint? LocalEndPoint { get; }
+
+    public abstract EndPoint? RemoteEndPoint { get; }
+
+    /// <exception cref="IOException">The connection is broken.</exception>
+    public bool IsDataAvailable => Peek(stackalloc byte[1]) > 0;
+
+    /// <summary>Takes ownership of a connected socket, which the runtime's engine keeps serving.</summary>
+    public static SocketStream Wrap(Socket connected) => new RuntimeStream(connected);
+
+    /// <summary>Copies received bytes without consuming them or waiting. No read may be pending.</summary>
+    /// <returns>0 at the end of the stream; -1 if nothing has arrived.</returns>
+    /// <exception cref="IOException">The connection is broken.</exception>
+    public abstract int Peek(Span<byte> buffer);
+
+    /// <summary>Sends FIN. No write may be pending.</summary>
+    /// <exception cref="ObjectDisposedException">The stream is closed.</exception>
+    public abstract void ShutdownSend();
+
+    /// <summary>Closes the connection with RST.</summary>
+    public abstract void Reset();
+
+    /// <summary>getsockopt(2), with the platform's own numbers.</summary>
+    /// <returns>False if the option is not available or the stream is closed.</returns>
+    public abstract bool TryGetOption(int level, int name, Span<byte> value);
+
+    public override Task FlushAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+}
