@@ -15,26 +15,32 @@ internal sealed class BulkWindow
 
     public const int Least = 64 * 1024;
 
-    /// <summary>The rate that a window is cut for: 1 Gbit/s.</summary>
-    private const double BytesPerSecond = 125e6;
     private static readonly TimeSpan MeasureEvery = TimeSpan.FromMilliseconds(10);
-    private bool _wasBulk;
+    private bool _isInterrupted;
     private int _sharedFor;
     private int _pings;
     private TimeSpan? _pingedAt;
     private TimeSpan _nextPing;
     private TimeSpan? _roundTrip;
 
+    /// <summary>The link's minimum round-trip time; zero until it is measured.</summary>
+    public TimeSpan RoundTrip => _roundTrip ?? TimeSpan.Zero;
+
     /// <summary>The most that the window of a stream should be now, bytes.</summary>
-    public int Of(MuxStreamState stream) =>
-        stream.Run < BulkAfter || _sharedFor <= 0 ? int.MaxValue : (int)Math.Clamp((_roundTrip?.TotalSeconds ?? 0) * BytesPerSecond, Least, int.MaxValue);
+    public int Of(MuxStreamState stream) => stream.Run < BulkAfter || _sharedFor <= 0
+        ? int.MaxValue
+        : (int)Math.Clamp(RoundTrip.TotalSeconds * BdpEstimator.AssumedRate, Least, int.MaxValue);
 
     /// <summary>A DATA frame has come.</summary>
     public void Received(MuxStreamState stream, int bytes)
     {
-        var isBulk = (stream.Run += bytes) >= BulkAfter;
-        _sharedFor = isBulk ? Math.Max(0, _sharedFor - bytes) : _wasBulk ? AloneAfter : _sharedFor;
-        _wasBulk = isBulk;
+        // Only data in the middle of a bulk transfer shows that the link is shared. The start of the next transfer does not.
+        if (stream.Run >= BulkAfter)
+        {
+            _sharedFor = _isInterrupted ? AloneAfter : Math.Max(0, _sharedFor - bytes);
+        }
+
+        _isInterrupted = (stream.Run += bytes) < BulkAfter;
     }
 
     /// <summary>Whether a PING should be sent now to time it. The kernel's own figure would end at the first mesh gateway.</summary>

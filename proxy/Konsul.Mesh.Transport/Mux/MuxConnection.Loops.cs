@@ -245,6 +245,12 @@ public sealed partial class MuxConnection
         }
 
         _used = now;
+        lock (_lock)
+        {
+            _state.ReleaseIdleCredit();
+        }
+
+        Flush();
         if (_time.GetElapsedTime(Interlocked.Read(ref _heard), now) < _options.PingAfter)
         {
             _isAsked = false;

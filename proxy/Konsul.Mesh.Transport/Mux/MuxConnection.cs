@@ -35,7 +35,7 @@ public sealed partial class MuxConnection : IDisposable, IThreadPoolWorkItem
         ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(time);
         (_stream, _options, _time, _accept) = (stream, options, time, accept);
-        _state = new MuxState(isCaller: accept is null, options.Limits);
+        _state = new MuxState(isCaller: accept is null, options.Limits, options.Budget);
         _heard = _used = time.GetTimestamp();
     }
 
@@ -122,6 +122,11 @@ public sealed partial class MuxConnection : IDisposable, IThreadPoolWorkItem
             if (state is { Fault: { } fault, HasPeerEnded: false, Received.Count: 0 })
             {
                 throw new MuxException(fault);
+            }
+
+            if (state.Received.Count > 0)
+            {
+                _state.Now = _time.GetElapsedTime(0);
             }
 
             count = _state.Read(state, destination);

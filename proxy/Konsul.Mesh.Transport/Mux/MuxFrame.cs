@@ -16,6 +16,9 @@ internal readonly record struct MuxFrame(MuxFrameType Type, byte Detail, ushort 
     /// <summary>In <see cref="Detail"/> of an end: nobody has looked at what came since this end's last data.</summary>
     public const byte Unseen = 1;
 
+    /// <summary>In <see cref="Detail"/> of a credit: the sender of the frame gives up that much of its own credit.</summary>
+    public const byte Release = 1;
+
     /// <summary>In <see cref="Detail"/> of a ping.</summary>
     public const byte Answer = 1;
 

@@ -12,9 +12,12 @@ public sealed record MuxLimits
     /// <summary>Streams that the other end may have open at the same time, 1,000 to 65,535. Default 1,000.</summary>
     public int MaxStreams { get; init; } = LeastStreams;
 
-    /// <summary>What one stream may grow to, bytes, while it is read as fast as it comes. Default 1 MiB.</summary>
+    /// <summary>The largest base window, in bytes. Only a high bandwidth-delay product extends it. Default 1 MiB.</summary>
     public int MaxCredit { get; init; } = 1024 * 1024;
 
-    /// <summary>The total growth of all windows, bytes. A link buffers at most this plus each first credit. Default 48 MiB.</summary>
+    /// <summary>The total growth of all base windows, in bytes. Default 48 MiB.</summary>
     public int SharedCredit { get; init; } = 48 * 1024 * 1024;
+
+    /// <summary>The sum of all window extensions, in bytes. One stream gets at most half. Default 32 MiB.</summary>
+    public int ExtendedCredit { get; init; } = 32 * 1024 * 1024;
 }

@@ -7,6 +7,9 @@ public sealed record MuxOptions
 
     public MuxLimits Limits { get; init; } = new();
 
+    /// <summary>Limits the window extensions of all links that share it.</summary>
+    public WindowBudget Budget { get; init; } = WindowBudget.Shared;
+
     /// <summary>Silence, while streams are open, after which the other end is asked for a sign of life. Default 15 s.</summary>
     public TimeSpan PingAfter { get; init; } = TimeSpan.FromSeconds(15);
 

@@ -10,6 +10,7 @@ internal sealed partial class MuxState
     private const int MostHelloItems = 16;
     private const ushort MaxStreamsKey = 1;
     private const ushort ConnectionResetKey = 2;
+    private const ushort CreditReleaseKey = 3;
     private readonly byte[] _held = new byte[HelloItem * MostHelloItems];
     private readonly List<MuxStreamState> _readsDone = [];
     private int _heldCount;
@@ -142,8 +143,9 @@ internal sealed partial class MuxState
             case MuxFrameType.Data:
                 stream.PeerCredit -= _frame.Length;
                 stream.IsPeerStarved |= _frame.Detail == MuxFrame.Starved;
+                stream.IsPeerOutOfCredit = stream.PeerCredit == 0;
                 _bulk.Received(stream, _frame.Length);
-                if (_frame.Detail == MuxFrame.Starved && _bulk.WantsPing(Now))
+                if ((_frame.Detail == MuxFrame.Starved || stream.IsPeerOutOfCredit) && _bulk.WantsPing(Now))
                 {
                     Ping(Now);
                 }
@@ -152,6 +154,7 @@ internal sealed partial class MuxState
             case MuxFrameType.End:
                 stream.HasPeerEnded = true;
                 stream.IsUnseen = _frame.Detail == MuxFrame.Unseen;
+                TrimExtension(stream);
                 if (stream.IsReading)
                 {
                     Done(stream);
@@ -188,17 +191,18 @@ internal sealed partial class MuxState
             return;
         }
 
-        if (stream.IsReading && stream.Received.Count == 0)
+        if (!stream.IsReading || stream.Received.Count > 0)
         {
-            var count = Math.Min(data.Length, stream.ReadInto.Length - stream.ReadCount);
-            data[..count].CopyTo(stream.ReadInto.Span[stream.ReadCount..]);
-            stream.ReadCount += count;
-            data = data[count..];
-            Done(stream);
-            Consume(stream, count);
+            stream.Received.Append(data);
+            return;
         }
 
-        stream.Received.Append(data);
+        var count = Math.Min(data.Length, stream.ReadInto.Length - stream.ReadCount);
+        data[..count].CopyTo(stream.ReadInto.Span[stream.ReadCount..]);
+        stream.ReadCount += count;
+        stream.Received.Append(data[count..]);
+        Done(stream);
+        Consume(stream, count);
     }
 
     /// <summary>Its read is told when all that has come was looked at: there may be more for it.</summary>
@@ -219,6 +223,7 @@ internal sealed partial class MuxState
             for (var item = _held.AsSpan(0, _frame.Length); !item.IsEmpty; item = item[HelloItem..])
             {
                 PeerSupportsReset |= BinaryPrimitives.ReadUInt16BigEndian(item) == ConnectionResetKey;
+                _peerSupportsRelease |= BinaryPrimitives.ReadUInt16BigEndian(item) == CreditReleaseKey;
                 if (BinaryPrimitives.ReadUInt16BigEndian(item) == MaxStreamsKey)
                 {
                     _mostStreams = Math.Clamp(BinaryPrimitives.ReadInt32BigEndian(item[sizeof(ushort)..]), MuxLimits.LeastStreams, ushort.MaxValue);
@@ -234,6 +239,12 @@ internal sealed partial class MuxState
         }
 
         var more = BinaryPrimitives.ReadInt32BigEndian(_held);
+        if (more > 0 && _frame.Detail == MuxFrame.Release)
+        {
+            TakeRelease(stream, more);
+            return;
+        }
+
         if (more <= 0 || more > int.MaxValue - stream.Credit)
         {
             Violate(MuxCode.Violation);

@@ -1,6 +1,3 @@
-using System.Buffers.Binary;
-using System.Numerics;
-
 namespace Konsul.Mesh.Transport.Mux;
 
 /// <summary>
@@ -135,48 +132,14 @@ internal sealed partial class MuxState
         var count = Math.Min(Math.Min(data.Length, MuxFrame.MaxPayload), stream.Credit);
         var detail = stream.IsStarved ? MuxFrame.Starved : (byte)0;
         data.Span[..count].CopyTo(Append(new MuxFrame(MuxFrameType.Data, detail, (ushort)count, stream.Slot, stream.Generation)));
-        (stream.IsStarved, stream.Run) = (false, 0);
+        (stream.IsStarved, stream.HasSentRecently, stream.Run) = (false, true, 0);
         stream.Credit -= count;
         if (stream.Consumed >= stream.Window / 8)
         {
             // It costs nothing beside the data.
-            GiveBack(stream);
+            ReturnCredit(stream);
         }
 
         return data[count..];
-    }
-
-    /// <summary>Most often credit goes back with the next data of the stream. Where there is none, a flush of its own is put off until the sender could miss some.</summary>
-    private void Consume(MuxStreamState stream, int count)
-    {
-        stream.Consumed += count;
-        if (stream.Consumed >= stream.Window - (stream.Window / 4))
-        {
-            GiveBack(stream);
-        }
-    }
-
-    /// <summary>A sender that missed some gets twice as much, as long as there is some to share. A window shrinks by what is not given back.</summary>
-    private void GiveBack(MuxStreamState stream)
-    {
-        if (stream.HasPeerEnded || stream.IsOver)
-        {
-            return;
-        }
-
-        // Stalled streams never return their windows. Halving the limit along with the free budget leaves some for the streams after them.
-        var share = _limits.MaxCredit >> BitOperations.Log2((uint)(_limits.SharedCredit / Math.Max(1, _limits.SharedCredit - _shared)));
-        var most = Math.Max(MuxLimits.FirstCredit, Math.Min(share, _bulk.Of(stream)));
-        var wanted = stream.IsPeerStarved ? Math.Min(stream.Window, _limits.SharedCredit - _shared) : 0;
-        var growth = Math.Max(-stream.Consumed, Math.Min(wanted, most - stream.Window));
-        var credit = stream.Consumed + growth;
-        (stream.IsPeerStarved, stream.Consumed) = (false, 0);
-        stream.Window += growth;
-        stream.PeerCredit += credit;
-        _shared += growth;
-        if (credit > 0)
-        {
-            BinaryPrimitives.WriteInt32BigEndian(Append(new MuxFrame(MuxFrameType.Credit, 0, sizeof(int), stream.Slot, stream.Generation)), credit);
-        }
     }
 }

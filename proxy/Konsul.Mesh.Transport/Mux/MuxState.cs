@@ -13,22 +13,27 @@ internal sealed partial class MuxState
     /// <summary>Frames that nobody takes, bytes: a peer that lets so many gather asks for answers only.</summary>
     private const int FloodAt = 1024 * 1024;
     private readonly MuxLimits _limits;
+    private readonly WindowBudget? _budget;
     private readonly MuxSlots _slots = new();
     private readonly FlushBuffer _output = new();
     private readonly BulkWindow _bulk = new();
     private int _mostStreams = MuxLimits.LeastStreams;
-    private int _shared;
+    private bool _peerSupportsRelease;
 
     /// <param name="isCaller">Whether this end has made the connection; only it opens streams.</param>
     /// <param name="limits">For the other end.</param>
-    public MuxState(bool isCaller, MuxLimits limits)
+    /// <param name="budget">For window extensions; without it there are none.</param>
+    public MuxState(bool isCaller, MuxLimits limits, WindowBudget? budget = null)
     {
-        (IsCaller, _limits) = (isCaller, limits);
-        var hello = Append(new MuxFrame(MuxFrameType.Hello, 0, 2 * HelloItem, 0, 0));
-        BinaryPrimitives.WriteUInt16BigEndian(hello, MaxStreamsKey);
-        BinaryPrimitives.WriteInt32BigEndian(hello[sizeof(ushort)..], limits.MaxStreams);
-        BinaryPrimitives.WriteUInt16BigEndian(hello[HelloItem..], ConnectionResetKey);
-        BinaryPrimitives.WriteInt32BigEndian(hello[(HelloItem + sizeof(ushort))..], 1);
+        (IsCaller, _limits, _budget) = (isCaller, limits, budget);
+        ReadOnlySpan<(ushort, int)> settings = [(MaxStreamsKey, limits.MaxStreams), (ConnectionResetKey, 1), (CreditReleaseKey, 1)];
+        var hello = Append(new MuxFrame(MuxFrameType.Hello, 0, (ushort)(settings.Length * HelloItem), 0, 0));
+        foreach (var (key, value) in settings)
+        {
+            BinaryPrimitives.WriteUInt16BigEndian(hello, key);
+            BinaryPrimitives.WriteInt32BigEndian(hello[sizeof(ushort)..], value);
+            hello = hello[HelloItem..];
+        }
     }
 
     public bool IsCaller { get; }
@@ -39,16 +44,13 @@ internal sealed partial class MuxState
     /// <summary>Whether one of both ends wants no new streams.</summary>
     public bool IsLeaving { get; private set; }
 
-    /// <summary>When the bytes came that are received next, since any fixed moment.</summary>
+    /// <summary>The time of the next <see cref="Receive"/> or <see cref="Read"/>, on any monotonic clock.</summary>
     public TimeSpan Now { get; set; }
 
     /// <summary>Whether the peer keeps unread data on <see cref="MuxCode.ConnectionReset"/>. Assumed until its HELLO arrives.</summary>
     public bool PeerSupportsReset { get; private set; } = true;
 
     public int OpenStreams => _slots.Count;
-
-    /// <summary>What the other end may send at this moment beyond the first credit of each stream, bytes.</summary>
-    public int SharedCredit => _shared;
 
     public IEnumerable<MuxStreamState> Streams => _slots.All;
 
@@ -93,6 +95,7 @@ internal sealed partial class MuxState
 
         Break(stream, MuxCode.None, events);
         stream.Received.Clear();
+        TrimExtension(stream);
     }
 
     /// <summary>No more streams are opened. The called end has to ask for it.</summary>
@@ -149,11 +152,12 @@ internal sealed partial class MuxState
     {
         stream.IsOver = true;
         _slots.Free(stream, IsCaller);
-        _shared -= stream.Window - MuxLimits.FirstCredit;
+        _shared -= stream.Window - stream.Extension - MuxLimits.FirstCredit;
+        TrimExtension(stream);
     }
 
     /// <summary>What the other end had ended, or sent before a connection reset, is still there to be read; all else is lost.</summary>
-    private static void Break(MuxStreamState stream, MuxCode code, List<MuxEvent> events)
+    private void Break(MuxStreamState stream, MuxCode code, List<MuxEvent> events)
     {
         stream.Fault ??= code;
         if (!stream.Unsent.IsEmpty)
@@ -165,6 +169,7 @@ internal sealed partial class MuxState
         if (!stream.HasPeerEnded && code != MuxCode.ConnectionReset)
         {
             stream.Received.Clear();
+            TrimExtension(stream);
         }
 
         if (stream is { IsReading: true, IsReadDone: false })

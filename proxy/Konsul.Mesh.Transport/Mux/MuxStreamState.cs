@@ -5,6 +5,8 @@ namespace Konsul.Mesh.Transport.Mux;
 /// <summary>One stream as its end of the link sees it. Changed by <see cref="MuxState"/> alone.</summary>
 internal sealed class MuxStreamState(ushort slot, ushort generation)
 {
+    private BdpEstimator _bdp;
+
     public ushort Slot => slot;
 
     public ushort Generation => generation;
@@ -30,6 +32,9 @@ internal sealed class MuxStreamState(ushort slot, ushort generation)
     /// <summary>Whether the next data says that credit was missing.</summary>
     public bool IsStarved { get; set; }
 
+    /// <summary>Whether it has sent data since the last <see cref="MuxState.ReleaseIdleCredit"/>.</summary>
+    public bool HasSentRecently { get; set; }
+
     /// <summary>Whether this end has said that it sends no more.</summary>
     public bool HasEnded { get; set; }
 
@@ -44,6 +49,14 @@ internal sealed class MuxStreamState(ushort slot, ushort generation)
 
     /// <summary>The most that may be sent and not read yet, bytes.</summary>
     public int Window { get; set; } = MuxLimits.FirstCredit;
+
+    /// <summary>The part of <see cref="Window"/> that counts against <see cref="MuxLimits.ExtendedCredit"/>.</summary>
+    public int Extension { get; set; }
+
+    public ref BdpEstimator Bdp => ref _bdp;
+
+    /// <summary>Whether the latest DATA frame used up the peer's credit.</summary>
+    public bool IsPeerOutOfCredit { get; set; }
 
     /// <summary>Whether the other end would send more if it might.</summary>
     public bool IsPeerStarved { get; set; }

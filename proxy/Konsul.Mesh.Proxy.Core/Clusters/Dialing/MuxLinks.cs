@@ -53,7 +53,16 @@ internal sealed class MuxLinks : IDisposable
     private Slot Own => _slots[(EventLoop.Current?.Index ?? Thread.GetCurrentProcessorId()) % _slots.Length];
 
     /// <returns>A stream of the nearest link, else of any that is there; null when there is none.</returns>
-    public Stream? TryOpen() => TryOpenNearest() ?? _slots.Select(l => l.TryOpen()).FirstOrDefault(s => s is not null);
+    public Stream? TryOpen()
+    {
+        var stream = TryOpenNearest();
+        for (var i = 0; stream is null && i < _slots.Length; i++)
+        {
+            stream = _slots[i].TryOpen();
+        }
+
+        return stream;
+    }
 
     /// <returns>Null when the nearest link is not there, or full.</returns>
     public Stream? TryOpenNearest() => Own.TryOpen();
@@ -201,6 +210,17 @@ internal sealed class MuxLinks : IDisposable
 
         public Task<bool>? Connecting { get; set; }
 
-        public MuxStream? TryOpen() => Links.Select(static l => l.TryOpen()).FirstOrDefault(static s => s is not null);
+        public MuxStream? TryOpen()
+        {
+            foreach (var link in Links)
+            {
+                if (link.TryOpen() is { } stream)
+                {
+                    return stream;
+                }
+            }
+
+            return null;
+        }
     }
 }

@@ -19,7 +19,12 @@ internal sealed class LinkSimulation
         _chance = new Random(seed);
         _steps = _chance.Next(20, 400);
         _most = _chance.Next(1, 12);
-        var limits = new MuxLimits { MaxCredit = MuxLimits.FirstCredit << _chance.Next(0, 4), SharedCredit = _chance.Next(0, 300_000) };
+        var limits = new MuxLimits
+        {
+            MaxCredit = MuxLimits.FirstCredit << _chance.Next(0, 4),
+            SharedCredit = _chance.Next(0, 300_000),
+            ExtendedCredit = _chance.Next(0, 2) * _chance.Next(0, 600_000),
+        };
         (_caller, _called) = (new SimulatedEnd(isCaller: true, limits), new SimulatedEnd(isCaller: false, limits));
         _called.Opened = Accept;
     }
@@ -38,6 +43,7 @@ internal sealed class LinkSimulation
     private void Act()
     {
         var (end, other) = _chance.Next(2) == 0 ? (_caller, _called) : (_called, _caller);
+        end.State.Now += TimeSpan.FromMilliseconds(_chance.Next(3));
         switch (_chance.Next(100))
         {
             case < 8 when _caller.State.OpenStreams < _most:
@@ -58,6 +64,9 @@ internal sealed class LinkSimulation
                 break;
             case 56:
                 end.State.Ping();
+                break;
+            case 57 or 58:
+                end.State.ReleaseIdleCredit();
                 break;
             default:
                 if (end.Streams.Count > 0)

@@ -6,10 +6,11 @@ namespace Konsul.Mesh.Transport.Tests.Mux;
 /// <summary>One end of a link, what it has sent and nobody has received yet, and those who use its streams.</summary>
 internal sealed class SimulatedEnd(bool isCaller, MuxLimits limits)
 {
+    private const int BudgetSize = 400_000;
     private readonly List<MuxEvent> _events = [];
     private readonly Dictionary<MuxStreamState, byte[]> _reads = [];
 
-    public MuxState State { get; } = new(isCaller, limits);
+    public MuxState State { get; } = new(isCaller, limits, new WindowBudget(BudgetSize));
 
     public List<SimulatedStream> Streams { get; } = [];
 
@@ -92,8 +93,10 @@ internal sealed class SimulatedEnd(bool isCaller, MuxLimits limits)
         var shared = 0;
         foreach (var stream in State.Streams)
         {
-            shared += stream.Window - MuxLimits.FirstCredit;
-            if (stream.PeerCredit < 0 || stream.Credit < 0 || stream.PeerCredit + stream.Received.Count + stream.Consumed > stream.Window || stream.Window > limits.MaxCredit)
+            var baseWindow = stream.Window - stream.Extension;
+            shared += baseWindow - MuxLimits.FirstCredit;
+            if (stream.PeerCredit < 0 || stream.Credit < 0 || stream.PeerCredit + stream.Received.Count + stream.Consumed > stream.Window
+                || baseWindow > limits.MaxCredit || baseWindow < MuxLimits.FirstCredit || stream.Extension < 0)
             {
                 throw new InvalidOperationException($"Credit does not add up: {stream.PeerCredit} + {stream.Received.Count} + {stream.Consumed} of {stream.Window}.");
             }
@@ -102,6 +105,12 @@ internal sealed class SimulatedEnd(bool isCaller, MuxLimits limits)
         if (shared != State.SharedCredit || shared > limits.SharedCredit)
         {
             throw new InvalidOperationException($"{shared} bytes of credit are shared, {State.SharedCredit} counted, {limits.SharedCredit} allowed.");
+        }
+
+        var extended = Streams.Sum(s => s.State.Extension);
+        if (extended != State.ExtendedCredit || extended > Math.Min(limits.ExtendedCredit, BudgetSize))
+        {
+            throw new InvalidOperationException($"Extensions total {extended} bytes, {State.ExtendedCredit} counted.");
         }
     }
 
