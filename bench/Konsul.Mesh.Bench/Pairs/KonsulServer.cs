@@ -102,7 +102,8 @@ internal sealed class KonsulServer : IAsyncDisposable
 
     /// <summary>Registers an HTTP service of this machine with a sidecar on a given or free port, healthy from the start.</summary>
     public Task RegisterAsync(
-        string id, string name, int port, IEnumerable<(string Service, int Port)> upstreams, CancellationToken cancel, int? inbound = null) =>
+        string id, string name, int port, IEnumerable<(string Service, int Port)> upstreams, CancellationToken cancel, int? inbound = null,
+        string inboundAddress = "127.0.0.1") =>
         PutAsync("agent/service/register", new JsonObject
         {
             ["ID"] = id,
@@ -113,7 +114,7 @@ internal sealed class KonsulServer : IAsyncDisposable
             {
                 ["SidecarService"] = new JsonObject
                 {
-                    ["Address"] = "127.0.0.1",
+                    ["Address"] = inboundAddress,
                     ["Port"] = inbound ?? FreePort.Next(),
                     ["Checks"] = new JsonArray(), // else a TCP check of the sidecar's port, which starts critical, would be what is measured
                     ["Proxy"] = new JsonObject

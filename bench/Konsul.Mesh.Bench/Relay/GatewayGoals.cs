@@ -1,0 +1,94 @@
+using System.Net;
+using Konsul.Mesh.Bench.Pairs;
+using Konsul.Mesh.Bench.Parts;
+using Konsul.Mesh.Bench.Processes;
+using Konsul.Mesh.Bench.Report;
+
+namespace Konsul.Mesh.Bench.Relay;
+
+/// <summary>A mesh gateway's CPU against HAProxy's SNI passthrough, with or without splicing, whichever is cheaper for the load.</summary>
+internal static class GatewayGoals
+{
+    private const int Download = 128 * 1024 * 1024;
+
+    public static async Task<IReadOnlyList<GoalRow>> RunAsync(PartRun run, string address, CancellationToken cancel)
+    {
+        var name = $"api.default.dc1.internal.{await run.Server.TrustDomainAsync(cancel)}";
+        using var load = await PassthroughLoad.StartAsync(IPAddress.Parse(address), name);
+        await run.Server.RegisterAsync("api", "api", FreePort.Next(), [], cancel, load.Port, address);
+        int[] ports = [FreePort.Next(), FreePort.Next(), FreePort.Next()];
+        await using var konsul = (await KonsulSidecar.StartGatewayAsync(
+            run.Options.KonsulBin, run.Folder, "border", run.Server,
+            ["--kind", "mesh", "--service", "border", "--listen", $"{address}:{ports[0]}"], run.Time, cancel)).Process;
+        await using var copying = StartHaProxy(run.Folder, address, ports[1], name, load.Port, splices: false);
+        await using var splicing = StartHaProxy(run.Folder, address, ports[2], name, load.Port, splices: true);
+        ChildProcess[] gateways = [konsul, copying, splicing];
+        foreach (var (gateway, port) in gateways.Zip(ports))
+        {
+            await Poll.UntilAsync(gateway.Name, async _ =>
+            {
+                gateway.ThrowIfExited();
+                await load.RunAsync(port, 1, Download, TimeSpan.Zero, run.Time);
+                await load.RunAsync(port, PassthroughLoad.Clients, 0, run.Options.Duration / 10, run.Time);
+                return null;
+            }, TimeSpan.FromSeconds(15), run.Time, cancel);
+        }
+
+        return
+        [
+            .. await CompareAsync("byte", "ms/GB", 1e-3 / (Download / 1e9), clients: 1, Download),
+            .. await CompareAsync("connection", "us", 1, PassthroughLoad.Clients, bytes: 0),
+        ];
+
+        async Task<GoalRow[]> CompareAsync(string per, string unit, double scale, int clients, int bytes)
+        {
+            var costs = gateways.Select(_ => new List<double>()).ToArray();
+            for (var sample = 0; sample < run.Options.Rounds * gateways.Length; sample++)
+            {
+                cancel.ThrowIfCancellationRequested();
+                var i = (sample + (sample / gateways.Length)) % gateways.Length;
+                var before = ProcStat.CpuMicroseconds(gateways[i].Pid);
+                var connections = await load.RunAsync(ports[i], clients, bytes, run.Options.Duration / 2, run.Time);
+                costs[i].Add((ProcStat.CpuMicroseconds(gateways[i].Pid) - before) / connections * scale);
+            }
+
+            var best = costs[1..].MinBy(c => Spread.Of(c).Median)!;
+            return
+            [
+                new GoalRow($"mesh gateway, CPU per {per}", Spread.Of(costs[0].Zip(best, (own, other) => own / other)), 1.0),
+                .. gateways.Zip(costs, (g, cost) => new GoalRow($"mesh gateway, CPU per {per}, {g.Name}", Spread.Of(cost), null, Unit: unit)),
+            ];
+        }
+    }
+
+    private static ChildProcess StartHaProxy(string folder, string address, int port, string serverName, int backend, bool splices)
+    {
+        var path = Path.Combine(folder, $"passthrough-{port}.cfg");
+        File.WriteAllText(path, $$"""
+            global
+              nbthread 1
+              maxconn 1024
+              expose-experimental-directives
+              tune.fd.edge-triggered on
+              tune.bufsize 65536
+              tune.pipesize 1048576
+            defaults
+              mode tcp
+              timeout connect 5s
+              timeout client 60s
+              timeout server 60s
+              option tcp-smart-accept
+              option tcp-smart-connect
+              {{(splices ? "option splice-request\n  option splice-response" : "")}}
+            frontend sni
+              bind {{address}}:{{port}}
+              tcp-request inspect-delay 10s
+              tcp-request content accept if { req.ssl_hello_type 1 }
+              use_backend api if { req.ssl_sni -i {{serverName}} }
+            backend api
+              server api {{address}}:{{backend}}
+
+            """);
+        return ChildProcess.Start(splices ? "haproxy splicing" : "haproxy copying", "haproxy", ["-db", "-q", "-f", path]);
+    }
+}
