@@ -1,132 +1,108 @@
-using System.Text;
+using System.Buffers;
 using Konsul.Mesh.Http.Frames;
-using Konsul.Mesh.Http.Messages;
 
 namespace Konsul.Mesh.Http.Hpack;
 
-/// <summary>Reads the header blocks of one connection, all of them and in their order (RFC 7541). What comes again refers to the same strings.</summary>
-internal sealed class HpackDecoder
+/// <summary>Decodes the header blocks of one connection into text (RFC 7541). It must see all of them, in order.</summary>
+/// <param name="maxListBytes">Of one block's fields, as HTTP/1.1 would write them.</param>
+/// <param name="maxTableBytes">SETTINGS_HEADER_TABLE_SIZE.</param>
+internal sealed class HpackDecoder(int maxListBytes, int maxTableBytes = HpackDecoder.DefaultTableSize)
 {
-    /// <summary>What the table counts for each field beyond its text (RFC 7541 section 4.1).</summary>
-    private const int Overhead = 32;
+    public const int DefaultTableSize = 4096;
 
-    /// <summary>A colon, a space and a line end.</summary>
-    private const int BetweenFields = 4;
+    private static readonly SearchValues<byte> Controls =
+        SearchValues.Create([.. Enumerable.Range(0, 0x20).Append(0x7F).Where(c => c != '\t').Select(c => (byte)c)]);
 
-    /// <summary>The newest last.</summary>
-    private readonly List<HeaderField> _table = [];
-    private readonly int _maxListBytes;
-    private readonly int _maxTableBytes;
-    private int _tableBytes;
-    private int _limit;
-
-    /// <param name="maxListBytes">Of one block's fields, as HTTP/1.1 would write them.</param>
-    /// <param name="maxTableBytes">What the other end may keep here; it knows of the default.</param>
-    public HpackDecoder(int maxListBytes, int maxTableBytes = 4096) =>
-        (_maxListBytes, _maxTableBytes, _limit) = (maxListBytes, maxTableBytes, maxTableBytes);
+    private readonly HpackTable _table = new(maxTableBytes);
 
     /// <param name="block">Complete.</param>
-    /// <param name="fields">Gets what it says.</param>
-    /// <returns>False when that is too much; the rest was left out.</returns>
-    /// <exception cref="Http2Exception">It is malformed, and so are all that follow.</exception>
-    public bool Decode(ReadOnlySpan<byte> block, List<HeaderField> fields)
+    /// <returns>Valid until the next block is decoded on this thread.</returns>
+    /// <exception cref="Http2Exception">The block is malformed, which leaves the table unusable.</exception>
+    public HeaderList Decode(ReadOnlySpan<byte> block)
     {
-        fields.Clear();
-        while (!block.IsEmpty && (block[0] & 0xE0) == 0x20)
+        var fields = HeaderList.Begin(maxListBytes);
+        while (!block.IsEmpty && IsSizeUpdate(block[0]))
         {
-            Resize(ReadInteger(ref block, 5));
+            var size = ReadInteger(ref block, 5);
+            _table.Resize(size <= _table.Capacity ? size : throw Malformed());
         }
 
-        var size = 0L;
         while (!block.IsEmpty)
         {
-            var field = ReadField(ref block);
-            size += field.Name.Length + field.Value.Length + BetweenFields;
-            if (size <= _maxListBytes)
+            if (block[0] >= 0x80)
             {
-                fields.Add(field);
+                var line = Find(ReadInteger(ref block, 7), out var field);
+                fields.Add(field, line);
+            }
+            else
+            {
+                ReadLiteral(ref block, fields);
             }
         }
 
-        return size <= _maxListBytes;
+        return fields;
     }
 
-    private static int SizeOf(HeaderField field) => field.Name.Length + field.Value.Length + Overhead;
+    private static bool IsSizeUpdate(byte first) => (first & 0xE0) == 0x20;
 
     private static Http2Exception Malformed() => new(Http2ErrorCode.Compression, "Malformed HPACK header block.");
 
-    private HeaderField ReadField(ref ReadOnlySpan<byte> block)
+    private ReadOnlySpan<byte> Find(int index, out HpackField field) =>
+        _table.Find(index, out field) is { IsEmpty: false } line ? line : throw Malformed();
+
+    private void ReadLiteral(ref ReadOnlySpan<byte> block, HeaderList fields)
     {
-        var first = block[0];
-        if (first >= 0x80)
+        // The table size changes only at the start of a block.
+        var isIndexed = IsSizeUpdate(block[0]) ? throw Malformed() : block[0] >= 0x40;
+        var index = ReadInteger(ref block, isIndexed ? 6 : 4);
+        var (known, isNameCoded) = (default(HpackField), false);
+        var name = index > 0 ? Find(index, out known)[..known.NameLength] : ReadString(ref block, out isNameCoded);
+        var value = ReadString(ref block, out var isValueCoded);
+
+        var line = fields.GetSpan(Huffman.GetBufferSize(name.Length + value.Length) + HpackField.Punctuation);
+        var nameLength = Copy(name, isNameCoded, line);
+        ": "u8.CopyTo(line[nameLength..]);
+        var rest = line[(nameLength + 2)..];
+        var valueLength = Copy(value, isValueCoded, rest);
+        "\r\n"u8.CopyTo(rest[valueLength..]);
+
+        var kind = index > 0 ? known.Kind : FieldNames.Classify(line[..nameLength]);
+        var field = new HpackField(0, nameLength, valueLength, kind, Classify(rest[..valueLength]));
+        if (isIndexed)
         {
-            return Find(ReadInteger(ref block, 7));
+            _table.Insert(field, line[..field.LineLength]);
         }
 
-        if (first is >= 0x20 and < 0x40)
+        fields.Commit(field);
+    }
+
+    private static ValueKind Classify(ReadOnlySpan<byte> value) =>
+        !value.ContainsAny(Controls) ? ValueKind.Valid : value.ContainsAny("\r\n\0"u8) ? ValueKind.LineEnd : ValueKind.Control;
+
+    private static int Copy(ReadOnlySpan<byte> source, bool isHuffman, Span<byte> destination)
+    {
+        if (isHuffman)
         {
-            // The table changes between blocks only.
-            throw Malformed();
+            return Huffman.Decode(source, destination);
         }
 
-        var isKept = first >= 0x40;
-        var index = ReadInteger(ref block, isKept ? 6 : 4);
-        var name = index > 0 ? Find(index).Name : ReadText(ref block);
-        var field = new HeaderField(name, ReadText(ref block));
-        if (isKept)
-        {
-            Keep(field);
-        }
-
-        return field;
+        source.CopyTo(destination);
+        return source.Length;
     }
 
-    private HeaderField Find(int index)
-    {
-        var kept = index - HpackStaticTable.Fields.Length;
-        return index == 0 || kept > _table.Count ? throw Malformed()
-            : kept <= 0 ? HpackStaticTable.Fields[index - 1]
-            : _table[^kept];
-    }
-
-    private void Keep(HeaderField field)
-    {
-        // One that is larger than the table empties it.
-        _tableBytes += SizeOf(field);
-        _table.Add(field);
-        Evict();
-    }
-
-    private void Resize(int bytes)
-    {
-        _limit = bytes <= _maxTableBytes ? bytes : throw Malformed();
-        Evict();
-    }
-
-    private void Evict()
-    {
-        var count = 0;
-        for (; _tableBytes > _limit; count++)
-        {
-            _tableBytes -= SizeOf(_table[count]);
-        }
-
-        _table.RemoveRange(0, count);
-    }
-
-    /// <summary>RFC 7541 section 5.1. Nothing that is larger than 28 bits means anything here.</summary>
+    /// <summary>RFC 7541 section 5.1. No valid index or length needs more than 28 bits.</summary>
     private static int ReadInteger(ref ReadOnlySpan<byte> block, int prefixBits)
     {
-        const int MostBits = 21;
         var prefix = (1 << prefixBits) - 1;
         var value = block[0] & prefix;
         block = block[1..];
-        if (value < prefix)
-        {
-            return value;
-        }
+        return value < prefix ? value : ReadLongInteger(ref block, value);
+    }
 
-        for (var shift = 0; shift <= MostBits && !block.IsEmpty; shift += 7)
+    private static int ReadLongInteger(ref ReadOnlySpan<byte> block, int value)
+    {
+        const int MaxShift = 21;
+        for (var shift = 0; shift <= MaxShift && !block.IsEmpty; shift += 7)
         {
             var next = block[0];
             block = block[1..];
@@ -140,22 +116,12 @@ internal sealed class HpackDecoder
         throw Malformed();
     }
 
-    private static string ReadText(ref ReadOnlySpan<byte> block)
+    private static ReadOnlySpan<byte> ReadString(scoped ref ReadOnlySpan<byte> block, out bool isHuffman)
     {
-        if (block.IsEmpty)
-        {
-            throw Malformed();
-        }
-
-        var isHuffman = block[0] >= 0x80;
+        isHuffman = block.IsEmpty ? throw Malformed() : block[0] >= 0x80;
         var length = ReadInteger(ref block, 7);
-        if (length > block.Length)
-        {
-            throw Malformed();
-        }
-
-        var bytes = block[..length];
+        var bytes = length <= block.Length ? block[..length] : throw Malformed();
         block = block[length..];
-        return isHuffman ? Huffman.Decode(bytes) : Encoding.Latin1.GetString(bytes);
+        return bytes;
     }
 }

@@ -1,4 +1,5 @@
-using System.Buffers;
+using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
 using Konsul.Mesh.Http.Frames;
 
 namespace Konsul.Mesh.Http.Hpack;
@@ -10,7 +11,9 @@ namespace Konsul.Mesh.Http.Hpack;
 internal static class Huffman
 {
     private const int Longest = 30;
-    private const int EndOfString = 256;
+
+    /// <summary>Bits per table lookup. Most pairs of letters and digits fit, and four lookups fit the 57 bits that one load yields.</summary>
+    private const int LookupBits = 13;
 
     /// <summary>Bits of the code of each symbol (RFC 7541 appendix B).</summary>
     private static ReadOnlySpan<byte> Lengths =>
@@ -32,56 +35,105 @@ internal static class Huffman
     /// <summary>For each length in use: where its codes end, as the first <see cref="Longest"/> bits, and what to add to a code for its place in <see cref="Symbols"/>.</summary>
     private static readonly (int Length, uint End, int Offset)[] Steps = [.. MakeSteps()];
 
-    /// <exception cref="Http2Exception">It is no valid code.</exception>
-    public static string Decode(ReadOnlySpan<byte> bytes)
-    {
-        const int ShortestCode = 5;
-        var most = (bytes.Length * 8 / ShortestCode) + 1;
-        var rented = most > 512 ? ArrayPool<char>.Shared.Rent(most) : null;
-        var chars = rented ?? stackalloc char[512];
-        var text = new string(chars[..Decode(bytes, chars)]);
-        if (rented is not null)
-        {
-            ArrayPool<char>.Shared.Return(rented);
-        }
+    /// <summary>
+    /// For the next <see cref="LookupBits"/> bits: how many of them (low 6 bits) hold how many whole symbols (high 2 bits), and those
+    /// symbols. Two arrays, because each lookup waits only for the smaller one of the previous lookup.
+    /// </summary>
+    private static readonly (byte[] Sizes, ushort[] Pairs) Lookup = MakeLookup();
 
-        return text;
-    }
+    /// <summary>The space that <see cref="Decode"/> needs. The shortest code has 5 bits, and a lookup always stores two bytes.</summary>
+    public static int GetBufferSize(int encodedLength) => (encodedLength * 2) + 4;
 
-    private static int Decode(ReadOnlySpan<byte> bytes, Span<char> chars)
+    /// <returns>The number of bytes decoded.</returns>
+    /// <exception cref="Http2Exception">The string contains EOS or has invalid padding.</exception>
+    public static int Decode(ReadOnlySpan<byte> source, Span<byte> destination)
     {
-        var (count, next, bits, left) = (0, 0, 0UL, 0);
+        var (sizes, pairs) = Lookup;
+        var (position, count) = (0, 0);
         while (true)
         {
-            for (; left < Longest && next < bytes.Length; left += 8)
+            var bits = Peek(source, position);
+            Step(sizes, pairs, destination, ref bits, ref position, ref count);
+            Step(sizes, pairs, destination, ref bits, ref position, ref count);
+            Step(sizes, pairs, destination, ref bits, ref position, ref count);
+            if (Step(sizes, pairs, destination, ref bits, ref position, ref count) != 0)
             {
-                bits = (bits << 8) | bytes[next++];
+                continue;
             }
 
-            // What is missing at the end counts as ones, and so does the padding: less than a byte of them is no symbol.
-            var window = left >= Longest ? bits >> (left - Longest) : (bits << (Longest - left)) | ((1UL << (Longest - left)) - 1);
-            var ahead = (uint)window & ((1U << Longest) - 1);
-            if (left < 8 && ahead == (1U << Longest) - 1)
+            // No progress: the next code is a long one. The padding and what follows it read as EOS, which is all ones.
+            bits = Peek(source, position);
+            var left = (source.Length * 8) - position;
+            if (~bits >> (64 - Longest) == 0)
             {
-                return count;
+                return left is >= 0 and < 8 ? count
+                    : throw new Http2Exception(Http2ErrorCode.Compression, "Invalid Huffman code in HPACK string.");
             }
 
-            var step = 0;
-            while (ahead >= Steps[step].End)
-            {
-                step++;
-            }
-
-            var (length, _, offset) = Steps[step];
-            var symbol = Symbols[(int)(ahead >> (Longest - length)) + offset];
-            if (length > left || symbol == EndOfString)
-            {
-                throw new Http2Exception(Http2ErrorCode.Compression, "Invalid Huffman code in HPACK string.");
-            }
-
-            left -= length;
-            chars[count++] = (char)symbol;
+            var (symbol, length) = First(bits);
+            destination[count++] = (byte)symbol;
+            position += length;
         }
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static int Step(byte[] sizes, ushort[] pairs, Span<byte> destination, ref ulong bits, ref int position, ref int count)
+    {
+        var index = (int)(bits >> (64 - LookupBits));
+        int size = sizes[index];
+        BinaryPrimitives.WriteUInt16LittleEndian(destination.Slice(count, 2), pairs[index]);
+        bits <<= size;
+        position += size & 63;
+        count += size >> 6;
+        return size;
+    }
+
+    /// <summary>At least 57 bits from a bit position on, left-aligned. Bits beyond the end are ones.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static ulong Peek(ReadOnlySpan<byte> source, int position)
+    {
+        var at = position >> 3;
+        return (at <= source.Length - 8 ? BinaryPrimitives.ReadUInt64BigEndian(source.Slice(at, 8)) : PeekTail(source, at)) << (position & 7);
+    }
+
+    private static ulong PeekTail(ReadOnlySpan<byte> source, int at)
+    {
+        var bits = ulong.MaxValue;
+        for (var i = source.Length - 1; i >= at; i--)
+        {
+            bits = (bits >> 8) | ((ulong)source[i] << 56);
+        }
+
+        return bits;
+    }
+
+    /// <summary>The symbol that left-aligned bits start with.</summary>
+    private static (int Symbol, int Length) First(ulong bits)
+    {
+        var ahead = (uint)(bits >> (64 - Longest));
+        var step = 0;
+        while (ahead >= Steps[step].End)
+        {
+            step++;
+        }
+
+        var (length, _, offset) = Steps[step];
+        return (Symbols[(int)(ahead >> (Longest - length)) + offset], length);
+    }
+
+    private static (byte[] Sizes, ushort[] Pairs) MakeLookup()
+    {
+        var (sizes, pairs) = (new byte[1 << LookupBits], new ushort[1 << LookupBits]);
+        for (var index = 0; index < sizes.Length; index++)
+        {
+            var bits = (ulong)index << (64 - LookupBits);
+            var (first, length) = First(bits);
+            var (second, more) = First(bits << length);
+            sizes[index] = (byte)(length + more <= LookupBits ? (2 << 6) | (length + more) : length <= LookupBits ? (1 << 6) | length : 0);
+            pairs[index] = (ushort)((byte)first | ((byte)second << 8));
+        }
+
+        return (sizes, pairs);
     }
 
     private static IEnumerable<(int Length, uint End, int Offset)> MakeSteps()

@@ -1,174 +1,174 @@
 using System.Buffers;
 using Konsul.Mesh.Http.Frames;
-using Konsul.Mesh.Http.Messages;
 using Konsul.Mesh.Http.Streams;
 using Konsul.Mesh.Transport.Loops;
 
 namespace Konsul.Mesh.Http.Http2;
 
-/// <summary>What goes on by itself: receiving, flushing, and a look at the silence now and then.</summary>
-internal sealed partial class Http2Connection
+/// <summary>The receive loop, the flush loop, and closing.</summary>
+public abstract partial class Http2Connection
 {
     private const int ReadSize = 64 * 1024;
 
-    /// <summary>Reads in a row that found something, after which is flushed all the same.</summary>
-    private const int MostReads = 8;
-    private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
+    /// <summary>Where the connection receives; null without event loops.</summary>
+    private EventLoop? _loop;
 
-    /// <summary>A connection that was silent for so long gives its buffer back while it waits.</summary>
-    private static readonly TimeSpan Silence = TimeSpan.FromSeconds(1);
-
-    /// <summary>How long the other end has for its first word.</summary>
-    private static readonly TimeSpan SettingsTimeout = TimeSpan.FromSeconds(20);
-    private readonly long _born;
-    private int _tellingThread;
+    /// <summary>Interrupts a read, so that an idle connection gives up its buffer.</summary>
+    private volatile CancellationTokenSource _readInterruption = new();
     private bool _isFlushing;
-    private int _lastFlushFrom;
-    private int _notFlushedFrom = 1;
-    private long _used;
+
+    /// <summary>Whether the last frame is queued. Input is discarded from then on.</summary>
+    private bool _isFinished;
+    private bool _isClosed;
+
+    // The highest stream ID before and after the last flush.
+    private int _flushedBefore;
+    private int _flushedThrough;
+
+    /// <summary>The connection error that this end has reported.</summary>
+    private protected Http2Exception? Error { get; private set; }
 
     void IThreadPoolWorkItem.Execute() => _ = FlushAsync();
 
+    /// <summary>Sends the preface and starts to receive. Called once.</summary>
+    private protected void Start()
+    {
+        DeferredWork after;
+        lock (Sync)
+        {
+            _loop ??= EventLoop.Current;
+            CheckSoon();
+            after = Settle();
+        }
+
+        RunDeferred(after);
+        _ = ReceiveAsync();
+    }
+
+    /// <summary>Outside the lock, after the frames of a read and before their events.</summary>
+    private protected virtual void OnReceived()
+    {
+    }
+
+    /// <summary>Under the lock: queues the final GOAWAY, if this end sends one.</summary>
+    private protected abstract void OnFinished(Http2ErrorCode code);
+
+    /// <summary>Outside the lock, once.</summary>
+    /// <param name="fault">What a callback threw, if that was the cause.</param>
+    private protected abstract void OnClosed(Exception? fault);
+
+    /// <summary>The error for a stream whose connection is lost.</summary>
+    /// <param name="stream">An open one.</param>
+    /// <param name="isUnsent">Whether it is certain that the peer has read nothing of it.</param>
+    private protected abstract IOException Lost(Http2Stream stream, bool isUnsent);
+
     private async Task ReceiveAsync()
     {
+        var isUnseen = false;
         try
         {
-            if (await HasEndedAsync().ConfigureAwait(false))
-            {
-                Lose(LoopbackSocket.WasClosedByPeer(_stream));
-            }
+            await ReceiveToEndAsync().ConfigureAwait(false);
+            isUnseen = LoopbackSocket.WasClosedByPeer(_stream);
         }
         catch (Exception)
         {
-            // Whatever it was, nobody must wait for what will not come.
-            Lose(isUnseen: false);
+            // The streams get their own errors from Close.
         }
+
+        Close(isUnseen);
     }
 
-    /// <summary>Receives until there is no more.</summary>
-    /// <returns>False when there is, but nothing that makes sense.</returns>
-    private async Task<bool> HasEndedAsync()
+    /// <summary>A busy connection waits with its buffer, which saves a system call per read. An idle one waits with a zero-byte read.</summary>
+    private async Task ReceiveToEndAsync()
     {
         byte[]? buffer = null;
         var kept = 0;
-        var heard = _born;
-        try
+        while (true)
         {
-            for (var reads = 1; ; reads++)
+            if (buffer is null)
             {
-                if (buffer is null)
-                {
-                    Flush();
-                    await _stream.ReadAsync(Memory<byte>.Empty).ConfigureAwait(false);
-                    buffer = ArrayPool<byte>.Shared.Rent(ReadSize);
-                }
+                await new LoopSwitch(_loop);
+                await _stream.ReadAsync(Memory<byte>.Empty).ConfigureAwait(false);
+                buffer = ArrayPool<byte>.Shared.Rent(ReadSize);
+            }
 
-                var reading = _stream.ReadAsync(buffer.AsMemory(kept));
-                if (!reading.IsCompleted || reads % MostReads == 0)
-                {
-                    Flush();
-                }
-
-                var count = await reading.ConfigureAwait(false);
+            var interruption = _readInterruption;
+            var isBusy = false;
+            try
+            {
+                var count = await _stream.ReadAsync(buffer.AsMemory(kept), interruption.Token).ConfigureAwait(false);
                 if (count == 0)
                 {
-                    return true;
+                    ArrayPool<byte>.Shared.Return(buffer);
+                    return;
                 }
 
-                Loop = EventLoop.Current;
-                var now = _time.GetTimestamp();
-                var wasSilent = _time.GetElapsedTime(heard, now) > Silence;
-                heard = now;
-                if (!TryTake(buffer.AsSpan(0, kept + count), out var taken))
-                {
-                    return false;
-                }
-
+                var taken = Process(buffer.AsSpan(0, kept + count), out isBusy);
                 kept += count - taken;
                 buffer.AsSpan(taken, kept).CopyTo(buffer);
-                if (wasSilent && kept == 0)
-                {
-                    ArrayPool<byte>.Shared.Return(buffer);
-                    buffer = null;
-                }
             }
-        }
-        finally
-        {
-            if (buffer is not null)
+            catch (OperationCanceledException) when (interruption.IsCancellationRequested)
+            {
+                _readInterruption = new CancellationTokenSource();
+            }
+
+            if (!isBusy && kept == 0)
             {
                 ArrayPool<byte>.Shared.Return(buffer);
+                buffer = null;
             }
         }
     }
 
-    /// <returns>False when the connection cannot go on.</returns>
-    private bool TryTake(ReadOnlySpan<byte> bytes, out int taken)
+    /// <returns>The number of bytes consumed.</returns>
+    private int Process(ReadOnlySpan<byte> bytes, out bool isBusy)
     {
-        taken = 0;
+        _loop = EventLoop.Current;
+        var now = Time.GetTimestamp();
+        var taken = bytes.Length;
         DeferredWork after;
-        var isGood = true;
-        Volatile.Write(ref _tellingThread, Environment.CurrentManagedThreadId);
-        lock (_lock)
+        lock (Sync)
         {
+            isBusy = MarkHeard(now);
             try
             {
-                taken = Receive(bytes);
+                taken = _isFinished ? taken : Receive(bytes);
             }
             catch (Http2Exception e)
             {
-                isGood = false;
                 FailConnection(e);
             }
 
             after = Settle();
         }
 
-        if (_hasSettings)
-        {
-            _ready.TrySetResult();
-        }
-
-        RunDeferred(after, isAtOnce: true);
-        Volatile.Write(ref _tellingThread, 0);
-        if (!isGood)
-        {
-            Flush();
-        }
-
-        return isGood;
+        OnReceived();
+        RunDeferred(after, isInline: true);
+        return taken;
     }
 
-    /// <summary>Says why, and fails everything.</summary>
+    /// <summary>Answers a connection error (RFC 9113 section 5.4.1).</summary>
     private void FailConnection(Http2Exception e)
     {
-        const int DetailLength = 8;
-        _isLeaving = true;
-        var detail = Put(FrameType.GoAway, 0, 0, DetailLength);
-        detail.Clear();
-        detail[^1] = (byte)e.Code;
-        foreach (var stream in _open.Values.ToList())
+        (Error, IsLeaving, _block) = (e, true, null);
+        Finish(e.Code);
+        foreach (var stream in Streams.Values.ToList())
         {
-            Fail(stream, ResponseErrors.Invalid(e.Message));
+            Fail(stream, Invalid(e.Message));
         }
-
-        _ready.TrySetException(ResponseErrors.Invalid(e.Message));
     }
 
-    private void Flush()
+    private void Finish(Http2ErrorCode code)
     {
-        DeferredWork after;
-        lock (_lock)
-        {
-            after = new DeferredWork(null, TryBeginFlush());
-        }
-
-        RunDeferred(after);
+        _isFinished = true;
+        OnFinished(code);
+        _finishedAt = Time.GetTimestamp();
+        CheckSoon();
     }
 
     private void ScheduleFlush()
     {
-        if (Loop is { } loop)
+        if (_loop is { } loop)
         {
             loop.AtTurnEnd(this);
         }
@@ -178,118 +178,83 @@ internal sealed partial class Http2Connection
         }
     }
 
-    /// <summary>Under the lock. Those who were just told flush together, when all were.</summary>
-    private bool TryBeginFlush()
-    {
-        if (_isFlushing || _isClosed || (_output.Count == 0 && !IsOver) || Volatile.Read(ref _tellingThread) == Environment.CurrentManagedThreadId)
-        {
-            return false;
-        }
-
-        return _isFlushing = true;
-    }
-
-    /// <summary>Whether nothing is left to do.</summary>
-    private bool IsOver => _isLeaving && _open.Count == 0;
-
-    private async Task FlushAsync()
+    private async Detached FlushAsync()
     {
         var isUnseen = false;
         try
         {
-            while (TryTakeOutput(out var output, out var after))
+            bool isFinished;
+            while (TryTakeOutput(out var output, out var after, out isFinished))
             {
-                var sending = _stream.WriteAsync(output);
-                isUnseen = sending.IsFaulted;
-                RunDeferred(after, isAtOnce: true);
+                ValueTask sending;
+                try
+                {
+                    sending = _stream.WriteAsync(output);
+                    isUnseen = sending.IsFaulted;
+                }
+                finally
+                {
+                    RunDeferred(after, isInline: true);
+                }
+
                 await sending.ConfigureAwait(false);
                 ArrayPool<byte>.Shared.Return(output.Array!);
+            }
+
+            if (isFinished)
+            {
+                Close(isUnseen: false);
             }
         }
         catch (Exception)
         {
-            Lose(isUnseen);
+            Close(isUnseen);
         }
     }
 
-    private bool TryTakeOutput(out ArraySegment<byte> output, out DeferredWork after)
+    private bool TryTakeOutput(out ArraySegment<byte> output, out DeferredWork after, out bool isFinished)
     {
-        lock (_lock)
+        lock (Sync)
         {
-            SendInTurn();
-            if (!_isClosed && _output.Count > 0)
+            SendQueued();
+            after = Settle();
+            isFinished = _isFinished;
+            if (_isClosed || _output.Count == 0)
             {
-                output = _output.Take();
-                (_lastFlushFrom, _notFlushedFrom) = (_notFlushedFrom, _nextId);
-                after = Settle();
-                return true;
-            }
-
-            _isFlushing = false;
-            (output, after) = (default, default);
-            if (!IsOver)
-            {
+                // Nothing is flushed after the last frame.
+                (output, _isFlushing) = (default, isFinished);
                 return false;
             }
-        }
 
-        Dispose();
-        return false;
+            (output, _unsentReplies, _flushedBefore, _flushedThrough) = (_output.Take(), 0, _flushedThrough, LastId);
+            return true;
+        }
     }
 
-    /// <summary>The connection is no more.</summary>
-    /// <param name="isUnseen">Whether the other end had closed it before the last flush.</param>
-    private void Lose(bool isUnseen)
+    /// <param name="isUnseen">Whether the peer had closed the connection before the last flush.</param>
+    /// <param name="fault">What a callback threw.</param>
+    private void Close(bool isUnseen, Exception? fault = null)
     {
         DeferredWork after;
-        lock (_lock)
+        lock (Sync)
         {
             if (_isClosed)
             {
                 return;
             }
 
-            _isClosed = _isLeaving = true;
-            var unseenFrom = isUnseen ? _lastFlushFrom : _notFlushedFrom;
-            foreach (var stream in _open.Values.ToList())
+            _isClosed = _isFinished = IsLeaving = true;
+            foreach (var stream in Streams.Values.ToList())
             {
-                Fail(stream, stream.Id >= unseenFrom || MayRepeat(stream)
-                    ? new UnprocessedException("The upstream closed the connection before receiving the request.")
-                    : ResponseErrors.Truncated());
+                Fail(stream, Lost(stream, stream.Id > (isUnseen ? _flushedBefore : _flushedThrough)));
             }
 
             after = Settle();
         }
 
-        _timer.Dispose();
+        _timer?.Dispose();
         _stream.Dispose();
-        _ready.TrySetException(new UnprocessedException("The upstream closed the connection before sending SETTINGS."));
         RunDeferred(after);
-    }
-
-    /// <summary>One that may be done twice may have met the end of a connection that had grown old (RFC 9110 section 9.2.2).</summary>
-    private static bool MayRepeat(Http2Stream stream) => stream is { IsRepeatable: true, Id: > 1, ResponseHead: null };
-
-    /// <summary>No pings: servers on gRPC's C core and in Go end a connection on which a silent stream gets more than a few. TCP finds out who has vanished.</summary>
-    private void CheckTimeouts()
-    {
-        var now = _time.GetTimestamp();
-        var age = _time.GetElapsedTime(_born, now);
-        DeferredWork after;
-        bool isStuck;
-        lock (_lock)
-        {
-            // One that is over, and still here, has last words that nobody takes.
-            isStuck = IsOver || (!_hasSettings && age >= SettingsTimeout);
-            _used = _open.Count > 0 || !_hasSettings ? now : _used;
-            _isLeaving |= _time.GetElapsedTime(_used, now) >= IdleTimeout || (Lifetime > TimeSpan.Zero && age >= Lifetime);
-            after = Settle();
-        }
-
-        RunDeferred(after);
-        if (isStuck)
-        {
-            Dispose();
-        }
+        OnClosed(fault);
     }
 }

@@ -1,93 +1,135 @@
+using System.Buffers.Binary;
 using Konsul.Mesh.Http.Frames;
+using Konsul.Mesh.Transport.Buffers;
 
 namespace Konsul.Mesh.Http.Http2;
 
-/// <summary>What goes out: frames at once, bodies as far as the other end's windows reach and the last flush has gone. All under the lock.</summary>
-internal sealed partial class Http2Connection
+/// <summary>Writes frames to the output buffer. DATA waits for the peer's windows and for space in the buffer; other frames do not.</summary>
+public abstract partial class Http2Connection
 {
-    private const int PushSetting = 2;
-    private const int MaxStreamsSetting = 3;
-    private const int WindowSetting = 4;
-
-    /// <summary>Bytes for one flush after which bodies wait for the next.</summary>
+    /// <summary>Bytes in the output buffer from which DATA waits for the next flush.</summary>
     private const int FullAt = 128 * 1024;
-    private readonly Queue<Http2Stream> _turns = new();
+
+    /// <summary>Acknowledgements and refusals that may queue up for a peer that does not read (CVE-2019-9512, 9514 and 9515).</summary>
+    private const int MaxUnsentReplies = 10_000;
+    private const int SettingSize = 6;
+    private readonly FlushBuffer _output = new();
+
+    /// <summary>Streams that have data to send and credit for it.</summary>
+    private readonly Queue<Http2Stream> _sendQueue = new();
     private long _credit = InitialWindow;
-    private long _firstCredit = InitialWindow;
-    private int _maxStreams = int.MaxValue;
+    private long _initialCredit = InitialWindow;
+    private int _unsentReplies;
 
-    /// <returns>False when something is left, which goes out later.</returns>
-    private bool TryWrite(Http2Stream stream, ReadOnlyMemory<byte> data)
+    /// <summary>Whether the peer has lowered SETTINGS_HEADER_TABLE_SIZE, and whether a header block has confirmed that.</summary>
+    private (bool IsLowered, bool IsConfirmed) _tableSize;
+
+    /// <summary>Bytes that wait for the next flush.</summary>
+    private protected int Unflushed => _output.Count;
+
+    internal ValueTask Write(Http2Stream stream, ReadOnlyMemory<byte> data, bool endStream)
     {
-        stream.Unsent = data;
-        while (_turns.Count == 0 && TrySend(stream))
+        var result = ValueTask.CompletedTask;
+        DeferredWork after;
+        lock (Sync)
         {
-            // Frame by frame.
+            if (stream.IsClosed || stream.HasEnded)
+            {
+                return ValueTask.FromException(WriteFailure(stream));
+            }
+
+            if (data.IsEmpty && endStream)
+            {
+                PutData(stream, default, endStream: true);
+            }
+
+            while (_sendQueue.Count == 0 && TrySend(stream, ref data, endStream))
+            {
+                // One frame per iteration.
+            }
+
+            if (!data.IsEmpty)
+            {
+                result = (stream.Write ??= new PendingWrite()).Begin(data, endStream);
+                Enqueue(stream);
+            }
+
+            after = Settle();
         }
 
-        if (stream.Unsent.IsEmpty)
-        {
-            return true;
-        }
-
-        stream.BeginWrite();
-        Queue(stream);
-        return false;
+        RunDeferred(after);
+        return result;
     }
 
-    /// <summary>Bodies that wait, one frame each in turn.</summary>
-    private void SendInTurn()
+    /// <summary>Sends a header block, or for an empty one an empty DATA frame. Does nothing on a stream that has ended.</summary>
+    internal void WriteBlock(Http2Stream stream, ReadOnlySpan<byte> block, bool endStream, bool isInterim = false)
     {
-        while (_credit > 0 && _output.Count < FullAt && _turns.TryDequeue(out var stream))
+        DeferredWork after;
+        lock (Sync)
         {
-            stream.IsInTurn = false;
-            if (TrySend(stream) && stream.Unsent.IsEmpty)
+            if (stream.IsClosed || stream.HasEnded || (isInterim && stream.HasResponded))
             {
-                _events.Add((stream, StreamEvent.Written));
+                return;
+            }
+
+            if (stream.Write is { Unsent.IsEmpty: false })
+            {
+                throw new InvalidOperationException("A write is still in progress.");
+            }
+
+            if (block.IsEmpty)
+            {
+                PutData(stream, default, endStream);
             }
             else
             {
-                Queue(stream);
+                PutBlock(stream.Id, block, endStream);
+                (stream.HasEnded, stream.HasResponded) = (endStream, !isInterim);
+                RemoveIfEnded(stream);
             }
+
+            after = Settle();
         }
+
+        RunDeferred(after);
     }
 
-    private void Queue(Http2Stream stream)
+    /// <summary>The error for a write to a stream that takes no more.</summary>
+    private protected abstract IOException WriteFailure(Http2Stream stream);
+
+    /// <returns>Space for the payload.</returns>
+    private protected Span<byte> Put(FrameType type, int flags, int stream, int length)
     {
-        if (stream is { IsInTurn: false, Credit: > 0, Unsent.IsEmpty: false })
+        var frame = _output.Append(FrameHeader.Size + length);
+        new FrameHeader(type, (byte)flags, stream, length).Write(frame);
+        return frame[FrameHeader.Size..];
+    }
+
+    /// <summary>Queues the first bytes of the connection: the magic, if any, the settings and the connection window.</summary>
+    private protected void PutPreface(ReadOnlySpan<byte> magic, params ReadOnlySpan<(Http2Setting Id, int Value)> settings)
+    {
+        magic.CopyTo(_output.Append(magic.Length));
+        var payload = Put(FrameType.Settings, 0, 0, settings.Length * SettingSize);
+        foreach (var (id, value) in settings)
         {
-            stream.IsInTurn = true;
-            _turns.Enqueue(stream);
+            BinaryPrimitives.WriteInt16BigEndian(payload, (short)id);
+            BinaryPrimitives.WriteInt32BigEndian(payload[2..], value);
+            payload = payload[SettingSize..];
         }
+
+        PutCredit(0, _window.TakeOwed());
     }
 
-    /// <summary>One frame of what the stream has.</summary>
-    private bool TrySend(Http2Stream stream)
+    private protected void PutBlock(int stream, ReadOnlySpan<byte> block, bool endStream)
     {
-        var count = (int)Math.Min(Math.Min(stream.Unsent.Length, FrameHeader.MaxLength), Math.Min(stream.Credit, _credit));
-        if (count <= 0 || _output.Count >= FullAt)
+        if (_tableSize is (IsLowered: true, IsConfirmed: false))
         {
-            return false;
+            // Decoders insist on the update (RFC 7541 section 4.2). The encoder uses no dynamic table, so size 0 settles it for good.
+            _tableSize.IsConfirmed = true;
+            block = (byte[])[0x20, .. block];
         }
 
-        stream.Unsent.Span[..count].CopyTo(Put(FrameType.Data, 0, stream.Id, count));
-        stream.Unsent = stream.Unsent[count..];
-        stream.Credit -= count;
-        _credit -= count;
-        return true;
-    }
-
-    /// <returns>Room for what the frame announces.</returns>
-    private Span<byte> Put(FrameType type, int flags, int stream, int length)
-    {
-        var room = _output.Append(FrameHeader.Size + length);
-        new FrameHeader(type, (byte)flags, stream, length).Write(room);
-        return room[FrameHeader.Size..];
-    }
-
-    private void PutBlock(int stream, ReadOnlySpan<byte> block, bool isLast)
-    {
-        var (type, flags) = (FrameType.Headers, isLast ? FrameHeader.EndStream : 0);
+        var (type, flags) = (FrameType.Headers, endStream ? FrameHeader.EndStream : 0);
         do
         {
             var part = block[..Math.Min(block.Length, FrameHeader.MaxLength)];
@@ -96,5 +138,100 @@ internal sealed partial class Http2Connection
             (type, flags) = (FrameType.Continuation, 0);
         }
         while (!block.IsEmpty);
+    }
+
+    private protected void PutReset(int stream, Http2ErrorCode code)
+    {
+        LastResetId = Math.Max(LastResetId, stream);
+        BinaryPrimitives.WriteInt32BigEndian(Put(FrameType.Reset, 0, stream, sizeof(int)), (int)code);
+    }
+
+    private protected void PutGoAway(int lastStream, Http2ErrorCode code)
+    {
+        var payload = Put(FrameType.GoAway, 0, 0, 2 * sizeof(int));
+        BinaryPrimitives.WriteInt32BigEndian(payload, lastStream);
+        BinaryPrimitives.WriteInt32BigEndian(payload[sizeof(int)..], (int)code);
+    }
+
+    /// <summary>Accounts for a frame that the peer can make this end send at will.</summary>
+    /// <exception cref="Http2Exception">Too many of them are waiting.</exception>
+    private protected void CountReply()
+    {
+        if (++_unsentReplies > MaxUnsentReplies)
+        {
+            throw new Http2Exception(Http2ErrorCode.EnhanceYourCalm, "Too many unread acknowledgements and resets.");
+        }
+    }
+
+    private void PutCredit(int stream, int credit)
+    {
+        if (credit > 0 && !_isFinished)
+        {
+            BinaryPrimitives.WriteInt32BigEndian(Put(FrameType.WindowUpdate, 0, stream, sizeof(int)), credit);
+        }
+    }
+
+    private void PutData(Http2Stream stream, ReadOnlySpan<byte> data, bool endStream)
+    {
+        data.CopyTo(Put(FrameType.Data, endStream ? FrameHeader.EndStream : 0, stream.Id, data.Length));
+        stream.Credit -= data.Length;
+        _credit -= data.Length;
+        stream.HasEnded = endStream;
+        RemoveIfEnded(stream);
+    }
+
+    /// <summary>Sends one frame from the start of the data.</summary>
+    private bool TrySend(Http2Stream stream, ref ReadOnlyMemory<byte> data, bool endStream)
+    {
+        var count = (int)Math.Min(Math.Min(data.Length, FrameHeader.MaxLength), Math.Max(0, Math.Min(stream.Credit, _credit)));
+        if (count == 0 || _output.Count >= FullAt)
+        {
+            return false;
+        }
+
+        PutData(stream, data.Span[..count], endStream && count == data.Length);
+        data = data[count..];
+        return true;
+    }
+
+    /// <summary>Continues the pending writes, round robin by frame.</summary>
+    private void SendQueued()
+    {
+        while (_credit > 0 && _output.Count < FullAt && _sendQueue.TryDequeue(out var stream))
+        {
+            var write = stream.Write!;
+            var data = write.Unsent;
+            var isComplete = TrySend(stream, ref data, write.EndsStream) && data.IsEmpty;
+            (write.Unsent, write.IsQueued) = (isComplete ? default : data, false);
+            if (isComplete)
+            {
+                Raise(stream, StreamEvent.Written);
+            }
+            else
+            {
+                Enqueue(stream);
+            }
+        }
+    }
+
+    private void Enqueue(Http2Stream stream)
+    {
+        if (stream is { Credit: > 0, Write: { IsQueued: false, Unsent.IsEmpty: false } write })
+        {
+            write.IsQueued = true;
+            _sendQueue.Enqueue(stream);
+        }
+    }
+
+    /// <summary>Drops closed streams from the queue, where they would pile up while the connection has no credit.</summary>
+    private void PruneSendQueue()
+    {
+        for (var left = _sendQueue.Count > 2 * Streams.Count ? _sendQueue.Count : 0; left > 0; left--)
+        {
+            if (_sendQueue.Dequeue() is { IsClosed: false } stream)
+            {
+                _sendQueue.Enqueue(stream);
+            }
+        }
     }
 }

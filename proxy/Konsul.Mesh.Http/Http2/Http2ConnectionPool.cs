@@ -1,4 +1,6 @@
-using System.Net;
+using System.Runtime.ExceptionServices;
+using System.Text;
+using Konsul.Mesh.Http.Hpack;
 using Konsul.Mesh.Http.Messages;
 using Konsul.Mesh.Transport.Loops;
 
@@ -14,6 +16,7 @@ namespace Konsul.Mesh.Http.Http2;
 /// </remarks>
 public sealed class Http2ConnectionPool : HttpMessageHandler
 {
+    private const string ResumedKey = "konsul.http2-stream";
     private readonly HttpPoolOptions _options;
     private readonly Func<CancellationToken, ValueTask<Stream>> _dial;
     private readonly TimeProvider _time;
@@ -49,20 +52,56 @@ public sealed class Http2ConnectionPool : HttpMessageHandler
             : own.ConnectAsync(connections, ConnectAsync).WaitAsync(cancellation);
     }
 
+    /// <summary>Makes the next <c>SendAsync</c> of the request continue a stream, which it then owns, instead of opening one.</summary>
+    /// <param name="request">Its content, if any, yields only the body bytes that were not sent yet.</param>
+    /// <param name="stream">None of the response body was read. Only the write that ends the request may be pending.</param>
+    /// <param name="failure">What an operation on the stream threw; it is handled as if <c>SendAsync</c> had met it.</param>
+    /// <param name="hasRequestEnded">Whether the request's last write was made. The content is then consumed and discarded.</param>
+    public static void Resume(HttpRequestMessage request, Http2ClientStream stream, Exception? failure, bool hasRequestEnded) =>
+        request.Options.Set(new HttpRequestOptionsKey<Resumed>(ResumedKey), new Resumed(stream, failure, hasRequestEnded));
+
+    /// <summary>Sends a request head on a connection of the calling event loop.</summary>
+    /// <param name="headText">A request line, <c>Name: value</c> lines and an empty line. Connection-specific fields are dropped.</param>
+    /// <param name="endStream">Whether neither a body nor trailers follow.</param>
+    /// <returns>Null if no connection takes a stream at present.</returns>
+    public Http2ClientStream? TryBegin(ReadOnlySpan<byte> headText, bool endStream)
+    {
+        if (Own.Connections is not [_, ..] connections)
+        {
+            return null;
+        }
+
+        var block = HpackWriter.Begin();
+        block.WriteRequest(headText);
+        return TryOpen(connections, new Http2ClientStream(MethodOf(headText), hasRequestBody: !endStream), block);
+    }
+
+    /// <summary>Like <see cref="TryBegin"/>, but opens a connection if needed. The dial function's exceptions pass through.</summary>
+    /// <param name="headText">Must stay valid until this completes.</param>
+    /// <param name="endStream">Whether neither a body nor trailers follow.</param>
+    /// <param name="cancellation">Cancels only the wait for a connection.</param>
+    /// <exception cref="IOException">The upstream closed the new connection, takes no streams, or does not speak HTTP/2.</exception>
+    public ValueTask<Http2ClientStream> BeginAsync(ReadOnlyMemory<byte> headText, bool endStream, CancellationToken cancellation) =>
+        TryBegin(headText.Span, endStream) is { } stream
+            ? new ValueTask<Http2ClientStream>(stream)
+            : OpenAsync(static (pool, s) => pool.TryBegin(s.headText.Span, s.endStream), (headText, endStream), cancellation);
+
     protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
         var trailers = request.GetTrailers();
         var length = trailers is null ? request.Content?.Headers.ContentLength : null;
         var outgoing = new Outgoing(request, length == 0 ? null : request.Content, length, trailers);
+        ((IDictionary<string, object?>)request.Options).Remove(ResumedKey, out var option);
+        var resumed = option as Resumed;
         try
         {
             try
             {
-                return await SendAsync(outgoing, cancellationToken).ConfigureAwait(false);
+                return await SendAsync(outgoing, resumed, cancellationToken).ConfigureAwait(false);
             }
-            catch (UnprocessedException) when (outgoing.Content is null)
+            catch (UnprocessedException) when (outgoing.Content is null && resumed is not { Stream.HasRequestBody: true })
             {
-                return await SendAsync(outgoing, cancellationToken).ConfigureAwait(false);
+                return await SendAsync(outgoing, resumed: null, cancellationToken).ConfigureAwait(false);
             }
         }
         catch (IOException e)
@@ -81,82 +120,112 @@ public sealed class Http2ConnectionPool : HttpMessageHandler
         base.Dispose(disposing);
     }
 
-    private async Task<HttpResponseMessage> SendAsync(Outgoing outgoing, CancellationToken cancellation)
+    /// <summary>Allocates nothing for a standard method. A name longer than any standard one counts as POST, which is not idempotent either.</summary>
+    private static HttpMethod MethodOf(ReadOnlySpan<byte> headText)
+    {
+        Span<char> name = stackalloc char["OPTIONS".Length];
+        var length = headText.IndexOf((byte)' ');
+        return length > name.Length || headText.StartsWith("POST "u8)
+            ? HttpMethod.Post
+            : HttpMethod.Parse(name[..Encoding.Latin1.GetChars(headText[..length], name)]);
+    }
+
+    private static Http2ClientStream? TryOpen(Http2ClientConnection[] connections, Http2ClientStream stream, HpackWriter block)
+    {
+        foreach (var connection in connections)
+        {
+            if (connection.TryOpen(stream, block.Written))
+            {
+                return stream;
+            }
+        }
+
+        return null;
+    }
+
+    private async Task<HttpResponseMessage> SendAsync(Outgoing outgoing, Resumed? resumed, CancellationToken cancellation)
     {
         var (request, content, _, trailers) = outgoing;
         var interim = request.GetInformationalWriter();
-        var stream = new Http2Stream
-        {
-            IsHead = request.Method == HttpMethod.Head,
-            IsRepeatable = content is null && HttpSyntax.IsIdempotent(request.Method),
-            Interim = interim is null ? null : new Queue<ResponseHeaderBlock>(),
-            Continue = content is not null && request.Headers.ExpectContinue == true ? new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously) : null,
-        };
-        var connection = TryOpen(stream, outgoing) ?? await OpenAsync(stream, outgoing, cancellation).ConfigureAwait(false);
-        stream.CancelWith(cancellation);
-        var sending = content is null
-            ? Task.CompletedTask
-            : new Http2RequestBody(connection, stream).RunAsync(content, trailers, _options.ContinueTimeout, _time);
+        var stream = resumed?.Stream ?? TryOpen(outgoing)
+            ?? await OpenAsync(static (pool, o) => pool.TryOpen(o), outgoing, cancellation).ConfigureAwait(false);
+        var body = new Http2ResponseBody(stream, cancellation);
+        content = resumed is { HasRequestEnded: true } ? request.Content : content;
+        var upload = content is null ? null : new Http2RequestBody(stream);
+        var sending = Task.CompletedTask;
         try
         {
-            await stream.HeadAsync().ConfigureAwait(false);
-            while (interim is not null && connection.TakeInterim(stream) is { } hints)
+            if (resumed?.Failure is { } failure)
             {
-                await interim.SendAsync(hints.Status, hints.Fields).ConfigureAwait(false);
-                await stream.HeadAsync().ConfigureAwait(false);
+                // A write fails with a wrapper; the stream knows whether the request was processed.
+                ExceptionDispatchInfo.Throw(failure.InnerException is { } cause && cause == stream.Failure ? cause : failure);
             }
 
-            return CreateResponse(request, stream);
+            if (resumed is not null && interim is not null)
+            {
+                stream.Client.KeepInterim(stream);
+            }
+
+            if (upload is not null)
+            {
+                sending = resumed is { HasRequestEnded: true }
+                    ? upload.DrainAsync(content!)
+                    : upload.RunAsync(content!, trailers, _options.ContinueTimeout, _time);
+            }
+            else if (resumed is { HasRequestEnded: false })
+            {
+                stream.WriteTrailers(default);
+            }
+
+            await stream.WaitForHeadAsync().ConfigureAwait(false);
+            while (interim is not null && stream.Client.TakeInterim(stream) is { } hints)
+            {
+                await interim.SendAsync(hints.Status, hints.Fields).ConfigureAwait(false);
+                await stream.WaitForHeadAsync().ConfigureAwait(false);
+            }
+
+            return body.CreateResponse(request);
         }
         catch
         {
-            stream.Dispose();
+            body.Dispose();
+            upload?.Stop();
 
-            // Who sends the body again must be its only reader.
+            // A retry must be the only reader of the request body.
             await sending.ConfigureAwait(false);
             throw;
         }
     }
 
-    private static HttpResponseMessage CreateResponse(HttpRequestMessage request, Http2Stream stream)
+    /// <returns>Null if no connection of this event loop takes the request.</returns>
+    private Http2ClientStream? TryOpen(Outgoing outgoing)
     {
-        var head = stream.ResponseHead!;
-        var content = new ResponseContent(stream);
-        var response = new HttpResponseMessage((HttpStatusCode)head.Status) { RequestMessage = request, Version = HttpVersion.Version20, Content = content };
-        foreach (var (name, value) in head.Fields)
-        {
-            if (!response.Headers.TryAddWithoutValidation(name, value))
-            {
-                content.Headers.TryAddWithoutValidation(name, value);
-            }
-        }
-
-        stream.Response = response;
-        return response;
-    }
-
-    /// <returns>Null when no connection of this event loop takes it.</returns>
-    private Http2Connection? TryOpen(Http2Stream stream, Outgoing outgoing)
-    {
-        var connections = Own.Connections;
-        if (connections.Length == 0)
+        if (Own.Connections is not [_, ..] connections)
         {
             return null;
         }
 
-        var head = RequestHeaderBlock.Of(outgoing.Request, outgoing.Length);
-        return Array.Find(connections, c => c.TryOpen(stream, head, outgoing.Content is null));
+        var (request, content, length, _) = outgoing;
+        var waitsForContinue = content is not null && request.Headers.ExpectContinue == true;
+        var stream = new Http2ClientStream(request.Method, hasRequestBody: content is not null)
+        {
+            Interim = request.GetInformationalWriter() is null ? null : [],
+            Continue = waitsForContinue ? new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously) : null,
+        };
+        return TryOpen(connections, stream, RequestHeaderBlock.Of(request, length));
     }
 
-    private async Task<Http2Connection> OpenAsync(Http2Stream stream, Outgoing outgoing, CancellationToken cancellation)
+    /// <summary>Opens connections until one takes the request.</summary>
+    private async ValueTask<Http2ClientStream> OpenAsync<T>(
+        Func<Http2ConnectionPool, T, Http2ClientStream?> tryOpen, T request, CancellationToken cancellation)
     {
         while (true)
         {
             var lane = Own;
             var made = await lane.ConnectAsync(lane.Connections, ConnectAsync).WaitAsync(cancellation).ConfigureAwait(false);
-            if (TryOpen(stream, outgoing) is { } connection)
+            if (tryOpen(this, request) is { } stream)
             {
-                return connection;
+                return stream;
             }
 
             if (made.IsUseless)
@@ -166,13 +235,19 @@ public sealed class Http2ConnectionPool : HttpMessageHandler
         }
     }
 
-    private async Task<Http2Connection> ConnectAsync()
+    private async Task<Http2ClientConnection> ConnectAsync()
     {
         var stream = await _dial(CancellationToken.None).ConfigureAwait(false);
-        var connection = new Http2Connection(stream, _options.MaxResponseHeadBytes, _time) { IdleTimeout = IdleTimeout, Lifetime = Lifetime };
+        var connection = new Http2ClientConnection(stream, _options.MaxResponseHeadBytes, _time)
+        {
+            IdleTimeout = IdleTimeout,
+            Lifetime = Lifetime,
+        };
         await connection.BeginAsync().ConfigureAwait(false);
         return connection;
     }
+
+    private sealed record Resumed(Http2ClientStream Stream, Exception? Failure, bool HasRequestEnded);
 
     /// <param name="Request">What is sent.</param>
     /// <param name="Content">Null when it has no bytes.</param>
@@ -184,16 +259,16 @@ public sealed class Http2ConnectionPool : HttpMessageHandler
     private sealed class LoopConnections
     {
         private readonly Lock _lock = new();
-        private volatile Http2Connection[] _connections = [];
-        private Task<Http2Connection>? _connecting;
+        private volatile Http2ClientConnection[] _connections = [];
+        private Task<Http2ClientConnection>? _connecting;
         private bool _isClosed;
 
-        public Http2Connection[] Connections => _connections;
+        public Http2ClientConnection[] Connections => _connections;
 
         /// <summary>Those who need one at the same time wait for the same one.</summary>
         /// <param name="seen">Those that will not do.</param>
         /// <param name="connect">Makes one, on the event loop that asks.</param>
-        public Task<Http2Connection> ConnectAsync(Http2Connection[] seen, Func<Task<Http2Connection>> connect)
+        public Task<Http2ClientConnection> ConnectAsync(Http2ClientConnection[] seen, Func<Task<Http2ClientConnection>> connect)
         {
             lock (_lock)
             {
@@ -214,7 +289,7 @@ public sealed class Http2ConnectionPool : HttpMessageHandler
             Array.ForEach(_connections, c => c.Leave());
         }
 
-        private async Task<Http2Connection> AddAsync(Func<Task<Http2Connection>> connect)
+        private async Task<Http2ClientConnection> AddAsync(Func<Task<Http2ClientConnection>> connect)
         {
             var made = await connect().ConfigureAwait(false);
             bool isLate;

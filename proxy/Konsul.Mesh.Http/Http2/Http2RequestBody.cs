@@ -5,26 +5,27 @@ using Konsul.Mesh.Http.Streams;
 namespace Konsul.Mesh.Http.Http2;
 
 /// <summary>Writes a request body as DATA frames while the response is being read. Only flow control delays it.</summary>
-internal sealed class Http2RequestBody(Http2Connection connection, Http2Stream stream) : WriteOnlyStream
+internal sealed class Http2RequestBody(Http2ClientStream stream) : WriteOnlyStream
 {
     private readonly CancellationTokenSource _stop = new();
 
-    /// <summary>Nobody wants the rest: the copy into this ends as cancelled.</summary>
+    /// <summary>Cancels the copy from the content.</summary>
     public void Stop() => _stop.Cancel();
 
-    /// <summary>Sends all of it, and the end. Never throws: the response decides.</summary>
+    /// <summary>Sends the content and ends the stream. Never throws: the response decides.</summary>
     /// <param name="content">Copied once.</param>
-    /// <param name="trailers">Asked when it was; null for none.</param>
-    /// <param name="continueTimeout">How long to wait for a word of the other end, where the client wants that (RFC 9110 section 10.1.1).</param>
+    /// <param name="trailers">Called after the copy; null for none.</param>
+    /// <param name="continueTimeout">How long to wait for 100 Continue, if the client expects it (RFC 9110 section 10.1.1).</param>
     /// <param name="time">The clock.</param>
-    public async Task RunAsync(HttpContent content, Func<IEnumerable<(string Name, string Value)>>? trailers, TimeSpan continueTimeout, TimeProvider time)
+    public async Task RunAsync(
+        HttpContent content, Func<IEnumerable<(string Name, string Value)>>? trailers, TimeSpan continueTimeout, TimeProvider time)
     {
         if (stream.Continue is { } word)
         {
             await word.Task.WaitAsync(continueTimeout, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        if (!connection.TryBegin(stream, this))
+        if (!stream.Client.TryBeginUpload(stream, this))
         {
             return;
         }
@@ -32,25 +33,27 @@ internal sealed class Http2RequestBody(Http2Connection connection, Http2Stream s
         try
         {
             await content.CopyToAsync(this, null, _stop.Token).ConfigureAwait(false);
-            connection.End(stream, trailers?.Invoke());
+            stream.Client.WriteBlock(stream, trailers is null ? default : RequestHeaderBlock.OfTrailers(trailers()).Written, endStream: true);
         }
         catch (Exception e)
         {
             // The client broke off: the app must not take what it has for the whole. If the app did, this comes too late to matter.
-            connection.Close(stream, Http2ErrorCode.Cancel, ResponseErrors.Truncated(e));
+            stream.Client.Reset(stream, Http2ErrorCode.Cancel, ResponseErrors.Truncated(e));
         }
+    }
+
+    /// <summary>Consumes the content of a request whose last write was already made. Never throws.</summary>
+    public async Task DrainAsync(HttpContent content)
+    {
+        // The last write may still wait for flow control, and must outlive a complete response like any upload.
+        stream.Client.TryBeginUpload(stream, this);
+        await content.CopyToAsync(Null, null, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
     {
-        try
-        {
-            return buffer.IsEmpty || connection.Write(stream, buffer) ? ValueTask.CompletedTask : WaitAsync(cancellationToken);
-        }
-        catch (IOException e)
-        {
-            return ValueTask.FromException(e);
-        }
+        var writing = buffer.IsEmpty ? ValueTask.CompletedTask : stream.WriteAsync(buffer, endStream: false);
+        return writing.IsCompleted ? writing : WaitAsync(writing, cancellationToken);
     }
 
     /// <summary>There is nothing to flush.</summary>
@@ -61,10 +64,10 @@ internal sealed class Http2RequestBody(Http2Connection connection, Http2Stream s
         // As FlushAsync.
     }
 
-    /// <summary>What was sent of it cannot be taken back: the request is over with the write.</summary>
-    private async ValueTask WaitAsync(CancellationToken cancellation)
+    /// <summary>Part of the write may have been sent, so canceling it cancels the request.</summary>
+    private async ValueTask WaitAsync(ValueTask writing, CancellationToken cancellation)
     {
-        using var registration = cancellation.UnsafeRegister(static (s, token) => ((Http2Stream)s!).Cancel(token), stream);
-        await stream.Written.ConfigureAwait(false);
+        using var registration = stream.CancelOn(cancellation);
+        await writing.ConfigureAwait(false);
     }
 }

@@ -1,213 +1,210 @@
-using System.Runtime.CompilerServices;
+using System.IO.Pipelines;
 using System.Threading.Tasks.Sources;
 using Konsul.Mesh.Http.Frames;
-using Konsul.Mesh.Http.Streams;
+using Konsul.Mesh.Http.Hpack;
 using Konsul.Mesh.Transport.Buffers;
 
 namespace Konsul.Mesh.Http.Http2;
 
 /// <summary>
-/// One request's stream: what its connection knows of it, and the body of its answer. For one reader and one writer at a time; who waits goes on on the thread
-/// that received, and must not block it. Disposing before the end takes the request back.
+/// Either end of an HTTP/2 stream, with heads and trailers in text form. It allows one reader and one writer at a time. They continue on
+/// the thread that receives from the connection, and must not block it.
 /// </summary>
-/// <remarks>What can be set from outside is changed by the connection alone, under its lock.</remarks>
-internal sealed class Http2Stream : ReadOnlyStream, IValueTaskSource<int>, IValueTaskSource
+/// <remarks>The internal state belongs to the connection and changes only under its lock.</remarks>
+public abstract class Http2Stream : IDisposable, IValueTaskSource<int>, IValueTaskSource
 {
+    internal ReceiveWindow Window;
     private ManualResetValueTaskSourceCore<int> _reading;
-    private ManualResetValueTaskSourceCore<bool> _writing;
-    private Http2Connection _connection = null!;
-    private CancellationToken _cancellation;
-    private CancellationTokenRegistration _registration;
-    private int _isDisposed;
+    private CancellationTokenRegistration _readRegistration;
+    private volatile bool _hasPeerEnded;
+
+    private protected Http2Stream()
+    {
+    }
 
     public int Id { get; private set; }
 
-    /// <summary>Whether the answer has no body, whatever its Content-Length says.</summary>
-    public bool IsHead { get; init; }
+    /// <summary>The received start line, <c>name: value</c> lines and empty line. Valid until <see cref="Dispose"/>.</summary>
+    public ReadOnlyMemory<byte> Head => HeadText;
 
-    /// <summary>Whether it may be sent again when the connection is lost without an answer.</summary>
-    public bool IsRepeatable { get; init; }
+    /// <summary>The received trailers as <c>name: value</c> lines. Valid once the body has been read to its end.</summary>
+    public ReadOnlyMemory<byte> Trailers => TrailerText;
 
-    /// <summary>Answers before the answer that nobody has taken yet; null when nobody will.</summary>
-    public Queue<ResponseHeaderBlock>? Interim { get; init; }
+    /// <summary>Body bytes that can be read without waiting. It is the whole rest if <see cref="HasPeerEnded"/> was true before.</summary>
+    public int Available => Received.Count;
 
-    /// <summary>How many there were.</summary>
-    public int InterimCount { get; set; }
+    /// <summary>Whether END_STREAM was received.</summary>
+    public bool HasPeerEnded
+    {
+        get => _hasPeerEnded;
+        internal set => _hasPeerEnded = value;
+    }
 
-    /// <summary>Done when the other end has said anything; for a body that waits for that.</summary>
-    public TaskCompletionSource? Continue { get; init; }
+    /// <summary>Whether a read would throw now: the received message is incomplete, and all that arrived of it was read.</summary>
+    public bool HasFailed => Failure is not null && Available == 0;
 
-    /// <summary>The head of the answer.</summary>
-    public ResponseHeaderBlock? ResponseHead { get; set; }
+    internal Http2Connection Connection { get; private set; } = null!;
 
-    public ResponseHeaderBlock? Trailers { get; set; }
+    internal ArraySegment<byte> HeadText { get; set; }
 
-    /// <summary>Gets the trailers.</summary>
-    public HttpResponseMessage? Response { get; set; }
+    internal ArraySegment<byte> TrailerText { get; set; }
 
-    /// <summary>What Content-Length promises still; below 0 where there is none.</summary>
-    public long Promised { get; set; } = -1;
+    /// <summary>Whether the request head or the final response head was received.</summary>
+    internal bool HasHead { get; set; }
 
-    /// <summary>Why there is no whole answer.</summary>
-    public Exception? Failure { get; set; }
+    /// <summary>Whether the final response head was sent.</summary>
+    internal bool HasResponded { get; set; }
 
-    /// <summary>Whether the connection has forgotten it. What came before that can still be read.</summary>
-    public bool IsOver { get; set; }
+    /// <summary>Whether END_STREAM was sent.</summary>
+    internal bool HasEnded { get; set; }
 
-    /// <summary>Whether the request is whole.</summary>
-    public bool HasEnded { get; set; }
+    /// <summary>Whether the connection has forgotten the stream. What was received before can still be read.</summary>
+    internal bool IsClosed { get; set; }
 
-    /// <summary>Whether the answer is whole.</summary>
-    public bool HasPeerEnded { get; set; }
+    internal bool IsDisposed { get; set; }
 
-    public ReceiveWindow Window { get; } = new(Http2Connection.StreamWindow);
+    /// <summary>Why the received message is incomplete.</summary>
+    internal Exception? Failure { get; set; }
 
-    /// <summary>What came and was not read yet.</summary>
-    public ByteRing Received { get; } = new();
+    /// <summary>What remains of the received Content-Length; negative without one.</summary>
+    internal long Promised { get; set; } = -1;
 
-    public bool IsReading { get; set; }
+    internal ByteRing Received { get; } = new();
 
-    /// <summary>Whether the read is to be told, and only takes what comes meanwhile.</summary>
-    public bool IsReadDone { get; set; }
-
-    /// <summary>Where a read that waits wants its bytes; the reader's memory.</summary>
-    public Memory<byte> ReadInto { get; set; }
-
-    /// <summary>What has come for it so far, bytes.</summary>
-    public int ReadCount { get; set; }
+    /// <summary>Timestamp of the last WINDOW_UPDATE sent; 0 before the first.</summary>
+    internal long CreditedAt { get; set; }
 
     /// <summary>Bytes that may still be sent.</summary>
-    public long Credit { get; set; }
+    internal long Credit { get; set; }
 
-    /// <summary>What is left of a write that waits; the writer's memory.</summary>
-    public ReadOnlyMemory<byte> Unsent { get; set; }
+    internal PendingWrite? Write { get; set; }
 
-    /// <summary>Whether it stands in the queue of those that have something to send and credit for it.</summary>
-    public bool IsInTurn { get; set; }
+    internal bool IsReading { get; private set; }
 
-    /// <summary>Who sends the body; null before that, and where there is none.</summary>
-    public Http2RequestBody? Upload { get; set; }
+    /// <summary>Whether the pending read's event is queued. The read still takes the data of further frames until the lock is released.</summary>
+    internal bool IsReadDone { get; set; }
 
-    /// <summary>Of the write that waits.</summary>
-    public ValueTask Written => new(this, _writing.Version);
+    /// <summary>The reader's memory.</summary>
+    internal Memory<byte> ReadInto { get; private set; }
 
-    /// <summary>Told by the connection that takes it.</summary>
-    public void Begin(Http2Connection connection, int id) => (_connection, Id) = (connection, id);
+    internal int ReadCount { get; set; }
 
-    /// <summary>Takes the request back when it is cancelled.</summary>
-    public void CancelWith(CancellationToken cancellation)
+    internal CancellationToken ReadCancellation { get; private set; }
+
+    internal Exception? ReadFailure { get; set; }
+
+    private protected short ReadToken => _reading.Version;
+
+    /// <summary>Reads body bytes. Those that arrived before a reset are delivered before the error.</summary>
+    /// <param name="buffer">If it is empty, the read waits for data or for the end, and returns 0.</param>
+    /// <param name="cancellation">Cancels only this read, and loses no data.</param>
+    /// <returns>0 at the end of the body.</returns>
+    /// <exception cref="IOException">The stream was reset or lost its connection.</exception>
+    public ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellation = default)
     {
-        _cancellation = cancellation;
-        _registration = cancellation.UnsafeRegister(static (s, token) => ((Http2Stream)s!).Cancel(token), this);
-    }
-
-    public void Cancel(CancellationToken cancellation) =>
-        _connection.Close(this, Http2ErrorCode.Cancel, new OperationCanceledException("The request was canceled.", cancellation));
-
-    /// <summary>Waits for <see cref="ResponseHead"/>, or for one in <see cref="Interim"/>.</summary>
-    public ValueTask<int> HeadAsync() => _connection.TryReadHead(this) ? new ValueTask<int>(0) : new ValueTask<int>(this, _reading.Version);
-
-    public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
-    {
-        ObjectDisposedException.ThrowIf(Volatile.Read(ref _isDisposed) != 0, this);
-        try
+        if (Connection.TryRead(this, buffer, out var count, out var failure, cancellation))
         {
-            if (_connection.Read(this, buffer) is { } count)
-            {
-                return new ValueTask<int>(WithTrailers(count));
-            }
-        }
-        catch (Exception e) when (ReferenceEquals(e, Failure))
-        {
-            return ValueTask.FromException<int>(e);
+            return failure is null ? new ValueTask<int>(count) : ValueTask.FromException<int>(failure);
         }
 
-        var read = new ValueTask<int>(this, _reading.Version);
-        return cancellationToken.CanBeCanceled && cancellationToken != _cancellation ? CancelableAsync(read, cancellationToken) : read;
+        _readRegistration = cancellation.UnsafeRegister(
+            static (s, token) => ((Http2Stream)s!).Connection.CancelRead((Http2Stream)s, token), this);
+        return new ValueTask<int>(this, _reading.Version);
     }
 
-    int IValueTaskSource<int>.GetResult(short token) => WithTrailers(_reading.GetResult(token));
+    /// <summary>Sends body bytes. Completes synchronously unless flow control or a full output buffer delays them.</summary>
+    /// <exception cref="IOException">The stream has ended, was reset or lost its connection.</exception>
+    public ValueTask WriteAsync(ReadOnlyMemory<byte> data, bool endStream) => Connection.Write(this, data, endStream);
+
+    /// <summary>Ends the stream. Does nothing if it has ended or was reset.</summary>
+    /// <param name="trailerText">Lines of <c>name: value</c>; empty for none.</param>
+    public void WriteTrailers(ReadOnlySpan<byte> trailerText)
+    {
+        var block = HpackWriter.Begin();
+        block.WriteFields(trailerText, skipsHost: false);
+        Connection.WriteBlock(this, block.Written, endStream: true);
+    }
+
+    /// <summary>Sends RST_STREAM and fails the pending read and write, unless the stream is closed. Callable from any thread.</summary>
+    public void Reset(Http2ErrorCode code)
+    {
+        if (!IsClosed)
+        {
+            Connection.Reset(this, code, new IOException($"The stream was reset: {code}."));
+        }
+    }
+
+    /// <summary>Frees the buffers, returns their flow-control credit, and resets the stream if it is unfinished.</summary>
+    public void Dispose()
+    {
+        Connection.Release(this);
+        GC.SuppressFinalize(this);
+    }
+
+    int IValueTaskSource<int>.GetResult(short token)
+    {
+        _readRegistration.Unregister();
+        _readRegistration = default;
+        return _reading.GetResult(token);
+    }
+
+    void IValueTaskSource.GetResult(short token) => _reading.GetResult(token);
 
     ValueTaskSourceStatus IValueTaskSource<int>.GetStatus(short token) => _reading.GetStatus(token);
 
-    void IValueTaskSource<int>.OnCompleted(Action<object?> continuation, object? state, short token, ValueTaskSourceOnCompletedFlags flags) =>
-        _reading.OnCompleted(continuation, state, token, flags);
+    ValueTaskSourceStatus IValueTaskSource.GetStatus(short token) => _reading.GetStatus(token);
 
-    void IValueTaskSource.GetResult(short token) => _writing.GetResult(token);
+    void IValueTaskSource<int>.OnCompleted(Action<object?> next, object? state, short token, ValueTaskSourceOnCompletedFlags flags) =>
+        _reading.OnCompleted(next, state, token, flags);
 
-    ValueTaskSourceStatus IValueTaskSource.GetStatus(short token) => _writing.GetStatus(token);
+    void IValueTaskSource.OnCompleted(Action<object?> next, object? state, short token, ValueTaskSourceOnCompletedFlags flags) =>
+        _reading.OnCompleted(next, state, token, flags);
 
-    void IValueTaskSource.OnCompleted(Action<object?> continuation, object? state, short token, ValueTaskSourceOnCompletedFlags flags) =>
-        _writing.OnCompleted(continuation, state, token, flags);
+    internal void Attach(Http2Connection connection, int id) => (Connection, Id) = (connection, id);
 
-    public void BeginRead() => _reading.Reset();
-
-    public void BeginWrite() => _writing.Reset();
-
-    /// <param name="what">Happened.</param>
-    /// <param name="isAtOnce">Whether who waits goes on here and now.</param>
-    public void Notify(StreamEvent what, bool isAtOnce)
+    internal void BeginRead(Memory<byte> destination, CancellationToken cancellation)
     {
-        switch (what)
+        _reading.Reset();
+        (IsReading, ReadInto, ReadCount, ReadCancellation, ReadFailure) = (true, destination, 0, cancellation, null);
+    }
+
+    /// <summary>Under the lock: fixes the result of the pending read and lets go of the reader's memory.</summary>
+    internal void EndRead()
+    {
+        (IsReading, IsReadDone, ReadInto) = (false, false, default);
+        if (ReadCount == 0 && Available == 0)
         {
-            case StreamEvent.Read:
-                var count = ReadCount;
-                (IsReading, IsReadDone, ReadInto, ReadCount) = (false, false, default, 0);
-                _reading.RunContinuationsAsynchronously = !isAtOnce;
-                End(ref _reading, count, count > 0 || HasPeerEnded ? null : Failure);
-                break;
-            case StreamEvent.Written:
-                _writing.RunContinuationsAsynchronously = !isAtOnce;
-                End(ref _writing, true, IsOver ? Http2Connection.RequestBodyRefused(this) : null);
-                break;
-            case StreamEvent.Stop:
-                Upload?.Stop();
-                break;
+            ReadFailure ??= Failure;
         }
     }
 
-    protected override void Dispose(bool disposing)
+    /// <summary>Under the lock, when the stream is reset or loses its connection.</summary>
+    /// <returns>Whether <see cref="StreamEvent.Aborted"/> is to be delivered.</returns>
+    internal abstract bool MarkAborted();
+
+    /// <param name="what">The event.</param>
+    /// <param name="scheduler">Where a waiting reader or writer continues; null for inline.</param>
+    internal virtual void Notify(StreamEvent what, PipeScheduler? scheduler)
     {
-        if (disposing && Interlocked.Exchange(ref _isDisposed, 1) == 0)
+        if (scheduler is not null)
         {
-            _registration.Unregister();
-            _connection.Leave(this);
+            scheduler.Schedule(
+                what == StreamEvent.Read
+                    ? static s => ((Http2Stream)s!).Notify(StreamEvent.Read, null)
+                    : static s => ((Http2Stream)s!).Notify(StreamEvent.Written, null),
+                this);
         }
-
-        base.Dispose(disposing);
-    }
-
-    private static void End<T>(ref ManualResetValueTaskSourceCore<T> source, T result, Exception? failure)
-    {
-        if (failure is null)
+        else if (what == StreamEvent.Written)
         {
-            source.SetResult(result);
+            Write!.Complete();
+        }
+        else if (ReadFailure is { } failure)
+        {
+            _reading.SetException(failure);
         }
         else
         {
-            source.SetException(failure);
+            _reading.SetResult(ReadCount);
         }
-    }
-
-    /// <summary>Whoever has read to the end finds the trailers.</summary>
-    private int WithTrailers(int count)
-    {
-        if (count == 0 && Response is { } response && Trailers is { } trailers)
-        {
-            Trailers = null;
-            foreach (var (name, value) in trailers.Fields)
-            {
-                response.TrailingHeaders.TryAddWithoutValidation(name, value);
-            }
-        }
-
-        return count;
-    }
-
-    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
-    private async ValueTask<int> CancelableAsync(ValueTask<int> read, CancellationToken cancellation)
-    {
-        using var registration = cancellation.UnsafeRegister(static (s, token) => ((Http2Stream)s!).Cancel(token), this);
-        return await read.ConfigureAwait(false);
     }
 }

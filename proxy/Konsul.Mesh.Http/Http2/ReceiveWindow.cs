@@ -2,41 +2,33 @@ using Konsul.Mesh.Http.Frames;
 
 namespace Konsul.Mesh.Http.Http2;
 
-/// <summary>How much the other end may send before it must wait (RFC 9113 section 5.2): what was not read yet never takes more memory than that.</summary>
-internal sealed class ReceiveWindow
+/// <summary>The receiver's side of a flow-control window (RFC 9113 section 5.2), in bytes. It limits the memory for unread data.</summary>
+internal struct ReceiveWindow(int size)
 {
-    private readonly int _size;
-    private int _left;
-    private int _read;
+    /// <summary>May change at any time: the next credit makes up for the difference.</summary>
+    public int Size { get; set; } = size;
 
-    /// <param name="size">Bytes.</param>
-    public ReceiveWindow(int size) => _size = _left = size;
+    /// <summary>What the peer may still send.</summary>
+    public int Left { get; private set; } = size;
 
-    /// <summary>Bytes that came and wait for their reader.</summary>
-    public int Unread => _size - _left - _read;
+    public int Unread { get; private set; }
 
-    /// <exception cref="Http2Exception">It is more than was allowed.</exception>
+    /// <summary>The credit that a WINDOW_UPDATE would grant now.</summary>
+    public readonly int Owed => Size - Left - Unread;
+
+    /// <exception cref="Http2Exception">The peer had no credit for it.</exception>
     public void Receive(int count)
     {
-        _left -= count;
-        if (_left < 0)
-        {
-            throw new Http2Exception(Http2ErrorCode.FlowControl, "The upstream exceeded the flow-control window.");
-        }
+        Left -= count <= Left ? count : throw new Http2Exception(Http2ErrorCode.FlowControl, "DATA frame exceeds the flow-control window.");
+        Unread += count;
     }
 
-    /// <returns>What the other end is to be told that it may send on top; mostly 0, since one frame is enough for half a window.</returns>
-    public int Read(int count)
-    {
-        _read += count;
-        if (_read < _size / 2)
-        {
-            return 0;
-        }
+    public void Consume(int count) => Unread -= count;
 
-        var credit = _read;
-        _left += credit;
-        _read = 0;
+    public int TakeOwed()
+    {
+        var credit = Owed;
+        Left += credit;
         return credit;
     }
 }

@@ -1,14 +1,17 @@
 namespace Konsul.Mesh.Http.Http2;
 
-/// <summary>What somebody is told once the connection's lock is free.</summary>
+/// <summary>A notification that is queued under the connection's lock and delivered outside it.</summary>
 internal enum StreamEvent
 {
-    /// <summary>To who waits for the answer: there is more of it, or there will be none.</summary>
+    /// <summary>The pending read, or the wait for the response head, is complete.</summary>
     Read,
 
-    /// <summary>To who waits for room: all was taken, or nothing will be.</summary>
+    /// <summary>The pending write is complete.</summary>
     Written,
 
-    /// <summary>To who sends the body: nobody wants the rest.</summary>
-    Stop,
+    /// <summary>The stream was reset or lost its connection.</summary>
+    Aborted,
+
+    /// <summary>The client opened the stream.</summary>
+    Accepted,
 }

@@ -1,6 +1,6 @@
+using System.Text;
 using Konsul.Mesh.Http.Frames;
 using Konsul.Mesh.Http.Hpack;
-using Konsul.Mesh.Http.Messages;
 
 namespace Konsul.Mesh.Proxy.Core.Tests.Http.Hpack;
 
@@ -42,9 +42,8 @@ public sealed class HpackDecoderTests
     public void Blocks_OfTheSpecification_AreReadAsItSays(int table, string blocks, string expected)
     {
         var decoder = new HpackDecoder(Large, table);
-        var fields = new List<HeaderField>();
 
-        var read = blocks.Split(' ').Select(b => decoder.Decode(Convert.FromHexString(b), fields) ? string.Join('|', fields.Select(f => $"{f.Name}: {f.Value}")) : "");
+        var read = blocks.Split(' ').Select(b => string.Join('|', Lines(decoder.Decode(Convert.FromHexString(b)))));
 
         Assert.Equal(expected, string.Join('\n', read));
     }
@@ -61,32 +60,35 @@ public sealed class HpackDecoderTests
     [InlineData("0001618100")] // padding of zeroes
     public void Block_ThatIsMalformed_IsRefused(string block) =>
         Assert.Equal(Http2ErrorCode.Compression,
-            Assert.Throws<Http2Exception>(() => new HpackDecoder(Large).Decode(Convert.FromHexString(block), [])).Code);
+            Assert.Throws<Http2Exception>(() => new HpackDecoder(Large).Decode(Convert.FromHexString(block))).Code);
 
     [Fact]
     public void SmallBlock_WithALargeFieldManyTimes_TakesNoMoreThanTheLimit()
     {
         var decoder = new HpackDecoder(Large);
-        var fields = new List<HeaderField>();
-        Assert.True(decoder.Decode([0x40, 1, (byte)'a', 0x7F, 0x81, 0x17, .. new byte[3072]], fields));
+        Assert.False(decoder.Decode([0x40, 1, (byte)'a', 0x7F, 0x81, 0x17, .. new byte[3072]]).IsTruncated);
 
-        Assert.False(decoder.Decode(Enumerable.Repeat((byte)0xBE, 16000).ToArray(), fields));
+        var fields = decoder.Decode(Enumerable.Repeat((byte)0xBE, 16000).ToArray());
 
-        Assert.InRange(fields.Count, 10, 30);
+        Assert.True(fields.IsTruncated);
+        Assert.InRange(fields.Fields.Length, 10, 30);
     }
 
     [Fact]
     public void Table_ThatTheOtherEndMakesSmaller_ForgetsTheOldest()
     {
         var decoder = new HpackDecoder(Large);
-        decoder.Decode([0x40, 1, (byte)'a', 1, (byte)'1', 0x40, 1, (byte)'b', 1, (byte)'2'], []);
-        var fields = new List<HeaderField>();
+        decoder.Decode([0x40, 1, (byte)'a', 1, (byte)'1', 0x40, 1, (byte)'b', 1, (byte)'2']);
 
-        decoder.Decode([0x3F, 40 - 31, 0xBE], fields);
+        var fields = decoder.Decode([0x3F, 40 - 31, 0xBE]);
 
-        Assert.Equal([new HeaderField("b", "2")], fields);
-        Assert.Throws<Http2Exception>(() => decoder.Decode([0xBF], fields));
+        Assert.Equal(["b: 2"], Lines(fields));
+        Assert.Throws<Http2Exception>(() => decoder.Decode([0xBF]));
     }
+
+    /// <summary>Each field as "name: value".</summary>
+    internal static string[] Lines(HeaderList fields) =>
+        [.. fields.Fields.ToArray().Select(f => Encoding.Latin1.GetString(fields.LineOf(f)[..^2]))];
 
     private const string Redirect =
         ":status: 302|cache-control: private|date: Mon, 21 Oct 2013 20:13:21 GMT|location: https://www.example.com";

@@ -1,0 +1,272 @@
+using Konsul.Mesh.Http.Frames;
+using Konsul.Mesh.Http.Hpack;
+using Konsul.Mesh.Http.Messages;
+
+namespace Konsul.Mesh.Http.Http2;
+
+/// <summary>The client's end of a connection that speaks HTTP/2 from its first byte (RFC 9113 section 3.3).</summary>
+internal sealed class Http2ClientConnection : Http2Connection
+{
+    public const int StreamWindow = 1024 * 1024;
+    private const int ConnectionWindow = 32 * 1024 * 1024;
+
+    /// <summary>1xx responses per request.</summary>
+    private const int MaxInterim = 32;
+    private static readonly TimeSpan SettingsTimeout = TimeSpan.FromSeconds(20);
+    private readonly TaskCompletionSource _ready = new();
+
+    /// <param name="stream">Owned.</param>
+    /// <param name="maxHeadBytes">Of a response head, and of its trailers.</param>
+    /// <param name="time">The clock.</param>
+    public Http2ClientConnection(Stream stream, int maxHeadBytes, TimeProvider time)
+        : base(stream, time, maxHeadBytes, StreamWindow, ConnectionWindow)
+    {
+        // A client gains nothing from failing its other requests over a late frame.
+        LastResetId = int.MaxValue;
+        WindowGrowthBudget = ConnectionWindow;
+        PutPreface(Preface, (Http2Setting.EnablePush, 0), (Http2Setting.InitialWindowSize, StreamWindow));
+    }
+
+    /// <summary>How long it is kept unused.</summary>
+    public required TimeSpan IdleTimeout { get; init; }
+
+    /// <summary>How long it takes new streams.</summary>
+    public required TimeSpan Lifetime { get; init; }
+
+    /// <summary>Whether it never took a stream and never will.</summary>
+    public bool IsUseless => LastId == 0 && (IsLeaving || PeerMaxStreams == 0);
+
+    /// <summary>Starts the connection, and completes when the upstream has sent its SETTINGS. Called once.</summary>
+    /// <exception cref="IOException">The upstream does not speak HTTP/2, or closed the connection.</exception>
+    public Task BeginAsync()
+    {
+        Start();
+        return _ready.Task;
+    }
+
+    /// <summary>Sends a request's header block on a new stream.</summary>
+    /// <returns>False if the connection takes no more streams at present.</returns>
+    public bool TryOpen(Http2ClientStream stream, ReadOnlySpan<byte> block)
+    {
+        DeferredWork after;
+        lock (Sync)
+        {
+            // Streams with unread data could hold up a new one, which gets another connection instead.
+            if (IsLeaving || Streams.Count >= PeerMaxStreams || IsCongested)
+            {
+                return false;
+            }
+
+            LastId = (LastId + 1) | 1;
+            IsLeaving = LastId == int.MaxValue;
+            Open(stream, LastId);
+            stream.HasEnded = !stream.HasRequestBody;
+            PutBlock(LastId, block, stream.HasEnded);
+            after = Settle();
+        }
+
+        RunDeferred(after);
+        return true;
+    }
+
+    /// <summary>Closes the connection after its last stream.</summary>
+    public void Leave()
+    {
+        DeferredWork after;
+        lock (Sync)
+        {
+            IsLeaving = true;
+            after = Settle();
+        }
+
+        RunDeferred(after);
+    }
+
+    /// <summary>Waits for the final head, or for a 1xx response if those are kept.</summary>
+    /// <returns>False if the wait is pending.</returns>
+    public bool TryReadHead(Http2ClientStream stream, out Exception? failure)
+    {
+        lock (Sync)
+        {
+            var hasArrived = stream.HasHead || stream.Interim is { Count: > 0 };
+            failure = hasArrived ? null : stream.Failure;
+            if (hasArrived || failure is not null)
+            {
+                return true;
+            }
+
+            stream.BeginRead(default, default);
+            return false;
+        }
+    }
+
+    /// <summary>Keeps the 1xx responses that arrive from now on.</summary>
+    public void KeepInterim(Http2ClientStream stream)
+    {
+        lock (Sync)
+        {
+            stream.Interim ??= [];
+        }
+    }
+
+    public (int Status, List<HeaderField> Fields)? TakeInterim(Http2ClientStream stream)
+    {
+        lock (Sync)
+        {
+            return stream.Interim is { Count: > 0 } interim ? interim.Dequeue() : null;
+        }
+    }
+
+    /// <returns>False if the body is not wanted: the stream is closed, or a final response came instead of 100 Continue.</returns>
+    public bool TryBeginUpload(Http2ClientStream stream, Http2RequestBody upload)
+    {
+        lock (Sync)
+        {
+            if (stream.IsClosed || stream is { Continue: not null, HasHead: true })
+            {
+                return false;
+            }
+
+            stream.Upload = upload;
+            return true;
+        }
+    }
+
+    private protected override void ReceiveHeaders(int id, HeaderList fields, bool endStream)
+    {
+        if (FindReceiving(id) is not Http2ClientStream stream)
+        {
+            return;
+        }
+
+        try
+        {
+            if (fields.IsTruncated)
+            {
+                throw ResponseErrors.TooLarge($"Response headers exceed {MaxHeadBytes} bytes.");
+            }
+
+            if (stream.HasHead)
+            {
+                stream.TrailerText = endStream ? ResponseHeaderBlock.ReadTrailers(fields) : throw Invalid("Trailers without END_STREAM.");
+            }
+            else
+            {
+                ReceiveHead(stream, fields, endStream);
+            }
+        }
+        catch (HttpIOException e)
+        {
+            Reject(stream, Http2ErrorCode.Protocol, e);
+            return;
+        }
+
+        if (endStream)
+        {
+            ReceiveEndStream(stream);
+        }
+    }
+
+    private protected override void ReceiveReset(Http2Stream stream, Http2ErrorCode code)
+    {
+        var reason = $"The upstream reset the stream: {code}.";
+        Fail(stream, code == Http2ErrorCode.RefusedStream
+            ? new UnprocessedException("The upstream refused the stream (REFUSED_STREAM).")
+            : new HttpIOException(HttpRequestError.ResponseEnded, reason, new HttpProtocolException((uint)code, reason, null)));
+    }
+
+    private protected override void ReceiveGoAway(int lastStream)
+    {
+        base.ReceiveGoAway(lastStream);
+        foreach (var stream in Streams.Values.Where(s => s.Id > lastStream).ToList())
+        {
+            Fail(stream, new UnprocessedException("The upstream sent GOAWAY before processing the request."));
+        }
+    }
+
+    /// <summary>After a complete response, the content of an <see cref="HttpRequestMessage"/> is still sent to its end.</summary>
+    private protected override void OnReleased(Http2Stream stream)
+    {
+        if (stream is not ({ IsClosed: true } or Http2ClientStream { HasPeerEnded: true, Upload: not null }))
+        {
+            ResetStream(stream, Http2ErrorCode.Cancel, Truncated());
+        }
+    }
+
+    private protected override void OnReceived()
+    {
+        if (Error is { } error)
+        {
+            _ready.TrySetException(Invalid(error.Message));
+        }
+        else if (HasSettings)
+        {
+            _ready.TrySetResult();
+        }
+    }
+
+    private protected override void OnFinished(Http2ErrorCode code)
+    {
+        if (code != Http2ErrorCode.None)
+        {
+            PutGoAway(0, code);
+        }
+    }
+
+    private protected override void OnClosed(Exception? fault)
+    {
+        if (!_ready.Task.IsCompleted)
+        {
+            OnReceived();
+            _ready.TrySetException(new UnprocessedException("The upstream closed the connection before sending SETTINGS."));
+        }
+    }
+
+    /// <summary>No PINGs: gRPC servers in C and Go disconnect clients that ping idle streams. TCP detects a vanished peer.</summary>
+    private protected override bool CheckTimeouts(long now)
+    {
+        LeaveIfIdle(IdleTimeout, now);
+        IsLeaving = IsLeaving || (Lifetime > TimeSpan.Zero && HasExpired(CreatedAt, Lifetime, now));
+        return !HasSettings && HasExpired(CreatedAt, SettingsTimeout, now);
+    }
+
+    /// <summary>An idempotent request may have met the close of a reused connection, and can be repeated (RFC 9110 section 9.2.2).</summary>
+    private protected override IOException Lost(Http2Stream stream, bool isUnsent) =>
+        isUnsent || stream is Http2ClientStream { IsRepeatable: true, Id: > 1, HasHead: false }
+            ? new UnprocessedException("The upstream closed the connection before receiving the request.")
+            : Truncated();
+
+    private protected override IOException Invalid(string reason) => ResponseErrors.Invalid(reason);
+
+    private protected override IOException Truncated() => ResponseErrors.Truncated();
+
+    private protected override IOException WriteFailure(Http2Stream stream) =>
+        new("The upstream stopped reading the request body.", stream.Failure);
+
+    private void ReceiveHead(Http2ClientStream stream, HeaderList fields, bool endStream)
+    {
+        var text = ResponseHeaderBlock.ReadHead(fields, out var status, out var length);
+        if (status >= 200)
+        {
+            (stream.HeadText, stream.Status, stream.HasHead) = (text, status, true);
+            stream.Promised = stream.IsHead || status is 204 or 304 ? -1 : length;
+            Wake(stream);
+        }
+        else if (endStream || ++stream.InterimCount > MaxInterim)
+        {
+            throw Invalid("Informational responses without a final response.");
+        }
+        else
+        {
+            if (status != 100 && stream.Interim is { } interim)
+            {
+                interim.Enqueue((status, HeaderText.Parse(text, hasStartLine: true)));
+                Wake(stream);
+            }
+
+            HeaderText.Return(text);
+        }
+
+        stream.Continue?.TrySetResult();
+    }
+}

@@ -1,0 +1,118 @@
+using Konsul.Mesh.Http.Frames;
+
+namespace Konsul.Mesh.Http.Http2;
+
+/// <summary>Flow control in both directions (RFC 9113 section 6.9). All under the lock.</summary>
+public abstract partial class Http2Connection
+{
+    private const int MaxStreamWindow = 16 * 1024 * 1024;
+
+    /// <summary>Below this, the initial window does not limit a stream, and the measurement is mostly scheduling delay.</summary>
+    private static readonly TimeSpan MinRoundTrip = TimeSpan.FromMilliseconds(5);
+    private readonly int _streamWindow;
+    private ReceiveWindow _window;
+
+    /// <summary>From SETTINGS to their acknowledgement. PINGs would be more exact, but gRPC servers limit them.</summary>
+    private TimeSpan? _roundTrip;
+
+    /// <summary>Bytes by which the streams' windows may still grow, in total.</summary>
+    private protected int WindowGrowthBudget { get; set; }
+
+    /// <summary>Whether unread data fills more than half of the connection window.</summary>
+    private protected bool IsCongested => _window.Unread > _window.Size / 2;
+
+    /// <param name="stream">Null if it receives no more.</param>
+    /// <param name="count">Bytes that were read or discarded.</param>
+    private void GiveCredit(Http2Stream? stream, int count)
+    {
+        if (stream is { HasPeerEnded: false, IsClosed: false })
+        {
+            stream.Window.Consume(count);
+            if (stream.Window.Owed >= stream.Window.Size / 2)
+            {
+                GrowWindow(stream);
+                PutCredit(stream.Id, stream.Window.TakeOwed());
+            }
+        }
+
+        // Half of what stalled streams leave of the window, rather than half of its size, which the other streams might never reach.
+        _window.Consume(count);
+        if (_window.Owed >= _window.Left)
+        {
+            PutCredit(0, _window.TakeOwed());
+        }
+    }
+
+    /// <summary>Doubles a window if the reader keeps up and took half of it within a round trip, which ends near twice the BDP.</summary>
+    private void GrowWindow(Http2Stream stream)
+    {
+        var growth = Math.Min(Math.Min(stream.Window.Size, MaxStreamWindow - stream.Window.Size), WindowGrowthBudget);
+        if (growth <= 0 || _roundTrip is not { } roundTrip || roundTrip < MinRoundTrip)
+        {
+            return;
+        }
+
+        var now = Time.GetTimestamp();
+        if (stream.CreditedAt != 0 && Time.GetElapsedTime(stream.CreditedAt, now) < roundTrip
+            && stream.Window.Unread < stream.Window.Size / 4)
+        {
+            ResizeWindow(stream, growth);
+        }
+
+        stream.CreditedAt = now;
+    }
+
+    /// <summary>The connection window follows, so that a large window takes nothing from the other streams.</summary>
+    private void ResizeWindow(Http2Stream stream, int change)
+    {
+        stream.Window.Size += change;
+        _window.Size += change;
+        WindowGrowthBudget -= change;
+    }
+
+    private void DiscardUnread(Http2Stream stream)
+    {
+        ResizeWindow(stream, _streamWindow - stream.Window.Size);
+        if (stream.Received.Count is > 0 and var unread)
+        {
+            stream.Received.Clear();
+            GiveCredit(null, unread);
+        }
+    }
+
+    private void ReceiveWindowUpdate(int id, int credit)
+    {
+        if (id == 0)
+        {
+            _credit = credit > 0 ? AddCredit(_credit, credit) : throw Violation("WINDOW_UPDATE frame with an increment of 0.");
+        }
+        else if (Find(id) is { } stream)
+        {
+            if (credit == 0 || stream.Credit + credit > int.MaxValue)
+            {
+                Reject(stream, credit == 0 ? Http2ErrorCode.Protocol : Http2ErrorCode.FlowControl, Invalid("Invalid WINDOW_UPDATE frame."));
+                return;
+            }
+
+            stream.Credit += credit;
+            Enqueue(stream);
+        }
+    }
+
+    /// <summary>SETTINGS_INITIAL_WINDOW_SIZE also applies to the open streams, whose credit may become negative.</summary>
+    private void ChangeInitialCredit(long value)
+    {
+        foreach (var stream in Streams.Values)
+        {
+            stream.Credit = AddCredit(stream.Credit, value - _initialCredit);
+            Enqueue(stream);
+        }
+
+        _initialCredit = value;
+    }
+
+    private static long AddCredit(long credit, long more) =>
+        credit + more <= int.MaxValue
+            ? credit + more
+            : throw new Http2Exception(Http2ErrorCode.FlowControl, "Flow-control window overflow.");
+}

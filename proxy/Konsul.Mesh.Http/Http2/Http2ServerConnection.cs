@@ -1,0 +1,290 @@
+using System.Globalization;
+using Konsul.Mesh.Http.Frames;
+using Konsul.Mesh.Http.Hpack;
+
+namespace Konsul.Mesh.Http.Http2;
+
+/// <summary>The server's end of a connection that speaks HTTP/2 from its first byte (RFC 9113 section 3.3).</summary>
+public sealed class Http2ServerConnection : Http2Connection
+{
+    /// <summary>New streams are refused while more output than this waits. Response heads are not subject to flow control.</summary>
+    private const int MaxUnflushed = 4 * 1024 * 1024;
+    private static readonly TimeSpan ChurnInterval = TimeSpan.FromSeconds(1);
+    private readonly TaskCompletionSource _closed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly Stack<CancellationTokenSource> _spareSources = new();
+    private readonly Http2ServerOptions _options;
+    private readonly Action<Http2ServerStream> _accept;
+    private readonly long _maxHandlers;
+
+    /// <summary>Streams that are not disposed yet, reset ones included.</summary>
+    private int _handlers;
+
+    /// <summary>Streams that never reached a handler because of the client's resets, since a timestamp.</summary>
+    private (int Count, long Since) _churn;
+
+    /// <summary>The two stream IDs between which the client last left a gap.</summary>
+    private (int After, int Before) _skipped;
+    private long? _pingedAt;
+    private int _prefaceRead;
+    private bool _hasClosed;
+
+    /// <param name="stream">Owned, and positioned before the client's preface.</param>
+    /// <param name="options">Limits and timeouts.</param>
+    /// <param name="time">The clock.</param>
+    /// <param name="accept">
+    /// Takes ownership of each valid request. It runs on the receiving thread after all frames of the same read, and must not block.
+    /// </param>
+    public Http2ServerConnection(Stream stream, Http2ServerOptions options, TimeProvider time, Action<Http2ServerStream> accept)
+        : base(stream, time, MaxTextLength(options), options.StreamWindow, options.ConnectionWindow)
+    {
+        (_options, _accept, _maxHandlers) = (options, accept, Math.Max(100, 2L * options.MaxStreams));
+        PutPreface(
+            default,
+            (Http2Setting.MaxConcurrentStreams, options.MaxStreams),
+            (Http2Setting.InitialWindowSize, options.StreamWindow),
+            (Http2Setting.MaxHeaderListSize, options.MaxHeadBytes),
+            (Http2Setting.EnableConnectProtocol, 1));
+    }
+
+    /// <summary>Completes when the connection is closed and its streams are disposed. Called once. Fails only if a callback throws.</summary>
+    public Task RunAsync()
+    {
+        Start();
+        return _closed.Task;
+    }
+
+    /// <summary>
+    /// Shuts down gracefully (RFC 9113 section 6.8). The first GOAWAY refuses no stream, since one may be on its way. The second follows
+    /// the last stream, and closes the connection.
+    /// </summary>
+    public void Shutdown()
+    {
+        DeferredWork after;
+        lock (Sync)
+        {
+            if (!IsLeaving && Streams.Count > 0)
+            {
+                PutGoAway(int.MaxValue, Http2ErrorCode.None);
+            }
+
+            IsLeaving = true;
+            after = Settle();
+        }
+
+        RunDeferred(after);
+    }
+
+    internal void Deliver(Http2ServerStream stream) => _accept(stream);
+
+    private protected override int Receive(ReadOnlySpan<byte> bytes)
+    {
+        var count = Math.Min(Preface.Length - _prefaceRead, bytes.Length);
+        if (count > 0 && !Preface[_prefaceRead..].StartsWith(bytes[..count]))
+        {
+            throw Violation("Invalid connection preface.");
+        }
+
+        _prefaceRead += count;
+        return count + base.Receive(bytes[count..]);
+    }
+
+    private protected override void ReceiveHeaders(int id, HeaderList fields, bool endStream)
+    {
+        if (fields.Size > 2L * _options.MaxHeadBytes)
+        {
+            throw new Http2Exception(Http2ErrorCode.EnhanceYourCalm, "The header list is more than twice the limit.");
+        }
+
+        if (id > LastId && id % 2 == 1)
+        {
+            _skipped = id - LastId > 2 ? (LastId, id) : _skipped;
+            LastId = id;
+            ReceiveRequest(id, fields, endStream);
+        }
+        else if (id > _skipped.After && id < _skipped.Before)
+        {
+            throw Violation("Stream IDs must increase.");
+        }
+        else if (FindReceiving(id) is { } stream)
+        {
+            if (!endStream || IsTooLarge(fields) || !ReceivedRequest.TryReadTrailers(fields, out var trailers))
+            {
+                Reject(stream, Http2ErrorCode.Protocol, Invalid("The request trailers are malformed or too large."));
+                return;
+            }
+
+            stream.TrailerText = trailers;
+            ReceiveEndStream(stream);
+        }
+    }
+
+    private protected override void ReceiveReset(Http2Stream stream, Http2ErrorCode code)
+    {
+        Fail(stream, new IOException($"The client reset the stream: {code}."));
+        if (stream is Http2ServerStream { IsDelivered: false })
+        {
+            CountChurn();
+        }
+    }
+
+    private protected override void OnReleased(Http2Stream stream)
+    {
+        _handlers--;
+        CompleteIfOver();
+        if (((Http2ServerStream)stream).TakeAbortSource() is { } source)
+        {
+            _spareSources.Push(source);
+        }
+
+        if (!stream.IsClosed)
+        {
+            // NO_ERROR asks the client to stop its upload and keep the response (RFC 9113 section 8.1).
+            ResetStream(stream, stream.HasEnded ? Http2ErrorCode.None : Http2ErrorCode.Internal, new IOException("The stream was disposed."));
+        }
+    }
+
+    private protected override void OnFinished(Http2ErrorCode code) => PutGoAway(LastId, code);
+
+    private protected override void OnClosed(Exception? fault)
+    {
+        lock (Sync)
+        {
+            _hasClosed = true;
+            if (fault is not null)
+            {
+                _closed.TrySetException(fault);
+            }
+
+            CompleteIfOver();
+        }
+    }
+
+    private protected override bool CheckTimeouts(long now)
+    {
+        if ((HasSettings ? BlockStartedAt : CreatedAt) is { } since && HasExpired(since, _options.HeadTimeout, now))
+        {
+            throw new Http2Exception(Http2ErrorCode.Internal, "Timed out waiting for the request headers.");
+        }
+
+        if (_handlers == 0)
+        {
+            _spareSources.Clear();
+        }
+
+        CheckKeepAlive(now);
+        LeaveIfIdle(_options.IdleTimeout, now);
+        return false;
+    }
+
+    private protected override IOException Lost(Http2Stream stream, bool isUnsent) => new("The client's connection was closed.");
+
+    private protected override IOException Invalid(string reason) => new(reason);
+
+    private protected override IOException Truncated() => new("The request body is shorter than its Content-Length.");
+
+    private protected override IOException WriteFailure(Http2Stream stream) => new("The response has ended or was reset.", stream.Failure);
+
+    private static int MaxTextLength(Http2ServerOptions options) =>
+        (int)Math.Min(int.MaxValue, options.MaxHeadBytes + ((long)HpackField.Punctuation * options.MaxHeaderCount));
+
+    private bool IsTooLarge(HeaderList fields) => fields.Size > _options.MaxHeadBytes || fields.Count > _options.MaxHeaderCount;
+
+    private void CompleteIfOver()
+    {
+        if (_hasClosed && _handlers == 0)
+        {
+            _closed.TrySetResult();
+        }
+    }
+
+    private void ReceiveRequest(int id, HeaderList fields, bool endStream)
+    {
+        var request = new ReceivedRequest(fields);
+        if (Streams.Count >= _options.MaxStreams || Unflushed > MaxUnflushed)
+        {
+            Refuse(id, Http2ErrorCode.RefusedStream);
+        }
+        else if (_handlers >= _maxHandlers)
+        {
+            Refuse(id, Http2ErrorCode.EnhanceYourCalm);
+            CountChurn();
+        }
+        else if (IsTooLarge(fields))
+        {
+            Respond(id, "431", endStream);
+        }
+        else if (!request.Validate() || (endStream && request.ContentLength > 0))
+        {
+            Refuse(id, Http2ErrorCode.Protocol);
+        }
+        else if (request.LineLength > _options.MaxRequestLineBytes)
+        {
+            Respond(id, "414", endStream);
+        }
+        else
+        {
+            var aborted = _spareSources.TryPop(out var spare) ? spare : new CancellationTokenSource();
+            var stream = new Http2ServerStream(request.Scheme, request.Protocol, !endStream, aborted)
+            {
+                HeadText = request.ToText(),
+                HasHead = true,
+                HasPeerEnded = endStream,
+                Promised = request.ContentLength,
+            };
+            _handlers++;
+            Open(stream, id);
+            Raise(stream, StreamEvent.Accepted);
+        }
+    }
+
+    private void Refuse(int id, Http2ErrorCode code)
+    {
+        CountReply();
+        PutReset(id, code);
+    }
+
+    private void Respond(int id, string status, bool hasRequestEnded)
+    {
+        CountReply();
+        var block = HpackWriter.Begin();
+        block.WriteKnown(HpackStaticTable.Status, status);
+        block.Write("content-length", "0");
+        block.Write("date", Time.GetUtcNow().ToString("r", CultureInfo.InvariantCulture));
+        PutBlock(id, block.Written, endStream: true);
+        if (!hasRequestEnded)
+        {
+            PutReset(id, Http2ErrorCode.None);
+        }
+    }
+
+    /// <summary>Rapid reset (CVE-2023-44487). Canceling requests that a handler has started on is free as long as the handlers end.</summary>
+    private void CountChurn()
+    {
+        var isRecent = _churn.Count > 0 && Time.GetElapsedTime(_churn.Since, HeardAt) < ChurnInterval;
+        _churn = isRecent ? (_churn.Count + 1, _churn.Since) : (1, HeardAt);
+        if (_churn.Count > _maxHandlers)
+        {
+            throw new Http2Exception(Http2ErrorCode.EnhanceYourCalm, "Too many streams were reset.");
+        }
+    }
+
+    /// <summary>Any received byte counts as the answer to a PING.</summary>
+    private void CheckKeepAlive(long now)
+    {
+        if (_pingedAt <= HeardAt)
+        {
+            _pingedAt = null;
+        }
+
+        if (_pingedAt is null && HasExpired(HeardAt, _options.KeepAlivePingDelay, now) && HasSettings)
+        {
+            _pingedAt = now;
+            Put(FrameType.Ping, 0, 0, sizeof(long)).Clear();
+        }
+
+        if (_pingedAt is { } pingedAt && HasExpired(pingedAt, _options.KeepAlivePingTimeout, now))
+        {
+            throw new Http2Exception(Http2ErrorCode.Internal, "The client did not answer a keep-alive PING.");
+        }
+    }
+}

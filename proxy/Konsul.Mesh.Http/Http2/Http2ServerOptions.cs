@@ -1,0 +1,35 @@
+namespace Konsul.Mesh.Http.Http2;
+
+/// <summary>Limits and timeouts of an <see cref="Http2ServerConnection"/>. Timeouts may be infinite, and expire up to a second late.</summary>
+public sealed record Http2ServerOptions
+{
+    /// <summary>SETTINGS_MAX_CONCURRENT_STREAMS. Twice as many handlers may run, counting those whose streams were reset.</summary>
+    public required int MaxStreams { get; init; }
+
+    /// <summary>Bytes in the names and values of a head or of trailers. More gets 431; over twice as much ends the connection.</summary>
+    public required int MaxHeadBytes { get; init; }
+
+    /// <summary>Bytes in the method, scheme, authority and path. More gets 414.</summary>
+    public required int MaxRequestLineBytes { get; init; }
+
+    /// <summary>Fields in a head, pseudo-headers included. More get 431.</summary>
+    public required int MaxHeaderCount { get; init; }
+
+    /// <summary>How long a connection without streams stays open.</summary>
+    public required TimeSpan IdleTimeout { get; init; }
+
+    /// <summary>How long the client has for its preface, and for the CONTINUATION frames of a header block.</summary>
+    public required TimeSpan HeadTimeout { get; init; }
+
+    /// <summary>How long the client may be silent before it is sent a PING.</summary>
+    public TimeSpan KeepAlivePingDelay { get; init; } = TimeSpan.FromSeconds(15);
+
+    /// <summary>How long it may stay silent after that.</summary>
+    public TimeSpan KeepAlivePingTimeout { get; init; } = TimeSpan.FromSeconds(5);
+
+    /// <summary>Unread bytes per stream; at least 65,535. The default is enough for a client on the same host.</summary>
+    public int StreamWindow { get; init; } = 256 * 1024;
+
+    /// <summary>Unread bytes per connection; at least 65,535. By default it takes 128 stalled uploads to block the others.</summary>
+    public int ConnectionWindow { get; init; } = 32 * 1024 * 1024;
+}
