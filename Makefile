@@ -76,7 +76,7 @@ fuzz-dns: ## fuzz the DNS decoder (N=1000000 SEED=1)
 corpus: ## run external Raft scripts and client histories (DIR, default KONSUL_CORPUS or ../shared/corpus)
 	@eng/corpus.sh $(if $(DIR),"$(DIR)")
 
-bench: ## benchmark the proxy against HAProxy, nginx and Caddy
+bench: ## benchmark the proxy against HAProxy and list the performance goals
 	@eng/bench.sh
 
 bench-cluster: ## benchmark three servers: against etcd, failover, large state

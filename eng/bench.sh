@@ -11,7 +11,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 export PATH=$PATH:/usr/sbin:/sbin
 
-declare -A package=([haproxy]=haproxy [nginx]=nginx-light [wrk]=wrk [h2load]=nghttp2-client [openssl]=openssl)
+declare -A package=([haproxy]=haproxy [nginx]=nginx-light [wrk]=wrk [h2load]=nghttp2-client [openssl]=openssl [ip]=iproute2)
 [[ "${PAIRS:-}" == *caddy* ]] && package[caddy]=caddy
 [ -n "${PROFILE:-}" ] && package[perf]=linux-perf
 ulimit -n "$(ulimit -Hn)"

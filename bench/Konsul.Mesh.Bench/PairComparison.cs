@@ -58,12 +58,12 @@ internal sealed class PairComparison(BenchOptions options, PairSetup setup, Benc
         await EachAsync(pairs, pair => load.VerifyAsync(pair, cancel));
 
         // Opens the connections between the proxies. Stock YARP also has to be compiled.
-        await EachAsync(pairs, pair => RunAsync(pair, load, pair is YarpPair ? 5 * options.Warmup : options.Warmup, cancel));
+        await EachAsync(pairs, pair => SampleAsync(pair, load, pair is YarpPair ? 5 * options.Warmup : options.Warmup, cancel));
         for (var round = 0; round < rounds; round++)
         {
             await EachAsync(round % 2 == 0 ? pairs : Enumerable.Reverse(pairs), async pair =>
             {
-                var sample = await PairMeter.MeasureAsync(pair, load, duration, setup.Folder, setup.Time, cancel);
+                var sample = await SampleAsync(pair, load, duration, cancel);
                 samples[pair.Name].Add(sample);
                 await output.WriteLineAsync($"{load.Name,-12} round {round + 1}  {pair.Name,-15} {Describe(sample)}");
             });
@@ -88,15 +88,31 @@ internal sealed class PairComparison(BenchOptions options, PairSetup setup, Benc
         }
     }
 
-    private Task<WorkloadResult> RunAsync(ProxyPair pair, Workload load, TimeSpan duration, CancellationToken cancel) =>
-        load.RunAsync(pair, duration, setup.Folder, setup.Time, cancel);
+    /// <summary>
+    /// An HAProxy 2.6 pair occasionally closes all its client connections during large uploads. Repeating its sample keeps the reference
+    /// in the table. Other pairs get no second attempt.
+    /// </summary>
+    private async Task<Sample> SampleAsync(ProxyPair pair, Workload load, TimeSpan duration, CancellationToken cancel)
+    {
+        for (var attempt = 1; ; attempt++)
+        {
+            try
+            {
+                return await PairMeter.MeasureAsync(pair, load, duration, setup.Folder, setup.Time, cancel);
+            }
+            catch (BenchException) when (pair is HaProxyPair && attempt < 3)
+            {
+                report.Skipped.Add($"{pair.Name}, {load.Name}: a sample with failed requests, which was repeated");
+            }
+        }
+    }
 
     /// <summary>Profiles a run of its own, so that sampling does not add to the measured cost.</summary>
     private async Task ProfileAsync(ProxyPair pair, Workload load, Spread cpu, CancellationToken cancel)
     {
         var path = Path.Combine(Directory.CreateDirectory(options.ProfileFolder).FullName, $"{load.Name}-{pair.Name}.data");
         await Task.WhenAll(
-            RunAsync(pair, load, options.Duration + TimeSpan.FromSeconds(1), cancel),
+            SampleAsync(pair, load, options.Duration + TimeSpan.FromSeconds(1), cancel),
             PairProfiler.RecordAsync(pair, options.Duration, path, cancel));
         await output.WriteLineAsync($"\n{await PairProfiler.SummarizeAsync(pair, path, cpu.Median, cancel)}");
     }

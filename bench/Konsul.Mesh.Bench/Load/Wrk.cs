@@ -5,7 +5,8 @@ namespace Konsul.Mesh.Bench.Load;
 internal static class Wrk
 {
     /// <summary>Requests one address; any error is a failure.</summary>
-    public static async Task<WrkResult> RunAsync(Uri address, int connections, TimeSpan duration, CancellationToken cancel, params string[] more) =>
+    public static async Task<WrkResult> RunAsync(
+        Uri address, int connections, TimeSpan duration, CancellationToken cancel, params string[] more) =>
         WrkResult.Parse(await ReportAsync([.. more, address.ToString()], connections, duration, cancel));
 
     /// <summary>Sends the requests of a file in the format of <c>requests.lua</c> to 127.0.0.1, whatever the address's host.</summary>
@@ -13,7 +14,8 @@ internal static class Wrk
     public static async Task<WrkResult> ReplayAsync(
         Uri address, int connections, TimeSpan duration, string requests, double errorShare, CancellationToken cancel)
     {
-        string[] arguments = ["--timeout", "30s", "-s", Path.Combine(AppContext.BaseDirectory, "requests.lua"), address.ToString(), requests];
+        string[] arguments =
+            ["--timeout", "30s", "-s", Path.Combine(AppContext.BaseDirectory, "requests.lua"), address.ToString(), requests];
         return WrkResult.Parse(await ReportAsync(arguments, connections, duration, cancel), errorShare);
     }
 

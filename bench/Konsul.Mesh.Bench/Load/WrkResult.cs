@@ -11,11 +11,14 @@ internal sealed partial record WrkResult(long Requests, double RequestsPerSecond
     public static WrkResult Parse(string report, double errorShare = 0)
     {
         var requests = long.Parse(Find(TotalLine(), report), CultureInfo.InvariantCulture);
-        var errors = ErrorLine().Match(report) is { Success: true } line ? long.Parse(line.Groups[1].Value, CultureInfo.InvariantCulture) : 0;
+        var errors = ErrorLine().Match(report) is { Success: true } line
+            ? long.Parse(line.Groups[1].Value, CultureInfo.InvariantCulture)
+            : 0;
 
         // A run ends anywhere in a cycle of mixed requests.
         var tolerance = errorShare is 0 or 1 ? 0 : 15;
-        if (requests == 0 || report.Contains("Socket errors:", StringComparison.Ordinal) || Math.Abs(errors - (errorShare * requests)) > tolerance)
+        if (requests == 0 || report.Contains("Socket errors:", StringComparison.Ordinal)
+            || Math.Abs(errors - (errorShare * requests)) > tolerance)
         {
             throw new BenchException($"requests failed under load: {report}");
         }

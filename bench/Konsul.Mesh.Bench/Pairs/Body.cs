@@ -12,7 +12,8 @@ internal sealed record Body(string Name, string Path, byte[] Bytes)
     public static readonly Body Huge = new("100 KB", "/huge", Pattern(100 * 1024));
 
     /// <summary>The response to any request under its path, sent after the request body has been read.</summary>
-    public static readonly Body Api = new("JSON", "/api/", [.. "{\"id\":48213,\"status\":\"shipped\",\"note\":\""u8, .. Pattern(470), .. "\"}"u8]);
+    public static readonly Body Api =
+        new("JSON", "/api/", [.. "{\"id\":48213,\"status\":\"shipped\",\"note\":\""u8, .. Pattern(470), .. "\"}"u8]);
 
     /// <summary>Sent with status 500.</summary>
     public static readonly Body Error = new("error", "/api/error", """{"error":"the order database is unavailable"}"""u8.ToArray());

@@ -16,7 +16,7 @@ internal sealed record GrpcApp(ChildProcess Process, int Port) : IAsyncDisposabl
     public const string UnaryPath = "/bench.Echo/Unary";
     public const string StreamPath = "/bench.Echo/Stream";
 
-    /// <summary>The process neither recompiles nor spins, so that it takes little CPU from the proxies, and the same in every round.</summary>
+    /// <summary>The process neither recompiles nor spins, so that its CPU use is low and the same in every round.</summary>
     public static async Task<GrpcApp> StartAsync(TimeProvider time, CancellationToken cancel)
     {
         var (port, readyPort) = (FreePort.Next(), FreePort.Next());
@@ -25,7 +25,8 @@ internal sealed record GrpcApp(ChildProcess Process, int Port) : IAsyncDisposabl
             ("DOTNET_TieredCompilation", "0"), ("DOTNET_PROCESSOR_COUNT", "1"), ("DOTNET_ThreadPool_UnfairSemaphoreSpinLimit", "0"));
         try
         {
-            await Http.WaitForAsync(process, new Uri($"http://127.0.0.1:{readyPort}{Body.Small.Path}"), TimeSpan.FromSeconds(30), time, cancel);
+            var ready = new Uri($"http://127.0.0.1:{readyPort}{Body.Small.Path}");
+            await Http.WaitForAsync(process, ready, TimeSpan.FromSeconds(30), time, cancel);
             return new GrpcApp(process, port);
         }
         catch

@@ -17,6 +17,9 @@ internal sealed class HaProxyPair : PeerPair
           tune.bufsize 32768
         """;
 
+    /// <summary>Pools freed buffers instead of returning them to malloc, and turns off the debugging tags of Debian's build.</summary>
+    private const string PoolTuning = "-dMglobal,no-tag";
+
     private const string Tuned = "tuned";
     private readonly string _hop;
 
@@ -24,8 +27,8 @@ internal sealed class HaProxyPair : PeerPair
 
     public override string Name => $"haproxy-{_hop}";
 
-    public override string Settings => "1 process x nbthread 1 per side, http-reuse always, TLS session cache off, "
-        + (_hop == Tuned ? "edge-triggered polling, HTTP/2 windows of 1 MiB, buffers of 32 KiB" : "otherwise default settings");
+    public override string Settings => "1 process x nbthread 1 per side, http-reuse always, idle connections kept, TLS session cache off, "
+        + (_hop == Tuned ? $"edge-triggered polling, HTTP/2 windows of 1 MiB, buffers of 32 KiB, {PoolTuning}" : "otherwise default settings");
 
     public override string HopProtocol => _hop switch
     {
@@ -125,6 +128,7 @@ internal sealed class HaProxyPair : PeerPair
             {sections}
 
             """);
-        return ChildProcess.Start($"haproxy {side}", "haproxy", ["-db", "-q", "-f", path]);
+        return ChildProcess.Start(
+            $"haproxy {side}", "haproxy", ["-db", "-q", .. hop == Tuned ? [PoolTuning] : Array.Empty<string>(), "-f", path]);
     }
 }

@@ -6,7 +6,7 @@ namespace Konsul.Mesh.Bench.Pairs;
 /// <summary>The app behind every pair: one nginx worker that answers static bodies. Its CPU is counted for no pair.</summary>
 internal sealed class NginxApp : IAsyncDisposable
 {
-    /// <summary>Makes <see cref="Body.Api"/> return what the app received: the <c>request</c>, or the <c>headers</c> a gateway edits.</summary>
+    /// <summary>Makes the app return what it received: the <c>request</c>, or the <c>headers</c> that a gateway edits.</summary>
     public const string EchoHeader = "X-Bench-Echo";
 
     private const string EditedHeaders =

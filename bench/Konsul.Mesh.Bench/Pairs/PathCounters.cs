@@ -17,7 +17,8 @@ internal sealed partial record PathCounters(IReadOnlyDictionary<string, double> 
             : throw new BenchException("outlier detection ejected the app");
 
         Dictionary<string, double> Of(string name) => Add(series.Where(m => m.Groups["name"].Value == name)
-            .Select(m => KeyValuePair.Create(m.Groups["label"].Value, double.Parse(m.Groups["value"].Value, CultureInfo.InvariantCulture))));
+            .Select(m => KeyValuePair.Create(
+                m.Groups["label"].Value, double.Parse(m.Groups["value"].Value, CultureInfo.InvariantCulture))));
     }
 
     public static PathCounters Sum(IReadOnlyList<PathCounters> all) =>
@@ -28,13 +29,15 @@ internal sealed partial record PathCounters(IReadOnlyDictionary<string, double> 
     /// <summary>The fast path's share of the requests, followed by the share of each fallback reason.</summary>
     public override string ToString()
     {
-        var reasons = Fallbacks.OrderByDescending(f => f.Value).Select(f => FormattableString.Invariant($"{f.Key} {Percent(f.Value):0.0#}%"));
+        var reasons = Fallbacks.OrderByDescending(f => f.Value)
+            .Select(f => FormattableString.Invariant($"{f.Key} {Percent(f.Value):0.0#}%"));
         return FormattableString.Invariant($"{FastPercent:0.0}%") + (Fallbacks.Count == 0 ? "" : $" ({string.Join(", ", reasons)})");
     }
 
     private double Percent(double requests) => 100 * requests / Math.Max(1, Lanes.Values.Sum());
 
-    private static Dictionary<string, double> Subtract(IReadOnlyDictionary<string, double> from, IReadOnlyDictionary<string, double> counts) =>
+    private static Dictionary<string, double> Subtract(
+        IReadOnlyDictionary<string, double> from, IReadOnlyDictionary<string, double> counts) =>
         Add(from.Concat(counts.Select(c => KeyValuePair.Create(c.Key, -c.Value))));
 
     private static Dictionary<string, double> Add(IEnumerable<KeyValuePair<string, double>> counts) =>

@@ -34,7 +34,7 @@ internal static class MarkdownWriter
             MarkdownTable.WriteFigures(text, report.Figures);
         }
 
-        text.Append("\n## Goals\n\n");
+        text.Append("\n## Goals\n\n* Values without a unit are ratios to HAProxy.\n");
         foreach (var skipped in report.Skipped)
         {
             text.Append(Plain, $"* skipped: {skipped}\n");
@@ -45,7 +45,7 @@ internal static class MarkdownWriter
             text.Append(Plain, $"* **failed**, not measured: {failed}\n");
         }
 
-        text.Append(Plain, $"{(report.Skipped.Count + report.Failed.Count > 0 ? "\n" : "")}Values without a unit are ratios to HAProxy.\n\n");
+        text.Append('\n');
         MarkdownTable.Write(text, ["measurement", "median (min-max)", "goal", "result"], report.Goals.Select(Cells));
         return text.ToString();
     }

@@ -18,7 +18,8 @@ internal static class RowBuilder
 
         Spread Of(Func<Sample, double> value) => Spread.Of(own.Select(value));
 
-        Spread? Ratio(Func<Sample, double> value) => reference is null ? null : Spread.Of(own.Zip(reference, (a, b) => value(a) / value(b)));
+        Spread? Ratio(Func<Sample, double> value) =>
+            reference is null ? null : Spread.Of(own.Zip(reference, (a, b) => value(a) / value(b)));
 
         PathReport? Paths(Func<Sample, ProxySample> side) => own.Select(s => side(s).Paths).OfType<PathCounters>().ToArray() is [_, ..] all
             ? new PathReport(Spread.Of(all.Select(p => p.FastPercent)), PathCounters.Sum(all))

@@ -37,7 +37,8 @@ internal static class FootprintFigures
         ];
     }
 
-    private static async Task<FigureRow[]> BusyAsync(PairFigures pairs, int connections, int rounds, TimeSpan duration, CancellationToken cancel)
+    private static async Task<FigureRow[]> BusyAsync(
+        PairFigures pairs, int connections, int rounds, TimeSpan duration, CancellationToken cancel)
     {
         var load = WorkloadCatalog.Get("get", connections);
         List<(double, double)> samples = [];

@@ -23,9 +23,9 @@ internal static class IngressProbe
                 pair.Outbound.ThrowIfExited();
                 using var routed = await SendAsync(version, MeshCertificates.ServerName);
                 using var unknown = await SendAsync(version, "unknown.bench.internal");
-                var seen = await routed.Content.ReadAsStringAsync(cancel);
+                var (seen, headers) = (await routed.Content.ReadAsStringAsync(cancel), routed.Headers);
                 return seen != "for=127.0.0.1 proto=https real-ip= gateway=edge baggage=" ? $"the app received {seen}"
-                    : !routed.Headers.Contains("strict-transport-security") || routed.Headers.Contains("server") ? $"headers {routed.Headers}"
+                    : !headers.Contains("strict-transport-security") || headers.Contains("server") ? $"response headers {headers}"
                     : unknown.StatusCode != HttpStatusCode.NotFound ? $"status {(int)unknown.StatusCode} for an unknown host"
                     : null;
             }, deadline, time, cancel);

@@ -32,7 +32,9 @@ internal static class AppData
 
     /// <summary>The metadata of a gRPC call; with the four pseudo-headers, a dozen fields.</summary>
     public static string[] GrpcHeaders() =>
-        ["content-type: application/grpc", "te: trailers", "user-agent: grpc-go/1.70.0", "grpc-accept-encoding: gzip", .. Headers(0).Take(4)];
+    [
+        "content-type: application/grpc", "te: trailers", "user-agent: grpc-go/1.70.0", "grpc-accept-encoding: gzip", .. Headers(0).Take(4),
+    ];
 
     /// <summary>A JSON document of exactly <paramref name="length"/> bytes, or nothing for 0.</summary>
     public static byte[] Json(int length) =>

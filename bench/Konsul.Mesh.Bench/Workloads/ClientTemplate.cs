@@ -18,7 +18,8 @@ internal sealed record ClientTemplate(
     private const int MinHeaders = 12;
     private const int ChunkBytes = 16 * 1024;
 
-    public static readonly ClientTemplate Curl = new("curl", [Host, "User-Agent: curl/7.88.1", "Accept: */*", "{app}", "{type}", "{length}"]);
+    public static readonly ClientTemplate Curl =
+        new("curl", [Host, "User-Agent: curl/7.88.1", "Accept: */*", "{app}", "{type}", "{length}"]);
 
     public static readonly IReadOnlyList<ClientTemplate> All =
     [

@@ -29,7 +29,8 @@ internal static class RequestProbe
         var token = request.Headers.Single(h => h.StartsWith("authorization:", StringComparison.OrdinalIgnoreCase)).Split(": ")[1];
         if (echo != $"{request.Method} {request.Target} {token} {Encoding.ASCII.GetString(request.Body)}")
         {
-            throw new BenchException($"the app did not receive {request.Method} {request.Target} as sent: {echo[..Math.Min(echo.Length, 200)]}");
+            throw new BenchException(
+                $"the app did not receive {request.Method} {request.Target} as sent: {echo[..Math.Min(echo.Length, 200)]}");
         }
     }
 

@@ -34,5 +34,6 @@ internal abstract record Workload(string Name)
 
     /// <param name="folder">For temporary files.</param>
     /// <exception cref="BenchException">A request failed.</exception>
-    public abstract Task<WorkloadResult> RunAsync(ProxyPair pair, TimeSpan duration, string folder, TimeProvider time, CancellationToken cancel);
+    public abstract Task<WorkloadResult> RunAsync(
+        ProxyPair pair, TimeSpan duration, string folder, TimeProvider time, CancellationToken cancel);
 }

@@ -78,7 +78,8 @@ internal static class WorkloadCatalog
     private static Http1Workload Upload(int kilobytes) =>
         Component($"upload-{kilobytes}KB", i => ClientTemplate.Curl.Create(i, UploadTarget, kilobytes * KB));
 
-    private static Http1Workload Component(string name, Func<int, RawRequest> create) => Cycle(name, Connections, create) with { IsBrief = true };
+    private static Http1Workload Component(string name, Func<int, RawRequest> create) =>
+        Cycle(name, Connections, create) with { IsBrief = true };
 
     private static Http1Workload Cycle(string name, int connections, Func<int, RawRequest> create) =>
         new(name, connections, () => Enumerable.Range(0, 16).Select(create));
@@ -86,7 +87,7 @@ internal static class WorkloadCatalog
     private static Http1Workload Bare(int connections, string kind, Body response, int bodyBytes = 0, params string[] extra)
     {
         var body = AppData.Json(bodyBytes);
-        return new($"{connections}x{kind}", connections, () =>
-            [new RawRequest(bodyBytes > 0 ? "POST" : "GET", response.Path, [$"Host: {MeshCertificates.ServerName}", .. extra], body, body)]);
+        string[] headers = [$"Host: {MeshCertificates.ServerName}", .. extra];
+        return new($"{connections}x{kind}", connections, () => [new(bodyBytes > 0 ? "POST" : "GET", response.Path, headers, body, body)]);
     }
 }
