@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Security;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Proxy.Core.Configuration;
+using Konsul.Mesh.Proxy.Core.Forwarding.Http2;
 using Konsul.Mesh.Proxy.Core.Forwarding.Kestrel;
 using Konsul.Mesh.Proxy.Core.Forwarding.Tcp;
 using Konsul.Mesh.Proxy.Core.Listeners;
@@ -49,7 +50,7 @@ internal sealed class OutboundHandler(
         }
 
         var protocol = await ProtocolOfAsync(declared, LoopAffinity.Stay(client)).ConfigureAwait(false);
-        if (protocol != DetectedProtocol.Http1)
+        if (protocol == DetectedProtocol.Unknown || (protocol == DetectedProtocol.Http2 && !BypassesKestrel(model)))
         {
             await LoopAffinity.Spread(client);
         }
@@ -144,18 +145,29 @@ internal sealed class OutboundHandler(
     private Task ServeHttpAsync(ListenerState listener, SocketStream client, Stream stream, bool isHttp2, IPEndPoint? destination,
         PendingConnections.Entry pending, Stream? input = null)
     {
+        if (isHttp2 && BypassesKestrel(listener.Model))
+        {
+            var socket = new Http2Socket(LoopAffinity.Stay(client), input);
+            return http.ServeAsync(socket, CreateState(socket.Abort), lane);
+        }
+
         var id = string.Create(CultureInfo.InvariantCulture, $"out-{Interlocked.Increment(ref _lastId)}");
         var isFromOutside = listener.Model.Ingress is not null;
         var guarded = isHttp2 && isFromOutside
             ? new FloodGuardStream(input ?? stream, new Http2FloodGuard(options, time), bounds.Floods)
             : input;
         var connection = new StreamConnection(client, stream, id, isHttp2, time, guarded);
-        var state = new ConnectionState(listener, connection.RemoteEndPoint, isHttp: true, connection.Abort)
+        var state = CreateState(connection.Abort);
+        return http.ServeAsync(connection, state, isHttp2, isFromOutside || !listener.Model.Exposed.IsEmpty ? null : lane);
+
+        ConnectionState CreateState(Action abort) => new(listener, client.RemoteEndPoint, isHttp: true, abort)
         {
             Pending = pending,
             Destination = destination,
             ServerName = (stream as SslStream)?.TargetHostName,
         };
-        return http.ServeAsync(connection, state, isHttp2, isFromOutside || !listener.Model.Exposed.IsEmpty ? null : lane);
     }
+
+    /// <summary>Whether a listener's HTTP/2 is served on the event loop. Clients that are not the local app always get Kestrel's.</summary>
+    private bool BypassesKestrel(ListenerModel model) => options.FastestLane == Lane.Fast && model is { Ingress: null, Exposed.IsEmpty: true };
 }

@@ -1,26 +1,20 @@
 using Konsul.Mesh.Proxy.Core.AccessLogs;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
+using Konsul.Mesh.Proxy.Core.Forwarding.Http2;
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
-using Konsul.Mesh.Proxy.Core.HttpRules;
 using Konsul.Mesh.Proxy.Core.Listeners;
 using Konsul.Mesh.Proxy.Core.Requests;
 using Konsul.Mesh.Transport.Connections;
-using Konsul.Mesh.Transport.Loops;
 using Konsul.Mesh.Transport.Mux;
-using Microsoft.AspNetCore.Connections;
-using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Hosting.Server;
-using Microsoft.AspNetCore.Http.Features;
-using Microsoft.AspNetCore.Server.Kestrel.Core;
-using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Options;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Kestrel;
 
 /// <summary>
-/// One Kestrel server for all listeners. It owns no sockets: handlers pass it connections that are already accepted and decrypted.
+/// The HTTP server of all listeners. Handlers pass it connections that are already accepted and decrypted; it dispatches them to the fast
+/// path, the HTTP/2 host or Kestrel, and drains them when the proxy stops.
 /// </summary>
 internal sealed class KestrelHost : IAsyncDisposable
 {
@@ -32,11 +26,8 @@ internal sealed class KestrelHost : IAsyncDisposable
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(10);
 
-    /// <summary>More than a sidecar adds to a request, pseudo headers of HTTP/2 included.</summary>
-    private const int OwnFields = 16;
-    private readonly VirtualListenerFactory _transport = new();
-    private readonly ServiceProvider _services = new ServiceCollection().BuildServiceProvider();
-    private readonly KestrelServer _server;
+    private readonly EmbeddedKestrel _kestrel;
+    private readonly Http2Host _http2;
     private readonly ProxyEngineOptions _options;
     private readonly DrainState _drain;
     private readonly PendingConnections _pending;
@@ -60,49 +51,15 @@ internal sealed class KestrelHost : IAsyncDisposable
         ILoggerFactory loggers)
     {
         (_options, _drain, _pending, _reporter, _time) = (options, drain, pending, reporter, time);
-
-        // Else a line may end with LF alone, which others take for a part of it.
-        AppContext.SetSwitch("Microsoft.AspNetCore.Server.Kestrel.DisableHttp1LineFeedTerminators", true);
-        var kestrel = new KestrelServerOptions
-        {
-            AddServerHeader = false,
-
-            // Foreign HTTP/2 peers name the scheme of the hop (https), our own that of the app (http).
-            AllowAlternateSchemes = true,
-            AllowSynchronousIO = false,
-            ApplicationServices = _services,
-            RequestHeaderEncodingSelector = static _ => System.Text.Encoding.Latin1,
-            ResponseHeaderEncodingSelector = static _ => System.Text.Encoding.Latin1,
-        };
-        var limits = kestrel.Limits;
-        limits.KeepAliveTimeout = options.ClientKeepAlive;
-        limits.MaxRequestBodySize = null;
-        limits.MaxRequestLineSize = Math.Min(options.MaxRequestHeadBytes, options.MaxRequestLineBytes);
-
-        // What a sidecar takes of its app must not be too much for the next one, where HTTP/2 counts the request line, too, and 32 bytes more for each field.
-        limits.MaxRequestHeaderCount = options.MaxRequestHeaderCount + OwnFields;
-        limits.MaxRequestHeadersTotalSize = options.MaxRequestHeadBytes + limits.MaxRequestLineSize + (32 * limits.MaxRequestHeaderCount);
-
-        // Slow clients and servers are the application's affair: streams, long polls.
-        limits.MinRequestBodyDataRate = null;
-        limits.MinResponseDataRate = null;
-        limits.RequestHeadersTimeout = options.RequestHeadTimeout;
-        limits.Http2.InitialConnectionWindowSize = 4 * 1024 * 1024;
-        limits.Http2.InitialStreamWindowSize = 1024 * 1024;
-        limits.Http2.KeepAlivePingDelay = TimeSpan.FromSeconds(15);
-        limits.Http2.KeepAlivePingTimeout = TimeSpan.FromSeconds(5);
-
-        // A longer field is no refused request but the end of the connection, with all others on it.
-        limits.Http2.MaxRequestHeaderFieldSize = limits.MaxRequestHeadersTotalSize;
-        limits.Http2.MaxStreamsPerConnection = options.MaxStreamsPerConnection;
-        kestrel.ConfigureEndpointDefaults(listen => listen.Use(next => connection => AroundAsync(connection, next)));
-        kestrel.Listen(VirtualEndPoint.Http1, listen => listen.Protocols = HttpProtocols.Http1);
-        kestrel.Listen(VirtualEndPoint.Http2, listen => listen.Protocols = HttpProtocols.Http2);
-        _server = new KestrelServer(Options.Create(kestrel), _transport, loggers);
+        _kestrel = new EmbeddedKestrel(options, time, loggers, _closing.Token);
+        _http2 = new Http2Host(options, time, loggers.CreateLogger<Http2Host>());
     }
 
-    public Task StartAsync(IHttpApplication<RequestContext> application, CancellationToken cancellation) =>
-        _server.StartAsync(application, cancellation);
+    public Task StartAsync(IHttpApplication<RequestContext> application, CancellationToken cancellation)
+    {
+        _http2.Start(application);
+        return _kestrel.StartAsync(application, cancellation);
+    }
 
     /// <summary>Completes when the connection is over.</summary>
     /// <param name="connection">Owned.</param>
@@ -120,19 +77,16 @@ internal sealed class KestrelHost : IAsyncDisposable
         connection.Interceptor = lane;
         if (!_closing.IsCancellationRequested && (lane is null || await NeedsKestrelAsync(connection).ConfigureAwait(false)))
         {
-            using var affinity = new ConnectionAffinity(_time);
-            connection.Features.Set(state);
-            connection.Features.Set(affinity);
-            connection.Transport = isHttp2 ? connection : new RequestLineReader(connection);
-            if ((isHttp2 ? _transport.Http2 : _transport.Http1).TryHand(connection))
-            {
-                await connection.Done.ConfigureAwait(false);
-                return;
-            }
+            await _kestrel.ServeAsync(connection, state, isHttp2).ConfigureAwait(false);
+            return;
         }
 
         await connection.DisposeAsync().ConfigureAwait(false);
     }
+
+    /// <summary>Serves an HTTP/2 connection of the local app, without Kestrel, until it is over.</summary>
+    public Task ServeAsync(Http2Socket socket, ConnectionState state, FastPathUpstream upstream) =>
+        _http2.ServeAsync(socket, state, upstream, _closing.Token);
 
     /// <summary>Carries a peer's link, whose streams come one by one, until it is over. Its peer is told when the engine stops.</summary>
     public async Task ServeAsync(MuxConnection link)
@@ -174,7 +128,7 @@ internal sealed class KestrelHost : IAsyncDisposable
         await _closing.CancelAsync().ConfigureAwait(false);
         await WhileAsync(() => _fastPathOnly.Count > 0).ConfigureAwait(false);
         await _aborting.CancelAsync().ConfigureAwait(false);
-        await _server.StopAsync(limit).ConfigureAwait(false);
+        await Task.WhenAll(_kestrel.StopAsync(limit), _http2.StopAsync(limit)).ConfigureAwait(false);
 
         async Task WhileAsync(Func<bool> waits)
         {
@@ -207,20 +161,6 @@ internal sealed class KestrelHost : IAsyncDisposable
         }
     }
 
-    /// <summary>Around each connection of Kestrel, which begins them on the thread pool.</summary>
-    private async Task AroundAsync(ConnectionContext connection, ConnectionDelegate serve)
-    {
-        // Else its first request would open links and connections for another loop than all later ones need.
-        await new LoopSwitch(((StreamConnection)connection).Loop);
-
-        // Kestrel would close it only when it stops, which waits for the fast path's last request. It is told once it has begun to read: a
-        // request that the fast path has sent already would else be lost.
-        var lifetime = connection.Features.GetRequiredFeature<IConnectionLifetimeNotificationFeature>();
-        var serving = serve(connection);
-        using var closing = _closing.Token.UnsafeRegister(static l => ((IConnectionLifetimeNotificationFeature)l!).RequestClose(), lifetime);
-        await serving.ConfigureAwait(false);
-    }
-
     private void LeaveLinks()
     {
         MuxConnection[] links;
@@ -238,7 +178,6 @@ internal sealed class KestrelHost : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await StopAsync(new CancellationToken(canceled: true)).ConfigureAwait(false);
-        _server.Dispose();
-        await _services.DisposeAsync().ConfigureAwait(false);
+        await _kestrel.DisposeAsync().ConfigureAwait(false);
     }
 }

@@ -25,14 +25,18 @@ internal sealed class InformationalResponseWriter : IInformationalResponseWriter
     private InformationalResponseWriter(StreamConnection connection, int stream) => (_connection, _stream) = (connection, stream);
 
     /// <returns>Null for a client that cannot take any.</returns>
-    public static InformationalResponseWriter? To(HttpContext http) =>
-        http.Features.Get<StreamConnection>() is not { } connection || http.Request.Protocol is not ("HTTP/1.1" or "HTTP/2") ? null
+    public static IInformationalResponseWriter? To(HttpContext http) =>
+        http.Features.Get<IInformationalResponseWriter>() is { } native ? native
+            : http.Features.Get<StreamConnection>() is not { } connection || http.Request.Protocol is not ("HTTP/1.1" or "HTTP/2") ? null
             : new InformationalResponseWriter(connection, http.Features.Get<IHttp2StreamIdFeature>()?.StreamId ?? 0);
+
+    /// <summary>The fields of an upstream's 1xx response that its client may see.</summary>
+    public static IEnumerable<HeaderField> Forwardable(IEnumerable<HeaderField> fields) =>
+        fields.Where(f => !HttpSyntax.IsFraming(f.Name) && !f.Name.Equals(HeaderRules.ResponseFlags, StringComparison.OrdinalIgnoreCase));
 
     public ValueTask SendAsync(int status, IEnumerable<HeaderField> fields)
     {
-        var passed = fields.Where(f =>
-            !HttpSyntax.IsFraming(f.Name) && !f.Name.Equals(HeaderRules.ResponseFlags, StringComparison.OrdinalIgnoreCase));
+        var passed = Forwardable(fields);
         var bytes = _stream == 0 ? Text(status, passed) : Frame(_stream, status, passed);
         return bytes.Length <= FrameHeader.Size + FrameHeader.MaxLength ? _connection.InterjectAsync(bytes) : ValueTask.CompletedTask;
     }

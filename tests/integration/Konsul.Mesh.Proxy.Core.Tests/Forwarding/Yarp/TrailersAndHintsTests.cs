@@ -1,4 +1,6 @@
+using Konsul.Mesh.Http.Hpack;
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Proxy.Core.Tests.Http.Hpack;
 using Konsul.Mesh.Proxy.Core.Tests.Http.Http1;
 using Konsul.Mesh.Proxy.Core.Tests.Http.Http2;
 using Konsul.Mesh.TestKit;
@@ -93,7 +95,7 @@ public sealed class TrailersAndHintsTests : IAsyncLifetime
             }
         }
 
-        Assert.Equal([8, 3, .. "103"u8, .. Http2Wire.Literal("link", "</a.css>; rel=preload")], heads[0]);
+        Assert.Equal([":status: 103", "link: </a.css>; rel=preload"], HpackDecoderTests.Lines(new HpackDecoder(1024).Decode(heads[0])));
         Assert.Equal(0x88, heads[1][0]);
     }
 

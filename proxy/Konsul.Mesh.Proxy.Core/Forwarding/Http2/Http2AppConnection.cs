@@ -1,0 +1,64 @@
+using Konsul.Mesh.Http.Http2;
+using Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
+using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
+using Konsul.Mesh.Proxy.Core.Requests;
+using Microsoft.AspNetCore.Connections.Features;
+using Microsoft.AspNetCore.Hosting.Server;
+using Microsoft.Extensions.Logging;
+
+namespace Konsul.Mesh.Proxy.Core.Forwarding.Http2;
+
+/// <summary>One HTTP/2 connection from the local app, served on an event loop without Kestrel.</summary>
+internal sealed class Http2AppConnection : IConnectionLifetimeNotificationFeature, IDisposable
+{
+    private static readonly TimeSpan LingerTimeout = TimeSpan.FromSeconds(1);
+
+    private readonly Http2Socket _socket;
+    private readonly ConnectionState _state;
+    private readonly TimeProvider _time;
+    private readonly Http2ServerConnection _connection;
+    private readonly Http2Fallback _fallback;
+
+    public Http2AppConnection(
+        Http2Socket socket, ConnectionState state, FastPathUpstream upstream, IHttpApplication<RequestContext> application,
+        Http2ServerOptions options, TimeProvider time, ILogger log)
+    {
+        (_socket, _state, Upstream, _time) = (socket, state, upstream, time);
+        _fallback = new Http2Fallback(application, state, this, time, log);
+        _connection = new Http2ServerConnection(socket, options, time, Accept);
+    }
+
+    public FastPathUpstream Upstream { get; }
+
+    /// <summary>Canceled when the proxy drains.</summary>
+    public CancellationToken ConnectionClosedRequested { get; set; }
+
+    /// <summary>Completes when the connection is over and its last request has ended.</summary>
+    public async Task RunAsync()
+    {
+        var running = _connection.RunAsync();
+        using var closing = ConnectionClosedRequested.UnsafeRegister(static c => ((Http2AppConnection)c!).RequestClose(), this);
+        await running.ConfigureAwait(false);
+
+        // The connection still discards input. Closing with requests on their way would reset it, and the client might never see the
+        // GOAWAY that lets it retry them.
+        await _socket.InputEnded.WaitAsync(LingerTimeout, _time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    /// <summary>Sends GOAWAY. The connection ends after its last stream.</summary>
+    public void RequestClose() => _connection.Shutdown();
+
+    /// <summary>Aborts the connection if it is still open.</summary>
+    public void Dispose()
+    {
+        _socket.Abort();
+        _connection.Dispose();
+        _fallback.Dispose();
+    }
+
+    private void Accept(Http2ServerStream stream)
+    {
+        _state.Pending.Dispose();
+        _ = _fallback.RunAsync(stream, progress: null);
+    }
+}

@@ -1,0 +1,116 @@
+using System.Net;
+using Konsul.Mesh.Http.Http2;
+using Konsul.Mesh.Http.Messages;
+using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
+using Konsul.Mesh.Proxy.Core.Requests;
+using Microsoft.AspNetCore.Connections.Features;
+using Microsoft.AspNetCore.Hosting.Server;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+using Microsoft.Extensions.Logging;
+
+namespace Konsul.Mesh.Proxy.Core.Forwarding.Http2;
+
+/// <summary>Runs the general path on the streams of one HTTP/2 connection, in Kestrel's place.</summary>
+internal sealed class Http2Fallback(
+    IHttpApplication<RequestContext> application, ConnectionState state, IConnectionLifetimeNotificationFeature connection,
+    TimeProvider time, ILogger log) : IDisposable
+{
+    /// <summary>Includes the features that are added later, so that the collection never grows while an upload reads it.</summary>
+    private const int FeatureCapacity = 23;
+
+    private readonly ConnectionAffinity _affinity = new(time);
+
+    /// <summary>Serves the request and disposes the stream. Never throws.</summary>
+    /// <param name="stream">Nothing of its response has been written.</param>
+    /// <param name="progress">What the fast path has done for the request; null for nothing.</param>
+    public async Task RunAsync(Http2ServerStream stream, FastPathProgress? progress)
+    {
+        try
+        {
+            using var lifetime = new Http2LifetimeFeature(stream);
+            var response = new Http2ResponseFeature(stream, lifetime, time);
+            using var request = new Http2RequestFeature(stream, isResumed: progress is not null, response, lifetime);
+            var context = application.CreateContext(CreateFeatures(request, response, lifetime, progress));
+            var error = await ProcessAsync(context, response, lifetime).ConfigureAwait(false);
+            application.DisposeContext(context, error);
+        }
+        catch (Exception e)
+        {
+            LogUnhandled(e);
+        }
+        finally
+        {
+            stream.Dispose();
+        }
+    }
+
+    public void Dispose() => _affinity.Dispose();
+
+    private async ValueTask<Exception?> ProcessAsync(RequestContext context, Http2ResponseFeature response, Http2LifetimeFeature lifetime)
+    {
+        Exception? error = null;
+        try
+        {
+            await application.ProcessRequestAsync(context).ConfigureAwait(false);
+            if (!lifetime.IsAborted)
+            {
+                await response.CompleteAsync().ConfigureAwait(false);
+            }
+
+            await response.RunCompletedCallbacksAsync().ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is IOException or OperationCanceledException && lifetime.IsAborted)
+        {
+            // The client is gone.
+        }
+        catch (Exception e)
+        {
+            LogUnhandled(error = e);
+            response.Fail();
+        }
+
+        if (!response.HasStarted)
+        {
+            response.StatusCode = StatusCodes.Status499ClientClosedRequest;
+        }
+
+        return error;
+    }
+
+    private FeatureCollection CreateFeatures(
+        Http2RequestFeature request, Http2ResponseFeature response, Http2LifetimeFeature lifetime, FastPathProgress? progress) =>
+        new(FeatureCapacity)
+        {
+            [typeof(IHttpRequestFeature)] = request,
+            [typeof(IRequestBodyPipeFeature)] = request,
+            [typeof(IHttpRequestBodyDetectionFeature)] = request,
+            [typeof(IHttpRequestTrailersFeature)] = request,
+            [typeof(IHttpExtendedConnectFeature)] = request,
+            [typeof(IHttpResponseFeature)] = response,
+            [typeof(IHttpResponseBodyFeature)] = response,
+            [typeof(IHttpResponseTrailersFeature)] = response,
+            [typeof(IInformationalResponseWriter)] = response,
+            [typeof(IHttpRequestLifetimeFeature)] = lifetime,
+            [typeof(IFastPathHandoff)] = new Handoff(progress),
+            [typeof(IConnectionLifetimeNotificationFeature)] = connection,
+            [typeof(ConnectionState)] = state,
+            [typeof(ConnectionAffinity)] = _affinity,
+
+            // One for each request, because X-Forwarded-For may replace the address.
+            [typeof(IHttpConnectionFeature)] = new HttpConnectionFeature
+            {
+                RemoteIpAddress = (state.Remote as IPEndPoint)?.Address,
+                RemotePort = (state.Remote as IPEndPoint)?.Port ?? 0,
+                LocalIpAddress = state.Listener.Address.Address,
+                LocalPort = state.Listener.Address.Port,
+            },
+        };
+
+    private void LogUnhandled(Exception e) => log.LogError(e, "Listener {Listener}: unhandled request error", state.Listener.Model.Name);
+
+    private sealed class Handoff(FastPathProgress? progress) : IFastPathHandoff
+    {
+        public FastPathProgress? TakeProgress() => progress;
+    }
+}

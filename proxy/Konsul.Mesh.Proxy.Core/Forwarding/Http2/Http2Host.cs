@@ -1,0 +1,107 @@
+using Konsul.Mesh.Http.Http2;
+using Konsul.Mesh.Proxy.Core.Configuration;
+using Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
+using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
+using Konsul.Mesh.Proxy.Core.Requests;
+using Konsul.Mesh.Transport.Loops;
+using Microsoft.AspNetCore.Hosting.Server;
+using Microsoft.Extensions.Logging;
+
+namespace Konsul.Mesh.Proxy.Core.Forwarding.Http2;
+
+/// <summary>Serves the local app's HTTP/2 connections, and waits for them or aborts them when the proxy stops.</summary>
+internal sealed class Http2Host(ProxyEngineOptions options, TimeProvider time, ILogger log)
+{
+    /// <summary>More than a sidecar adds to a request, pseudo-headers included.</summary>
+    private const int OwnFields = 16;
+
+    /// <summary>How long aborted requests get to finish, so that they are still logged. Kestrel waits as long.</summary>
+    private static readonly TimeSpan AbortTimeout = TimeSpan.FromSeconds(1);
+
+    private readonly Http2ServerOptions _limits = LimitsOf(options);
+    private readonly TaskCompletionSource<IHttpApplication<RequestContext>> _application =
+        new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    private readonly Dictionary<Http2AppConnection, Task> _open = [];
+
+    /// <summary>The limits on HTTP clients, which Kestrel applies too.</summary>
+    public static Http2ServerOptions LimitsOf(ProxyEngineOptions options)
+    {
+        var line = Math.Min(options.MaxRequestHeadBytes, options.MaxRequestLineBytes);
+        var fields = options.MaxRequestHeaderCount + OwnFields;
+        return new Http2ServerOptions
+        {
+            MaxStreams = options.MaxStreamsPerConnection,
+            MaxRequestLineBytes = line,
+            MaxHeaderCount = fields,
+
+            // What one sidecar accepts must fit the next, where HTTP/2 also counts the request line and 32 bytes for each field.
+            MaxHeadBytes = options.MaxRequestHeadBytes + line + (32 * fields),
+            IdleTimeout = options.ClientKeepAlive,
+            HeadTimeout = options.RequestHeadTimeout,
+        };
+    }
+
+    /// <summary>Connections wait until this is called.</summary>
+    public void Start(IHttpApplication<RequestContext> application) => _application.SetResult(application);
+
+    /// <summary>Completes when the connection is over.</summary>
+    /// <param name="socket">Owned.</param>
+    /// <param name="state">Whose it is.</param>
+    /// <param name="upstream">Where the fast path sends its requests.</param>
+    /// <param name="closing">Starts a graceful shutdown.</param>
+    public async Task ServeAsync(Http2Socket socket, ConnectionState state, FastPathUpstream upstream, CancellationToken closing)
+    {
+        var application = await _application.Task.WaitAsync(closing).ConfigureAwait(false);
+
+        // The connection's timer belongs to the loop that creates it.
+        await new LoopSwitch(socket.Loop);
+        using var connection = new Http2AppConnection(socket, state, upstream, application, _limits, time, log)
+        {
+            ConnectionClosedRequested = closing,
+        };
+        var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        lock (_open)
+        {
+            if (closing.IsCancellationRequested)
+            {
+                return;
+            }
+
+            _open.Add(connection, ended.Task);
+        }
+
+        try
+        {
+            await connection.RunAsync().ConfigureAwait(false);
+        }
+        finally
+        {
+            lock (_open)
+            {
+                _open.Remove(connection);
+            }
+
+            ended.SetResult();
+        }
+    }
+
+    /// <summary>Called once the connections are closing. Aborts those that are still open at <paramref name="limit"/>.</summary>
+    public async Task StopAsync(CancellationToken limit)
+    {
+        KeyValuePair<Http2AppConnection, Task>[] open;
+        lock (_open)
+        {
+            open = [.. _open];
+        }
+
+        var ended = Task.WhenAll(open.Select(c => c.Value));
+        await ended.WaitAsync(limit).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        foreach (var (connection, _) in open.Where(c => !c.Value.IsCompleted))
+        {
+            connection.Dispose();
+        }
+
+        await ended.WaitAsync(AbortTimeout, TimeProvider.System, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+}

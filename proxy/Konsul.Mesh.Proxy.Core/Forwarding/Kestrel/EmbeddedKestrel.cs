@@ -1,0 +1,107 @@
+using Konsul.Mesh.Proxy.Core.Configuration;
+using Konsul.Mesh.Proxy.Core.Forwarding.Http2;
+using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
+using Konsul.Mesh.Proxy.Core.HttpRules;
+using Konsul.Mesh.Proxy.Core.Requests;
+using Konsul.Mesh.Transport.Connections;
+using Konsul.Mesh.Transport.Loops;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Connections.Features;
+using Microsoft.AspNetCore.Hosting.Server;
+using Microsoft.AspNetCore.Http.Features;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+
+namespace Konsul.Mesh.Proxy.Core.Forwarding.Kestrel;
+
+/// <summary>One Kestrel server for all listeners. It owns no sockets: it is handed connections that are accepted and decrypted.</summary>
+internal sealed class EmbeddedKestrel : IAsyncDisposable
+{
+    private readonly VirtualListenerFactory _transport = new();
+    private readonly ServiceProvider _services = new ServiceCollection().BuildServiceProvider();
+    private readonly KestrelServer _server;
+    private readonly TimeProvider _time;
+    private readonly CancellationToken _closing;
+
+    /// <summary>Once <paramref name="closing"/> is canceled, connections end after their current requests.</summary>
+    public EmbeddedKestrel(ProxyEngineOptions options, TimeProvider time, ILoggerFactory loggers, CancellationToken closing)
+    {
+        (_time, _closing) = (time, closing);
+
+        // Else a line may end with LF alone, which others take for a part of it.
+        AppContext.SetSwitch("Microsoft.AspNetCore.Server.Kestrel.DisableHttp1LineFeedTerminators", true);
+        var kestrel = new KestrelServerOptions
+        {
+            AddServerHeader = false,
+
+            // Foreign HTTP/2 peers name the scheme of the hop (https), our own that of the app (http).
+            AllowAlternateSchemes = true,
+            AllowSynchronousIO = false,
+            ApplicationServices = _services,
+            RequestHeaderEncodingSelector = static _ => System.Text.Encoding.Latin1,
+            ResponseHeaderEncodingSelector = static _ => System.Text.Encoding.Latin1,
+        };
+        var (limits, shared) = (kestrel.Limits, Http2Host.LimitsOf(options));
+        limits.KeepAliveTimeout = shared.IdleTimeout;
+        limits.MaxRequestBodySize = null;
+        limits.MaxRequestLineSize = shared.MaxRequestLineBytes;
+        limits.MaxRequestHeaderCount = shared.MaxHeaderCount;
+        limits.MaxRequestHeadersTotalSize = shared.MaxHeadBytes;
+
+        // Slow clients and servers are the application's affair: streams, long polls.
+        limits.MinRequestBodyDataRate = null;
+        limits.MinResponseDataRate = null;
+        limits.RequestHeadersTimeout = shared.HeadTimeout;
+        limits.Http2.InitialConnectionWindowSize = 4 * 1024 * 1024;
+        limits.Http2.InitialStreamWindowSize = 1024 * 1024;
+        limits.Http2.KeepAlivePingDelay = TimeSpan.FromSeconds(15);
+        limits.Http2.KeepAlivePingTimeout = TimeSpan.FromSeconds(5);
+
+        // A longer field is no refused request but the end of the connection, with all others on it.
+        limits.Http2.MaxRequestHeaderFieldSize = limits.MaxRequestHeadersTotalSize;
+        limits.Http2.MaxStreamsPerConnection = shared.MaxStreams;
+        kestrel.ConfigureEndpointDefaults(listen => listen.Use(next => connection => AroundAsync(connection, next)));
+        kestrel.Listen(VirtualEndPoint.Http1, listen => listen.Protocols = HttpProtocols.Http1);
+        kestrel.Listen(VirtualEndPoint.Http2, listen => listen.Protocols = HttpProtocols.Http2);
+        _server = new KestrelServer(Options.Create(kestrel), _transport, loggers);
+    }
+
+    public Task StartAsync(IHttpApplication<RequestContext> application, CancellationToken cancellation) =>
+        _server.StartAsync(application, cancellation);
+
+    /// <summary>Takes ownership of the connection, and completes when it is over.</summary>
+    public async Task ServeAsync(StreamConnection connection, ConnectionState state, bool isHttp2)
+    {
+        using var affinity = new ConnectionAffinity(_time);
+        connection.Features.Set(state);
+        connection.Features.Set(affinity);
+        connection.Transport = isHttp2 ? connection : new RequestLineReader(connection);
+        var isAccepted = (isHttp2 ? _transport.Http2 : _transport.Http1).TryHand(connection);
+        await (isAccepted ? connection.Done : connection.DisposeAsync().AsTask()).ConfigureAwait(false);
+    }
+
+    /// <summary>Waits for the open connections, and aborts those that are left at <paramref name="limit"/>.</summary>
+    public Task StopAsync(CancellationToken limit) => _server.StopAsync(limit);
+
+    public ValueTask DisposeAsync()
+    {
+        _server.Dispose();
+        return _services.DisposeAsync();
+    }
+
+    /// <summary>Around each connection of Kestrel, which begins them on the thread pool.</summary>
+    private async Task AroundAsync(ConnectionContext connection, ConnectionDelegate serve)
+    {
+        // Else its first request would open links and connections for another loop than all later ones need.
+        await new LoopSwitch(((StreamConnection)connection).Loop);
+
+        // Kestrel would close it only when it stops, which waits for the fast path's last request. It is told once it has begun to read: a
+        // request that the fast path has sent already would else be lost.
+        var lifetime = connection.Features.GetRequiredFeature<IConnectionLifetimeNotificationFeature>();
+        var serving = serve(connection);
+        using var closing = _closing.UnsafeRegister(static l => ((IConnectionLifetimeNotificationFeature)l!).RequestClose(), lifetime);
+        await serving.ConfigureAwait(false);
+    }
+}
