@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 using Konsul.Mesh.Http.Streams;
@@ -22,7 +21,8 @@ public sealed class Http1Connection(Stream stream, int maxHeadBytes)
 
     /// <summary>Set where it is a stream of a link to a peer.</summary>
     private readonly MuxStream? _ofLink = stream as MuxStream;
-    private IMemoryOwner<byte> _block = BlockPool.Instance.Rent(BlockPool.SmallBlock);
+    private readonly LazyBlock _block = new(BlockPool.Instance);
+    private ResponseHead? _head;
     private int _start;
     private int _end;
     private ValueTask<int> _pending;
@@ -38,8 +38,8 @@ public sealed class Http1Connection(Stream stream, int maxHeadBytes)
     /// <summary>What its exchanges lock: one after the other.</summary>
     public Lock Gate { get; } = new();
 
-    /// <summary>Reused from exchange to exchange.</summary>
-    public ResponseHead Head { get; } = new(maxHeadBytes);
+    /// <summary>Reused from exchange to exchange. The fast path rarely needs it.</summary>
+    public ResponseHead Head => _head ??= CreateHead();
 
     /// <summary>
     /// Since when a request without a timer of its own waits for its response, timestamp; 0 when none does. See
@@ -80,14 +80,14 @@ public sealed class Http1Connection(Stream stream, int maxHeadBytes)
     /// <summary>Whether the other end says so when it closes an idle connection and a request was on its way. An app cannot.</summary>
     public bool TellsUnseen => _ofLink is not null;
 
-    public ReadOnlySpan<byte> Unread => _block.Memory.Span[_start.._end];
+    public ReadOnlySpan<byte> Unread => _start == _end ? default : _block.GetSpan()[_start.._end];
 
     public void Consume(int count) => _start += count;
 
     /// <param name="onlyOnce">Whether it must be known if the request reached the app, because it is not simply sent again.</param>
     public void BeginRequest(bool onlyOnce)
     {
-        Head.Begin();
+        _head?.Begin();
         _isFirstSend = IsReused && onlyOnce && _socket is not null;
         _isUnseen = false;
     }
@@ -121,12 +121,7 @@ public sealed class Http1Connection(Stream stream, int maxHeadBytes)
     /// <returns>False when it is of no more use.</returns>
     public bool TryArm()
     {
-        if (_block.Memory.Length > BlockPool.SmallBlock)
-        {
-            _block.Dispose();
-            _block = BlockPool.Instance.Rent(BlockPool.SmallBlock);
-        }
-
+        _block.Release();
         _start = _end = 0;
         try
         {
@@ -165,7 +160,7 @@ public sealed class Http1Connection(Stream stream, int maxHeadBytes)
     {
         IsClosed = true;
         var content = new UpgradedContent(stream, Unread.ToArray());
-        _block.Dispose();
+        _block.Release();
         return content;
     }
 
@@ -185,11 +180,11 @@ public sealed class Http1Connection(Stream stream, int maxHeadBytes)
 
         if (!_receiving)
         {
-            _block.Dispose();
+            _block.Release();
         }
         else if (_armed)
         {
-            _pending.ConfigureAwait(false).GetAwaiter().UnsafeOnCompleted(_block.Dispose);
+            _pending.ConfigureAwait(false).GetAwaiter().UnsafeOnCompleted(_block.Release);
         }
     }
 
@@ -207,6 +202,13 @@ public sealed class Http1Connection(Stream stream, int maxHeadBytes)
 
     private ValueTask<int> SendSomeAsync(ReadOnlyMemory<byte> bytes) =>
         stream is LoopStream loop ? loop.SendSomeAsync(bytes) : _socket!.RuntimeSocket!.SendAsync(bytes, SocketFlags.None);
+
+    private ResponseHead CreateHead()
+    {
+        var head = new ResponseHead(maxHeadBytes);
+        head.Begin();
+        return head;
+    }
 
     private void Watch(ValueTask<int> receive) => _pending = receive;
 
@@ -229,9 +231,6 @@ public sealed class Http1Connection(Stream stream, int maxHeadBytes)
             return;
         }
 
-        var larger = BlockPool.Instance.Rent(_block.Memory.Length * 4);
-        _block.Memory[.._end].CopyTo(larger.Memory);
-        _block.Dispose();
-        _block = larger;
+        _block.Grow(_block.Memory.Length * 4);
     }
 }

@@ -1,11 +1,13 @@
 using System.Buffers;
+using System.Numerics;
 using Konsul.Mesh.Transport.Loops;
 
 namespace Konsul.Mesh.Transport.Buffers;
 
 /// <summary>
-/// Buffers for all connections, in three sizes; anything larger is an array of its own. Renting allocates nothing once warm, and gives the block
-/// that came back last: it is still in the CPU's cache. Event loops have shelves of their own, so that they do not wait for each other.
+/// Buffers for all connections, in powers of two from 2 to 128 KiB; anything larger is an array of its own. Renting allocates nothing once
+/// warm, and gives the block that came back last: it is still in the CPU's cache. Event loops have shelves of their own, so that they do
+/// not wait for each other.
 /// </summary>
 public sealed class BlockPool : MemoryPool<byte>
 {
@@ -18,110 +20,44 @@ public sealed class BlockPool : MemoryPool<byte>
     /// <summary>For bodies that come faster than they are passed on.</summary>
     public const int BulkBlock = 64 * 1024;
 
+    internal const int LargestBlock = SmallestBlock << (Sizes - 1);
+
+    private const int SmallestBlock = 2 * 1024;
+    private const int Sizes = 7;
     private const int Stripes = 8;
-    private readonly Shelf[] _small = Shelves(SmallBlock);
-    private readonly Shelf[] _large = Shelves(LargeBlock);
-    private readonly Shelf[] _bulk = Shelves(BulkBlock);
+
+    private readonly BlockShelf[] _shelves =
+        [.. Enumerable.Range(0, Stripes * Sizes).Select(i => new BlockShelf(SmallestBlock << (i % Sizes)))];
 
     public static BlockPool Instance { get; } = new();
 
     /// <summary>Blocks that somebody has now.</summary>
-    public int Lent => All.Sum(s => s.Lent);
+    public int Lent => _shelves.Sum(s => s.Lent);
 
     /// <summary>Blocks that wait to be rented.</summary>
-    public int Kept => All.Sum(s => s.Kept);
+    public int Kept => _shelves.Sum(s => s.Kept);
+
+    /// <summary>The size of the blocks that nobody has rented since the usage window began.</summary>
+    public long UnneededBytes => _shelves.Sum(s => s.UnneededBytes);
 
     public override int MaxBufferSize => Array.MaxLength;
 
-    private static int Stripe => (EventLoop.Current?.Index ?? 0) % Stripes;
+    public override IMemoryOwner<byte> Rent(int minBufferSize = -1) => RentBlock(minBufferSize > 0 ? minBufferSize : SmallBlock);
 
-    private IEnumerable<Shelf> All => _small.Concat(_large).Concat(_bulk);
+    /// <summary>Leaves the unneeded blocks to the collector, and restarts the usage window.</summary>
+    public void Trim() => Array.ForEach(_shelves, s => s.RestartUsageWindow(trims: true));
 
-    public override IMemoryOwner<byte> Rent(int minBufferSize = -1) => minBufferSize switch
+    public void RestartUsageWindow() => Array.ForEach(_shelves, s => s.RestartUsageWindow(trims: false));
+
+    /// <param name="size">At least 1.</param>
+    internal Block RentBlock(int size)
     {
-        <= SmallBlock => _small[Stripe].Rent(),
-        <= LargeBlock => _large[Stripe].Rent(),
-        <= BulkBlock => _bulk[Stripe].Rent(),
-        _ => new Block(null, minBufferSize),
-    };
-
-    /// <summary>Leaves to the collector the blocks that nobody has needed since the last call.</summary>
-    /// <returns>Their bytes.</returns>
-    public long Trim() => All.Sum(s => s.Trim());
+        var order = 32 - BitOperations.LeadingZeroCount((uint)(size - 1) / SmallestBlock);
+        return order < Sizes ? _shelves[((EventLoop.Current?.Index ?? 0) % Stripes * Sizes) + order].Rent() : new Block(null, size);
+    }
 
     protected override void Dispose(bool disposing)
     {
         // One instance for the life of the process.
-    }
-
-    private static Shelf[] Shelves(int size) => [.. Enumerable.Range(0, Stripes).Select(_ => new Shelf(size))];
-
-    private sealed class Shelf(int size)
-    {
-        private readonly Lock _lock = new();
-        private Block? _top;
-
-        /// <summary>The fewest that were kept at any time since the last trim.</summary>
-        private int _unneeded;
-
-        public int Lent { get; private set; }
-
-        public int Kept { get; private set; }
-
-        public Block Rent()
-        {
-            lock (_lock)
-            {
-                Lent++;
-                if (_top is { } block)
-                {
-                    (_top, block.Below, block.IsKept) = (block.Below, null, false);
-                    _unneeded = Math.Min(_unneeded, --Kept);
-                    return block;
-                }
-            }
-
-            return new Block(this, size);
-        }
-
-        public void Return(Block block)
-        {
-            lock (_lock)
-            {
-                if (!block.IsKept)
-                {
-                    (block.Below, block.IsKept, _top) = (_top, true, block);
-                    (Lent, Kept) = (Lent - 1, Kept + 1);
-                }
-            }
-        }
-
-        public long Trim()
-        {
-            lock (_lock)
-            {
-                var dropped = _unneeded;
-                for (var i = 0; i < dropped; i++)
-                {
-                    var block = _top!;
-                    (_top, block.Below) = (block.Below, null);
-                }
-
-                _unneeded = Kept -= dropped;
-                return (long)dropped * size;
-            }
-        }
-    }
-
-    private sealed class Block(Shelf? shelf, int size) : IMemoryOwner<byte>
-    {
-        /// <summary>Not on the heap of pinned objects: that is never compacted, so a few blocks in use would keep all the memory of a peak.</summary>
-        public Memory<byte> Memory { get; } = GC.AllocateUninitializedArray<byte>(size);
-
-        public Block? Below { get; set; }
-
-        public bool IsKept { get; set; }
-
-        public void Dispose() => shelf?.Return(this);
     }
 }

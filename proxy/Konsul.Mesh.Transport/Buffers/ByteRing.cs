@@ -1,74 +1,73 @@
-using System.Buffers;
-
 namespace Konsul.Mesh.Transport.Buffers;
 
-/// <summary>Bytes that came and were not read yet. Owns no memory while it is empty; grows by doubling, so many small pieces take no more room than one large.</summary>
+/// <summary>
+/// Received bytes that were not read yet, in a chain of pooled blocks. It grows without copying, and frees each block as it drains.
+/// </summary>
 public sealed class ByteRing
 {
-    private const int FirstSize = 4096;
-    private byte[] _bytes = [];
+    private Block? _head;
+    private Block? _tail;
+
+    /// <summary>Offsets in the first and in the last block.</summary>
     private int _start;
+    private int _end;
 
     public int Count { get; private set; }
 
     public void Append(ReadOnlySpan<byte> bytes)
     {
-        if (bytes.IsEmpty)
+        while (!bytes.IsEmpty)
         {
-            return;
-        }
+            if (_tail is null || _end == _tail.Bytes.Length)
+            {
+                var next = BlockPool.Instance.RentBlock(Math.Min(Count + bytes.Length, BlockPool.LargeBlock));
+                _tail?.Next = next;
+                (_head, _tail, _end) = (_head ?? next, next, 0);
+            }
 
-        if (Count + bytes.Length > _bytes.Length)
-        {
-            Grow(Count + bytes.Length);
+            var count = Math.Min(bytes.Length, _tail.Bytes.Length - _end);
+            bytes[..count].CopyTo(_tail.Bytes.AsSpan(_end));
+            bytes = bytes[count..];
+            _end += count;
+            Count += count;
         }
-
-        var end = _start + Count;
-        var behind = _bytes.AsSpan(end < _bytes.Length ? end : end - _bytes.Length);
-        var first = Math.Min(behind.Length, bytes.Length);
-        bytes[..first].CopyTo(behind);
-        bytes[first..].CopyTo(_bytes);
-        Count += bytes.Length;
     }
 
     /// <returns>How many bytes were taken.</returns>
     public int Take(Span<byte> destination)
     {
-        var count = Peek(destination);
-        _start = (_start + count) % Math.Max(1, _bytes.Length);
-        Count -= count;
-        if (Count == 0)
+        var total = Math.Min(Count, destination.Length);
+        for (destination = destination[..total]; !destination.IsEmpty;)
         {
-            Clear();
+            var count = Math.Min(destination.Length, _head!.Bytes.Length - _start);
+            _head.Bytes.AsSpan(_start, count).CopyTo(destination);
+            destination = destination[count..];
+            _start += count;
+            Count -= count;
+            if (Count == 0 || _start == _head.Bytes.Length)
+            {
+                ReleaseHead();
+            }
         }
 
-        return count;
+        return total;
     }
 
     public void Clear()
     {
-        if (_bytes.Length > 0)
+        while (_head is not null)
         {
-            ArrayPool<byte>.Shared.Return(_bytes);
+            ReleaseHead();
         }
 
-        (_bytes, _start, Count) = ([], 0, 0);
+        Count = 0;
     }
 
-    private int Peek(Span<byte> destination)
+    private void ReleaseHead()
     {
-        var count = Math.Min(Count, destination.Length);
-        var first = Math.Min(count, _bytes.Length - _start);
-        _bytes.AsSpan(_start, first).CopyTo(destination);
-        _bytes.AsSpan(0, count - first).CopyTo(destination[first..]);
-        return count;
-    }
-
-    private void Grow(int size)
-    {
-        var larger = ArrayPool<byte>.Shared.Rent(Math.Max(FirstSize, size));
-        var count = Peek(larger);
-        Clear();
-        (_bytes, Count) = (larger, count);
+        var drained = _head!;
+        (_head, _start) = (drained.Next, 0);
+        _tail = _head is null ? null : _tail;
+        drained.Dispose();
     }
 }

@@ -12,19 +12,23 @@ public sealed class MemoryLimiter(long maxBytes, IProcessMemory memory, BlockPoo
     /// <summary>Connections after which it is looked again, should that be sooner than the next sweep.</summary>
     public const int CheckEvery = 64;
 
-    /// <summary>Sweeps from one trim to the next, and the same above the bound. Giving back stops all requests for a full collection.</summary>
-    public const int TrimEvery = 30;
-    public const int TrimEveryAbove = 5;
+    /// <summary>Sweeps for which a block must stay unused before it counts as unneeded.</summary>
+    public const int TrimEvery = 2;
 
-    /// <summary>Bytes of buffers that nobody needs any more, which show that a peak is over.</summary>
-    private const int Peak = 8 * 1024 * 1024;
+    /// <summary>The fewest sweeps between two releases, and the same above the bound. A release pauses all requests for a full collection.</summary>
+    public const int ReleaseEvery = 10;
+    public const int ReleaseEveryAbove = 5;
+
+    /// <summary>Bytes of buffers that nobody needs any more, which show that a peak is over. At least an eighth of all memory.</summary>
+    private const int Peak = 4 * 1024 * 1024;
 
     /// <summary>The same in connections that have gone, beyond half of all.</summary>
     private const int PeakOfConnections = 500;
     private int _mostConnections;
     private volatile bool _isReached;
     private uint _asked;
-    private int _sweeps;
+    private uint _sweeps;
+    private int _sweepsSinceRelease = ReleaseEvery;
 
     /// <summary>Asked for each new connection.</summary>
     public bool Admits()
@@ -42,18 +46,26 @@ public sealed class MemoryLimiter(long maxBytes, IProcessMemory memory, BlockPoo
     public void Sweep(int connections)
     {
         _mostConnections = Math.Max(_mostConnections, connections);
-        if (++_sweeps >= (_isReached ? TrimEveryAbove : TrimEvery))
+        _sweepsSinceRelease = Math.Min(ReleaseEvery, _sweepsSinceRelease + 1);
+        var mayRelease = _sweepsSinceRelease >= (_isReached ? ReleaseEveryAbove : ReleaseEvery);
+        var isWindowOver = ++_sweeps % TrimEvery == 0;
+        if (mayRelease && (_isReached || (isWindowOver && IsPeakOver(connections))))
         {
-            _sweeps = 0;
-            if (pool.Trim() >= Peak || _mostConnections >= (2 * connections) + PeakOfConnections || _isReached)
-            {
-                _mostConnections = connections;
-                memory.ReleaseUnused();
-            }
+            (_mostConnections, _sweepsSinceRelease) = (connections, 0);
+            pool.Trim();
+            memory.ReleaseUnused();
+        }
+        else if (isWindowOver)
+        {
+            pool.RestartUsageWindow();
         }
 
         Check();
     }
+
+    private bool IsPeakOver(int connections) =>
+        _mostConnections >= (2 * connections) + PeakOfConnections
+        || (pool.UnneededBytes is var unneeded && unneeded >= Peak && unneeded >= memory.PrivateBytes() / 8);
 
     private void Check() => _isReached = maxBytes != long.MaxValue && memory.PrivateBytes() > maxBytes;
 }

@@ -1,5 +1,6 @@
-using System.Buffers;
+using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
+using Konsul.Mesh.Transport.Buffers;
 
 namespace Konsul.Mesh.Transport.Streams;
 
@@ -10,25 +11,46 @@ namespace Konsul.Mesh.Transport.Streams;
 /// <param name="inner">Owned.</param>
 internal sealed class RecordStream(Stream inner) : DuplexStream
 {
-    private const int Size = 128 * 1024;
-    private byte[]? _read;
+    private const int Size = BlockPool.LargestBlock;
+    private const int HeaderLength = 5;
+    private const int MaxPlaintext = 16 * 1024;
+
+    /// <summary>More than a record's header, MAC and padding.</summary>
+    private const int RecordOverhead = 128;
+
+    /// <summary>Small reads in a row, after which a smaller block is used.</summary>
+    private const int ShrinkAfter = 16;
+
+    private Block? _read;
     private int _start;
     private int _end;
-    private byte[]? _written;
+    private int _readSize = BlockPool.SmallBlock;
+    private int _smallReads;
+    private Block? _written;
     private int _count;
+    private int _writeSize = Size;
 
     /// <summary>Whether records are kept until <see cref="SendAsync"/>, or until there is no room.</summary>
     public bool Gathers { get; set; }
 
-    public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
-    {
-        if (_read is not null)
-        {
-            return new ValueTask<int>(Take(buffer));
-        }
+    public bool HasUnread => _read is not null;
 
-        return buffer.IsEmpty || buffer.Length >= Size ? inner.ReadAsync(buffer, cancellationToken) : ReadAheadAsync(buffer, cancellationToken);
-    }
+    /// <summary>
+    /// Whether the last read returned exactly one record. Ciphertext that starts within a record passes for one with a chance of 2^-40.
+    /// </summary>
+    public bool WasOneRecord { get; private set; }
+
+    /// <summary>Sets <see cref="Gathers"/>, and sizes the buffer for the records of so many bytes.</summary>
+    public void Gather(int plaintext) =>
+        (Gathers, _writeSize) = (true, plaintext >= Size ? Size : Math.Min(Size, plaintext + ((1 + (plaintext / MaxPlaintext)) * RecordOverhead)));
+
+    public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
+        _read is not null ? new ValueTask<int>(Take(buffer))
+        : buffer.IsEmpty ? inner.ReadAsync(buffer, cancellationToken)
+        : ReadAheadAsync(buffer, cancellationToken);
+
+    /// <summary>While there is nothing unread: receives for the next reads.</summary>
+    public ValueTask<int> FillAsync(CancellationToken cancellation) => ReadAheadAsync(Memory<byte>.Empty, cancellation);
 
     public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
     {
@@ -37,13 +59,13 @@ internal sealed class RecordStream(Stream inner) : DuplexStream
             return inner.WriteAsync(buffer, cancellationToken);
         }
 
-        if (buffer.Length > Size - _count)
+        if (buffer.Length > (_written?.Bytes.Length ?? Size) - _count)
         {
             return FlushAndWriteAsync(buffer, cancellationToken);
         }
 
-        _written ??= ArrayPool<byte>.Shared.Rent(Size);
-        buffer.CopyTo(_written.AsMemory(_count));
+        _written ??= BlockPool.Instance.RentBlock(Math.Max(_writeSize, buffer.Length));
+        buffer.Span.CopyTo(_written.Bytes.AsSpan(_count));
         _count += buffer.Length;
         return ValueTask.CompletedTask;
     }
@@ -61,10 +83,10 @@ internal sealed class RecordStream(Stream inner) : DuplexStream
 
         var count = _count;
         (_written, _count) = (null, 0);
-        await inner.WriteAsync(written.AsMemory(0, count), cancellationToken).ConfigureAwait(false);
+        await inner.WriteAsync(written.Bytes.AsMemory(0, count), cancellationToken).ConfigureAwait(false);
 
         // Only here: what failed may still be read.
-        ArrayPool<byte>.Shared.Return(written);
+        written.Dispose();
     }
 
     /// <summary>For the alert that says why a handshake failed.</summary>
@@ -88,31 +110,54 @@ internal sealed class RecordStream(Stream inner) : DuplexStream
 
     private int Take(Memory<byte> destination)
     {
-        var count = Math.Min(destination.Length, _end - _start);
-        _read.AsMemory(_start, count).CopyTo(destination);
-        _start += count;
+        if (destination.IsEmpty)
+        {
+            return 0;
+        }
+
+        var bytes = _read!.Bytes.AsSpan(_start, Math.Min(destination.Length, _end - _start));
+        bytes.CopyTo(destination.Span);
+
+        // application_data, and the version that TLS 1.2 and 1.3 share (RFC 8446 section 5.1).
+        WasOneRecord = bytes is [23, 3, 3, _, _, ..] && BinaryPrimitives.ReadUInt16BigEndian(bytes[3..]) == bytes.Length - HeaderLength;
+        _start += bytes.Length;
         if (_start == _end)
         {
-            ArrayPool<byte>.Shared.Return(_read!);
+            _read.Dispose();
             _read = null;
         }
 
-        return count;
+        return bytes.Length;
     }
 
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     private async ValueTask<int> ReadAheadAsync(Memory<byte> buffer, CancellationToken cancellation)
     {
-        var read = ArrayPool<byte>.Shared.Rent(Size);
-        var count = await inner.ReadAsync(read, cancellation).ConfigureAwait(false);
+        var read = BlockPool.Instance.RentBlock(_readSize);
+        var count = await inner.ReadAsync(read.Memory, cancellation).ConfigureAwait(false);
         if (count == 0)
         {
-            ArrayPool<byte>.Shared.Return(read);
+            read.Dispose();
             return 0;
         }
 
+        Resize(count);
         (_read, _start, _end) = (read, 0, count);
         return Take(buffer);
+    }
+
+    /// <summary>All connections that are ready in one turn of a loop hold a block at once, so only bulk transfers get large ones.</summary>
+    private void Resize(int received)
+    {
+        _smallReads = received < _readSize / 4 ? _smallReads + 1 : 0;
+        if (received == _readSize)
+        {
+            _readSize = Math.Min(Size, _readSize * 4);
+        }
+        else if (_smallReads == ShrinkAfter)
+        {
+            (_readSize, _smallReads) = (Math.Max(BlockPool.SmallBlock, _readSize / 2), 0);
+        }
     }
 
     private async ValueTask FlushAndWriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellation)

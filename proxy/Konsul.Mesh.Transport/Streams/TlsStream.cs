@@ -20,6 +20,9 @@ public class TlsStream : SslStream
     private TaskCompletionSource<Task>? _shutdown;
     private bool _isReading;
 
+    /// <summary>The base class holds no received bytes: it was given one record, and has returned all of its data.</summary>
+    private bool _isDrained;
+
     /// <param name="inner">Owned.</param>
     public TlsStream(Stream inner)
         : this(inner, new RecordStream(inner))
@@ -53,6 +56,14 @@ public class TlsStream : SslStream
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
+        if (_isDrained && !_records.HasUnread)
+        {
+            // Waiting here spares the base class two suspended methods per read, and a shutdown the interruption.
+            await Transport.ReadAsync(Memory<byte>.Empty, cancellationToken).ConfigureAwait(false);
+            await _records.FillAsync(cancellationToken).ConfigureAwait(false);
+        }
+
+        _isDrained = false;
         using var registration = cancellationToken.UnsafeRegister(static s => ((TlsStream)s!).Interrupt(), this);
         while (true)
         {
@@ -61,7 +72,9 @@ public class TlsStream : SslStream
             {
                 // A cancellation before Begin has interrupted nothing.
                 cancellationToken.ThrowIfCancellationRequested();
-                return await base.ReadAsync(buffer, interrupted).ConfigureAwait(false);
+                var count = await base.ReadAsync(buffer, interrupted).ConfigureAwait(false);
+                _isDrained = count > 0 && count < buffer.Length && _records.WasOneRecord;
+                return count;
             }
             catch (OperationCanceledException) when (interrupted.IsCancellationRequested)
             {
@@ -80,7 +93,7 @@ public class TlsStream : SslStream
     /// <summary>All records leave together, once they are there.</summary>
     public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
     {
-        _records.Gathers = true;
+        _records.Gather(buffer.Length);
         var write = base.WriteAsync(buffer, cancellationToken);
         if (!write.IsCompletedSuccessfully)
         {

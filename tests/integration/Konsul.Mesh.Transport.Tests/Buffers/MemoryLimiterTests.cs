@@ -29,7 +29,7 @@ public sealed class MemoryLimiterTests : IProcessMemory
         Sweep(bound, 1);
         Assert.False(bound.Admits());
 
-        Sweep(bound, MemoryLimiter.TrimEveryAbove);
+        Sweep(bound, MemoryLimiter.ReleaseEveryAbove);
 
         Assert.True(bound.Admits());
     }
@@ -50,6 +50,34 @@ public sealed class MemoryLimiterTests : IProcessMemory
     }
 
     [Fact]
+    public void Sweep_AfterASecondPeak_WaitsBeforeItPausesAgain()
+    {
+        var bound = new MemoryLimiter(long.MaxValue, this, _pool);
+        UseBlocks(200);
+        Sweep(bound, 2 * MemoryLimiter.TrimEvery);
+        Assert.Equal(0, _pool.Kept);
+
+        UseBlocks(200);
+        Sweep(bound, MemoryLimiter.ReleaseEvery - 1);
+        Assert.Equal(200, _pool.Kept);
+
+        Sweep(bound, 1);
+        Assert.Equal(0, _pool.Kept);
+    }
+
+    [Fact]
+    public void Sweep_WhenLittleOfALargeProcessIsUnneeded_DoesNotPause()
+    {
+        var bound = new MemoryLimiter(long.MaxValue, this, _pool);
+        (_inUse, _garbage) = (500_000_000, 1);
+        UseBlocks(200);
+
+        Sweep(bound, MemoryLimiter.ReleaseEvery);
+
+        Assert.Equal((200, 1), (_pool.Kept, _garbage));
+    }
+
+    [Fact]
     public void Sweep_AfterManyIdleConnectionsHaveGone_GivesBackOnce()
     {
         var bound = new MemoryLimiter(long.MaxValue, this, _pool);
@@ -57,7 +85,7 @@ public sealed class MemoryLimiterTests : IProcessMemory
         foreach (var left in new[] { 0, 1 })
         {
             _garbage = 1;
-            Sweep(bound, MemoryLimiter.TrimEvery);
+            Sweep(bound, MemoryLimiter.ReleaseEvery + MemoryLimiter.TrimEvery);
             Assert.Equal(left, _garbage);
         }
     }

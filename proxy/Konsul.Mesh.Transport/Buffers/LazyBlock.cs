@@ -1,0 +1,45 @@
+using System.Buffers;
+
+namespace Konsul.Mesh.Transport.Buffers;
+
+/// <summary>
+/// A receive buffer that rents its block when it is first written to. Event loops and kmux touch the memory of a pending read only when
+/// data arrives, so a connection that waits for a response holds no block.
+/// </summary>
+public sealed class LazyBlock(BlockPool pool) : MemoryManager<byte>
+{
+    private Block? _block;
+
+    /// <summary><see cref="BlockPool.SmallBlock"/> bytes, unless it has grown.</summary>
+    public override Memory<byte> Memory => _block?.Memory ?? CreateMemory(BlockPool.SmallBlock);
+
+    private Block Rented => _block ??= pool.RentBlock(BlockPool.SmallBlock);
+
+    public override Span<byte> GetSpan() => Rented.Bytes;
+
+    public override MemoryHandle Pin(int elementIndex = 0) => Rented.Memory[elementIndex..].Pin();
+
+    public override void Unpin()
+    {
+        // The handle pins the block's array, and frees it by itself.
+    }
+
+    /// <summary>Keeps the contents. No read may be pending.</summary>
+    public void Grow(int size)
+    {
+        var larger = pool.RentBlock(size);
+        _block?.Bytes.CopyTo(larger.Bytes, 0);
+        Release();
+        _block = larger;
+    }
+
+    /// <summary>Returns the block; the next use rents another. No read may be pending.</summary>
+    public void Release()
+    {
+        var block = _block;
+        _block = null;
+        block?.Dispose();
+    }
+
+    protected override void Dispose(bool disposing) => Release();
+}

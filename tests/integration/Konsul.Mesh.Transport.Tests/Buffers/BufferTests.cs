@@ -1,0 +1,63 @@
+using Konsul.Mesh.Transport.Buffers;
+using Konsul.Mesh.Transport.Tests.Sockets;
+
+namespace Konsul.Mesh.Transport.Tests.Buffers;
+
+public sealed class BufferTests
+{
+    [Theory]
+    [InlineData(-1, 4096)]
+    [InlineData(1, 2048)]
+    [InlineData(2048, 2048)]
+    [InlineData(2049, 4096)]
+    [InlineData(16_385, 32_768)]
+    [InlineData(131_072, 131_072)]
+    [InlineData(131_073, 131_073)]
+    public void Rent_AnySize_GivesTheSmallestBlockThatFits(int size, int expected) =>
+        Assert.Equal(expected, new BlockPool().Rent(size).Memory.Length);
+
+    [Fact]
+    public void ByteRing_AppendsAndTakesOfAnySize_KeepTheOrder()
+    {
+        var (random, ring) = (new Random(1), new ByteRing());
+        var sent = new byte[3_000_000];
+        random.NextBytes(sent);
+        var received = new byte[sent.Length];
+        for (var (appended, taken) = (0, 0); taken < sent.Length;)
+        {
+            var count = Math.Min(NextSize(), sent.Length - appended);
+            ring.Append(sent.AsSpan(appended, count));
+            appended += count;
+            taken += ring.Take(received.AsSpan(taken, Math.Min(NextSize(), sent.Length - taken)));
+            Assert.Equal(appended - taken, ring.Count);
+        }
+
+        Assert.True(sent.AsSpan().SequenceEqual(received));
+
+        // Multiples of 1 KiB end exactly at the end of a block now and then.
+        int NextSize() => random.Next(4) == 0 ? random.Next(3000) : 1024 * random.Next(40);
+    }
+
+    [Fact]
+    public async Task LazyBlock_WhileAReadWaitsOnALoop_HoldsNoBlock()
+    {
+        await using var transport = Pair.Transport("loops");
+        using var listener = new TestListener(transport);
+        await using var client = await transport.ConnectAsync(listener.EndPoint, default);
+        await using var server = await listener.AcceptAsync();
+        var pool = new BlockPool();
+        var block = new LazyBlock(pool);
+        for (byte i = 0; i < 3; i++)
+        {
+            var reading = client.ReadAsync(block.Memory).AsTask();
+            Assert.Equal(0, pool.Lent);
+
+            await server.WriteAsync(new[] { i });
+
+            Assert.Equal(1, await reading);
+            block.Grow(BlockPool.LargeBlock);
+            Assert.Equal((i, BlockPool.LargeBlock, 1), (block.GetSpan()[0], block.Memory.Length, pool.Lent));
+            block.Release();
+        }
+    }
+}
