@@ -3,6 +3,7 @@ using Konsul.Mesh.Bench.Certificates;
 using Konsul.Mesh.Bench.Figures;
 using Konsul.Mesh.Bench.Pairs;
 using Konsul.Mesh.Bench.Parts;
+using Konsul.Mesh.Bench.Relay;
 using Konsul.Mesh.Bench.Report;
 using Konsul.Mesh.Bench.Sidecar;
 using Konsul.Mesh.Bench.Workloads;
@@ -12,9 +13,10 @@ namespace Konsul.Mesh.Bench;
 /// <summary>One run: a folder of its own, the app, the pairs, the table. Whatever way it ends, its processes and its folder are gone after it.</summary>
 internal sealed class BenchRunner(BenchOptions options, TimeProvider time, TextWriter output)
 {
-    /// <summary>Goals that are measured with proxies of their own. <c>LOADS</c> selects them like loads.</summary>
+    /// <summary>Goals that are measured with proxies of their own, in half the rounds. <c>LOADS</c> selects them like loads.</summary>
     public static readonly OrderedDictionary<string, Func<PartRun, CancellationToken, Task<IReadOnlyList<GoalRow>>>> GoalParts = new()
     {
+        ["relay"] = RelayGoals.RunAsync,
         ["memory"] = (run, cancel) => PairFigures.RunAsync(run, FootprintFigures.GoalsAsync, cancel),
     };
 
@@ -68,7 +70,10 @@ internal sealed class BenchRunner(BenchOptions options, TimeProvider time, TextW
             {
                 var own = setup.For(name).Folder;
                 await using var server = await KonsulServer.StartAsync(options.KonsulBin, own, time, cancel);
-                report.Goals.AddRange(await GoalParts[name](new PartRun(options, server, own, time, output), cancel));
+                var run = new PartRun(options with { Rounds = (options.Rounds + 1) / 2 }, server, own, time, output);
+                var rows = (await GoalParts[name](run, cancel)).ToLookup(row => row.Goal is not null);
+                report.Goals.AddRange(rows[true]);
+                report.Figures.AddRange(rows[false].Select(row => new FigureRow(row.Name, row.Unit, row.Value, null)));
             });
         }
 

@@ -4,6 +4,7 @@ using Konsul.Mesh.Bench.Cluster;
 using Konsul.Mesh.Bench.Control;
 using Konsul.Mesh.Bench.Pairs;
 using Konsul.Mesh.Bench.Parts;
+using Konsul.Mesh.Bench.Relay;
 using Konsul.Mesh.Bench.Restore;
 using Konsul.Mesh.Bench.Sidecar;
 
@@ -16,6 +17,12 @@ if (args is [StockYarp.Command, .. var rest])
 if (args is [GrpcApp.Command, .. var ports])
 {
     await GrpcApp.RunAsync(ports);
+    return 0;
+}
+
+if (args is [RelayGoals.Command, var settings])
+{
+    await RelayGoals.RunInNamespaceAsync(settings);
     return 0;
 }
 

@@ -30,11 +30,11 @@ internal static class MarkdownWriter
 
         if (report.Figures.Count > 0)
         {
-            text.Append("\n## Konsul measurements\n\n");
+            text.Append("\n## Other measurements\n\n");
             MarkdownTable.WriteFigures(text, report.Figures);
         }
 
-        text.Append("\n## Goals\n\n* Values without a unit are ratios to HAProxy.\n");
+        text.Append("\n## Goals\n\n* Values without a unit are ratios, to HAProxy unless stated.\n");
         foreach (var skipped in report.Skipped)
         {
             text.Append(Plain, $"* skipped: {skipped}\n");

@@ -27,9 +27,8 @@ internal static class FootprintFigures
     public static async Task<IReadOnlyList<GoalRow>> GoalsAsync(PairFigures pairs, CancellationToken cancel)
     {
         var options = pairs.Run.Options;
-        var rounds = (options.Rounds + 1) / 2;
-        var few = await BusyAsync(pairs, 64, rounds, options.Duration, cancel);
-        var many = await BusyAsync(pairs, options.Connections, rounds, options.Duration + TimeSpan.FromSeconds(3), cancel);
+        var few = await BusyAsync(pairs, 64, options.Rounds, options.Duration, cancel);
+        var many = await BusyAsync(pairs, options.Connections, options.Rounds, options.Duration + TimeSpan.FromSeconds(3), cancel);
         return
         [
             .. few.Select(row => new GoalRow(row.Name, row.Value, 32, Unit: row.Unit)),
