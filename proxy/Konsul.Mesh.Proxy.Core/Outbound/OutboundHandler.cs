@@ -169,5 +169,6 @@ internal sealed class OutboundHandler(
     }
 
     /// <summary>Whether a listener's HTTP/2 is served on the event loop. Clients that are not the local app always get Kestrel's.</summary>
-    private bool BypassesKestrel(ListenerModel model) => options.FastestLane == Lane.Fast && model is { Ingress: null, Exposed.IsEmpty: true };
+    private bool BypassesKestrel(ListenerModel model) =>
+        options.FastestLane == Lane.Fast && model is { Ingress: null, Exposed.IsEmpty: true };
 }

@@ -32,8 +32,11 @@ internal static class FieldText
         name.Length > 0 && !name.AsSpan().ContainsAnyExcept(TokenChars) && !value.AsSpan().ContainsAny(ControlChars);
 
     /// <exception cref="InvalidOperationException">A field is invalid.</exception>
-    public static byte[] Head(int status, IHeaderDictionary headers) =>
-        Encoding.Latin1.GetBytes(Append(new StringBuilder("HTTP/1.1 ", 256).Append(status).Append(" \r\n"), headers).Append("\r\n").ToString());
+    public static byte[] Head(int status, IHeaderDictionary headers)
+    {
+        var text = new StringBuilder("HTTP/1.1 ", 256).Append(status).Append(" \r\n");
+        return Encoding.Latin1.GetBytes(Append(text, headers).Append("\r\n").ToString());
+    }
 
     /// <exception cref="InvalidOperationException">A field is invalid.</exception>
     public static byte[] Trailers(IHeaderDictionary trailers) =>

@@ -36,9 +36,9 @@ internal sealed class Http2AppConnection : IConnectionLifetimeNotificationFeatur
     /// <summary>Completes when the connection is over and its last request has ended.</summary>
     public async Task RunAsync()
     {
-        var running = _connection.RunAsync();
+        // A connection that arrives after the drain has begun gets a GOAWAY before any of its requests is read.
         using var closing = ConnectionClosedRequested.UnsafeRegister(static c => ((Http2AppConnection)c!).RequestClose(), this);
-        await running.ConfigureAwait(false);
+        await _connection.RunAsync().ConfigureAwait(false);
 
         // The connection still discards input. Closing with requests on their way would reset it, and the client might never see the
         // GOAWAY that lets it retry them.

@@ -63,11 +63,6 @@ internal sealed class Http2Host(ProxyEngineOptions options, TimeProvider time, I
         var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         lock (_open)
         {
-            if (closing.IsCancellationRequested)
-            {
-                return;
-            }
-
             _open.Add(connection, ended.Task);
         }
 
@@ -102,6 +97,7 @@ internal sealed class Http2Host(ProxyEngineOptions options, TimeProvider time, I
             connection.Dispose();
         }
 
-        await ended.WaitAsync(AbortTimeout, TimeProvider.System, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await ended.WaitAsync(AbortTimeout, TimeProvider.System, CancellationToken.None)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 }

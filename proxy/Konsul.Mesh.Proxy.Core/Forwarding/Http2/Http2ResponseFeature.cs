@@ -76,7 +76,11 @@ internal sealed class Http2ResponseFeature(Http2ServerStream stream, Http2Lifeti
             return;
         }
 
-        await (_writer?.CompleteAsync() ?? default).ConfigureAwait(false);
+        if (_writer is not null)
+        {
+            await _writer.CompleteAsync().ConfigureAwait(false);
+        }
+
         await PrepareAsync().ConfigureAwait(false);
         if (_remaining > 0)
         {
@@ -189,7 +193,9 @@ internal sealed class Http2ResponseFeature(Http2ServerStream stream, Http2Lifeti
         {
             // Part of the data may be sent already, so a canceled write resets the stream.
             var write = stream.WriteAsync(data, endStream: false);
-            using var reset = write.IsCompleted ? default : cancellation.UnsafeRegister(static f => ((Http2LifetimeFeature)f!).Abort(), lifetime);
+            using var reset = write.IsCompleted
+                ? default
+                : cancellation.UnsafeRegister(static f => ((Http2LifetimeFeature)f!).Abort(), lifetime);
             await write.ConfigureAwait(false);
         }
         catch (IOException)

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Net;
+using System.Net.Sockets;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.TestKit;
@@ -15,11 +16,10 @@ public sealed class Http2AppConnectionTests
 
     public static TheoryData<Lane> Servers => Http2Pair.Servers;
 
-    [Theory]
-    [InlineData(Lane.Fast)]
-    public async Task Drain_WithARequestInFlight_SendsGoAwayAndClosesAfterTheResponse(Lane lane)
+    [Fact]
+    public async Task Drain_WithARequestInFlight_SendsGoAwayAndClosesAfterTheResponse()
     {
-        await using var pair = await Http2Pair.StartAsync(lane);
+        await using var pair = await Http2Pair.StartAsync(Lane.Fast);
         using var client = await PlainAsync(pair.Port);
         await client.SendAsync(Request);
         var (app, _) = await pair.AcceptAsync();
@@ -57,6 +57,23 @@ public sealed class Http2AppConnectionTests
         client.Dispose();
         await drained.WaitAsync(Limit);
         Assert.Equal(1, pair.Web.RequestsIn(Lane.Reject));
+    }
+
+    [Fact]
+    public async Task Drain_BeforeTheClientsPreface_RefusesItsRequestWithGoAway()
+    {
+        var time = new ManualTimeProvider(DateTimeOffset.UtcNow);
+        await using var pair = await Http2Pair.StartAsync(Lane.Fast, Sidecar.Patient with { ClientKeepAlive = TimeSpan.FromDays(1) }, time);
+        using var client = new TcpClient("127.0.0.1", pair.Port);
+        await Eventually.TrueAsync(() => pair.Web.Engine.DescribeListeners().Any(l => l.OpenConnections == 1), () => "not accepted");
+        var drained = pair.Web.Engine.DrainAsync(TimeSpan.FromDays(1));
+        await time.AdvanceUntilAsync("the drain stops waiting for a request", TimeSpan.FromSeconds(1), () => drained.IsCompleted);
+
+        await client.GetStream().WriteAsync((byte[])[.. "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"u8, .. Frame(Settings, 0, 0), .. Request]);
+
+        using var received = new MemoryStream();
+        await client.GetStream().CopyToAsync(received).WaitAsync(Limit);
+        Assert.Equal(Frame(GoAway, 0, 0, new byte[8]), received.ToArray()[^17..]);
     }
 
     [Theory]
@@ -100,7 +117,8 @@ public sealed class Http2AppConnectionTests
         await Eventually.TrueAsync(() => Recorded().Count > 0, () => "no request was recorded");
         Assert.Matches("499.*DC", Assert.Single(Recorded()));
 
-        List<string> Recorded() => pair.Web.MetricLines("konsul_mesh_requests_total{").FindAll(line => line.EndsWith(" 1", StringComparison.Ordinal));
+        List<string> Recorded() =>
+            pair.Web.MetricLines("konsul_mesh_requests_total{").FindAll(line => line.EndsWith(" 1", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -143,7 +161,8 @@ public sealed class Http2AppConnectionTests
     public async Task IdleConnection_AfterTheKeepAliveTimeout_IsClosedWithGoAway()
     {
         var time = new ManualTimeProvider(DateTimeOffset.UtcNow);
-        await using var pair = await Http2Pair.StartAsync(Lane.Fast, Sidecar.Patient with { ClientKeepAlive = TimeSpan.FromSeconds(3) }, time);
+        var options = Sidecar.Patient with { ClientKeepAlive = TimeSpan.FromSeconds(3) };
+        await using var pair = await Http2Pair.StartAsync(Lane.Fast, options, time);
         using var client = await PlainAsync(pair.Port);
         await client.ReadAsync(Settings);
 

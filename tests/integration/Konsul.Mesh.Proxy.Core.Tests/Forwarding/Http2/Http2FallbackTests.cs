@@ -101,7 +101,8 @@ public sealed class Http2FallbackTests
         await using var pair = await Http2Pair.StartAsync(lane);
         await pair.RouteAsync(Http2Pair.Forward with { Retry = new RetryPolicy { NumRetries = 1, On = ["5xx"] } });
         using var client = await PlainAsync(pair.Port);
-        await client.SendAsync([.. Frame(Headers, EndHeaders, 1, [.. Put, .. Literal("content-length", "6")]), .. Frame(Data, 0, 1, "one"u8)]);
+        await client.SendAsync(Frame(Headers, EndHeaders, 1, [.. Put, .. Literal("content-length", "6")]));
+        await client.SendAsync(Frame(Data, 0, 1, "one"u8));
         var (first, _) = await pair.AcceptAsync();
         Assert.Equal("one", await first.ReadAsync(3).WaitAsync(Limit));
 
