@@ -117,11 +117,13 @@ public sealed partial class ProxyEngine : IAsyncDisposable
         _app = new AppPool(options, _sockets, clock);
         _exposed = new AppPool(options, _sockets, clock);
         _http = new KestrelHost(options, drain, pending, reporter, clock, loggers);
-        _dispatcher = CreateDispatcher(router, drain, reporter, rng);
+        var ingress = new IngressPolicy(_rateLimiter, _tokens, options.TrustedHops);
+        _dispatcher = CreateDispatcher(router, ingress, drain, reporter, rng);
 
         var passthrough = new OriginalDestinationProxy(options.PassthroughConnectTimeout, clock, log);
-        _outbound = new OutboundHandler(
-            _http, new OutboundFastPath(router, _identity, clock), tcp, passthrough, _relays, options, metrics.Bounds, clock, log);
+        var fastPath = new OutboundFastPath(router, _identity, _tokens, clock);
+        var ingressFastPath = new IngressFastPath(fastPath, ingress, HasSessions);
+        _outbound = new OutboundHandler(_http, fastPath, ingressFastPath, tcp, passthrough, _relays, options, metrics.Bounds, clock, log);
         _inboundTls = new InboundTls(_identity, outside, options, metrics.Bounds, clock, log);
         _inbound = new InboundHandler(
             _inboundTls, _authorizer, _rateLimiter, _identity, _http,
@@ -145,6 +147,8 @@ public sealed partial class ProxyEngine : IAsyncDisposable
 
     /// <summary>The snapshot in force; <see cref="ProxySnapshot.Empty"/> before the first.</summary>
     public ProxySnapshot Current => _model.Snapshot;
+
+    private bool HasSessions => _redis is not null && _options.SessionLifetime > TimeSpan.Zero;
 
     /// <summary>Whether a peer still knows an open connection by an earlier certificate.</summary>
     internal bool HasUnannouncedRenewals => _renewals.HasUnannounced(_identity.Current);
@@ -248,20 +252,19 @@ public sealed partial class ProxyEngine : IAsyncDisposable
         _writer.Dispose();
     }
 
-    private RequestDispatcher CreateDispatcher(RequestRouter router, DrainState drain, RequestReporter reporter, IRandom random)
+    private RequestDispatcher CreateDispatcher(
+        RequestRouter router, IngressPolicy ingress, DrainState drain, RequestReporter reporter, IRandom random)
     {
         var forwarder = _services.GetRequiredService<IHttpForwarder>();
         var config = new ForwarderConfigs(_options.RequestIdleTimeout);
         var mirrors = new RequestMirror(_identity, _metrics.Mirrors, _time, _log);
         var outbound = new OutboundForwarder(router, new RetryingForwarder(forwarder, config, _options, _time), mirrors, _identity, _time);
-        var sessions = _redis is not null && _options.SessionLifetime > TimeSpan.Zero
-            ? new GatewaySessions(_redis, _options.SessionLifetime, _metrics.Sessions)
-            : null;
+        var sessions = HasSessions ? new GatewaySessions(_redis!, _options.SessionLifetime, _metrics.Sessions) : null;
         return new RequestDispatcher(
             features => new RequestContext(features, _options, _tokens, drain, _metrics.Retries, _time, random),
             new InboundForwarder(forwarder, config, _app, outbound, _rateLimiter, _options, _metrics.Authorization, _time),
             outbound,
-            new IngressForwarder(outbound, _rateLimiter, _tokens, sessions, _options.TrustedHops),
+            new IngressForwarder(outbound, ingress, sessions),
             new ExposedPathForwarder(forwarder, _exposed, config),
             reporter, _options.TrustedHops, _time);
     }

@@ -9,7 +9,10 @@ namespace Konsul.Mesh.Model.Intentions;
 public sealed class PermissionRequest(string method, params IReadOnlyList<string> paths)
 {
     private static readonly List<string?> Absent = [null];
-    private readonly Dictionary<string, List<string?>> _headers = new(HeaderName.Comparer);
+    private Dictionary<string, List<string?>>? _headers;
+
+    /// <summary>Calls <see cref="AddHeader"/> for every header, the first time that a permission asks for one.</summary>
+    public Action<PermissionRequest>? LoadHeaders { get; init; }
 
     /// <summary>What the request has of a provider of tokens, by its name.</summary>
     public Func<string, TokenReading> Tokens { get; init; } = static _ => default;
@@ -20,7 +23,7 @@ public sealed class PermissionRequest(string method, params IReadOnlyList<string
 
     public void AddHeader(string name, string value)
     {
-        if (!_headers.TryGetValue(name, out var values))
+        if (!(_headers ??= new(HeaderName.Comparer)).TryGetValue(name, out var values))
         {
             _headers[name] = [value];
             return;
@@ -37,7 +40,16 @@ public sealed class PermissionRequest(string method, params IReadOnlyList<string
     }
 
     /// <summary>Every value that an app may take for the header's; one null when there is none.</summary>
-    internal IReadOnlyList<string?> Header(string name) => _headers.GetValueOrDefault(name) ?? Absent;
+    internal IReadOnlyList<string?> Header(string name)
+    {
+        if (_headers is null)
+        {
+            _headers = new(HeaderName.Comparer);
+            LoadHeaders?.Invoke(this);
+        }
+
+        return _headers.GetValueOrDefault(name) ?? Absent;
+    }
 
     /// <summary>The members of a header that some read as a list.</summary>
     internal IEnumerable<string> Members(string name) =>

@@ -1,14 +1,16 @@
+using System.Globalization;
 using Konsul.Mesh.Http.Messages;
 
 namespace Konsul.Mesh.Http.Http1;
 
 /// <summary>The framing of a chunked body (RFC 9112 section 7.1). Pure: it tells what to take from the bytes at hand, data is taken by the
 /// caller. Chunk extensions are skipped; a chunk line is bounded.</summary>
-internal sealed class ChunkedDecoder(ResponseHead trailers)
+public sealed class ChunkedDecoder(ResponseHead trailers)
 {
+    public const int MaxLine = 1024;
+
     /// <summary>Hexadecimal digits of a size: 60 bits.</summary>
     private const int MaxSizeDigits = 15;
-    private const int MaxLine = 1024;
     private State _state = State.Size;
     private long _left;
 
@@ -25,6 +27,24 @@ internal sealed class ChunkedDecoder(ResponseHead trailers)
     public long DataLeft => _state == State.Data ? _left : 0;
 
     public bool IsEnd => _state == State.End;
+
+    public bool IsInTrailers => _state == State.Trailers;
+
+    /// <summary>Whether sizes follow Kestrel's rules for requests: 31 bits in at most eight digits, and no whitespace.</summary>
+    public bool IsStrict { get; init; }
+
+    public void Restart() => _state = State.Size;
+
+    /// <summary>The trailers as field lines. Valid at the end, until the next message begins.</summary>
+    public byte[] TrailerText() => LastChunk.FieldLines(trailers.Fields);
+
+    /// <summary>A chunked body whose only data is <paramref name="filler"/> and that stops where this one has got to.</summary>
+    public string Resumption(char filler) => _state switch
+    {
+        State.Data or State.DataEnd => string.Create(CultureInfo.InvariantCulture, $"{DataLeft + 1:x}\r\n{filler}"),
+        State.Size => $"1\r\n{filler}\r\n",
+        _ => $"1\r\n{filler}\r\n0\r\n",
+    };
 
     /// <summary>Goes over framing until there is data, the end, or not enough bytes.</summary>
     /// <returns>How many bytes to skip. The rest begins with data if <see cref="DataLeft"/> is not 0.</returns>
@@ -86,6 +106,12 @@ internal sealed class ChunkedDecoder(ResponseHead trailers)
         }
 
         _left = Size(bytes[..(end - 1)]);
+        var digits = bytes.IndexOfAny(" \t;\r"u8);
+        if (IsStrict && (_left >= int.MaxValue || digits > 8 || bytes[digits] is (byte)' ' or (byte)'\t'))
+        {
+            throw ResponseErrors.Invalid("Invalid chunk size.");
+        }
+
         consumed = end + 1;
         if (_left > 0)
         {

@@ -33,7 +33,6 @@ public sealed class Http1Connection(Stream stream, int maxHeadBytes)
 
     private bool _isFirstSend;
     private bool _isUnseen;
-    private long _waitsSince;
 
     /// <summary>What its exchanges lock: one after the other.</summary>
     public Lock Gate { get; } = new();
@@ -41,26 +40,8 @@ public sealed class Http1Connection(Stream stream, int maxHeadBytes)
     /// <summary>Reused from exchange to exchange. The fast path rarely needs it.</summary>
     public ResponseHead Head => _head ??= CreateHead();
 
-    /// <summary>
-    /// Since when a request without a timer of its own waits for its response, timestamp; 0 when none does. See
-    /// <see cref="ResponseTimeoutMonitor"/>.
-    /// </summary>
-    public long WaitingSince
-    {
-        get => Volatile.Read(ref _waitsSince);
-        set => Volatile.Write(ref _waitsSince, value);
-    }
-
     /// <summary>The event loop that brings its responses; null where there is none, or nobody knows.</summary>
     public EventLoop? Home => _ofLink is not null ? _ofLink.Loop : (stream as LoopStream)?.Loop;
-
-    /// <summary>Whether the watch knows it.</summary>
-    public bool IsWatched { get; set; }
-
-    /// <summary>Whether it was ended because the response did not come in time.</summary>
-    public bool IsTimedOut { get; private set; }
-
-    public bool IsClosed { get; private set; }
 
     /// <summary>Since when it is idle, timestamp.</summary>
     public long IdleSince { get; set; }
@@ -148,17 +129,9 @@ public sealed class Http1Connection(Stream stream, int maxHeadBytes)
         stream.Dispose();
     }
 
-    /// <summary>Ends it at once, because the app is silent.</summary>
-    public void TimeOut()
-    {
-        IsTimedOut = true;
-        Abort();
-    }
-
     /// <summary>Gives up the stream after a 101 response, in place of <see cref="Close"/>.</summary>
     public UpgradedContent Detach()
     {
-        IsClosed = true;
         var content = new UpgradedContent(stream, Unread.ToArray());
         _block.Release();
         return content;
@@ -168,7 +141,6 @@ public sealed class Http1Connection(Stream stream, int maxHeadBytes)
     /// <param name="abort">False lets the upstream read the rest of what was sent.</param>
     public void Close(bool abort = false)
     {
-        IsClosed = true;
         if (abort)
         {
             Abort();

@@ -20,14 +20,13 @@ public sealed class Http1ConnectionPool : HttpMessageHandler
     /// after less than this; what must not be sent twice takes a new connection after it.
     /// </summary>
     private static readonly TimeSpan SafeReuseWindow = TimeSpan.FromSeconds(1);
-    private static readonly HttpRequestOptionsKey<Http1Exchange> BegunKey = new("konsul.begun");
+    private static readonly HttpRequestOptionsKey<(Http1Exchange? Exchange, Exception? Failure)> BegunKey = new("konsul.begun");
     private static readonly HttpRequestOptionsKey<ConnectionPin> PinKey = new("konsul.pin");
     private readonly HttpPoolOptions _options;
     private readonly Func<CancellationToken, ValueTask<Stream>> _dial;
     private readonly TimeProvider _time;
     private readonly IdleConnections _idle;
     private readonly SemaphoreSlim? _permits;
-    private readonly ResponseTimeoutMonitor _timeouts;
 
     /// <param name="options">Limits.</param>
     /// <param name="dial">Opens a connection, within its own time limit.</param>
@@ -38,7 +37,6 @@ public sealed class Http1ConnectionPool : HttpMessageHandler
         _dial = dial;
         _time = time;
         _idle = new IdleConnections(options.MaxIdleConnections, options.IdleTimeout, time);
-        _timeouts = new ResponseTimeoutMonitor(options.ResponseTimeout, time);
         _permits = options.MaxConnections == int.MaxValue ? null : new SemaphoreSlim(options.MaxConnections);
     }
 
@@ -64,7 +62,8 @@ public sealed class Http1ConnectionPool : HttpMessageHandler
     /// <summary>
     /// A request that was begun on a connection goes on as a message: its response, or its failure, becomes that of the message.
     /// </summary>
-    public static void Resume(HttpRequestMessage request, Http1Exchange begun) => request.Options.Set(BegunKey, begun);
+    public static void Resume(HttpRequestMessage request, Http1Exchange begun, Exception? failure) =>
+        request.Options.Set(BegunKey, (begun, failure));
 
     /// <summary>Sends the request on the pin's connection, or on a new one that becomes the pin's.</summary>
     public static void Pin(HttpRequestMessage request, ConnectionPin pin) => request.Options.Set(PinKey, pin);
@@ -82,9 +81,9 @@ public sealed class Http1ConnectionPool : HttpMessageHandler
     /// <summary>The same on a new connection.</summary>
     /// <returns>Null when there are places to wait for.</returns>
     /// <exception cref="IOException">It cannot be opened.</exception>
-    public async ValueTask<Http1Exchange?> DialAsync(CancellationToken cancellation) =>
+    public async ValueTask<Http1Exchange?> DialAsync(CancellationToken dialing, CancellationToken cancellation) =>
         _permits is null
-            ? Begin(new Http1Connection(await _dial(cancellation).ConfigureAwait(false), _options.MaxResponseHeadBytes), cancellation)
+            ? Begin(new Http1Connection(await _dial(dialing).ConfigureAwait(false), _options.MaxResponseHeadBytes), cancellation)
             : null;
 
     public void Return(Http1Connection connection)
@@ -117,27 +116,26 @@ public sealed class Http1ConnectionPool : HttpMessageHandler
     protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
         var fresh = false;
-        request.Options.TryGetValue(BegunKey, out var begun);
+        request.Options.TryGetValue(BegunKey, out var resumed);
+        var (begun, failure) = resumed;
         while (true)
         {
             var exchange = begun
                 ?? new Http1Exchange(this, await TakeAsync(request, fresh, cancellationToken).ConfigureAwait(false), cancellationToken);
             try
             {
-                if (begun?.Failure is { } failure)
-                {
-                    ExceptionDispatchInfo.Throw(failure);
-                }
-
                 if (begun is null)
                 {
                     await exchange.BeginAsync(request, _time).ConfigureAwait(false);
                     await exchange.HeadAsync().ConfigureAwait(false);
                 }
-                else if (request.Content is { } sent)
+                else if (failure is null)
                 {
-                    // The forwarder waits until its body was read.
-                    await sent.CopyToAsync(Stream.Null, cancellationToken).ConfigureAwait(false);
+                    await exchange.ResumeAsync(request, cancellationToken).ConfigureAwait(false);
+                }
+                else
+                {
+                    ExceptionDispatchInfo.Throw(failure);
                 }
 
                 return exchange.Connection.Head.Status == 101
@@ -158,6 +156,7 @@ public sealed class Http1ConnectionPool : HttpMessageHandler
                     continue;
                 }
 
+                cancellationToken.ThrowIfCancellationRequested();
                 var told = exchange.Translate(e);
                 if (told is HttpIOException && exchange.Connection.IsUnseen && !exchange.HasResponseStarted)
                 {
@@ -178,21 +177,16 @@ public sealed class Http1ConnectionPool : HttpMessageHandler
         if (disposing)
         {
             _idle.Dispose();
-            _timeouts.Dispose();
         }
 
         base.Dispose(disposing);
     }
 
     private static bool CanRetry(HttpRequestMessage request, Http1Exchange exchange) =>
-        !exchange.HasResponseStarted && !exchange.IsContentTouched && !exchange.Connection.IsTimedOut
+        !exchange.HasResponseStarted && !exchange.IsContentTouched
         && (exchange.Connection.IsUnseen || (HttpSyntax.IsIdempotent(request.Method) && !exchange.Connection.TellsUnseen));
 
-    private Http1Exchange Begin(Http1Connection connection, CancellationToken cancellation)
-    {
-        _timeouts.Begin(connection);
-        return new Http1Exchange(this, connection, cancellation);
-    }
+    private Http1Exchange Begin(Http1Connection connection, CancellationToken cancellation) => new(this, connection, cancellation);
 
     private async ValueTask<Http1Connection> TakeAsync(HttpRequestMessage request, bool fresh, CancellationToken cancellation)
     {

@@ -42,17 +42,11 @@ public sealed partial class Http1Exchange(Http1ConnectionPool pool, Http1Connect
     /// <summary>Ends the connection when it is cancelled, for as long as the exchange runs.</summary>
     public CancellationToken Cancellation => cancellation;
 
-    /// <summary>Whether the head of the final response was read.</summary>
-    public bool HasHead { get; private set; }
-
-    /// <summary>What ended it before; for who goes on with it.</summary>
-    public Exception? Failure { get; set; }
-
     /// <summary>Whether a byte of the response came.</summary>
     public bool HasResponseStarted { get; private set; }
 
     /// <summary>Whether the content was asked for its bytes: it gives them only once.</summary>
-    public bool IsContentTouched => _stopBody is not null;
+    public bool IsContentTouched => _stopBody is not null || _upload is not null;
 
     public static bool IsConnectionFailure(Exception e) => e is SocketException or ObjectDisposedException or IOException;
 
@@ -63,11 +57,8 @@ public sealed partial class Http1Exchange(Http1ConnectionPool pool, Http1Connect
         connection.BeginRequest(onlyOnce: request.Content is not null || !HttpSyntax.IsIdempotent(request.Method));
         _interim = request.GetInformationalWriter();
         _offersUpgrade = request.GetUpgrade() is not null;
-
-        // Trailers come behind chunks only.
-        Func<byte[]>? lastChunk = request.GetTrailers() is { } trailers ? () => LastChunk.Of(trailers()) : null;
         var declaresLength = request.Content?.Headers.NonValidated.Contains("Content-Length") is true;
-        var length = lastChunk is null ? request.Content?.Headers.ContentLength : null;
+        var (length, lastChunk) = FramingOf(request);
         var hasBody = request.Content is not null && (declaresLength || length != 0);
         var head = RequestHead.Write(request, length, hasBody, out var count);
         if (request.Content is not { } content || length == 0)
@@ -82,17 +73,6 @@ public sealed partial class Http1Exchange(Http1ConnectionPool pool, Http1Connect
 
         StartBody(content, head, count, (length, lastChunk));
         return ValueTask.CompletedTask;
-    }
-
-    /// <summary>Sends a request that is there as a whole; <see cref="RequestEnded"/> must follow.</summary>
-    /// <param name="request">Head and body.</param>
-    /// <param name="onlyOnce">Whether it is not simply sent again.</param>
-    /// <param name="limit">Ends the connection when the request's time is up.</param>
-    public ValueTask BeginAsync(ReadOnlyMemory<byte> request, bool onlyOnce, CancellationToken limit)
-    {
-        (_registration, _limit) = (AbortAt(cancellation), AbortAt(limit));
-        connection.BeginRequest(onlyOnce);
-        return connection.SendAsync(request);
     }
 
     /// <summary>Reads until the head of the final response; begun already if the body had to wait for it.</summary>
@@ -126,7 +106,6 @@ public sealed partial class Http1Exchange(Http1ConnectionPool pool, Http1Connect
             connection.Consume(consumed);
             if (head.Status >= 200 || (_offersUpgrade && head.Status == (int)HttpStatusCode.SwitchingProtocols))
             {
-                HasHead = true;
                 return;
             }
 
@@ -148,33 +127,6 @@ public sealed partial class Http1Exchange(Http1ConnectionPool pool, Http1Connect
         }
 
         throw ResponseErrors.TooLarge($"More than {MaxInterim} informational responses.");
-    }
-
-    /// <summary>The body of the response if all of it is here already; <see cref="EndWhole"/> must follow.</summary>
-    /// <exception cref="HttpIOException">The framing is ambiguous.</exception>
-    public bool TryTakeWhole(bool isHead, out ReadOnlySpan<byte> body)
-    {
-        var head = connection.Head;
-        var framing = head.Framing(isHead);
-        var length = framing == BodyFraming.Length ? head.Length : 0;
-        var isWhole = framing is BodyFraming.None or BodyFraming.Length && connection.Unread.Length >= length;
-        body = isWhole ? connection.Unread[..(int)length] : default;
-        return isWhole;
-    }
-
-    /// <summary>The rest of the response was taken: the connection is free for the next request.</summary>
-    public void EndWhole(int length, bool keepsAlive)
-    {
-        connection.Consume(length);
-        _keepAlive = keepsAlive;
-        ResponseEnded(whole: true);
-    }
-
-    /// <summary>The body behind a head that was consumed, without its trailers.</summary>
-    public ResponseBody Body(BodyFraming framing, long length, bool keepsAlive)
-    {
-        _keepAlive = keepsAlive;
-        return new ResponseBody(this, framing, length, response: null);
     }
 
     /// <summary>The response was read to its end, or nobody reads it any more. Only the first call counts.</summary>
@@ -261,7 +213,7 @@ public sealed partial class Http1Exchange(Http1ConnectionPool pool, Http1Connect
     /// <summary>What the caller is told: a cancellation if it was one.</summary>
     public Exception Translate(Exception e)
     {
-        if (cancellation.IsCancellationRequested || _limit.Token.IsCancellationRequested || connection.IsTimedOut)
+        if (cancellation.IsCancellationRequested || _limit.Token.IsCancellationRequested)
         {
             return new OperationCanceledException("The request was canceled.", e, cancellation);
         }
@@ -273,6 +225,10 @@ public sealed partial class Http1Exchange(Http1ConnectionPool pool, Http1Connect
         };
     }
 
+    /// <summary>Trailers can only follow chunks.</summary>
+    private static (long? Length, Func<byte[]>? LastChunk) FramingOf(HttpRequestMessage request) =>
+        request.GetTrailers() is { } trailers ? (null, () => LastChunk.Of(trailers())) : (request.Content?.Headers.ContentLength, null);
+
     private CancellationTokenRegistration AbortAt(CancellationToken token) =>
         token.UnsafeRegister(static c => ((Http1Connection)c!).Abort(), connection);
 
@@ -281,7 +237,7 @@ public sealed partial class Http1Exchange(Http1ConnectionPool pool, Http1Connect
 
     private void Release(bool reuse)
     {
-        if (Unregister() && reuse && connection.Unread.IsEmpty)
+        if (Unregister() && reuse && !_isAborted && connection.Unread.IsEmpty)
         {
             pool.Return(connection);
         }

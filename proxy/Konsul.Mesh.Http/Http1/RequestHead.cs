@@ -3,17 +3,13 @@ using System.Buffers.Text;
 using System.Net.Http.Headers;
 using System.Text;
 using Konsul.Mesh.Http.Messages;
-using Microsoft.Extensions.Primitives;
 
 namespace Konsul.Mesh.Http.Http1;
 
 /// <summary>Writes a request line and headers. Refuses what would change where one ends (RFC 9112 section 11.1).</summary>
-public ref struct RequestHead
+internal ref struct RequestHead
 {
     private const int FirstSize = 4096;
-
-    /// <summary>HTTP/2 lets through names that would be another field in HTTP/1.1.</summary>
-    private static readonly SearchValues<char> NameChars = SearchValues.Create(HttpSyntax.TokenChars);
 
     private byte[] _buffer;
     private int _count;
@@ -50,7 +46,7 @@ public ref struct RequestHead
     }
 
     /// <summary>Writes the request line. Fields and <see cref="End"/> follow.</summary>
-    public static RequestHead Begin(string method, ReadOnlySpan<char> target)
+    private static RequestHead Begin(string method, ReadOnlySpan<char> target)
     {
         var head = new RequestHead { _buffer = ArrayPool<byte>.Shared.Rent(FirstSize) };
         head.WriteLine(method, target);
@@ -58,36 +54,11 @@ public ref struct RequestHead
     }
 
     /// <returns>A buffer from the shared array pool, which the caller returns.</returns>
-    public byte[] End(out int count)
+    private byte[] End(out int count)
     {
         Append("\r\n");
         count = _count;
         return _buffer;
-    }
-
-    public bool TryWriteFields(string name, StringValues values)
-    {
-        if (name.AsSpan().ContainsAnyExcept(NameChars))
-        {
-            return false;
-        }
-
-        if (values.Count > 1 && name.Equals("Cookie", StringComparison.OrdinalIgnoreCase))
-        {
-            values = string.Join("; ", values.ToArray());
-        }
-
-        foreach (var value in values)
-        {
-            if (!HttpSyntax.IsValidValue(value))
-            {
-                return false;
-            }
-
-            WriteField(name, value ?? "");
-        }
-
-        return true;
     }
 
     private void WriteLine(string method, ReadOnlySpan<char> target)
@@ -152,7 +123,7 @@ public ref struct RequestHead
         Append("\r\n");
     }
 
-    public void WriteField(string name, string value)
+    private void WriteField(string name, string value)
     {
         HttpSyntax.ValidateValue(name, value);
         Append(name);

@@ -22,7 +22,7 @@ public sealed class ResponseBody : ReadOnlyStream
     /// <param name="exchange">Is told when the body has ended.</param>
     /// <param name="framing">How its end is known.</param>
     /// <param name="length">Where the framing is by length.</param>
-    /// <param name="response">Gets the trailers; null: nobody does.</param>
+    /// <param name="response">Gets the trailers; if null, <see cref="Trailers"/> does.</param>
     public ResponseBody(Http1Exchange exchange, BodyFraming framing, long length, HttpResponseMessage? response)
     {
         _exchange = exchange;
@@ -36,6 +36,12 @@ public sealed class ResponseBody : ReadOnlyStream
 
     /// <summary>Whether all of it was read.</summary>
     public bool HasEnded => _ended;
+
+    /// <summary>About how many bytes the next read may return.</summary>
+    public long SizeHint => Math.Max(DataLeft, _connection.Unread.Length);
+
+    /// <summary>The trailers as field lines, once it has ended.</summary>
+    public byte[]? Trailers { get; private set; }
 
     private long DataLeft => _chunks?.DataLeft ?? _left;
 
@@ -175,9 +181,15 @@ public sealed class ResponseBody : ReadOnlyStream
 
     private void TakeTrailers()
     {
+        if (_response is null)
+        {
+            Trailers = _chunks!.TrailerText();
+            return;
+        }
+
         foreach (var (name, value) in _connection.Head.Fields)
         {
-            _response?.TrailingHeaders.TryAddWithoutValidation(name, value);
+            _response.TrailingHeaders.TryAddWithoutValidation(name, value);
         }
     }
 

@@ -10,9 +10,6 @@ public sealed record HttpPoolOptions
 
     public required TimeSpan IdleTimeout { get; init; }
 
-    /// <summary>How long a request that has no timer of its own waits for the response head.</summary>
-    public required TimeSpan ResponseTimeout { get; init; }
-
     /// <summary>How long a request body waits for 100 Continue.</summary>
     public required TimeSpan ContinueTimeout { get; init; }
 

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Text;
 
 namespace Konsul.Mesh.Http.Messages;
 
@@ -53,6 +54,12 @@ public static class HttpSyntax
     /// <summary>Headers that say where a message ends or to whom it goes: never among the trailers (RFC 9110 section 6.5.1).</summary>
     public static bool IsFraming(string name) =>
         Is(name, "content-length") || Is(name, "transfer-encoding") || Is(name, "trailer") || Is(name, "host") || Is(name, "connection");
+
+    /// <inheritdoc cref="IsFraming(string)"/>
+    public static bool IsFraming(ReadOnlySpan<byte> name) =>
+        name.Length is 4 or 7 or 10 or 14 or 17 && IsFraming(Encoding.ASCII.GetString(name));
+
+    public static bool IsToken(ReadOnlySpan<char> name) => !name.IsEmpty && !name.ContainsAnyExcept(TokenChars);
 
     private static HttpRequestException InvalidRequest(string why) => new(HttpRequestError.Unknown, $"The request cannot be sent: {why}.");
 

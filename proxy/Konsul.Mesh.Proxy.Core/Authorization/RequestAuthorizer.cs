@@ -17,19 +17,20 @@ internal static class RequestAuthorizer
     {
         // An app sees the WebSocket of HTTP/2 as what it was before.
         var (method, path) = (HttpMethods.IsConnect(request.Method) ? HttpMethods.Get : request.Method, request.Path);
-        var judged = new PermissionRequest(method, path, PathNormalizer.MostPermissive(path))
+        return permissions.Allow(new PermissionRequest(method, path, PathNormalizer.MostPermissive(path))
         {
             Tokens = tokens is null ? static _ => default : tokens.Of,
-        };
-        foreach (var (name, values) in request.Headers)
-        {
-            foreach (var value in values)
+            LoadHeaders = judged =>
             {
-                judged.AddHeader(name, value ?? "");
-            }
-        }
-
-        return permissions.Allow(judged);
+                foreach (var (name, values) in request.Headers)
+                {
+                    foreach (var value in values)
+                    {
+                        judged.AddHeader(name, value ?? "");
+                    }
+                }
+            },
+        });
     }
 
     /// <summary>Counts a verdict on a peer's connection, or on one of its requests.</summary>

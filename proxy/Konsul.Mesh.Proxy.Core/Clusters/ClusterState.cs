@@ -4,11 +4,11 @@ using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Proxy.Core.Clusters.Dialing;
 using Konsul.Mesh.Proxy.Core.Configuration;
+using Konsul.Mesh.Proxy.Core.HttpRules;
 using Konsul.Mesh.Proxy.Core.Identity;
 using Konsul.Mesh.Proxy.Core.LoadBalancing;
 using Konsul.Mesh.Proxy.Core.Resilience;
 using Konsul.Mesh.Telemetry.Families;
-using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 using Endpoint = Konsul.Mesh.Model.Snapshots.Endpoint;
 
@@ -81,7 +81,8 @@ internal partial class ClusterState
     }
 
     /// <summary>What <see cref="Pick"/> needs to send requests that belong together to one endpoint.</summary>
-    public ulong? HashOf(HttpContext request) => _model.Hash?.Of(request, _random);
+    public HashResult HashOf(IHeaderReader request, ReadOnlySpan<char> query, IPAddress? client) =>
+        _model.Hash?.Of(request, query, client, _random) ?? default;
 
     public ulong? HashOf(EndPoint? client) => _model.Hash?.OfConnection(client);
 

@@ -1,3 +1,4 @@
+using System.Net;
 using System.Net.Security;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
@@ -61,21 +62,8 @@ internal sealed class EndpointState(
     }
 
     /// <summary>Takes note of the head of an answer. A gRPC call that fails says so there, unless it had begun to answer.</summary>
-    public void Observe(HttpResponseMessage response, long now) => cluster.Observe(
-        this,
-        response.Headers.NonValidated.TryGetValues("grpc-status", out var status)
-            ? Outcomes.OfGrpc(status.ToString())
-            : Outcomes.Of(response.StatusCode),
-        now);
-
-    /// <summary>The head of a good answer came.</summary>
-    /// <param name="latency">In timestamp units; null when the request had to wait for a handshake.</param>
-    /// <param name="now">When.</param>
-    public void RecordSuccess(long? latency, long now)
-    {
-        RecordLatency(latency, now);
-        cluster.Observe(this, Outcome.Success, now);
-    }
+    public void Observe(int status, int? grpcStatus, long now) =>
+        cluster.Observe(this, grpcStatus is { } code ? Outcomes.OfGrpc(code) : Outcomes.Of((HttpStatusCode)status), now);
 
     /// <summary>An answer that had to wait for a handshake is not timed: it would tell how far away a certificate is, not how busy the endpoint.</summary>
     public void RecordLatency(long? latency, long now)

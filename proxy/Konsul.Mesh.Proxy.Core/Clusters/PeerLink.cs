@@ -6,6 +6,7 @@ using Konsul.Mesh.Proxy.Core.Clusters.Dialing;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Identity;
 using Konsul.Mesh.Proxy.Core.Resilience;
+using Konsul.Mesh.Transport.Loops;
 using Konsul.Mesh.Transport.Sockets;
 
 namespace Konsul.Mesh.Proxy.Core.Clusters;
@@ -92,6 +93,9 @@ internal sealed class PeerLink
     /// <summary>For requests that were begun upon <see cref="Direct"/>.</summary>
     public HttpMessageInvoker? Begun { get; }
 
+    /// <summary>False for an external service, and for a peer that is known to lack kmux.</summary>
+    public bool MayUseKmux => _links is { IsOpen: true } or { IsForeign: false };
+
     /// <summary>For ordinary requests: kmux/1 or HTTP/2.</summary>
     public HttpMessageInvoker Streams => _muxed ?? Http2;
 
@@ -124,6 +128,41 @@ internal sealed class PeerLink
         }
 
         return await DialAsync(TlsRules.KonsulTcp, cancellation).ConfigureAwait(false);
+    }
+
+    /// <summary>Waits for a link, within the pending request limit, and begins an exchange on it.</summary>
+    /// <param name="dialing">Ends the wait.</param>
+    /// <param name="cancellation">Aborts the exchange.</param>
+    /// <returns>Null when the peer turns out to lack kmux.</returns>
+    /// <exception cref="DialException">The peer cannot be reached, or too many requests are waiting.</exception>
+    public async ValueTask<Http1Exchange?> ConnectAsync(CancellationToken dialing, CancellationToken cancellation)
+    {
+        var (loop, isPending) = (EventLoop.Current, !IsOpen);
+        if (isPending && !_circuit.TryWait())
+        {
+            throw PendingRequestLimiter.Overflow();
+        }
+
+        try
+        {
+            if (!await _links!.ConnectAsync(dialing).ConfigureAwait(false))
+            {
+                return null;
+            }
+
+            // Each loop has its own link.
+            await new LoopSwitch(loop);
+            var exchange = await _streams!.DialAsync(dialing, cancellation).ConfigureAwait(false);
+            await new LoopSwitch(loop);
+            return exchange;
+        }
+        finally
+        {
+            if (isPending)
+            {
+                _circuit.EndWait();
+            }
+        }
     }
 
     public bool TryAcquire()

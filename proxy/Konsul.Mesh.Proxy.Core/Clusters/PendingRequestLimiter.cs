@@ -6,6 +6,8 @@ namespace Konsul.Mesh.Proxy.Core.Clusters;
 /// <summary>Counts requests that start while their endpoint has no open connection, and rejects those beyond the pending limit.</summary>
 internal sealed class PendingRequestLimiter(HttpMessageHandler inner, PeerLink link, CircuitBreaker circuit) : DelegatingHandler(inner)
 {
+    public static DialException Overflow() => new("Too many requests are pending a connection.") { IsOverflow = true };
+
     protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken) =>
         link.IsOpen ? base.SendAsync(request, cancellationToken) : WaitAsync(request, cancellationToken);
 
@@ -13,7 +15,7 @@ internal sealed class PendingRequestLimiter(HttpMessageHandler inner, PeerLink l
     {
         if (!circuit.TryWait())
         {
-            throw new DialException("Too many requests are pending a connection.") { IsOverflow = true };
+            throw Overflow();
         }
 
         try

@@ -9,12 +9,9 @@ public enum Lane
     /// <summary>The proxy answers itself, and nobody else is asked.</summary>
     Reject,
 
-    /// <summary>Kestrel and YARP's forwarder: carries everything.</summary>
+    /// <summary>The general path, through YARP's forwarder: carries everything.</summary>
     Pipeline,
 
-    /// <summary>Kestrel without the forwarder.</summary>
-    Direct,
-
-    /// <summary>Neither: from the bytes that came to the bytes that go.</summary>
+    /// <summary>The fast path: copies bytes between the hops.</summary>
     Fast,
 }

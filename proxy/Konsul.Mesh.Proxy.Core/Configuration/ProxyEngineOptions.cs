@@ -147,7 +147,6 @@ public sealed record ProxyEngineOptions
         MaxConnections = MaxLocalConnections,
         MaxIdleConnections = MaxIdleLocalConnections,
         IdleTimeout = LocalIdleTimeout,
-        ResponseTimeout = RequestIdleTimeout,
         ContinueTimeout = LocalContinueTimeout,
         MaxResponseHeadBytes = MaxResponseHeadBytes,
     };

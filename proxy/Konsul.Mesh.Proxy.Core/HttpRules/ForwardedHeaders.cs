@@ -30,32 +30,34 @@ internal static class ForwardedHeaders
     /// <param name="client">Who is connected.</param>
     /// <param name="isTls">Whether by TLS.</param>
     /// <param name="trustedHops">Proxies in front of this one whose word is taken.</param>
-    public static void Apply(IHeaderDictionary headers, IPAddress client, bool isTls, int trustedHops)
+    public static void Apply(IHeaderEditor headers, IPAddress client, bool isTls, int trustedHops)
     {
-        foreach (var lookalike in headers.Keys.Where(IsLookalike).ToList())
+        var address = (client.IsIPv4MappedToIPv6 ? client.MapToIPv4() : client).ToString();
+        if (trustedHops > 0 && Entries(headers.Header(For)) is var came && came.Length >= trustedHops)
         {
-            headers.Remove(lookalike);
+            address = string.Join(", ", [.. came[^trustedHops..], address]);
         }
 
-        var came = Entries(headers[For]);
-        var address = client.IsIPv4MappedToIPv6 ? client.MapToIPv4() : client;
-        headers[For] = string.Join(", ", came[(came.Length < trustedHops ? came.Length : ^trustedHops)..].Append(address.ToString()));
-        if (trustedHops == 0)
+        foreach (var name in Others)
         {
-            headers.Remove(Proto);
-            foreach (var name in Others)
+            headers.RemoveLookalikes(name);
+            if (trustedHops == 0)
             {
                 headers.Remove(name);
             }
         }
 
-        headers.TryAdd(Proto, isTls ? "https" : "http");
+        HeaderRules.Set(headers, For, address);
+        if (trustedHops == 0 || headers.Header(Proto).Count == 0)
+        {
+            HeaderRules.Set(headers, Proto, isTls ? "https" : "http");
+        }
+        else
+        {
+            headers.RemoveLookalikes(Proto);
+        }
     }
 
     private static string[] Entries(StringValues forwardedFor) =>
         forwardedFor.ToString().Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
-
-    /// <summary>Some apps take '_' for '-'.</summary>
-    private static bool IsLookalike(string name) =>
-        name.Contains('_') && name.Replace('_', '-') is var plain && Others.Append(For).Append(Proto).Contains(plain, StringComparer.OrdinalIgnoreCase);
 }

@@ -1,5 +1,5 @@
 using System.Collections.Frozen;
-using System.Net.Http.Headers;
+using System.Text;
 using Konsul.Mesh.Http.Messages;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
@@ -28,9 +28,9 @@ internal static class HeaderRules
 
     public static bool IsHopByHop(string name) => HopByHop.Contains(name);
 
-    /// <summary>Whether an app may take one for the other: some take '_' for '-'.</summary>
-    public static bool IsLike(string name, string header) =>
-        name.Length == header.Length && Is(name.Replace('_', '-'), header.Replace('_', '-'));
+    /// <summary>Whether a name is another spelling of the header to apps that take '_' for '-'.</summary>
+    public static bool IsLookalike(string name, string header) =>
+        name.Length == header.Length && !Is(name, header) && Is(name.Replace('_', '-'), header.Replace('_', '-'));
 
     /// <summary>To be called once, before anybody reads the headers.</summary>
     /// <param name="headers">Of a request.</param>
@@ -73,6 +73,10 @@ internal static class HeaderRules
         request.ContentType is { } type && type.StartsWith("application/grpc", StringComparison.OrdinalIgnoreCase)
         && (type.Length == 16 || type[16] is '+' or ';');
 
+    public static bool IsGrpc(ReadOnlySpan<byte> contentType) =>
+        contentType.Length >= 16 && Ascii.EqualsIgnoreCase(contentType[..16], "application/grpc"u8)
+        && contentType[16..] is [] or [(byte)'+' or (byte)';', ..];
+
     public static bool AcceptsEventStream(HttpRequest request) =>
         request.Headers.Accept.ToString().Contains("text/event-stream", StringComparison.OrdinalIgnoreCase);
 
@@ -102,30 +106,13 @@ internal static class HeaderRules
     /// <param name="headers">Of a request to the app.</param>
     /// <param name="header">Which.</param>
     /// <param name="value">Null for none.</param>
-    public static void Set(HttpRequestHeaders headers, string header, string? value)
+    public static void Set(IHeaderEditor headers, string header, string? value)
     {
-        while (FindLookalike(headers, header) is { } name)
-        {
-            headers.Remove(name);
-        }
-
+        headers.RemoveLookalikes(header);
+        headers.Remove(header);
         if (value is not null)
         {
-            headers.TryAddWithoutValidation(header, value);
-        }
-    }
-
-    /// <summary>The same for a request that has come and is still to be sent on.</summary>
-    public static void Set(IHeaderDictionary headers, string header, string? value)
-    {
-        foreach (var impostor in headers.Keys.Where(n => IsLike(n, header)).ToList())
-        {
-            headers.Remove(impostor);
-        }
-
-        if (value is not null)
-        {
-            headers[header] = value;
+            headers.Append(header, value);
         }
     }
 
@@ -146,19 +133,6 @@ internal static class HeaderRules
                 headers.Remove(name.ToString());
             }
         }
-    }
-
-    private static string? FindLookalike(HttpRequestHeaders headers, string header)
-    {
-        foreach (var (name, _) in headers.NonValidated)
-        {
-            if (IsLike(name, header))
-            {
-                return name;
-            }
-        }
-
-        return null;
     }
 
     private static bool Is(ReadOnlySpan<char> name, string other) => name.Equals(other, StringComparison.OrdinalIgnoreCase);

@@ -1,3 +1,4 @@
+using Konsul.Mesh.Model.Catalog;
 using Microsoft.AspNetCore.Http;
 
 namespace Konsul.Mesh.Proxy.Core.HttpRules;
@@ -8,8 +9,13 @@ namespace Konsul.Mesh.Proxy.Core.HttpRules;
 /// </summary>
 internal static class Http2Hint
 {
+    public const string Value = "h2";
     private const string Name = "ALPN";
-    private const string Value = "h2";
+
+    /// <summary>Whether it can matter to the destination of a request from an HTTP/2 app.</summary>
+    public static bool IsNeeded(ServiceProtocol destination, bool isGrpc) => destination != ServiceProtocol.Http && !isGrpc;
+
+    public static void AddTo(IHeaderEditor request) => request.Append(Name, Value);
 
     public static void AddTo(HttpRequestMessage request) => request.Headers.TryAddWithoutValidation(Name, Value);
 

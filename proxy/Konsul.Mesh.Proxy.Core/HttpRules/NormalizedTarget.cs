@@ -14,5 +14,8 @@ internal readonly record struct NormalizedTarget(string Text)
 
     public string Path => RequestPath.WithoutQuery(Text);
 
+    /// <summary>With its '?'; empty without one.</summary>
+    public ReadOnlySpan<char> Query => Text.IndexOf('?') is >= 0 and var start ? Text.AsSpan(start) : default;
+
     public static NormalizedTarget Invalid(string reason) => new("") { Error = reason };
 }

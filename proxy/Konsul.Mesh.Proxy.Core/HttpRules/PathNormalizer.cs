@@ -44,11 +44,21 @@ internal sealed class PathNormalizer
 
     public static PathNormalizer Of(RequestNormalization? rules) => rules is null ? Default : new PathNormalizer(rules);
 
+    public bool AllowsUnderscores => _underscores is not ("REJECT_REQUEST" or "DROP_HEADER");
+
+    /// <summary>Whether <see cref="Normalize"/> leaves a target that begins with '/' as it is, whatever the settings.</summary>
+    public static bool IsAlwaysNormal(ReadOnlySpan<byte> target)
+    {
+        var path = target.IndexOf((byte)'?') is >= 0 and var query ? target[..query] : target;
+        return !path.ContainsAny((byte)'%', (byte)'\\') && path.IndexOf("//"u8) < 0 && path.IndexOf("/."u8) < 0
+            && !target.Contains((byte)'#');
+    }
+
     /// <summary>Drops headers with '_' in their names if it is told to.</summary>
     /// <returns>False when the request is to be refused for them.</returns>
     public bool TryClean(IHeaderDictionary headers)
     {
-        if (_underscores is not ("REJECT_REQUEST" or "DROP_HEADER"))
+        if (AllowsUnderscores)
         {
             return true;
         }

@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Konsul.Mesh.Http.Http1;
 using Konsul.Mesh.Http.Http2;
+using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Proxy.Core.Clusters.Dialing;
 using Konsul.Mesh.Proxy.Core.Configuration;
@@ -22,11 +23,18 @@ internal sealed class AppPool(ProxyEngineOptions options, SocketTransport socket
     public HttpMessageInvoker Http11(InboundListener inbound) => For(inbound).Http11;
 
     /// <summary>What is behind <see cref="Http11"/>.</summary>
-    public Http1ConnectionPool Direct(InboundListener inbound) => For(inbound).Direct;
+    public Http1ConnectionPool Http1Pool(InboundListener inbound) => For(inbound).Http1Pool;
 
     public HttpMessageInvoker Http2(InboundListener inbound) => For(inbound).Http2;
 
-    public Http2Probe Http2Probe(InboundListener inbound) => For(inbound).Http2Probe;
+    /// <summary>What is behind <see cref="Http2"/>.</summary>
+    public Http2ConnectionPool Http2Pool(InboundListener inbound) => For(inbound).Http2Pool;
+
+    /// <summary>Whether a request reaches the app over HTTP/2. Without a declared protocol, the app may be probed.</summary>
+    public ValueTask<bool> UsesHttp2Async(InboundListener inbound, bool isGrpc, bool isFromHttp2, CancellationToken cancellation) =>
+        isGrpc || inbound.Protocol is ServiceProtocol.Http2 or ServiceProtocol.Grpc ? new(true)
+        : inbound.Protocol == ServiceProtocol.Auto && isFromHttp2 ? For(inbound).Http2Probe.IsSupportedAsync(cancellation)
+        : new(false);
 
     /// <exception cref="DialException">Nothing listens there, or it does not answer in time.</exception>
     public async ValueTask<SocketStream> ConnectAsync(string address, int port, CancellationToken cancellation)
@@ -95,12 +103,12 @@ internal sealed class AppPool(ProxyEngineOptions options, SocketTransport socket
         public Pair(string address, int port, AppPool pool, ProxyEngineOptions options, TimeProvider time)
         {
             (Address, Port) = (address, port);
-            Direct = new Http1ConnectionPool(options.ToPoolOptions(), DialAsync, time);
-            Http11 = new HttpMessageInvoker(Direct);
+            Http1Pool = new Http1ConnectionPool(options.ToPoolOptions(), DialAsync, time);
+            Http11 = new HttpMessageInvoker(Http1Pool);
             var idle = options.LocalIdleTimeout;
-            var http2 = new Http2ConnectionPool(options.ToPoolOptions(), options.EventLoops, DialAsync, time) { IdleTimeout = idle };
-            Http2 = new HttpMessageInvoker(http2);
-            Http2Probe = new Http2Probe(http2, time);
+            Http2Pool = new Http2ConnectionPool(options.ToPoolOptions(), options.EventLoops, DialAsync, time) { IdleTimeout = idle };
+            Http2 = new HttpMessageInvoker(Http2Pool);
+            Http2Probe = new Http2Probe(Http2Pool, time);
 
             async ValueTask<Stream> DialAsync(CancellationToken cancellation) =>
                 LoopAffinity.Stay(await pool.ConnectAsync(address, port, cancellation).ConfigureAwait(false));
@@ -110,7 +118,9 @@ internal sealed class AppPool(ProxyEngineOptions options, SocketTransport socket
 
         public int Port { get; }
 
-        public Http1ConnectionPool Direct { get; }
+        public Http1ConnectionPool Http1Pool { get; }
+
+        public Http2ConnectionPool Http2Pool { get; }
 
         public HttpMessageInvoker Http11 { get; }
 
@@ -120,7 +130,7 @@ internal sealed class AppPool(ProxyEngineOptions options, SocketTransport socket
 
         public bool Serves(InboundListener inbound) => Port == inbound.LocalPort && Address == inbound.LocalAddress;
 
-        public void Retire() => Direct.Retire();
+        public void Retire() => Http1Pool.Retire();
 
         public void Dispose()
         {

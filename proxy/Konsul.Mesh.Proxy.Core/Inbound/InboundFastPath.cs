@@ -1,5 +1,4 @@
-using System.Text;
-using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Proxy.Core.Authorization;
 using Konsul.Mesh.Proxy.Core.Clusters.Dialing;
 using Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
@@ -14,46 +13,78 @@ using Konsul.Mesh.Telemetry.Families;
 
 namespace Konsul.Mesh.Proxy.Core.Inbound;
 
-/// <summary>The fast path for requests from one peer: authorizes them, applies rate limits and sends them to an HTTP/1.1 app.</summary>
+/// <summary>The fast path for requests from one peer: authorizes them, applies rate limits and sends them to the app.</summary>
 internal sealed class InboundFastPath(
     ConnectionState peer, AppPool app, TokenProviders tokens, RateLimiter rateLimiter, AuthorizationMetrics metrics, TimeProvider time)
-    : FastPathUpstream
+    : FastPathUpstream(tokens)
 {
-    private readonly byte[] _peer = Encoding.Latin1.GetBytes($"{HeaderRules.ForwardedClientCertificate}: {peer.ClientCertificateHeader}\r\n");
-
-    public override ReadOnlySpan<byte> ExtraFields => _peer;
-
-    public override async ValueTask BeginAsync(PlainRequestView request, FastPathProgress begun, CancellationToken cancellation)
+    public override async ValueTask BeginAsync(FastPathRequestView request, FastPathProgress progress, CancellationToken aborted)
     {
-        if (peer is not { ExternalService: null, App: { } inbound }
-            || inbound.Protocol is ServiceProtocol.Http2 or ServiceProtocol.Grpc
-            || tokens.ByName.Count > 0 || !IsAllowed(request))
+        progress.Reason = peer.ExternalService is null ? FallbackReason.Rejected : FallbackReason.Endpoint;
+        if (peer is not { ExternalService: null, App: { } inbound } || !IsAllowed(request))
         {
             return;
         }
 
-        begun.IsAdmitted = true;
+        progress.IsAdmitted = true;
         if (await rateLimiter.TakeAsync(request).ConfigureAwait(false) is { } denial)
         {
-            begun.Rejection = RateLimitReply.For(denial);
+            progress.Rejection = RateLimitReply.For(denial);
             return;
         }
 
+        var head = request.Plain.Head;
+        var isHttp2 = await app.UsesHttp2Async(inbound, head.IsGrpc, head.IsFromHttp2, aborted).ConfigureAwait(false);
+        if (isHttp2 && head.Navigates)
+        {
+            // An HTTP/2 stream would skip early hints before the general path could take over.
+            progress.Reason = FallbackReason.RequestHeaders;
+            return;
+        }
+
+        // The parser has left any request with this header to the general path.
+        request.Message.RemoveLookalikes(HeaderRules.ForwardedClientCertificate);
+        request.Message.Append(HeaderRules.ForwardedClientCertificate, peer.ClientCertificateHeader!);
+        RequestTokens.Apply(Tokens, request.Tokens, request.Message);
+        request.EndHead();
+        progress.Timeouts = RequestTimeouts.Of(inbound.RequestTimeout, TimeSpan.Zero, time.OnCurrentLoop());
+        var limit = progress.Timeouts?.Begin() ?? default;
         try
         {
-            var connections = app.Direct(inbound);
-            begun.Timeouts = RequestTimeouts.Of(inbound.RequestTimeout, TimeSpan.Zero, time.OnCurrentLoop());
-            begun.Timeouts?.Begin();
-            begun.Exchange = connections.TryBegin(request.Plain.HasBody, cancellation) ?? await connections.DialAsync(cancellation).ConfigureAwait(false);
+            progress.Reason = FallbackReason.Endpoint;
+            progress.Exchange = isHttp2
+                ? await BeginHttp2Async(request, inbound, limit, aborted).ConfigureAwait(false)
+                : await BeginHttp1Async(request, inbound, limit, aborted).ConfigureAwait(false);
         }
         catch (DialException e)
         {
-            begun.Rejection = UpstreamErrorReply.Unreachable(e, "the app");
+            (progress.Rejection, progress.Reason) = (UpstreamErrorReply.Unreachable(e, "the app"), FallbackReason.UpstreamFailure);
         }
     }
 
-    /// <returns>False leaves no trace: the engine judges the request again, and says why it is refused.</returns>
-    private bool IsAllowed(PlainRequestView request)
+    private async ValueTask<IStartedExchange?> BeginHttp1Async(
+        FastPathRequestView request, InboundListener inbound, CancellationToken limit, CancellationToken aborted)
+    {
+        var (pool, onlyOnce) = (app.Http1Pool(inbound), request.Plain.IsOnlyOnce);
+        var exchange = pool.TryBegin(onlyOnce, aborted) ?? await pool.DialAsync(aborted, aborted).ConfigureAwait(false);
+        return exchange is null ? null : new Http1UpstreamExchange(exchange, onlyOnce, limit);
+    }
+
+    private async ValueTask<IStartedExchange?> BeginHttp2Async(
+        FastPathRequestView request, InboundListener inbound, CancellationToken limit, CancellationToken aborted)
+    {
+        var (pool, head, endStream) = (app.Http2Pool(inbound), request.Message.Written, !request.Plain.HasBody);
+        if (pool.TryBegin(head.Span, endStream) is not { } stream)
+        {
+            using var either = CancellationTokenSource.CreateLinkedTokenSource(aborted, limit);
+            stream = await pool.BeginAsync(head, endStream, either.Token).ConfigureAwait(false);
+        }
+
+        return new Http2UpstreamExchange(stream, endStream, limit, aborted);
+    }
+
+    /// <returns>False counts nothing: the general path evaluates the request again, and says why it is denied.</returns>
+    private bool IsAllowed(FastPathRequestView request)
     {
         var decision = peer.Decision!;
         if (decision.Allowed)
@@ -61,7 +92,7 @@ internal sealed class InboundFastPath(
             return true;
         }
 
-        if (decision.Permissions is not { } permissions || !RequestAuthorizer.Allows(permissions, request, tokens: null))
+        if (decision.Permissions is not { } permissions || !request.Authorize(permissions))
         {
             return false;
         }

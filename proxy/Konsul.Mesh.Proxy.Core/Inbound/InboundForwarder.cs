@@ -1,4 +1,3 @@
-using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.Proxy.Core.Authorization;
 using Konsul.Mesh.Proxy.Core.Configuration;
@@ -57,10 +56,9 @@ internal sealed class InboundForwarder(
 
         var isGrpc = HeaderRules.IsGrpc(context.Http.Request);
         var upgrade = Upgrade.IsAskedFor(context.Http);
-        var h2 = !upgrade && context.StartedExchange is null
-            && (isGrpc || inbound.Protocol is ServiceProtocol.Http2 or ServiceProtocol.Grpc
-                || (inbound.Protocol == ServiceProtocol.Auto && Http2Hint.IsIn(context.Http.Request)
-                    && await app.Http2Probe(inbound).IsSupportedAsync(context.Http.RequestAborted).ConfigureAwait(false)));
+        var h2 = context.Resumed?.Exchange?.IsHttp2 ?? (!upgrade
+            && await app.UsesHttp2Async(inbound, isGrpc, Http2Hint.IsIn(context.Http.Request), context.Http.RequestAborted)
+                .ConfigureAwait(false));
         context.ClientCertificateHeader = options.CertificateHops == 0 ? connection.ClientCertificateHeader
             : ForwardedClientCert.Append(
                 context.Http.Request.Headers[HeaderRules.ForwardedClientCertificate].ToString(), connection.ClientCertificateHeader!);
@@ -68,17 +66,12 @@ internal sealed class InboundForwarder(
             ?? (upgrade ? null : RequestTimeouts.Of(inbound.RequestTimeout, TimeSpan.Zero, time.OnCurrentLoop()));
         var limit = (context.FastPath?.Timeouts is null ? limits?.Begin() : limits!.Attempt) ?? CancellationToken.None;
         context.Lane = Lane.Pipeline;
-        if (!h2 && !upgrade && DirectForwarder.CanForward(context, options)
-            && await DirectForwarder.TryForwardAsync(context, app.Direct(inbound), limit).ConfigureAwait(false))
-        {
-            return;
-        }
-
         var invoker = h2 ? app.Http2(inbound) : app.Http11(inbound);
         var settings = config.For(context.Http.Request, isHttp1: !h2, options);
         for (var attempt = 1; ; attempt++)
         {
-            var error = await forwarder.SendAsync(context.Http, AppPrefix, invoker, settings, context, limit).ConfigureAwait(false);
+            var next = FailedAttemptHandler.InvokerFor(context.Resumed) ?? invoker;
+            var error = await forwarder.SendAsync(context.Http, AppPrefix, next, settings, context, limit).ConfigureAwait(false);
             if (context.Tunnel is { } tunnel)
             {
                 await Upgrade.RelayAsync(context, tunnel, options.StreamIdleTimeout, time).ConfigureAwait(false);

@@ -1,9 +1,7 @@
-using System.Net.Http.Headers;
 using Konsul.Mesh.Jwt;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
 using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.Proxy.Core.HttpRules;
-using Microsoft.AspNetCore.Http;
 
 namespace Konsul.Mesh.Proxy.Core.Jwt;
 
@@ -11,16 +9,19 @@ namespace Konsul.Mesh.Proxy.Core.Jwt;
 /// <param name="providers">Those in force.</param>
 /// <param name="request">Nothing of it is changed.</param>
 /// <param name="target">Its target in normal form.</param>
-internal sealed class RequestTokens(TokenProviders providers, HttpRequest request, string target)
+internal sealed class RequestTokens(TokenProviders providers, IHeaderReader request, string target)
 {
-    private readonly Dictionary<string, TokenReading> _read = new(StringComparer.Ordinal);
+    private Dictionary<string, TokenReading>? _read;
 
     /// <summary>Why a token that was asked for does not count, for the caller; null when there was none to complain of.</summary>
     public string? Refusal { get; private set; }
 
+    /// <summary>The same tokens for the general path's view of the request, so that none is verified and counted twice.</summary>
+    public RequestTokens For(IHeaderReader resumed) => new(providers, resumed, target) { _read = _read, Refusal = Refusal };
+
     public TokenReading Of(string provider)
     {
-        if (!_read.TryGetValue(provider, out var reading))
+        if (!(_read ??= new(StringComparer.Ordinal)).TryGetValue(provider, out var reading))
         {
             _read[provider] = reading = Read(provider);
         }
@@ -29,39 +30,27 @@ internal sealed class RequestTokens(TokenProviders providers, HttpRequest reques
     }
 
     /// <summary>The text of a claim in a token that was found good; null when none of them has it. What no intention asked for was not looked at.</summary>
-    public string? Claim(string name) => _read.Values.Select(r => r.Token?.Find(name)).FirstOrDefault(c => c is not null)?.ToString();
+    public string? Claim(string name) =>
+        _read?.Values.Select(r => r.Token?.Find(name)).FirstOrDefault(c => c is not null)?.ToString();
 
     /// <summary>Makes the request to the app say what was verified, and nothing that only looks like it.</summary>
-    public static void Apply(TokenProviders providers, RequestTokens? tokens, HttpRequestHeaders headers)
-    {
-        foreach (var (name, value) in Changes(providers, tokens))
-        {
-            HeaderRules.Set(headers, name, value);
-        }
-    }
-
-    /// <summary>The same before the request is sent on, where nobody asks for its tokens again.</summary>
-    public static void Apply(TokenProviders providers, RequestTokens? tokens, IHeaderDictionary headers)
-    {
-        foreach (var (name, value) in Changes(providers, tokens))
-        {
-            HeaderRules.Set(headers, name, value);
-        }
-    }
-
-    private static IEnumerable<(string Name, string? Value)> Changes(TokenProviders providers, RequestTokens? tokens)
+    public static void Apply(TokenProviders providers, RequestTokens? tokens, IHeaderEditor headers)
     {
         foreach (var (name, provider) in providers.ByName)
         {
-            var token = tokens?._read.GetValueOrDefault(name).Token;
+            var token = tokens?._read?.GetValueOrDefault(name).Token;
             if (provider.Config.Forwarding is { HeaderName: { Length: > 0 } header } forwarding)
             {
-                yield return (header, token is null ? null : forwarding.PadForwardPayloadHeader ? Padded(token.Payload) : token.Payload);
+                var payload = token is not null && forwarding.PadForwardPayloadHeader ? Padded(token.Payload) : token?.Payload;
+                HeaderRules.Set(headers, header, payload);
             }
 
-            foreach (var place in token is null ? [] : provider.Places.Select(p => p.Header).OfType<JwtLocationHeader>().Where(h => !h.Forward))
+            for (var i = 0; token is not null && i < provider.Places.Count; i++)
             {
-                yield return (place.Name, null);
+                if (provider.Places[i].Header is { Forward: false } place)
+                {
+                    HeaderRules.Set(headers, place.Name, null);
+                }
             }
         }
     }
@@ -76,16 +65,18 @@ internal sealed class RequestTokens(TokenProviders providers, HttpRequest reques
             return default;
         }
 
-        var found = provider.Places.SelectMany(Find).Where(t => t.Length > 0).Distinct(StringComparer.Ordinal).Take(2).ToList();
-        if (found.Count == 0 || provider.IsForeign(found[0]))
+        var (first, isAmbiguous) = FindOne(provider);
+        var now = providers.Time.GetUtcNow();
+        var cached = first is null ? null : provider.FindCached(first, now);
+        if (first is null || (cached is null && provider.IsForeign(first)))
         {
-            Refuse(name, found.Count == 0 ? "the request has none" : "the JWT has the wrong issuer", isThere: false);
+            Refuse(name, first is null ? "the request has none" : "the JWT has the wrong issuer", isThere: false);
             return default;
         }
 
-        var result = found.Count > 1
-            ? new JwtResult(null, "the request has more than one")
-            : provider.Validate(found[0], providers.Time.GetUtcNow());
+        var result = isAmbiguous ? new JwtResult(null, "the request has more than one")
+            : cached is null ? provider.Validate(first, now)
+            : new JwtResult(cached);
         if (result.Token is not { } token)
         {
             Refuse(name, result.Error, isThere: true);
@@ -102,16 +93,30 @@ internal sealed class RequestTokens(TokenProviders providers, HttpRequest reques
         providers.Metrics.Read(provider, isThere ? "refused" : "missing").Inc();
     }
 
+    private (string? First, bool IsAmbiguous) FindOne(TokenProvider provider)
+    {
+        string? first = null;
+        foreach (var text in provider.Places.SelectMany(Find))
+        {
+            if (text.Length > 0 && (first ??= text) != text)
+            {
+                return (first, true);
+            }
+        }
+
+        return (first, false);
+    }
+
     private IEnumerable<string> Find(JwtLocation place)
     {
         if (place.Header is { } header)
         {
-            return request.Headers[header.Name].OfType<string>()
+            return request.Header(header.Name).OfType<string>()
                 .Where(v => v.StartsWith(header.ValuePrefix, StringComparison.OrdinalIgnoreCase)).Select(v => v[header.ValuePrefix.Length..].Trim());
         }
 
         return place.Cookie is { } cookie
-            ? RequestCookies.Of(request.Headers.Cookie, cookie.Name)
+            ? RequestCookies.Of(request.Header("Cookie"), cookie.Name)
             : (target.Contains('?') ? target[(target.IndexOf('?') + 1)..].Split('&') : [])
                 .Select(p => p.Split('=', 2)).Where(p => p.Length == 2 && p[0] == place.QueryParam?.Name).Select(p => Uri.UnescapeDataString(p[1]));
     }

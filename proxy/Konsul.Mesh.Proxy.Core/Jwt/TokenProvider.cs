@@ -10,6 +10,7 @@ namespace Konsul.Mesh.Proxy.Core.Jwt;
 internal sealed class TokenProvider(JwtProvider config, JwksSource keys)
 {
     private const int DefaultSkewSeconds = 30;
+    private const int DefaultCacheSize = 256;
 
     /// <summary>Characters; longer tokens are verified each time, so that a cache has a bound in bytes too.</summary>
     private const int MaxCachedLength = 4096;
@@ -36,18 +37,24 @@ internal sealed class TokenProvider(JwtProvider config, JwksSource keys)
     /// <summary>Whether a token names another issuer.</summary>
     public bool IsForeign(string text) => config.Issuer.Length > 0 && JwtValidator.ReadIssuer(text) is { } iss && iss != config.Issuer;
 
+    /// <returns>Null unless the token was verified with the current keys and has not expired since.</returns>
+    public VerifiedJwt? FindCached(string text, DateTimeOffset now) =>
+        _cache.TryGetValue(text, out var cached) && cached.Keys == keys.Keys && now - _requirements.ClockSkew < cached.Token.Expires
+            ? cached.Token
+            : null;
+
     public JwtResult Validate(string text, DateTimeOffset now)
     {
         if (keys.Keys is not { } current)
             return new JwtResult(null, "the provider's JWKS is not available");
 
-        if (_cache.TryGetValue(text, out var cached) && cached.Keys == current && now - _requirements.ClockSkew < cached.Token.Expires)
-            return new JwtResult(cached.Token);
+        if (FindCached(text, now) is { } cached)
+            return new JwtResult(cached);
 
         var result = JwtValidator.Validate(text, current, _requirements, now);
         if (result.HasUnknownKeyId)
             keys.RequestRefresh();
-        if (result.Token is { } token && config.CacheConfig is { Size: > 0 and var size } && text.Length <= MaxCachedLength)
+        if (result.Token is { } token && (config.CacheConfig?.Size ?? DefaultCacheSize) is > 0 and var size && text.Length <= MaxCachedLength)
         {
             if (_cache.Count >= size)
                 _cache.Clear();

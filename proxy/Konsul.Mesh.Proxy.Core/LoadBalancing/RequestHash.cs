@@ -5,8 +5,8 @@ using System.Numerics;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Proxy.Core.HttpRules;
-using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.WebUtilities;
+using Microsoft.Extensions.Primitives;
 
 namespace Konsul.Mesh.Proxy.Core.LoadBalancing;
 
@@ -15,18 +15,19 @@ internal sealed class RequestHash(ImmutableArray<HashRule> rules)
 {
     private const int MaxAddressBytes = 16;
 
-    /// <summary>Null when no rule found anything. A cookie that a rule misses is made and set on the answer.</summary>
-    public ulong? Of(HttpContext http, IRandom random)
+    /// <summary>A cookie that a rule misses is generated, for the caller to set on the response.</summary>
+    public HashResult Of(IHeaderReader request, ReadOnlySpan<char> query, IPAddress? client, IRandom random)
     {
         ulong? hash = null;
+        var cookies = StringValues.Empty;
         foreach (var rule in rules)
         {
             var part = rule.Source switch
             {
-                HashSource.Header => OfHeader(http.Request, rule.Name),
-                HashSource.Cookie => OfCookie(http, rule, random),
-                HashSource.QueryParameter => OfParameter(http.Request, rule.Name),
-                _ => Of(http.Connection.RemoteIpAddress),
+                HashSource.Header => OfHeader(request.Header(rule.Name)),
+                HashSource.Cookie => OfCookie(request, rule, random, ref cookies),
+                HashSource.QueryParameter => OfParameter(query.ToString(), rule.Name),
+                _ => Of(client),
             };
             if (part is { } found)
             {
@@ -38,7 +39,7 @@ internal sealed class RequestHash(ImmutableArray<HashRule> rules)
             }
         }
 
-        return hash;
+        return new HashResult(hash, cookies);
     }
 
     /// <summary>For a connection, of which nothing is known but where it comes from.</summary>
@@ -50,9 +51,8 @@ internal sealed class RequestHash(ImmutableArray<HashRule> rules)
         return address is not null && address.TryWriteBytes(bytes, out var length) ? StableHash.Of(bytes[..length]) : null;
     }
 
-    private static ulong? OfHeader(HttpRequest request, string name)
+    private static ulong? OfHeader(StringValues values)
     {
-        var values = request.Headers[name];
         ulong? hash = null;
         foreach (var value in values)
         {
@@ -62,9 +62,9 @@ internal sealed class RequestHash(ImmutableArray<HashRule> rules)
         return hash;
     }
 
-    private static ulong? OfParameter(HttpRequest request, string name)
+    private static ulong? OfParameter(string query, string name)
     {
-        foreach (var pair in new QueryStringEnumerable(request.QueryString.Value))
+        foreach (var pair in new QueryStringEnumerable(query))
         {
             if (pair.DecodeName().Span.SequenceEqual(name))
             {
@@ -75,25 +75,17 @@ internal sealed class RequestHash(ImmutableArray<HashRule> rules)
         return null;
     }
 
-    private static ulong? OfCookie(HttpContext http, HashRule rule, IRandom random) =>
-        RequestCookies.Of(http.Request.Headers.Cookie, rule.Name) is [var value, ..] ? StableHash.Of(value)
-        : rule.CookieTtl is { } ttl ? StableHash.Of(SetCookie(http, rule, ttl, random))
+    private static ulong? OfCookie(IHeaderReader request, HashRule rule, IRandom random, ref StringValues cookies) =>
+        RequestCookies.Of(request.Header("Cookie"), rule.Name) is [var value, ..] ? StableHash.Of(value)
+        : rule.CookieTtl is { } ttl ? StableHash.Of(GenerateCookie(rule, ttl, random, ref cookies))
         : null;
 
-    /// <summary>A new cookie is set just before the answer starts: failed attempts wipe what was set before.</summary>
-    private static string SetCookie(HttpContext http, HashRule rule, TimeSpan ttl, IRandom random)
+    private static string GenerateCookie(HashRule rule, TimeSpan ttl, IRandom random, ref StringValues cookies)
     {
         var value = string.Create(CultureInfo.InvariantCulture, $"{BitConverter.DoubleToInt64Bits(random.NextDouble()):x16}{random.Next(int.MaxValue):x8}");
         var life = ttl > TimeSpan.Zero ? string.Create(CultureInfo.InvariantCulture, $"; Max-Age={ttl.TotalSeconds:0}") : "";
         var path = rule.CookiePath.Length > 0 ? $"; Path={rule.CookiePath}" : "";
-        http.Response.OnStarting(
-            static state =>
-            {
-                var (response, cookie) = ((HttpResponse, string))state;
-                response.Headers.Append("Set-Cookie", cookie);
-                return Task.CompletedTask;
-            },
-            (http.Response, $"{rule.Name}={value}{life}{path}; HttpOnly"));
+        cookies = StringValues.Concat(cookies, $"{rule.Name}={value}{life}{path}; HttpOnly");
         return value;
     }
 }

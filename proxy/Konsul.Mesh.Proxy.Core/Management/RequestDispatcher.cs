@@ -88,11 +88,12 @@ internal sealed class RequestDispatcher(
     {
         var http = context.Http;
         var flag = exception is not null && context.Flag == ResponseFlag.None ? ResponseFlag.DC : context.Flag;
+        reporter.RecordFallback(context.FastPath?.Reason ?? FallbackReason.Connection);
         reporter.Record(new CompletedRequest(context, context.Lane, time.GetElapsedTime(context.Started), http.Response.StatusCode, flag)
         {
             BytesReceived = http.Request.ContentLength ?? 0,
             BytesSent = http.Response.ContentLength ?? 0,
-            GrpcStatus = HeaderRules.IsGrpc(http.Request) ? GrpcStatus.OfResponse(http) : null,
+            GrpcStatus = HeaderRules.IsGrpc(http.Request) ? context.TrailingGrpcStatus ?? GrpcStatus.OfHeaders(http.Response) : null,
             Cluster = context.Cluster,
             Endpoint = context.Cluster is null || context.Lane == Lane.Reject ? null : context.Attempts.Endpoint,
         });

@@ -1,72 +1,154 @@
+using Konsul.Mesh.Http.Http1;
+using Konsul.Mesh.Http.Messages;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
+using Konsul.Mesh.Proxy.Core.HttpRules;
 using Konsul.Mesh.Proxy.Core.Identity;
+using Konsul.Mesh.Proxy.Core.Jwt;
 using Konsul.Mesh.Proxy.Core.Networking;
+using Konsul.Mesh.Proxy.Core.Requests;
 using Konsul.Mesh.Proxy.Core.Routing;
 
 namespace Konsul.Mesh.Proxy.Core.Outbound;
 
 /// <summary>
-/// The fast path for requests from the local app: routes them, picks an endpoint and sends them over an open kmux link. Retries run in
+/// The fast path for requests from the local app: routes them, picks an endpoint and sends them over a kmux link. Retries run in
 /// <see cref="RetryingForwarder"/>.
 /// </summary>
-internal sealed class OutboundFastPath(RequestRouter router, IdentityState identity, TimeProvider time) : FastPathUpstream
+internal sealed class OutboundFastPath(RequestRouter router, IdentityState identity, TokenProviders tokens, TimeProvider time)
+    : FastPathUpstream(tokens)
 {
-    public override ValueTask BeginAsync(PlainRequestView request, FastPathProgress begun, CancellationToken cancellation)
+    public override ValueTask BeginAsync(FastPathRequestView request, FastPathProgress progress, CancellationToken aborted)
     {
-        begun.Plan = router.Plan(request);
-        if (begun.Plan is { Lane: Lane.Fast, Cluster.Model.Hash: null } plan && plan.Policy.Lane == Lane.Fast
-            && identity.Current is { } credentials)
-        {
-            if (!plan.Cluster.Circuit.TryRequest())
-            {
-                begun.Rejection = RetryingForwarder.RefuseRequestAsync;
-            }
-            else if (!TryBegin(plan, credentials, begun, request.Plain.HasBody, cancellation))
-            {
-                plan.Cluster.Circuit.EndRequest();
-            }
-        }
-
-        return ValueTask.CompletedTask;
+        progress.Reason = FallbackReason.Rejected;
+        return router.Plan(request) is { } plan ? BeginAsync(request, plan, progress, aborted) : default;
     }
 
-    public override bool Accepts(FastPathProgress begun, int status)
+    /// <summary>For a request whose destination is known.</summary>
+    public ValueTask BeginAsync(FastPathRequestView request, RoutedCluster cluster, FastPathProgress progress, CancellationToken aborted) =>
+        BeginAsync(request, router.Plan(request, cluster), progress, aborted);
+
+    public override bool Accepts(FastPathProgress progress, in PlainResponse response)
     {
-        if (begun.Plan!.Value.Policy.Rules.IsRetriableStatus(status))
+        var rules = progress.Plan!.Value.Policy.Rules;
+        if (rules.IsRetriableStatus(response.Status) || rules.IsRetriableGrpcStatus(response.Head.GrpcStatus))
         {
             return false;
         }
 
         var now = time.GetTimestamp();
-        begun.Endpoint!.RecordSuccess(now - begun.Started, now);
+        progress.Endpoint!.RecordLatency(progress.Link!.Dials == progress.Dials ? now - progress.Started : null, now);
+        progress.Endpoint.Observe(response.Status, response.Head.GrpcStatus, now);
         return true;
     }
 
-    public override void End(FastPathProgress begun) => begun.Endpoint!.EndRequest();
-
-    private bool TryBegin(
-        in RequestPlan plan, PeerCredentials credentials, FastPathProgress begun, bool hasBody, CancellationToken cancellation)
+    public override void End(FastPathProgress progress)
     {
-        begun.Endpoint = plan.Cluster.Pick(null, []);
-        if (begun.Endpoint is not { } endpoint || endpoint.Load.IsInDoubt(begun.Started))
+        if (progress.Link is not null)
+        {
+            progress.Endpoint!.EndRequest();
+        }
+    }
+
+    private ValueTask BeginAsync(FastPathRequestView request, in RequestPlan plan, FastPathProgress progress, CancellationToken aborted)
+    {
+        progress.Plan = plan;
+        if (plan.Lane != Lane.Fast || (plan.Steps is { } steps && !TryApply(steps, request)))
+        {
+            progress.Reason = FallbackReason.Route;
+            return default;
+        }
+
+        progress.Reason = FallbackReason.Rejected;
+        if (identity.Current is not { } credentials)
+        {
+            return default;
+        }
+
+        if (!plan.Cluster.Circuit.TryRequest())
+        {
+            progress.Rejection = RetryingForwarder.RefuseRequestAsync;
+            return default;
+        }
+
+        if (!TryAcquireLink(request, plan, credentials, progress))
+        {
+            plan.Cluster.Circuit.EndRequest();
+            return default;
+        }
+
+        if (request.NeedsHttp2Hint(plan.Cluster))
+        {
+            Http2Hint.AddTo(request.Message);
+        }
+
+        request.EndHead();
+        if (progress.Link!.Direct?.TryBegin(request.Plain.IsOnlyOnce, aborted) is not { } exchange)
+        {
+            return ConnectAsync(request, progress, aborted);
+        }
+
+        Start(exchange, request, progress);
+        return default;
+    }
+
+    private static bool TryApply(RouteSteps steps, FastPathRequestView request)
+    {
+        if (steps.Rewrite is { } rewrite)
+        {
+            var target = rewrite.Apply(request.Target.Text);
+            if (!HttpSyntax.IsValidTarget(target))
+            {
+                return false;
+            }
+
+            request.Message.SetTarget(target);
+        }
+
+        steps.RequestHeaders?.Apply(request.EditHeaders());
+        return true;
+    }
+
+    private bool TryAcquireLink(FastPathRequestView request, in RequestPlan plan, PeerCredentials credentials, FastPathProgress progress)
+    {
+        progress.Hash = plan.Cluster.Model.Hash is null ? default : plan.Cluster.HashOf(request, request.Target.Query, request.Client);
+        progress.Endpoint = plan.Cluster.Pick(progress.Hash.Value, []);
+        if (progress.Endpoint is not { } endpoint)
+        {
+            return false;
+        }
+
+        progress.Reason = FallbackReason.Endpoint;
+        if (endpoint.Load.IsInDoubt(progress.Started))
         {
             return false;
         }
 
         var link = endpoint.AcquireLink(credentials);
-        begun.Exchange = link.Direct?.TryBegin(hasBody, cancellation);
-        if (begun.Exchange is null)
+        if (!link.MayUseKmux)
         {
             link.Release();
             return false;
         }
 
-        begun.Link = link;
-        begun.Timeouts = plan.Policy.StartTimeouts(time.OnCurrentLoop());
-        begun.Timeouts?.Begin();
-        endpoint.BeginRequest(begun.Started);
+        (progress.Link, progress.Dials) = (link, link.Dials);
+        progress.Timeouts = plan.Policy.StartTimeouts(time.OnCurrentLoop());
+        progress.Timeouts?.Begin();
+        endpoint.BeginRequest(progress.Started);
         return true;
     }
+
+    /// <summary>Waits for a link here, so that a burst of first requests does not put every connection into Kestrel.</summary>
+    private static async ValueTask ConnectAsync(FastPathRequestView request, FastPathProgress progress, CancellationToken aborted)
+    {
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(aborted, progress.Timeouts?.Attempt ?? default);
+        if (await progress.Link!.ConnectAsync(either.Token, aborted).ConfigureAwait(false) is { } exchange)
+        {
+            Start(exchange, request, progress);
+        }
+    }
+
+    private static void Start(Http1Exchange exchange, FastPathRequestView request, FastPathProgress progress) =>
+        progress.Exchange = new Http1UpstreamExchange(exchange, request.Plain.IsOnlyOnce, progress.Timeouts?.Attempt ?? default);
 }

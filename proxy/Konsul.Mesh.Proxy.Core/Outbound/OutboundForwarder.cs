@@ -21,7 +21,8 @@ internal sealed class OutboundForwarder(
     }
 
     /// <summary>For a request whose destination is known.</summary>
-    public Task ForwardAsync(RequestContext context, RoutedCluster cluster) => ForwardAsync(context, router.Plan(context, cluster));
+    public Task ForwardAsync(RequestContext context, RoutedCluster cluster) =>
+        ForwardAsync(context, context.FastPath?.Plan ?? router.Plan(context, cluster));
 
     /// <summary>The captured address has left the mesh. Closing the connection lets the client's next one pass through.</summary>
     private static Task RejectStaleAsync(RequestContext context)
@@ -56,7 +57,7 @@ internal sealed class OutboundForwarder(
             request.RawTarget = rewrite.Apply(request.RawTarget);
         }
 
-        steps.RequestHeaders?.Apply(http.Request.Headers);
+        steps.RequestHeaders?.Apply(context.EditHeaders());
         steps.ResponseHeaders?.ApplyAtStart(http.Response);
         using var copy = steps.Mirror is { } mirror ? mirrors.Begin(http, mirror) : null;
         await SendAsync(context, plan).ConfigureAwait(false);

@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Security;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Proxy.Core.Configuration;
+using Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
 using Konsul.Mesh.Proxy.Core.Forwarding.Http2;
 using Konsul.Mesh.Proxy.Core.Forwarding.Kestrel;
 using Konsul.Mesh.Proxy.Core.Forwarding.Tcp;
@@ -19,8 +20,8 @@ namespace Konsul.Mesh.Proxy.Core.Outbound;
 
 /// <summary>Handles connections from the local app: detects the protocol and serves them as HTTP or TCP.</summary>
 internal sealed class OutboundHandler(
-    KestrelHost http, OutboundFastPath lane, TcpProxy tcp, OriginalDestinationProxy passthrough, OpenTcpConnections relays,
-    ProxyEngineOptions options, BoundMetrics bounds, TimeProvider time, ILogger log) : IConnectionHandler
+    KestrelHost http, OutboundFastPath lane, FastPathUpstream ingress, TcpProxy tcp, OriginalDestinationProxy passthrough,
+    OpenTcpConnections relays, ProxyEngineOptions options, BoundMetrics bounds, TimeProvider time, ILogger log) : IConnectionHandler
 {
     private long _lastId;
 
@@ -158,7 +159,7 @@ internal sealed class OutboundHandler(
             : input;
         var connection = new StreamConnection(client, stream, id, isHttp2, time, guarded);
         var state = CreateState(connection.Abort);
-        return http.ServeAsync(connection, state, isHttp2, isFromOutside || !listener.Model.Exposed.IsEmpty ? null : lane);
+        return http.ServeAsync(connection, state, isHttp2, !listener.Model.Exposed.IsEmpty ? null : isFromOutside ? ingress : lane);
 
         ConnectionState CreateState(Action abort) => new(listener, client.RemoteEndPoint, isHttp: true, abort)
         {

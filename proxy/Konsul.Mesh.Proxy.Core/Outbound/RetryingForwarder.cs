@@ -21,7 +21,7 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, ForwarderConfi
     public Task RunAsync(RequestContext context, RequestPlan plan, PeerCredentials credentials)
     {
         var circuit = plan.Cluster.Circuit;
-        if (context.StartedExchange is null && !circuit.TryRequest())
+        if (context.FastPath?.Link is null && !circuit.TryRequest())
         {
             return RefuseRequestAsync(context);
         }
@@ -104,24 +104,17 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, ForwarderConfi
         var attempts = context.Attempts;
         var endpoint = attempts.Endpoint;
         var link = attempts.Start(credentials);
-        var limit = (context.StartedExchange is null ? attempts.Timeouts?.Begin() : attempts.Timeouts?.Attempt) ?? CancellationToken.None;
+        var limit = (context.Resumed is null ? attempts.Timeouts?.Begin() : attempts.Timeouts?.Attempt) ?? CancellationToken.None;
         var isHttp1 = upgrade || ((endpoint.Target.Outside is not null || context.Affinity is not null) && !SpeaksHttp2(context, endpoint));
         var whole = TrailersAndHints.IsNeeded(context.Http);
         var isOrdinary = !upgrade && !whole && context is { Affinity: null, OriginalTarget: null };
-        using var hedge = isHttp1 || !isOrdinary || context.StartedExchange is not null
+        using var hedge = isHttp1 || !isOrdinary || context.Resumed is not null
             ? null
             : HedgingHandler.Of(context, policy, link, credentials, time);
         try
         {
             context.Lane = Lane.Pipeline;
-            if (!isHttp1 && hedge is null && policy.Lane >= Lane.Direct && link.Direct is { } direct
-                && !context.NeedsHttp2Hint && DirectForwarder.CanForward(context, options)
-                && await DirectForwarder.TryForwardAsync(context, direct, limit).ConfigureAwait(false))
-            {
-                return ForwarderError.None;
-            }
-
-            var invoker = context.StartedExchange is not null ? link.Begun!
+            var invoker = context.Resumed is { } resumed ? FailedAttemptHandler.InvokerFor(resumed) ?? link.Begun!
                 : isHttp1 ? (isOrdinary ? link.External : link.Http1)
                 : hedge?.Invoker ?? link.Streams;
             var settings = config.For(context.Http.Request, isHttp1, options, policy.IdleTimeout);

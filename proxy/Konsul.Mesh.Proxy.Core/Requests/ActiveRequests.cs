@@ -40,6 +40,14 @@ internal sealed class ActiveRequests
         }
     }
 
+    public IActiveRequest[] Snapshot()
+    {
+        lock (_lock)
+        {
+            return [.. _running];
+        }
+    }
+
     public void AbortWhere(Func<IActiveRequest, bool> isOver)
     {
         lock (_lock)

@@ -10,7 +10,7 @@ namespace Konsul.Mesh.Proxy.Core.Requests;
 /// A request as routes, permissions, rate limits and access logs see it, so that they are the same code in every <see cref="Lane"/>. Its target
 /// is in normal form: what is routed is what is judged and forwarded. Good until the request ends.
 /// </summary>
-internal interface IRequestView : IRoutedRequest
+internal interface IRequestView : IRoutedRequest, IHeaderReader
 {
     ConnectionState Connection { get; }
 
@@ -30,10 +30,7 @@ internal interface IRequestView : IRoutedRequest
     /// <summary>A name may come more than once.</summary>
     IEnumerable<KeyValuePair<string, StringValues>> Headers { get; }
 
-    /// <summary>A value for each line of that name, whatever its case.</summary>
-    StringValues Header(string name);
-
-    /// <summary>The same of its answer, for the access log.</summary>
+    /// <summary>A header of its response, for the access log.</summary>
     StringValues ResponseHeader(string name);
 
     string? IRoutedRequest.HeaderValue(string name) => Header(name) is { Count: > 0 } values ? values.ToString() : null;

@@ -14,10 +14,10 @@ internal static class Outcomes
     };
 
     /// <summary>As gRPC's statuses map to HTTP's in Envoy; what the caller did wrong is no failure.</summary>
-    public static Outcome OfGrpc(string status) => status switch
+    public static Outcome OfGrpc(int status) => status switch
     {
-        "2" or "12" or "13" or "15" => Outcome.Failure,
-        "4" or "14" => Outcome.GatewayFailure,
+        2 or 12 or 13 or 15 => Outcome.Failure,
+        4 or 14 => Outcome.GatewayFailure,
         _ => Outcome.Success,
     };
 

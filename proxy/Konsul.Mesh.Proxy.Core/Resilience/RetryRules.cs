@@ -69,6 +69,9 @@ internal sealed class RetryRules
     /// <summary>Whether a status is one to ask again after.</summary>
     public bool IsRetriableStatus(int status) => _statuses.Contains(status);
 
+    /// <summary>The same for the status of a trailers-only gRPC response.</summary>
+    public bool IsRetriableGrpcStatus(int? status) => status is { } code && _grpc.Contains(code);
+
     /// <summary>Judges the head of an answer.</summary>
     /// <returns><see cref="AttemptOutcome.Final"/> for one to pass on.</returns>
     public AttemptOutcome Classify(HttpResponseMessage response, Idempotency request)
@@ -88,18 +91,18 @@ internal sealed class RetryRules
         return request switch
         {
             Idempotency.Grpc =>
-                _grpc.Count > 0 && _grpc.Contains(GrpcStatus(response)) ? AttemptOutcome.RetriableResponse : AttemptOutcome.Final,
+                IsRetriableGrpcStatus(GrpcStatusOf(response)) ? AttemptOutcome.RetriableResponse : AttemptOutcome.Final,
             Idempotency.Never => AttemptOutcome.Final,
             _ => IsRetriableStatus((int)response.StatusCode) ? AttemptOutcome.RetriableResponse : AttemptOutcome.Final,
         };
     }
 
     /// <summary>A status in the head means that there is no message: the server has not done what was asked.</summary>
-    private static int GrpcStatus(HttpResponseMessage response) =>
+    public static int? GrpcStatusOf(HttpResponseMessage response) =>
         response.Headers.NonValidated.TryGetValues("grpc-status", out var status)
         && int.TryParse(status.ToString(), NumberStyles.None, CultureInfo.InvariantCulture, out var code)
             ? code
-            : -1;
+            : null;
 
     private static IEnumerable<int> Statuses(string condition) => condition switch
     {

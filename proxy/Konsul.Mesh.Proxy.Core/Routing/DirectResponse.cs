@@ -1,6 +1,7 @@
 using System.Text;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
 using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Proxy.Core.HttpRules;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 
@@ -26,7 +27,7 @@ internal sealed class DirectResponse(RouteRule rule)
 
         response.StatusCode = rule.Response!.StatusCode;
         response.ContentType = "text/plain; charset=utf-8";
-        _headers?.Apply(response.Headers);
+        _headers?.Apply(new HeaderDictionaryEditor(response.Headers));
         if (response.StatusCode is StatusCodes.Status204NoContent or StatusCodes.Status304NotModified)
         {
             return Task.CompletedTask;

@@ -1,4 +1,6 @@
+using Konsul.Mesh.Http.Messages;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
+using Konsul.Mesh.Proxy.Core.HttpRules;
 using Microsoft.AspNetCore.Http;
 
 namespace Konsul.Mesh.Proxy.Core.Routing;
@@ -12,18 +14,37 @@ internal sealed class HeaderStep
         "connection", "content-length", "keep-alive", "te", "trailer", "transfer-encoding", "upgrade",
     };
 
+    /// <summary>They change how a proxy handles the message, which the fast path has decided before it edits.</summary>
+    private static readonly HashSet<string> Significant = new(StringComparer.OrdinalIgnoreCase)
+    {
+        "content-type", "date", "expect", "grpc-status",
+    };
+
     private readonly string[] _remove;
     private readonly KeyValuePair<string, string>[] _set;
     private readonly KeyValuePair<string, string>[] _add;
 
-    private HeaderStep(HeaderModifiers edits) =>
-        (_remove, _set, _add) = ([.. edits.Remove.Where(MayChange)], [.. edits.Set.Where(e => MayChange(e.Key))], [.. edits.Add.Where(e => MayChange(e.Key))]);
+    private HeaderStep(HeaderModifiers edits)
+    {
+        _remove = [.. edits.Remove.Where(MayChange)];
+        _set = [.. edits.Set.Where(e => MayChange(e.Key))];
+        _add = [.. edits.Add.Where(e => MayChange(e.Key))];
+        IsVerbatim = _remove.Concat(_set.Concat(_add).Select(e => e.Key))
+                .All(name => HttpSyntax.IsToken(name) && !Significant.Contains(name) && !HeaderRules.IsHopByHop(name))
+            && _set.Concat(_add).All(e => e.Value is [not ' ', ..] and [.., not ' ']
+                && !e.Value.AsSpan().ContainsAnyExceptInRange(' ', '~'))
+            && !_remove.Concat(_add.Select(e => e.Key)).Contains("host", StringComparer.OrdinalIgnoreCase)
+            && !_add.Select(e => e.Key).Contains("cookie", StringComparer.OrdinalIgnoreCase);
+    }
+
+    /// <summary>Whether the edited lines can go to the next hop as they are, as the fast path needs.</summary>
+    public bool IsVerbatim { get; }
 
     /// <summary>Null for edits that change nothing.</summary>
     public static HeaderStep? Of(HeaderModifiers? edits) =>
         edits is not null && new HeaderStep(edits) is var step && step._remove.Length + step._set.Length + step._add.Length > 0 ? step : null;
 
-    public void Apply(IHeaderDictionary headers)
+    public void Apply(IHeaderEditor headers)
     {
         foreach (var name in _remove)
         {
@@ -32,7 +53,8 @@ internal sealed class HeaderStep
 
         foreach (var (name, value) in _set)
         {
-            headers[name] = value;
+            headers.Remove(name);
+            headers.Append(name, value);
         }
 
         foreach (var (name, value) in _add)
@@ -46,7 +68,7 @@ internal sealed class HeaderStep
         static state =>
         {
             var (edits, started) = ((HeaderStep, HttpResponse))state;
-            edits.Apply(started.Headers);
+            edits.Apply(new HeaderDictionaryEditor(started.Headers));
             return Task.CompletedTask;
         },
         (this, response));

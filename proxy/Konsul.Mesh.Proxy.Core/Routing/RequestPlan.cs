@@ -9,6 +9,6 @@ namespace Konsul.Mesh.Proxy.Core.Routing;
 /// <param name="Steps">What else is done; null for a request that is only forwarded.</param>
 internal readonly record struct RequestPlan(ClusterState Cluster, RoutePolicy Policy, RouteSteps? Steps = null)
 {
-    /// <summary>The fastest one that can do its steps. Its policy may need a slower one.</summary>
-    public Lane Lane { get; } = Steps is null ? Lane.Fast : Steps.Response is null ? Lane.Direct : Lane.Reject;
+    /// <summary>The fastest one that can apply its steps and its policy.</summary>
+    public Lane Lane => Steps is null or { IsVerbatim: true } ? Policy.Lane : Lane.Pipeline;
 }

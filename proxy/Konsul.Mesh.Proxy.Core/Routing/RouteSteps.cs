@@ -17,4 +17,8 @@ internal sealed record RouteSteps
     public HeaderStep? ResponseHeaders { get; init; }
 
     public MirrorStep? Mirror { get; init; }
+
+    /// <summary>Whether they only edit the text of the heads, which the fast path can do.</summary>
+    public bool IsVerbatim => (Fault, Response, Mirror) is (null, null, null)
+        && RequestHeaders is not { IsVerbatim: false } && ResponseHeaders is not { IsVerbatim: false };
 }

@@ -62,7 +62,8 @@ internal static class ProxySchema
         .Add(RedisOptionsReader.Options)
         .Add(
             OptionSpec.Choice(
-                "fastest-lane", "Fastest data path that requests may take; affects performance only", "fast", "fast", "direct", "pipeline"),
+                "fastest-lane", "Fastest data path that requests may take (direct is an alias of pipeline); affects performance only",
+                "fast", "fast", "direct", "pipeline"),
             OptionSpec.Flag("pin-event-loops", "Pin each event loop to a CPU core; use only with dedicated cores"),
             OptionSpec.Choice("kmux", "Use kmux/1 instead of HTTP/2 with peers that support it", "true", "true", "false"),
             OptionSpec.Duration("drain-timeout", "Maximum time to drain in-flight traffic on shutdown", "30s"))

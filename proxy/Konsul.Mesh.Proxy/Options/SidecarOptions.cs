@@ -180,7 +180,7 @@ internal sealed record SidecarOptions
         DrainTimeout = values.Duration("drain-timeout"),
         Limits = LimitOptions.Read(values),
         UseKmux = values.Text("kmux") == "true",
-        FastestLane = Enum.Parse<Lane>(values.Text("fastest-lane"), ignoreCase: true),
+        FastestLane = values.Text("fastest-lane") == "fast" ? Lane.Fast : Lane.Pipeline,
         PinEventLoops = values.Flag("pin-event-loops"),
         TrustedHops = values.Integer("trusted-hops"),
         ForwardClientCertificate = values.Flag("forward-client-cert") && values.Integer("trusted-hops") == 0

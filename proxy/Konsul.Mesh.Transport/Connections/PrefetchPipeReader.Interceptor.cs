@@ -8,6 +8,7 @@ internal sealed partial class PrefetchPipeReader
 {
     private bool _isTaken;
     private bool _isBetweenRequests = true;
+    private InterceptorWait? _more;
 
     /// <summary>Null: the parser sees everything. Set before the first read.</summary>
     public IRequestInterceptor? Interceptor { get; set; }
@@ -42,17 +43,73 @@ internal sealed partial class PrefetchPipeReader
         }
     }
 
+    /// <summary>What has arrived and was not consumed; empty if the interceptor has examined all of it.</summary>
+    public ReadOnlySequence<byte> PeekIntercepted()
+    {
+        lock (_lock)
+        {
+            return _allExamined ? default : _unread.Bytes;
+        }
+    }
+
+    /// <summary>Like <see cref="AdvanceTo(SequencePosition, SequencePosition)"/>, with the number of bytes known to follow.</summary>
+    public void ConsumeIntercepted(SequencePosition consumed, SequencePosition examined, long expected)
+    {
+        _unread.Expected = expected;
+        AdvanceTo(consumed, examined);
+    }
+
+    /// <summary>Waits until there is something to peek at, or the request has been completed or declined.</summary>
+    /// <exception cref="IOException">The input has ended.</exception>
+    public ValueTask<int> WaitInterceptedAsync()
+    {
+        ValueTask<int> waiting;
+        bool start;
+        lock (_lock)
+        {
+            if (!_allExamined || _finished)
+            {
+                return _allExamined ? ValueTask.FromException<int>(InterceptorWait.Truncated(_error)) : default;
+            }
+
+            waiting = (_more ??= new InterceptorWait()).Begin();
+            start = BeginReceive();
+        }
+
+        if (start)
+        {
+            Receive();
+        }
+
+        return waiting;
+    }
+
     /// <summary>The interceptor does not want what it was shown.</summary>
-    public void DeclineIntercepted()
+    /// <param name="consumed">Stands for what it has consumed; the parser reads this first.</param>
+    public void DeclineIntercepted(ReadOnlySpan<byte> consumed = default)
     {
         ReadResult result;
         Exception? error;
+        bool wasWaiting;
         lock (_lock)
         {
+            wasWaiting = _more?.TryEnd() is true;
+            _unread.Expected = 0;
+            if (!consumed.IsEmpty)
+            {
+                _unread.Prepend(consumed);
+                _allExamined = false;
+            }
+
             _isTaken = _waiting = _isBetweenRequests = false;
             result = new ReadResult(_unread.Bytes, _canceled, IsCompleted);
             error = _canceled || !result.Buffer.IsEmpty ? null : _error;
             _canceled = false;
+        }
+
+        if (wasWaiting)
+        {
+            _more!.Complete(null);
         }
 
         Wake(result, error);

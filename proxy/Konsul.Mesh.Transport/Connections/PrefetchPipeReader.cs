@@ -299,6 +299,7 @@ internal sealed partial class PrefetchPipeReader : PipeReader, IValueTaskSource<
         ReadResult result = default;
         bool wake;
         bool isOffered;
+        bool isAwaited;
         lock (_lock)
         {
             _receiving = false;
@@ -314,6 +315,7 @@ internal sealed partial class PrefetchPipeReader : PipeReader, IValueTaskSource<
                 _error = error;
             }
 
+            isAwaited = _more?.TryEnd() is true;
             wake = _waiting && !_isTaken;
             isOffered = wake && count > 0 && _isBetweenRequests && Interceptor is not null;
             if (isOffered)
@@ -341,7 +343,11 @@ internal sealed partial class PrefetchPipeReader : PipeReader, IValueTaskSource<
             _ended(error);
         }
 
-        if (isOffered)
+        if (isAwaited)
+        {
+            _more!.Complete(count > 0 ? null : InterceptorWait.Truncated(error));
+        }
+        else if (isOffered)
         {
             Offer(result.Buffer);
         }

@@ -21,6 +21,24 @@ internal sealed class ReadChain(BlockPool pool)
 
     public ReadOnlySequence<byte> Bytes => _head is null ? ReadOnlySequence<byte>.Empty : new ReadOnlySequence<byte>(_head, _offset, _tail!, _tail!.Filled);
 
+    /// <summary>Bytes that are known to follow, which sizes the next block.</summary>
+    public long Expected { get; set; }
+
+    public void Prepend(ReadOnlySpan<byte> bytes)
+    {
+        var first = new ReadSegment();
+        first.Use(pool.Rent(bytes.Length));
+        bytes.CopyTo(first.Free.Span);
+        first.Grow(bytes.Length);
+        _head?.Skip(_offset);
+        for (var (last, next) = (first, _head); next is not null; (last, next) = (next, next.Following))
+        {
+            last.Append(next);
+        }
+
+        (_head, _offset, _tail) = (first, 0, _tail ?? first);
+    }
+
     public void MakeRoom()
     {
         if (_tail is { Free.Length: >= MinFree })
@@ -30,7 +48,7 @@ internal sealed class ReadChain(BlockPool pool)
 
         var next = _spare ?? new ReadSegment();
         _spare = null;
-        next.Use(pool.Rent(_bulk ? BlockPool.LargeBlock : BlockPool.SmallBlock));
+        next.Use(pool.Rent((int)Math.Clamp(Expected, _bulk ? BlockPool.LargeBlock : BlockPool.SmallBlock, BlockPool.BulkBlock)));
         if (_tail is null)
         {
             (_head, _offset) = (next, 0);

@@ -23,6 +23,13 @@ internal sealed class ReadSegment : ReadOnlySequenceSegment<byte>
         Memory = _block[..Filled];
     }
 
+    /// <summary>Drops bytes from its start. A receive into <see cref="Free"/> may be in flight.</summary>
+    public void Skip(int bytes)
+    {
+        _block = _block[bytes..];
+        Grow(-bytes);
+    }
+
     public void Append(ReadSegment next)
     {
         next.RunningIndex = RunningIndex + Filled;

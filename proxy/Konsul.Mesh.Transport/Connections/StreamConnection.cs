@@ -224,7 +224,18 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
     public bool TryStopGathering() => _input.TryStopGathering();
 
     /// <summary>The interceptor leaves what it was shown to the engine.</summary>
-    public void DeclineIntercepted() => _input.DeclineIntercepted();
+    /// <param name="consumed">Stands for what it has consumed; the engine reads this first.</param>
+    public void DeclineIntercepted(ReadOnlySpan<byte> consumed) => _input.DeclineIntercepted(consumed);
+
+    /// <inheritdoc cref="PrefetchPipeReader.PeekIntercepted"/>
+    public System.Buffers.ReadOnlySequence<byte> PeekIntercepted() => _input.PeekIntercepted();
+
+    /// <inheritdoc cref="PrefetchPipeReader.ConsumeIntercepted"/>
+    public void ConsumeIntercepted(SequencePosition consumed, SequencePosition examined, long expected) =>
+        _input.ConsumeIntercepted(consumed, examined, expected);
+
+    /// <inheritdoc cref="PrefetchPipeReader.WaitInterceptedAsync"/>
+    public ValueTask<int> WaitInterceptedAsync() => _input.WaitInterceptedAsync();
 
     void IThreadPoolWorkItem.Execute() => _closed.Cancel();
 

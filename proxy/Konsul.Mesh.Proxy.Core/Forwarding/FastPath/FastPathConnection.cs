@@ -1,285 +1,214 @@
 using System.Buffers;
-using Konsul.Mesh.Http.Http1;
-using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.Proxy.Core.AccessLogs;
-using Konsul.Mesh.Proxy.Core.Authorization;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 using Konsul.Mesh.Proxy.Core.Listeners;
+using Konsul.Mesh.Proxy.Core.Networking;
 using Konsul.Mesh.Proxy.Core.Requests;
-using Konsul.Mesh.Telemetry.Families;
 using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Connections;
-using Konsul.Mesh.Transport.Loops;
-using Microsoft.AspNetCore.Http;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
 
 /// <summary>
-/// <see cref="Lane.Fast"/>: forwards the plain HTTP/1.1 requests of one connection as bytes, bypassing Kestrel and YARP. A request or
-/// response that needs more is handed to Kestrel, at any point before the client has received a byte of the response.
+/// The fast path of one HTTP/1.1 connection. It sees each request before Kestrel does, and leaves the bytes of one that falls back for
+/// Kestrel to parse again.
 /// </summary>
-internal sealed class FastPathConnection(
-    StreamConnection client, ConnectionState connection, FastPathUpstream upstream, PendingConnections.Entry alone,
-    ProxyEngineOptions options, DrainState drain, RequestReporter reporter, TimeProvider time)
-    : IRequestInterceptor, IFastPathHandoff, IActiveRequest, IDisposable
+internal sealed class FastPathConnection : IRequestInterceptor, IFastPathClient, IFastPathHandoff, IDisposable
 {
-    /// <summary>Bytes of an answer in which its head must end.</summary>
-    private const int MaxResponseHeadBytes = BlockPool.SmallBlock;
-    private readonly PlainRequestView _request = new(connection);
-    private readonly FastPathTimers _timers = new(client, options, time);
-    private FastPathProgress _progress = new();
+    /// <summary>After this, an incomplete head goes to Kestrel, which enforces the header timeout.</summary>
+    private static readonly TimeSpan GatherTimeout = TimeSpan.FromMilliseconds(10);
+
+    private readonly StreamConnection _client;
+    private readonly PendingConnections.Entry _alone;
+    private readonly ProxyEngineOptions _options;
+    private readonly DrainState _drain;
+    private readonly TimeProvider _time;
+    private readonly FastPathRequest _request;
+    private readonly IdleTimer _keepAlive;
+    private readonly ITimer _timer;
+    private ITimer? _gathering;
+    private Http1RequestBody? _body;
     private FastPathProgress? _forKestrel;
+    private FallbackReason _declined = FallbackReason.Pipelined;
 
-    /// <summary>A copy of a request that came in several blocks.</summary>
-    private IMemoryOwner<byte>? _joined;
+    /// <summary>A copy of a head that spans blocks, or that is consumed before the request ends.</summary>
+    private IMemoryOwner<byte>? _head;
+    private bool _isStreaming;
+    private bool _isLast;
 
-    /// <summary>Once the engine has the connection it must get a request now and then, else it takes the client for idle. Timestamp.</summary>
+    /// <summary>Once Kestrel has the connection, it must see a request by this timestamp, or it would take the client for idle.</summary>
     private long _kestrelDeadline = long.MaxValue;
 
-    int IActiveRequest.Slot { get; set; }
+    /// <summary><paramref name="alone"/> counts the connection until Kestrel has it or it ends.</summary>
+    public FastPathConnection(
+        StreamConnection client, ConnectionState connection, FastPathUpstream upstream, PendingConnections.Entry alone,
+        ProxyEngineOptions options, DrainState drain, RequestReporter reporter, TimeProvider time)
+    {
+        (_client, _alone, _options, _drain, _time) = (client, alone, options, drain, time);
+        _request = new FastPathRequest(this, connection, upstream, options, reporter, time);
+        _keepAlive = new IdleTimer(time);
+        _keepAlive.Start(options.ClientKeepAlive, time.GetTimestamp());
+        _timer = time.OnCurrentLoop().CreateTimer(
+            static c => ((FastPathConnection)c!).CheckTimeouts(), this, IdleTimer.CheckInterval(options), Timeout.InfiniteTimeSpan);
+    }
 
-    /// <summary>Whether every request that is plain is within the bounds that the HTTP engine would hold it to.</summary>
-    public static bool IsEnabled(ProxyEngineOptions options) =>
-        options is { FastestLane: Lane.Fast, MaxRequestHeadBytes: >= PlainRequest.MaxHeadBytes }
-            and { MaxRequestLineBytes: >= PlainRequest.MaxHeadBytes }
-            and { MaxResponseHeadBytes: >= MaxResponseHeadBytes, MaxRequestHeaderCount: >= PlainFields.MaxFields };
+    bool IFastPathClient.IsHttp2 => false;
+
+    CancellationToken IFastPathClient.Aborted => _client.ConnectionClosed;
 
     public InterceptResult Intercept(ReadOnlySequence<byte> bytes)
     {
-        var now = time.GetTimestamp();
-        if (bytes.Length > PlainRequest.MaxBytes || now > _kestrelDeadline || client.IsWriting)
+        if (_client.IsWriting)
         {
-            return InterceptResult.Declined;
+            return Decline(FallbackReason.Pipelined);
         }
 
-        var whole = bytes.IsSingleSegment ? bytes.First : Join(bytes);
-        var extra = upstream.ExtraFields;
-        var message = BlockPool.Instance.Rent(whole.Length + extra.Length);
-        var to = message.Memory.Span;
-        var isPlain = PlainRequest.TryCopy(whole.Span, to, out var plain);
+        if (_kestrelDeadline != long.MaxValue && _time.GetTimestamp() > _kestrelDeadline)
+        {
+            return Decline(FallbackReason.KeepAlive);
+        }
+
+        var received = bytes.IsSingleSegment ? bytes.First : CopyHead(bytes.Slice(0, Math.Min(bytes.Length, PlainRequest.MaxHeadBytes)));
+        var isPlain = _request.TryParse(received.Span, hasHttp2Body: false, out var plain, out var reason);
         if (isPlain is not true)
         {
-            message.Dispose();
-            ReleaseJoined();
-            return isPlain is null ? Gather() : InterceptResult.Declined;
+            return isPlain is null ? Gather() : Decline(reason);
         }
 
-        // From the empty line on.
-        var rest = whole.Span[(plain.Head.Read - 2)..];
-        extra.CopyTo(to[plain.Head.Written..]);
-        rest.CopyTo(to[(plain.Head.Written + extra.Length)..]);
-        _request.Reset(plain, whole);
-        Enter(now);
-        _ = ServeAsync(message, plain.Head.Written + extra.Length + rest.Length);
+        var isWhole = !plain.Head.IsChunked && plain.BodyLength <= received.Length - plain.Head.Read;
+        var head = isWhole || _head is not null ? received[..plain.Head.Read] : CopyHead(bytes.Slice(0, plain.Head.Read));
+        if (_request.TryStart(plain, head) is { } refusal)
+        {
+            return Decline(refusal);
+        }
+
+        StopTimers();
+        _client.BeginRequest(plain.Head.Closes ? ConnectionState.HalfCloseGrace : TimeSpan.Zero);
+        _request.Serve(isWhole ? received.Slice(plain.Head.Read, (int)plain.BodyLength) : default(ReadOnlyMemory<byte>?));
         return InterceptResult.Accepted;
     }
 
-    /// <summary>The engine begins a request of the connection.</summary>
-    /// <returns>What it is to go on with; null when nothing was done about this one.</returns>
-    public FastPathProgress? TakeProgress()
+    public FastPathProgress TakeProgress()
     {
-        _timers.Pause();
-        alone.Dispose();
-        _kestrelDeadline = time.GetTimestamp() + (long)(options.ClientKeepAlive.TotalSeconds / 20 * time.TimestampFrequency);
-        return Interlocked.Exchange(ref _forKestrel, null);
+        StopTimers();
+        _alone.Dispose();
+        var now = _time.GetTimestamp();
+        _kestrelDeadline = now + (long)(_options.ClientKeepAlive.TotalSeconds / 20 * _time.TimestampFrequency);
+        var progress = Interlocked.Exchange(ref _forKestrel, null) ?? new() { Started = now, Reason = _declined };
+        _declined = FallbackReason.Pipelined;
+        return progress;
     }
 
-    public bool IsAllowedBy(RequestPermissions permissions) => RequestAuthorizer.Allows(permissions, _request, tokens: null);
-
-    public void Abort()
-    {
-        _progress.Flag = ResponseFlag.INT;
-        client.Abort();
-    }
-
-    /// <summary>The connection is over.</summary>
+    /// <summary>The connection has ended.</summary>
     public void Dispose()
     {
-        TakeProgress()?.Release();
-        _timers.Dispose();
+        StopTimers();
+        _timer.Dispose();
+        _alone.Dispose();
+        Interlocked.Exchange(ref _forKestrel, null)?.Release();
     }
 
-    /// <summary>1. Decide, and send. 2. Read until it is known whether the answer is plain. 3. Pass it on, or the request to the engine.</summary>
-    private async Detached ServeAsync(IMemoryOwner<byte> message, int length)
+    IRequestBodyReader IFastPathClient.BeginBody()
     {
-        try
-        {
-            // 1.
-            using (message)
-            {
-                await upstream.BeginAsync(_request, _progress, client.ConnectionClosed).ConfigureAwait(false);
-                if (_progress.Exchange is { } begun)
-                {
-                    var timeout = _progress.Timeouts?.Attempt ?? default;
-                    await begun.BeginAsync(message.Memory[..length], _request.Plain.HasBody, timeout).ConfigureAwait(false);
-                    begun.RequestEnded(whole: true);
-                }
-            }
-
-            // 2.
-            while (_progress.Exchange is { HasHead: false } exchange)
-            {
-                exchange.Received(await exchange.Connection.ReceiveAsync().ConfigureAwait(false));
-                switch (TryPass(exchange))
-                {
-                    case true:
-                        return;
-                    case false:
-                        await exchange.HeadAsync().ConfigureAwait(false);
-                        break;
-                }
-            }
-        }
-        catch (Exception e)
-        {
-            // The engine knows what follows from each. Without an exchange nothing was sent, and it comes upon the same failure.
-            _progress.Exchange?.Failure = e;
-        }
-
-        // 3.
-        _progress.Exchange?.Connection.WaitingSince = 0;
-        if (client.ConnectionClosed.IsCancellationRequested)
-        {
-            (_progress.Exchange is null ? null : _progress.Endpoint)?.Load.RecordCancellation(time.GetTimestamp());
-            End(StatusCodes.Status499ClientClosedRequest, 0, ResponseFlag.DC, isLast: true);
-            return;
-        }
-
-        Leave();
-        (_forKestrel, _progress) = (_progress, new FastPathProgress());
-        client.DeclineIntercepted();
+        _isStreaming = true;
+        (_body ??= new Http1RequestBody(_client)).Begin(_request.Plain);
+        return _body;
     }
 
-    /// <returns>True when the answer is on its way to the client; null when more of it must come first; false when it is not plain.</returns>
-    private bool? TryPass(Http1Exchange exchange)
+    void IFastPathClient.EditResponseHead(MessageBuffer head)
     {
-        var bytes = exchange.Connection.Unread;
-
-        // There must be room for what the head gains; and what nearly fills the first block most likely goes on.
-        var block = BlockPool.Instance.Rent(bytes.Length < MaxResponseHeadBytes - PlainResponse.MaxAddedBytes
-            ? BlockPool.SmallBlock
-            : BlockPool.BulkBlock);
-        var isPlain = PlainResponse.TryCopy(bytes, _request.Method == "HEAD", block.Memory.Span, out var response);
-        if (response.Status != 0)
-        {
-            _progress.Timeouts?.ResponseStarted();
-        }
-
-        if (isPlain is true && upstream.Accepts(_progress, response.Status))
-        {
-            exchange.Connection.WaitingSince = 0;
-            exchange.Connection.Consume(response.Head.Read);
-            _ = PassAsync(exchange, response, block);
-            return true;
-        }
-
-        block.Dispose();
-        return isPlain is null && bytes.Length < MaxResponseHeadBytes ? null : false;
+        _isLast = _request.Plain.Head.Closes || _drain.IsDraining;
+        head.Append(_isLast ? "Connection: close\r\n"u8 : default);
     }
 
-    /// <param name="exchange">Has the body, or will.</param>
-    /// <param name="response">What its head says.</param>
-    /// <param name="block">Begins with that head; owned.</param>
-    private async Detached PassAsync(Http1Exchange exchange, PlainResponse response, IMemoryOwner<byte> block)
-    {
-        var isLast = _request.Plain.Head.Closes || drain.IsDraining;
-        var head = response.EndHead(block.Memory.Span, isLast, time);
-        _request.ResponseHead = reporter.IsLogging ? block.Memory[..head].ToArray() : null;
-        var length = response.Framing == BodyFraming.None ? 0 : response.Head.Length;
-        var flag = ResponseFlag.DC;
-        _timers.IsEventStream = response.Framing == BodyFraming.Chunked && block.Memory.Span[..head].IndexOf("text/event-stream"u8) >= 0;
-        try
-        {
-            if (response.Framing == BodyFraming.Chunked || length > exchange.Connection.Unread.Length)
-            {
-                var body = exchange.Body(response.Framing, length, keepsAlive: !response.Head.Closes);
-                flag = await new BodyRelay(body, response.Head.IsChunked, client.Stream, _timers)
-                    .RunAsync(block, head).ConfigureAwait(false);
-                return;
-            }
+    ValueTask IFastPathClient.WriteAsync(MessageBuffer message, bool isEnd) =>
+        message.Count == 0 ? default
+        : isEnd && _isLast ? _client.WriteLastAsync(message.Written)
+        : _client.Stream.WriteAsync(message.Written);
 
-            using (block)
-            {
-                exchange.Connection.Unread[..(int)length].CopyTo(block.Memory.Span[head..]);
-                exchange.EndWhole((int)length, keepsAlive: !response.Head.Closes);
-                _timers.Streams();
-                await client.Stream.WriteAsync(block.Memory[..(head + (int)length)]).ConfigureAwait(false);
-                flag = ResponseFlag.None;
-            }
-        }
-        catch (Exception e) when (Http1Exchange.IsConnectionFailure(e))
+    void IFastPathClient.Abort() => _client.Abort();
+
+    void IFastPathClient.FallBack(FastPathProgress progress)
+    {
+        byte[]? consumed = null;
+        if (_isStreaming)
         {
-            // The client has gone.
+            var resumption = new MessageBuffer();
+            resumption.Append(_head!.Memory.Span[..(_request.Plain.Head.Read - 2)]);
+            _body!.AppendResumption(resumption);
+            consumed = resumption.Written.ToArray();
+            resumption.Clear();
+            progress.Body = progress.Body! with { HasFiller = true };
         }
-        finally
-        {
-            End(response.Status, Math.Max(0, response.Head.Length), flag, isLast);
-        }
+
+        EndRequest();
+        _forKestrel = progress;
+        _client.DeclineIntercepted(consumed);
     }
 
-    private void End(int status, long length, ResponseFlag flag, bool isLast)
+    void IFastPathClient.Complete(bool isAborted, long now)
     {
-        if (flag != ResponseFlag.None)
-        {
-            flag = _progress.Flag != ResponseFlag.None ? _progress.Flag
-                : _progress.Timeouts is { IsRequestTimedOut: true } ? ResponseFlag.UT
-                : flag;
-            client.Abort();
-        }
-
-        var (now, plain) = (time.GetTimestamp(), _request.Plain);
-        reporter.Record(new CompletedRequest(_request, Lane.Fast, time.GetElapsedTime(_progress.Started, now), status, flag)
-        {
-            BytesReceived = plain.Body,
-            BytesSent = length,
-            Cluster = _progress.Plan?.Cluster,
-            Endpoint = _progress.Endpoint,
-        });
-        Leave();
-        _progress.Release();
-        connection.RequestEnded(isCanceled: flag == ResponseFlag.DC);
-        _timers.Idles(now);
-        client.EndRequest();
-        client.CompleteIntercepted(plain.Head.Read + plain.Body, isLast || flag != ResponseFlag.None);
+        // Only a gRPC response can end before its request, whose client may never end it.
+        var isLast = _isLast || isAborted || (_isStreaming && !_body!.HasEnded);
+        var unconsumed = _isStreaming || isAborted ? 0 : _request.Plain.Head.Read + _request.Plain.BodyLength;
+        EndRequest();
+        _keepAlive.Start(_options.ClientKeepAlive, now);
+        _client.EndRequest();
+        _client.CompleteIntercepted(unconsumed, isLast);
     }
 
-    /// <summary>Before the verdict on the peer is read, so that a denial that comes later finds the request.</summary>
-    private void Enter(long now)
+    private InterceptResult Decline(FallbackReason reason)
     {
-        _timers.Pause();
-        _progress.Restart(now);
-        client.BeginRequest(_request.Plain.Head.Closes ? ConnectionState.HalfCloseGrace : TimeSpan.Zero);
-        connection.Requests.Enter(this);
-        connection.Pending.Dispose();
-    }
-
-    private void Leave()
-    {
-        connection.Requests.Leave(this);
-        ReleaseJoined();
-        if (_progress.Exchange is not null)
-        {
-            upstream.End(_progress);
-        }
+        EndRequest();
+        _declined = reason;
+        return InterceptResult.Declined;
     }
 
     private InterceptResult Gather()
     {
-        _timers.Gathers();
+        Decline(FallbackReason.SlowHeaders);
+        _gathering ??= _time.OnCurrentLoop()
+            .CreateTimer(static c => ((FastPathConnection)c!).StopGathering(), this, GatherTimeout, GatherTimeout);
         return InterceptResult.Incomplete;
     }
 
-    private ReadOnlyMemory<byte> Join(ReadOnlySequence<byte> bytes)
+    private void StopGathering()
     {
-        _joined = BlockPool.Instance.Rent((int)bytes.Length);
-        bytes.CopyTo(_joined.Memory.Span);
-        return _joined.Memory[..(int)bytes.Length];
+        if (_gathering is { } timer && _client.TryStopGathering())
+        {
+            timer.Dispose();
+        }
     }
 
-    private void ReleaseJoined()
+    private void StopTimers()
     {
-        _joined?.Dispose();
-        _joined = null;
+        _keepAlive.Stop();
+        _gathering?.Dispose();
+        _gathering = null;
+    }
+
+    private void CheckTimeouts()
+    {
+        var (idle, request, interval) = (_keepAlive.TimeLeft(), _request.CheckIdle(), IdleTimer.CheckInterval(_options));
+        var next = idle > TimeSpan.Zero && idle < request ? idle : request;
+        _timer.Change(next < interval ? next : interval, Timeout.InfiniteTimeSpan);
+        if (idle <= TimeSpan.Zero)
+        {
+            _client.Input.CancelPendingRead();
+        }
+    }
+
+    private ReadOnlyMemory<byte> CopyHead(in ReadOnlySequence<byte> bytes)
+    {
+        _head = BlockPool.Instance.Rent((int)bytes.Length);
+        bytes.CopyTo(_head.Memory.Span);
+        return _head.Memory[..(int)bytes.Length];
+    }
+
+    private void EndRequest()
+    {
+        _head?.Dispose();
+        (_head, _isStreaming, _declined) = (null, false, FallbackReason.Pipelined);
     }
 }

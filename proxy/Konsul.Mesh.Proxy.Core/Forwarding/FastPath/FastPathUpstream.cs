@@ -1,29 +1,28 @@
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
+using Konsul.Mesh.Proxy.Core.Jwt;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
 
 /// <summary>
-/// Selects the upstream connection for fast path requests. Shared by connections; per-request state is in <see cref="FastPathProgress"/>.
+/// Applies policy to fast path requests and selects their upstream. Shared by connections; per-request state is in
+/// <see cref="FastPathProgress"/>.
 /// </summary>
-internal abstract class FastPathUpstream
+internal abstract class FastPathUpstream(TokenProviders tokens)
 {
-    /// <summary>Fields that the next hop gets besides, each with its line end.</summary>
-    public virtual ReadOnlySpan<byte> ExtraFields => default;
+    public TokenProviders Tokens => tokens;
 
     /// <summary>
-    /// Decides about a request and finds a connection for it. Without a <see cref="FastPathProgress.Exchange"/> it is Kestrel's then.
+    /// Edits and ends the request's head, and sets <see cref="FastPathProgress.Exchange"/> to an <see cref="IUpstreamExchange"/>. Without
+    /// one, the request falls back for <see cref="FastPathProgress.Reason"/>.
     /// </summary>
-    /// <param name="request">What has come.</param>
-    /// <param name="begun">Gets what was done.</param>
-    /// <param name="cancellation">The client has gone.</param>
-    public abstract ValueTask BeginAsync(PlainRequestView request, FastPathProgress begun, CancellationToken cancellation);
+    public abstract ValueTask BeginAsync(FastPathRequestView request, FastPathProgress progress, CancellationToken aborted);
 
-    /// <summary>The head of a plain response has come.</summary>
-    /// <returns>False when it is not simply passed on; nothing has happened then.</returns>
-    public virtual bool Accepts(FastPathProgress begun, int status) => true;
+    /// <summary>Records the head of a response.</summary>
+    /// <returns>False, without recording it, when it may be retried.</returns>
+    public virtual bool Accepts(FastPathProgress progress, in PlainResponse response) => true;
 
-    /// <summary>A request that has an exchange is over, or the engine's from here on.</summary>
-    public virtual void End(FastPathProgress begun)
+    /// <summary>The request has ended or falls back.</summary>
+    public virtual void End(FastPathProgress progress)
     {
     }
 }

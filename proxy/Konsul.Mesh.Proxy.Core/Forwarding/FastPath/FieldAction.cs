@@ -1,38 +1,52 @@
 namespace Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
 
-/// <summary>How the fast path treats a header field.</summary>
+/// <summary>How the fast path treats a header field. Except for Accept, a message that repeats such a field is not plain.</summary>
 internal enum FieldAction
 {
-    /// <summary>Left out: it is about the hop behind and says nothing new.</summary>
+    /// <summary>A hop-by-hop field that changes nothing: dropped.</summary>
     Dropped,
 
-    /// <summary>Connection: dropped when it is the only one and says keep-alive or close.</summary>
+    /// <summary>Connection: dropped if it says keep-alive or close, or belongs to an h2c offer.</summary>
     Connection,
 
-    /// <summary>Passed on when it is the only one of its name.</summary>
-    Single,
+    /// <summary>Upgrade: dropped if it offers only h2c, which is always declined.</summary>
+    Upgrade,
 
-    /// <summary>Content-Length: passed on when it is the only one.</summary>
-    Length,
+    /// <summary>ALPN: dropped if it is a peer's hint at an HTTP/2 client.</summary>
+    Alpn,
 
-    /// <summary>Content-Type: passed on when it is the only one and not gRPC's.</summary>
-    Type,
-
-    /// <summary>Host: passed on when it is the only one, and a name or an IPv4 address, with or without a port.</summary>
-    Host,
-
-    /// <summary>Date: passed on when it is the only one.</summary>
-    Date,
-
-    /// <summary>Transfer-Encoding: passed on when it is the only one and says chunked.</summary>
+    /// <summary>Transfer-Encoding: dropped if it says chunked. The next hop's framing is added later.</summary>
     Coding,
 
-    /// <summary>Sec-Fetch-Mode: passed on unless a browser opens a page, and so wants early hints.</summary>
+    /// <summary>Forwarded, like all that follow.</summary>
+    Single,
+
+    Length,
+
+    Type,
+
+    /// <summary>Host: must be a name or an IP address, with or without a port.</summary>
+    Host,
+
+    Date,
+
+    Accept,
+
+    /// <summary>TE: must say only "trailers".</summary>
+    Te,
+
+    Trailer,
+
+    GrpcStatus,
+
     FetchMode,
 
-    /// <summary>Authorization: passed on unless its scheme may authenticate the connection.</summary>
+    /// <summary>Authorization: its scheme must not authenticate the connection.</summary>
     Credentials,
 
-    /// <summary>A message with one is not plain.</summary>
+    /// <summary>Expect: only the general path sends 100 Continue.</summary>
+    Expect,
+
+    /// <summary>A message with this field is not plain.</summary>
     Special,
 }

@@ -2,25 +2,31 @@ using System.Buffers;
 using System.Buffers.Text;
 using System.Text;
 using Konsul.Mesh.Http.Messages;
+using Konsul.Mesh.Proxy.Core.HttpRules;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
 
 /// <summary>
-/// Copies the header fields of a message from one hop to the next, byte by byte, as long as they have one meaning for every reader. Nothing is guessed: with
-/// whatever is unusual the message is not plain. Immutable.
+/// Copies the header fields of a message from one hop to the next, as long as every parser would read them alike. Nothing is guessed: a
+/// message with anything unusual is not plain. Immutable.
 /// </summary>
 internal sealed class PlainFields
 {
-    /// <summary>Fields; with more it is not plain.</summary>
+    /// <summary>A message with more fields is not plain.</summary>
     public const int MaxFields = 64;
-    private const int MostDigits = 18;
 
-    /// <summary>A name with '_' is taken for another one by some (RFC 9110 section 5.6.2 allows it).</summary>
-    private static readonly SearchValues<byte> NameBytes = SearchValues.Create(
+    private const int MaxLengthDigits = 18;
+
+    private static readonly SearchValues<byte> NameBytes = SearchValues.Create(Encoding.ASCII.GetBytes(HttpSyntax.TokenChars));
+
+    private static readonly SearchValues<byte> NameBytesButUnderscore = SearchValues.Create(
         Encoding.ASCII.GetBytes(HttpSyntax.TokenChars.Replace("_", "", StringComparison.Ordinal)));
 
-    /// <summary>What most hosts are made of. Others are left to the HTTP engine to judge.</summary>
-    private static readonly SearchValues<byte> HostBytes = SearchValues.Create(".-0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"u8);
+    /// <summary>What most hosts are made of. Kestrel judges the others.</summary>
+    private static readonly SearchValues<byte> HostBytes =
+        SearchValues.Create(".-_0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"u8);
+
+    private static readonly SearchValues<byte> Ipv6Bytes = SearchValues.Create(".:0123456789abcdefABCDEF"u8);
 
     private readonly (byte[] Name, FieldAction Use, long Bit)[][] _byLength;
 
@@ -31,14 +37,12 @@ internal sealed class PlainFields
         _byLength = [.. Enumerable.Range(0, all.Max(u => u.Name.Length) + 1).Select(length => all.Where(u => u.Name.Length == length).ToArray())];
     }
 
-    private static ReadOnlySpan<byte> Grpc => "application/grpc"u8;
-
-    /// <param name="bytes">The message.</param>
-    /// <param name="start">Bytes of its first line, which is passed on as it is.</param>
-    /// <param name="to">At least as long; gets the head without its empty line.</param>
+    /// <param name="bytes">The start of the message.</param>
+    /// <param name="start">The length of its start line, which is copied as it is.</param>
+    /// <param name="to">Gets the head without its empty line.</param>
     /// <param name="head">What was found.</param>
-    /// <returns>Null when the end is not there yet; false when it is not plain.</returns>
-    public bool? TryCopy(ReadOnlySpan<byte> bytes, int start, Span<byte> to, out PlainHead head)
+    /// <returns>Null when the head is plain so far but incomplete.</returns>
+    public bool? TryCopy(ReadOnlySpan<byte> bytes, int start, MessageBuffer to, out PlainHead head)
     {
         head = new PlainHead { Read = start, Length = -1 };
         var (seen, copied) = (0L, 0);
@@ -51,23 +55,23 @@ internal sealed class PlainFields
                 return null;
             }
 
-            var isPassed = false;
-            if (!rest[end..].StartsWith("\r\n"u8) || (end > 0 && !TryUse(rest[..end], ref seen, ref head, out isPassed)))
+            var isCopied = false;
+            if (!rest[end..].StartsWith("\r\n"u8) || (end > 0 && !TryUse(rest[..end], ref seen, ref head, out isCopied)))
             {
                 return false;
             }
 
-            if (!isPassed)
+            if (!isCopied)
             {
-                // All since the last line that was left out, at once.
-                bytes[copied..head.Read].CopyTo(to[head.Written..]);
-                head.Written += head.Read - copied;
+                // All lines since the last one that was dropped, at once.
+                to.Append(bytes[copied..head.Read]);
                 copied = head.Read + end + 2;
             }
 
             head.Read += end + 2;
             if (end == 0)
             {
+                to.HasUnderscores = head.HasUnderscores;
                 return true;
             }
         }
@@ -75,52 +79,89 @@ internal sealed class PlainFields
         return false;
     }
 
-    /// <summary>A line of visible characters must be name, colon, one space, and a value that neither begins nor ends with a space.</summary>
-    private bool TryUse(ReadOnlySpan<byte> line, ref long seen, ref PlainHead head, out bool isPassed)
+    /// <summary>A line of visible characters must be a name, a colon, one space, and a value with no space at either end.</summary>
+    private bool TryUse(ReadOnlySpan<byte> line, ref long seen, ref PlainHead head, out bool isCopied)
     {
-        isPassed = true;
-        var colon = line.IndexOfAnyExcept(NameBytes);
-        if (colon <= 0 || line[colon..] is not [(byte)':', (byte)' ', not (byte)' ', ..] || line[^1] == ' ')
+        isCopied = true;
+        var colon = line.IndexOfAnyExcept(NameBytesButUnderscore);
+        if (colon >= 0 && line[colon] == '_')
+        {
+            (colon, head.HasUnderscores) = (line.IndexOfAnyExcept(NameBytes), true);
+        }
+
+        if (colon <= 0 || line[colon..] is not [(byte)':', (byte)' ', .. var value] || value is [(byte)' ', ..] or [.., (byte)' '])
         {
             return false;
         }
 
         foreach (var (known, use, bit) in colon < _byLength.Length ? _byLength[colon] : [])
         {
-            if (Ascii.EqualsIgnoreCase(line[..colon], known))
+            if ((line[0] | 0x20) == (known[0] | 0x20) && Ascii.EqualsIgnoreCase(line[..colon], known))
             {
-                var isFirst = (seen & bit) == 0;
+                var isRepeated = (seen & bit) != 0 && use != FieldAction.Accept;
                 seen |= bit;
-                isPassed = use is not (FieldAction.Dropped or FieldAction.Connection);
-                return isFirst && TryNote(use, line[(colon + 2)..], ref head);
+                isCopied = use >= FieldAction.Single;
+                return !isRepeated && !value.IsEmpty && TryNote(use, value, ref head);
             }
         }
 
         return true;
     }
 
-    private static bool TryNote(FieldAction use, ReadOnlySpan<byte> value, ref PlainHead head) => use switch
+    private static bool TryNote(FieldAction use, ReadOnlySpan<byte> value, ref PlainHead head)
     {
-        FieldAction.Dropped or FieldAction.Single => true,
-        FieldAction.Connection => Ascii.EqualsIgnoreCase(value, "keep-alive"u8) || (head.Closes = Ascii.EqualsIgnoreCase(value, "close"u8)),
-        FieldAction.Length => (head.Length = LengthOf(value)) >= 0,
-        FieldAction.Type => !(value.Length >= Grpc.Length && Ascii.EqualsIgnoreCase(value[..Grpc.Length], Grpc)),
-        FieldAction.Host => head.HasHost = IsPlainHost(value),
-        FieldAction.Date => head.HasDate = true,
-        FieldAction.Coding => head.IsChunked = value.SequenceEqual("chunked"u8),
-        FieldAction.FetchMode => !value.SequenceEqual("navigate"u8),
+        switch (use)
+        {
+            case FieldAction.Type:
+                head.IsGrpc = HeaderRules.IsGrpc(value);
+                head.IsEventStream |= value.StartsWith("text/event-stream"u8);
+                return true;
+            case FieldAction.Accept:
+                head.IsEventStream |= value.IndexOf("text/event-stream"u8) >= 0;
+                return true;
+            case FieldAction.FetchMode:
+                head.Navigates = value.SequenceEqual("navigate"u8);
+                return true;
+            case FieldAction.Expect:
+                head.HasExpect = true;
+                return false;
+        }
 
-        // NTLM, Negotiate and Kerberos, and other schemes with those initials. ConnectionAffinity tells them apart.
-        FieldAction.Credentials => (value[0] | 0x20) is not ('n' or 'k'),
-        _ => false,
-    };
+        return use switch
+        {
+            FieldAction.Dropped or FieldAction.Single => true,
+            FieldAction.Connection => Ascii.EqualsIgnoreCase(value, "keep-alive"u8)
+                || Ascii.EqualsIgnoreCase(value, "Upgrade, HTTP2-Settings"u8) || (head.Closes = Ascii.EqualsIgnoreCase(value, "close"u8)),
+            FieldAction.Upgrade => value.SequenceEqual("h2c"u8),
+            FieldAction.Alpn => head.IsFromHttp2 = Ascii.Equals(value, Http2Hint.Value),
+            FieldAction.Coding => head.IsChunked = value.SequenceEqual("chunked"u8),
+            FieldAction.Length => (head.Length = NumberOf(value)) >= 0,
+            FieldAction.Host => head.HasHost = IsPlainHost(value),
+            FieldAction.Date => head.HasDate = true,
+            FieldAction.Te => head.WantsTrailers = value.SequenceEqual("trailers"u8),
+            FieldAction.Trailer => head.AnnouncesTrailers = true,
+            FieldAction.GrpcStatus => (head.GrpcStatus = value.Length < 10 ? (int)NumberOf(value) : -1) >= 0,
 
-    private static bool IsPlainHost(ReadOnlySpan<byte> host) =>
-        host.IndexOfAnyExcept(HostBytes) is var end
-        && (end < 0 || (end > 0 && host[end..] is [(byte)':', .. { Length: > 0 and < 6 } port] && !port.ContainsAnyExceptInRange((byte)'0', (byte)'9')));
+            // NTLM, Negotiate and Kerberos, and other schemes with those initials. ConnectionAffinity tells them apart.
+            FieldAction.Credentials => (value[0] | 0x20) is not ('n' or 'k'),
+            _ => false,
+        };
+    }
+
+    private static bool IsPlainHost(ReadOnlySpan<byte> host)
+    {
+        var end = host.IndexOfAnyExcept(HostBytes);
+        if (host[0] == '[' && host[1..].IndexOfAnyExcept(Ipv6Bytes) is >= 3 and var length && host[length + 1] == ']')
+        {
+            end = length + 2;
+        }
+
+        return end < 0 || end == host.Length
+            || (end > 0 && host[end..] is [(byte)':', .. { Length: > 0 and < 6 } port] && !port.ContainsAnyExceptInRange((byte)'0', (byte)'9'));
+    }
 
     /// <returns>-1 for anything but digits without a leading zero.</returns>
-    private static long LengthOf(ReadOnlySpan<byte> value) =>
-        value is ([(byte)'0'] or [> (byte)'0' and <= (byte)'9', ..]) and { Length: <= MostDigits }
-        && Utf8Parser.TryParse(value, out long length, out var read) && read == value.Length ? length : -1;
+    private static long NumberOf(ReadOnlySpan<byte> value) =>
+        value is ([(byte)'0'] or [> (byte)'0' and <= (byte)'9', ..]) and { Length: <= MaxLengthDigits }
+        && Utf8Parser.TryParse(value, out long number, out var read) && read == value.Length ? number : -1;
 }

@@ -3,21 +3,40 @@ namespace Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
 /// <summary>What <see cref="PlainFields"/> has found in the head of a message.</summary>
 internal struct PlainHead
 {
-    /// <summary>Bytes that it has, the empty line included.</summary>
+    /// <summary>Its length in bytes, including the empty line.</summary>
     public int Read { get; set; }
 
-    /// <summary>Bytes that it has for the next hop, without the empty line.</summary>
-    public int Written { get; set; }
-
-    /// <summary>What Content-Length says; -1 without one.</summary>
+    /// <summary>Content-Length, or -1.</summary>
     public long Length { get; set; }
+
+    /// <summary>Set in a trailers-only gRPC response.</summary>
+    public int? GrpcStatus { get; set; }
 
     public bool IsChunked { get; set; }
 
-    /// <summary>Whether its sender ends the connection after the answer.</summary>
+    /// <summary>Whether its sender closes the connection after the response.</summary>
     public bool Closes { get; set; }
 
     public bool HasHost { get; set; }
 
     public bool HasDate { get; set; }
+
+    public bool HasExpect { get; set; }
+
+    public bool HasUnderscores { get; set; }
+
+    public bool IsGrpc { get; set; }
+
+    /// <summary>Whether it accepts or announces server-sent events.</summary>
+    public bool IsEventStream { get; set; }
+
+    public bool WantsTrailers { get; set; }
+
+    public bool AnnouncesTrailers { get; set; }
+
+    /// <summary>Whether a peer says that its client spoke HTTP/2.</summary>
+    public bool IsFromHttp2 { get; set; }
+
+    /// <summary>Whether a browser is opening a page, and so wants early hints.</summary>
+    public bool Navigates { get; set; }
 }

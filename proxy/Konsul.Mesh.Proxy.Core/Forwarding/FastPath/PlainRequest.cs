@@ -1,102 +1,99 @@
-using System.Buffers;
 using Konsul.Mesh.Proxy.Core.HttpRules;
+using Konsul.Mesh.Proxy.Core.Requests;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
 
 /// <summary>
-/// A request that is there as a whole, whose target is in normal form already and whose fields are all passed on or of no use to the next hop. What the HTTP
-/// engine and the forwarder would make of it is the same request, up to the order of its fields and the case of their names.
+/// A request head that the fast path can copy: Kestrel and YARP would forward the same request, apart from the order of its fields and the
+/// case of their names.
 /// </summary>
 /// <param name="Method">Upper case.</param>
-/// <param name="TargetLength">Bytes.</param>
-/// <param name="Head">What it says.</param>
+/// <param name="TargetLength">In bytes.</param>
+/// <param name="Head">What its fields say. A body of unknown length counts as chunked, in HTTP/2 too.</param>
 internal readonly record struct PlainRequest(string Method, int TargetLength, PlainHead Head)
 {
-    /// <summary>Bytes of a head; with more it is not plain.</summary>
     public const int MaxHeadBytes = 8 * 1024;
 
-    /// <summary>Bytes of head and body: about what a stream of a link takes without waiting.</summary>
-    public const int MaxBytes = 32 * 1024;
-
-    private static readonly SearchValues<byte> PathBytes = SearchValues.Create("/-._~!$&'()*+,;=:@0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"u8);
-    private static readonly SearchValues<byte> QueryBytes = SearchValues.Create("%?/-._~!$&'()*+,;=:@0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"u8);
-
-    private static readonly (FieldAction Use, string[] Names)[] CommonUses =
-    [
+    private static readonly PlainFields Fields = new(
         (FieldAction.Host, ["host"]),
         (FieldAction.Single, ["cookie"]),
+        (FieldAction.Accept, ["accept"]),
+        (FieldAction.Length, ["content-length"]),
+        (FieldAction.Type, ["content-type"]),
+        (FieldAction.Coding, ["transfer-encoding"]),
         (FieldAction.Connection, ["connection"]),
+        (FieldAction.Upgrade, ["upgrade"]),
+        (FieldAction.Dropped, ["http2-settings"]),
+        (FieldAction.Alpn, ["alpn"]),
+        (FieldAction.Te, ["te"]),
+        (FieldAction.Trailer, ["trailer"]),
         (FieldAction.Credentials, ["authorization", "proxy-authorization"]),
         (FieldAction.FetchMode, ["sec-fetch-mode"]),
-        (FieldAction.Special,
-            [.. HeaderRules.HopByHopNames, "expect", "trailer", HeaderRules.ForwardedClientCertificate, "x-content-length"]),
-    ];
+        (FieldAction.Expect, ["expect"]),
+        (FieldAction.Special, [.. HeaderRules.HopByHopNames, HeaderRules.ForwardedClientCertificate, "x-content-length"]));
 
-    private static readonly PlainFields BareFields = new(
-        [.. CommonUses, (FieldAction.Special, ["content-length", "content-type", "content-encoding"])]);
-    private static readonly PlainFields BodyFields = new(
-        [.. CommonUses, (FieldAction.Length, ["content-length"]), (FieldAction.Type, ["content-type"])]);
+    public bool HasBody => Head.IsChunked || Head.Length > 0;
 
-    /// <summary>Also for an empty one.</summary>
-    public bool HasBody => Head.Length >= 0;
+    /// <summary>Content-Length, or 0.</summary>
+    public long BodyLength => Math.Max(0, Head.Length);
 
-    /// <summary>Bytes.</summary>
-    public long Body => Math.Max(0, Head.Length);
+    /// <summary>Whether an upstream may wait for a body unless it is told the length (RFC 9110 section 8.6).</summary>
+    public bool NeedsLength => Method[0] == 'P';
+
+    /// <summary>Whether it cannot simply be sent again when a reused connection turns out to be closed.</summary>
+    public bool IsOnlyOnce => HasBody || NeedsLength;
 
     private static ReadOnlySpan<byte> Version => " HTTP/1.1\r\n"u8;
 
-    /// <param name="bytes">All that a client has sent since its last request.</param>
-    /// <param name="to">At least as long; gets the head without its empty line.</param>
-    /// <param name="request">What it is.</param>
-    /// <returns>Null when it is plain so far and not whole; false when it is not plain, or something follows it.</returns>
-    public static bool? TryCopy(ReadOnlySpan<byte> bytes, Span<byte> to, out PlainRequest request)
+    /// <param name="bytes">The start of the request.</param>
+    /// <param name="hasHttp2Body">Whether it is an HTTP/2 request whose headers did not end the stream.</param>
+    /// <param name="to">Empty; gets the head without its empty line.</param>
+    /// <param name="request">Set if it is plain.</param>
+    /// <param name="reason">Set if it is not.</param>
+    /// <returns>Null when the head is plain so far but incomplete.</returns>
+    public static bool? TryCopy(
+        ReadOnlySpan<byte> bytes, bool hasHttp2Body, MessageBuffer to, out PlainRequest request, out FallbackReason reason)
     {
-        request = default;
-        var line = bytes[..(bytes.IndexOf((byte)'\n') + 1)];
-        if (MethodOf(bytes) is not var (method, fields))
+        (request, reason) = (default, FallbackReason.RequestLine);
+        bytes = bytes[..Math.Min(bytes.Length, MaxHeadBytes)];
+        bool? incomplete = bytes.Length < MaxHeadBytes ? null : false;
+        if (MethodOf(bytes) is not { } method)
         {
             return false;
         }
 
+        var line = bytes[..(bytes.IndexOf((byte)'\n') + 1)];
         if (line.IsEmpty)
         {
-            return null;
+            return incomplete;
         }
 
         var length = line.Length - method.Length - 1 - Version.Length;
-        if (length <= 0 || !line.EndsWith(Version) || !IsNormal(line.Slice(method.Length + 1, length)))
+        if (length <= 0 || !line.EndsWith(Version) || line[method.Length + 1] != '/'
+            || line.Slice(method.Length + 1, length).ContainsAnyExceptInRange((byte)'!', (byte)'~'))
         {
             return false;
         }
 
-        var isPlain = fields.TryCopy(bytes, line.Length, to, out var head);
+        var isPlain = Fields.TryCopy(bytes, line.Length, to, out var head);
+        reason = head.HasExpect ? FallbackReason.Expect : FallbackReason.RequestHeaders;
         if (isPlain is not true)
         {
-            return isPlain;
+            return isPlain ?? incomplete;
         }
 
+        head.IsChunked |= hasHttp2Body && head.Length < 0;
         request = new PlainRequest(method, length, head);
-        var whole = head.Read + request.Body;
-        return !head.HasHost || request.HasBody != (fields == BodyFields) || head.Read > MaxHeadBytes || whole > MaxBytes ? false
-            : whole > bytes.Length ? null
-            : whole == bytes.Length;
+        return head.HasHost && (head.IsChunked ? head.Length < 0 : !head.AnnouncesTrailers);
     }
 
-    private static (string Method, PlainFields Fields)? MethodOf(ReadOnlySpan<byte> bytes) =>
-        bytes.StartsWith("GET "u8) ? ("GET", BareFields)
-        : bytes.StartsWith("POST "u8) ? ("POST", BodyFields)
-        : bytes.StartsWith("PUT "u8) ? ("PUT", BodyFields)
-        : bytes.StartsWith("DELETE "u8) ? ("DELETE", BareFields)
-        : bytes.StartsWith("PATCH "u8) ? ("PATCH", BodyFields)
-        : bytes.StartsWith("HEAD "u8) ? ("HEAD", BareFields)
+    private static string? MethodOf(ReadOnlySpan<byte> bytes) =>
+        bytes.StartsWith("GET "u8) ? "GET"
+        : bytes.StartsWith("POST "u8) ? "POST"
+        : bytes.StartsWith("PUT "u8) ? "PUT"
+        : bytes.StartsWith("DELETE "u8) ? "DELETE"
+        : bytes.StartsWith("PATCH "u8) ? "PATCH"
+        : bytes.StartsWith("HEAD "u8) ? "HEAD"
+        : bytes.StartsWith("OPTIONS "u8) ? "OPTIONS"
         : null;
-
-    /// <summary>Whether <see cref="PathNormalizer"/> leaves it as it is, whatever its settings.</summary>
-    private static bool IsNormal(ReadOnlySpan<byte> target)
-    {
-        var end = target.IndexOf((byte)'?');
-        var path = end < 0 ? target : target[..end];
-        return path.Length > 0 && path[0] == '/' && !path.ContainsAnyExcept(PathBytes) && path.IndexOf("//"u8) < 0 && path.IndexOf("/."u8) < 0
-            && (end < 0 || !target[end..].ContainsAnyExcept(QueryBytes));
-    }
 }

@@ -1,4 +1,6 @@
 using Konsul.Mesh.Http.Http2;
+using Konsul.Mesh.Proxy.Core.AccessLogs;
+using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 using Konsul.Mesh.Proxy.Core.Requests;
@@ -18,17 +20,20 @@ internal sealed class Http2AppConnection : IConnectionLifetimeNotificationFeatur
     private readonly TimeProvider _time;
     private readonly Http2ServerConnection _connection;
     private readonly Http2Fallback _fallback;
+    private readonly FastPathStreams _fastPath;
 
     public Http2AppConnection(
         Http2Socket socket, ConnectionState state, FastPathUpstream upstream, IHttpApplication<RequestContext> application,
-        Http2ServerOptions options, TimeProvider time, ILogger log)
+        ProxyEngineOptions options, RequestReporter reporter, TimeProvider time, ILogger log)
     {
-        (_socket, _state, Upstream, _time) = (socket, state, upstream, time);
+        (_socket, _state, _time) = (socket, state, time);
         _fallback = new Http2Fallback(application, state, this, time, log);
-        _connection = new Http2ServerConnection(socket, options, time, Accept);
+        _fastPath = new FastPathStreams(state, upstream, options, reporter, time)
+        {
+            FallBack = (stream, progress) => _ = _fallback.RunAsync(stream, progress),
+        };
+        _connection = new Http2ServerConnection(socket, Http2Host.LimitsOf(options), time, Accept);
     }
-
-    public FastPathUpstream Upstream { get; }
 
     /// <summary>Canceled when the proxy drains.</summary>
     public CancellationToken ConnectionClosedRequested { get; set; }
@@ -53,12 +58,13 @@ internal sealed class Http2AppConnection : IConnectionLifetimeNotificationFeatur
     {
         _socket.Abort();
         _connection.Dispose();
+        _fastPath.Dispose();
         _fallback.Dispose();
     }
 
     private void Accept(Http2ServerStream stream)
     {
         _state.Pending.Dispose();
-        _ = _fallback.RunAsync(stream, progress: null);
+        _fastPath.Serve(stream);
     }
 }

@@ -30,7 +30,7 @@ internal sealed class Http2Fallback(
         {
             using var lifetime = new Http2LifetimeFeature(stream);
             var response = new Http2ResponseFeature(stream, lifetime, time);
-            using var request = new Http2RequestFeature(stream, isResumed: progress is not null, response, lifetime);
+            using var request = new Http2RequestFeature(stream, isResumed: progress?.Body is not null, response, lifetime);
             var context = application.CreateContext(CreateFeatures(request, response, lifetime, progress));
             var error = await ProcessAsync(context, response, lifetime).ConfigureAwait(false);
             application.DisposeContext(context, error);

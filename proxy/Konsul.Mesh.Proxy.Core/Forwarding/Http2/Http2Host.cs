@@ -1,4 +1,5 @@
 using Konsul.Mesh.Http.Http2;
+using Konsul.Mesh.Proxy.Core.AccessLogs;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
@@ -10,7 +11,7 @@ using Microsoft.Extensions.Logging;
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Http2;
 
 /// <summary>Serves the local app's HTTP/2 connections, and waits for them or aborts them when the proxy stops.</summary>
-internal sealed class Http2Host(ProxyEngineOptions options, TimeProvider time, ILogger log)
+internal sealed class Http2Host(ProxyEngineOptions options, RequestReporter reporter, TimeProvider time, ILogger log)
 {
     /// <summary>More than a sidecar adds to a request, pseudo-headers included.</summary>
     private const int OwnFields = 16;
@@ -18,7 +19,6 @@ internal sealed class Http2Host(ProxyEngineOptions options, TimeProvider time, I
     /// <summary>How long aborted requests get to finish, so that they are still logged. Kestrel waits as long.</summary>
     private static readonly TimeSpan AbortTimeout = TimeSpan.FromSeconds(1);
 
-    private readonly Http2ServerOptions _limits = LimitsOf(options);
     private readonly TaskCompletionSource<IHttpApplication<RequestContext>> _application =
         new(TaskCreationOptions.RunContinuationsAsynchronously);
 
@@ -56,7 +56,7 @@ internal sealed class Http2Host(ProxyEngineOptions options, TimeProvider time, I
 
         // The connection's timer belongs to the loop that creates it.
         await new LoopSwitch(socket.Loop);
-        using var connection = new Http2AppConnection(socket, state, upstream, application, _limits, time, log)
+        using var connection = new Http2AppConnection(socket, state, upstream, application, options, reporter, time, log)
         {
             ConnectionClosedRequested = closing,
         };

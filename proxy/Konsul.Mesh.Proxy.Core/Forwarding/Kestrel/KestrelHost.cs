@@ -52,7 +52,7 @@ internal sealed class KestrelHost : IAsyncDisposable
     {
         (_options, _drain, _pending, _reporter, _time) = (options, drain, pending, reporter, time);
         _kestrel = new EmbeddedKestrel(options, time, loggers, _closing.Token);
-        _http2 = new Http2Host(options, time, loggers.CreateLogger<Http2Host>());
+        _http2 = new Http2Host(options, reporter, time, loggers.CreateLogger<Http2Host>());
     }
 
     public Task StartAsync(IHttpApplication<RequestContext> application, CancellationToken cancellation)
@@ -72,7 +72,7 @@ internal sealed class KestrelHost : IAsyncDisposable
     public async Task ServeAsync(StreamConnection connection, ConnectionState state, bool isHttp2, FastPathUpstream? upstream = null)
     {
         using var counted = isHttp2 ? null : _http1.Add();
-        using var lane = isHttp2 || upstream is null || !FastPathConnection.IsEnabled(_options) ? null
+        using var lane = isHttp2 || upstream is null || !FastPathRequest.IsEnabled(_options) ? null
             : new FastPathConnection(connection, state, upstream, _fastPathOnly.Add(), _options, _drain, _reporter, _time);
         connection.Interceptor = lane;
         if (!_closing.IsCancellationRequested && (lane is null || await NeedsKestrelAsync(connection).ConfigureAwait(false)))

@@ -1,5 +1,7 @@
-using Konsul.Mesh.Http.Http1;
 using Konsul.Mesh.Proxy.Core.Clusters;
+using Konsul.Mesh.Proxy.Core.Jwt;
+using Konsul.Mesh.Proxy.Core.LoadBalancing;
+using Konsul.Mesh.Proxy.Core.Requests;
 using Konsul.Mesh.Proxy.Core.Resilience;
 using Konsul.Mesh.Proxy.Core.Routing;
 using Konsul.Mesh.Telemetry.Families;
@@ -7,55 +9,76 @@ using Konsul.Mesh.Telemetry.Families;
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 
 /// <summary>
-/// What the fast path has already done for a request. Kestrel resumes from here, so routing, load balancing and rate limiting are not
-/// applied twice. A null member is a step that was not reached.
+/// What the fast path has already done for a request. The general path resumes from here, so routing, load balancing and rate limiting are
+/// not applied twice. A null member is a step that was not reached.
 /// </summary>
 internal sealed class FastPathProgress
 {
-    /// <summary>When the request came, timestamp.</summary>
-    public long Started { get; private set; }
+    /// <summary>The timestamp at which the request arrived.</summary>
+    public long Started { get; set; }
 
-    /// <summary>Whether it was authorised, and taken out of its rate limits.</summary>
+    public FallbackReason Reason { get; set; }
+
+    /// <summary>Whether it was authorized and counted against its rate limits.</summary>
     public bool IsAdmitted { get; set; }
 
-    /// <summary>Set when it is not to be forwarded.</summary>
+    public RequestTokens? Tokens { get; set; }
+
+    /// <summary>Set when it must not be forwarded.</summary>
     public Rejection? Rejection { get; set; }
 
     public RequestPlan? Plan { get; set; }
 
-    /// <summary>Whose turn it is.</summary>
+    /// <summary>An ingress service's edits, which follow the route's.</summary>
+    public HeaderStep? ResponseHeaders { get; set; }
+
+    /// <summary>Valid once <see cref="Endpoint"/> is set.</summary>
+    public HashResult Hash { get; set; }
+
     public EndpointState? Endpoint { get; set; }
 
-    /// <summary>Held for the request, together with a place in the circuit of the plan's cluster.</summary>
+    /// <summary>Held for the request, together with a slot in the circuit breaker of the plan's cluster.</summary>
     public PeerLink? Link { get; set; }
 
-    /// <summary>Running, the first attempt's too; null also where there are none.</summary>
+    /// <summary><see cref="PeerLink.Dials"/> when the attempt began.</summary>
+    public int Dials { get; set; }
+
+    /// <summary>Already running, for the first attempt too. Null also when there are none.</summary>
     public RequestTimeouts? Timeouts { get; set; }
 
-    /// <summary>The request was sent on it. The engine finds the head of the response there, or why there is none.</summary>
-    public Http1Exchange? Exchange { get; set; }
+    public IStartedExchange? Exchange { get; set; }
 
-    /// <summary>Why the proxy has broken it off.</summary>
+    /// <summary>Set when the request body was streamed, so that the general path sees only its rest.</summary>
+    public SentBody? Body { get; set; }
+
+    /// <summary>How the first attempt failed, with or without an <see cref="Exchange"/>.</summary>
+    public Exception? Failure { get; set; }
+
+    /// <summary>Why the proxy aborted the request.</summary>
     public ResponseFlag Flag { get; set; }
 
-    /// <summary>For the next request of the connection.</summary>
+    /// <summary>Whether the first attempt has begun, so that it must be resumed and not repeated.</summary>
+    public bool IsSent => Exchange is not null || Failure is not null;
+
+    /// <summary>Clears it for the next request.</summary>
     public void Restart(long now)
     {
-        (Started, IsAdmitted, Flag) = (now, false, ResponseFlag.None);
-        (Rejection, Plan, Endpoint, Link, Timeouts, Exchange) = (null, null, null, null, null, null);
+        (Started, IsAdmitted, Flag, Hash) = (now, false, ResponseFlag.None, default);
+        (Tokens, Rejection, Plan, ResponseHeaders, Endpoint, Failure) = (null, null, null, null, null, null);
     }
 
-    /// <summary>Gives back what is held: it is over, or nobody goes on with it.</summary>
+    /// <summary>Frees what is held, when the request has ended or nobody resumes it.</summary>
     public void Release()
     {
-        Exchange?.ResponseEnded(whole: false);
+        Exchange?.Release();
         Timeouts?.Dispose();
+        Body?.Replay.Release();
         if (Link is { } link)
         {
             Plan!.Value.Cluster.Circuit.EndRequest();
             link.Release();
         }
 
-        (Link, Timeouts, Exchange) = (null, null, null);
+        (Link, Timeouts, Exchange, Body, Failure) = (null, null, null, null, null);
     }
 }

@@ -38,12 +38,9 @@ internal sealed class GrpcResponseContent(RequestContext context, HttpResponseMe
             catch (Exception e) when (e is IOException or OperationCanceledException && CanSendStatus)
             {
                 _hasFailed = true;
-                var (flag, status, reason) = cancellationToken.IsCancellationRequested
-                    ? (ResponseFlag.UT, GrpcStatus.DeadlineExceeded, "upstream request timed out")
-                    : (ResponseFlag.UC, GrpcStatus.OfReset(e) ?? GrpcStatus.Unavailable, "upstream closed the stream");
-                context.Flag = flag;
+                (context.Flag, var status, var message) = GrpcStatus.OfBrokenResponse(e, cancellationToken.IsCancellationRequested);
                 response.TrailingHeaders.TryAddWithoutValidation(GrpcStatus.Header, status);
-                response.TrailingHeaders.TryAddWithoutValidation(GrpcStatus.MessageHeader, $"{reason} ({flag})");
+                response.TrailingHeaders.TryAddWithoutValidation(GrpcStatus.MessageHeader, message);
                 return 0;
             }
         }

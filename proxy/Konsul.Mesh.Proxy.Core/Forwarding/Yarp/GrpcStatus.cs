@@ -1,7 +1,7 @@
 using System.Globalization;
 using Konsul.Mesh.Http.Messages;
+using Konsul.Mesh.Telemetry.Families;
 using Microsoft.AspNetCore.Http;
-using Microsoft.AspNetCore.Http.Features;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 
@@ -12,24 +12,30 @@ internal static class GrpcStatus
     public const string MessageHeader = "grpc-message";
     public const string DeadlineExceeded = "4";
     public const string Unavailable = "14";
+    public const int Unknown = 2;
     private const string Cancelled = "1";
     private const string PermissionDenied = "7";
     private const string ResourceExhausted = "8";
     private const string Unimplemented = "12";
     private const string Internal = "13";
     private const string Unauthenticated = "16";
-    private const int Unknown = 2;
 
     /// <summary>A trailers-only response must reach the client as one HEADERS frame that ends the stream.</summary>
     public static bool IsTrailersOnly(HttpResponseMessage response) => response.Headers.NonValidated.Contains(Header);
 
-    /// <summary>The status of a finished response: a trailer, or a header if it is trailers-only.</summary>
-    public static int OfResponse(HttpContext http)
-    {
-        var trailers = http.Features.Get<IHttpResponseTrailersFeature>()?.Trailers;
-        var text = trailers is not null && trailers.TryGetValue(Header, out var trailer) ? trailer : http.Response.Headers[Header];
-        return int.TryParse(text.ToString(), NumberStyles.None, CultureInfo.InvariantCulture, out var code) ? code : Unknown;
-    }
+    /// <summary>The status of a response that had none among its trailers.</summary>
+    public static int OfHeaders(HttpResponse response) => Parse(response.Headers[Header].ToString());
+
+    public static int? OfTrailers(HttpResponseMessage response) =>
+        response.TrailingHeaders.NonValidated.TryGetValues(Header, out var text) ? Parse(text.ToString()) : null;
+
+    public static int Parse(string text) =>
+        int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var code) ? code : Unknown;
+
+    /// <summary>The trailers that end a response whose upstream failed or timed out after the headers.</summary>
+    public static (ResponseFlag Flag, string Status, string Message) OfBrokenResponse(Exception failure, bool isTimedOut) => isTimedOut
+        ? (ResponseFlag.UT, DeadlineExceeded, "upstream request timed out (UT)")
+        : (ResponseFlag.UC, OfReset(failure) ?? Unavailable, "upstream closed the stream (UC)");
 
     public static string OfHttpStatus(int status) => status switch
     {

@@ -14,13 +14,11 @@ namespace Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 /// <param name="limit">Bytes.</param>
 internal sealed class ReplayableBody(int limit) : ReadOnlyStream
 {
-    private const int FirstSize = 4096;
     private readonly Lock _lock = new();
+    private ReplayBuffer _replay = new(limit);
     private PipeReader? _body;
-    private byte[]? _buffer;
-    private int _count;
+    private SentBody? _resumed;
     private int _position;
-    private bool _isBufferingStopped;
     private bool _ended;
 
     /// <summary>Whether nothing of it is left to read, from the client or at all.</summary>
@@ -33,7 +31,7 @@ internal sealed class ReplayableBody(int limit) : ReadOnlyStream
         {
             lock (_lock)
             {
-                return !_isBufferingStopped;
+                return !_replay.IsStopped;
             }
         }
     }
@@ -41,13 +39,17 @@ internal sealed class ReplayableBody(int limit) : ReadOnlyStream
     /// <summary>Puts itself between the request and its reader, if there is a body.</summary>
     public void Begin(HttpContext http)
     {
-        _isBufferingStopped = _ended = false;
+        _replay.Restart();
+        (_ended, _position, _resumed) = (false, 0, null);
         if (http.Features.Get<IHttpRequestBodyDetectionFeature>() is { CanHaveBody: true })
         {
             _body = http.Request.BodyReader;
             http.Request.Body = this;
         }
     }
+
+    /// <summary>Continues behind what the fast path has sent, which only a <see cref="Rewind"/> reads again.</summary>
+    public void Resume(SentBody sent) => (_replay, _position, _resumed) = (sent.Replay, sent.Replay.Count, sent);
 
     /// <summary>After a 101, reads what follows the request on its connection.</summary>
     public void ContinueWith(PipeReader connection) => (_body, _ended) = (connection, false);
@@ -57,7 +59,7 @@ internal sealed class ReplayableBody(int limit) : ReadOnlyStream
     {
         lock (_lock)
         {
-            _position = _isBufferingStopped ? throw new InvalidOperationException("The request body is no longer buffered.") : 0;
+            _position = _replay.IsStopped ? throw new InvalidOperationException("The request body is no longer buffered.") : 0;
         }
     }
 
@@ -66,8 +68,8 @@ internal sealed class ReplayableBody(int limit) : ReadOnlyStream
     {
         lock (_lock)
         {
-            _isBufferingStopped = true;
-            if (_position == _count)
+            _replay.Stop();
+            if (_position == _replay.Count)
             {
                 Release();
             }
@@ -78,7 +80,6 @@ internal sealed class ReplayableBody(int limit) : ReadOnlyStream
     {
         lock (_lock)
         {
-            _isBufferingStopped = true;
             _body = null;
             Release();
         }
@@ -93,7 +94,7 @@ internal sealed class ReplayableBody(int limit) : ReadOnlyStream
 
         lock (_lock)
         {
-            if (_position < _count)
+            if (_position < _replay.Count)
             {
                 return new ValueTask<int>(Replay(buffer.Span));
             }
@@ -104,6 +105,11 @@ internal sealed class ReplayableBody(int limit) : ReadOnlyStream
             return new ValueTask<int>(0);
         }
 
+        if (_resumed is { } resumed)
+        {
+            return ResumeAsync(resumed, buffer, cancellationToken);
+        }
+
         var read = _body!.ReadAsync(CancellationToken.None);
         if (!read.IsCompletedSuccessfully)
         {
@@ -112,6 +118,24 @@ internal sealed class ReplayableBody(int limit) : ReadOnlyStream
 
         var result = read.Result;
         return HasNothing(result) ? WaitAsync(new(result), buffer, cancellationToken) : new(Take(result, buffer.Span));
+    }
+
+    private async ValueTask<int> ResumeAsync(SentBody sent, Memory<byte> buffer, CancellationToken cancellation)
+    {
+        if (!sent.HasEnded)
+        {
+            await sent.Pending.WaitAsync(cancellation).ConfigureAwait(false);
+        }
+
+        for (var hasFiller = sent.HasFiller; hasFiller;)
+        {
+            var bytes = (await _body!.ReadAsync(CancellationToken.None).ConfigureAwait(false)).Buffer;
+            hasFiller = bytes.IsEmpty;
+            _body.AdvanceTo(bytes.GetPosition(hasFiller ? 0 : 1));
+        }
+
+        _resumed = null;
+        return await ReadAsync(buffer, cancellation).ConfigureAwait(false);
     }
 
     /// <summary>An attempt that is given up meanwhile leaves the body to the next one: Kestrel allows no further read after one whose token was cancelled.</summary>
@@ -151,10 +175,10 @@ internal sealed class ReplayableBody(int limit) : ReadOnlyStream
 
     private int Replay(Span<byte> buffer)
     {
-        var count = Math.Min(buffer.Length, _count - _position);
-        _buffer.AsSpan(_position, count).CopyTo(buffer);
+        var count = Math.Min(buffer.Length, _replay.Count - _position);
+        _replay.Bytes.Slice(_position, count).CopyTo(buffer);
         _position += count;
-        if (_isBufferingStopped && _position == _count)
+        if (_replay.IsStopped && _position == _replay.Count)
         {
             Release();
         }
@@ -167,49 +191,15 @@ internal sealed class ReplayableBody(int limit) : ReadOnlyStream
         _ended = count == 0 && !buffer.IsEmpty;
         lock (_lock)
         {
-            if (_isBufferingStopped || count == 0)
-            {
-                return count;
-            }
-
-            if (_count + count > limit)
-            {
-                _isBufferingStopped = true;
-                Release();
-                return count;
-            }
-
-            Reserve(_count + count);
-            buffer[..count].CopyTo(_buffer.AsSpan(_count));
-            _position = _count += count;
+            _replay.Append(buffer[..count]);
+            _position = _replay.Count;
             return count;
         }
     }
 
-    private void Reserve(int size)
-    {
-        if (_buffer?.Length >= size)
-        {
-            return;
-        }
-
-        var larger = ArrayPool<byte>.Shared.Rent(Math.Max(size, _buffer is null ? FirstSize : _buffer.Length * 4));
-        if (_buffer is not null)
-        {
-            _buffer.AsSpan(0, _count).CopyTo(larger);
-            ArrayPool<byte>.Shared.Return(_buffer);
-        }
-
-        _buffer = larger;
-    }
-
     private void Release()
     {
-        if (_buffer is not null)
-        {
-            ArrayPool<byte>.Shared.Return(_buffer);
-        }
-
-        (_buffer, _count, _position) = (null, 0, 0);
+        _replay.Release();
+        _position = 0;
     }
 }

@@ -1,8 +1,6 @@
 using System.Runtime.InteropServices;
-using Konsul.Mesh.Http.Http1;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Proxy.Core.Clusters;
-using Konsul.Mesh.Proxy.Core.HttpRules;
 using Konsul.Mesh.Proxy.Core.Identity;
 using Konsul.Mesh.Proxy.Core.LoadBalancing;
 using Konsul.Mesh.Proxy.Core.Networking;
@@ -57,7 +55,7 @@ internal sealed class RequestAttempts(RequestContext context, int maxAttempts, R
         _request = RetryRules.Of(context.Http.Request);
         Timeouts = FastPath?.Timeouts ?? policy.StartTimeouts(time.OnCurrentLoop());
         Pause = TimeSpan.Zero;
-        _hash = _cluster.HashOf(context.Http);
+        _hash = context.Hash(cluster);
         return TryPick(mayAskAgain: false);
     }
 
@@ -119,7 +117,7 @@ internal sealed class RequestAttempts(RequestContext context, int maxAttempts, R
         var now = time.GetTimestamp();
         IsResponseDiscarded = false;
         _link = FastPath?.Link ?? Endpoint.AcquireLink(credentials);
-        _dials = _link.Dials;
+        _dials = FastPath?.Link is null ? _link.Dials : FastPath.Dials;
         Started = FastPath?.Started ?? now;
         FastPath = null;
         IsProbe = Endpoint.BeginRequest(now);
@@ -131,7 +129,7 @@ internal sealed class RequestAttempts(RequestContext context, int maxAttempts, R
     public bool Accepts(HttpResponseMessage response, long now)
     {
         Endpoint.RecordLatency(Latency(now), now);
-        Endpoint.Observe(response, now);
+        Endpoint.Observe((int)response.StatusCode, RetryRules.GrpcStatusOf(response), now);
 
         var outcome = _rules.Classify(response, _request);
         if (outcome != AttemptOutcome.Final && TryRetry(outcome))
@@ -141,19 +139,6 @@ internal sealed class RequestAttempts(RequestContext context, int maxAttempts, R
         }
 
         Timeouts?.ResponseStarted();
-        return true;
-    }
-
-    /// <summary>The same for a whole response, if nothing about it needs a closer look.</summary>
-    /// <returns>False when it does: nothing has happened yet.</returns>
-    public bool AcceptsSuccess(ResponseHead head, long now)
-    {
-        if (head.Status >= 500 || _rules.IsRetriableStatus(head.Status) || head.Has(HeaderRules.ResponseFlags))
-        {
-            return false;
-        }
-
-        Endpoint.RecordSuccess(Latency(now), now);
         return true;
     }
 

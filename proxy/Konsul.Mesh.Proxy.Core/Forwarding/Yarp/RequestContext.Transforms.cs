@@ -43,10 +43,14 @@ internal sealed partial class RequestContext
             Http2Hint.AddTo(proxyRequest);
         }
 
-        if (StartedExchange is { } begun)
+        if (Resumed is { } resumed)
         {
-            Http1ConnectionPool.Resume(proxyRequest, begun);
-            StartedExchange = null;
+            Resumed = null;
+            resumed.Exchange?.Resume(proxyRequest, resumed);
+            if (resumed.Body is { ContentLength: { } length } sent)
+            {
+                proxyRequest.Content!.Headers.ContentLength = length - sent.Count;
+            }
         }
 
         if (TrailersAndHints.IsNeeded(httpContext))
@@ -56,8 +60,9 @@ internal sealed partial class RequestContext
 
         if (ClientCertificateHeader is not null)
         {
-            HeaderRules.Set(proxyRequest.Headers, HeaderRules.ForwardedClientCertificate, ClientCertificateHeader);
-            RequestTokens.Apply(_providers, Tokens, proxyRequest.Headers);
+            var headers = new HttpHeadersEditor(proxyRequest.Headers);
+            HeaderRules.Set(headers, HeaderRules.ForwardedClientCertificate, ClientCertificateHeader);
+            RequestTokens.Apply(_providers, Tokens, headers);
         }
     }
 
@@ -130,6 +135,7 @@ internal sealed partial class RequestContext
     {
         // The forwarder comes here only after it has copied the body.
         EndResponse();
+        TrailingGrpcStatus = HeaderRules.IsGrpc(httpContext.Request) ? GrpcStatus.OfTrailers(proxyResponse) : null;
         await base.TransformResponseTrailersAsync(httpContext, proxyResponse, cancellationToken).ConfigureAwait(false);
         if (!Body.IsReceived)
         {

@@ -1,7 +1,6 @@
 using System.Net;
 using Konsul.Mesh.Http.Http1;
 using Konsul.Mesh.Model;
-using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.Model.Text;
 using Konsul.Mesh.Proxy.Core.Authorization;
@@ -10,6 +9,7 @@ using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.HttpRules;
 using Konsul.Mesh.Proxy.Core.Jwt;
 using Konsul.Mesh.Proxy.Core.Listeners;
+using Konsul.Mesh.Proxy.Core.LoadBalancing;
 using Konsul.Mesh.Proxy.Core.Requests;
 using Konsul.Mesh.Telemetry.Families;
 using Konsul.Mesh.Transport.Connections;
@@ -24,7 +24,7 @@ namespace Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 /// The state of one request in Kestrel, reused for later requests on the same connection or stream slot. It is also YARP's transformer,
 /// which avoids a lookup and an allocation per request.
 /// </summary>
-internal sealed partial class RequestContext : HttpTransformer, IActiveRequest, IRequestView
+internal sealed partial class RequestContext : HttpTransformer, IActiveRequest, IForwardedRequest
 {
     private readonly DrainState _drain;
     private readonly TimeProvider _time;
@@ -32,10 +32,9 @@ internal sealed partial class RequestContext : HttpTransformer, IActiveRequest, 
     private readonly IHttpRequestLifetimeFeature _lifetime;
     private readonly int _certificateHops;
     private readonly StreamConnection? _carrier;
-    private readonly IFastPathHandoff? _fastPath;
+    private readonly IFastPathHandoff? _handoff;
     private readonly RequestLineReader? _requestLines;
     private readonly ConnectionAffinity _affinity;
-    private Http1Exchange? _exchange;
 
     public RequestContext(
         IFeatureCollection features, ProxyEngineOptions options, TokenProviders tokens, DrainState drain,
@@ -48,7 +47,7 @@ internal sealed partial class RequestContext : HttpTransformer, IActiveRequest, 
             ?? throw new InvalidOperationException("The connection has no ConnectionState feature.");
         _lifetime = features.GetRequiredFeature<IHttpRequestLifetimeFeature>();
         _carrier = features.Get<StreamConnection>();
-        _fastPath = _carrier?.Interceptor as IFastPathHandoff;
+        _handoff = _carrier?.Interceptor as IFastPathHandoff;
         _requestLines = _carrier?.Transport as RequestLineReader;
         _affinity = features.GetRequiredFeature<ConnectionAffinity>();
         Http = new DefaultHttpContext(features);
@@ -97,23 +96,19 @@ internal sealed partial class RequestContext : HttpTransformer, IActiveRequest, 
     /// <summary>Used on the outbound side.</summary>
     public RequestAttempts Attempts { get; }
 
-    /// <summary>Whether what goes to the app depends on tokens.</summary>
-    public bool VerifiesTokens => _providers.ByName.Count > 0;
+    /// <summary>Set while the forwarder has yet to resume an attempt that the fast path began.</summary>
+    public FastPathProgress? Resumed { get; private set; }
 
-    /// <summary>Set on the inbound side when the request has gone a part of its way to the app already; the forwarder goes on from there.</summary>
-    public Http1Exchange? StartedExchange
-    {
-        get;
-        set => (field, _exchange) = (value, value ?? _exchange);
-    }
+    /// <summary>The gRPC status among the trailers of the upstream's response.</summary>
+    public int? TrailingGrpcStatus { get; private set; }
 
     /// <summary>Set on the outbound side once the request was routed.</summary>
     public ClusterState? Cluster { get; set; }
 
     /// <summary>Whether the local app speaks HTTP/2 with prior knowledge to a mesh service that may speak it too.</summary>
     public bool NeedsHttp2Hint =>
-        Cluster is { Model.Config.Protocol: not ServiceProtocol.Http } && HttpProtocol.IsHttp2(Protocol)
-        && Connection.Listener.Model.Ingress is null && Attempts.Endpoint.Target.Outside is null && !HeaderRules.IsGrpc(Http.Request);
+        Cluster is not null && HttpProtocol.IsHttp2(Protocol) && Connection.Listener.Model.Ingress is null
+        && Attempts.Endpoint.Target.Outside is null && Http2Hint.IsNeeded(Cluster.Model.Config.Protocol, HeaderRules.IsGrpc(Http.Request));
 
     /// <summary>What the fast path has done about the request before it came here; null for nothing.</summary>
     public FastPathProgress? FastPath { get; private set; }
@@ -146,10 +141,11 @@ internal sealed partial class RequestContext : HttpTransformer, IActiveRequest, 
         ResponseStarted = 0;
         IsResponseComplete = false;
         Cluster = null;
-        Tokens = null;
-        Attempts.FastPath = FastPath = _fastPath?.TakeProgress();
+        TrailingGrpcStatus = null;
+        Attempts.FastPath = FastPath = (_carrier is null ? features.Get<IFastPathHandoff>() : _handoff)?.TakeProgress();
+        Tokens = FastPath?.Tokens?.For(this);
         Flag = FastPath?.Flag ?? ResponseFlag.None;
-        StartedExchange = FastPath?.Exchange;
+        Resumed = FastPath is { IsSent: true } ? FastPath : null;
         Started = FastPath?.Started ?? _time.GetTimestamp();
         var request = features.GetRequiredFeature<IHttpRequestFeature>();
         OriginalTarget = OriginalTarget.Of(_requestLines?.BeginRequest(request) ?? request.RawTarget);
@@ -169,6 +165,12 @@ internal sealed partial class RequestContext : HttpTransformer, IActiveRequest, 
             : NormalizedTarget.Invalid("header names must not contain '_'");
         request.RawTarget = Target.Text;
         Body.Begin(Http);
+        if (FastPath?.Body is { } sent)
+        {
+            request.Headers.ContentLength = sent.ContentLength;
+            Body.Resume(sent);
+        }
+
         Connection.Requests.Enter(this);
         Connection.Pending.Dispose();
     }
@@ -178,13 +180,12 @@ internal sealed partial class RequestContext : HttpTransformer, IActiveRequest, 
         Connection.Requests.Leave(this);
 
         // Should the forwarder not have come to it, the connection would never be free; else this does nothing.
-        _exchange?.ResponseEnded(whole: false);
-        _exchange = null;
+        FastPath?.Exchange?.Release();
         Tunnel?.Dispose();
         Tunnel = null;
         Connection.RequestEnded(isCanceled: !IsResponseComplete && Http.RequestAborted.IsCancellationRequested);
         Attempts.FastPath?.Release();
-        Attempts.FastPath = FastPath = null;
+        Attempts.FastPath = FastPath = Resumed = null;
         if (Body.IsReceived)
         {
             _carrier?.ExpectRequest();
@@ -197,12 +198,33 @@ internal sealed partial class RequestContext : HttpTransformer, IActiveRequest, 
     }
 
     /// <summary>Asked once by who forwards it.</summary>
-    public bool Authorize(RequestPermissions permissions) => RequestAuthorizer.Allows(permissions, this, Tokens = NewTokens());
+    public bool Authorize(RequestPermissions permissions) => RequestAuthorizer.Allows(permissions, this, Tokens ??= NewTokens());
+
+    public IHeaderEditor EditHeaders() => new HeaderDictionaryEditor(Http.Request.Headers);
+
+    /// <summary>Generated cookies are set when the response starts, as failed attempts clear its headers.</summary>
+    public ulong? Hash(ClusterState cluster)
+    {
+        var hash = FastPath is { Endpoint: not null } ? FastPath.Hash : cluster.HashOf(this, Target.Query, Client);
+        if (hash.Cookies.Count > 0)
+        {
+            Http.Response.OnStarting(
+                static state =>
+                {
+                    var (result, response) = ((HashResult, HttpResponse))state;
+                    result.SetCookies(new HeaderDictionaryEditor(response.Headers));
+                    return Task.CompletedTask;
+                },
+                (hash, Http.Response));
+        }
+
+        return hash.Value;
+    }
 
     /// <summary>May be asked by anybody while it runs: nothing that it looks at changes any more.</summary>
     bool IActiveRequest.IsAllowedBy(RequestPermissions permissions) => RequestAuthorizer.Allows(permissions, this, NewTokens());
 
-    private RequestTokens NewTokens() => new(_providers, Http.Request, Target.Text);
+    private RequestTokens NewTokens() => new(_providers, this, Target.Text);
 
     void IActiveRequest.Abort()
     {
@@ -224,22 +246,6 @@ internal sealed partial class RequestContext : HttpTransformer, IActiveRequest, 
         Http.Features.Set<IForwarderErrorFeature>(null);
         ResponseStarted = 0;
         IsResponseComplete = false;
-    }
-
-    /// <summary>The head of a whole response is here.</summary>
-    /// <returns>False when it is not simply passed on.</returns>
-    public bool TryBeginResponse(ResponseHead head)
-    {
-        var now = _time.GetTimestamp();
-        if (Cluster is not null && !Attempts.AcceptsSuccess(head, now))
-        {
-            return false;
-        }
-
-        ResponseStarted = now;
-        Body.StopBuffering();
-        CloseIfNotReusable();
-        return true;
     }
 
     public void EndResponse() => IsResponseComplete = true;

@@ -19,8 +19,15 @@ internal sealed class TrailerContent(HttpResponseMessage response, HttpContent c
         && response.Content.Headers.ContentLength is null
         && response.StatusCode is not (HttpStatusCode.SwitchingProtocols or HttpStatusCode.NoContent or HttpStatusCode.NotModified)
         && !HttpMethods.IsHead(http.Request.Method)
-        && (response.Headers.NonValidated.Contains("Trailer") || HeaderRules.WantsTrailers(http.Request.Headers)
-            || (http.Features.Get<ConnectionState>() is { IsLink: true } && Http2Hint.IsIn(http.Request)));
+        && AreWanted(
+            response.Headers.NonValidated.Contains("Trailer"), HeaderRules.WantsTrailers(http.Request.Headers),
+            http.Features.Get<ConnectionState>() is { IsLink: true } && Http2Hint.IsIn(http.Request));
+
+    /// <summary>Whether an HTTP/1.1 client gets trailers.</summary>
+    /// <param name="areAnnounced">The response has a Trailer header.</param>
+    /// <param name="areAccepted">The request has TE: trailers.</param>
+    /// <param name="isForHttp2">The client is a sidecar whose own client speaks HTTP/2.</param>
+    public static bool AreWanted(bool areAnnounced, bool areAccepted, bool isForHttp2) => areAnnounced || areAccepted || isForHttp2;
 
     /// <summary>HTTP/2 allows both a Content-Length and trailers. HTTP/1.1 does not, and the trailers matter more.</summary>
     public static void RemoveLengthIfTrailersFollow(HttpContext http, HttpResponseMessage response)

@@ -29,6 +29,11 @@ internal static class TrailersAndHints
         }
     }
 
+    /// <summary>A request trailer must have been announced, and must not overrule the headers (RFC 9110 section 6.5.1).</summary>
+    public static bool IsForwarded(string name, string announced) =>
+        announced.Split(',', StringSplitOptions.TrimEntries).Contains(name, StringComparer.OrdinalIgnoreCase)
+        && !HeaderRules.IsDecidedByHead(name);
+
     private static bool HasTrailers(HttpRequest request) =>
         request.Headers.Trailer.Count > 0 && request.HttpContext.Features.Get<IHttpRequestBodyDetectionFeature>() is { CanHaveBody: true };
 
@@ -36,7 +41,6 @@ internal static class TrailersAndHints
         HttpMethods.IsGet(request.Method) && request.Headers["Sec-Fetch-Mode"] == "navigate"
         && request.HttpContext.Features.Get<IHttpRequestBodyDetectionFeature>() is { CanHaveBody: false };
 
-    /// <summary>Those that were announced and say nothing that was decided by the headers already (RFC 9110 section 6.5.1).</summary>
     private static IEnumerable<(string Name, string Value)> TrailersOf(HttpContext http)
     {
         if (http.Features.Get<IHttpRequestTrailersFeature>() is not { Available: true } trailers)
@@ -44,12 +48,12 @@ internal static class TrailersAndHints
             yield break;
         }
 
-        var announced = http.Request.Headers.Trailer.ToString().Split(',', StringSplitOptions.TrimEntries);
+        var announced = http.Request.Headers.Trailer.ToString();
         foreach (var (name, values) in trailers.Trailers)
         {
             foreach (var value in values)
             {
-                if (announced.Contains(name, StringComparer.OrdinalIgnoreCase) && !HeaderRules.IsDecidedByHead(name))
+                if (IsForwarded(name, announced))
                 {
                     yield return (name, value ?? "");
                 }

@@ -21,6 +21,13 @@ internal static class UpstreamErrorReply
     /// <summary>For a request that found no connection before it came to the forwarder.</summary>
     public static Rejection Unreachable(DialException cause, string upstream) => context => WriteAsync(context, ForwarderError.Request, cause, upstream, timedOut: false);
 
+    /// <summary>For a request whose body the fast path could not decode. Nothing after it on the connection can be trusted.</summary>
+    public static Task WriteMalformedBodyAsync(RequestContext context)
+    {
+        context.Http.Response.Headers.Connection = "close";
+        return LocalReply.WriteAsync(context, StatusCodes.Status400BadRequest, ResponseFlag.DPE, "malformed request");
+    }
+
     private static Task WriteAsync(RequestContext context, ForwarderError error, Exception? cause, string upstream, bool timedOut)
     {
         if (context.Http.RequestAborted.IsCancellationRequested)

@@ -25,7 +25,7 @@ internal sealed class GatewaySessions(RedisLink redis, TimeSpan life, SessionMet
     public async ValueTask EnterAsync(HttpContext http, bool isTls)
     {
         var headers = http.Request.Headers;
-        HeaderRules.Set(headers, Header, null);
+        HeaderRules.Set(new HeaderDictionaryEditor(headers), Header, null);
 
         // Apps have no use for it, and whoever has it has the session.
         var id = RequestCookies.Take(headers, Cookie);

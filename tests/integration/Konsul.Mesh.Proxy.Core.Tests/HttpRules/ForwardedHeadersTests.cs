@@ -18,7 +18,7 @@ public sealed class ForwardedHeadersTests
     {
         var headers = new HeaderDictionary { ["X-Forwarded-For"] = new(["1.1.1.1, 10.0.0.1", "198.51.100.2"]) };
 
-        ForwardedHeaders.Apply(headers, Client, isTls: false, hops);
+        ForwardedHeaders.Apply(new HeaderDictionaryEditor(headers), Client, isTls: false, hops);
 
         Assert.Equal(expected, headers["X-Forwarded-For"].ToString());
     }
@@ -54,7 +54,7 @@ public sealed class ForwardedHeadersTests
             ["Accept"] = "*/*",
         };
 
-        ForwardedHeaders.Apply(headers, Client, isTls: true, trustedHops: 0);
+        ForwardedHeaders.Apply(new HeaderDictionaryEditor(headers), Client, isTls: true, trustedHops: 0);
 
         Assert.Equal(["Accept: */*", "X-Forwarded-For: 203.0.113.7", "X-Forwarded-Proto: https"], headers.Select(h => $"{h.Key}: {h.Value}").Order());
     }
@@ -64,7 +64,7 @@ public sealed class ForwardedHeadersTests
     {
         var headers = new HeaderDictionary { ["X-Forwarded-Proto"] = "https", ["X-Forwarded-Host"] = "shop.example.com" };
 
-        ForwardedHeaders.Apply(headers, Client, isTls: false, trustedHops: 1);
+        ForwardedHeaders.Apply(new HeaderDictionaryEditor(headers), Client, isTls: false, trustedHops: 1);
 
         Assert.Equal(("https", "shop.example.com"), (headers["X-Forwarded-Proto"].ToString(), headers["X-Forwarded-Host"].ToString()));
     }

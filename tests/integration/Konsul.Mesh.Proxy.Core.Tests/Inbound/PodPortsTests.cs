@@ -85,6 +85,7 @@ public sealed class PodPortsTests : IAsyncLifetime
 
         await _pod.MustApplyAsync(s => s with { Inbound = s.Inbound! with { LocalPort = _api.Port, Ports = [] } });
         using var response = await client.GetAsync("/");
+        Assert.Equal("the service was removed from this proxy (NR)\n", await response.Content.ReadAsStringAsync());
         Assert.Equal(HttpStatusCode.NotFound, response.StatusCode);
     }
 

@@ -1,8 +1,8 @@
 using System.Net;
 using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Proxy.Core.HttpRules;
 using Konsul.Mesh.Proxy.Core.LoadBalancing;
 using Microsoft.AspNetCore.Http;
-using Microsoft.AspNetCore.Http.Features;
 
 namespace Konsul.Mesh.Proxy.Core.Tests.LoadBalancing;
 
@@ -45,22 +45,24 @@ public sealed class RequestHashTests
     [Fact]
     public void Of_ACookieThatIsMissing_SetsOneThatHashesTheSame()
     {
-        var response = new StartedResponse();
-        var first = new DefaultHttpContext();
-        first.Features.Set<IHttpResponseFeature>(response);
+        var response = new HeaderDictionary();
         var rule = Cookie with { CookieTtl = TimeSpan.FromHours(1), CookiePath = "/shop" };
 
-        var hash = Of([rule], first);
-        response.Start();
+        var result = Hash([rule], new DefaultHttpContext());
+        result.SetCookies(new HeaderDictionaryEditor(response));
 
-        var set = Assert.Single(response.Headers.SetCookie)!;
+        var set = Assert.Single(response["Set-Cookie"])!;
         Assert.EndsWith("; Max-Age=3600; Path=/shop; HttpOnly", set, StringComparison.Ordinal);
         var next = new DefaultHttpContext();
         next.Request.Headers.Cookie = $"other=1; {set.Split(';')[0]}";
-        Assert.Equal(hash, Of([rule], next));
+        Assert.Equal(result.Value, Of([rule], next));
     }
 
-    private static ulong? Of(HashRule[] rules, HttpContext request) => new RequestHash([.. rules]).Of(request, new SeededRandom(1));
+    private static ulong? Of(HashRule[] rules, HttpContext request) => Hash(rules, request).Value;
+
+    private static HashResult Hash(HashRule[] rules, HttpContext http) => new RequestHash([.. rules]).Of(
+        new HeaderDictionaryEditor(http.Request.Headers), http.Request.QueryString.Value, http.Connection.RemoteIpAddress,
+        new SeededRandom(1));
 
     private static DefaultHttpContext Request(string part, string value)
     {
@@ -82,14 +84,5 @@ public sealed class RequestHashTests
         }
 
         return http;
-    }
-
-    private sealed class StartedResponse : HttpResponseFeature
-    {
-        private readonly List<Func<Task>> _starting = [];
-
-        public override void OnStarting(Func<object, Task> callback, object state) => _starting.Add(() => callback(state));
-
-        public void Start() => _starting.ForEach(s => s().GetAwaiter().GetResult());
     }
 }

@@ -16,7 +16,7 @@ public sealed class FastPathFuzzTests(ITestOutputHelper output)
 {
     private const int Usual = 8000;
     private const int Clients = 16;
-    private static readonly Lane[] Lanes = [Lane.Pipeline, Lane.Direct, Lane.Fast];
+    private static readonly Lane[] Lanes = [Lane.Pipeline, Lane.Fast];
     private static readonly string[] Counted = ["konsul_mesh_requests", "konsul_mesh_request_body", "konsul_mesh_response_body", "konsul_proxy_authz", "konsul_proxy_ratelimit_requests"];
     private readonly CertFactory _certs = new();
     private readonly ConcurrentDictionary<(Lane Lane, string? Client), string> _seen = new();
@@ -29,9 +29,8 @@ public sealed class FastPathFuzzTests(ITestOutputHelper output)
         var isLong = int.TryParse(Environment.GetEnvironmentVariable("KONSUL_FUZZ"), CultureInfo.InvariantCulture, out var asked);
         var (runs, seed) = isLong ? (asked / 2, Environment.TickCount) : (Usual / 2, 1);
         await using var pipeline = await StartAsync(Lane.Pipeline, hasRules);
-        await using var direct = await StartAsync(Lane.Direct, hasRules);
         await using var fast = await StartAsync(Lane.Fast, hasRules);
-        LanePair[] pairs = [pipeline, direct, fast];
+        LanePair[] pairs = [pipeline, fast];
 
         await Parallel.ForAsync(
             0, Clients, new ParallelOptions { MaxDegreeOfParallelism = Clients }, (client, stop) => CompareAsync(pairs, client, new Random(seed + client), runs / Clients, stop));

@@ -123,7 +123,6 @@ public sealed class FastPathTerminationTests
     [Theory]
     [InlineData(Lane.Fast, 200)]
     [InlineData(Lane.Fast, 500)]
-    [InlineData(Lane.Direct, 200)]
     [InlineData(Lane.Pipeline, 200)]
     public async Task Drain_ClosesIdleConnectionsAndWaitsForTheAnswer(Lane lane, int status)
     {

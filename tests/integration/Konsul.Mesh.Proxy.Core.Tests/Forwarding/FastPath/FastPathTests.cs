@@ -13,6 +13,7 @@ namespace Konsul.Mesh.Proxy.Core.Tests.Forwarding.FastPath;
 public sealed class FastPathTests
 {
     private const string Failing = "HTTP/1.1 500 Oh\r\nContent-Length: 0\r\n\r\n";
+    private const string Unusual = "HTTP/1.0 500 Oh\r\nContent-Length: 0\r\n\r\n";
     private readonly CertFactory _certs = new();
 
     [Theory]
@@ -21,19 +22,22 @@ public sealed class FastPathTests
     [InlineData("POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 3\r\n\r\nabc", Ok, Lane.Fast)]
     [InlineData("PUT / HTTP/1.1\r\nHost: x\r\nContent-Length: 0\r\nConnection: close\r\n\r\n", Ok, Lane.Fast)]
     [InlineData(Get, "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\nConnection: close\r\n\r\n1\r\na\r\n0\r\n\r\n", Lane.Fast)]
-    [InlineData("GET /a/../b HTTP/1.1\r\nHost: x\r\n\r\n", Ok, Lane.Direct)]
-    [InlineData("POST / HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n", Ok, Lane.Pipeline)]
-    [InlineData(Get, Failing, Lane.Pipeline)]
+    [InlineData("GET /a/../b HTTP/1.1\r\nHost: x\r\n\r\n", Ok, Lane.Fast)]
+    [InlineData("POST / HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n", Ok, Lane.Fast)]
+    [InlineData(Get, Failing, Lane.Fast)]
+    [InlineData(Get, Unusual, Lane.Pipeline)]
+    [InlineData("PROPFIND / HTTP/1.1\r\nHost: x\r\n\r\n", Ok, Lane.Pipeline)]
     public async Task FirstRequestOfAConnection_TakesTheFastestLaneThatCanCarryIt(string request, string answer, Lane lane)
     {
         await using var pair = await SayingAsync(Options(Lane.Fast), answer);
         using var client = await pair.ConnectAsync();
-        var before = pair.Web.RequestsIn(lane);
+        var before = pair.Api.RequestsIn(lane);
 
         await client.AskAsync(request);
 
         await pair.EndedAsync(2);
-        Assert.Equal(before + 1, pair.Web.RequestsIn(lane));
+        Assert.Equal(before + 1, pair.Api.RequestsIn(lane));
+        Assert.Equal(request.StartsWith("PROPFIND", StringComparison.Ordinal) ? 1 : 2, pair.Web.RequestsIn(Lane.Fast));
     }
 
     [Theory]
@@ -62,7 +66,7 @@ public sealed class FastPathTests
         var answer = await client.AskAsync(body);
 
         await pair.EndedAsync(2);
-        Assert.Equal((200, 1), (answer!.Status, pair.Web.RequestsIn(Lane.Fast)));
+        Assert.Equal((200, 2), (answer!.Status, pair.Web.RequestsIn(Lane.Fast)));
     }
 
     [Theory]
@@ -97,7 +101,7 @@ public sealed class FastPathTests
     [Fact]
     public async Task RequestThatLeavesTheFastLane_IsNotTakenOutOfItsLimitTwice()
     {
-        await using var pair = await SayingAsync(Options(Lane.Fast), Failing);
+        await using var pair = await SayingAsync(Options(Lane.Fast), Unusual);
         await pair.LimitAsync(Limit(2));
 
         Assert.Equal([500, 500, 429], (await AskAsync(pair, 3)).Select(a => a.Status));

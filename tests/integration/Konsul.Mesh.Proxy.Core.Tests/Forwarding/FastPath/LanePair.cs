@@ -16,7 +16,7 @@ internal sealed record LanePair(RawApp App, Sidecar Api, Sidecar Web, int Port) 
     public const string Get = "GET / HTTP/1.1\r\nHost: x\r\n\r\n";
     public const string Ok = "HTTP/1.1 200 OK\r\nDate: x\r\nContent-Length: 2\r\n\r\nok";
 
-    public static TheoryData<Lane> Lanes => [Lane.Pipeline, Lane.Direct, Lane.Fast];
+    public static TheoryData<Lane> Lanes => [Lane.Pipeline, Lane.Fast];
 
     public static RouteShare All { get; } = new(Cluster, RouteShare.Whole);
 

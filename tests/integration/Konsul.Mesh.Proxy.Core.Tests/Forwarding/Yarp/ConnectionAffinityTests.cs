@@ -22,7 +22,7 @@ public sealed class ConnectionAffinityTests : IAsyncDisposable
     [Theory]
     [InlineData(Lane.Fast, true, "Authorization: NTLM")]
     [InlineData(Lane.Fast, true, "proxy-authorization: negotiate")]
-    [InlineData(Lane.Direct, true, "Authorization: Negotiate")]
+    [InlineData(Lane.Pipeline, true, "Authorization: Negotiate")]
     [InlineData(Lane.Pipeline, false, "Authorization: NTLM")]
     public async Task Login_OfOneClient_HoldsForItsConnectionOnly(Lane lane, bool usesKmux, string scheme)
     {

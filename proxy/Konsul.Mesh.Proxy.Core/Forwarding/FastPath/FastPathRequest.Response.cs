@@ -1,0 +1,213 @@
+using System.Buffers.Text;
+using System.Globalization;
+using System.Text.Unicode;
+using Konsul.Mesh.Http.Http1;
+using Konsul.Mesh.Http.Messages;
+using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
+using Konsul.Mesh.Proxy.Core.Requests;
+using Konsul.Mesh.Telemetry.Families;
+using Konsul.Mesh.Transport.Loops;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.WebUtilities;
+
+namespace Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
+
+/// <summary>
+/// Relays the response. What has arrived together is written together, nothing waits for more, and no buffer is held while the upstream is
+/// silent.
+/// </summary>
+internal sealed partial class FastPathRequest
+{
+    private const int DateLineLength = 37;
+    private volatile bool _isWriting;
+
+    private bool IsTimedOut => _isTimedOut || _progress.Timeouts is { IsRequestTimedOut: true };
+
+    private bool IsClientGone => client.Aborted.IsCancellationRequested || _upload?.ClientFailure is not null;
+
+    /// <returns>True when the response is being relayed; null when more of it must arrive first; false to fall back.</returns>
+    private bool? TryRelay(IUpstreamExchange exchange, int received)
+    {
+        var bytes = exchange.Received(received);
+        var limit = Math.Min(options.MaxResponseHeadBytes, PlainResponse.MaxHeadBytes);
+        var isPlain = PlainResponse.TryCopy(
+            bytes[..Math.Min(bytes.Length, limit)], Plain.Method == "HEAD", exchange.IsHttp2, Message, out var response);
+        _progress.Reason = FallbackReason.Response;
+        if (isPlain is true && !Plain.Head.IsGrpc && _upload is { IsComplete: false })
+        {
+            (isPlain, _progress.Reason) = (false, FallbackReason.EarlyResponse);
+        }
+        else if (isPlain is true)
+        {
+            _progress.Timeouts?.ResponseStarted();
+            isPlain = exchange.CanBeginBody(response);
+        }
+        else if (bytes.Length >= limit)
+        {
+            isPlain = false;
+        }
+
+        if (isPlain is true && upstream.Accepts(_progress, response))
+        {
+            _upload?.StopBuffering();
+            _ = RelayAsync(exchange, response);
+            return true;
+        }
+
+        _progress.Reason = isPlain is true ? FallbackReason.Retry : _progress.Reason;
+        Message.Clear();
+        return isPlain is null ? null : false;
+    }
+
+    private async Detached RelayAsync(IUpstreamExchange exchange, PlainResponse response)
+    {
+        var (flag, isAborted, grpcStatus, length) = (ResponseFlag.None, true, response.Head.GrpcStatus, Math.Max(0, response.Head.Length));
+        var limit = _progress.Timeouts?.Attempt.UnsafeRegister(static r => ((FastPathRequest)r!).Interrupt(), this) ?? default;
+        try
+        {
+            exchange.BeginBody(response);
+            var more = exchange.ReadAsync(Memory<byte>.Empty);
+            var (framing, sendsTrailers) = EndResponseHead(response, exchange, more.IsCompletedSuccessfully && exchange.HasEnded);
+            var isChunked = framing == BodyFraming.Chunked && !client.IsHttp2;
+            length = framing == BodyFraming.Chunked ? 0 : length;
+            while (true)
+            {
+                if (Message.Count > 0 && (!more.IsCompleted || Message.IsFull))
+                {
+                    _isWriting = true;
+                    _idle.Touch();
+                    await client.WriteAsync(Message, isEnd: false).ConfigureAwait(false);
+                    _isWriting = false;
+                    Message.Clear();
+                }
+
+                try
+                {
+                    await more.ConfigureAwait(false);
+                    if (exchange.HasEnded)
+                    {
+                        Message.BeginTrailers(isChunked);
+                        grpcStatus = CopyTrailers(exchange.Trailers, sendsTrailers) ?? grpcStatus;
+                        break;
+                    }
+
+                    var count = await exchange.ReadAsync(Message.GetBodyMemory(exchange.SizeHint, isChunked)).ConfigureAwait(false);
+                    Message.AdvanceBody(count, isChunked);
+                    more = exchange.ReadAsync(Memory<byte>.Empty);
+                }
+                catch (Exception e) when (IsFailure(e) && framing == BodyFraming.Chunked && CanSendGrpcStatus(response))
+                {
+                    (flag, var status, var message) = GrpcStatus.OfBrokenResponse(e, IsTimedOut);
+                    Message.BeginTrailers(isChunked);
+                    Message.Append(GrpcStatus.Header, status);
+                    Message.Append(GrpcStatus.MessageHeader, message);
+                    grpcStatus = GrpcStatus.Parse(status);
+                    break;
+                }
+            }
+
+            Message.EndTrailers(isChunked);
+            _isWriting = true;
+            await client.WriteAsync(Message, isEnd: true).ConfigureAwait(false);
+            isAborted = false;
+        }
+        catch (Exception e) when (IsFailure(e))
+        {
+            flag = IsTimedOut ? ResponseFlag.UT : _isWriting || IsClientGone ? ResponseFlag.DC : ResponseFlag.UC;
+        }
+        finally
+        {
+            _isWriting = false;
+            limit.Unregister();
+            Message.Clear();
+            End(response.Status, length, grpcStatus, flag, isAborted);
+        }
+    }
+
+    /// <summary>Ends whatever the request waits for, because a timeout has expired.</summary>
+    private void Interrupt()
+    {
+        if (_isWriting)
+        {
+            client.Abort();
+        }
+
+        _exchange?.Abort();
+    }
+
+    private static bool IsFailure(Exception e) => e is OperationCanceledException || Http1Exchange.IsConnectionFailure(e);
+
+    /// <summary>Whether a broken response ends with the status that a direct client would see, instead of a reset.</summary>
+    private bool CanSendGrpcStatus(in PlainResponse response) =>
+        Plain.Head is { IsGrpc: true, WantsTrailers: true } && response is { Status: StatusCodes.Status200OK, Head.GrpcStatus: null }
+        && _progress.Flag == ResponseFlag.None && !IsClientGone;
+
+    /// <summary>Applies the header edits, and adds what Kestrel would: a missing reason or date, and the framing.</summary>
+    private (BodyFraming Framing, bool SendsTrailers) EndResponseHead(in PlainResponse response, IUpstreamExchange exchange, bool isEmpty)
+    {
+        var (framing, head) = (response.Framing, Plain.Head);
+        if (Message.Written.Span[PlainResponse.ReasonAt] == '\r' && !client.IsHttp2)
+        {
+            Message.Replace(PlainResponse.ReasonAt, PlainResponse.ReasonAt, ReasonPhrases.GetReasonPhrase(response.Status));
+        }
+
+        _progress.Hash.SetCookies(Message);
+        _progress.Plan?.Steps?.ResponseHeaders?.Apply(Message);
+        _progress.ResponseHeaders?.Apply(Message);
+        if (exchange.IsHttp2 && !client.IsHttp2 && response.Head.Length >= 0 && (head.IsGrpc || response.Head.AnnouncesTrailers)
+            && Plain.Method != "HEAD" && response.Status != StatusCodes.Status304NotModified)
+        {
+            // HTTP/2 allows both a Content-Length and trailers. HTTP/1.1 does not, and the trailers matter more.
+            Message.Remove("Content-Length");
+            framing = BodyFraming.Chunked;
+        }
+
+        var sendsTrailers = client.IsHttp2 || (framing == BodyFraming.Chunked
+            && TrailerContent.AreWanted(response.Head.AnnouncesTrailers, head.WantsTrailers, connection.IsLink && head.IsFromHttp2));
+        if (framing == BodyFraming.Chunked && isEmpty && (client.IsHttp2 || !sendsTrailers))
+        {
+            Message.Append("Content-Length: 0\r\n"u8);
+            framing = BodyFraming.None;
+        }
+        else if (framing == BodyFraming.Chunked && !client.IsHttp2)
+        {
+            Message.Append("Transfer-Encoding: chunked\r\n"u8);
+        }
+
+        if (!response.Head.HasDate)
+        {
+            Utf8.TryWrite(Message.GetSpan(DateLineLength), CultureInfo.InvariantCulture, $"Date: {time.GetUtcNow():R}\r\n", out var count);
+            Message.Advance(count);
+        }
+
+        if (response.Head.IsEventStream)
+        {
+            _idle.Start(options.StreamIdleTimeout, time.GetTimestamp());
+        }
+
+        client.EditResponseHead(Message);
+        Message.EndHead();
+        _request.ResponseHead = reporter.IsLogging ? Message.Written.ToArray() : null;
+        return (framing, sendsTrailers);
+    }
+
+    /// <returns>The gRPC status among them.</returns>
+    private int? CopyTrailers(ReadOnlySpan<byte> trailers, bool sendsTrailers)
+    {
+        int? grpcStatus = null;
+        for (var fields = new FieldLines(trailers); fields.MoveNext();)
+        {
+            if (fields.Name.SequenceEqual("grpc-status"u8) && Utf8Parser.TryParse(fields.Value, out int code, out _))
+            {
+                grpcStatus = code;
+            }
+
+            if (sendsTrailers && !HttpSyntax.IsFraming(fields.Name))
+            {
+                Message.Append(fields.Line);
+            }
+        }
+
+        return grpcStatus;
+    }
+}

@@ -1,0 +1,84 @@
+using Konsul.Mesh.Http.Http2;
+using Konsul.Mesh.Proxy.Core.AccessLogs;
+using Konsul.Mesh.Proxy.Core.Configuration;
+using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
+using Konsul.Mesh.Proxy.Core.Requests;
+
+namespace Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
+
+/// <summary>The fast path of one HTTP/2 connection from the local app: its reusable streams and their idle timeouts.</summary>
+internal sealed class FastPathStreams : IDisposable
+{
+    private readonly Lock _lock = new();
+    private readonly Stack<FastPathStream> _unused = new();
+    private readonly ConnectionState _connection;
+    private readonly FastPathUpstream _upstream;
+    private readonly ProxyEngineOptions _options;
+    private readonly RequestReporter _reporter;
+    private readonly TimeProvider _time;
+    private readonly ITimer _timer;
+
+    public FastPathStreams(
+        ConnectionState connection, FastPathUpstream upstream, ProxyEngineOptions options, RequestReporter reporter, TimeProvider time)
+    {
+        (_connection, _upstream, _options, _reporter, _time) = (connection, upstream, options, reporter, time);
+        _timer = time.CreateTimer(
+            static s => ((FastPathStreams)s!).CheckTimeouts(), this, IdleTimer.CheckInterval(options), Timeout.InfiniteTimeSpan);
+    }
+
+    /// <summary>Gives a stream to the general path, which then owns it.</summary>
+    public required Action<Http2ServerStream, FastPathProgress> FallBack { get; init; }
+
+    public void Serve(Http2ServerStream stream)
+    {
+        FallbackReason? reason = !FastPathRequest.IsEnabled(_options) ? FallbackReason.Connection
+            : stream.Scheme != "http" ? FallbackReason.RequestLine
+            : null;
+        if (reason is null && Rent() is var fast && (reason = fast.TryServe(stream)) is not null)
+        {
+            Return(fast);
+        }
+
+        if (reason is not null)
+        {
+            FallBack(stream, new FastPathProgress { Started = _time.GetTimestamp(), Reason = reason.Value });
+        }
+    }
+
+    public FastPathRequest CreateRequest(FastPathStream stream) => new(stream, _connection, _upstream, _options, _reporter, _time);
+
+    public void Return(FastPathStream stream)
+    {
+        lock (_lock)
+        {
+            _unused.Push(stream);
+        }
+    }
+
+    public void Dispose() => _timer.Dispose();
+
+    private FastPathStream Rent()
+    {
+        lock (_lock)
+        {
+            return _unused.TryPop(out var stream) ? stream : new FastPathStream(this);
+        }
+    }
+
+    private void CheckTimeouts()
+    {
+        lock (_lock)
+        {
+            // What a burst has left behind.
+            _unused.Clear();
+        }
+
+        var next = IdleTimer.CheckInterval(_options);
+        foreach (var request in _connection.Requests.Snapshot().OfType<FastPathRequest>())
+        {
+            next = request.CheckIdle() is var left && left < next ? left : next;
+        }
+
+        _timer.Change(next, Timeout.InfiniteTimeSpan);
+    }
+}

@@ -1,0 +1,109 @@
+using System.Buffers;
+using Konsul.Mesh.Http.Http1;
+using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
+
+namespace Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
+
+/// <summary>A fast path request on a kmux stream or on an HTTP/1.1 connection to the app.</summary>
+internal sealed class Http1UpstreamExchange : IUpstreamExchange
+{
+    private static readonly SearchValues<byte> HexDigits = SearchValues.Create("0123456789abcdefABCDEF"u8);
+    private readonly Http1Exchange _exchange;
+
+    /// <summary>Null when the whole body arrived with the head, as it usually does.</summary>
+    private ResponseBody? _body;
+    private int _buffered;
+    private bool _keepsAlive;
+
+    /// <param name="exchange">Not begun yet.</param>
+    /// <param name="onlyOnce">Whether the request cannot simply be sent again.</param>
+    /// <param name="limit">Aborts the exchange when its timeout expires.</param>
+    public Http1UpstreamExchange(Http1Exchange exchange, bool onlyOnce, CancellationToken limit)
+    {
+        _exchange = exchange;
+        exchange.Begin(onlyOnce, limit);
+    }
+
+    public bool IsHttp2 => false;
+
+    public long SizeHint => _body?.SizeHint ?? _buffered;
+
+    public bool HasEnded => _body?.HasEnded ?? _buffered == 0;
+
+    public ReadOnlySpan<byte> Trailers => _body?.Trailers;
+
+    public ValueTask WriteAsync(MessageBuffer message, bool isEnd) => _exchange.Connection.SendAsync(message.Written);
+
+    public void EndRequest(bool isComplete) => _exchange.RequestEnded(isComplete);
+
+    public ValueTask<int> ReceiveAsync() => _exchange.Connection.ReceiveAsync();
+
+    public ReadOnlySpan<byte> Received(int count)
+    {
+        _exchange.Received(count);
+        return _exchange.Connection.Unread;
+    }
+
+    public bool? CanBeginBody(in PlainResponse response)
+    {
+        var body = _exchange.Connection.Unread[response.Head.Read..];
+        if (body.IsEmpty)
+        {
+            return response.WaitsForBody ? null : true;
+        }
+
+        // A body that is malformed from its start gets a 502, for which it is too late once the head has been sent.
+        var digits = body.IndexOfAnyExcept(HexDigits);
+        return response.Framing != BodyFraming.Chunked || (digits is > 0 and <= 8 && body[digits..].StartsWith("\r\n"u8));
+    }
+
+    public void BeginBody(in PlainResponse response)
+    {
+        _exchange.Connection.Consume(response.Head.Read);
+        _keepsAlive = !response.Head.Closes;
+        var length = response.Framing == BodyFraming.Length ? response.Head.Length : 0;
+        if (response.Framing == BodyFraming.Chunked || length > _exchange.Connection.Unread.Length)
+        {
+            _body = _exchange.Body(response.Framing, length, _keepsAlive);
+        }
+        else if ((_buffered = (int)length) == 0)
+        {
+            _exchange.EndWhole(_keepsAlive);
+        }
+    }
+
+    public ValueTask<int> ReadAsync(Memory<byte> buffer)
+    {
+        if (_body is not null)
+        {
+            return _body.ReadAsync(buffer);
+        }
+
+        var count = Math.Min(_buffered, buffer.Length);
+        if (count > 0)
+        {
+            _exchange.Connection.Unread[..count].CopyTo(buffer.Span);
+            _exchange.Connection.Consume(count);
+            if ((_buffered -= count) == 0)
+            {
+                _exchange.EndWhole(_keepsAlive);
+            }
+        }
+
+        return new ValueTask<int>(count);
+    }
+
+    public void Abort() => _exchange.Abort();
+
+    public void Resume(HttpRequestMessage request, FastPathProgress progress)
+    {
+        if (progress.Body is { } sent)
+        {
+            _exchange.SuspendBody(sent.HasEnded, sent.Pending);
+        }
+
+        Http1ConnectionPool.Resume(request, _exchange, progress.Failure);
+    }
+
+    public void Release() => _exchange.ResponseEnded(whole: false);
+}

@@ -1,0 +1,79 @@
+using System.Runtime.CompilerServices;
+using Konsul.Mesh.Http.Frames;
+using Konsul.Mesh.Http.Http2;
+using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
+
+namespace Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
+
+/// <summary>A fast path request on an HTTP/2 stream to the app. Its head was sent when the stream was opened.</summary>
+internal sealed class Http2UpstreamExchange : IUpstreamExchange
+{
+    private readonly Http2ClientStream _stream;
+    private readonly CancellationTokenRegistration _limit;
+    private readonly CancellationTokenRegistration _aborted;
+    private readonly bool _hasNoBody;
+    private bool _hasHead;
+
+    /// <param name="stream">Owned.</param>
+    /// <param name="hasNoBody">Whether the head ended the request.</param>
+    /// <param name="limit">Resets the stream when its timeout expires.</param>
+    /// <param name="aborted">Resets the stream when the client has gone.</param>
+    public Http2UpstreamExchange(Http2ClientStream stream, bool hasNoBody, CancellationToken limit, CancellationToken aborted)
+    {
+        (_stream, _hasNoBody) = (stream, hasNoBody);
+        _limit = limit.UnsafeRegister(static e => ((Http2UpstreamExchange)e!).Abort(), this);
+        _aborted = aborted.UnsafeRegister(static e => ((Http2UpstreamExchange)e!).Abort(), this);
+    }
+
+    public bool IsHttp2 => true;
+
+    public long SizeHint => _stream.Available;
+
+    public bool HasEnded => _stream.HasPeerEnded && _stream.Available == 0;
+
+    public ReadOnlySpan<byte> Trailers => _stream.Trailers.Span;
+
+    public ValueTask WriteAsync(MessageBuffer message, bool isEnd) => _hasNoBody ? default : _stream.WriteBodyAsync(message, isEnd);
+
+    public void EndRequest(bool isComplete)
+    {
+        // The stream has seen the outcome of every write.
+    }
+
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    public async ValueTask<int> ReceiveAsync()
+    {
+        if (_hasHead)
+        {
+            return await _stream.ReadAsync(Memory<byte>.Empty).ConfigureAwait(false);
+        }
+
+        await _stream.WaitForHeadAsync().ConfigureAwait(false);
+        _hasHead = true;
+        return 0;
+    }
+
+    public ReadOnlySpan<byte> Received(int count) => _stream.Head.Span;
+
+    public bool? CanBeginBody(in PlainResponse response) =>
+        _stream.HasFailed ? false : response.WaitsForBody && _stream is { Available: 0, HasPeerEnded: false } ? null : true;
+
+    public void BeginBody(in PlainResponse response)
+    {
+        // The head is not part of what the stream reads.
+    }
+
+    public ValueTask<int> ReadAsync(Memory<byte> buffer) => _stream.ReadAsync(buffer);
+
+    public void Abort() => _stream.Reset(Http2ErrorCode.Cancel);
+
+    public void Resume(HttpRequestMessage request, FastPathProgress progress) =>
+        Http2ConnectionPool.Resume(request, _stream, progress.Failure, hasRequestEnded: progress.Body?.HasEnded ?? true);
+
+    public void Release()
+    {
+        _limit.Unregister();
+        _aborted.Unregister();
+        _stream.Dispose();
+    }
+}

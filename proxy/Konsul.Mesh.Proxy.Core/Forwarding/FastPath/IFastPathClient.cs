@@ -1,0 +1,30 @@
+using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
+
+namespace Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
+
+/// <summary>The downstream side of a fast path request: an HTTP/1.1 connection or an HTTP/2 stream.</summary>
+internal interface IFastPathClient
+{
+    bool IsHttp2 { get; }
+
+    /// <summary>Canceled when the client has gone.</summary>
+    CancellationToken Aborted { get; }
+
+    /// <summary>Begins to consume the request body. Called at most once per request.</summary>
+    IRequestBodyReader BeginBody();
+
+    /// <summary>Adds the connection's own headers to the response.</summary>
+    void EditResponseHead(MessageBuffer head);
+
+    /// <exception cref="IOException">The client has gone.</exception>
+    ValueTask WriteAsync(MessageBuffer message, bool isEnd);
+
+    /// <summary>Breaks off the response. From any thread.</summary>
+    void Abort();
+
+    /// <summary>Ends the request by giving it to the general path.</summary>
+    void FallBack(FastPathProgress progress);
+
+    /// <summary>Ends the request after its response, or after <see cref="Abort"/>.</summary>
+    void Complete(bool isAborted, long now);
+}

@@ -1,0 +1,171 @@
+using System.Buffers;
+using System.Globalization;
+using System.Text;
+using Konsul.Mesh.Proxy.Core.HttpRules;
+using Konsul.Mesh.Transport.Buffers;
+using Microsoft.Extensions.Primitives;
+
+namespace Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
+
+/// <summary>
+/// The part of a message that goes to the next hop in one write: its head in HTTP/1.1 text form, body bytes and trailers, each optional.
+/// It holds a pooled block only between the first append and <see cref="Clear"/>. The head can be edited until <see cref="EndHead"/>.
+/// </summary>
+internal sealed class MessageBuffer : IHeaderEditor
+{
+    /// <summary>Four hexadecimal digits and a line end.</summary>
+    private const int SizeLine = 6;
+
+    /// <summary>Left free behind the body, so that the last chunk and short trailers need no larger block.</summary>
+    private const int Slack = 128;
+
+    private IMemoryOwner<byte>? _block;
+    private Memory<byte> _memory;
+    private int _headLength;
+    private int _trailersAt = -1;
+
+    public int Count { get; private set; }
+
+    /// <summary>Whether a field name may contain '_'.</summary>
+    public bool HasUnderscores { get; set; }
+
+    /// <summary>Whether it should be written before more is added.</summary>
+    public bool IsFull => Count > BlockPool.BulkBlock - 1024;
+
+    public ReadOnlyMemory<byte> Written => _memory[..Count];
+
+    public ReadOnlySpan<byte> Head => _memory.Span[.._headLength];
+
+    public ReadOnlyMemory<byte> Body => _memory[_headLength..(_trailersAt < 0 ? Count : _trailersAt)];
+
+    public ReadOnlyMemory<byte> Trailers => _trailersAt < 0 ? default : _memory[_trailersAt..Count];
+
+    /// <summary>Free space of at least that size. <see cref="Advance"/> follows.</summary>
+    public Span<byte> GetSpan(int size)
+    {
+        if (_memory.Length - Count < size)
+        {
+            var larger = BlockPool.Instance.Rent(Count + size);
+            Written.CopyTo(larger.Memory);
+            _block?.Dispose();
+            (_block, _memory) = (larger, larger.Memory);
+        }
+
+        return _memory.Span[Count..];
+    }
+
+    public void Advance(int count) => Count += count;
+
+    public void Append(ReadOnlySpan<byte> bytes)
+    {
+        bytes.CopyTo(GetSpan(bytes.Length));
+        Count += bytes.Length;
+    }
+
+    public StringValues Header(string name) => FieldLines.OfHead(Written.Span).Find(name);
+
+    /// <summary>The caller has made sure that the name is a token and that the value has no line end.</summary>
+    public void Append(string name, string value)
+    {
+        var line = GetSpan(name.Length + value.Length + 4)[..(name.Length + value.Length + 4)];
+        Encoding.Latin1.GetBytes(name, line);
+        ": "u8.CopyTo(line[name.Length..]);
+        Encoding.Latin1.GetBytes(value, line[(name.Length + 2)..]);
+        "\r\n"u8.CopyTo(line[^2..]);
+        Count += line.Length;
+        HasUnderscores |= name.Contains('_');
+    }
+
+    public void Remove(string name)
+    {
+        for (var fields = FieldLines.OfHead(Written.Span); fields.MoveTo(name); fields = new FieldLines(Written.Span, fields.Start))
+        {
+            Replace(fields.Start, fields.End, "");
+        }
+    }
+
+    public void RemoveLookalikes(string name)
+    {
+        if (!HasUnderscores && !name.Contains('_'))
+        {
+            return;
+        }
+
+        for (var fields = FieldLines.OfHead(Written.Span); fields.MoveNext();)
+        {
+            if (fields.Name.Length == name.Length && HeaderRules.IsLookalike(Encoding.Latin1.GetString(fields.Name), name))
+            {
+                Replace(fields.Start, fields.End, "");
+                fields = new FieldLines(Written.Span, fields.Start);
+            }
+        }
+    }
+
+    /// <summary>Replaces the target in the request line.</summary>
+    public void SetTarget(string target)
+    {
+        var start = Written.Span.IndexOf((byte)' ') + 1;
+        Replace(start, start + Written.Span[start..].IndexOf((byte)' '), target);
+    }
+
+    public void Replace(int start, int end, string text)
+    {
+        var growth = text.Length - (end - start);
+        GetSpan(growth);
+        _memory.Span[end..Count].CopyTo(_memory.Span[(end + growth)..]);
+        Encoding.Latin1.GetBytes(text, _memory.Span[start..]);
+        Count += growth;
+    }
+
+    public void EndHead()
+    {
+        Append("\r\n"u8);
+        _headLength = Count;
+    }
+
+    /// <summary>Space for the next body bytes, unless <see cref="IsFull"/>. <see cref="AdvanceBody"/> follows.</summary>
+    public Memory<byte> GetBodyMemory(long sizeHint, bool isChunked)
+    {
+        GetSpan((int)Math.Min(Math.Max(1, sizeHint) + SizeLine + Slack, BlockPool.BulkBlock - Count));
+        return _memory[(Count + (isChunked ? SizeLine : 0))..(Math.Min(_memory.Length, BlockPool.BulkBlock) - Slack)];
+    }
+
+    /// <summary>Chunks are always framed anew, so no framing of the sender reaches the next hop.</summary>
+    public void AdvanceBody(int count, bool isChunked)
+    {
+        if (isChunked && count > 0)
+        {
+            var chunk = _memory.Span[Count..];
+            count.TryFormat(chunk, out var digits, "x", CultureInfo.InvariantCulture);
+            "\r\n"u8.CopyTo(chunk[digits..]);
+            chunk.Slice(SizeLine, count).CopyTo(chunk[(digits + 2)..]);
+            "\r\n"u8.CopyTo(chunk[(digits + 2 + count)..]);
+            count += digits + 4;
+        }
+
+        Count += count;
+    }
+
+    /// <summary>Ends the body. Trailer lines may be appended until <see cref="EndTrailers"/>.</summary>
+    public void BeginTrailers(bool isChunked)
+    {
+        Append(isChunked ? "0\r\n"u8 : default);
+        _trailersAt = Count;
+    }
+
+    public void EndTrailers(bool isChunked) => Append(isChunked ? "\r\n"u8 : default);
+
+    /// <summary>Takes over the content of another buffer, which is left empty.</summary>
+    public void TakeFrom(MessageBuffer other)
+    {
+        (_block, _memory, _headLength, Count) = (other._block, other._memory, other._headLength, other.Count);
+        other._block = null;
+        other.Clear();
+    }
+
+    public void Clear()
+    {
+        _block?.Dispose();
+        (_block, _memory, _headLength, _trailersAt, Count, HasUnderscores) = (null, default, 0, -1, 0, false);
+    }
+}

@@ -1,0 +1,34 @@
+using Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
+using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
+using Konsul.Mesh.Proxy.Core.Outbound;
+using Konsul.Mesh.Proxy.Core.Requests;
+
+namespace Konsul.Mesh.Proxy.Core.Gateways.Ingress;
+
+/// <summary>The fast path for HTTP/1.1 ingress requests: applies the policy, then sends them like outbound requests.</summary>
+internal sealed class IngressFastPath(OutboundFastPath peers, IngressPolicy policy, bool hasSessions) : FastPathUpstream(peers.Tokens)
+{
+    public override async ValueTask BeginAsync(FastPathRequestView request, FastPathProgress progress, CancellationToken aborted)
+    {
+        progress.Reason = FallbackReason.Route;
+        if (hasSessions || request.Connection.Listener.Model.Ingress is not { } ingress)
+        {
+            return;
+        }
+
+        (var service, progress.Rejection) = await policy.AdmitAsync(request, ingress, isCounted: false).ConfigureAwait(false);
+        progress.IsAdmitted = true;
+        if (service is null || service.RequestHeaders is { IsVerbatim: false } || service.ResponseHeaders is { IsVerbatim: false })
+        {
+            return;
+        }
+
+        policy.EditHeaders(request, service);
+        progress.ResponseHeaders = service.ResponseHeaders;
+        await peers.BeginAsync(request, service.Cluster, progress, aborted).ConfigureAwait(false);
+    }
+
+    public override bool Accepts(FastPathProgress progress, in PlainResponse response) => peers.Accepts(progress, response);
+
+    public override void End(FastPathProgress progress) => peers.End(progress);
+}

@@ -1,0 +1,61 @@
+using System.Net;
+using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
+using Konsul.Mesh.Proxy.Core.HttpRules;
+using Konsul.Mesh.Proxy.Core.Jwt;
+using Konsul.Mesh.Proxy.Core.Listeners.Ingress;
+using Konsul.Mesh.Proxy.Core.RateLimiting;
+using Konsul.Mesh.Proxy.Core.Requests;
+using Konsul.Mesh.Telemetry.Families;
+using Microsoft.AspNetCore.Http;
+
+namespace Konsul.Mesh.Proxy.Core.Gateways.Ingress;
+
+/// <summary>What an ingress gateway does to a request before routing it, on both data paths.</summary>
+internal sealed class IngressPolicy(RateLimiter rateLimiter, TokenProviders tokens, int trustedHops)
+{
+    /// <summary>Matches the host, authorizes, sets the X-Forwarded headers and applies rate limits.</summary>
+    /// <param name="request">From outside the mesh.</param>
+    /// <param name="ingress">The port that received it.</param>
+    /// <param name="isCounted">Whether the fast path has already counted it against the rate limits.</param>
+    /// <returns>The service to forward to, or else the reply.</returns>
+    public async ValueTask<(IngressService? Service, Rejection? Rejection)> AdmitAsync(
+        IForwardedRequest request, IngressModel ingress, bool isCounted)
+    {
+        if (ingress.Hosts.Find(HostName.Of(request.Header("Host"))) is not { } service)
+        {
+            return (null, static c => LocalReply.WriteAsync(c, StatusCodes.Status404NotFound, ResponseFlag.NR, "no route for this host"));
+        }
+
+        // Otherwise a client could reach another host than the one that a proxy in front has judged it by.
+        if (request.Connection.ServerName is { Length: > 0 } sni && !ReferenceEquals(ingress.Hosts.Find(HostName.Of(sni)), service))
+        {
+            return (null, static c => LocalReply.WriteAsync(
+                c, StatusCodes.Status421MisdirectedRequest, ResponseFlag.NR, "the request host does not match the TLS server name (SNI)"));
+        }
+
+        if (service.Permissions is { } permissions && !request.Authorize(permissions))
+        {
+            return (null, Deny(service));
+        }
+
+        var client = (request.Connection.Remote as IPEndPoint)?.Address ?? IPAddress.None;
+        ForwardedHeaders.Apply(request.EditHeaders(), client, ingress.Tls is not null, trustedHops);
+        return !isCounted && await rateLimiter.TakeAsync(request).ConfigureAwait(false) is { } denial
+            ? (null, RateLimitReply.For(denial))
+            : (service, null);
+    }
+
+    /// <summary>Applies the JWT providers' and the service's request header edits.</summary>
+    public void EditHeaders(IForwardedRequest request, IngressService service)
+    {
+        var headers = request.EditHeaders();
+        RequestTokens.Apply(tokens, request.Tokens, headers);
+        service.RequestHeaders?.Apply(headers);
+    }
+
+    private static Rejection Deny(IngressService service) => context =>
+    {
+        context.Cluster = service.Cluster;
+        return AuthorizationReply.WriteAsync(context, "access denied");
+    };
+}

@@ -1,0 +1,12 @@
+namespace Konsul.Mesh.Proxy.Core.HttpRules;
+
+/// <summary>Edits the headers of a message, on either data path.</summary>
+internal interface IHeaderEditor : IHeaderReader
+{
+    void Append(string name, string value);
+
+    void Remove(string name);
+
+    /// <summary>Removes other spellings of the name that swap '_' and '-', which some apps treat as the same header.</summary>
+    void RemoveLookalikes(string name);
+}

@@ -1,0 +1,10 @@
+using Microsoft.Extensions.Primitives;
+
+namespace Konsul.Mesh.Proxy.Core.HttpRules;
+
+/// <summary>The headers of a message, on either data path.</summary>
+internal interface IHeaderReader
+{
+    /// <summary>One value per field line of that name, ignoring case.</summary>
+    StringValues Header(string name);
+}

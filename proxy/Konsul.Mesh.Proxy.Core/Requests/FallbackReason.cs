@@ -1,0 +1,47 @@
+namespace Konsul.Mesh.Proxy.Core.Requests;
+
+/// <summary>Why the fast path did not finish a request. In snake case, each name is a metric label value.</summary>
+internal enum FallbackReason
+{
+    /// <summary>The connection has no fast path: public HTTP/2, a peer without kmux, an exposed path, or it is switched off.</summary>
+    Connection,
+
+    /// <summary>An uncommon method, target or HTTP version.</summary>
+    RequestLine,
+
+    /// <summary>Unusual or oversized headers, an upgrade, or credentials that pin the connection.</summary>
+    RequestHeaders,
+
+    /// <summary><c>Expect: 100-continue</c>.</summary>
+    Expect,
+
+    /// <summary>The headers took more than 10 ms to arrive.</summary>
+    SlowHeaders,
+
+    /// <summary>The request arrived before the previous one had ended.</summary>
+    Pipelined,
+
+    /// <summary>After a fallback, Kestrel needs a request every few seconds to keep the connection open.</summary>
+    KeepAlive,
+
+    /// <summary>The route or listener uses a feature that only YARP's path has.</summary>
+    Route,
+
+    /// <summary>The proxy sends its own response.</summary>
+    Rejected,
+
+    /// <summary>The endpoint is external, lacks kmux, is being probed or has a connection limit.</summary>
+    Endpoint,
+
+    /// <summary>The upstream could not be reached, failed or timed out before responding.</summary>
+    UpstreamFailure,
+
+    /// <summary>A retry rule names the response's status.</summary>
+    Retry,
+
+    /// <summary>An informational or unusual response, or a peer's local reply.</summary>
+    Response,
+
+    /// <summary>The response to a request other than gRPC began before the upload had ended.</summary>
+    EarlyResponse,
+}
