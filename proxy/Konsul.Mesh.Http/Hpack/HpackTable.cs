@@ -2,7 +2,7 @@ using System.Text;
 
 namespace Konsul.Mesh.Http.Hpack;
 
-/// <summary>A decoder's static and dynamic table (RFC 7541 section 2.3). Entries are lines of text that were classified on insertion.</summary>
+/// <summary>A decoder's static and dynamic table (RFC 7541 section 2.3). Entries are lines of text, classified on insertion.</summary>
 /// <param name="capacity">The most that <see cref="Resize"/> may be given.</param>
 internal sealed class HpackTable(int capacity)
 {

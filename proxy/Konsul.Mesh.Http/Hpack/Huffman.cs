@@ -12,11 +12,11 @@ internal static class Huffman
 {
     private const int Longest = 30;
 
-    /// <summary>Bits per table lookup. Most pairs of letters and digits fit, and four lookups fit the 57 bits that one load yields.</summary>
+    /// <summary>Bits per table lookup. Most pairs of letters and digits fit, and one load is enough for four lookups.</summary>
     private const int LookupBits = 13;
 
     /// <summary>Bits of the code of each symbol (RFC 7541 appendix B).</summary>
-    private static ReadOnlySpan<byte> Lengths =>
+    public static ReadOnlySpan<byte> Lengths =>
     [
         13, 23, 28, 28, 28, 28, 28, 28, 28, 24, 30, 28, 28, 30, 28, 28, 28, 28, 28, 28, 28, 28, 30, 28, 28, 28, 28, 28, 28, 28, 28, 28,
         6, 10, 10, 12, 13, 6, 8, 11, 10, 10, 8, 11, 8, 6, 6, 6, 5, 5, 5, 6, 6, 6, 6, 6, 6, 6, 7, 8, 15, 6, 12, 10,
@@ -93,7 +93,8 @@ internal static class Huffman
     private static ulong Peek(ReadOnlySpan<byte> source, int position)
     {
         var at = position >> 3;
-        return (at <= source.Length - 8 ? BinaryPrimitives.ReadUInt64BigEndian(source.Slice(at, 8)) : PeekTail(source, at)) << (position & 7);
+        var bits = at <= source.Length - 8 ? BinaryPrimitives.ReadUInt64BigEndian(source.Slice(at, 8)) : PeekTail(source, at);
+        return bits << (position & 7);
     }
 
     private static ulong PeekTail(ReadOnlySpan<byte> source, int at)

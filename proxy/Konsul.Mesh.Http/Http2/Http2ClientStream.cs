@@ -51,7 +51,7 @@ public sealed class Http2ClientStream : Http2Stream
         : failure is null ? ValueTask.CompletedTask
         : ValueTask.FromException(failure);
 
-    /// <summary>Resets the stream when the token is canceled; the pending read then throws an <see cref="OperationCanceledException"/>.</summary>
+    /// <summary>Resets the stream on cancellation; reads then throw an <see cref="OperationCanceledException"/>.</summary>
     internal CancellationTokenRegistration CancelOn(CancellationToken cancellation) => cancellation.UnsafeRegister(
         static (state, token) =>
         {

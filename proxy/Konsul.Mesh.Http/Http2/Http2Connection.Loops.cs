@@ -78,7 +78,7 @@ public abstract partial class Http2Connection
         Close(isUnseen);
     }
 
-    /// <summary>A busy connection waits with its buffer, which saves a system call per read. An idle one waits with a zero-byte read.</summary>
+    /// <summary>A busy connection waits with its buffer, which saves a system call per read; an idle one with a zero-byte read.</summary>
     private async Task ReceiveToEndAsync()
     {
         byte[]? buffer = null;

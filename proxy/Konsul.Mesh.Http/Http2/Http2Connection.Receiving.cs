@@ -5,7 +5,7 @@ using Konsul.Mesh.Http.Hpack;
 
 namespace Konsul.Mesh.Http.Http2;
 
-/// <summary>Handles received frames, under the lock. A malformed message resets its stream; an <see cref="Http2Exception"/> ends all.</summary>
+/// <summary>Handles received frames, under the lock. An <see cref="Http2Exception"/> is a connection error.</summary>
 public abstract partial class Http2Connection
 {
     private const int PrioritySize = 5;

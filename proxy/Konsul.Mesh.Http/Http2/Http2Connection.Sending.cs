@@ -4,7 +4,7 @@ using Konsul.Mesh.Transport.Buffers;
 
 namespace Konsul.Mesh.Http.Http2;
 
-/// <summary>Writes frames to the output buffer. DATA waits for the peer's windows and for space in the buffer; other frames do not.</summary>
+/// <summary>Writes frames to the output buffer. Only DATA waits for the peer's windows and for space in the buffer.</summary>
 public abstract partial class Http2Connection
 {
     /// <summary>Bytes in the output buffer from which DATA waits for the next flush.</summary>

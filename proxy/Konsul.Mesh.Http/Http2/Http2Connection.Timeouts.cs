@@ -100,7 +100,8 @@ public abstract partial class Http2Connection
             _isBusy &= !fellSilent;
             try
             {
-                mustClose = _isFinished ? HasExpired(_finishedAt, Error is null ? FlushTimeout : ErrorFlushTimeout, now) : CheckTimeouts(now);
+                var flushTimeout = Error is null ? FlushTimeout : ErrorFlushTimeout;
+                mustClose = _isFinished ? HasExpired(_finishedAt, flushTimeout, now) : CheckTimeouts(now);
             }
             catch (Http2Exception e)
             {

@@ -64,7 +64,8 @@ public abstract partial class Http2Connection : IDisposable, IThreadPoolWorkItem
     /// <param name="failure">Set instead if the read fails.</param>
     /// <param name="cancellation">Identifies a pending read for <see cref="CancelRead"/>.</param>
     /// <returns>False if the read is pending.</returns>
-    internal bool TryRead(Http2Stream stream, Memory<byte> destination, out int count, out Exception? failure, CancellationToken cancellation)
+    internal bool TryRead(
+        Http2Stream stream, Memory<byte> destination, out int count, out Exception? failure, CancellationToken cancellation)
     {
         (count, failure) = (0, null);
         DeferredWork after;

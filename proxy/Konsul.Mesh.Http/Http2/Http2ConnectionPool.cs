@@ -120,7 +120,7 @@ public sealed class Http2ConnectionPool : HttpMessageHandler
         base.Dispose(disposing);
     }
 
-    /// <summary>Allocates nothing for a standard method. A name longer than any standard one counts as POST, which is not idempotent either.</summary>
+    /// <summary>A name longer than any standard one counts as POST, which is not idempotent either.</summary>
     private static HttpMethod MethodOf(ReadOnlySpan<byte> headText)
     {
         Span<char> name = stackalloc char["OPTIONS".Length];
@@ -155,7 +155,8 @@ public sealed class Http2ConnectionPool : HttpMessageHandler
         var sending = Task.CompletedTask;
         try
         {
-            if (resumed?.Failure is { } failure)
+            // An upstream may refuse the rest of the request after a complete response.
+            if (resumed?.Failure is { } failure && !(failure is IOException && stream is { HasPeerEnded: true, IsClosed: true }))
             {
                 // A write fails with a wrapper; the stream knows whether the request was processed.
                 ExceptionDispatchInfo.Throw(failure.InnerException is { } cause && cause == stream.Failure ? cause : failure);

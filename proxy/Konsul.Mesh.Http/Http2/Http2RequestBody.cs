@@ -33,7 +33,8 @@ internal sealed class Http2RequestBody(Http2ClientStream stream) : WriteOnlyStre
         try
         {
             await content.CopyToAsync(this, null, _stop.Token).ConfigureAwait(false);
-            stream.Client.WriteBlock(stream, trailers is null ? default : RequestHeaderBlock.OfTrailers(trailers()).Written, endStream: true);
+            var block = RequestHeaderBlock.OfTrailers(trailers?.Invoke() ?? []);
+            stream.Client.WriteBlock(stream, block.Written, endStream: true);
         }
         catch (Exception e)
         {

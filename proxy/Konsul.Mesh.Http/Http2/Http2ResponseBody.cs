@@ -5,7 +5,7 @@ using Konsul.Mesh.Http.Streams;
 
 namespace Konsul.Mesh.Http.Http2;
 
-/// <summary>Presents a stream's response as an <see cref="HttpResponseMessage"/>. Canceling a read or disposing early resets the stream.</summary>
+/// <summary>The body of an <see cref="HttpResponseMessage"/>. Canceling a read or disposing early resets the stream.</summary>
 internal sealed class Http2ResponseBody : ReadOnlyStream
 {
     private readonly Http2ClientStream _stream;

@@ -46,7 +46,7 @@ public sealed class Http2ServerConnection : Http2Connection
             (Http2Setting.EnableConnectProtocol, 1));
     }
 
-    /// <summary>Completes when the connection is closed and its streams are disposed. Called once. Fails only if a callback throws.</summary>
+    /// <summary>Completes when the connection is closed and its streams are disposed. Fails only if a callback throws.</summary>
     public Task RunAsync()
     {
         Start();
@@ -139,7 +139,8 @@ public sealed class Http2ServerConnection : Http2Connection
         if (!stream.IsClosed)
         {
             // NO_ERROR asks the client to stop its upload and keep the response (RFC 9113 section 8.1).
-            ResetStream(stream, stream.HasEnded ? Http2ErrorCode.None : Http2ErrorCode.Internal, new IOException("The stream was disposed."));
+            var code = stream.HasEnded ? Http2ErrorCode.None : Http2ErrorCode.Internal;
+            ResetStream(stream, code, new IOException("The stream was disposed."));
         }
     }
 
@@ -257,7 +258,7 @@ public sealed class Http2ServerConnection : Http2Connection
         }
     }
 
-    /// <summary>Rapid reset (CVE-2023-44487). Canceling requests that a handler has started on is free as long as the handlers end.</summary>
+    /// <summary>Rapid reset (CVE-2023-44487). Resets of delivered streams do not count as long as their handlers end.</summary>
     private void CountChurn()
     {
         var isRecent = _churn.Count > 0 && Time.GetElapsedTime(_churn.Since, HeardAt) < ChurnInterval;

@@ -1,6 +1,6 @@
 namespace Konsul.Mesh.Http.Http2;
 
-/// <summary>Limits and timeouts of an <see cref="Http2ServerConnection"/>. Timeouts may be infinite, and expire up to a second late.</summary>
+/// <summary>Limits and timeouts of an <see cref="Http2ServerConnection"/>. Timeouts may be infinite; they are exact to a second.</summary>
 public sealed record Http2ServerOptions
 {
     /// <summary>SETTINGS_MAX_CONCURRENT_STREAMS. Twice as many handlers may run, counting those whose streams were reset.</summary>

@@ -7,7 +7,7 @@ namespace Konsul.Mesh.Http.Http2;
 /// A request that an <see cref="Http2ServerConnection"/> received. Its head is <c>METHOD target HTTP/1.1</c>, <c>host</c>, and the other
 /// fields in lower case, with the cookies joined. No part contains CR, LF or NUL, and the body matches Content-Length.
 /// </summary>
-/// <remarks>The handler must dispose it. That resets it if unfinished: NO_ERROR after a complete response, otherwise INTERNAL_ERROR.</remarks>
+/// <remarks>The handler must dispose it. If unfinished it is then reset: NO_ERROR after a complete response, else INTERNAL_ERROR.</remarks>
 public sealed class Http2ServerStream : Http2Stream
 {
     private volatile CancellationTokenSource? _aborted;

@@ -81,7 +81,7 @@ public abstract class Http2Stream : IDisposable, IValueTaskSource<int>, IValueTa
 
     internal bool IsReading { get; private set; }
 
-    /// <summary>Whether the pending read's event is queued. The read still takes the data of further frames until the lock is released.</summary>
+    /// <summary>Whether the pending read's event is queued. It still takes further data until the lock is released.</summary>
     internal bool IsReadDone { get; set; }
 
     /// <summary>The reader's memory.</summary>
