@@ -18,7 +18,7 @@ internal sealed class HaProxyPair : PeerPair
         """;
 
     /// <summary>Pools freed buffers instead of returning them to malloc, and turns off the debugging tags of Debian's build.</summary>
-    private const string PoolTuning = "-dMglobal,no-tag";
+    public const string PoolTuning = "-dMglobal,no-tag";
 
     private const string Tuned = "tuned";
     private readonly string _hop;

@@ -52,11 +52,12 @@ internal static class GatewayGoals
                 costs[i].Add((ProcStat.CpuMicroseconds(gateways[i].Pid) - before) / connections * scale);
             }
 
+            var title = $"mesh gateway, CPU per {per}";
             var best = costs[1..].MinBy(c => Spread.Of(c).Median)!;
             return
             [
-                new GoalRow($"mesh gateway, CPU per {per}", Spread.Of(costs[0].Zip(best, (own, other) => own / other)), 1.0),
-                .. gateways.Zip(costs, (g, cost) => new GoalRow($"mesh gateway, CPU per {per}, {g.Name}", Spread.Of(cost), null, Unit: unit)),
+                new GoalRow(title, Spread.Of(costs[0].Zip(best, (own, other) => own / other)), 1.0),
+                .. gateways.Zip(costs, (g, cost) => new GoalRow($"{title}, {g.Name}", Spread.Of(cost), null, Unit: unit)),
             ];
         }
     }
@@ -89,6 +90,7 @@ internal static class GatewayGoals
               server api {{address}}:{{backend}}
 
             """);
-        return ChildProcess.Start(splices ? "haproxy splicing" : "haproxy copying", "haproxy", ["-db", "-q", "-f", path]);
+        var name = splices ? "haproxy splicing" : "haproxy copying";
+        return ChildProcess.Start(name, "haproxy", ["-db", "-q", HaProxyPair.PoolTuning, "-f", path]);
     }
 }

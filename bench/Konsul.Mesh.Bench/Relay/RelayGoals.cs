@@ -15,6 +15,7 @@ internal static class RelayGoals
 {
     /// <summary>The benchmark calls itself with this in the namespace.</summary>
     public const string Command = "relay-namespace";
+    private const string ResultFile = "relay.json";
 
     public static async Task<IReadOnlyList<GoalRow>> RunAsync(PartRun run, CancellationToken cancel)
     {
@@ -30,16 +31,23 @@ internal static class RelayGoals
         var result = await Tool.RunAsync(
             "unshare", ["--net", "dotnet", typeof(RelayGoals).Assembly.Location, Command, settings], deadline, cancel);
         return result.ExitCode == 0
-            ? JsonSerializer.Deserialize<GoalRow[]>(result.Output)!
+            ? JsonSerializer.Deserialize<GoalRow[]>(await File.ReadAllTextAsync(Path.Combine(run.Folder, ResultFile), cancel))!
             : throw new BenchException($"in the network namespace: {result.Error.Trim()}");
     }
 
-    /// <summary>Prints the rows as JSON.</summary>
+    /// <summary>Leaves the rows in the caller's folder.</summary>
     public static async Task RunInNamespaceAsync(string json)
     {
         var settings = JsonSerializer.Deserialize<Settings>(json)!;
         var (time, folder) = (TimeProvider.System, Path.Combine(settings.Folder, "namespace"));
         var options = new BenchOptions { KonsulBin = settings.KonsulBin, Rounds = settings.Rounds, Duration = settings.Duration };
+        if ((await Tool.RunAsync("ip", ["-oneline", "address"], TimeSpan.FromSeconds(10), default)).Output.Length > 0)
+        {
+            throw new BenchException($"{Command} changes network settings and must run in a new network namespace");
+        }
+
+        // Loopback has this by default. Without it the gateways' time goes to searching for a free port.
+        await File.WriteAllTextAsync("/proc/sys/net/ipv4/tcp_tw_reuse", "1");
         PacketDelay.Start(WanGoals.RoundTrip, time);
         foreach (var command in PacketDelay.Setup)
         {
@@ -50,8 +58,8 @@ internal static class RelayGoals
         }
 
         await using var server = await KonsulServer.StartAsync(options.KonsulBin, folder, time, default);
-        var rows = await MeasureAsync(new PartRun(options, server, folder, time, Console.Error), isInNamespace: true, default);
-        await Console.Out.WriteAsync(JsonSerializer.Serialize(rows));
+        var rows = await MeasureAsync(new PartRun(options, server, folder, time, TextWriter.Null), isInNamespace: true, default);
+        await File.WriteAllTextAsync(Path.Combine(settings.Folder, ResultFile), JsonSerializer.Serialize(rows));
     }
 
     private static async Task<IReadOnlyList<GoalRow>> MeasureAsync(PartRun run, bool isInNamespace, CancellationToken cancel) =>
