@@ -16,6 +16,9 @@ internal sealed partial class MuxState
     private const int Small = 4 * 1024;
     private readonly Queue<MuxStreamState> _turns = new();
 
+    /// <summary>The last frame of the output and its offset, if it is DATA.</summary>
+    private (MuxStreamState? Stream, int At) _lastData;
+
     public bool HasOutput => _output.Count > 0 || _turns.Count > 0;
 
     /// <param name="stream">One that this end has not ended, and to which no write is waiting.</param>
@@ -77,7 +80,7 @@ internal sealed partial class MuxState
         }
         while (_output.Count < FullAt);
 
-        output = _output.Take();
+        (output, _lastData) = (_output.Take(), default);
         return output.Count > 0;
     }
 
@@ -130,8 +133,21 @@ internal sealed partial class MuxState
     private ReadOnlyMemory<byte> PutData(MuxStreamState stream, ReadOnlyMemory<byte> data)
     {
         var count = Math.Min(Math.Min(data.Length, MuxFrame.MaxPayload), stream.Credit);
-        var detail = stream.IsStarved ? MuxFrame.Starved : (byte)0;
-        data.Span[..count].CopyTo(Append(new MuxFrame(MuxFrameType.Data, detail, (ushort)count, stream.Slot, stream.Generation)));
+        var mergedLength = _output.Count - _lastData.At - MuxFrame.HeadLength + count;
+        if (_lastData.Stream == stream && !stream.IsStarved && mergedLength <= MuxFrame.MaxPayload)
+        {
+            // A message that is written in pieces, such as a head, chunks and trailers, becomes one frame.
+            var frame = MuxFrame.Read(_output.Written[_lastData.At..]);
+            (frame with { Length = (ushort)mergedLength }).Write(_output.Written[_lastData.At..]);
+            data.Span[..count].CopyTo(_output.Append(count));
+        }
+        else
+        {
+            var (at, detail) = (_output.Count, stream.IsStarved ? MuxFrame.Starved : (byte)0);
+            data.Span[..count].CopyTo(Append(new MuxFrame(MuxFrameType.Data, detail, (ushort)count, stream.Slot, stream.Generation)));
+            _lastData = (stream, at);
+        }
+
         (stream.IsStarved, stream.HasSentRecently, stream.Run) = (false, true, 0);
         stream.Credit -= count;
         if (stream.Consumed >= stream.Window / 8)

@@ -140,6 +140,7 @@ internal sealed partial class MuxState
     /// <returns>Room for what the frame announces.</returns>
     private Span<byte> Append(in MuxFrame frame)
     {
+        _lastData = default;
         var room = _output.Append(MuxFrame.HeadLength + frame.Length);
         frame.Write(room);
         return room[MuxFrame.HeadLength..];

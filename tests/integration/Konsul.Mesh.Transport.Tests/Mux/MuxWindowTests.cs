@@ -189,6 +189,22 @@ public sealed class MuxWindowTests
         Assert.True(flow.Sending.Credit > MuxLimits.FirstCredit);
     }
 
+    [Fact]
+    public void SmallWrites_OfOneStream_ShareAFrame()
+    {
+        var client = new MuxState(isCaller: true, new MuxLimits());
+        var (first, second) = (client.TryOpen(MuxStream.Http)!, client.TryOpen(MuxStream.Http)!);
+        client.TryTakeOutput([], out _);
+
+        client.Write(first, new byte[] { 1 });
+        client.Write(first, new byte[] { 2, 3 });
+        client.Write(second, new byte[] { 4 });
+        client.Write(first, new byte[] { 5 });
+
+        client.TryTakeOutput([], out var output);
+        Assert.Equal("0200000300000001010203" + "020000010001000104" + "020000010000000105", Convert.ToHexString(output));
+    }
+
     private static void Sweep(SimulatedPath path)
     {
         path.Wait(TimeSpan.FromMilliseconds(50));
