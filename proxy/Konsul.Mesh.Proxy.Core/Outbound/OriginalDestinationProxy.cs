@@ -39,8 +39,7 @@ internal sealed class OriginalDestinationProxy(TimeSpan connectTimeout, TimeProv
         try
         {
             using var limit = new CancellationTokenSource(connectTimeout, time);
-            await socket.ConnectAsync(destination, limit.Token).ConfigureAwait(false);
-            var upstream = SocketStream.Wrap(socket);
+            var upstream = await BoundSocket.ConnectAsync(socket, destination, client, limit.Token).ConfigureAwait(false);
             await using var owned = upstream.ConfigureAwait(false);
             SocketTuning.Apply(upstream);
             await TcpRelay.BetweenAsync(client, upstream, null, default).ConfigureAwait(false);

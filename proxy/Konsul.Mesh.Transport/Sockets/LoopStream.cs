@@ -24,6 +24,7 @@ public sealed class LoopStream : SocketStream, IReadinessHandler
     private volatile LoopOperation? _relayInput;
     private volatile LoopOperation? _relayOutput;
     private EndPoint? _local;
+    private int? _number;
     private bool _isDialed;
     private volatile bool _isShutDown;
     private volatile bool _isClosed;
@@ -56,8 +57,11 @@ public sealed class LoopStream : SocketStream, IReadinessHandler
         set => _receive.StaysOnLoop = _send.StaysOnLoop = value;
     }
 
-    /// <summary>Decides its loop; see <see cref="EventLoops.For"/>.</summary>
-    internal int Number { get; } = Interlocked.Increment(ref _last);
+    /// <summary>
+    /// Decides its loop; see <see cref="EventLoops.For"/>. It is assigned on first use, because if upstream connections took numbers too, a
+    /// gateway's clients would all get odd ones.
+    /// </summary>
+    internal int Number => _number ??= Interlocked.Increment(ref _last);
 
     internal bool IsClosed => _isClosed;
 
@@ -145,15 +149,19 @@ public sealed class LoopStream : SocketStream, IReadinessHandler
     /// <summary>A caller on the same loop continues there.</summary>
     /// <exception cref="SocketException">The connection was refused or failed.</exception>
     /// <exception cref="OperationCanceledException">The attempt was canceled.</exception>
-    internal static async ValueTask<SocketStream> ConnectAsync(EventLoop loop, EndPoint to, CancellationToken cancellation)
+    internal static ValueTask<SocketStream> ConnectAsync(EventLoop loop, EndPoint to, CancellationToken cancellation)
     {
         var address = to.Serialize();
         var descriptor = Libc.NewSocket(MemoryMarshal.Read<ushort>(address.Buffer.Span));
-        if (descriptor < 0)
-        {
-            throw new SocketException((int)SocketErrors.Of(-descriptor));
-        }
+        return descriptor >= 0
+            ? ConnectAsync(loop, descriptor, to, address, cancellation)
+            : ValueTask.FromException<SocketStream>(new SocketException((int)SocketErrors.Of(-descriptor)));
+    }
 
+    /// <summary>The same with a non-blocking descriptor, which it takes over.</summary>
+    internal static async ValueTask<SocketStream> ConnectAsync(
+        EventLoop loop, int descriptor, EndPoint to, SocketAddress address, CancellationToken cancellation)
+    {
         var stream = new LoopStream(loop, descriptor, to);
         try
         {

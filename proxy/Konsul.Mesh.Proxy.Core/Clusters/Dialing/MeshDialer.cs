@@ -34,16 +34,23 @@ internal sealed class MeshDialer(SocketTransport sockets, TimeSpan ackTimeout, T
     public async Task<Stream> DialAsync(
         PeerTarget target, PeerCredentials credentials, SslApplicationProtocol protocol, SslApplicationProtocol? better, CancellationToken cancellation)
     {
-        using var limit = new CancellationTokenSource(target.ConnectTimeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellation);
+        var isPlaintext = target.Outside is { CaFile.Length: 0 };
+        using var limit = new CancellationTokenSource(target.ConnectTimeout, isPlaintext ? time.OnCurrentLoop() : time);
+        using var linked = cancellation.CanBeCanceled ? CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellation) : null;
+        var either = linked ?? limit;
         SocketStream? plain = null;
         PeerStream? tls = null;
-        var validator = new PeerCertificateValidator(credentials.Bundle, SvidUsage.Server, target.Accepted, time);
+        PeerCertificateValidator? validator = null;
         try
         {
             plain = await sockets.ConnectAsync(target.Address, either.Token).ConfigureAwait(false);
             SocketTuning.Apply(plain);
             SocketTuning.DetectVanishedPeer(plain, ackTimeout);
+            if (isPlaintext)
+            {
+                return plain;
+            }
+
             if (EventLoop.Current is not null)
             {
                 // A handshake computes for a millisecond and more.
@@ -55,6 +62,7 @@ internal sealed class MeshDialer(SocketTransport sockets, TimeSpan ackTimeout, T
                 return await outside!.SecureAsync(plain, target, protocol, either.Token).ConfigureAwait(false);
             }
 
+            validator = new PeerCertificateValidator(credentials.Bundle, SvidUsage.Server, target.Accepted, time);
             tls = new PeerStream(plain, target, credentials.Identity, closed => _open.TryRemove(closed, out _));
             var rules = TlsRules.Client(credentials, target.Sni, better is { } first ? [first, protocol] : [protocol], validator.Validate);
             await tls.AuthenticateAsClientAsync(rules, either.Token).ConfigureAwait(false);
@@ -94,11 +102,11 @@ internal sealed class MeshDialer(SocketTransport sockets, TimeSpan ackTimeout, T
         }
     }
 
-    private static string Explain(Exception e, PeerTarget target, PeerCertificateValidator validator, bool timedOut) => e switch
+    private static string Explain(Exception e, PeerTarget target, PeerCertificateValidator? validator, bool timedOut) => e switch
     {
         _ when timedOut => $"{target}: connect timeout after {target.ConnectTimeout.TotalMilliseconds:0} ms.",
         SocketException socket => $"{target}: {socket.Message}.",
-        AuthenticationException when validator.Id is null && validator.FailureReason.Length > 0 => $"{target}: {validator.FailureReason}",
+        AuthenticationException when validator is { Id: null, FailureReason.Length: > 0 } => $"{target}: {validator.FailureReason}",
         _ => $"{target}: {e.Message}",
     };
 }

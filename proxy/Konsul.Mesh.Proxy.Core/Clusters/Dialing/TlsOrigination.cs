@@ -13,16 +13,10 @@ namespace Konsul.Mesh.Proxy.Core.Clusters.Dialing;
 /// </summary>
 internal sealed class TlsOrigination(FileSecrets files)
 {
-    /// <returns>The connection itself where the service is spoken to in plain.</returns>
     /// <exception cref="DialException">The service is not who it should be, or does not speak TLS.</exception>
     public async Task<Stream> SecureAsync(Stream plain, PeerTarget target, SslApplicationProtocol protocol, CancellationToken cancellation)
     {
         var rules = target.Outside!;
-        if (rules.CaFile.Length == 0)
-        {
-            return plain;
-        }
-
         var name = rules.Sni.Length > 0 ? rules.Sni : target.Host;
         var refusal = "";
         var tls = new TlsStream(plain);

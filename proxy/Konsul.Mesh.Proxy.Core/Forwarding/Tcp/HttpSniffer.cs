@@ -88,7 +88,15 @@ internal sealed class HttpSniffer(Stream client, TimeProvider time)
             await pace(bytes.Length, default).ConfigureAwait(false);
         }
 
-        return await new RelayEnd(upstream).TryWriteAsync(bytes, default).ConfigureAwait(false);
+        try
+        {
+            await upstream.WriteAsync(bytes).ConfigureAwait(false);
+            return true;
+        }
+        catch (Exception e) when (RelayEnd.IsConnectionError(e))
+        {
+            return false;
+        }
     }
 
     private async Task<bool> IsClientNextAsync(PeekableStream server)

@@ -1,5 +1,6 @@
 using System.Net.Security;
 using System.Net.Sockets;
+using System.Runtime.CompilerServices;
 using Konsul.Mesh.Proxy.Core.Networking;
 using Konsul.Mesh.Transport.Mux;
 using Konsul.Mesh.Transport.Sockets;
@@ -17,8 +18,6 @@ internal sealed class RelayEnd(Stream stream)
     private volatile Exception? _writeError;
     private volatile bool _isWriting;
 
-    public Stream Stream => stream;
-
     public SocketStream? Connection => (_carrier is TlsStream tls ? tls.Transport : _carrier) as SocketStream;
 
     public bool CanHalfClose => _carrier is SslStream or MuxStream or SocketStream;
@@ -28,14 +27,32 @@ internal sealed class RelayEnd(Stream stream)
     public static bool IsConnectionError(Exception e) =>
         e is IOException or SocketException or ObjectDisposedException or OperationCanceledException;
 
-    public async ValueTask<bool> TryWriteAsync(ReadOnlyMemory<byte> bytes, CancellationToken cancellation)
+    public void StayOnLoop() => (Connection as LoopStream)?.StaysOnLoop = true;
+
+    /// <summary>Takes over reading, for the direction towards <paramref name="destination"/>.</summary>
+    public IRelayReader CreateReader(RelayEnd destination, bool isClient, bool maySplice)
+    {
+        var peekable = stream as PeekableStream;
+        if ((peekable is { HasEnded: false } ? peekable.Inner : stream) is not LoopStream socket)
+        {
+            return new StreamRelayReader(stream);
+        }
+
+        var peeked = peekable?.Peeked.ToArray() ?? [];
+        peekable?.Skip(peeked.Length);
+        return new SocketRelayReader(socket, destination._carrier as LoopStream, isClient, maySplice, peeked);
+    }
+
+    /// <summary>Writes the current chunk of <paramref name="source"/>.</summary>
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    public async ValueTask<bool> TryWriteAsync(IRelayReader source, CancellationToken cancellation)
     {
         _isWriting = true;
         try
         {
             // Below Kestrel, which would answer a failed write by discarding what the peer has sent.
             await FlushAsync(cancellation).ConfigureAwait(false);
-            await _carrier.WriteAsync(bytes, cancellation).ConfigureAwait(false);
+            await source.WriteToAsync(_carrier, cancellation).ConfigureAwait(false);
             return true;
         }
         catch (Exception e) when (IsConnectionError(e))

@@ -8,6 +8,7 @@ using Konsul.Mesh.Proxy.Core.Requests;
 using Konsul.Mesh.Proxy.Core.Resilience;
 using Konsul.Mesh.Telemetry.Families;
 using Konsul.Mesh.Transport.Mux;
+using Konsul.Mesh.Transport.Sockets;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Tcp;
@@ -76,6 +77,7 @@ internal sealed class TcpProxy(IdentityState identity, RateLimiter rateLimiter, 
         {
             if (!read.IsEmpty)
             {
+                (upstream as LoopStream)?.StaysOnLoop = true;
                 await upstream.WriteAsync(read).ConfigureAwait(false);
                 traffic.Received.Inc(read.Length);
             }

@@ -1,7 +1,4 @@
-using System.Buffers;
-using Konsul.Mesh.Proxy.Core.Networking;
 using Konsul.Mesh.Telemetry.Families;
-using Konsul.Mesh.Transport.Sockets;
 using Prometheus;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Tcp;
@@ -12,9 +9,6 @@ namespace Konsul.Mesh.Proxy.Core.Forwarding.Tcp;
 /// </summary>
 internal sealed class TcpRelay : IDisposable
 {
-    /// <summary>Three TLS records.</summary>
-    private const int BufferSize = 48 * 1024;
-
     /// <summary>After one side has failed, how long the other may go without accepting any of the remaining data.</summary>
     private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(5);
 
@@ -41,7 +35,18 @@ internal sealed class TcpRelay : IDisposable
         using var relay = new TcpRelay(client, upstream, pace);
         using var canceled = cancellation.UnsafeRegister(static r => ((TcpRelay)r!).Abort(), relay);
         using var stalled = relay._stalled.Token.UnsafeRegister(static r => ((TcpRelay)r!).Abort(), relay);
-        return await relay.RunAsync(traffic).ConfigureAwait(false);
+        var (near, far) = (relay._client, relay._upstream);
+        near.StayOnLoop();
+        far.StayOnLoop();
+        var (there, back) = (relay.CopyAsync(near, far, traffic?.Received), relay.CopyAsync(far, near, traffic?.Sent));
+        await Task.WhenAll(there, (Task)back).ConfigureAwait(false);
+        if (relay._isAborted || (!relay._ended.IsCancellationRequested && (near.HasWriteFailed || far.HasWriteFailed)))
+        {
+            // Even if Abort has begun: the caller must not close either side with a FIN before it is done.
+            await relay.AbortAfterDrainAsync(near.HasWriteFailed ? far : near).ConfigureAwait(false);
+        }
+
+        return await there.ConfigureAwait(false) + await back.ConfigureAwait(false);
     }
 
     public void Dispose()
@@ -50,32 +55,35 @@ internal sealed class TcpRelay : IDisposable
         _ended.Dispose();
     }
 
-    private async Task<long> RunAsync(TcpRecorder? traffic)
-    {
-        foreach (var connection in new[] { _client.Connection, _upstream.Connection }.OfType<SocketStream>())
-        {
-            LoopAffinity.Stay(connection);
-        }
-
-        var there = CopyAsync(_client, _upstream, traffic?.Received);
-        var back = CopyAsync(_upstream, _client, traffic?.Sent);
-        var total = (await Task.WhenAll(there, back).ConfigureAwait(false)).Sum();
-        if (_isAborted || (!_ended.IsCancellationRequested && (_client.HasWriteFailed || _upstream.HasWriteFailed)))
-        {
-            // Even if Abort has begun: the caller must not close either side with a FIN before it is done.
-            await AbortAfterDrainAsync(_client.HasWriteFailed ? _upstream : _client).ConfigureAwait(false);
-        }
-
-        return total;
-    }
-
+    /// <returns>The bytes that were delivered.</returns>
     private async Task<long> CopyAsync(RelayEnd from, RelayEnd to, Counter.Child? counter)
     {
         var total = 0L;
-        var isReset = false;
+        bool isReset;
         try
         {
-            await CopyUntilEndAsync(from.Stream, to, Count, _ended.Token).ConfigureAwait(false);
+            // A rate limit would turn large chunks into long pauses.
+            using var reader = from.CreateReader(to, isClient: from == _client, maySplice: _pace is null);
+            while (await reader.ReadAsync(_ended.Token).ConfigureAwait(false) is > 0 and var count)
+            {
+                if (_pace is not null)
+                {
+                    await _pace(count, _ended.Token).ConfigureAwait(false);
+                }
+
+                if (!await to.TryWriteAsync(reader, _ended.Token).ConfigureAwait(false))
+                {
+                    break;
+                }
+
+                total += count;
+                counter?.Inc(count);
+                if (from.HasWriteFailed)
+                {
+                    RestartDrainTimeout();
+                }
+            }
+
             isReset = !to.HasWriteFailed && await from.WasResetAsync().ConfigureAwait(false);
         }
         catch (Exception e) when (RelayEnd.IsConnectionError(e))
@@ -89,69 +97,6 @@ internal sealed class TcpRelay : IDisposable
         }
 
         return total;
-
-        void Count(int bytes)
-        {
-            total += bytes;
-            counter?.Inc(bytes);
-            if (from.HasWriteFailed)
-            {
-                RestartDrainTimeout();
-            }
-        }
-    }
-
-    /// <summary>Returns at the end of the input or when a write fails; throws when a read fails.</summary>
-    private async Task CopyUntilEndAsync(Stream from, RelayEnd to, Action<int> passed, CancellationToken cancellation)
-    {
-        var waiting = WaitAsync();
-        for (var isEnd = false; !isEnd;)
-        {
-            await waiting.ConfigureAwait(false);
-            var buffer = ArrayPool<byte>.Shared.Rent(BufferSize);
-            try
-            {
-                var count = await from.ReadAsync(buffer.AsMemory(0, BufferSize), cancellation).ConfigureAwait(false);
-                isEnd = count == 0;
-                try
-                {
-                    // What is there together goes together.
-                    while (!isEnd && (waiting = WaitAsync()).IsCompletedSuccessfully && count < BufferSize)
-                    {
-                        var read = await from.ReadAsync(buffer.AsMemory(count, BufferSize - count), cancellation).ConfigureAwait(false);
-                        (count, isEnd) = (count + read, read == 0);
-                    }
-                }
-                catch (IOException e)
-                {
-                    // The data before the error is delivered first.
-                    waiting = Task.FromException<int>(e);
-                }
-
-                if (count == 0)
-                {
-                    return;
-                }
-
-                if (_pace is not null)
-                {
-                    await _pace(count, cancellation).ConfigureAwait(false);
-                }
-
-                if (!await to.TryWriteAsync(buffer.AsMemory(0, count), cancellation).ConfigureAwait(false))
-                {
-                    return;
-                }
-
-                passed(count);
-            }
-            finally
-            {
-                ArrayPool<byte>.Shared.Return(buffer);
-            }
-        }
-
-        Task<int> WaitAsync() => from.ReadAsync(Memory<byte>.Empty, cancellation).AsTask();
     }
 
     private async Task FinishAsync(RelayEnd to)

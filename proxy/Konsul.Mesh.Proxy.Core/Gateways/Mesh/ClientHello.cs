@@ -21,8 +21,9 @@ internal static class ClientHello
     /// <exception cref="InvalidDataException">It is no such message.</exception>
     public static string? NameOf(ReadOnlySpan<byte> start)
     {
-        var (message, length) = (new byte[start.Length], 0);
-        while (!IsWhole(message.AsSpan(0, length)))
+        var message = start.Length <= 4096 ? stackalloc byte[start.Length] : new byte[start.Length];
+        var length = 0;
+        while (!IsWhole(message[..length]))
         {
             if (!start.IsEmpty && start[0] != HandshakeRecord)
             {
@@ -35,14 +36,14 @@ internal static class ClientHello
             }
 
             var part = start.Slice(RecordHeader, Math.Min(BinaryPrimitives.ReadUInt16BigEndian(start[3..]), start.Length - RecordHeader));
-            part.CopyTo(message.AsSpan(length));
+            part.CopyTo(message[length..]);
             length += part.Length;
             start = start[(RecordHeader + part.Length)..];
         }
 
         try
         {
-            return Read(message.AsSpan(MessageHeader, LengthOf(message)));
+            return Read(message.Slice(MessageHeader, LengthOf(message)));
         }
         catch (ArgumentOutOfRangeException)
         {

@@ -1,6 +1,8 @@
-using System.Buffers;
 using Konsul.Mesh.Proxy.Core.Forwarding.Tcp;
 using Konsul.Mesh.Proxy.Core.Listeners;
+using Konsul.Mesh.Proxy.Core.Networking;
+using Konsul.Mesh.Transport.Buffers;
+using Konsul.Mesh.Transport.Loops;
 using Konsul.Mesh.Transport.Sockets;
 using Microsoft.Extensions.Logging;
 
@@ -14,17 +16,24 @@ internal sealed class SniPassthroughHandler(
     TcpProxy tcp, OpenTcpConnections relays, TimeSpan handshakeTimeout, TimeProvider time, ILogger log)
     : IConnectionHandler
 {
+    public bool BeginsOnLoop => true;
+
     public async Task HandleAsync(ListenerState listener, SocketStream client, PendingConnections.Entry pending)
     {
         using var entry = relays.Enter(client);
-        var buffer = ArrayPool<byte>.Shared.Rent(ClientHello.MaxLength);
+        if (LoopAffinity.Stay(client) is LoopStream onLoop && onLoop.TryRebalance())
+        {
+            // The upstream connection belongs to the loop that dials it.
+            await new LoopSwitch(onLoop.Loop);
+        }
+
         try
         {
-            var (name, length) = await ReadAsync(client, buffer.AsMemory(0, ClientHello.MaxLength)).ConfigureAwait(false);
+            var (name, hello) = await ReadAsync(client).ConfigureAwait(false);
             pending.Dispose();
             if (listener.Model.SniRoutes?.Find(name) is { } cluster)
             {
-                await tcp.RelayAsync(cluster, client, client.RemoteEndPoint, read: buffer.AsMemory(0, length)).ConfigureAwait(false);
+                await tcp.RelayAsync(cluster, client, client.RemoteEndPoint, read: hello).ConfigureAwait(false);
             }
             else
             {
@@ -35,17 +44,16 @@ internal sealed class SniPassthroughHandler(
         {
             log.LogDebug("{Client}: {Reason}", client.RemoteEndPoint, e.Message);
         }
-        finally
-        {
-            ArrayPool<byte>.Shared.Return(buffer);
-        }
     }
 
+    /// <returns>The SNI, and a copy of all that was read, so that no relay keeps the larger buffer.</returns>
     /// <exception cref="InvalidDataException">It is no TLS client, or its first message is too long.</exception>
     /// <exception cref="OperationCanceledException">It took too long.</exception>
-    private async Task<(string Name, int Length)> ReadAsync(SocketStream client, Memory<byte> buffer)
+    private async ValueTask<(string Name, byte[] Bytes)> ReadAsync(SocketStream client)
     {
-        using var deadline = new CancellationTokenSource(handshakeTimeout, time);
+        using var deadline = new CancellationTokenSource(handshakeTimeout, time.OnCurrentLoop());
+        using var block = BlockPool.Instance.Rent(ClientHello.MaxLength);
+        var buffer = block.Memory[..ClientHello.MaxLength];
         for (var length = 0; length < buffer.Length;)
         {
             var count = await client.ReadAsync(buffer[length..], deadline.Token).ConfigureAwait(false);
@@ -57,7 +65,7 @@ internal sealed class SniPassthroughHandler(
             length += count;
             if (ClientHello.NameOf(buffer.Span[..length]) is { } name)
             {
-                return (name, length);
+                return (name, buffer[..length].ToArray());
             }
         }
 

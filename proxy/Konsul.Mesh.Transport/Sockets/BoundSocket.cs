@@ -1,0 +1,41 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Runtime.InteropServices;
+using Konsul.Mesh.Transport.Loops;
+
+namespace Konsul.Mesh.Transport.Sockets;
+
+/// <summary>Connects a socket that the caller has bound, for callers that must know the local port in advance.</summary>
+public static partial class BoundSocket
+{
+    /// <summary>F_DUPFD_CLOEXEC.</summary>
+    private const int Duplicate = 1030;
+
+    /// <param name="bound">No asynchronous operation may have used it. The caller disposes it after the connection.</param>
+    /// <param name="to">The destination.</param>
+    /// <param name="beside">If this connection is on an event loop, the new one joins it there.</param>
+    /// <param name="cancellation">Cancels the attempt.</param>
+    /// <exception cref="SocketException">The connection was refused or failed.</exception>
+    public static async ValueTask<SocketStream> ConnectAsync(
+        Socket bound, IPEndPoint to, SocketStream beside, CancellationToken cancellation)
+    {
+        ArgumentNullException.ThrowIfNull(bound);
+        if (beside is not LoopStream { Loop: var loop })
+        {
+            await bound.ConnectAsync(to, cancellation).ConfigureAwait(false);
+            return SocketStream.Wrap(bound);
+        }
+
+        // A Socket cannot give up its descriptor.
+        Libc.SetNonBlocking(bound.SafeHandle);
+        var descriptor = Control(bound.SafeHandle, Duplicate, 0);
+        var error = Marshal.GetLastPInvokeError();
+        bound.Dispose();
+        return descriptor >= 0
+            ? await LoopStream.ConnectAsync(loop, descriptor, to, to.Serialize(), cancellation).ConfigureAwait(false)
+            : throw new SocketException((int)SocketErrors.Of(error));
+    }
+
+    [LibraryImport("libc", EntryPoint = "fcntl", SetLastError = true)]
+    private static partial int Control(SafeHandle socket, int command, nint argument);
+}
