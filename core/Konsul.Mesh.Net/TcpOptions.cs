@@ -17,6 +17,7 @@ public static partial class TcpOptions
     private const int TcpKeepInterval = 5;
     private const int TcpKeepCount = 6;
     private const int TcpSynCount = 7;
+    private const int TcpQuickAck = 12;
     private const int TcpCongestion = 13;
     private const int TcpUserTimeout = 18;
 
@@ -61,6 +62,9 @@ public static partial class TcpOptions
 
     /// <summary>Linux only.</summary>
     public static void SynRetries(Socket socket, int count) => Set(socket.SafeHandle, SolTcp, TcpSynCount, count);
+
+    /// <summary>Lets ACKs wait for data to travel with, starting with the handshake's last one. Linux only.</summary>
+    public static void DelayAcks(SafeHandle socket) => Set(socket, SolTcp, TcpQuickAck, 0);
 
     /// <returns>False when the algorithm is not loaded, or not allowed for this user.</returns>
     public static bool TryCongestionControl(SafeHandle socket, ReadOnlySpan<byte> name) => TrySet(socket, SolTcp, TcpCongestion, name);

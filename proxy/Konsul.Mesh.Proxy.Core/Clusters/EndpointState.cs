@@ -77,12 +77,13 @@ internal sealed class EndpointState(
 
     /// <summary>Opens one connection and keeps count of how that went.</summary>
     public async Task<Stream> DialAsync(
-        PeerCredentials credentials, SslApplicationProtocol protocol, CancellationToken cancellation, SslApplicationProtocol? better = null)
+        PeerCredentials credentials, SslApplicationProtocol protocol, CancellationToken cancellation, SslApplicationProtocol? better = null,
+        bool sendsFirst = false)
     {
         var start = time.GetTimestamp();
         try
         {
-            var stream = await dialer.DialAsync(target, credentials, protocol, better, cancellation).ConfigureAwait(false);
+            var stream = await dialer.DialAsync(target, credentials, protocol, better, cancellation, sendsFirst).ConfigureAwait(false);
             load.ConnectSucceeded();
             _trouble = "";
             cluster.Upstream.ConnectDuration.Observe(time.GetElapsedTime(start).TotalSeconds);

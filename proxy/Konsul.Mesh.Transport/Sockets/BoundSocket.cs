@@ -32,7 +32,7 @@ public static partial class BoundSocket
         var error = Marshal.GetLastPInvokeError();
         bound.Dispose();
         return descriptor >= 0
-            ? await LoopStream.ConnectAsync(loop, descriptor, to, to.Serialize(), cancellation).ConfigureAwait(false)
+            ? await LoopStream.ConnectAsync(loop, descriptor, to, to.Serialize(), sendsFirst: false, cancellation).ConfigureAwait(false)
             : throw new SocketException((int)SocketErrors.Of(error));
     }
 

@@ -5,8 +5,10 @@ using Konsul.Mesh.Transport.Loops;
 namespace Konsul.Mesh.Transport.Sockets;
 
 /// <summary>Connects the socket of a <see cref="LoopStream"/>.</summary>
-internal sealed class LoopConnect(LoopStream stream, SocketAddress address) : LoopOperation
+internal sealed class LoopConnect(LoopStream stream, SocketAddress address, bool isImmediate) : LoopOperation
 {
+    protected override bool IsCall => !isImmediate;
+
     public ValueTask ConnectAsync(CancellationToken cancellation) =>
         !TryFinish(cancellation, out var result) ? new ValueTask(this, Token)
         : result >= 0 ? default

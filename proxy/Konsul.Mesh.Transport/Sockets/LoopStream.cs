@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Transport.Loops;
 
 namespace Konsul.Mesh.Transport.Sockets;
@@ -64,6 +65,9 @@ public sealed class LoopStream : SocketStream, IReadinessHandler
     internal int Number => _number ??= Interlocked.Increment(ref _last);
 
     internal bool IsClosed => _isClosed;
+
+    /// <summary>Until it is, the first wait also reports what has already arrived.</summary>
+    internal bool IsWatched => _watched != Readiness.None;
 
     /// <summary>Whether epoll has reported FIN or an error.</summary>
     internal bool HasInputEnded => _receive.HasEnded;
@@ -147,26 +151,39 @@ public sealed class LoopStream : SocketStream, IReadinessHandler
     }
 
     /// <summary>A caller on the same loop continues there.</summary>
+    /// <param name="loop">The loop of the new connection.</param>
+    /// <param name="to">An IP or Unix endpoint.</param>
+    /// <param name="cancellation">Cancels the attempt.</param>
+    /// <param name="sendsFirst">
+    /// The caller writes at once, so the handshake's last ACK can leave with that data. Otherwise the peer would see the connection late.
+    /// </param>
     /// <exception cref="SocketException">The connection was refused or failed.</exception>
     /// <exception cref="OperationCanceledException">The attempt was canceled.</exception>
-    internal static ValueTask<SocketStream> ConnectAsync(EventLoop loop, EndPoint to, CancellationToken cancellation)
+    public static ValueTask<SocketStream> ConnectAsync(
+        EventLoop loop, EndPoint to, CancellationToken cancellation, bool sendsFirst = false)
     {
+        ArgumentNullException.ThrowIfNull(to);
         var address = to.Serialize();
         var descriptor = Libc.NewSocket(MemoryMarshal.Read<ushort>(address.Buffer.Span));
         return descriptor >= 0
-            ? ConnectAsync(loop, descriptor, to, address, cancellation)
+            ? ConnectAsync(loop, descriptor, to, address, sendsFirst, cancellation)
             : ValueTask.FromException<SocketStream>(new SocketException((int)SocketErrors.Of(-descriptor)));
     }
 
     /// <summary>The same with a non-blocking descriptor, which it takes over.</summary>
     internal static async ValueTask<SocketStream> ConnectAsync(
-        EventLoop loop, int descriptor, EndPoint to, SocketAddress address, CancellationToken cancellation)
+        EventLoop loop, int descriptor, EndPoint to, SocketAddress address, bool sendsFirst, CancellationToken cancellation)
     {
         var stream = new LoopStream(loop, descriptor, to);
         try
         {
+            if (sendsFirst)
+            {
+                TcpOptions.DelayAcks(stream._handle);
+            }
+
             stream._receive.AssumeEmpty();
-            var connect = stream._connect = new LoopConnect(stream, address) { StaysOnLoop = loop.IsCurrent };
+            var connect = stream._connect = new LoopConnect(stream, address, isImmediate: sendsFirst) { StaysOnLoop = loop.IsCurrent };
             ObjectDisposedException.ThrowIf(stream._isClosed, loop);
             await connect.ConnectAsync(cancellation).ConfigureAwait(false);
             (stream._connect, stream._isDialed) = (null, true);

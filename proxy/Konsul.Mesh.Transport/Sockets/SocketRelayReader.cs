@@ -35,6 +35,10 @@ public sealed class SocketRelayReader : IRelayReader
         {
             _receive.Close();
         }
+        else if (!source.IsWatched)
+        {
+            _receive.AssumeEmpty();
+        }
     }
 
     /// <summary>Whether the current chunk is in a pipe.</summary>
@@ -93,6 +97,7 @@ public sealed class SocketRelayReader : IRelayReader
     {
         private IMemoryOwner<byte>? _block;
         private int _lastCount;
+        private bool _hasJustSpliced;
 
         public ReadOnlyMemory<byte> Bytes { get; set; }
 
@@ -107,6 +112,12 @@ public sealed class SocketRelayReader : IRelayReader
             !TryFinish(cancellation, out var count) ? new ValueTask<int>(this, Token)
             : count >= 0 ? new ValueTask<int>(count)
             : ValueTask.FromException<int>(FailureOf(count));
+
+        public void AssumeEmpty()
+        {
+            Tries();
+            IsExhausted();
+        }
 
         public void Release()
         {
@@ -123,13 +134,20 @@ public sealed class SocketRelayReader : IRelayReader
             {
                 // A short splice may only mean that the pipe has no free slot, so it does not show that the socket is empty.
                 var count = pipe.Fill(source.Handle);
+                var mayBeEmpty = _hasJustSpliced && !source.HasInputEnded;
+                _hasJustSpliced = count > 0;
                 if (count is not (0 or -Libc.Again))
                 {
                     return _lastCount = count;
                 }
 
-                // splice(2) reports both of these at TCP urgent data, too. recv(2) knows better.
                 Release();
+                if (count == -Libc.Again && mayBeEmpty)
+                {
+                    return count;
+                }
+
+                // splice(2) stops at TCP urgent data with the same results. recv(2) gets past it.
             }
 
             return Made(Libc.Receive(source.Handle, Buffer().Span));
@@ -162,6 +180,8 @@ public sealed class SocketRelayReader : IRelayReader
     private sealed class SpliceOut(LoopStream destination) : LoopOperation
     {
         private SplicePipe? _pipe;
+
+        protected override bool IsCall => false;
 
         public ValueTask DrainAsync(SplicePipe pipe, CancellationToken cancellation)
         {

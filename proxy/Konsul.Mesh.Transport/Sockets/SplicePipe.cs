@@ -9,7 +9,7 @@ namespace Konsul.Mesh.Transport.Sockets;
 /// </summary>
 internal sealed partial class SplicePipe
 {
-    private const int Capacity = 512 * 1024;
+    private const int Capacity = 1024 * 1024;
     private const int MaxIdle = 8;
 
     /// <summary>O_NONBLOCK | O_CLOEXEC.</summary>
@@ -97,7 +97,7 @@ internal sealed partial class SplicePipe
     private static int InitialLimit()
     {
         Span<ulong> softAndHard = stackalloc ulong[2];
-        return GetLimit(OpenFilesLimit, softAndHard) == 0 ? (int)Math.Min(32, softAndHard[0] / 64) : 0;
+        return GetLimit(OpenFilesLimit, softAndHard) == 0 ? (int)Math.Min(16, softAndHard[0] / 64) : 0;
     }
 
     private static SplicePipe? TryCreate()

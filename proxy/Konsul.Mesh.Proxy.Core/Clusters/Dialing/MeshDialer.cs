@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
@@ -30,9 +31,11 @@ internal sealed class MeshDialer(SocketTransport sockets, TimeSpan ackTimeout, T
     /// <param name="protocol">What to speak.</param>
     /// <param name="better">What to speak instead with who can; null for nothing else.</param>
     /// <param name="cancellation">Gives up.</param>
+    /// <param name="sendsFirst">Whether the caller has data to write as soon as it is connected.</param>
     /// <exception cref="DialException">The endpoint cannot be reached, or is not who it should be.</exception>
     public async Task<Stream> DialAsync(
-        PeerTarget target, PeerCredentials credentials, SslApplicationProtocol protocol, SslApplicationProtocol? better, CancellationToken cancellation)
+        PeerTarget target, PeerCredentials credentials, SslApplicationProtocol protocol, SslApplicationProtocol? better,
+        CancellationToken cancellation, bool sendsFirst = false)
     {
         var isPlaintext = target.Outside is { CaFile.Length: 0 };
         using var limit = new CancellationTokenSource(target.ConnectTimeout, isPlaintext ? time.OnCurrentLoop() : time);
@@ -43,7 +46,10 @@ internal sealed class MeshDialer(SocketTransport sockets, TimeSpan ackTimeout, T
         PeerCertificateValidator? validator = null;
         try
         {
-            plain = await sockets.ConnectAsync(target.Address, either.Token).ConfigureAwait(false);
+            var connecting = sendsFirst && target.Address is IPEndPoint && EventLoop.Current is { } loop
+                ? LoopStream.ConnectAsync(loop, target.Address, either.Token, sendsFirst)
+                : sockets.ConnectAsync(target.Address, either.Token);
+            plain = await connecting.ConfigureAwait(false);
             SocketTuning.Apply(plain);
             SocketTuning.DetectVanishedPeer(plain, ackTimeout);
             if (isPlaintext)

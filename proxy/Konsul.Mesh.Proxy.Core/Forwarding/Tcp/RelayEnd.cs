@@ -22,6 +22,8 @@ internal sealed class RelayEnd(Stream stream)
 
     public bool CanHalfClose => _carrier is SslStream or MuxStream or SocketStream;
 
+    public bool IsPlainSocket => _carrier is LoopStream && stream is not UpgradedStream;
+
     public bool HasWriteFailed => _writeError is not null;
 
     public static bool IsConnectionError(Exception e) =>

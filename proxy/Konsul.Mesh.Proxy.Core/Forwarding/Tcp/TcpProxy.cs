@@ -64,7 +64,7 @@ internal sealed class TcpProxy(IdentityState identity, RateLimiter rateLimiter, 
         ClusterState cluster, Stream client, EndPoint? from, TcpRecorder traffic,
         Func<int, CancellationToken, ValueTask>? pace, ReadOnlyMemory<byte> read, HttpSniffer? sniffer)
     {
-        var (endpoint, upstream, noEndpoint) = await DialAsync(cluster, from).ConfigureAwait(false);
+        var (endpoint, upstream, noEndpoint) = await DialAsync(cluster, from, sendsFirst: !read.IsEmpty).ConfigureAwait(false);
         if (endpoint is null || upstream is null)
         {
             return noEndpoint;
@@ -108,7 +108,8 @@ internal sealed class TcpProxy(IdentityState identity, RateLimiter rateLimiter, 
     }
 
     /// <summary>Tries different endpoints until one takes the connection. Its load is begun for the caller.</summary>
-    private async Task<(EndpointState? Endpoint, Stream? Stream, ResponseFlag Flag)> DialAsync(ClusterState cluster, EndPoint? client)
+    private async Task<(EndpointState? Endpoint, Stream? Stream, ResponseFlag Flag)> DialAsync(
+        ClusterState cluster, EndPoint? client, bool sendsFirst)
     {
         if (identity.Current is not { } credentials)
         {
@@ -130,7 +131,9 @@ internal sealed class TcpProxy(IdentityState identity, RateLimiter rateLimiter, 
             endpoint.Load.Begin(start);
             try
             {
-                var stream = await ConnectAsync(endpoint, credentials).ConfigureAwait(false);
+                var stream = endpoint.Target.Outside is null
+                    ? await ConnectAsync(endpoint, credentials).ConfigureAwait(false)
+                    : await endpoint.DialAsync(credentials, TlsRules.KonsulTcp, default, sendsFirst: sendsFirst).ConfigureAwait(false);
                 var now = time.GetTimestamp();
                 if (stream is not MuxStream)
                 {

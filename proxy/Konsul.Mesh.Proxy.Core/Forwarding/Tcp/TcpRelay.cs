@@ -60,18 +60,21 @@ internal sealed class TcpRelay : IDisposable
     {
         var total = 0L;
         bool isReset;
+
+        // Only an abort ends a relay between two sockets early, and closing them cancels their operations without a registration.
+        var cancellation = from.IsPlainSocket && to.IsPlainSocket ? default : _ended.Token;
         try
         {
             // A rate limit would turn large chunks into long pauses.
             using var reader = from.CreateReader(to, isClient: from == _client, maySplice: _pace is null);
-            while (await reader.ReadAsync(_ended.Token).ConfigureAwait(false) is > 0 and var count)
+            while (await reader.ReadAsync(cancellation).ConfigureAwait(false) is > 0 and var count)
             {
                 if (_pace is not null)
                 {
                     await _pace(count, _ended.Token).ConfigureAwait(false);
                 }
 
-                if (!await to.TryWriteAsync(reader, _ended.Token).ConfigureAwait(false))
+                if (!await to.TryWriteAsync(reader, cancellation).ConfigureAwait(false))
                 {
                     break;
                 }

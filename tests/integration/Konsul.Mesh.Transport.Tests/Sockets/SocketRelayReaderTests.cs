@@ -132,12 +132,12 @@ public sealed class SocketRelayReaderTests : IAsyncLifetime
     private static List<SplicePipe> RentAllPipes()
     {
         List<SplicePipe> pipes = [];
-        while (pipes.Count <= 32 && SplicePipe.TryRent() is { } pipe)
+        while (pipes.Count <= 16 && SplicePipe.TryRent() is { } pipe)
         {
             pipes.Add(pipe);
         }
 
-        Assert.InRange(pipes.Count, 1, 32);
+        Assert.InRange(pipes.Count, 1, 16);
         return pipes;
     }
 
