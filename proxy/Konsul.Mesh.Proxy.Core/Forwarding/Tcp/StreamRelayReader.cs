@@ -5,7 +5,7 @@ using Konsul.Mesh.Transport.Sockets;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Tcp;
 
-/// <summary>Reads a relayed TLS, kmux or upgraded stream. It waits with zero-byte reads and merges what is available into one chunk.</summary>
+/// <summary>Reads a relayed TLS, kmux or upgraded stream. It waits with zero-byte reads and takes all that is available.</summary>
 internal sealed class StreamRelayReader(Stream source) : IRelayReader
 {
     private IMemoryOwner<byte>? _block;

@@ -36,8 +36,10 @@ public sealed class SniPassthroughRelayTests
         server.Client.Shutdown(SocketShutdown.Send);
         Assert.Equal(("", SocketError.Success), await TcpPath.ReadToEndAsync(client.Client));
 
-        Assert.EndsWith($" {upload.Length}", gateway.MetricLines("konsul_mesh_tcp_received_bytes_total").Single(), StringComparison.Ordinal);
-        Assert.EndsWith($" {download.Length}", gateway.MetricLines("konsul_mesh_tcp_sent_bytes_total").Single(), StringComparison.Ordinal);
+        Assert.EndsWith($" {upload.Length}", Counted("received"), StringComparison.Ordinal);
+        Assert.EndsWith($" {download.Length}", Counted("sent"), StringComparison.Ordinal);
+
+        string Counted(string direction) => gateway.MetricLines($"konsul_mesh_tcp_{direction}_bytes_total").Single();
     }
 
     private static async Task ExpectAsync(Stream stream, byte[] expected)

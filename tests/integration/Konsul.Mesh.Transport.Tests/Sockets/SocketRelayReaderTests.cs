@@ -92,7 +92,8 @@ public sealed class SocketRelayReaderTests : IAsyncLifetime
             _destination.Reset();
         }
 
-        Assert.True(await Record.ExceptionAsync(() => relay.WaitAsync(Eventually.DefaultTimeout)) is IOException or ObjectDisposedException);
+        var failure = await Record.ExceptionAsync(() => relay.WaitAsync(Eventually.DefaultTimeout));
+        Assert.True(failure is IOException or ObjectDisposedException);
         var after = RentAllPipes();
         var (count, bytes) = (after.Count, after.Sum(p => p.Count));
         after.ForEach(p => p.Return());
