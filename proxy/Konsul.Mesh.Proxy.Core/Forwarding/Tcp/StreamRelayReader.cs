@@ -24,7 +24,11 @@ internal sealed class StreamRelayReader(Stream source) : IRelayReader
             return 0;
         }
 
-        await (_waiting ?? source.ReadAsync(Memory<byte>.Empty, cancellation)).ConfigureAwait(false);
+        if (_waiting is not null || !IsReadable(cancellation))
+        {
+            await _waiting!.Value.ConfigureAwait(false);
+        }
+
         var buffer = (_block = BlockPool.Instance.Rent(IRelayReader.MaxCopiedChunk)).Memory[..IRelayReader.MaxCopiedChunk];
         try
         {
