@@ -10,6 +10,7 @@ using Konsul.Mesh.Proxy.Core.Identity;
 using Konsul.Mesh.Proxy.Core.Resilience;
 using Konsul.Mesh.Proxy.Core.Routing;
 using Konsul.Mesh.Telemetry.Families;
+using Konsul.Mesh.Transport.Loops;
 using Microsoft.AspNetCore.Http;
 using Yarp.ReverseProxy.Forwarder;
 
@@ -78,8 +79,11 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, ForwarderConfi
                 context.Reset();
                 if (attempts.Pause > TimeSpan.Zero)
                 {
+                    // On another thread, the retry would use or open another loop's link.
+                    var loop = EventLoop.Current;
                     await Task.Delay(attempts.Pause, time, context.Http.RequestAborted)
                         .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                    await new LoopSwitch(loop);
                 }
             }
         }
