@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.IO.Pipelines;
+using Konsul.Mesh.Transport.Buffers;
 
 namespace Konsul.Mesh.Transport.Connections;
 
@@ -57,6 +58,33 @@ internal sealed partial class PrefetchPipeReader
     {
         _unread.Expected = expected;
         AdvanceTo(consumed, examined);
+    }
+
+    /// <summary>Consumes a large block of a body by giving it away, which saves a copy.</summary>
+    /// <param name="expected">The bytes of the body that have not been consumed.</param>
+    /// <returns>Null when the first block is small, or holds more than that.</returns>
+    public (IMemoryOwner<byte> Block, Memory<byte> Bytes)? TakeIntercepted(long expected)
+    {
+        (IMemoryOwner<byte> Block, Memory<byte> Bytes)? taken;
+        bool start;
+        lock (_lock)
+        {
+            if ((taken = _unread.TakeFirst(BlockPool.SmallBlock, expected, IsFilling)) is not { } block)
+            {
+                return null;
+            }
+
+            _unread.Expected = expected - block.Bytes.Length;
+            _allExamined = _unread.Bytes.IsEmpty;
+            start = _allExamined && !_finished && !_completed && BeginReceive(isFlowing: _unread.Expected > 0 && Movable is null);
+        }
+
+        if (start)
+        {
+            Receive();
+        }
+
+        return taken;
     }
 
     /// <summary>Waits until there is something to peek at, or the request has been completed or declined.</summary>

@@ -201,7 +201,8 @@ internal sealed partial class PrefetchPipeReader : PipeReader, IValueTaskSource<
     }
 
     /// <returns>Whether the caller must call <see cref="Receive"/> after it left the lock.</returns>
-    private bool BeginReceive()
+    /// <param name="isFlowing">Waits with a block, because a stream of a link then copies straight into it.</param>
+    private bool BeginReceive(bool isFlowing = false)
     {
         if (_receiving)
         {
@@ -209,7 +210,7 @@ internal sealed partial class PrefetchPipeReader : PipeReader, IValueTaskSource<
         }
 
         _receiving = true;
-        _looking = _waitsWithoutBlock && (_unread.IsEmpty || _isTaken);
+        _looking = _waitsWithoutBlock && !isFlowing && (_unread.IsEmpty || _isTaken);
         if (!_looking)
         {
             _unread.MakeRoom();

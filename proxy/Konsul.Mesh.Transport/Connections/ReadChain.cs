@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Runtime.InteropServices;
 using Konsul.Mesh.Transport.Buffers;
 
 namespace Konsul.Mesh.Transport.Connections;
@@ -23,6 +24,28 @@ internal sealed class ReadChain(BlockPool pool)
 
     /// <summary>Bytes that are known to follow, which sizes the next block.</summary>
     public long Expected { get; set; }
+
+    /// <summary>Takes the first block with all its unread bytes, if their number is within the range.</summary>
+    /// <param name="min">At least 1.</param>
+    /// <param name="max">The most that the caller may consume.</param>
+    /// <param name="keepsTail">A receive may be writing to the last block.</param>
+    public (IMemoryOwner<byte> Block, Memory<byte> Bytes)? TakeFirst(int min, long max, bool keepsTail)
+    {
+        if (_head is not { } first || first.Filled - _offset < min || first.Filled - _offset > max || (keepsTail && first == _tail))
+        {
+            return null;
+        }
+
+        var taken = (first.TakeBlock(), MemoryMarshal.AsMemory(first.Memory[_offset..]));
+        (_head, _offset) = (first.Following, 0);
+        first.Release();
+        if (_head is null)
+        {
+            (_tail, _spare) = (null, first);
+        }
+
+        return taken;
+    }
 
     public void Prepend(ReadOnlySpan<byte> bytes)
     {

@@ -23,6 +23,9 @@ internal sealed class ReadSegment : ReadOnlySequenceSegment<byte>
         Memory = _block[..Filled];
     }
 
+    /// <summary>Gives up its block, which releasing it then leaves alone.</summary>
+    public IMemoryOwner<byte> TakeBlock() => Interlocked.Exchange(ref _owner, null)!;
+
     /// <summary>Drops bytes from its start. A receive into <see cref="Free"/> may be in flight.</summary>
     public void Skip(int bytes)
     {

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.IO.Pipelines;
 using System.Net;
 using System.Net.Security;
@@ -115,7 +116,7 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
     /// <summary>Completes when it no longer is.</summary>
     public Task Written => _output?.Sent ?? Task.CompletedTask;
 
-    public System.Buffers.MemoryPool<byte> MemoryPool => BlockPool.Instance;
+    public MemoryPool<byte> MemoryPool => BlockPool.Instance;
 
     /// <summary>The event loop that brings its bytes at present; null where there is none.</summary>
     public EventLoop? Loop => (_socket as LoopStream)?.Loop ?? (_stream as MuxStream)?.Loop;
@@ -228,11 +229,14 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
     public void DeclineIntercepted(ReadOnlySpan<byte> consumed) => _input.DeclineIntercepted(consumed);
 
     /// <inheritdoc cref="PrefetchPipeReader.PeekIntercepted"/>
-    public System.Buffers.ReadOnlySequence<byte> PeekIntercepted() => _input.PeekIntercepted();
+    public ReadOnlySequence<byte> PeekIntercepted() => _input.PeekIntercepted();
 
     /// <inheritdoc cref="PrefetchPipeReader.ConsumeIntercepted"/>
     public void ConsumeIntercepted(SequencePosition consumed, SequencePosition examined, long expected) =>
         _input.ConsumeIntercepted(consumed, examined, expected);
+
+    /// <inheritdoc cref="PrefetchPipeReader.TakeIntercepted"/>
+    public (IMemoryOwner<byte> Block, Memory<byte> Bytes)? TakeIntercepted(long expected) => _input.TakeIntercepted(expected);
 
     /// <inheritdoc cref="PrefetchPipeReader.WaitInterceptedAsync"/>
     public ValueTask<int> WaitInterceptedAsync() => _input.WaitInterceptedAsync();

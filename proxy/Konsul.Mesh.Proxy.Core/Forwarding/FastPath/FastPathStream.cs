@@ -55,6 +55,8 @@ internal sealed class FastPathStream : IFastPathClient, IRequestBodyReader
         return read.IsCompleted ? read.Result : throw new InvalidOperationException("The stream had no bytes available.");
     }
 
+    public bool TryMoveTo(MessageBuffer message) => false;
+
     public ValueTask<int> WaitAsync() => _stream!.ReadAsync(Memory<byte>.Empty);
 
     public void EditResponseHead(MessageBuffer head)

@@ -62,6 +62,18 @@ internal sealed class Http1RequestBody(StreamConnection connection) : IRequestBo
         return total;
     }
 
+    public bool TryMoveTo(MessageBuffer message)
+    {
+        if (_isChunked || connection.TakeIntercepted(_left) is not var (block, bytes))
+        {
+            return false;
+        }
+
+        _left -= bytes.Length;
+        message.Adopt(block, bytes);
+        return true;
+    }
+
     public ValueTask<int> WaitAsync() => connection.WaitInterceptedAsync();
 
     /// <summary>Appends what brings Kestrel to the same point in the body, after one byte of filler.</summary>

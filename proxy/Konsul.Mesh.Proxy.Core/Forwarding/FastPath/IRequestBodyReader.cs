@@ -16,6 +16,9 @@ internal interface IRequestBodyReader
     /// <exception cref="IOException">The client has gone.</exception>
     int Read(Memory<byte> destination);
 
+    /// <summary>Moves the next bytes into an empty buffer, if that takes no copy.</summary>
+    bool TryMoveTo(MessageBuffer message);
+
     /// <summary>Waits until a read may make progress. The result means nothing.</summary>
     /// <exception cref="IOException">The client has gone.</exception>
     ValueTask<int> WaitAsync();

@@ -29,6 +29,9 @@ internal sealed class MessageBuffer : IHeaderEditor
     /// <summary>Whether a field name may contain '_'.</summary>
     public bool HasUnderscores { get; set; }
 
+    /// <summary>A Bloom filter of the field names, so that looking for an absent one rarely needs a scan. All ones if unknown.</summary>
+    public ulong Names { get; set; } = ulong.MaxValue;
+
     /// <summary>Whether it should be written before more is added.</summary>
     public bool IsFull => Count > BlockPool.BulkBlock - 1024;
 
@@ -39,6 +42,9 @@ internal sealed class MessageBuffer : IHeaderEditor
     public ReadOnlyMemory<byte> Body => _memory[_headLength..(_trailersAt < 0 ? Count : _trailersAt)];
 
     public ReadOnlyMemory<byte> Trailers => _trailersAt < 0 ? default : _memory[_trailersAt..Count];
+
+    /// <summary>The bit of a field name in <see cref="Names"/>, ignoring case.</summary>
+    public static ulong BitOf(int length, int first, int last) => 1UL << (length + (3 * (first | 0x20)) + (7 * (last | 0x20)));
 
     /// <summary>Free space of at least that size. <see cref="Advance"/> follows.</summary>
     public Span<byte> GetSpan(int size)
@@ -58,11 +64,14 @@ internal sealed class MessageBuffer : IHeaderEditor
 
     public void Append(ReadOnlySpan<byte> bytes)
     {
-        bytes.CopyTo(GetSpan(bytes.Length));
-        Count += bytes.Length;
+        if (!bytes.IsEmpty)
+        {
+            bytes.CopyTo(GetSpan(bytes.Length));
+            Count += bytes.Length;
+        }
     }
 
-    public StringValues Header(string name) => FieldLines.OfHead(Written.Span).Find(name);
+    public StringValues Header(string name) => MayContain(name) ? FieldLines.OfHead(Written.Span).Find(name) : default;
 
     /// <summary>The caller has made sure that the name is a token and that the value has no line end.</summary>
     public void Append(string name, string value)
@@ -74,10 +83,16 @@ internal sealed class MessageBuffer : IHeaderEditor
         "\r\n"u8.CopyTo(line[^2..]);
         Count += line.Length;
         HasUnderscores |= name.Contains('_');
+        Names |= BitOf(name.Length, name[0], name[^1]);
     }
 
     public void Remove(string name)
     {
+        if (!MayContain(name))
+        {
+            return;
+        }
+
         for (var fields = FieldLines.OfHead(Written.Span); fields.MoveTo(name); fields = new FieldLines(Written.Span, fields.Start))
         {
             Replace(fields.Start, fields.End, "");
@@ -155,6 +170,13 @@ internal sealed class MessageBuffer : IHeaderEditor
 
     public void EndTrailers(bool isChunked) => Append(isChunked ? "\r\n"u8 : default);
 
+    /// <summary>While it is empty: takes over a block, of which <paramref name="body"/> is a part.</summary>
+    public void Adopt(IMemoryOwner<byte> block, Memory<byte> body)
+    {
+        _block?.Dispose();
+        (_block, _memory, Count) = (block, body, body.Length);
+    }
+
     /// <summary>Takes over the content of another buffer, which is left empty.</summary>
     public void TakeFrom(MessageBuffer other)
     {
@@ -166,6 +188,9 @@ internal sealed class MessageBuffer : IHeaderEditor
     public void Clear()
     {
         _block?.Dispose();
-        (_block, _memory, _headLength, _trailersAt, Count, HasUnderscores) = (null, default, 0, -1, 0, false);
+        (_block, _memory, _headLength, _trailersAt, Count) = (null, default, 0, -1, 0);
+        (HasUnderscores, Names) = (false, ulong.MaxValue);
     }
+
+    private bool MayContain(string name) => name.Length > 0 && (Names & BitOf(name.Length, name[0], name[^1])) != 0;
 }

@@ -29,11 +29,13 @@ internal sealed class PlainFields
     private static readonly SearchValues<byte> Ipv6Bytes = SearchValues.Create(".:0123456789abcdefABCDEF"u8);
 
     private readonly (byte[] Name, FieldAction Use, long Bit)[][] _byLength;
+    private readonly ulong _knownNames;
 
     /// <param name="uses">At most 64 names and what becomes of them, the first word counts; all others are passed on.</param>
     public PlainFields(params (FieldAction Use, string[] Names)[] uses)
     {
         var all = uses.SelectMany(u => u.Names.Select(name => (name, u.Use))).Select((u, i) => (Name: Encoding.ASCII.GetBytes(u.name), u.Use, Bit: 1L << i)).ToArray();
+        _knownNames = all.Aggregate(0UL, (bits, u) => bits | MessageBuffer.BitOf(u.Name.Length, u.Name[0], u.Name[^1]));
         _byLength = [.. Enumerable.Range(0, all.Max(u => u.Name.Length) + 1).Select(length => all.Where(u => u.Name.Length == length).ToArray())];
     }
 
@@ -45,7 +47,7 @@ internal sealed class PlainFields
     public bool? TryCopy(ReadOnlySpan<byte> bytes, int start, MessageBuffer to, out PlainHead head)
     {
         head = new PlainHead { Read = start, Length = -1 };
-        var (seen, copied) = (0L, 0);
+        var (seen, names, copied) = (0L, 0UL, 0);
         for (var fields = 0; fields <= MaxFields; fields++)
         {
             var rest = bytes[head.Read..];
@@ -56,7 +58,7 @@ internal sealed class PlainFields
             }
 
             var isCopied = false;
-            if (!rest[end..].StartsWith("\r\n"u8) || (end > 0 && !TryUse(rest[..end], ref seen, ref head, out isCopied)))
+            if (!rest[end..].StartsWith("\r\n"u8) || (end > 0 && !TryUse(rest[..end], ref seen, ref names, ref head, out isCopied)))
             {
                 return false;
             }
@@ -71,7 +73,7 @@ internal sealed class PlainFields
             head.Read += end + 2;
             if (end == 0)
             {
-                to.HasUnderscores = head.HasUnderscores;
+                (to.HasUnderscores, to.Names) = (head.HasUnderscores, names);
                 return true;
             }
         }
@@ -80,7 +82,7 @@ internal sealed class PlainFields
     }
 
     /// <summary>A line of visible characters must be a name, a colon, one space, and a value with no space at either end.</summary>
-    private bool TryUse(ReadOnlySpan<byte> line, ref long seen, ref PlainHead head, out bool isCopied)
+    private bool TryUse(ReadOnlySpan<byte> line, ref long seen, ref ulong names, ref PlainHead head, out bool isCopied)
     {
         isCopied = true;
         var colon = line.IndexOfAnyExcept(NameBytesButUnderscore);
@@ -94,9 +96,11 @@ internal sealed class PlainFields
             return false;
         }
 
-        foreach (var (known, use, bit) in colon < _byLength.Length ? _byLength[colon] : [])
+        var nameBit = MessageBuffer.BitOf(colon, line[0], line[colon - 1]);
+        names |= nameBit;
+        foreach (var (known, use, bit) in (_knownNames & nameBit) != 0 && colon < _byLength.Length ? _byLength[colon] : [])
         {
-            if ((line[0] | 0x20) == (known[0] | 0x20) && Ascii.EqualsIgnoreCase(line[..colon], known))
+            if (Ascii.EqualsIgnoreCase(line[..colon], known))
             {
                 var isRepeated = (seen & bit) != 0 && use != FieldAction.Accept;
                 seen |= bit;

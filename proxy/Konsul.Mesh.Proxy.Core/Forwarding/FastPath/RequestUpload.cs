@@ -128,7 +128,14 @@ internal sealed class RequestUpload(
     private void Fill()
     {
         var isChunked = contentLength < 0 && !upstream.IsHttp2;
-        while (!_message.IsFull && !body.HasEnded && body.Available is > 0 and var available)
+        var isMoved = _message.Count == 0 && body.TryMoveTo(_message);
+        if (isMoved)
+        {
+            _replay.Append(_message.Written.Span);
+            _count += _message.Count;
+        }
+
+        while (!isMoved && !_message.IsFull && !body.HasEnded && body.Available is > 0 and var available)
         {
             var space = _message.GetBodyMemory(available, isChunked);
             var count = body.Read(space);
