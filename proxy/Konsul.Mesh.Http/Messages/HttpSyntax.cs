@@ -8,6 +8,7 @@ public static class HttpSyntax
 {
     /// <summary>All that the name of a field may hold (RFC 9110 section 5.6.2).</summary>
     public const string TokenChars = "!#$%&'*+-.^_`|~0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
+    private static readonly SearchValues<char> Token = SearchValues.Create(TokenChars);
     private static readonly SearchValues<char> LineEnds = SearchValues.Create("\r\n\0");
 
     /// <summary>Visible ASCII: all that a request target may hold.</summary>
@@ -59,7 +60,7 @@ public static class HttpSyntax
     public static bool IsFraming(ReadOnlySpan<byte> name) =>
         name.Length is 4 or 7 or 10 or 14 or 17 && IsFraming(Encoding.ASCII.GetString(name));
 
-    public static bool IsToken(ReadOnlySpan<char> name) => !name.IsEmpty && !name.ContainsAnyExcept(TokenChars);
+    public static bool IsToken(ReadOnlySpan<char> name) => !name.IsEmpty && !name.ContainsAnyExcept(Token);
 
     private static HttpRequestException InvalidRequest(string why) => new(HttpRequestError.Unknown, $"The request cannot be sent: {why}.");
 
