@@ -13,4 +13,7 @@ public sealed record RemoteView
 
     /// <summary>A service that is not here may have instances all the same; one without instances has none.</summary>
     public ImmutableDictionary<RemoteService, ImmutableArray<Endpoint>> Services { get; init; } = ImmutableDictionary<RemoteService, ImmutableArray<Endpoint>>.Empty;
+
+    /// <summary>Whether nothing changed between the two moments.</summary>
+    internal bool IsSameAs(RemoteView other) => ReferenceEquals(Services, other.Services) && Datacenters.SequenceEqual(other.Datacenters);
 }

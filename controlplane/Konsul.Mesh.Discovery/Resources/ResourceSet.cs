@@ -21,6 +21,11 @@ public sealed class ResourceSet
     public ImmutableDictionary<string, EncodedResource> Of(ResourceType type) =>
         _byType.GetValueOrDefault(type) ?? ImmutableDictionary<string, EncodedResource>.Empty;
 
+    /// <summary>The same with one resource added or replaced. The resources of all other types stay the same objects.</summary>
+    internal ResourceSet With(EncodedResource resource) => ReferenceEquals(Of(resource.Type).GetValueOrDefault(resource.Name), resource)
+        ? this
+        : new ResourceSet(_byType.SetItem(resource.Type, Of(resource.Type).SetItem(resource.Name, resource)));
+
     /// <summary>The same with other endpoints for one cluster. The resources of all other types stay the same objects.</summary>
     internal ResourceSet WithEndpoints(string cluster, IReadOnlyList<EncodedResource> parts)
     {

@@ -20,6 +20,8 @@ internal sealed class ProxyStream(
 {
     private const int QueuedRequests = 32;
 
+    private static readonly WriteOptions Buffered = new(WriteFlags.BufferHint);
+
     private readonly SubscriberSession _session = new();
     private readonly DateTimeOffset _since = context.Time.GetUtcNow();
     private readonly string _node = ProxyNodes.Resolve(context.Store.View, proxy.Node, proxy.ProxyId, context.Options.NodeName);
@@ -177,6 +179,8 @@ internal sealed class ProxyStream(
         var responses = _session.Next(_translation!.Resources);
         foreach (var response in responses)
         {
+            // One flush for all of them. The last write also resets the options for later ones.
+            writer.WriteOptions = ReferenceEquals(response, responses[^1]) ? null : Buffered;
             await writer.WriteAsync(response, cancellation);
             context.Meter.Pushed(response);
         }

@@ -9,7 +9,7 @@ namespace Konsul.Mesh.Discovery.Streams;
 
 /// <summary>
 /// Keeps one proxy's translation current. The frequent changes do not translate it again: an upstream's instances replace only its
-/// endpoints, and other proxies' tokens and intentions change nothing.
+/// endpoints, intentions for its service replace only those, and other proxies' tokens, intentions and routes change nothing.
 /// </summary>
 internal sealed class TranslationTracker(StreamContext context, string node, string proxyId, EndpointVisibility visibility) : IDisposable
 {
@@ -22,6 +22,7 @@ internal sealed class TranslationTracker(StreamContext context, string node, str
     private StateWatch? _wake;
     private ReadAccess? _access;
     private (ulong Index, ImmutableArray<Intention> Own) _intentions;
+    private ulong _entryIndex;
 
     /// <summary>Completes when <see cref="Update"/> should be called again.</summary>
     public Task Changed { get; private set; } = Task.CompletedTask;
@@ -31,9 +32,10 @@ internal sealed class TranslationTracker(StreamContext context, string node, str
     {
         var changed = ArmWake(previous);
         var (view, access) = (context.Store.View, visibility.Look());
-        var next = _stale is { HasFired: false } && access == _access && !changed.Any(t => t.Kind == TopicKind.Services)
-            && HasSameIntentions(previous, view)
-                ? ProxyTranslator.Refresh(previous, changed.Select(t => t.Key).Distinct(), view, context.Options, context.Cache, access)
+        var services = changed.Where(t => t.Kind != TopicKind.Services).Select(t => t.Key).Distinct();
+        var next = _stale is { HasFired: false } && access == _access && HasSameIntentions(previous, view)
+            && HasSameScope(previous, view, changed.Any(t => t.Kind == TopicKind.Services))
+                ? ProxyTranslator.Refresh(previous, services, view, context.Options, context.Cache, access)
                 : null;
         next ??= Translate(previous);
         Changed = Task.WhenAny(_stale!.Fired, _wake!.Fired);
@@ -47,39 +49,75 @@ internal sealed class TranslationTracker(StreamContext context, string node, str
         _wake?.Dispose();
     }
 
-    /// <summary>Watches before it reads the state, and repeats until it has watched what the result depends on.</summary>
+    /// <summary>Watches before it reads the state. Repeats if the result has other dependencies, and one may have changed unseen.</summary>
     private ProxyTranslation? Translate(ProxyTranslation watched)
     {
+        Watch(watched);
         while (true)
         {
-            var followed = watched.Topics.ToLookup(t => t.Kind is TopicKind.Service or TopicKind.Connect);
-            var members = watched.Namespaces?.DefaultIfEmpty("").Select(ServiceChanges.Members) ?? [];
-            _services.Follow([.. followed[true], .. members]);
-            _stale?.Dispose();
-            _stale = context.Store.Watch(
-                followed[false].Where(t => t != Topic.Intentions && (t != Topic.Services || watched.Namespaces is null)));
-            ArmWake(watched);
-
-            var view = context.Store.View;
+            var (view, remote) = (context.Store.View, context.Remote.View);
             _access = visibility.Look();
-            var usesIntentions = watched.Topics.Contains(Topic.Intentions);
-            _intentions = (view.Intentions.Index, usesIntentions ? view.Intentions.ForSource(watched.Service) : []);
-            var next = ProxyTranslator.Translate(view, node, proxyId, context.Options, context.Cache, _access, context.Remote.View);
-            if (next is null || (next.Topics.SetEquals(watched.Topics) && HasSameNamespaces(next, watched)))
+            var next = ProxyTranslator.Translate(view, node, proxyId, context.Options, context.Cache, _access, remote);
+            if (next is null)
+            {
+                return null;
+            }
+
+            _intentions = (view.Intentions.Index, next.Topics.Contains(Topic.Intentions) ? view.Intentions.ForSource(next.Service) : []);
+            _entryIndex = CaptureTranslator.EntryIndex(view);
+            if (HasSameTopics(next, watched))
             {
                 return next;
             }
 
-            watched = next;
+            Watch(watched = next);
+            if (ReferenceEquals(view, context.Store.View) && remote.IsSameAs(context.Remote.View) && _access == visibility.Look())
+            {
+                return next;
+            }
         }
+    }
+
+    private void Watch(ProxyTranslation translation)
+    {
+        HashSet<Topic> followed = [.. translation.Namespaces?.DefaultIfEmpty("").Select(ServiceChanges.Members) ?? []];
+        List<Topic> others = [];
+        foreach (var topic in translation.Topics)
+        {
+            if (topic.Kind is TopicKind.Service or TopicKind.Connect)
+            {
+                followed.Add(topic);
+            }
+            else if (topic != Topic.Intentions && (topic != Topic.Services || translation.Namespaces is null)
+                && !translation.RefreshedTopics.Contains(topic))
+            {
+                others.Add(topic);
+            }
+        }
+
+        _services.Follow(followed);
+        _stale?.Dispose();
+        _stale = context.Store.Watch(others);
+        ArmWake(translation);
     }
 
     private HashSet<Topic> ArmWake(ProxyTranslation translation)
     {
         _wake?.Dispose();
-        _wake = context.Store.Watch(
-            translation.Topics.Contains(Topic.Intentions) ? [.. visibility.Topics, Topic.Intentions] : visibility.Topics);
+        var topics = visibility.Topics.Concat(translation.RefreshedTopics);
+        _wake = context.Store.Watch(translation.Topics.Contains(Topic.Intentions) ? topics.Append(Topic.Intentions) : topics);
         return _services.Take(_wake);
+    }
+
+    private bool HasSameScope(ProxyTranslation translation, StateView view, bool haveMembersChanged)
+    {
+        if (translation.Captured is null)
+        {
+            return true;
+        }
+
+        (var before, _entryIndex) = (_entryIndex, CaptureTranslator.EntryIndex(view));
+        return (before == _entryIndex && !haveMembersChanged) || ProxyTranslator.HasSameScope(translation, view, context.Cache);
     }
 
     private bool HasSameIntentions(ProxyTranslation translation, StateView view)
@@ -89,6 +127,9 @@ internal sealed class TranslationTracker(StreamContext context, string node, str
         _intentions.Index = view.Intentions.Index;
         return isSame;
     }
+
+    private static bool HasSameTopics(ProxyTranslation one, ProxyTranslation other) =>
+        one.Topics.SetEquals(other.Topics) && one.RefreshedTopics.SequenceEqual(other.RefreshedTopics) && HasSameNamespaces(one, other);
 
     private static bool HasSameNamespaces(ProxyTranslation one, ProxyTranslation other) =>
         one.Namespaces is null || other.Namespaces is null

@@ -1,8 +1,6 @@
-using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Model.ConfigEntries;
-using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Events;
@@ -17,6 +15,12 @@ internal static class CaptureTranslator
 
     /// <summary>What the reachable services depend on besides the service's own entries.</summary>
     public static IEnumerable<Topic> Topics { get; } = [Topic.Intentions, .. VirtualServices.Topics];
+
+    /// <summary>The kinds of config entries that can add a service to a <see cref="CaptureScope"/> or remove one.</summary>
+    public static Topic[] EntryTopics { get; } = [.. VirtualServices.Topics.Where(t => t.Kind == TopicKind.ConfigEntries)];
+
+    /// <summary>Changes with any entry of those kinds.</summary>
+    public static ulong EntryIndex(StateView view) => EntryTopics.Max(topic => view.Config.IndexOf(topic.Key));
 
     /// <summary>Null while the service's traffic is not captured: its sidecar's registration decides, else its own defaults, else those of all.</summary>
     public static TransparentProxyListener? Of(IConfigEntrySet entries, string service, ProxyRegistration registration)
@@ -36,14 +40,4 @@ internal static class CaptureTranslator
     /// <summary>Whether callers may name a single instance by its own address.</summary>
     public static bool IsDialedDirectly(IConfigEntrySet entries, string service) =>
         (entries.Defaults(service)?.TransparentProxy ?? entries.ProxyDefaults()?.TransparentProxy)?.DialedDirectly ?? false;
-
-    /// <summary>The namespaces in which the caller may reach anything; null for all.</summary>
-    public static HashSet<string>? Namespaces(StateView view, string caller, bool defaultAllow)
-    {
-        var allowed = view.Intentions.ForSource(caller).Where(i => i.Action == IntentionAction.Allow || !i.Permissions.IsEmpty)
-            .Select(i => i.DestinationName).ToList();
-        return defaultAllow || allowed.Contains(Intention.Everything)
-            ? null
-            : [.. allowed.Append(caller).Select(QualifiedName.NamespaceOf)];
-    }
 }

@@ -49,7 +49,7 @@ internal static class IngressTranslator
         var side = new Gateway
         {
             Address = ListenerTranslator.BindAddress(gateway),
-            Normalization = (view.Config.Find(MeshConfig.KindWord, MeshConfig.KindWord) as MeshConfig)?.Http?.Incoming?.RequestNormalization,
+            Normalization = ListenerTranslator.Normalization(view),
             Names = IngressNames.Of(entry, options.Datacenter),
             Place = LocalityTranslator.OfGateway(view, gateway),
             AccessLogs = view.Config.ProxyDefaults()?.AccessLogs,

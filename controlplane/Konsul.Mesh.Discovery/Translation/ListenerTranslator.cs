@@ -2,6 +2,7 @@ using System.Net;
 using System.Text.Json;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.ConfigEntries;
+using Konsul.Mesh.Model.ConfigEntries.Parts;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.State;
 using Konsul.Mesh.Wire.Mapping;
@@ -34,14 +35,17 @@ internal static class ListenerTranslator
             };
     }
 
-    public static OutboundListener Outbound(Upstream upstream, string cluster, ServiceProtocol protocol) => new()
+    public static OutboundListener Outbound(string address, int port, string cluster, ServiceProtocol protocol) => new()
     {
-        Name = ResourceNames.Upstream(upstream.LocalBindAddress, upstream.LocalBindPort),
-        Address = upstream.LocalBindAddress,
-        Port = upstream.LocalBindPort,
+        Name = ResourceNames.Upstream(address, port),
+        Address = address,
+        Port = port,
         Protocol = protocol,
         Cluster = cluster,
     };
+
+    public static RequestNormalization? Normalization(StateView view) =>
+        (view.Config.Find(MeshConfig.KindWord, MeshConfig.KindWord) as MeshConfig)?.Http?.Incoming?.RequestNormalization;
 
     /// <summary>Config.bind_port, else the advertised port. They differ behind a port mapping, as in Nomad's bridge mode.</summary>
     internal static int BindPort(ServiceInstance sidecar) =>

@@ -22,4 +22,16 @@ public sealed record ProxyTranslation(string Service, ResourceSet Resources, IRe
     /// <summary>Services whose instances decide only the endpoints of these clusters, as long as the facts hold.</summary>
     internal IReadOnlyDictionary<string, (ServiceFacts Facts, ClusterTarget[] Clusters)> Refreshable { get; init; } =
         ImmutableDictionary<string, (ServiceFacts, ClusterTarget[])>.Empty;
+
+    /// <summary>Those of <see cref="Topics"/> whose changes <see cref="ProxyTranslator.Refresh"/> handles.</summary>
+    internal Topic[] RefreshedTopics { get; init; } = [];
+
+    /// <summary>Null for a gateway.</summary>
+    internal OutboundSpec? Spec { get; init; }
+
+    /// <summary>The services of its <see cref="CaptureScope"/>; null unless it is a transparent proxy.</summary>
+    internal string[]? Captured { get; init; }
+
+    /// <summary>Whether a sidecar balances any upstream by locality.</summary>
+    internal bool PrefersNear { get; init; }
 }

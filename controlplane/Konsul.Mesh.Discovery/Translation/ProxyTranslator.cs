@@ -1,10 +1,8 @@
 using Konsul.Mesh.Discovery.Configuration;
 using Konsul.Mesh.Discovery.Remote;
 using Konsul.Mesh.Discovery.Resources;
-using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.ConfigEntries;
-using Konsul.Mesh.Model.ConfigEntries.Parts;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Events;
@@ -49,46 +47,23 @@ public static class ProxyTranslator
 
         var service = proxy.DestinationServiceName;
         var isPod = PodRecords.IsOnPod(view.Catalog, sidecar);
-        var topics = new HashSet<Topic>(RegistrationTopics(node, proxyId))
-        {
+        var capture = CaptureTranslator.Of(view.Config, service, proxy);
+        var outbound = cache.Outbound(view, OutboundSpec.Of(proxy, isPod, capture is not null, options), domain, access, remote);
+        HashSet<Topic> topics =
+        [
+            .. RegistrationTopics(node, proxyId), .. RateLimitsTranslator.Topics(view, service),
             Topic.Proxy(node, proxy.DestinationServiceId), Topic.ConfigEntry(MeshConfig.KindWord, MeshConfig.KindWord),
             Topic.ConfigEntry(ServiceDefaults.KindWord, service), Topic.ConfigEntry(ProxyDefaults.KindWord, "global"),
-        };
-        topics.UnionWith(IntentionsTranslator.Topics(service));
-        topics.UnionWith(RateLimitsTranslator.Topics(view, service));
-        var capture = CaptureTranslator.Of(view.Config, service, proxy);
-        var normalization = (view.Config.Find(MeshConfig.KindWord, MeshConfig.KindWord) as MeshConfig)?.Http?.Incoming?.RequestNormalization;
-
+        ];
         List<EncodedResource> resources =
         [
             cache.TrustBundle(view, domain),
             cache.Intentions(view, service, options.DefaultAllow),
             .. RateLimitsTranslator.Translate(view, service, () => cache.Spread(view, service).Count),
         ];
-
-        var visibility = new ServiceVisibility(view, service, access, options, cache);
-        var reached = new ReachableServices(service, visibility);
-        var gatewayMode = ProxyConfigValues.MeshGatewayMode(proxy);
-        var configs = ProxyConfigValues.Upstreams(proxy).ToList();
-        foreach (var (i, upstream) in proxy.Upstreams.Index().Where(u => UpstreamTarget.IsUsable(u.Item)))
-        {
-            var target = UpstreamTarget.Of(upstream, options.Datacenter);
-            var chain = ChainOf(target);
-            if (visibility.IsHidden(target.Service, chain))
-            {
-                topics.UnionWith(chain.Clusters.SelectMany(c => EndpointsTranslator.Topics(c.Service)));
-                chain = ChainTranslator.Hide(chain, target);
-            }
-
-            var protocol = Reach(target, chain, byHost: true, configs.ElementAtOrDefault(i));
-            var listener = ListenerTranslator.Outbound(upstream, chain.Cluster, protocol) with { Normalization = normalization };
-            resources.Add(new EncodedResource(ResourceType.Listener, listener.Name, ListenerMapping.ToWire(listener)));
-        }
-
-        var namespaces = capture is null ? null : ReachCaptured();
         if (ListenerTranslator.Inbound(view, sidecar, proxy) is { } inbound)
         {
-            if (inbound.Place != Place.Unknown && reached.PrefersNear(view))
+            if (inbound.Place != Place.Unknown && outbound.PrefersNear)
             {
                 inbound = inbound with { Place = cache.Spread(view, service).Around((inbound.Place.Region, inbound.Place.Zone)) };
                 topics.UnionWith(EndpointsTranslator.Topics(service));
@@ -100,67 +75,45 @@ public static class ProxyTranslator
                 topics.Add(Topic.Node(node));
             }
 
-            resources.Add(new EncodedResource(ResourceType.Listener, ResourceNames.Inbound, ListenerMapping.ToWire(
-                InboundSettings.Apply(inbound with { Normalization = normalization, Capture = capture }, view.Config, service, sidecar),
-                service)));
+            inbound = inbound with { Normalization = ListenerTranslator.Normalization(view), Capture = capture };
+            resources.Add(new EncodedResource(
+                ResourceType.Listener, ResourceNames.Inbound,
+                ListenerMapping.ToWire(InboundSettings.Apply(inbound, view.Config, service, sidecar), service)));
         }
 
-        var translation = reached.Complete(resources, topics, view, domain, options, cache, remote);
-        if (namespaces is null)
+        // Where the inbound side depends on the service's own instances, replacing their endpoints is not enough.
+        var refreshable = topics.Contains(Topic.Connect(service)) && outbound.Refreshable.ContainsKey(service)
+            ? outbound.Refreshable.Where(r => r.Key != service).ToDictionary(StringComparer.Ordinal)
+            : outbound.Refreshable;
+        Topic[] intentions = [.. IntentionsTranslator.Topics(service)];
+        var all = new HashSet<Topic>(outbound.Topics);
+        all.UnionWith(topics.Concat(intentions));
+        return outbound with
         {
-            return translation;
-        }
-
-        var needsEveryRegistration = topics.Contains(Topic.Services) || !view.Catalog.AssignsVirtualAddresses;
-        topics.UnionWith(CaptureTranslator.Topics);
-        return translation with { Topics = topics, Namespaces = needsEveryRegistration ? null : namespaces };
-
-        UpstreamChain ChainOf(UpstreamTarget target) =>
-            cache.Chain(view, ClusterRules.Of(view.Config, service, target.Service).Complete(target, gatewayMode), domain);
-
-        // Adds all that requests to a service need, and returns what callers speak there.
-        ServiceProtocol Reach(UpstreamTarget target, UpstreamChain chain, bool byHost, UpstreamSettings? registered = null)
-        {
-            var isKnown = target.Datacenter == options.Datacenter && !chain.Clusters[0].IsHidden;
-            var protocol = new[] { chain.Protocol, isKnown ? cache.Facts(view, target.Service).Protocol : default, chain.CommonProtocol }
-                .FirstOrDefault(p => p != ServiceProtocol.Auto);
-            reached.Add(chain, protocol, registered);
-            var routes = byHost ? RouteTranslator.Translate(target, chain.Cluster, options.Datacenter, service) : [];
-            resources.AddRange(routes.Select(cache.Route));
-            return protocol;
-        }
-
-        // What intentions allow, and the caller's whole namespace, so that a denied call is refused by its destination with the reason.
-        // Outside of pods the default namespace is no tenant's own. Returns the namespaces that it searched.
-        HashSet<string> ReachCaptured()
-        {
-            var own = QualifiedName.NamespaceOf(service);
-            var searched = CaptureTranslator.Namespaces(view, service, options.DefaultAllow);
-            var services = cache.MeshServices(view);
-            foreach (var ns in searched?.Order(StringComparer.Ordinal) ?? services.Select(s => s.Key))
-            {
-                var isOwn = ns == own && (isPod || ns != Names.DefaultNamespace);
-                foreach (var target in services[ns].Select(s => UpstreamTarget.Of(s, options.Datacenter)))
-                {
-                    var chain = ChainOf(target);
-                    if (isOwn || (target.Service != service && visibility.MayCall(chain)))
-                    {
-                        Reach(target, chain, byHost: !isPod);
-                    }
-                }
-            }
-
-            return searched ?? [];
-        }
+            Resources = resources.Aggregate(outbound.Resources, (set, resource) => set.With(resource)),
+            Topics = all,
+            RefreshedTopics = [.. outbound.RefreshedTopics, .. intentions],
+            Refreshable = refreshable,
+        };
     }
 
-    /// <summary>Replaces the endpoints of the changed services, without looking at any other. Null if more than that has changed.</summary>
+    /// <summary>Whether a transparent proxy still reaches the same services.</summary>
+    internal static bool HasSameScope(ProxyTranslation previous, StateView view, ResourceCache cache) =>
+        previous.Captured is not { } captured
+        || (view.Ca is { } ca && cache.Scope(view, previous.Spec!, TrustDomain.ForCluster(ca.ClusterId)).Services.SequenceEqual(captured));
+
+    /// <summary>
+    /// Replaces a sidecar's intentions and the endpoints of the changed services, without looking at any other. Null if more than that has
+    /// changed.
+    /// </summary>
     internal static ProxyTranslation? Refresh(
         ProxyTranslation previous, IEnumerable<string> changed, StateView view, DiscoveryOptions options, ResourceCache cache,
         ReadAccess? access)
     {
         var visibility = new ServiceVisibility(view, previous.Service, access, options, cache);
-        var resources = previous.Resources;
+        var resources = previous.Spec is null
+            ? previous.Resources
+            : previous.Resources.With(cache.Intentions(view, previous.Service, options.DefaultAllow));
         foreach (var service in changed)
         {
             if (!previous.Refreshable.TryGetValue(service, out var known) || known.Facts != cache.Facts(view, service))

@@ -2,6 +2,8 @@ using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Net;
 using Google.Protobuf;
+using Konsul.Mesh.Discovery.Configuration;
+using Konsul.Mesh.Discovery.Remote;
 using Konsul.Mesh.Discovery.Resources;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
@@ -38,6 +40,7 @@ public sealed class ResourceCache
     private readonly IndexedCache<(ulong, bool), IntentionPolicy> _policies = new();
     private readonly IndexedCache<ulong, ILookup<string, string>> _names = new();
     private volatile EndpointMemo _memo = new();
+    private volatile OutboundMemo? _outbound;
 
     /// <summary>After a restore indexes may mean something else.</summary>
     public void Clear()
@@ -51,6 +54,11 @@ public sealed class ResourceCache
         _names.Clear();
         _memo = new EndpointMemo();
     }
+
+    internal ProxyTranslation Outbound(StateView view, OutboundSpec spec, TrustDomain domain, ReadAccess? access, RemoteView remote) =>
+        OutboundOf(view).Translation(view, spec, domain, access, remote);
+
+    internal CaptureScope Scope(StateView view, OutboundSpec spec, TrustDomain domain) => OutboundOf(view).Scope(view, spec, domain);
 
     /// <summary>Counted once for all instances of the service, each of which asks.</summary>
     internal ServiceDistribution Spread(StateView view, string service) => _spreads.Get(
@@ -139,6 +147,8 @@ public sealed class ResourceCache
     internal EncodedResource TrustBundle(StateView view, TrustDomain domain) =>
         Get(ResourceType.TrustBundle, domain.Name, view.Ca!.Index, () =>
             TrustBundleMapping.ToWire(new TrustBundle(domain, [.. view.Ca.Roots.Select(root => root.Certificate)])));
+
+    private OutboundMemo OutboundOf(StateView view) => _outbound is { } memo && memo.IsOf(view) ? memo : _outbound = new(view, this);
 
     private EncodedResource Get(ResourceType type, string name, object stamp, Func<IMessage> make)
     {

@@ -20,10 +20,13 @@ internal sealed class ServiceVisibility(StateView view, string caller, ReadAcces
     public bool UsedIntentions { get; private set; }
 
     /// <summary>Whether intentions allow at least some requests to any end of the chain.</summary>
-    public bool MayCall(UpstreamChain chain) => chain.Clusters.Any(c =>
-        c.IsIn(options.Datacenter) && cache.Facts(view, c.Service).Identities is { Count: > 0 } identities
-            ? identities.Any(MayCall)
-            : MayCall(c.Service));
+    public bool MayCall(UpstreamChain chain) => chain.Clusters.Any(c => IdentitiesOf(view, c, options.Datacenter, cache).Any(MayCall));
+
+    /// <summary>The destinations whose intentions decide about requests to a cluster.</summary>
+    public static IReadOnlyList<string> IdentitiesOf(StateView view, ClusterTarget cluster, string datacenter, ResourceCache cache) =>
+        cluster.IsIn(datacenter) && cache.Facts(view, cluster.Service).Identities is { Count: > 0 } identities
+            ? identities
+            : [cluster.Service];
 
     /// <summary>Whether the config entries and addresses of an upstream are none of the caller's business.</summary>
     public bool IsHidden(string service, UpstreamChain chain) =>

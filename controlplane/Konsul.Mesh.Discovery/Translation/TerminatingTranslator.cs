@@ -44,7 +44,7 @@ internal static class TerminatingTranslator
             Place = LocalityTranslator.OfGateway(view, gateway),
             AccessLogs = view.Config.ProxyDefaults()?.AccessLogs,
             Outside = [.. links.Select(l => NameOf(l.Service, options))],
-            Normalization = (view.Config.Find(MeshConfig.KindWord, MeshConfig.KindWord) as MeshConfig)?.Http?.Incoming?.RequestNormalization,
+            Normalization = ListenerTranslator.Normalization(view),
         };
         resources.Add(new EncodedResource(ResourceType.Listener, ResourceNames.Gateway, GatewayMapping.ToWire(side, gateway.Name)));
         foreach (var link in links)

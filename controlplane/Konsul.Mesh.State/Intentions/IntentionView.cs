@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.State.Collections;
@@ -8,6 +9,9 @@ namespace Konsul.Mesh.State.Intentions;
 /// <summary>Intentions as of one index, highest precedence first, then by source and destination name.</summary>
 public sealed class IntentionView
 {
+    /// <summary>Built on first use, and shared by all views until an intention changes.</summary>
+    private static readonly ConditionalWeakTable<IntentionTables, ILookup<string, Intention>> BySource = [];
+
     private readonly IntentionTables _tables;
 
     /// <summary>Sorted on first use; two readers at once sort twice, to the same end.</summary>
@@ -34,7 +38,12 @@ public sealed class IntentionView
     public ImmutableArray<Intention> ForDestination(string name) => [.. Sort(Intention.PatternsOf(name).SelectMany(To))];
 
     /// <summary>All that may decide about connections from a service.</summary>
-    public ImmutableArray<Intention> ForSource(string name) => [.. All.Where(i => Intention.Covers(i.SourceName, name))];
+    public ImmutableArray<Intention> ForSource(string name)
+    {
+        var bySource = BySource.GetValue(
+            _tables, static t => t.Intentions.Select(e => e.Value).ToLookup(i => i.SourceName, StringComparer.Ordinal));
+        return [.. Sort(Intention.PatternsOf(name).SelectMany(pattern => bySource[pattern]))];
+    }
 
     /// <summary>Every destination that has intentions, in order.</summary>
     internal IEnumerable<string> Destinations => _tables.Intentions.Select(e => e.Key.First).Distinct();

@@ -1,0 +1,34 @@
+using Konsul.Mesh.Discovery.Configuration;
+using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.ConfigEntries;
+using Konsul.Mesh.Model.ConfigEntries.Parts;
+
+namespace Konsul.Mesh.Discovery.Translation;
+
+/// <summary>What a sidecar's outbound configuration takes from its registration. Usually equal for the instances of a service.</summary>
+/// <param name="Service">The service that the sidecar stands for.</param>
+/// <param name="IsPod">Whether it runs in a Kubernetes pod.</param>
+/// <param name="Captures">Whether it is a transparent proxy.</param>
+/// <param name="GatewayMode">The mesh gateway mode of the whole registration; empty if unset.</param>
+/// <param name="Upstreams">Its usable upstreams.</param>
+/// <param name="Options">What holds for all proxies.</param>
+internal sealed record OutboundSpec(
+    string Service, bool IsPod, bool Captures, string GatewayMode, OutboundSpec.Declared[] Upstreams, DiscoveryOptions Options)
+{
+    public static OutboundSpec Of(ProxyRegistration proxy, bool isPod, bool captures, DiscoveryOptions options)
+    {
+        var settings = ProxyConfigValues.Upstreams(proxy).ToList();
+        var upstreams = proxy.Upstreams.Index().Where(u => UpstreamTarget.IsUsable(u.Item)).Select(u => new Declared(
+            UpstreamTarget.Of(u.Item, options.Datacenter), u.Item.LocalBindAddress, u.Item.LocalBindPort,
+            settings.ElementAtOrDefault(u.Index)));
+        return new(proxy.DestinationServiceName, isPod, captures, ProxyConfigValues.MeshGatewayMode(proxy), [.. upstreams], options);
+    }
+
+    public bool Equals(OutboundSpec? other) =>
+        other is not null && Upstreams.SequenceEqual(other.Upstreams) && Options == other.Options
+        && (Service, IsPod, Captures, GatewayMode) == (other.Service, other.IsPod, other.Captures, other.GatewayMode);
+
+    public override int GetHashCode() => HashCode.Combine(Service, Upstreams.Length, Upstreams.FirstOrDefault()?.Port);
+
+    internal sealed record Declared(UpstreamTarget Target, string Address, int Port, UpstreamSettings? Settings);
+}
