@@ -54,7 +54,7 @@ internal sealed partial class KonsulServer
         Task ReloadAsync(CancellationToken c) =>
             (parts.Reload() ?? ReloadTls()) is { } refused ? throw ApiException.Failed(refused) : Declared.EnsureAsync(c);
         var scope = new AgentScope(state, _workloads);
-        var workloads = new WorkloadRegistry(state, _heartbeats, identity.Datacenter);
+        var workloads = new WorkloadRegistry(state, _heartbeats, identity.Datacenter, parts.Time);
         IEndpoints[] endpoints =
         [
             new AgentEndpoints(state, identity, members, new AgentPorts(() => _listeners?.GrpcPort ?? 0, scripts), ReloadAsync, parts.Time),

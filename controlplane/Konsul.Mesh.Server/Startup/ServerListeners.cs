@@ -23,6 +23,8 @@ namespace Konsul.Mesh.Server.Startup;
 /// </summary>
 internal sealed class ServerListeners : IAsyncDisposable
 {
+    private const int HandshakesPerCore = 4;
+
     private static readonly TimeSpan HeadersTimeout = TimeSpan.FromSeconds(30);
     private readonly WebApplication _app;
     private readonly ClosableTransport _transport;
@@ -95,7 +97,13 @@ internal sealed class ServerListeners : IAsyncDisposable
             {
                 clients.Watch(grpc = listen);
                 listen.Protocols = HttpProtocols.Http1AndHttp2;
-                listen.UseHttps(Tls(settings, certificate.Handshake));
+                var handshakes = new HandshakeLimiter(HandshakesPerCore * Environment.ProcessorCount, parts.Time);
+                listen.UseHttps(Tls(settings, certificate.Handshake, handshakes));
+                listen.Use(next => connection =>
+                {
+                    handshakes.Leave(connection);
+                    return next(connection);
+                });
             });
         });
 
@@ -149,15 +157,18 @@ internal sealed class ServerListeners : IAsyncDisposable
         await _app.DisposeAsync().ConfigureAwait(false);
     }
 
-    private static TlsHandshakeCallbackOptions Tls(ServerSettings settings, Func<SslServerAuthenticationOptions> handshake) => new()
-    {
-        OnConnection = _ =>
+    private static TlsHandshakeCallbackOptions Tls(
+        ServerSettings settings, Func<SslServerAuthenticationOptions> handshake, HandshakeLimiter? limiter = null) => new()
         {
-            var options = handshake();
-            options.EnabledSslProtocols = settings.RequiresTls13 ? SslProtocols.Tls13 : SslProtocols.Tls12 | SslProtocols.Tls13;
-            return ValueTask.FromResult(options);
-        },
-    };
+            OnConnection = async context =>
+            {
+                if (limiter is not null)
+                    await limiter.EnterAsync(context.Connection, context.CancellationToken).ConfigureAwait(false);
+                var options = handshake();
+                options.EnabledSslProtocols = settings.RequiresTls13 ? SslProtocols.Tls13 : SslProtocols.Tls12 | SslProtocols.Tls13;
+                return options;
+            },
+        };
 
     /// <summary>What no client may go beyond, on any port.</summary>
     internal static void Limit(KestrelServerOptions kestrel)

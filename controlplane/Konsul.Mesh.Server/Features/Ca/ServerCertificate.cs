@@ -125,16 +125,10 @@ internal sealed class ServerCertificate : IDisposable
     }
 
     /// <summary>SslStream builds a chain before it asks us; this keeps that cheap and offline. Our verifier alone decides.</summary>
-    private X509ChainPolicy ChainPolicy()
+    private static X509ChainPolicy ChainPolicy() => new()
     {
-        var policy = new X509ChainPolicy
-        {
-            TrustMode = X509ChainTrustMode.CustomRootTrust,
-            RevocationMode = X509RevocationMode.NoCheck,
-            DisableCertificateDownloads = true,
-        };
-        foreach (var root in _issuer.Bundle.Roots)
-            policy.CustomTrustStore.Add(X509CertificateLoader.LoadCertificate(root.Span));
-        return policy;
-    }
+        TrustMode = X509ChainTrustMode.CustomRootTrust,
+        RevocationMode = X509RevocationMode.NoCheck,
+        DisableCertificateDownloads = true,
+    };
 }

@@ -16,8 +16,10 @@ namespace Konsul.Mesh.Server.Features.Workloads;
 /// The server side of anti-entropy (docs/guides/registration.md). Any server takes a workload's registration and heartbeats, and writes to the
 /// log only what changed. Every call passes a read barrier, so a server without a leader fails it and the proxy moves to another.
 /// </summary>
-internal sealed class WorkloadRegistry(ReplicatedState state, Heartbeats heartbeats, string datacenter)
+internal sealed class WorkloadRegistry(ReplicatedState state, Heartbeats heartbeats, string datacenter, TimeProvider time)
 {
+    private readonly BarrierBatcher _heartbeatBarrier = new(state.BarrierAsync, time);
+
     public async Task RegisterAsync(ApiContext context, WorkloadCaller caller, ServiceRequest body)
     {
         var (services, checks) = RegistrationTranslator.Translate(body, caller.Node, context.Namespace);
@@ -60,7 +62,8 @@ internal sealed class WorkloadRegistry(ReplicatedState state, Heartbeats heartbe
         if (!context.Parameter.StartsWith(LivenessChecks.AppCheckPrefix, StringComparison.Ordinal))
             throw ApiException.BadRequest($"A heartbeat must target the check {LivenessChecks.AppCheckPrefix}<ID>");
         var id = CatalogName.Stored(context.Namespace, context.Parameter[LivenessChecks.AppCheckPrefix.Length..]);
-        var view = await ReadAsync(context).ConfigureAwait(false);
+        await _heartbeatBarrier.WaitAsync(context.Aborted).ConfigureAwait(false);
+        var view = state.View;
         var (check, modified) = (AppCheck(context, view.Catalog, caller, id), ModifyIndex(view.Catalog, caller.Node, id));
         if (check is not null)
             CatalogPermissions.RequireWrite(context.Access, check);
