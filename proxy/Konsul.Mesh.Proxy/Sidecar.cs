@@ -130,7 +130,7 @@ internal sealed class Sidecar : IAsyncDisposable
     {
         var registration = await PrepareRegistrationAsync(node, inbound);
         var renewing = RenewAsync(identity);
-        var discovery = CreateDiscovery(node, identity, engine, byHost);
+        var discovery = _api.Discovery = CreateDiscovery(node, identity, engine, byHost);
         _state.Watch(discovery);
         if (!_hotRestart.HasParent && await discovery.RestoreAsync())
         {
@@ -138,7 +138,7 @@ internal sealed class Sidecar : IAsyncDisposable
         }
 
         await WaitForServerAsync();
-        var monitor = new ServerMonitor(_servers, () => discovery.State, _state.RetryNow, _context.Time);
+        var monitor = new ServerMonitor(_servers, discovery, _state.RetryNow, _context.Time);
         List<Task> loops = [renewing, RunDiscoveryAsync(identity, discovery), monitor.RunAsync(_stop.Token)];
         loops.Add(RegisterAsync(node, registration));
         if (_login is not null)

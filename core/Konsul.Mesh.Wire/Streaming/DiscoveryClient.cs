@@ -15,9 +15,14 @@ public sealed class DiscoveryClient
 {
     private static readonly TimeSpan Settled = TimeSpan.FromSeconds(1);
 
+    /// <summary>All proxies of a server lose it at once, so they spread their first attempts over this time.</summary>
+    private static readonly TimeSpan ReconnectSpread = TimeSpan.FromSeconds(1);
+
     private readonly DiscoveryClientOptions _options;
     private readonly ILogger _log;
     private readonly DiscoverySession _session;
+    private readonly string[] _servers;
+    private volatile int _server;
     private volatile DiscoveryState _state = DiscoveryState.Initial;
     private volatile TaskCompletionSource _hint = NewHint();
 
@@ -27,9 +32,15 @@ public sealed class DiscoveryClient
         _options = options;
         _log = log ?? NullLogger.Instance;
         _session = new DiscoverySession(options.Node);
+
+        // An order of its own, so that the proxies of a lost server spread over all others.
+        _servers = [.. options.Servers.OrderBy(_ => options.Random.NextDouble())];
     }
 
     public DiscoveryState State => _state;
+
+    /// <summary>The server of the current stream or, between streams, of the next one.</summary>
+    public string Server => _servers[_server];
 
     /// <summary>The snapshot in force; <see cref="ProxySnapshot.Empty"/> until one was applied.</summary>
     public ProxySnapshot Snapshot => _session.Snapshot;
@@ -79,11 +90,10 @@ public sealed class DiscoveryClient
     public async Task RunAsync(CancellationToken cancellation)
     {
         await using var writer = _options.Cache is { } cache ? new CacheWriter(cache, _options.Time, _log) : null;
-        var server = _options.Random.Next(_options.Servers.Count);
         var failures = 0;
         while (!cancellation.IsCancellationRequested)
         {
-            var address = _options.Servers[server];
+            var address = Server;
             var started = _options.Time.GetTimestamp();
             var reason = await StreamOnceAsync(address, writer, cancellation);
             _hint = NewHint();
@@ -94,12 +104,13 @@ public sealed class DiscoveryClient
 
             var settled = _state.Connected && _options.Time.GetElapsedTime(started) >= Settled;
             failures = settled ? 1 : failures + 1;
+            _server = (_server + 1) % _servers.Length;
             Publish(s => s with { Connected = false, ConnectedSince = null, LastError = reason, Disconnects = s.Disconnects + 1 });
-            server = (server + 1) % _options.Servers.Count;
             var rounds = 1 + ((failures - 1) / _options.Servers.Count);
 
             // Back off between rounds only: the next server of a round may be healthy.
-            var delay = BackoffPolicy.Delay(failures % _options.Servers.Count == 0 ? rounds : 1, _options.Random);
+            var delay = BackoffPolicy.Delay(failures % _options.Servers.Count == 0 ? rounds : 1, _options.Random)
+                + (settled ? ReconnectSpread * _options.Random.NextDouble() : TimeSpan.Zero);
             _log.Log(
                 BackoffPolicy.LevelOf(failures),
                 "Discovery stream to {Server} closed: {Reason} Reconnecting in {Delay} ms.", address, reason, (int)delay.TotalMilliseconds);
@@ -125,10 +136,20 @@ public sealed class DiscoveryClient
                 await SendAsync(call, request);
             }
 
+            // A resumed stream gets no response while nothing has changed, so only the echo of a probe shows that it was accepted.
+            if (_session.Snapshot.Version > 0)
+            {
+                await SendAsync(call, new DeltaRequest());
+            }
+
             while (await NextAsync(call))
             {
                 var response = call.ResponseStream.Current;
-                if (response.Type != ResourceType.Unspecified)
+                if (response.Type == ResourceType.Unspecified)
+                {
+                    Publish(Accepted);
+                }
+                else
                 {
                     var reply = await HandleResponseAsync(response, address, writer);
                     await SendAsync(call, reply);
@@ -190,14 +211,9 @@ public sealed class DiscoveryClient
             _log.LogError("Rejected a configuration update from {Server} (NACK): {Reason}", address, refusal);
         }
 
-        var now = _options.Time.GetUtcNow();
-        Publish(s => s with
+        Publish(s => Accepted(s) with
         {
-            Connected = true,
-            ConnectedSince = s.ConnectedSince ?? now,
-            LastPush = now,
-            LastError = "",
-            Denial = null,
+            LastPush = _options.Time.GetUtcNow(),
             Version = _session.Snapshot.Version,
             Rejected = s.Rejected + (refusal is null ? 0 : 1),
             FromCache = s.FromCache && refusal is not null,
@@ -282,6 +298,9 @@ public sealed class DiscoveryClient
             // The stream has ended. The next read reports its status, which may be the server's reason for rejecting this proxy.
         }
     }
+
+    private DiscoveryState Accepted(DiscoveryState state) =>
+        state with { Connected = true, ConnectedSince = state.ConnectedSince ?? _options.Time.GetUtcNow(), LastError = "", Denial = null };
 
     private static TaskCompletionSource NewHint() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 

@@ -10,7 +10,7 @@ public sealed record DiscoveryClientOptions
 {
     public required ProxyNode Node { get; init; }
 
-    /// <summary>host:port of each server; tried in turn, beginning with a random one.</summary>
+    /// <summary>host:port of each server; tried in turn, in a random order.</summary>
     public required IReadOnlyList<string> Servers { get; init; }
 
     /// <summary>The invoker for a server; called before every stream, so it should hand out the same one.</summary>

@@ -29,14 +29,14 @@ internal static class SnapshotAssembler
             return previous;
         }
 
-        var gateway = inbound.Gateway is { } own && !own.Clusters.All(c => IsKnown(held, c)) ? previous.Gateway : inbound.Gateway;
-        var outbound = Outbound(previous, held);
-        var routes = Sync(previous.Routes, Routes(previous, held));
-        var tables = Sync(previous.RouteTables, Tables(previous, held));
-        var named = outbound.Select(l => l.Cluster).Concat(routes.Values.Select(r => r.Cluster)).Concat(tables.Values.SelectMany(t => t.Clusters))
-            .Concat(gateway?.Clusters ?? [])
-            .ToHashSet(StringComparer.Ordinal);
-        var kept = named.Where(c => !IsKnown(held, c)).ToList();
+        var known = held.Of(ResourceType.Cluster).Keys.Where(held.Endpoints.ContainsKey).ToHashSet(StringComparer.Ordinal);
+        var gateway = inbound.Gateway is { } own && !own.Clusters.All(known.Contains) ? previous.Gateway : inbound.Gateway;
+        var outbound = Outbound(previous, held, known);
+        var routes = Sync(previous.Routes, Routes(previous, held, known));
+        var tables = Sync(previous.RouteTables, Tables(previous, held, known));
+        var kept = outbound.Select(l => l.Cluster).Concat(routes.Values.Select(r => r.Cluster))
+            .Concat(tables.Values.SelectMany(t => t.Clusters)).Concat(gateway?.Clusters ?? [])
+            .Where(c => !known.Contains(c)).Distinct(StringComparer.Ordinal).ToList();
 
         var next = previous with
         {
@@ -47,9 +47,9 @@ internal static class SnapshotAssembler
             Routes = routes,
             RouteTables = tables,
             Clusters = Sync(previous.Clusters, held.Models<Cluster>(ResourceType.Cluster)
-                .Where(c => IsKnown(held, c.Name)).Concat(kept.Select(c => (c, previous.Clusters[c])))),
+                .Where(c => known.Contains(c.Name)).Concat(kept.Select(c => (c, previous.Clusters[c])))),
             Endpoints = Sync(previous.Endpoints, held.Endpoints.Select(e => (Name: e.Key, e.Value))
-                .Where(e => IsKnown(held, e.Name)).Concat(kept.Select(c => (c, previous.Endpoints[c])))),
+                .Where(e => known.Contains(e.Name)).Concat(kept.Select(c => (c, previous.Endpoints[c])))),
             Intentions = intentions.Policy,
             OutsideIntentions = gateway is null ? previous.OutsideIntentions : Sync(
                 previous.OutsideIntentions, held.Models<IntentionsResource>(ResourceType.Intentions).Where(i => i.Name != inbound.Service).Select(i => (i.Name, i.Model.Policy))),
@@ -59,17 +59,14 @@ internal static class SnapshotAssembler
         return IsSame(previous, next) ? previous : next with { Version = previous.Version + 1 };
     }
 
-    private static bool IsKnown(ResourceStore held, string cluster) =>
-        held.Of(ResourceType.Cluster).ContainsKey(cluster) && held.Endpoints.ContainsKey(cluster);
-
-    private static ImmutableArray<OutboundListener> Outbound(ProxySnapshot previous, ResourceStore held)
+    private static ImmutableArray<OutboundListener> Outbound(ProxySnapshot previous, ResourceStore held, HashSet<string> known)
     {
         var before = previous.Outbound.ToDictionary(l => l.Name, StringComparer.Ordinal);
         var next = ImmutableArray.CreateBuilder<OutboundListener>();
         foreach (var (name, resource) in held.Models<ListenerResource>(ResourceType.Listener))
         {
             var old = before.GetValueOrDefault(name);
-            if (resource.Outbound is { } listener && (IsKnown(held, listener.Cluster) ? listener : old) is { } shown)
+            if (resource.Outbound is { } listener && (known.Contains(listener.Cluster) ? listener : old) is { } shown)
             {
                 next.Add(shown == old ? old : shown);
             }
@@ -78,42 +75,48 @@ internal static class SnapshotAssembler
         return next.SequenceEqual(previous.Outbound) ? previous.Outbound : next.ToImmutable();
     }
 
-    private static IEnumerable<(string Name, Route Route)> Routes(ProxySnapshot previous, ResourceStore held)
+    private static IEnumerable<(string Name, Route Route)> Routes(ProxySnapshot previous, ResourceStore held, HashSet<string> known)
     {
         foreach (var (name, route) in held.Models<Route>(ResourceType.Route))
         {
-            if ((IsKnown(held, route.Cluster) ? route : previous.Routes.GetValueOrDefault(name)) is { } shown)
+            if ((known.Contains(route.Cluster) ? route : previous.Routes.GetValueOrDefault(name)) is { } shown)
             {
                 yield return (name, shown);
             }
         }
     }
 
-    private static IEnumerable<(string Name, RouteTable Table)> Tables(ProxySnapshot previous, ResourceStore held)
+    private static IEnumerable<(string Name, RouteTable Table)> Tables(
+        ProxySnapshot previous, ResourceStore held, HashSet<string> known)
     {
         foreach (var (name, table) in held.Models<RouteTable>(ResourceType.RouteTable))
         {
-            if ((table.Clusters.All(c => IsKnown(held, c)) ? table : previous.RouteTables.GetValueOrDefault(name)) is { } shown)
+            if ((table.Clusters.All(known.Contains) ? table : previous.RouteTables.GetValueOrDefault(name)) is { } shown)
             {
                 yield return (name, shown);
             }
         }
     }
 
+    /// <param name="wanted">Each name once. Enumerated again if anything was removed.</param>
     private static ImmutableDictionary<string, T> Sync<T>(ImmutableDictionary<string, T> previous, IEnumerable<(string Name, T Value)> wanted)
     {
-        var next = previous.ToBuilder();
-        var names = new HashSet<string>(StringComparer.Ordinal);
+        var (next, survivors) = (previous.ToBuilder(), 0);
         foreach (var (name, value) in wanted)
         {
-            names.Add(name);
-            if (!previous.TryGetValue(name, out var old) || !EqualityComparer<T>.Default.Equals(old, value))
+            var isOld = previous.TryGetValue(name, out var old);
+            survivors += isOld ? 1 : 0;
+            if (!isOld || !EqualityComparer<T>.Default.Equals(old, value))
             {
                 next[name] = value;
             }
         }
 
-        next.RemoveRange(previous.Keys.Where(name => !names.Contains(name)));
+        if (survivors < previous.Count)
+        {
+            next.RemoveRange(previous.Keys.Except(wanted.Select(w => w.Name), StringComparer.Ordinal));
+        }
+
         return next.ToImmutable();
     }
 

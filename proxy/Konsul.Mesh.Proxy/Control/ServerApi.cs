@@ -3,6 +3,7 @@ using System.Net.Http.Headers;
 using System.Text.Json.Nodes;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Wire.Streaming;
 
 namespace Konsul.Mesh.Proxy.Control;
 
@@ -19,6 +20,12 @@ internal sealed class ServerApi(ServerPool servers, string ns, TimeProvider time
 
     private bool _timedOut;
 
+    /// <summary>The stream, by its <see cref="DiscoveryState.Disconnects"/>, whose server did not take a heartbeat.</summary>
+    private long _unusableStream = -1;
+
+    /// <summary>Heartbeats share the connection of this client's stream, which spreads them over the servers.</summary>
+    public DiscoveryClient? Discovery { get; set; }
+
     public Task<ApiResult> LoginAsync(string method, string bearerToken, CancellationToken cancellation) =>
         PostAsync("/v1/acl/login", null, new JsonObject { ["AuthMethod"] = method, ["BearerToken"] = bearerToken }, cancellation);
 
@@ -34,14 +41,14 @@ internal sealed class ServerApi(ServerPool servers, string ns, TimeProvider time
     }
 
     public Task<ApiResult> RegisterAsync(JsonObject registration, RegistrationVersion version, CancellationToken cancellation) =>
-        PutAsync("/v1/agent/service/register?replace-existing-checks=true", registration, version, cancellation);
+        PutAsync(servers.Preferred, "/v1/agent/service/register?replace-existing-checks=true", registration, version, null, cancellation);
 
     public Task<ApiResult> DeregisterAsync(string serviceId, RegistrationVersion version, CancellationToken cancellation) =>
-        PutAsync($"/v1/agent/service/deregister/{Uri.EscapeDataString(serviceId)}", null, version, cancellation);
+        ReportAsync($"/v1/agent/service/deregister/{Uri.EscapeDataString(serviceId)}", null, version, cancellation);
 
     public Task<ApiResult> HeartbeatAsync(
         string checkId, string status, string output, RegistrationVersion version, CancellationToken cancellation) =>
-        PutAsync(
+        ReportAsync(
             $"/v1/agent/check/update/{Uri.EscapeDataString(checkId)}",
             new JsonObject { ["Status"] = status, ["Output"] = output },
             version,
@@ -58,18 +65,42 @@ internal sealed class ServerApi(ServerPool servers, string ns, TimeProvider time
             : null;
     }
 
-    private async Task<ApiResult> PutAsync(string target, JsonObject? body, RegistrationVersion version, CancellationToken cancellation)
+    /// <summary>A call about an existing registration. One without a version is known only to the 0.1.0 server that took it.</summary>
+    private async Task<ApiResult> ReportAsync(string target, JsonObject? body, RegistrationVersion version, CancellationToken cancellation)
+    {
+        // A timeout closes the connection, so it must not cut short the handshake of a stream that is reconnecting.
+        TimeSpan? timeout = Discovery?.State is { Connected: false, Disconnects: > 0 } ? ServerLink.ConnectTimeout : null;
+        if (version.ModifyIndex > 0 && Discovery is { State: { Denial: null } stream, Server: var server }
+            && stream.Disconnects != _unusableStream && server != servers.Preferred)
+        {
+            var result = await PutAsync(server, target, body, version, timeout, cancellation);
+            if (result.Version is not null || result.Status is HttpStatusCode.Conflict or HttpStatusCode.Gone)
+                return result;
+            _unusableStream = stream.Disconnects;
+
+            // After a server fault the stream moves, and the caller's retry follows it.
+            if (result.IsServerFault)
+                return result;
+        }
+
+        return await PutAsync(servers.Preferred, target, body, version, timeout, cancellation);
+    }
+
+    private async Task<ApiResult> PutAsync(
+        string server, string target, JsonObject? body, RegistrationVersion version, TimeSpan? timeout, CancellationToken cancellation)
     {
         using var request = new HttpRequestMessage(HttpMethod.Put, (Uri?)null);
         request.Headers.Add(RegistrationVersion.Header, version.ToString());
         request.Content = ContentOf(body);
 
-        var link = servers.Link(servers.Preferred);
-        var result = await SendAsync(link, request, Scoped(target), null, cancellation);
+        var link = servers.Link(server);
+        var result = await SendAsync(link, request, Scoped(target), timeout, cancellation);
         if (result.Status is HttpStatusCode.TooManyRequests or HttpStatusCode.ServiceUnavailable)
             servers.Avoid(link.Address);
         else if (result.IsServerFault)
             servers.Reset(link);
+        else if (result.Version is not null)
+            link.LastHeartbeat = time.GetTimestamp();
         return result;
     }
 

@@ -29,6 +29,14 @@ internal sealed class ServerLink : IDisposable
             CertificateRevocationCheckMode = X509RevocationMode.NoCheck,
             AllowTlsResume = false,
             RemoteCertificateValidationCallback = validate,
+
+            // SslStream builds a chain before it calls validate. Without the system's roots and downloads that is cheap.
+            CertificateChainPolicy = new X509ChainPolicy
+            {
+                TrustMode = X509ChainTrustMode.CustomRootTrust,
+                RevocationMode = X509RevocationMode.NoCheck,
+                DisableCertificateDownloads = true,
+            },
             LocalCertificateSelectionCallback = leaf is null ? null : (_, _, _, _, _) => leaf()!,
         };
         _http = new HttpMessageInvoker(handler);
@@ -39,6 +47,9 @@ internal sealed class ServerLink : IDisposable
     public string Address { get; }
 
     public CallInvoker Invoker { get; }
+
+    /// <summary>The timestamp of the last accepted heartbeat, which shows that the server had a leader; 0 before the first.</summary>
+    public long LastHeartbeat { get; set; }
 
     /// <param name="request">Its address is replaced by this server's and <paramref name="rawTarget"/>.</param>
     /// <param name="rawTarget">Path and query exactly as they are to arrive: '%2F' stays what it is.</param>

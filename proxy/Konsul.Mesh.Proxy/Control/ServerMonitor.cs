@@ -6,12 +6,19 @@ namespace Konsul.Mesh.Proxy.Control;
 /// Health-checks the server that holds the discovery stream, and moves the stream off one that hangs or has lost its leader and would
 /// serve stale configuration. During an outage it cuts the other loops' backoff short as soon as a server is back.
 /// </summary>
-internal sealed class ServerMonitor(ServerPool servers, Func<DiscoveryState> stream, Action serverBack, TimeProvider time)
+internal sealed class ServerMonitor(ServerPool servers, DiscoveryClient discovery, Action serverBack, TimeProvider time)
 {
     /// <summary>One check without a leader may be an election.</summary>
     private const int LeaderlessThreshold = 2;
 
+    /// <summary>After this many failed checks the monitor looks for a server by itself, since the stream may be backing off.</summary>
+    private const int OutageThreshold = 3;
+
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
+
+    /// <summary>A little more than the time between two heartbeats.</summary>
+    private static readonly TimeSpan HeartbeatValidity = TimeSpan.FromSeconds(2.5);
+
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(3);
 
@@ -20,12 +27,17 @@ internal sealed class ServerMonitor(ServerPool servers, Func<DiscoveryState> str
         for (var failures = 0; ;)
         {
             await Task.Delay(failures == 0 ? Interval : RetryInterval, time, cancellation);
-            var state = stream();
-            var link = servers.Link(state.Connected ? state.Server : servers.Preferred);
-            var hasLeader = await HasLeaderAsync(link, state.Connected ? RequestTimeout : ServerLink.ConnectTimeout, cancellation);
+            var state = discovery.State;
+
+            // While the stream moves to another server, share its connection instead of opening a second one.
+            var followsStream = state.Connected || (failures < OutageThreshold && state.Denial is null);
+            var link = servers.Link(followsStream ? discovery.Server : servers.Preferred);
+            var hasLeader = state.Connected && link.LastHeartbeat != 0 && time.GetElapsedTime(link.LastHeartbeat) < HeartbeatValidity
+                ? true
+                : await HasLeaderAsync(link, state.Connected ? RequestTimeout : ServerLink.ConnectTimeout, cancellation);
             if (hasLeader == true)
             {
-                if (failures > 0 || stream() is { Connected: false, Denial: null, Disconnects: > 0 })
+                if (failures > 0 || discovery.State is { Connected: false, Denial: null, Disconnects: > 0 })
                     serverBack();
                 failures = 0;
             }

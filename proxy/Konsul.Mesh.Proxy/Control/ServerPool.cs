@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
@@ -75,10 +76,26 @@ internal sealed class ServerPool(IReadOnlyList<HostPort> servers, ServerTrust tr
         }
     }
 
-    /// <summary>Sends to the preferred server. A failure to reach it makes the next one preferred and is the caller's to repeat.</summary>
+    /// <summary>
+    /// Sends to the preferred server, or the next one that accepts a connection. Any other failure also makes the next one preferred, but
+    /// is the caller's to repeat.
+    /// </summary>
     /// <exception cref="HttpRequestException">The server cannot be reached, or broke off.</exception>
-    public Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, string rawTarget, CancellationToken cancellation) =>
-        SendAsync(Link(Preferred), request, rawTarget, cancellation);
+    public async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, string rawTarget, CancellationToken cancellation)
+    {
+        for (var attempt = 1; ; attempt++)
+        {
+            try
+            {
+                return await SendAsync(Link(Preferred), request, rawTarget, cancellation);
+            }
+            catch (HttpRequestException e) when (attempt < Addresses.Count && e.InnerException is SocketException
+                && e.HttpRequestError is HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError)
+            {
+                // Nothing was sent.
+            }
+        }
+    }
 
     public async Task<HttpResponseMessage> SendAsync(ServerLink link, HttpRequestMessage request, string rawTarget, CancellationToken cancellation)
     {

@@ -42,6 +42,9 @@ internal sealed class SelfRegistration(
     /// <summary>Why the proxy cannot take traffic; null when it can. Peers must not learn of a port before it is served.</summary>
     public required Func<string?> Unavailability { get; init; }
 
+    /// <summary>Why the app on a port is unhealthy; null when it is healthy.</summary>
+    public Func<int, TimeProvider, CancellationToken, Task<string?>> Probe { get; init; } = AppProbe.CheckAsync;
+
     /// <summary>Completes at the first successful registration.</summary>
     public Task Registered => _registered.Task;
 
@@ -80,7 +83,7 @@ internal sealed class SelfRegistration(
         while (!IsDeregistered)
         {
             var wake = _wake = NewSignal();
-            var problem = Unavailability() ?? (_service.Gateway is null ? await AppProbe.CheckAsync(_service.Port, time, cancellation) : null);
+            var problem = Unavailability() ?? (_service.Gateway is null ? await Probe(_service.Port, time, cancellation) : null);
             var status = problem is null ? "passing" : "critical";
 
             // With some slack, or a timer that fires early would add a whole probe interval.

@@ -196,6 +196,23 @@ public sealed class DiscoveryServiceTests
     }
 
     [Fact]
+    public async Task Stream_ResumedWithoutAnyChange_IsReportedAsConnected()
+    {
+        _mesh.Register("web", 8080);
+        var port = FreePorts.Next();
+        var server = await TestServer.StartAsync(_mesh, port: port);
+        await using var proxy = new TestProxy("web-sidecar-proxy", server.Address);
+        await SnapshotAsync(proxy, () => proxy.Snapshot.Version == 1);
+        await server.DisposeAsync();
+        await Eventually.TrueAsync(() => !proxy.Client.State.Connected, () => proxy.Client.State);
+
+        await using var second = await TestServer.StartAsync(_mesh, port: port);
+
+        await Eventually.TrueAsync(() => proxy.Client.State is { Connected: true, LastError: "" }, () => proxy.Client.State);
+        Assert.Equal(0, second.Service.ConnectedProxies.Single().Types.Sum(t => t.Sent));
+    }
+
+    [Fact]
     public async Task Stream_FirstServerDown_UsesAnother()
     {
         _mesh.Register("web", 8080);

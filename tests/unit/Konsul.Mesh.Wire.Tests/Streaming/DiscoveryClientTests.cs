@@ -216,6 +216,18 @@ public sealed class DiscoveryClientTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Run_ServerIsLost_ItsProxiesSpreadOverAllOthers()
+    {
+        _server.Failure = new Status(StatusCode.Unavailable, "down");
+        var clients = Enumerable.Range(0, 10_000).Select(_ => Create("a:1", "b:1", "c:1")).Where(c => c.Server == "a:1").Take(40).ToList();
+
+        _running = Task.WhenAll(clients.Select(c => c.RunAsync(_stop.Token)).ToList());
+        await UntilAsync(() => clients.All(c => c.State.Disconnects == 1), clients[0]);
+
+        Assert.Equal(["b:1", "c:1"], clients.Select(c => c.Server).Distinct().Order());
+    }
+
+    [Fact]
     public async Task RetryNow_WhilePausing_TriesAtOnce()
     {
         _server.Failure = new Status(StatusCode.Unavailable, "down");

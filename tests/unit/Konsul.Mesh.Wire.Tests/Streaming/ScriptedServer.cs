@@ -108,6 +108,12 @@ internal sealed class ScriptedServer(ManualTimeProvider time) : CallInvoker
                 requests.Add(await ReadAsync());
             }
 
+            // A client that has a snapshot, and so a trust bundle, follows them with a probe.
+            if (requests.Any(r => r.Type == ResourceType.TrustBundle && r.InitialVersions.Count > 0))
+            {
+                Assert.Equal(new DeltaRequest(), await ReadAsync());
+            }
+
             return requests;
         }
     }

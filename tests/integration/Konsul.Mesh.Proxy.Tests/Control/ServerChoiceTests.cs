@@ -1,0 +1,99 @@
+using Konsul.Mesh.Hosting.Options;
+using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Proxy.Control;
+using Konsul.Mesh.TestKit;
+using Konsul.Mesh.Wire.Streaming;
+using Konsul.Mesh.Wire.V1;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace Konsul.Mesh.Proxy.Tests.Control;
+
+/// <summary>Which of several servers gets a call.</summary>
+public sealed class ServerChoiceTests : IAsyncLifetime
+{
+    private static readonly RegistrationVersion Registered = new(1, 2);
+
+    private readonly CertFactory _certificates = new();
+    private FakeServer _first = null!;
+    private FakeServer _streaming = null!;
+
+    public async ValueTask InitializeAsync()
+    {
+        (_first, _streaming) = (await FakeServer.StartAsync(_certificates), await FakeServer.StartAsync(_certificates));
+        _first.OnRequest = _streaming.OnRequest = (context, _) =>
+        {
+            context.Response.Headers[RegistrationVersion.Header] = Registered.ToString();
+            return Task.FromResult(true);
+        };
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _first.DisposeAsync();
+        await _streaming.DisposeAsync();
+        _certificates.Dispose();
+    }
+
+    [Fact]
+    public async Task Heartbeat_GoesToTheServerOfTheStream_UnlessTheRegistrationIsOnAnOldServer()
+    {
+        using var pool = Pool(_first.Port, _streaming.Port);
+        var api = Api(pool);
+
+        await HeartbeatAsync(api, Registered);
+        Assert.Equal((0, 1), (_first.Requests.Count, _streaming.Requests.Count));
+        Assert.NotEqual(0, pool.Link(_streaming.Address).LastHeartbeat);
+
+        await HeartbeatAsync(api, default);
+        Assert.Equal((1, 1), (_first.Requests.Count, _streaming.Requests.Count));
+    }
+
+    [Fact]
+    public async Task Heartbeat_StreamIsOnAnOldServer_GoesToThePreferredOneFromThenOn()
+    {
+        _streaming.OnRequest = (context, _) =>
+        {
+            context.Response.StatusCode = StatusCodes.Status404NotFound;
+            return Task.FromResult(true);
+        };
+        using var pool = Pool(_first.Port, _streaming.Port);
+        var api = Api(pool);
+
+        await HeartbeatAsync(api, Registered);
+        await HeartbeatAsync(api, Registered);
+
+        Assert.Equal((2, 1), (_first.Requests.Count, _streaming.Requests.Count));
+    }
+
+    [Fact]
+    public async Task Send_PreferredServerRefusesTheConnection_UsesTheNextOne()
+    {
+        using var pool = Pool(FreePorts.Next(), _first.Port);
+        using var request = new HttpRequestMessage(HttpMethod.Put, (Uri?)null) { Content = new StringContent("value") };
+
+        using var response = await pool.SendAsync(request, "/v1/kv/key", CancellationToken.None);
+
+        Assert.Equal("value", Assert.Single(_first.Requests).Body);
+    }
+
+    private static async Task HeartbeatAsync(ServerApi api, RegistrationVersion version) =>
+        Assert.True((await api.HeartbeatAsync("konsul-app:web", "passing", "", version, CancellationToken.None)).IsSuccess);
+
+    private ServerPool Pool(params int[] ports) => new(
+        [.. ports.Select(port => new HostPort("127.0.0.1", port))],
+        new ServerTrust(_certificates.Bundle, null, TimeProvider.System, NullLogger.Instance),
+        null, TimeProvider.System, NullLogger.Instance);
+
+    /// <summary>Its clock stands still, so no call times out.</summary>
+    private ServerApi Api(ServerPool pool) => new(pool, "", new ManualTimeProvider())
+    {
+        Discovery = new DiscoveryClient(new DiscoveryClientOptions
+        {
+            Node = new ProxyNode(),
+            Servers = [_streaming.Address],
+            Dial = pool.Dial,
+            Apply = _ => default,
+        }),
+    };
+}
