@@ -56,6 +56,12 @@ public sealed record BenchOptions
 
     public int Watchers { get; init; } = 10_000;
 
+    /// <summary>The smaller and the larger size of the simulated mesh.</summary>
+    public (int Small, int Large) Sidecars { get; init; } = (200, 2000);
+
+    /// <summary>How many services of that mesh may call each other.</summary>
+    public int Reachable { get; init; } = 20;
+
     /// <summary>Idle connections to a sidecar.</summary>
     public int Connections { get; init; } = 10_000;
 
@@ -140,6 +146,8 @@ public sealed record BenchOptions
             Before = before,
             Instances = Whole("INSTANCES", defaults.Instances, 1_000_000),
             Watchers = Whole("WATCHERS", defaults.Watchers, 50_000),
+            Sidecars = (Whole("FEW_SIDECARS", defaults.Sidecars.Small, 10_000), Whole("SIDECARS", defaults.Sidecars.Large, 10_000)),
+            Reachable = Whole("REACHABLE", defaults.Reachable),
             Connections = Whole("CONNECTIONS", defaults.Connections, 15_000),
             RunCluster = what == "cluster",
             RunControl = what == "control",

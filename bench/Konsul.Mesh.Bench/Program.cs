@@ -44,7 +44,7 @@ try
     {
         { RunRestore: true } => new RestoreRunner(options, TimeProvider.System, Console.Out).RunAsync(stop.Token),
         { RunControl: true } =>
-            new PartRunner("Single-server benchmarks", ControlParts.All, options, TimeProvider.System, Console.Out).RunAsync(stop.Token),
+            new PartRunner("Control plane benchmarks", ControlParts.All, options, TimeProvider.System, Console.Out).RunAsync(stop.Token),
         { RunSidecar: true } =>
             new PartRunner("Sidecar benchmarks", SidecarParts.All, options, TimeProvider.System, Console.Out).RunAsync(stop.Token),
         { RunCluster: true } => new ClusterRunner(options, TimeProvider.System, Console.Out).RunAsync(stop.Token),

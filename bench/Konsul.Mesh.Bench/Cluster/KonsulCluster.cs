@@ -19,10 +19,11 @@ internal sealed class KonsulCluster : IStoreCluster
     private readonly string _folder;
     private readonly RequestFiles _requests;
     private readonly TimeProvider _time;
+    private readonly string[] _flags;
 
-    private KonsulCluster(string bin, string folder, RequestFiles requests, TimeProvider time, int servers)
+    private KonsulCluster(string bin, string folder, RequestFiles requests, TimeProvider time, int servers, string[] flags)
     {
-        (_bin, _folder, _requests, _time) = (bin, folder, requests, time);
+        (_bin, _folder, _requests, _time, _flags) = (bin, folder, requests, time, flags);
         (_processes, _http, _grpc, _raft) = (new ChildProcess?[servers], Ports(), Ports(), Ports());
         int[] Ports() => [.. Enumerable.Range(0, servers).Select(_ => FreePort.Next())];
     }
@@ -32,9 +33,10 @@ internal sealed class KonsulCluster : IStoreCluster
     public string Settings => "default settings, mTLS between servers, HTTP/1.1 API";
 
     public static async Task<KonsulCluster> StartAsync(
-        string bin, string folder, RequestFiles requests, TimeProvider time, CancellationToken cancel, int servers = IStoreCluster.Servers)
+        string bin, string folder, RequestFiles requests, TimeProvider time, CancellationToken cancel, int servers = IStoreCluster.Servers,
+        string[]? flags = null)
     {
-        var cluster = new KonsulCluster(bin, folder, requests, time, servers);
+        var cluster = new KonsulCluster(bin, folder, requests, time, servers, flags ?? []);
         try
         {
             Enumerable.Range(0, servers).ToList().ForEach(cluster.Start);
@@ -54,6 +56,8 @@ internal sealed class KonsulCluster : IStoreCluster
 
     public Uri Api(int server) => new(string.Create(CultureInfo.InvariantCulture, $"http://127.0.0.1:{_http[server]}/v1/"));
 
+    public int GrpcPort(int server) => _grpc[server];
+
     public ChildProcess Process(int server) => _processes[server] ?? throw new BenchException($"konsul-server {server} is not running");
 
     /// <summary>The last of what each server printed, to explain a failure.</summary>
@@ -68,6 +72,7 @@ internal sealed class KonsulCluster : IStoreCluster
         [
             "--node-id", $"k{server}", "--data-dir", DataFolder(server), "--http-addr", $"127.0.0.1:{_http[server]}", "--grpc-addr", $"127.0.0.1:{_grpc[server]}",
             "--dns-addr", "127.0.0.1:0", "--raft-addr", $"127.0.0.1:{_raft[server]}", "--bootstrap-expect", $"{_raft.Length}", "--retry-join", peers, "--log-level", "info",
+            .. _flags,
         ],
         ("KONSUL_HTTP_MAX_CONNS_PER_CLIENT", "0"));
     }

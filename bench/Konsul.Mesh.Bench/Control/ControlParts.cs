@@ -2,7 +2,7 @@ using Konsul.Mesh.Bench.Parts;
 
 namespace Konsul.Mesh.Bench.Control;
 
-/// <summary>What one server does for those who ask it.</summary>
+/// <summary>The benchmarks of the control plane.</summary>
 internal static class ControlParts
 {
     public static readonly IReadOnlyList<Part> All =
@@ -10,5 +10,6 @@ internal static class ControlParts
         new("catalog", [], (run, cancel) => CatalogFigures.RunAsync(run.Server, run.Options, run.Time, cancel)),
         new("watchers", [], (run, cancel) => WatcherFigures.RunAsync(run.Server, run.Options, run.Time, cancel)),
         new("dns", ["dnsperf", "taskset"], (run, cancel) => new DnsFigures(run.Options, run.Server, run.Folder, run.Time, run.Output).RunAsync(cancel)),
+        new("sidecars", [], FleetFigures.RunAsync),
     ];
 }
