@@ -27,7 +27,8 @@ internal sealed class MuxHttpServer : IDisposable
     /// <param name="maxStreams">Concurrent streams that the peer may open.</param>
     /// <param name="time">The clock.</param>
     /// <param name="renew">Serves a certificate renewal stream.</param>
-    public MuxHttpServer(KestrelHost http, SocketStream socket, Stream tls, string id, int maxStreams, TimeProvider time, Action<MuxStream> renew)
+    public MuxHttpServer(
+        KestrelHost http, SocketStream socket, Stream tls, string id, int maxStreams, TimeProvider time, Action<MuxStream> renew)
     {
         (_http, _socket, _id, _time) = (http, socket, id, time);
         var limits = new MuxLimits { MaxStreams = Math.Clamp(maxStreams, MuxLimits.LeastStreams, ushort.MaxValue) };

@@ -54,7 +54,8 @@ internal sealed class TokenProvider(JwtProvider config, JwksSource keys)
         var result = JwtValidator.Validate(text, current, _requirements, now);
         if (result.HasUnknownKeyId)
             keys.RequestRefresh();
-        if (result.Token is { } token && (config.CacheConfig?.Size ?? DefaultCacheSize) is > 0 and var size && text.Length <= MaxCachedLength)
+        var size = config.CacheConfig?.Size ?? DefaultCacheSize;
+        if (result.Token is { } token && size > 0 && text.Length <= MaxCachedLength)
         {
             if (_cache.Count >= size)
                 _cache.Clear();

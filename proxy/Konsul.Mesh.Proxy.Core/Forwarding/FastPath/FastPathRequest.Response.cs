@@ -92,7 +92,9 @@ internal sealed partial class FastPathRequest
                     }
 
                     var count = await exchange.ReadAsync(Message.GetBodyMemory(exchange.SizeHint, isChunked)).ConfigureAwait(false);
-                    Message.AdvanceBody(count, isChunked);
+
+                    // An HTTP/2 app may send data after HEAD, 204 or 304, which an HTTP/1.1 client would take for its next response.
+                    Message.AdvanceBody(framing == BodyFraming.None ? 0 : count, isChunked);
                     more = exchange.ReadAsync(Memory<byte>.Empty);
                 }
                 catch (Exception e) when (IsFailure(e) && framing == BodyFraming.Chunked && CanSendGrpcStatus(response))

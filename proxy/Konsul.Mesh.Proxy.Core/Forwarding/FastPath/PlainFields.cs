@@ -161,7 +161,8 @@ internal sealed class PlainFields
         }
 
         return end < 0 || end == host.Length
-            || (end > 0 && host[end..] is [(byte)':', .. { Length: > 0 and < 6 } port] && !port.ContainsAnyExceptInRange((byte)'0', (byte)'9'));
+            || (end > 0 && host[end..] is [(byte)':', .. { Length: > 0 and < 6 } port]
+                && !port.ContainsAnyExceptInRange((byte)'0', (byte)'9'));
     }
 
     /// <returns>-1 for anything but digits without a leading zero.</returns>

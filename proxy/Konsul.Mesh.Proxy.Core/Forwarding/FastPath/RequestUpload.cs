@@ -65,7 +65,8 @@ internal sealed class RequestUpload(
         {
             _isStopped = true;
             _finishing = _isFinished ? null : new TaskCompletionSource();
-            return new SentBody(_replay, _count, contentLength < 0 ? null : contentLength, _hasEnded, _finishing?.Task ?? Task.CompletedTask);
+            var pending = _finishing?.Task ?? Task.CompletedTask;
+            return new SentBody(_replay, _count, contentLength < 0 ? null : contentLength, _hasEnded, pending);
         }
     }
 
