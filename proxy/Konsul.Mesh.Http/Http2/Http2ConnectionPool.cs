@@ -89,8 +89,12 @@ public sealed class Http2ConnectionPool : HttpMessageHandler
     protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
         var trailers = request.GetTrailers();
+        var declaresLength = request.Content?.Headers.NonValidated.Contains("Content-Length") is true;
         var length = trailers is null ? request.Content?.Headers.ContentLength : null;
-        var outgoing = new Outgoing(request, length == 0 ? null : request.Content, length, trailers);
+
+        // Empty content may only be there to carry headers such as Content-Type.
+        var sentLength = length == 0 && !declaresLength ? null : length;
+        var outgoing = new Outgoing(request, length == 0 ? null : request.Content, sentLength, trailers);
         ((IDictionary<string, object?>)request.Options).Remove(ResumedKey, out var option);
         var resumed = option as Resumed;
         try
@@ -159,7 +163,8 @@ public sealed class Http2ConnectionPool : HttpMessageHandler
             if (resumed?.Failure is { } failure && !(failure is IOException && stream is { HasPeerEnded: true, IsClosed: true }))
             {
                 // A write fails with a wrapper; the stream knows whether the request was processed.
-                ExceptionDispatchInfo.Throw(failure.InnerException is { } cause && cause == stream.Failure ? cause : failure);
+                ExceptionDispatchInfo.Throw(
+                    failure is IOException { InnerException: { } cause } && cause == stream.Failure ? cause : failure);
             }
 
             if (resumed is not null && interim is not null)

@@ -33,7 +33,7 @@ internal sealed class ExposedPathForwarder(IHttpForwarder forwarder, AppPool app
             context.Http, AppPrefix, isHttp2 ? app.Http2(open) : app.Http11(open), isHttp2 ? config.Http2 : config.Http11, context).ConfigureAwait(false);
         if (error != ForwarderError.None)
         {
-            await UpstreamErrorReply.WriteAsync(context, error, "the app").ConfigureAwait(false);
+            await UpstreamErrorReply.WriteAsync(context, AttemptFailure.Attribute(context, error), "the app").ConfigureAwait(false);
         }
     }
 }

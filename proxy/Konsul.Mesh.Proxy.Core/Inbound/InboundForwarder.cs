@@ -72,6 +72,7 @@ internal sealed class InboundForwarder(
         {
             var next = FailedAttemptHandler.InvokerFor(context.Resumed) ?? invoker;
             var error = await forwarder.SendAsync(context.Http, AppPrefix, next, settings, context, limit).ConfigureAwait(false);
+            error = AttemptFailure.Attribute(context, error);
             if (context.Tunnel is { } tunnel)
             {
                 await Upgrade.RelayAsync(context, tunnel, options.StreamIdleTimeout, time).ConfigureAwait(false);

@@ -60,9 +60,9 @@ internal sealed class RequestDispatcher(
             return Task.CompletedTask;
         }
 
-        if (context.FastPath is { Rejection: { } reject } before)
+        // Other requests get their rejection from their forwarder, after the header edits that apply to it.
+        if (context is { Connection.Peer: not null, FastPath.Rejection: { } reject })
         {
-            context.Cluster = before.Plan?.Cluster;
             return reject(context);
         }
 

@@ -67,8 +67,9 @@ internal sealed class OutboundForwarder(
         }
     }
 
-    private Task SendAsync(RequestContext context, RequestPlan plan) => identity.Current is { } credentials
-        ? attempts.RunAsync(context, plan, credentials)
+    private Task SendAsync(RequestContext context, RequestPlan plan) =>
+        context.FastPath?.Rejection is { } reject ? reject(context)
+        : identity.Current is { } credentials ? attempts.RunAsync(context, plan, credentials)
         : LocalReply.WriteAsync(context, StatusCodes.Status503ServiceUnavailable, ResponseFlag.NI, "the proxy has no certificate yet");
 
     /// <returns>True when the request has ended.</returns>

@@ -124,6 +124,7 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, ForwarderConfi
             var settings = config.For(context.Http.Request, isHttp1, options, policy.IdleTimeout);
             var error = await forwarder.SendAsync(context.Http, PeerLink.PeerPrefix, invoker, settings, context, limit)
                 .ConfigureAwait(false);
+            error = AttemptFailure.Attribute(context, error);
             if (context.Tunnel is { } tunnel)
             {
                 var idleTimeout = policy.IdleTimeout > TimeSpan.Zero ? policy.IdleTimeout : options.StreamIdleTimeout;

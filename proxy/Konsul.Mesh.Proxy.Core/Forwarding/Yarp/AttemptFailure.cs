@@ -9,6 +9,19 @@ namespace Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 /// <summary>What a failure says about the request: whether anybody can have acted on it.</summary>
 internal static class AttemptFailure
 {
+    /// <summary>
+    /// A failing upstream cancels the pending read of the request body, and YARP blames the client for any read that fails. This returns
+    /// the upstream's error instead.
+    /// </summary>
+    public static ForwarderError Attribute(RequestContext context, ForwarderError error) =>
+        error == ForwarderError.RequestBodyClient && UpstreamErrorReply.ExceptionOf(context) is AggregateException
+        {
+            InnerExceptions:
+                [OperationCanceledException { CancellationToken.IsCancellationRequested: true }, not OperationCanceledException],
+        }
+            ? ForwarderError.Request
+            : error;
+
     public static AttemptOutcome OutcomeOf(RequestContext context, ForwarderError error, RequestTimeouts? limits)
     {
         if (context.Http.RequestAborted.IsCancellationRequested || context.Http.Response.HasStarted || limits?.IsRequestTimedOut == true)
