@@ -16,7 +16,7 @@ namespace Konsul.Mesh.Proxy.Core.Tests;
 
 /// <summary>An engine with an identity and a snapshot that grows by small steps, as a control plane would make it. With KONSUL_KMUX=false in the environment
 /// tests that do not choose have HTTP/2 between their sidecars, with KONSUL_EVENT_LOOPS=0 the thread pool carries the connections, with
-/// KONSUL_FASTEST_LANE=direct or pipeline no request takes a faster one.</summary>
+/// KONSUL_FASTEST_LANE=pipeline no request takes the fast path.</summary>
 internal sealed class Sidecar : IAsyncDisposable
 {
     private static readonly bool UsesKmux = Environment.GetEnvironmentVariable("KONSUL_KMUX") != "false";

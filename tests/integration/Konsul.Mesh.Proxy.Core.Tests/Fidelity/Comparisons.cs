@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.TestKit;
 
 namespace Konsul.Mesh.Proxy.Core.Tests.Fidelity;
@@ -68,6 +69,14 @@ public sealed partial class Comparisons : IAsyncDisposable
             await using var api = await Sidecar.ForAppAsync(_certs, "api", appPort, protocol, options);
             await using var web = await Sidecar.StartAsync(_certs, "web", options);
             var mesh = await caller.RunAsync(suite, await web.AddUpstreamAsync("api", protocol, ("a", api.InboundPort)));
+            var usesHttp10 = client == "nginx" || server == "python";
+            if (options.FastestLane == Lane.Fast && !usesHttp10
+                && suite is "requests" or "responses" or "http" or "static" or "h2" or "grpc")
+            {
+                Assert.InRange(web.RequestsIn(Lane.Pipeline), 0, web.RequestsIn(Lane.Fast));
+                Assert.InRange(api.RequestsIn(Lane.Pipeline), 0, api.RequestsIn(Lane.Fast));
+            }
+
             differences.AddRange(
                 direct.SelectMany(c => Compare(c.Value, mesh[c.Key]).Select(d => $"{c.Key}: {d} [{client} to {server}, {protocol}]")));
         }

@@ -9,17 +9,16 @@ using Konsul.Mesh.TestKit;
 namespace Konsul.Mesh.Proxy.Core.Tests.Forwarding.FastPath;
 
 /// <summary>
-/// A pair of sidecars for each lane gets the same requests: valid, odd and hostile, whole and in pieces, one and two at a time, from several
-/// clients at once. The app must see the same, so must the client, and the same must be counted. Half of the inputs go to each case.
+/// A pair of sidecars on each path, and in a long run a mixed pair, get the same requests: valid, unusual and malformed, whole, fragmented
+/// and pipelined, from several clients at once. The app, the client and the counters must see the same. Each case gets half of the inputs.
 /// </summary>
 public sealed class FastPathFuzzTests(ITestOutputHelper output)
 {
     private const int Usual = 8000;
     private const int Clients = 16;
-    private static readonly Lane[] Lanes = [Lane.Pipeline, Lane.Fast];
     private static readonly string[] Counted = ["konsul_mesh_requests", "konsul_mesh_request_body", "konsul_mesh_response_body", "konsul_proxy_authz", "konsul_proxy_ratelimit_requests"];
     private readonly CertFactory _certs = new();
-    private readonly ConcurrentDictionary<(Lane Lane, string? Client), string> _seen = new();
+    private readonly ConcurrentDictionary<(int Pair, string? Client), string> _seen = new();
 
     [Theory]
     [InlineData(false)]
@@ -28,36 +27,49 @@ public sealed class FastPathFuzzTests(ITestOutputHelper output)
     {
         var isLong = int.TryParse(Environment.GetEnvironmentVariable("KONSUL_FUZZ"), CultureInfo.InvariantCulture, out var asked);
         var (runs, seed) = isLong ? (asked / 2, Environment.TickCount) : (Usual / 2, 1);
-        await using var pipeline = await StartAsync(Lane.Pipeline, hasRules);
-        await using var fast = await StartAsync(Lane.Fast, hasRules);
-        LanePair[] pairs = [pipeline, fast];
+        (Lane Source, Lane Destination)[] lanes =
+            [(Lane.Pipeline, Lane.Pipeline), (Lane.Fast, Lane.Fast), hasRules ? (Lane.Fast, Lane.Pipeline) : (Lane.Pipeline, Lane.Fast)];
+        await using var pipeline = await StartAsync(0, lanes[0], hasRules);
+        await using var fast = await StartAsync(1, lanes[1], hasRules);
+        await using var mixed = isLong ? await StartAsync(2, lanes[2], hasRules) : null;
+        LanePair[] pairs = mixed is null ? [pipeline, fast] : [pipeline, fast, mixed];
+        output.WriteLine($"seed {seed}; pairs {string.Join(", ", lanes)}");
 
         await Parallel.ForAsync(
-            0, Clients, new ParallelOptions { MaxDegreeOfParallelism = Clients }, (client, stop) => CompareAsync(pairs, client, new Random(seed + client), runs / Clients, stop));
+            0, Clients, new ParallelOptions { MaxDegreeOfParallelism = Clients },
+            (client, stop) => CompareAsync(pairs, client, new Random(seed + client), runs / Clients, hasRules, stop));
 
         Assert.All(hasRules ? Counted : [], name => Assert.NotEmpty(pipeline.Api.MetricLines(name)));
-        foreach (var (lane, pair) in Lanes.Zip(pairs))
+        foreach (var (lane, pair) in lanes.Zip(pairs))
         {
             output.WriteLine($"{lane}: {string.Join(", ", Enum.GetValues<Lane>().Select(l => $"{l} {pair.Web.RequestsIn(l)} + {pair.Api.RequestsIn(l)}"))}");
-            Assert.All([pair.Web, pair.Api], s => Assert.True(s.RequestsIn(lane) > runs / 20, $"Hardly any took the lane {lane}."));
+            Assert.True(
+                pair.Web.RequestsIn(lane.Source) > runs / 4 && pair.Api.RequestsIn(lane.Destination) > runs / 4, $"Few took {lane}.");
             await Eventually.HoldsAsync("the same is counted", () => Task.FromResult(CountsOf(pair) == CountsOf(pipeline) ? null : $"{CountsOf(pair)}\n\n{CountsOf(pipeline)}"));
         }
     }
 
     private static string CountsOf(LanePair pair) => string.Join('\n', new[] { pair.Web, pair.Api }.SelectMany(s => Counted.SelectMany(s.MetricLines)));
 
-    private async Task<LanePair> StartAsync(Lane lane, bool hasRules)
+    private async Task<LanePair> StartAsync(int index, (Lane Source, Lane Destination) lanes, bool hasRules)
     {
-        var pair = await LanePair.StartAsync(_certs, LanePair.Options(lane), (request, sidecar) =>
+        var options = LanePair.Options(lanes.Source);
+        var pair = await LanePair.StartAsync(_certs, options, destination: lanes.Destination, answer: (request, sidecar) =>
         {
-            _seen.AddOrUpdate((lane, request["x-client"]), _ => $"{request}", (_, before) => $"{before}\n{request}");
+            _seen.AddOrUpdate((index, request["x-client"]), _ => $"{request}", (_, before) => $"{before}\n{request}");
             return GeneratedRequest.AnswerTo(request) is { Length: > 0 } answer ? sidecar.WriteAsync(answer) : throw new EndOfStreamException();
         });
         if (hasRules)
         {
+            var edits = PolicyComparisonTests.Edits(add: "accept", set: "x-request-id", remove: "set-cookie");
             await pair.RouteAsync(
                 new RouteRule { Match = new() { QueryParam = [new() { Name = "y", Exact = " " }], Methods = ["PUT"] }, Response = new() { StatusCode = 418 } },
                 new RouteRule { Match = new() { PathPrefix = "/a/", Header = [new() { Name = "accept", Exact = "*/*,*/*" }] }, PrefixRewrite = "/c/", Shares = [LanePair.All] },
+                new RouteRule
+                {
+                    Match = new() { PathPrefix = "/a" },
+                    Shares = [LanePair.All with { RequestHeaders = edits, ResponseHeaders = edits }],
+                },
                 new RouteRule { Shares = [LanePair.All with { RequestTimeout = TimeSpan.FromHours(1) }] });
             await pair.DenyAsync(new() { PathPrefix = "/a/c", Methods = ["POST"] }, new() { Header = [new() { Name = "origin", Present = true }] });
             await pair.LimitAsync(
@@ -76,12 +88,13 @@ public sealed class FastPathFuzzTests(ITestOutputHelper output)
         return pair;
     }
 
-    private async ValueTask CompareAsync(LanePair[] pairs, int client, Random chance, int runs, CancellationToken stop)
+    private async ValueTask CompareAsync(LanePair[] pairs, int client, Random chance, int runs, bool hasRules, CancellationToken stop)
     {
         var connections = new MessageStream?[pairs.Length];
         for (var i = 0; i < runs && !stop.IsCancellationRequested; i++)
         {
-            var requests = Enumerable.Range(0, chance.Next(20) == 0 ? 2 : 1).Select(_ => GeneratedRequest.Next(chance, client)).ToList();
+            var requests = Enumerable.Range(0, chance.Next(20) == 0 ? 2 : 1)
+                .Select(_ => GeneratedRequest.Next(chance, client, hasAsciiTarget: hasRules)).ToList();
             var bytes = string.Concat(requests.Select(r => r.Bytes));
             var cut = chance.Next(10) == 0 ? chance.Next(bytes.Length) : 0;
 
@@ -89,7 +102,7 @@ public sealed class FastPathFuzzTests(ITestOutputHelper output)
 
             if (results.Distinct().Count() > 1)
             {
-                Assert.Fail($"{bytes}\n\n{string.Join("\n\n", Lanes.Zip(results, (lane, result) => $"{lane}:\n{result}"))}");
+                Assert.Fail($"{bytes}\n\n{string.Join("\n\n", results.Select((result, pair) => $"pair {pair}:\n{result}"))}");
             }
         }
 
@@ -109,6 +122,12 @@ public sealed class FastPathFuzzTests(ITestOutputHelper output)
             foreach (var request in requests)
             {
                 var answer = await connection.ReadAsync(request.Method == "HEAD");
+                if (answer?.Status == 103)
+                {
+                    result.AppendLine(answer.ToString());
+                    answer = await connection.ReadAsync(request.Method == "HEAD");
+                }
+
                 result.AppendLine(answer?.ToString() ?? "closed");
                 if (answer is null || answer["connection"] == "close")
                 {
@@ -118,7 +137,7 @@ public sealed class FastPathFuzzTests(ITestOutputHelper output)
                 }
             }
 
-            _seen.TryRemove((Lanes[pair], $"{client}"), out var seen);
+            _seen.TryRemove((pair, $"{client}"), out var seen);
             return result.Append(seen).ToString();
         }
     }

@@ -40,6 +40,35 @@ public sealed class FastPathTests
         Assert.Equal(request.StartsWith("PROPFIND", StringComparison.Ordinal) ? 1 : 2, pair.Web.RequestsIn(Lane.Fast));
     }
 
+    [Fact]
+    public async Task Fallback_IsCountedOnceByItsReason()
+    {
+        await using var pair = await StartAsync(_certs, Options(Lane.Fast), (request, sidecar) => sidecar.WriteAsync(request["a"] switch
+        {
+            "response" => Ok.Replace("Date: x", "Date: \u00e4"),
+            "retry" => "HTTP/1.1 409 Conflict\r\nContent-Length: 0\r\n\r\n",
+            _ => Ok,
+        }));
+        await pair.RouteAsync(
+            new RouteRule { Match = new() { PathExact = "/route" }, Response = new() { StatusCode = 418 } },
+            new RouteRule { Shares = [All], Retry = new RetryPolicy { NumRetries = 1, OnStatusCodes = [409] } });
+        (string Reason, string Start)[] cases =
+        [
+            ("request_headers", "GET / HTTP/1.1\r\nX-Odd: \u00e4"), ("request_line", "PURGE / HTTP/1.1"), ("response", "GET / HTTP/1.1"),
+            ("retry", "GET / HTTP/1.1"), ("route", "GET /route HTTP/1.1"),
+        ];
+
+        foreach (var (reason, start) in cases)
+        {
+            using var client = await pair.ConnectAsync();
+            await client.AskAsync($"{start}\r\nHost: x\r\nA: {reason}\r\n\r\n");
+        }
+
+        Assert.Equal(
+            cases.Select(c => $"konsul_proxy_fast_path_fallbacks_total{{reason=\"{c.Reason}\"}} 1"),
+            pair.Web.MetricLines("konsul_proxy_fast_path_fallbacks_total").Where(l => !l.EndsWith(" 0", StringComparison.Ordinal)));
+    }
+
     [Theory]
     [InlineData(414, 600, 0)]
     [InlineData(431, 1, 40)]

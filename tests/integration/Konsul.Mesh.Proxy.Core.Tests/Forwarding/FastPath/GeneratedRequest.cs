@@ -25,6 +25,8 @@ internal sealed record GeneratedRequest(string Method, string Bytes)
         "HTTP/1.1 201 Created\r\nconnection: Close\r\nContent-Length: 2\r\n\r\nok",
         "HTTP/1.1 200 \r\nContent-Length: 2\r\n\r\nok",
         "HTTP/1.1 500 Oh\r\nContent-Length: 2\r\n\r\nno",
+        "HTTP/1.1 503 Busy\r\nRetry-After: 1\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nno\r\n0\r\n\r\n",
+        $"{Chunked}Trailer: X-Sum\r\n\r\n0\r\nX-Sum:  1 \r\nX-Other: 2\r\nContent-Length: 1\r\n\r\n",
         "HTTP/1.1 103 Early Hints\r\nLink: a\r\n\r\nHTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n",
         $"{Chunked}\r\n0\r\n\r\n",
         $"{Chunked}\r\n01\r\na\r\nA;x=y\r\n0\r\n\r\n56789\r\n0\r\nX-Unannounced: 1\r\n\r\n",
@@ -38,23 +40,32 @@ internal sealed record GeneratedRequest(string Method, string Bytes)
 
     private static readonly string[] Targets =
     [
-        "/", "/a/b.html", "/a?x=1&y=%20", "/a;b=1/c", "/~u/$&'()*+,=:@", "//a", "/a//b", "/a/./b", "/a/../b", "/..", "/.well-known/x", "/%41", "/%2e%2e/b", "/a%2fb", "/a%zz",
-        "/a\\b", "/a#b", "/a?b#c", "/a?\"<>", "/a|b", "/{a}", "*", "a", "", "http://other/p", "http://h", "/a?b=//../", "/\u00e4", "/a?\u00e4",
+        "/", "/a/b.html", "/a?x=1&y=%20", "/a;b=1/c", "/~u/$&'()*+,=:@", "/a/b%40c", "/%c3%A4%25", "/a/%2E/%63?%2E", "/a%00", "//a",
+        "/a//b", "/a/./b", "/a/../b", "/..", "/.well-known/x", "/%41", "/%2e%2e/b", "/a%2fb", "/a%zz", "/a\\b", "/a#b", "/a?b#c", "/a?\"<>",
+        "/a|b", "/{a}", "*", "a", "", "http://other/p", "http://h", "/a?b=//../", "/\u00e4", "/a?\u00e4",
     ];
 
     private static readonly string[] Fields =
     [
-        "Accept: */*", "accept:b", "X-Empty: ", "X-None:", "X-Pad:   a  ", "X-Tab:\ta", "Cookie: a=1", "Cookie: b=2", "Connection: keep-alive", "Connection: Keep-Alive, x-hop",
-        "Connection: close", "X-Hop: 1", "Keep-Alive: 5", "TE: trailers", "Trailer: a", "x_under: 1", "X-Forwarded-Client-Cert: By=liar", "x_forwarded_client_cert: By=liar",
-        "Content-Length: 0", "Content-Length: 0 ", "Content-Length: +0", "Content-Type: a/b", "X-Content-Length: 5", "Upgrade-Insecure-Requests: 1", "Host: y", "Host:",
-        " folded", "NoColon", ": noname", "X y: 1", "X-Ctl: \u0001", "X-Own: \u00e4", "Range: bytes=0-1", "Proxy-Authorization: a", "X-Forwarded-For: 1.2.3.4", "Alt-Svc: a",
-        "User-Agent: curl/8.0 (x; y)", "If-None-Match: \"a\"", "Origin: null", "Expect: x", "Sec-Fetch-Mode: cors", "X-Cr: a\rb", "X-Lf: a\nb: c", "Transfer-Encoding: x", "connection: CLOSE",
-        "traceparent: 00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01", "tracestate: a=1", "X-Request-Id: 1", $"X-Long: {new string('l', 5000)}",
+        "Accept: */*", "accept:b", "X-Empty: ", "X-None:", "X-Pad:   a  ", "X-Tab:\ta", "Cookie: a=1", "Cookie: b=2",
+        "Connection: keep-alive", "Connection: Keep-Alive, x-hop", "Connection: close", "X-Hop: 1", "Keep-Alive: 5", "TE: trailers",
+        "Trailer: a", "x_under: 1", "X-Forwarded-Client-Cert: By=liar", "x_forwarded_client_cert: By=liar", "Content-Length: 0",
+        "Content-Length: 0 ", "Content-Length: +0", "Content-Type: a/b", "X-Content-Length: 5", "Upgrade-Insecure-Requests: 1", "Host: y",
+        "Host:", " folded", "NoColon", ": noname", "X y: 1", "X-Ctl: \u0001", "X-Own: \u00e4", "Range: bytes=0-1", "Proxy-Authorization: a",
+        "X-Forwarded-For: 1.2.3.4", "Alt-Svc: a", "User-Agent: curl/8.0 (x; y)", "If-None-Match: \"a\"", "Origin: null", "Expect: x",
+        "Sec-Fetch-Mode: cors", "X-Cr: a\rb", "X-Lf: a\nb: c", "Transfer-Encoding: x", "connection: CLOSE",
+        "Connection: Upgrade, HTTP2-Settings\r\nUpgrade: h2c\r\nHTTP2-Settings: AAMAAABk", "Upgrade: h2c", "HTTP2-Settings: a", "ALPN: h2",
+        "Connection: Upgrade, HTTP2-Settings", "Sec-Fetch-Mode: navigate", "TE: trailers, gzip", "Trailer: X-Sum",
+        "Authorization: Bearer a", "traceparent: 00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01", "tracestate: a=1",
+        "X-Request-Id: 1", $"X-Long: {new string('l', 5000)}",
     ];
 
     private static readonly string[] Hosts = ["Host: x", "Host: x", "host: api.x:80", "Host: [::1]:80", "Host: a b", "Host: x:99999999", "Host: x/", "Host: \u00e4", "Host: u@x", ""];
     private static readonly string[] Methods = ["GET", "GET", "GET", "GET", "HEAD", "DELETE", "OPTIONS", "POST", "POST", "PUT", "PATCH", "get", "G\u00c4T"];
     private static readonly string[] Lengths = ["Content-Length: #", "content-length: #", "Content-Length: # ", "Content-Length: 0#", "Content-Length: #\r\nContent-Length: #"];
+    private static readonly string[] Codings = ["Transfer-Encoding: chunked", "transfer-encoding: Chunked", "Transfer-Encoding:chunked"];
+    private static readonly string[] Extensions = [";a", ";a=b", ";a=\"b c\""];
+    private static readonly string[] Trailers = ["X-Sum: 1\r\n", "x-sum: 1\r\nX-Other: 2\r\nX-Sum:3\r\n", "Cookie: a=2\r\n"];
     private static readonly string[] Bodies = ["abc", "abc", "abc", "", LanePair.Get, new string('b', 6000)];
     private static readonly string[] OfBody = ["Content-Type: text/plain; charset=\"x\"", "Content-Type: a/b", "Content-Encoding: gzip", "content-language: de"];
     private static readonly string[] WithBody = ["POST", "PUT", "PATCH"];
@@ -69,17 +80,32 @@ internal sealed record GeneratedRequest(string Method, string Bytes)
     }
 
     /// <summary>Each part is odd by itself, so that most odd requests are one step away from a plain one.</summary>
-    public static GeneratedRequest Next(Random chance, int client)
+    /// <param name="chance">Seeded.</param>
+    /// <param name="client">Named in the request.</param>
+    /// <param name="hasAsciiTarget">
+    /// For a destination that rejects requests. After it has left a chunked body unread, Kestrel refuses a non-ASCII target in the next
+    /// request on that kmux stream, which may be any client's.
+    /// </param>
+    public static GeneratedRequest Next(Random chance, int client, bool hasAsciiTarget)
     {
         var method = IsOdd() ? Pick(Methods) : chance.Next(3) == 0 ? Pick(WithBody) : "GET";
-        List<string> lines = [$"{method} {(IsOdd() ? Pick(Targets) : Targets[chance.Next(5)])} HTTP/1.1", IsOdd() ? Pick(Hosts) : Hosts[0]];
+        var target = IsOdd() ? Pick(hasAsciiTarget ? Targets[..^2] : Targets) : Targets[chance.Next(8)];
+        List<string> lines = [$"{method} {target} HTTP/1.1", IsOdd() ? Pick(Hosts) : Hosts[0]];
         lines.AddRange(Enumerable.Range(0, chance.Next(4)).Select(_ => chance.Next(3) == 0 ? Pick(Fields) : Fields[0]));
 
         // None at all only where it is asked for once. Retries for one client only: their budget is shared, and who gets it a matter of time.
         var answers = method is "POST" or "PATCH" ? Answers.Length : Answers.Length - (client == 0 && chance.Next(20) == 0 ? 1 : 4);
         lines.Add($"X-Answer: {chance.Next(answers)}\r\nX-Client: {client}");
-        var body = WithBody.Contains(method) ? Pick(Bodies) : null;
-        if (body is not null)
+        var hasBody = WithBody.Contains(method) ? !IsOdd() : method is "DELETE" or "OPTIONS" && IsOdd();
+        var body = hasBody ? Pick(Bodies) : null;
+        if (body is not null && chance.Next(3) == 0)
+        {
+            lines.AddRange([IsOdd() ? Pick(Codings) : Codings[0], IsOdd() ? "Trailer: X-Sum, Cookie" : "", Pick(OfBody)]);
+            var chunks = body.Chunk(1 + chance.Next(body.Length + 1) + (body.Length / 8))
+                .Select(data => $"{(IsOdd() ? "0" : "")}{data.Length:X}{(IsOdd() ? Pick(Extensions) : "")}\r\n{new string(data)}\r\n");
+            body = $"{string.Concat(chunks)}0\r\n{(chance.Next(3) == 0 ? Pick(Trailers) : "")}\r\n";
+        }
+        else if (body is not null)
         {
             lines.Add((IsOdd() ? Pick(Lengths) : Lengths[0]).Replace("#", $"{body.Length}", StringComparison.Ordinal));
             lines.Add(Pick(OfBody));

@@ -27,7 +27,10 @@ internal sealed record LanePair(RawApp App, Sidecar Api, Sidecar Web, int Port) 
     /// <param name="options">Of both.</param>
     /// <param name="answer">For all later requests.</param>
     /// <param name="time">The clock of the calling sidecar.</param>
-    public static async Task<LanePair> StartAsync(CertFactory certs, ProxyEngineOptions options, Func<Message, MessageStream, Task> answer, TimeProvider? time = null)
+    /// <param name="destination">The fastest lane of the called sidecar, if it differs.</param>
+    public static async Task<LanePair> StartAsync(
+        CertFactory certs, ProxyEngineOptions options, Func<Message, MessageStream, Task> answer, TimeProvider? time = null,
+        Lane? destination = null)
     {
         var app = RawApp.Start(async c =>
         {
@@ -37,7 +40,8 @@ internal sealed record LanePair(RawApp App, Sidecar Api, Sidecar Web, int Port) 
                 await (request["host"] == "first" ? sidecar.WriteAsync(Ok) : answer(request, sidecar));
             }
         });
-        var api = await Sidecar.ForAppAsync(certs, "api", app.Port, ServiceProtocol.Http, options);
+        var ofApi = options with { FastestLane = destination ?? options.FastestLane };
+        var api = await Sidecar.ForAppAsync(certs, "api", app.Port, ServiceProtocol.Http, ofApi);
         var web = await Sidecar.ForAppAsync(certs, "web", app.Port, ServiceProtocol.Http, options, time);
         var pair = new LanePair(app, api, web, await web.AddUpstreamAsync("api", ServiceProtocol.Http, ("a", api.InboundPort)));
         using var client = await pair.ConnectAsync();

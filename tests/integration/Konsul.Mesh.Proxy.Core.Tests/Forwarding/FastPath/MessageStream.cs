@@ -7,9 +7,9 @@ using Konsul.Mesh.TestKit;
 namespace Konsul.Mesh.Proxy.Core.Tests.Forwarding.FastPath;
 
 /// <summary>One end of an HTTP/1.1 connection: writes the bytes that it is told to, and reads whole messages.</summary>
-internal sealed class MessageStream(NetworkStream stream) : IDisposable
+internal sealed class MessageStream(Stream stream) : IDisposable
 {
-    private readonly byte[] _buffer = new byte[4096];
+    private readonly byte[] _buffer = new byte[16 * 1024];
     private string _unread = "";
 
     public static async Task<MessageStream> ConnectAsync(int port)
@@ -45,13 +45,51 @@ internal sealed class MessageStream(NetworkStream stream) : IDisposable
         try
         {
             var message = new Message(await UntilAsync("\r\n\r\n"), "");
-            return isHead || message.Status is 100 or 204 or 304 ? message
-                : message with { Body = message["transfer-encoding"] is null ? await TakeAsync(int.Parse(message["content-length"] ?? "0")) : await ChunksAsync() };
+            if (isHead)
+            {
+                return message;
+            }
+
+            var body = new StringBuilder();
+            var trailers = await ReadBodyAsync(message, data => body.Append(data));
+            return message with { Body = string.Join(" | ", [body.ToString(), .. trailers]) };
         }
         catch (IOException)
         {
             return null;
         }
+    }
+
+    /// <summary>Reports the body's data as it arrives, without its framing.</summary>
+    /// <returns>The trailers.</returns>
+    /// <exception cref="IOException">The connection ended.</exception>
+    public async Task<List<string>> ReadBodyAsync(Message head, Action<string> received)
+    {
+        List<string> trailers = [];
+        if (head.Status is (>= 100 and < 200) or 204 or 304)
+        {
+            return trailers;
+        }
+
+        if (head["transfer-encoding"] is null)
+        {
+            await CopyAsync(int.Parse(head["content-length"] ?? "0"), received);
+            return trailers;
+        }
+
+        while (int.Parse(await UntilAsync("\r\n"), NumberStyles.AllowHexSpecifier) is not 0 and var size)
+        {
+            await CopyAsync(size, received);
+            Assert.Equal("\r\n", await TakeAsync(2));
+        }
+
+        while (await UntilAsync("\r\n") is { Length: > 0 } trailer)
+        {
+            var colon = trailer.IndexOf(':');
+            trailers.Add(trailer[..colon].ToLowerInvariant() + trailer[colon..]);
+        }
+
+        return trailers;
     }
 
     /// <returns>What came before it.</returns>
@@ -67,26 +105,18 @@ internal sealed class MessageStream(NetworkStream stream) : IDisposable
         return (await TakeAsync(at + end.Length))[..at];
     }
 
-    public void EndSending() => stream.Socket.Shutdown(SocketShutdown.Send);
+    public void EndSending() => ((NetworkStream)stream).Socket.Shutdown(SocketShutdown.Send);
 
     public void Dispose() => stream.Dispose();
 
-    /// <summary>Data and trailers. Where a chunk ends is a matter of time.</summary>
-    private async ValueTask<string> ChunksAsync()
+    private async ValueTask CopyAsync(int count, Action<string> received)
     {
-        var body = new StringBuilder();
-        while (int.Parse(await UntilAsync("\r\n"), NumberStyles.AllowHexSpecifier) is > 0 and var size)
+        while (count > 0)
         {
-            body.Append(await TakeAsync(size));
-            Assert.Equal("\r\n", await TakeAsync(2));
+            var data = await TakeAsync(Math.Clamp(_unread.Length, 1, count));
+            count -= data.Length;
+            received(data);
         }
-
-        while (await UntilAsync("\r\n") is { Length: > 0 } trailer)
-        {
-            body.Append(" | ").Append(trailer);
-        }
-
-        return body.ToString();
     }
 
     private async ValueTask<string> TakeAsync(int count)

@@ -1,0 +1,67 @@
+using Konsul.Mesh.Proxy.Core.Configuration;
+using Konsul.Mesh.Proxy.Core.Tests.Forwarding.FastPath.Harness;
+using Konsul.Mesh.TestKit;
+
+namespace Konsul.Mesh.Proxy.Core.Tests.Forwarding.FastPath;
+
+/// <summary>YARP times idle requests with the system clock, so these outcomes are asserted instead of compared.</summary>
+public sealed class FastPathIdleTimeoutTests
+{
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
+    private readonly CertFactory _certs = new();
+
+    public static MatrixTheoryData<int, bool> Sides => new([1, 2], [true, false]);
+
+    [Theory]
+    [MemberData(nameof(Sides))]
+    public async Task SilentApp_OrStalledUpload_Gets504(int version, bool inSource)
+    {
+        await using var run = await StartAsync(version);
+        foreach (var isUpload in new[] { false, true })
+        {
+            var client = await (isUpload ? run.BeginAsync("POST /", "a") : run.SendAsync("POST /"));
+            var app = await run.AcceptAsync(client);
+
+            for (var i = 0; i < 20 && client.Head is null; i++)
+            {
+                await run.PassAsync(Timeout / 6, inSource ? run.WebTime : run.ApiTime);
+            }
+
+            var response = await client.HeadAsync();
+            Assert.Equal((504, "UT"), (response.Status, response["x-konsul-response-flags"]));
+            await app.FailureAsync();
+        }
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public async Task SlowUploadAndDownload_OutlastTheTimeout(int version)
+    {
+        await using var run = await StartAsync(version);
+        var client = await run.BeginAsync("POST /");
+        var app = await run.AcceptAsync(client);
+
+        await TrickleAsync(client, app);
+        app.Begin("200 OK");
+        await TrickleAsync(app, client);
+
+        Assert.Empty(run.UnexpectedFallbacks());
+
+        async Task TrickleAsync(Exchange from, Exchange to)
+        {
+            for (var i = 1; i <= 8; i++)
+            {
+                from.Write("a");
+                await to.ReceiveAsync(new string('a', i));
+                await run.PassAsync(Timeout / 6, run.WebTime, run.ApiTime);
+            }
+
+            from.End();
+            await to.CompleteAsync(new string('a', 8));
+        }
+    }
+
+    private Task<LaneRun> StartAsync(int version) =>
+        LaneRun.StartAsync(_certs, new(version, version) { Options = o => o with { RequestIdleTimeout = Timeout } }, Lane.Fast, Lane.Fast);
+}

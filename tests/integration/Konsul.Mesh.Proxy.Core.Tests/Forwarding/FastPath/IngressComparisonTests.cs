@@ -1,0 +1,129 @@
+using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.ConfigEntries.Parts;
+using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Proxy.Core.Tests.Forwarding.FastPath.Harness;
+using static Konsul.Mesh.Proxy.Core.Tests.Forwarding.FastPath.Harness.LaneRun;
+using static Konsul.Mesh.Proxy.Core.Tests.Forwarding.FastPath.PolicyComparisonTests;
+
+namespace Konsul.Mesh.Proxy.Core.Tests.Forwarding.FastPath;
+
+/// <summary>HTTP/1.1 through an ingress gateway stays on the fast path and is treated as on the general path.</summary>
+public sealed class IngressComparisonTests
+{
+    private const string Forged =
+        "x-forwarded-for: 192.0.2.1, 192.0.2.2 | X-Forwarded-For: 192.0.2.3 | x_forwarded_for: 192.0.2.4 | x-forwarded-proto: ftp | "
+        + "forwarded: for=a | x-real-ip: 192.0.2.5 | x_real_ip: 192.0.2.6 | x-forwarded-host: a | x-forwarded-port: 1";
+
+    private static readonly IngressHost Api = new("api.example.com", LanePair.Cluster);
+
+    [Theory]
+    [InlineData(false, 0)]
+    [InlineData(true, 0)]
+    [InlineData(true, 2)]
+    public Task HostRoutingAndHeaders(bool usesTls, int trustedHops) =>
+        LaneComparison.RunAsync(new() { Options = o => o with { TrustedHops = trustedHops } }, async run =>
+        {
+            var edits = Edits(add: "x-edit", set: "x-forwarded-port", remove: "x-secret");
+            await OpenAsync(run, usesTls, [Api with { RequestHeaders = edits, ResponseHeaders = edits }]);
+            await run.Pair.RouteAsync(
+                new RouteRule
+                {
+                    Match = new()
+                    {
+                        Header = [new() { Name = "x-forwarded-proto", Exact = "https" }, new() { Name = "x-edit", Exact = "added" }],
+                    },
+                    Shares = [LanePair.All with { RequestHeaders = Edits(add: "x-route"), ResponseHeaders = Edits(set: "x-edit") }],
+                },
+                new RouteRule { Shares = [LanePair.All] });
+
+            var (_, app) = await run.ForwardAsync($"GET /a%40b | host: API.example.com:443 | x-secret: 1 | {Forged}");
+            await run.ForwardAsync("GET / | host: api.example.com | x-forwarded-for: 192.0.2.1", response: "500 Oops | x-secret: 1");
+            await run.ForwardAsync("POST / | host: api.example.com | x-edit: 1", Body(100_000), responseBody: Body(100_000));
+            await run.StatusAsync("GET / | host: api.example.com.");
+
+            Assert.Equal(trustedHops == 0 ? "127.0.0.1" : "192.0.2.2, 192.0.2.3, 127.0.0.1", app.Head!["x-forwarded-for"]);
+            Assert.Equal(404, await run.StatusAsync("GET / | host: other.example.com"));
+            run.AllowFallback();
+            await run.ForwardAsync("GET / | host: api.example.com | x-forwarded-client-cert: URI=forged");
+        });
+
+    [Fact]
+    public Task Host_ThatTheServerNameDoesNotCover_Gets421() => LaneComparison.RunAsync(new(), async run =>
+    {
+        // Hosts of one cluster share a service, so the second needs a cluster of its own.
+        await run.Pair.Web.AddUpstreamAsync("shop", ServiceProtocol.Http);
+        await OpenAsync(run, usesTls: true, [Api, Api with { Host = "*.api.example.com" }, new("shop.example.com", "shop.default.dc1")]);
+
+        Assert.Equal(200, await run.StatusAsync("GET / | host: api.example.com"));
+        Assert.Equal(421, await run.StatusAsync("GET / | host: shop.example.com"));
+        Assert.Equal(200, await run.StatusAsync("GET / | host: eu.api.example.com"));
+    });
+
+    /// <summary>The general path takes the request over after the gateway's policy has been applied to it.</summary>
+    [Fact]
+    public Task Retry_AppliesThePolicyOnce()
+    {
+        var (token, keys) = (Token(Issuer), KeysOf(Issuer));
+        var setup = new LaneSetup { UsesRealTime = true, AllowsFallbacks = true, Options = o => o with { TrustedHops = 1 } };
+        return LaneComparison.RunAsync(setup, async run =>
+        {
+            var edits = Edits(add: "x-edit");
+            await OpenAsync(
+                run, usesTls: true, [Api with { RequestHeaders = edits, ResponseHeaders = edits, Permission = Permission() }], keys);
+            await run.Pair.RouteAsync(
+                new RouteRule { Shares = [LanePair.All], Retry = new RetryPolicy { NumRetries = 1, OnStatusCodes = [503] } });
+            await LimitAsync(run, 2);
+            var request = $"PUT / | host: api.example.com | authorization: Bearer {token} | x-forwarded-for: 192.0.2.1 | content-length: #";
+            foreach (var responses in new[] { ["503 Down", "200 OK"], new[] { "200 OK | x-odd: \u00e4" } })
+            {
+                var client = await run.SendAsync(request, "hello");
+                foreach (var response in responses)
+                {
+                    var app = await run.AcceptAsync(client);
+                    await app.CompleteAsync("hello");
+                    app.Send(response, "ok");
+                }
+
+                await client.CompleteAsync("ok");
+            }
+
+            Assert.Equal(429, await run.StatusAsync(request, "hello"));
+        });
+    }
+
+    [Fact]
+    public Task TokensAndRateLimits()
+    {
+        var (good, poor, keys) = (Token(Issuer), Token(Issuer, role: "user"), KeysOf(Issuer));
+        return LaneComparison.RunAsync(new() { Options = o => o with { TrustedHops = 1 } }, async run =>
+        {
+            await OpenAsync(run, usesTls: false, [Api with { Permission = Permission(), ResponseHeaders = Edits(add: "x-edit") }], keys);
+            await LimitAsync(run, 2);
+
+            foreach (var (token, caller, status) in
+                new[] { ("", 1, 401), (poor, 1, 403), (good, 1, 200), (good, 1, 200), (good, 1, 429), (good, 2, 200) })
+            {
+                var fields = $"authorization: Bearer {token}".Trim() + $" | x_claims: forged | x-forwarded-for: 192.0.2.{caller}";
+                Assert.Equal(status, await run.StatusAsync($"GET / | host: api.example.com | {fields}"));
+            }
+        });
+    }
+
+    private static Task LimitAsync(LaneRun run, int perClient)
+    {
+        var rule = new RateLimitRule { Name = "ip", Limit = perClient, Window = TimeSpan.FromDays(1), Mode = "local", Key = ["client-ip"] };
+        return run.Pair.Web.MustApplyAsync(
+            s => s with { RateLimits = s.RateLimits.SetItem("web", new RateLimitPolicy { Limits = [rule] }) });
+    }
+
+    /// <summary>Makes the source an ingress gateway, and the client connect to it.</summary>
+    private static async Task OpenAsync(LaneRun run, bool usesTls, IngressHost[] hosts, JsonWebKeySetConfig? keys = null)
+    {
+        var port = new IngressPort(0, ServiceProtocol.Http, usesTls ? new GatewayTls { Enabled = true } : null, [.. hosts]);
+        await run.Pair.Web.MustApplyAsync(s => s with
+        {
+            Gateway = new() { Address = "127.0.0.1", Ingress = [port], TokenProviders = keys is null ? [] : [Provider(keys)] },
+        });
+        run.Reconnect(run.Pair.Web.Port("ingress:0"), usesTls ? Api.Host : null);
+    }
+}
