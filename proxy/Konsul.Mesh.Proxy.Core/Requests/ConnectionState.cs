@@ -18,6 +18,7 @@ internal sealed class ConnectionState
     private readonly Action _abort;
     private volatile IntentionDecision? _decision;
     private volatile ResolvedApp? _app;
+    private TokenBucket? _cancellations;
 
     /// <param name="listener">Where it was accepted.</param>
     /// <param name="remote">The client's address.</param>
@@ -25,7 +26,6 @@ internal sealed class ConnectionState
     /// <param name="abort">Cuts the connection.</param>
     public ConnectionState(ListenerState listener, EndPoint? remote, bool isHttp, Action abort)
     {
-        Cancellations = listener.CreateCancellationLimit();
         Listener = listener;
         Remote = remote;
         IsHttp = isHttp;
@@ -89,7 +89,8 @@ internal sealed class ConnectionState
     /// Tells a client that gives up requests as fast as it makes them from one that merely changes its mind: each request that is given up must be made good by
     /// one that is not, or by time. Shared by the streams of a connection.
     /// </summary>
-    public TokenBucket Cancellations { get; }
+    public TokenBucket Cancellations =>
+        _cancellations ?? Interlocked.CompareExchange(ref _cancellations, Listener.CreateCancellationLimit(), null) ?? _cancellations;
 
     public void Abort() => _abort();
 
@@ -98,7 +99,7 @@ internal sealed class ConnectionState
     {
         if (!isCanceled)
         {
-            Cancellations.Refund();
+            _cancellations?.Refund();
         }
         else if (!Cancellations.TryTake())
         {

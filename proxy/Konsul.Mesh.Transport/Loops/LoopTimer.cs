@@ -6,8 +6,8 @@ internal sealed class LoopTimer(LoopTime? time, TimerCallback callback, object? 
     /// <summary>Timestamp.</summary>
     public long Due { get; set; } = TimerQueue.Never;
 
-    /// <summary>Where its entry is in the queue, which may come up before it is due.</summary>
-    public long Entry { get; set; } = TimerQueue.Never;
+    /// <summary>Its place in the queue while it is set.</summary>
+    public int Index { get; set; }
 
     /// <summary>Timestamps from one time to the next; 0 for once.</summary>
     public long Period { get; set; }

@@ -3,86 +3,81 @@ using System.Diagnostics.CodeAnalysis;
 namespace Konsul.Mesh.Transport.Loops;
 
 /// <summary>
-/// Which timer is next. Pure. Most timers are put off again and again, or ended, and never fire: one that is put off keeps its entry until that comes up,
-/// and entries of ended ones are thrown out when they are the most.
+/// Which timer is next: a binary heap whose timers know their index. Most timers never fire, and one that ends leaves at once, so that it
+/// does not keep its connection from being collected.
 /// </summary>
 internal sealed class TimerQueue
 {
     public const long Never = long.MaxValue;
-    private const int FewEnough = 64;
-    private readonly PriorityQueue<LoopTimer, long> _entries = new();
-    private int _ended;
+    private readonly List<LoopTimer> _heap = [];
 
-    public int Entries => _entries.Count;
+    public int Entries => _heap.Count;
 
     /// <param name="timer">Any, also one that is set already.</param>
     /// <param name="due">Timestamp, or <see cref="Never"/>.</param>
     public void Set(LoopTimer timer, long due)
     {
+        var wasSet = timer.Due != Never;
         timer.Due = due;
-        if (due < timer.Entry)
+        if (due != Never)
         {
-            Add(timer);
+            if (!wasSet)
+            {
+                timer.Index = _heap.Count;
+                _heap.Add(timer);
+            }
+
+            Sift(timer, timer.Index);
         }
-        else if (due == Never && timer.Entry != Never && ++_ended > FewEnough && _ended > _entries.Count / 2)
+        else if (wasSet)
         {
-            ThrowOutEnded();
+            var last = _heap[^1];
+            _heap.RemoveAt(_heap.Count - 1);
+            if (last != timer)
+            {
+                Sift(last, timer.Index);
+            }
         }
     }
 
     /// <summary>When the next one is due, timestamp.</summary>
-    public long Next()
-    {
-        while (_entries.TryPeek(out var timer, out var at))
-        {
-            if (timer.Entry == at && timer.Due == at)
-            {
-                return at;
-            }
-
-            _entries.Dequeue();
-            if (timer.Entry == at)
-            {
-                timer.Entry = Never;
-                if (timer.Due != Never)
-                {
-                    Add(timer);
-                }
-            }
-        }
-
-        return Never;
-    }
+    public long Next() => _heap.Count > 0 ? _heap[0].Due : Never;
 
     public bool TryTake(long now, [NotNullWhen(true)] out LoopTimer? timer)
     {
-        if (Next() > now)
+        timer = Next() <= now ? _heap[0] : null;
+        if (timer is null)
         {
-            timer = null;
             return false;
         }
 
-        timer = _entries.Dequeue();
-        timer.Due = timer.Entry = Never;
+        Set(timer, Never);
         return true;
     }
 
-    private void Add(LoopTimer timer)
+    /// <summary>Fills the hole at <paramref name="index"/>, moving it up or down until the timer fits there.</summary>
+    private void Sift(LoopTimer timer, int index)
     {
-        timer.Entry = timer.Due;
-        _entries.Enqueue(timer, timer.Due);
-    }
-
-    private void ThrowOutEnded()
-    {
-        var alive = _entries.UnorderedItems.Select(e => e.Element).Where(t => t.Due != Never).Distinct().ToList();
-        foreach (var (timer, _) in _entries.UnorderedItems)
+        while (index > 0 && (index - 1) / 2 is var parent && _heap[parent].Due > timer.Due)
         {
-            timer.Entry = Never;
+            Put(_heap[parent], index);
+            index = parent;
         }
 
-        _entries.Clear();
-        _ended = 0;
-        alive.ForEach(Add);
+        while ((2 * index) + 1 is var child && child < _heap.Count)
+        {
+            child += child + 1 < _heap.Count && _heap[child + 1].Due < _heap[child].Due ? 1 : 0;
+            if (_heap[child].Due >= timer.Due)
+            {
+                break;
+            }
+
+            Put(_heap[child], index);
+            index = child;
+        }
+
+        Put(timer, index);
     }
+
+    private void Put(LoopTimer timer, int index) => (_heap[index], timer.Index) = (timer, index);
 }
