@@ -113,8 +113,8 @@ internal sealed class EndpointLoad
     /// proxy that may be hundreds of requests, and all would go where nothing is pending any more.</summary>
     public bool Hangs(long now) => (_isDoubtful || (Pending > 0 && Silence(now) > Math.Max(Longest, _firstPause))) && IsPausing(now);
 
-    /// <summary>Whether the next request may be one that finds out if it still answers.</summary>
-    public bool IsInDoubt(long now) => _isDoubtful || (Pending > 0 && IsSilent(now));
+    /// <summary>Whether the next request will be one that finds out if it still answers; see <see cref="Begin"/>.</summary>
+    public bool IsProbeDue(long now) => (_isDoubtful || (Pending > 0 && IsSilent(now))) && !IsPausing(now);
 
     /// <returns>Whether this request finds out if the endpoint, silent for long, still answers.</returns>
     public bool Begin(long now)

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Konsul.Mesh.Transport.Loops;
 using Konsul.Mesh.Transport.Sockets;
 
 namespace Konsul.Mesh.Proxy.Core.Networking;
@@ -16,6 +17,9 @@ internal static class LoopAffinity
 
         return connection;
     }
+
+    /// <summary>Continues on the connection's loop, so that its timers and its first upstream connection are on that loop too.</summary>
+    public static LoopSwitch Enter(SocketStream connection) => new((connection as LoopStream)?.Loop);
 
     /// <summary>For one that cannot move when the load grows: it leaves the loop that accepted it for the next in turn, and who waits for the thread pool.</summary>
     public static ConfiguredTaskAwaitable Spread(SocketStream connection)

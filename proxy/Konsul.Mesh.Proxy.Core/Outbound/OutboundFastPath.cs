@@ -120,7 +120,7 @@ internal sealed class OutboundFastPath(RequestRouter router, IdentityState ident
         }
 
         progress.Reason = FallbackReason.Endpoint;
-        if (endpoint.Load.IsInDoubt(progress.Started))
+        if (endpoint.Load.IsProbeDue(progress.Started))
         {
             return false;
         }

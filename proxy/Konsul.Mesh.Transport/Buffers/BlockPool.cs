@@ -20,11 +20,12 @@ public sealed class BlockPool : MemoryPool<byte>
     /// <summary>For bodies that come faster than they are passed on.</summary>
     public const int BulkBlock = 64 * 1024;
 
+    internal const int SmallestBlock = 2 * 1024;
     internal const int LargestBlock = SmallestBlock << (Sizes - 1);
 
-    private const int SmallestBlock = 2 * 1024;
     private const int Sizes = 7;
     private const int Stripes = 8;
+    private const int CrowdedAbove = 256;
 
     private readonly BlockShelf[] _shelves =
         [.. Enumerable.Range(0, Stripes * Sizes).Select(i => new BlockShelf(SmallestBlock << (i % Sizes)))];
@@ -42,6 +43,9 @@ public sealed class BlockPool : MemoryPool<byte>
 
     public override int MaxBufferSize => Array.MaxLength;
 
+    /// <summary>Whether so many <see cref="SmallBlock"/>s are lent here that a copy into a smaller one is worth its cost.</summary>
+    internal bool IsCrowded => Shelf(order: 1).Lent > CrowdedAbove;
+
     public override IMemoryOwner<byte> Rent(int minBufferSize = -1) => RentBlock(minBufferSize > 0 ? minBufferSize : SmallBlock);
 
     /// <summary>Leaves the unneeded blocks to the collector, and restarts the usage window.</summary>
@@ -53,11 +57,13 @@ public sealed class BlockPool : MemoryPool<byte>
     internal Block RentBlock(int size)
     {
         var order = 32 - BitOperations.LeadingZeroCount((uint)(size - 1) / SmallestBlock);
-        return order < Sizes ? _shelves[((EventLoop.Current?.Index ?? 0) % Stripes * Sizes) + order].Rent() : new Block(null, size);
+        return order < Sizes ? Shelf(order).Rent() : new Block(null, size);
     }
 
     protected override void Dispose(bool disposing)
     {
         // One instance for the life of the process.
     }
+
+    private BlockShelf Shelf(int order) => _shelves[((EventLoop.Current?.Index ?? 0) % Stripes * Sizes) + order];
 }

@@ -88,6 +88,14 @@ internal sealed class ReadChain(BlockPool pool)
     {
         // Who fills a block has more to send.
         _bulk = count == _tail!.Free.Length;
+        if (_tail.Filled == 0 && count <= BlockPool.SmallestBlock && pool.IsCrowded)
+        {
+            // A request keeps its block until its response is complete.
+            var smaller = pool.Rent(count);
+            _tail.Free[..count].CopyTo(smaller.Memory);
+            _tail.Replace(smaller);
+        }
+
         _tail.Grow(count);
     }
 

@@ -17,6 +17,13 @@ internal sealed class ReadSegment : ReadOnlySequenceSegment<byte>
     /// <summary>When it is new, or was released as the last of its chain.</summary>
     public void Use(IMemoryOwner<byte> owner) => (_owner, _block, Filled, RunningIndex) = (owner, owner.Memory, 0, 0);
 
+    /// <summary>While it is empty.</summary>
+    public void Replace(IMemoryOwner<byte> owner)
+    {
+        _owner!.Dispose();
+        (_owner, _block) = (owner, owner.Memory);
+    }
+
     public void Grow(int bytes)
     {
         Filled += bytes;

@@ -20,7 +20,7 @@ internal sealed unsafe class CallBatch : IDisposable
     private readonly Request[] _requests = GC.AllocateArray<Request>(Most, pinned: true);
     private readonly nint[] _pointers = GC.AllocateArray<nint>(Most, pinned: true);
     private readonly (SafeHandle Socket, MemoryHandle Pin)[] _held = new (SafeHandle, MemoryHandle)[Most];
-    private readonly List<IThreadPoolWorkItem> _made = [];
+    private readonly List<IGatheredCall> _made = [];
     private readonly Ring* _ring;
     private List<IGatheredCall> _waiting = [];
     private List<IGatheredCall> _taken = [];
@@ -40,11 +40,11 @@ internal sealed unsafe class CallBatch : IDisposable
 
     public bool IsEmpty => _waiting.Count == 0;
 
-    public void Add(IGatheredCall call) => _waiting.Add(call);
+    public void Add(IGatheredCall call) => _waiting.AddUnchecked(call);
 
     /// <summary>Makes all that were added until now.</summary>
     /// <returns>Those that are still wanted, to be executed; good until the next call.</returns>
-    public List<IThreadPoolWorkItem> Make()
+    public List<IGatheredCall> Make()
     {
         _made.Clear();
         (_waiting, _taken) = (_taken, _waiting);
@@ -52,7 +52,7 @@ internal sealed unsafe class CallBatch : IDisposable
         {
             if (call.TryBegin())
             {
-                _made.Add(call);
+                _made.AddUnchecked(call);
             }
         }
 
@@ -93,7 +93,7 @@ internal sealed unsafe class CallBatch : IDisposable
         var count = 0;
         for (; next < _made.Count && count < Most; next++)
         {
-            if (((IGatheredCall)_made[next]).Describe() is not { } call)
+            if (_made[next].Describe() is not { } call)
             {
                 continue;
             }
@@ -140,7 +140,7 @@ internal sealed unsafe class CallBatch : IDisposable
 
             var outcome = ((Outcome*)((byte*)_ring + _ring->HeaderLength))[head];
             Volatile.Write(ref _ring->Head, (head + 1) % _ring->Length);
-            ((IGatheredCall)_made[(int)outcome.Tag]).Result = (int)outcome.Result;
+            _made[(int)outcome.Tag].Result = (int)outcome.Result;
         }
 
         for (var i = 0; i < count; i++)

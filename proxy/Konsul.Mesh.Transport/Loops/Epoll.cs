@@ -100,7 +100,7 @@ internal sealed unsafe partial class Epoll : IDisposable
     [LibraryImport("libc", EntryPoint = "epoll_ctl", SetLastError = true)]
     private static partial int Control(SafeHandle epoll, int operation, SafeHandle descriptor, byte* change);
 
-    [LibraryImport("libc", EntryPoint = "epoll_wait", SetLastError = true)]
+    [LibraryImport("libc", EntryPoint = "epoll_wait")]
     private static partial int Wait(SafeHandle epoll, byte* events, int count, int milliseconds);
 
     [LibraryImport("libc", EntryPoint = "write", SetLastError = true)]

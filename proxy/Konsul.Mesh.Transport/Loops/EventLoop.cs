@@ -27,6 +27,7 @@ public sealed class EventLoop : PipeScheduler, IAsyncDisposable
     private readonly CallBatch _calls = new();
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly ILogger _log;
+    private readonly SlicePolicy _slices;
     private volatile int _turn;
     private volatile bool _isStopping;
     private volatile bool _isAskedForUsed;
@@ -36,6 +37,7 @@ public sealed class EventLoop : PipeScheduler, IAsyncDisposable
     {
         (All, Index, Name, _log) = (all, index, $"loop {index}", log);
         Watch = new LoopStallMonitor(Name, options.SlowCallback, options.Time, log);
+        _slices = new SlicePolicy(options.Time.TimestampFrequency);
         Time = new LoopTime(this, options.Time);
         new Thread(() => Run(options.ArePinned)) { IsBackground = true, Name = Name }.UnsafeStart();
     }
@@ -157,7 +159,7 @@ public sealed class EventLoop : PipeScheduler, IAsyncDisposable
     private void Run(bool isPinned)
     {
         _current = this;
-        Libc.AskForShortSlices();
+        Libc.SetShortSlices(_slices.WantsShortSlices);
         if (isPinned && !CoreAffinity.TryPin(Index))
         {
             _log.LogWarning("{Loop} cannot be pinned to a core and runs unpinned", Name);
@@ -187,7 +189,11 @@ public sealed class EventLoop : PipeScheduler, IAsyncDisposable
         var count = _epoll.Wait(MayBlock());
         Volatile.Write(ref _isAsleep, 0);
         _turn++;
-        Watch.Begin();
+        if (_slices.CountTurn(Watch.Begin()))
+        {
+            Libc.SetShortSlices(_slices.WantsShortSlices);
+        }
+
         for (var i = 0; i < count; i++)
         {
             var (key, readiness) = _epoll[i];
@@ -200,7 +206,7 @@ public sealed class EventLoop : PipeScheduler, IAsyncDisposable
         var waves = 0;
         do
         {
-            Execute(_calls.Make());
+            Execute(ReadOnlySpan<IThreadPoolWorkItem>.CastUp<IGatheredCall>(CollectionsMarshal.AsSpan(_calls.Make())));
             Execute(_posted.Take());
             Execute(_atTurnEnd.Take());
         }
@@ -239,9 +245,11 @@ public sealed class EventLoop : PipeScheduler, IAsyncDisposable
         }
     }
 
-    private void Execute(List<IThreadPoolWorkItem> all)
+    private void Execute(List<IThreadPoolWorkItem> all) => Execute(CollectionsMarshal.AsSpan(all));
+
+    private void Execute(ReadOnlySpan<IThreadPoolWorkItem> all)
     {
-        for (var i = 0; i < all.Count; i++)
+        for (var i = 0; i < all.Length; i++)
         {
             Watch.Next(all[i]);
             try

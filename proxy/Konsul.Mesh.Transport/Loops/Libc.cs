@@ -87,6 +87,14 @@ internal static unsafe partial class Libc
         }
     }
 
+    /// <summary>poll(2) without waiting. Also true on errors, which the next call reports.</summary>
+    public static bool IsReadable(SafeHandle socket)
+    {
+        // struct pollfd, asking for POLLIN. A descriptor that is closed meanwhile gives a wrong hint and no more.
+        var request = stackalloc int[] { (int)socket.DangerousGetHandle(), (int)Readiness.Input };
+        return Poll(request, 1, 0) != 0;
+    }
+
     public static int GetLocalAddress(SafeHandle socket, SocketAddress address)
     {
         var length = address.Size;
@@ -140,13 +148,14 @@ internal static unsafe partial class Libc
     /// Has the thread that asks run in short slices, so that it need not wait for others' longer ones when it wakes. In all it gets no more than before.
     /// Before Linux 6.12 it changes nothing.
     /// </summary>
-    public static void AskForShortSlices()
+    /// <param name="isShort">False restores the system's default.</param>
+    public static void SetShortSlices(bool isShort)
     {
         var (get, set) = RuntimeInformation.ProcessArchitecture == Architecture.X64 ? (315, 314) : (275, 274);
         var attributes = stackalloc long[SchedulingAttributes];
         if (Call(get, 0, (nint)attributes, SchedulingAttributes * sizeof(long), 0) == 0 && *(uint*)((byte*)attributes + sizeof(uint)) == OrdinaryPolicy)
         {
-            attributes[SliceAt] = ShortestSlice;
+            attributes[SliceAt] = isShort ? ShortestSlice : 0;
             _ = Call(set, 0, (nint)attributes, 0, 0);
         }
     }
@@ -177,6 +186,9 @@ internal static unsafe partial class Libc
 
     [LibraryImport("libc", EntryPoint = "setsockopt")]
     private static partial int SetOption(SafeHandle socket, int level, int name, void* value, int length);
+
+    [LibraryImport("libc", EntryPoint = "poll")]
+    private static partial int Poll(int* requests, nuint count, int milliseconds);
 
     [LibraryImport("libc", EntryPoint = "shutdown")]
     private static partial int Shutdown(SafeHandle socket, int how);

@@ -34,7 +34,12 @@ internal sealed class LoopStallMonitor(string loop, TimeSpan limit, TimeProvider
         }
     }
 
-    public void Begin() => Volatile.Write(ref _since, time.GetTimestamp());
+    /// <returns>The current timestamp.</returns>
+    public long Begin()
+    {
+        Volatile.Write(ref _since, time.GetTimestamp());
+        return _since;
+    }
 
     /// <summary>What ran before has ended.</summary>
     public void Next(object callback)

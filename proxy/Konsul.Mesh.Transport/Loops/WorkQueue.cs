@@ -21,7 +21,7 @@ internal sealed class WorkQueue
                 return false;
             }
 
-            _waiting.Add(work);
+            _waiting.AddUnchecked(work);
             _count = _waiting.Count;
             return true;
         }

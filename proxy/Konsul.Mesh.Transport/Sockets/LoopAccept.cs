@@ -17,6 +17,7 @@ internal sealed class LoopAccept : LoopOperation, IReadinessHandler, ISocketAcce
     private readonly ulong _key;
     private volatile int _isDisposed;
     private uint _taken;
+    private bool _hasJustAccepted;
 
     /// <param name="loop">Where to wait.</param>
     /// <param name="listening">Owned.</param>
@@ -58,7 +59,13 @@ internal sealed class LoopAccept : LoopOperation, IReadinessHandler, ISocketAcce
         }
     }
 
-    protected override int Attempt() => Libc.Accept(_listening.SafeHandle, _peer);
+    /// <remarks>An accept that finds nobody costs the kernel a socket and a file, several times as much as asking first.</remarks>
+    protected override int Attempt()
+    {
+        var result = _hasJustAccepted && !Libc.IsReadable(_listening.SafeHandle) ? -Libc.Again : Libc.Accept(_listening.SafeHandle, _peer);
+        _hasJustAccepted = result >= 0;
+        return result;
+    }
 
     protected override Exception Failure(SocketError error) => new SocketException((int)error);
 }

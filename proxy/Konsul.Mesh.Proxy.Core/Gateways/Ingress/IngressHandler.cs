@@ -32,6 +32,7 @@ internal sealed class IngressHandler(OutboundHandler outbound, IdentityState ide
         await using var owned = tls.ConfigureAwait(false);
         var protocol = !model.IsHttp ? DetectedProtocol.Unknown
             : tls.NegotiatedApplicationProtocol == SslApplicationProtocol.Http2 ? DetectedProtocol.Http2 : DetectedProtocol.Http1;
+        await LoopAffinity.Enter(client);
         await outbound.ServeAsync(listener, client, tls, protocol, pending).ConfigureAwait(false);
     }
 

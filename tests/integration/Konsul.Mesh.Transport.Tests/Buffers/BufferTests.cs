@@ -1,4 +1,6 @@
+using System.Buffers;
 using Konsul.Mesh.Transport.Buffers;
+using Konsul.Mesh.Transport.Connections;
 using Konsul.Mesh.Transport.Tests.Sockets;
 
 namespace Konsul.Mesh.Transport.Tests.Buffers;
@@ -36,6 +38,26 @@ public sealed class BufferTests
 
         // Multiples of 1 KiB end exactly at the end of a block now and then.
         int NextSize() => random.Next(4) == 0 ? random.Next(3000) : 1024 * random.Next(40);
+    }
+
+    [Theory]
+    [InlineData(0, 1600, 4096)]
+    [InlineData(1000, 1600, 2048)]
+    [InlineData(1000, 2049, 4096)]
+    public void ReadChain_WhenManyRequestsAreInFlight_KeepsASmallOneInASmallerBlock(int inFlight, int size, int expected)
+    {
+        var pool = new BlockPool();
+        var others = Enumerable.Range(0, inFlight).Select(_ => pool.Rent(BlockPool.SmallBlock)).ToList();
+        var request = new byte[size];
+        new Random(1).NextBytes(request);
+        var chain = new ReadChain(pool);
+        chain.MakeRoom();
+        request.CopyTo(chain.Free);
+
+        chain.Add(size);
+
+        Assert.Equal(request, chain.Bytes.ToArray());
+        Assert.Equal((expected, others.Count + 1), (size + chain.Free.Length, pool.Lent));
     }
 
     [Fact]
