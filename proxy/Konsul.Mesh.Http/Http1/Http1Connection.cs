@@ -21,7 +21,7 @@ public sealed class Http1Connection(Stream stream, int maxHeadBytes)
 
     /// <summary>Set where it is a stream of a link to a peer.</summary>
     private readonly MuxStream? _ofLink = stream as MuxStream;
-    private readonly LazyBlock _block = new(BlockPool.Instance);
+    private readonly LazyBlock _block = BlockPool.Instance.RentLazily();
     private ResponseHead? _head;
     private int _start;
     private int _end;

@@ -48,6 +48,8 @@ public sealed class BlockPool : MemoryPool<byte>
 
     public override IMemoryOwner<byte> Rent(int minBufferSize = -1) => RentBlock(minBufferSize > 0 ? minBufferSize : SmallBlock);
 
+    public LazyBlock RentLazily() => new(this);
+
     /// <summary>Leaves the unneeded blocks to the collector, and restarts the usage window.</summary>
     public void Trim() => Array.ForEach(_shelves, s => s.RestartUsageWindow(trims: true));
 

@@ -68,7 +68,7 @@ public sealed class BufferTests
         await using var client = await transport.ConnectAsync(listener.EndPoint, default);
         await using var server = await listener.AcceptAsync();
         var pool = new BlockPool();
-        var block = new LazyBlock(pool);
+        var block = pool.RentLazily();
         for (byte i = 0; i < 3; i++)
         {
             var reading = client.ReadAsync(block.Memory).AsTask();
