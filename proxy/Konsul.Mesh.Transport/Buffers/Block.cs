@@ -7,7 +7,7 @@ namespace Konsul.Mesh.Transport.Buffers;
 /// <param name="size">In bytes.</param>
 internal sealed class Block(BlockShelf? shelf, int size) : IMemoryOwner<byte>
 {
-    /// <summary>Not on the pinned object heap: that is never compacted, so a few blocks in use would keep all the memory of a peak.</summary>
+    /// <summary>Not on the pinned object heap: it is never compacted, so a few blocks in use would keep the memory of a peak.</summary>
     public byte[] Bytes { get; } = GC.AllocateUninitializedArray<byte>(size);
 
     public Memory<byte> Memory => Bytes;

@@ -15,7 +15,7 @@ public sealed class MemoryLimiter(long maxBytes, IProcessMemory memory, BlockPoo
     /// <summary>Sweeps for which a block must stay unused before it counts as unneeded.</summary>
     public const int TrimEvery = 2;
 
-    /// <summary>The fewest sweeps between two releases, and the same above the bound. A release pauses all requests for a full collection.</summary>
+    /// <summary>The fewest sweeps between two releases, below and above the limit. Each pauses requests for a full collection.</summary>
     public const int ReleaseEvery = 10;
     public const int ReleaseEveryAbove = 5;
 

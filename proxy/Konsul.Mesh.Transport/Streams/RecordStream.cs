@@ -42,7 +42,7 @@ internal sealed class RecordStream(Stream inner) : DuplexStream
 
     /// <summary>Sets <see cref="Gathers"/>, and sizes the buffer for the records of so many bytes.</summary>
     public void Gather(int plaintext) =>
-        (Gathers, _writeSize) = (true, plaintext >= Size ? Size : Math.Min(Size, plaintext + ((1 + (plaintext / MaxPlaintext)) * RecordOverhead)));
+        (Gathers, _writeSize) = (true, (int)Math.Min(Size, plaintext + ((1L + (plaintext / MaxPlaintext)) * RecordOverhead)));
 
     public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
         _read is not null ? new ValueTask<int>(Take(buffer))
