@@ -10,12 +10,15 @@ internal sealed class Fleet(TimeProvider time) : IAsyncDisposable
 {
     private const int StartingAtOnce = 32;
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(30);
-    private static readonly TimeSpan ChangeTimeout = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan ChangeTimeout = TimeSpan.FromSeconds(30);
 
     private readonly CancellationTokenSource _stop = new();
     private readonly List<SimulatedSidecar> _sidecars = [];
 
     public IReadOnlyList<SimulatedSidecar> Sidecars => _sidecars;
+
+    /// <summary>How many streams have ended or failed to open.</summary>
+    public long Disconnects => _sidecars.Sum(s => s.State.Disconnects);
 
     /// <summary>Starts the sidecars that the mesh has gained, in steps that put off heartbeats and pushes until the end.</summary>
     public async Task GrowAsync(SimulatedMesh mesh, IReadOnlyList<HostPort> servers, TrustBundle roots, CancellationToken cancel)
@@ -53,9 +56,10 @@ internal sealed class Fleet(TimeProvider time) : IAsyncDisposable
     }
 
     /// <summary>The time from the start of a change until the last sidecar has applied a snapshot that passes the test.</summary>
-    public async Task<TimeSpan> TimeAsync(Func<Task> change, Func<ProxySnapshot, ProxySnapshot, bool> test, CancellationToken cancel)
+    public async Task<TimeSpan> TimeAsync(
+        Func<Task> change, Func<ProxySnapshot, ProxySnapshot, bool> test, CancellationToken cancel, Range? concerned = null)
     {
-        var applied = _sidecars.ConvertAll(s => s.Expect(test));
+        var applied = _sidecars[concerned ?? ..].ConvertAll(s => s.Expect(test));
         var started = time.GetTimestamp();
         await change();
         try
@@ -64,8 +68,10 @@ internal sealed class Fleet(TimeProvider time) : IAsyncDisposable
         }
         catch (TimeoutException)
         {
+            var errors = _sidecars.Where(s => !s.State.Connected).CountBy(s => s.State.LastError).OrderByDescending(e => e.Value).Take(3);
             throw new BenchException(
-                $"{applied.Count(a => !a.IsCompleted)} of {applied.Count} sidecars missed a change for {ChangeTimeout.TotalSeconds} s");
+                $"{applied.Count(a => !a.IsCompleted)} of {applied.Count} sidecars missed a change for {ChangeTimeout.TotalSeconds} s; "
+                + $"{Disconnects} streams have ended; disconnected now: {string.Join(", ", errors)}");
         }
     }
 

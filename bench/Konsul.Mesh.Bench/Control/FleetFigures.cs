@@ -49,7 +49,7 @@ internal sealed class FleetFigures(PartRun run, KonsulCluster cluster, Simulated
     private async Task<List<FigureRow>> MeasureAsync()
     {
         mesh.Api = cluster.Api(await cluster.LeaderAsync(cancel));
-        await mesh.SetModeAsync(isTransparent: false, cancel);
+        await mesh.SetProtocolAsync(cancel);
         var (small, large) = run.Options.Sidecars;
         if (small < large)
         {
@@ -79,11 +79,25 @@ internal sealed class FleetFigures(PartRun run, KonsulCluster cluster, Simulated
         await Task.Delay(IdleWindow / 2, run.Time, cancel);
     }
 
-    private Task<TimeSpan> SetModeAsync(bool isTransparent) => fleet.TimeAsync(
-        () => mesh.SetModeAsync(isTransparent, cancel), (_, now) => now.Inbound?.Capture is not null == isTransparent, cancel);
+    /// <summary>
+    /// A few services at a time. Decoding all new configurations at once would stall the simulator for longer than a heartbeat's timeout.
+    /// </summary>
+    private async Task SetModeAsync(bool isTransparent)
+    {
+        const int PerService = SimulatedMesh.InstancesPerService;
+        foreach (var services in Enumerable.Range(0, mesh.Services).Chunk(Math.Max(1, 400 / run.Options.Reachable)))
+        {
+            await fleet.TimeAsync(
+                () => Task.WhenAll(services.Select(s => mesh.SetModeAsync(s, isTransparent, cancel))),
+                (_, now) => now.Inbound?.Capture is not null == isTransparent,
+                cancel,
+                (services[0] * PerService)..((services[^1] + 1) * PerService));
+        }
+    }
 
     private async Task MeasureSteadyStateAsync()
     {
+        var disconnects = fleet.Disconnects;
         await WarmUpAsync();
         _idle = await UsageOfAsync(() => Task.Delay(IdleWindow, run.Time, cancel));
         Add("idle, CPU of all servers", "cores", [_idle.Servers / _idle.Elapsed]);
@@ -91,6 +105,7 @@ internal sealed class FleetFigures(PartRun run, KonsulCluster cluster, Simulated
         await MeasureChangesAsync("explicit", SimulatedMesh.Declared);
         await SetModeAsync(isTransparent: true);
         await MeasureChangesAsync("transparent", SimulatedMesh.Undeclared);
+        Add("streams that ended during the changes", "", [fleet.Disconnects - disconnects], "0");
     }
 
     /// <summary>Makes changes for as long as the runtimes are recompiling hot methods, for up to 8 times WARMUP.</summary>
@@ -216,7 +231,8 @@ internal sealed class FleetFigures(PartRun run, KonsulCluster cluster, Simulated
         mesh.Api = cluster.Api(survivors[0]);
         var checks = await mesh.ReadChecksAsync(cancel);
         Add($"{name}: streams on that server", "", [fleet.Sidecars.Count(s => s.State.Server == address)]);
-        var disconnects = fleet.Sidecars.Sum(s => s.State.Disconnects);
+        Add($"{name}: sidecars without a stream beforehand", "", [fleet.Sidecars.Count(s => !s.State.Connected)], "0");
+        var disconnects = fleet.Disconnects;
         var usage = await UsageOfAsync(async () =>
         {
             var took = await ToggleEndpointAsync(async () =>
@@ -235,7 +251,7 @@ internal sealed class FleetFigures(PartRun run, KonsulCluster cluster, Simulated
 
         await Task.Delay(IdleWindow / 2, run.Time, cancel);
         var flapped = (await mesh.ReadChecksAsync(cancel)).Except(checks).DistinctBy(c => c.Key.Node).Count();
-        Add($"{name}: streams that ended or failed to open", "", [fleet.Sidecars.Sum(s => s.State.Disconnects) - disconnects]);
+        Add($"{name}: streams that ended or failed to open", "", [fleet.Disconnects - disconnects]);
         Add($"{name}: instances whose health changed", "", [flapped], "0");
         if (restart)
         {

@@ -61,11 +61,11 @@ internal sealed class SimulatedMesh(int reachable) : IDisposable
         return (string)(await SendAsync(HttpMethod.Put, "acl/token", body, cancel))!["SecretID"]!;
     }
 
-    public Task SetModeAsync(bool isTransparent, CancellationToken cancel)
-    {
-        var mode = isTransparent ? "transparent" : "direct";
-        return ConfigureAsync(new { Kind = "proxy-defaults", Name = "global", Mode = mode, Config = new { protocol = "http" } }, cancel);
-    }
+    public Task SetProtocolAsync(CancellationToken cancel) =>
+        ConfigureAsync(new { Kind = "proxy-defaults", Name = "global", Config = new { protocol = "http" } }, cancel);
+
+    public Task SetModeAsync(int service, bool isTransparent, CancellationToken cancel) =>
+        ConfigureAsync(new { Kind = "service-defaults", Name = NameOf(service), Mode = isTransparent ? "transparent" : "direct" }, cancel);
 
     public Task SetIntentionsAsync(string destination, IEnumerable<string> sources, string action, CancellationToken cancel) =>
         ConfigureAsync(
