@@ -7,7 +7,7 @@ namespace Konsul.Mesh.Bench.Sidecar;
 /// <summary>Private memory of a pair: idle, with more and more connections that all ask without a pause, and when they have gone.</summary>
 internal static class FootprintFigures
 {
-    /// <summary>A proxy gives back what it has not needed for 30 to 60 s.</summary>
+    /// <summary>Well after a proxy has returned the memory of a peak.</summary>
     private static readonly TimeSpan Afterwards = TimeSpan.FromSeconds(70);
 
     public static async Task<IReadOnlyList<FigureRow>> RunAsync(PairFigures pairs, CancellationToken cancel)

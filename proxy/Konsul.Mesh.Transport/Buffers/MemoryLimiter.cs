@@ -22,12 +22,19 @@ public sealed class MemoryLimiter(long maxBytes, IProcessMemory memory, BlockPoo
     /// <summary>Bytes of buffers that nobody needs any more, which show that a peak is over. At least an eighth of all memory.</summary>
     private const int Peak = 4 * 1024 * 1024;
 
-    /// <summary>The same in connections that have gone, beyond half of all.</summary>
+    /// <summary>Bytes above the lowest usage so far that a release may leave without another one following.</summary>
+    private const int FollowUpAbove = 16 * 1024 * 1024;
+
+    /// <summary>Connections that have gone, beyond half of all, which show that a peak is over.</summary>
     private const int PeakOfConnections = 500;
     private int _mostConnections;
     private volatile bool _isReached;
     private uint _asked;
     private uint _sweeps;
+    private long _leastBytes = long.MaxValue;
+
+    /// <summary>The idle upstream connections and streams of a peak close seconds after it, so one more release may be needed.</summary>
+    private bool _isFollowUpDue;
     private int _sweepsSinceRelease = ReleaseEvery;
 
     /// <summary>Asked for each new connection.</summary>
@@ -47,13 +54,16 @@ public sealed class MemoryLimiter(long maxBytes, IProcessMemory memory, BlockPoo
     {
         _mostConnections = Math.Max(_mostConnections, connections);
         _sweepsSinceRelease = Math.Min(ReleaseEvery, _sweepsSinceRelease + 1);
-        var mayRelease = _sweepsSinceRelease >= (_isReached ? ReleaseEveryAbove : ReleaseEvery);
+        _leastBytes = Math.Min(_leastBytes, memory.PrivateBytes());
+        var isDue = _isReached || _isFollowUpDue;
+        var mayRelease = _sweepsSinceRelease >= (isDue ? ReleaseEveryAbove : ReleaseEvery);
         var isWindowOver = ++_sweeps % TrimEvery == 0;
-        if (mayRelease && (_isReached || (isWindowOver && IsPeakOver(connections))))
+        if (mayRelease && (isDue || (isWindowOver && IsPeakOver(connections))))
         {
             (_mostConnections, _sweepsSinceRelease) = (connections, 0);
             pool.Trim();
             memory.ReleaseUnused();
+            _isFollowUpDue = !isDue && memory.PrivateBytes() - _leastBytes >= FollowUpAbove;
         }
         else if (isWindowOver)
         {

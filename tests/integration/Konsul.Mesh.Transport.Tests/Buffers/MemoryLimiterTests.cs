@@ -66,6 +66,21 @@ public sealed class MemoryLimiterTests : IProcessMemory
     }
 
     [Fact]
+    public void Sweep_WhenTheIdleConnectionsOfAPeakOutliveTheRelease_FollowsUpOnce()
+    {
+        var bound = new MemoryLimiter(long.MaxValue, this, _pool);
+        bound.Sweep(connections: 5000);
+        _inUse = 50_000_000;
+        Sweep(bound, 1);
+        foreach (var left in new[] { 0, 1, 1 })
+        {
+            _garbage = 1;
+            Sweep(bound, MemoryLimiter.ReleaseEveryAbove);
+            Assert.Equal(left, _garbage);
+        }
+    }
+
+    [Fact]
     public void Sweep_WhenLittleOfALargeProcessIsUnneeded_DoesNotPause()
     {
         var bound = new MemoryLimiter(long.MaxValue, this, _pool);
