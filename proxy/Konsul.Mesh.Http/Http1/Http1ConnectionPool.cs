@@ -116,8 +116,8 @@ public sealed class Http1ConnectionPool : HttpMessageHandler
     protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
         var fresh = false;
-        request.Options.TryGetValue(BegunKey, out var resumed);
-        var (begun, failure) = resumed;
+        var options = request.GetSendOptions();
+        var (begun, failure) = request.Options.TryGetValue(BegunKey, out var resumed) ? resumed : default;
         while (true)
         {
             var exchange = begun
@@ -126,7 +126,13 @@ public sealed class Http1ConnectionPool : HttpMessageHandler
             {
                 if (begun is null)
                 {
-                    await exchange.BeginAsync(request, _time).ConfigureAwait(false);
+                    await exchange.BeginAsync(request, options, _time).ConfigureAwait(false);
+                    if (exchange.EndBegin())
+                    {
+                        // Waiting here lets HeadAsync complete without allocating a state machine.
+                        exchange.Received(await exchange.Connection.ReceiveAsync().ConfigureAwait(false));
+                    }
+
                     await exchange.HeadAsync().ConfigureAwait(false);
                 }
                 else if (failure is null)
@@ -139,8 +145,8 @@ public sealed class Http1ConnectionPool : HttpMessageHandler
                 }
 
                 return exchange.Connection.Head.Status == 101
-                    ? await exchange.SwitchProtocolsAsync(request).ConfigureAwait(false)
-                    : exchange.CreateResponse(request);
+                    ? await exchange.SwitchProtocolsAsync(request, options).ConfigureAwait(false)
+                    : exchange.CreateResponse(request, options);
             }
             catch (Exception e)
             {

@@ -6,7 +6,7 @@ namespace Konsul.Mesh.Http.Http1;
 /// <summary>Turns the response head that was read into an <see cref="HttpResponseMessage"/>.</summary>
 public sealed partial class Http1Exchange
 {
-    public HttpResponseMessage CreateResponse(HttpRequestMessage request)
+    public HttpResponseMessage CreateResponse(HttpRequestMessage request, SendOptions options)
     {
         var head = connection.Head;
         var framing = head.Framing(request.Method == HttpMethod.Head);
@@ -16,7 +16,7 @@ public sealed partial class Http1Exchange
         _finishesUpload = _request != RequestPart.Whole && _upload is not null && (head.Status < 400 || connection.Pin is not null)
             && !IsGrpc(request.Content!);
         var response = CreateMessage(request);
-        SetContent(response, new ResponseContent(new ResponseBody(this, framing, head.Length, response)));
+        response.SetContent(new ResponseContent(new ResponseBody(this, framing, head.Length, response)), options);
         if (framing == BodyFraming.None)
         {
             ResponseEnded(whole: true);
@@ -26,7 +26,7 @@ public sealed partial class Http1Exchange
     }
 
     /// <summary>Waits for the end of the request body, where the new protocol begins, and takes the connection out of the pool.</summary>
-    internal async Task<HttpResponseMessage> SwitchProtocolsAsync(HttpRequestMessage request)
+    internal async Task<HttpResponseMessage> SwitchProtocolsAsync(HttpRequestMessage request, SendOptions options)
     {
         await (_upload ?? Task.CompletedTask).ConfigureAwait(false);
         if (_request != RequestPart.Whole || !Unregister())
@@ -36,7 +36,7 @@ public sealed partial class Http1Exchange
 
         _responseEnded = _released = true;
         var response = CreateMessage(request);
-        SetContent(response, pool.Detach(connection));
+        response.SetContent(pool.Detach(connection), options);
         return response;
     }
 
@@ -45,24 +45,9 @@ public sealed partial class Http1Exchange
         content.Headers.NonValidated.TryGetValues("Content-Type", out var type)
         && type.ToString().StartsWith("application/grpc", StringComparison.OrdinalIgnoreCase);
 
-    private HttpResponseMessage CreateMessage(HttpRequestMessage request) => new((HttpStatusCode)connection.Head.Status)
+    private ParsedResponse CreateMessage(HttpRequestMessage request)
     {
-        RequestMessage = request,
-        Version = HttpVersion.Version11,
-        ReasonPhrase = connection.Head.Reason,
-    };
-
-    private void SetContent(HttpResponseMessage response, HttpContent content)
-    {
-        var fields = connection.Head.Fields;
-        response.Content = content;
-        for (var i = 0; i < fields.Count; i++)
-        {
-            var (name, value) = fields[i];
-            if (!response.Headers.TryAddWithoutValidation(name, value))
-            {
-                content.Headers.TryAddWithoutValidation(name, value);
-            }
-        }
+        var head = connection.Head;
+        return new ParsedResponse(request, head.Status, HttpVersion.Version11, head.CopyFields()) { ReasonPhrase = head.Reason };
     }
 }

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Net;
 using System.Net.Sockets;
 using System.Runtime.CompilerServices;
@@ -21,6 +22,9 @@ public sealed partial class Http1Exchange(Http1ConnectionPool pool, Http1Connect
     private Task? _reading;
     private Task? _upload;
     private IInformationalResponseWriter? _interim;
+
+    /// <summary>The pooled buffer of a request without a body, while it is being sent.</summary>
+    private byte[]? _wholeRequest;
     private RequestPart _request = RequestPart.Going;
     private bool _keepAlive;
     private bool _offersUpgrade;
@@ -50,20 +54,20 @@ public sealed partial class Http1Exchange(Http1ConnectionPool pool, Http1Connect
 
     public static bool IsConnectionFailure(Exception e) => e is SocketException or ObjectDisposedException or IOException;
 
-    /// <summary>Sends the head, and begins with the body beside it.</summary>
-    public ValueTask BeginAsync(HttpRequestMessage request, TimeProvider time)
+    /// <summary>Sends the head, and begins with the body beside it. <see cref="EndBegin"/> follows.</summary>
+    public ValueTask BeginAsync(HttpRequestMessage request, SendOptions options, TimeProvider time)
     {
         _registration = AbortAt(cancellation);
         connection.BeginRequest(onlyOnce: request.Content is not null || !HttpSyntax.IsIdempotent(request.Method));
-        _interim = request.GetInformationalWriter();
-        _offersUpgrade = request.GetUpgrade() is not null;
+        (_interim, _offersUpgrade) = (options.InformationalWriter, options.Upgrade is not null);
         var declaresLength = request.Content?.Headers.NonValidated.Contains("Content-Length") is true;
-        var (length, lastChunk) = FramingOf(request);
+        var (length, lastChunk) = request.Content is null && options.Trailers is null ? default : FramingOf(request);
         var hasBody = request.Content is not null && (declaresLength || length != 0);
-        var head = RequestHead.Write(request, length, hasBody, out var count);
+        var head = RequestHead.Write(request, options, length, hasBody, out var count);
         if (request.Content is not { } content || length == 0)
         {
-            return SendHeadAsync(head, count, isWhole: true);
+            _wholeRequest = head;
+            return connection.SendAsync(head.AsMemory(0, count));
         }
 
         if (request.Headers.ExpectContinue == true)
@@ -73,6 +77,20 @@ public sealed partial class Http1Exchange(Http1ConnectionPool pool, Http1Connect
 
         StartBody(content, head, count, (length, lastChunk));
         return ValueTask.CompletedTask;
+    }
+
+    /// <summary>Called once <see cref="BeginAsync"/> has succeeded.</summary>
+    /// <returns>Whether <see cref="HeadAsync"/> would begin with a receive, which the caller may then make itself.</returns>
+    public bool EndBegin()
+    {
+        if (_wholeRequest is { } sent)
+        {
+            _wholeRequest = null;
+            ArrayPool<byte>.Shared.Return(sent);
+            RequestEnded(whole: true);
+        }
+
+        return _reading is null && connection.Unread.IsEmpty;
     }
 
     /// <summary>Reads until the head of the final response; begun already if the body had to wait for it.</summary>
@@ -247,22 +265,12 @@ public sealed partial class Http1Exchange(Http1ConnectionPool pool, Http1Connect
         }
     }
 
-    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
-    private async ValueTask SendHeadAsync(byte[] head, int count, bool isWhole)
-    {
-        await connection.SendAsync(head.AsMemory(0, count)).ConfigureAwait(false);
-        System.Buffers.ArrayPool<byte>.Shared.Return(head);
-        if (isWhole)
-        {
-            RequestEnded(whole: true);
-        }
-    }
-
     /// <summary>RFC 9110 section 10.1.1: the body waits for 100, but not for ever; a final response spares it.</summary>
     private async ValueTask SendAfterContinueAsync(byte[] head, int count, HttpContent content, (long?, Func<byte[]>?) end, TimeProvider time)
     {
         _continue = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        await SendHeadAsync(head, count, isWhole: false).ConfigureAwait(false);
+        await connection.SendAsync(head.AsMemory(0, count)).ConfigureAwait(false);
+        ArrayPool<byte>.Shared.Return(head);
         _reading = ReadHeadAsync().AsTask();
         using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         await Task.WhenAny(_reading, _continue.Task, Task.Delay(pool.ContinueTimeout, time, either.Token)).ConfigureAwait(false);

@@ -1,4 +1,3 @@
-using System.Collections.Frozen;
 using System.Text;
 
 namespace Konsul.Mesh.Http.Http1;
@@ -6,8 +5,6 @@ namespace Konsul.Mesh.Http.Http1;
 /// <summary>Common response header names, so that parsing them does not allocate.</summary>
 internal static class KnownHeaders
 {
-    private const int MaxLength = 32;
-
     private static readonly string[] All =
     [
         "Accept-Ranges", "Access-Control-Allow-Credentials", "Access-Control-Allow-Headers", "Access-Control-Allow-Methods",
@@ -18,28 +15,27 @@ internal static class KnownHeaders
         "X-Frame-Options", "X-Powered-By", "X-Request-Id",
     ];
 
-    private static readonly FrozenDictionary<string, int>.AlternateLookup<ReadOnlySpan<char>> ByName =
-        All.Select((name, index) => KeyValuePair.Create(name, index))
-            .ToFrozenDictionary(StringComparer.OrdinalIgnoreCase)
-            .GetAlternateLookup<ReadOnlySpan<char>>();
+    private static readonly (int Index, int Initial)[][] ByLength =
+    [
+        .. Enumerable.Range(0, All.Max(name => name.Length) + 1).Select(length =>
+            All.Index().Where(known => known.Item.Length == length).Select(known => (known.Index, known.Item[0] | 0x20)).ToArray()),
+    ];
 
     public static int Count => All.Length;
 
-    /// <returns>The index of the name, below <see cref="Count"/>, or -1 with a new string.</returns>
-    public static int Find(ReadOnlySpan<byte> name, out string text)
+    public static string NameAt(int index) => All[index];
+
+    /// <returns>Below <see cref="Count"/>; -1 for an unknown name.</returns>
+    public static int IndexOf(ReadOnlySpan<byte> name)
     {
-        if (name.Length <= MaxLength)
+        foreach (var (index, initial) in name.Length < ByLength.Length ? ByLength[name.Length] : [])
         {
-            Span<char> chars = stackalloc char[MaxLength];
-            Encoding.Latin1.GetChars(name, chars);
-            if (ByName.TryGetValue(chars[..name.Length], out var index))
+            if ((name[0] | 0x20) == initial && Ascii.EqualsIgnoreCase(name, All[index]))
             {
-                text = All[index];
                 return index;
             }
         }
 
-        text = Encoding.Latin1.GetString(name);
         return -1;
     }
 }

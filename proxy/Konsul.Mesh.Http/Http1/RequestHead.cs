@@ -1,6 +1,6 @@
 using System.Buffers;
 using System.Buffers.Text;
-using System.Net.Http.Headers;
+using System.Runtime.CompilerServices;
 using System.Text;
 using Konsul.Mesh.Http.Messages;
 
@@ -13,30 +13,33 @@ internal ref struct RequestHead
 
     private byte[] _buffer;
     private int _count;
+    private bool _hasHost;
 
     /// <param name="request">What to send.</param>
+    /// <param name="options">Of the request.</param>
     /// <param name="length">Of the body; null is chunked if there is content.</param>
     /// <param name="hasBody">False also for content that only holds headers such as Content-Type.</param>
     /// <param name="count">Bytes written.</param>
     /// <returns>From the shared array pool.</returns>
     /// <exception cref="HttpRequestException">It cannot be written as it is.</exception>
-    public static byte[] Write(HttpRequestMessage request, long? length, bool hasBody, out int count)
+    public static byte[] Write(HttpRequestMessage request, SendOptions options, long? length, bool hasBody, out int count)
     {
-        var target = HttpSyntax.TargetOf(request);
-        var head = Begin(request.Method.Method, request.GetTarget() is { } original ? original : target);
-        head.WriteFields(request.Headers);
-        if (!request.Headers.NonValidated.Contains("Host"))
+        var target = HttpSyntax.TargetOf(request, options);
+        var head = Begin(request.Method.Method, options.Target is { } original ? original : target);
+        head.WriteFields(options.Fields);
+        head.WriteFields(request.GetOwnFields());
+        if (!head._hasHost)
         {
             head.WriteField("Host", request.RequestUri!.Authority);
         }
 
-        if (request.GetUpgrade() is { } protocols)
+        if (options.Upgrade is { } protocols)
         {
             head.WriteField("Connection", "Upgrade");
             head.WriteField("Upgrade", protocols);
         }
 
-        if (request.GetKeepAlive() is { } keepAlive)
+        if (options.KeepAlive is { } keepAlive)
         {
             head.WriteField("Keep-Alive", keepAlive);
         }
@@ -56,7 +59,7 @@ internal ref struct RequestHead
     /// <returns>A buffer from the shared array pool, which the caller returns.</returns>
     private byte[] End(out int count)
     {
-        Append("\r\n");
+        Append("\r\n"u8);
         count = _count;
         return _buffer;
     }
@@ -64,29 +67,18 @@ internal ref struct RequestHead
     private void WriteLine(string method, ReadOnlySpan<char> target)
     {
         Append(method);
-        Append(" ");
+        Append(" "u8);
         Append(target);
-        Append(" HTTP/1.1\r\n");
+        Append(" HTTP/1.1\r\n"u8);
     }
 
-    private void WriteFields(HttpHeaders headers)
+    private void WriteFields(FieldList? fields)
     {
-        foreach (var (name, values) in headers.NonValidated)
+        foreach (var (name, value) in fields is null ? [] : fields.AsSpan())
         {
-            if (HttpSyntax.IsConnectionSpecific(name))
+            if (!HttpSyntax.IsConnectionSpecific(name))
             {
-                continue;
-            }
-
-            if (values.Count > 1 && name.Equals("Cookie", StringComparison.OrdinalIgnoreCase))
-            {
-                // RFC 9113 section 8.2.3.
-                WriteField(name, string.Join("; ", values));
-                continue;
-            }
-
-            foreach (var value in values)
-            {
+                _hasHost |= HttpSyntax.IsSameName(name, "Host");
                 WriteField(name, value);
             }
         }
@@ -94,17 +86,12 @@ internal ref struct RequestHead
 
     private void WriteFraming(HttpRequestMessage request, long? length, bool hasBody)
     {
-        if (request.Content is { } content)
-        {
-            WriteFields(content.Headers);
-        }
-
         if (!hasBody)
         {
             // Who gets one of these without a length may wait for a body (RFC 9110 section 8.6).
             if (request.Method == HttpMethod.Post || request.Method == HttpMethod.Put || request.Method == HttpMethod.Patch)
             {
-                Append("Content-Length: 0\r\n");
+                Append("Content-Length: 0\r\n"u8);
             }
 
             return;
@@ -112,39 +99,59 @@ internal ref struct RequestHead
 
         if (length is null)
         {
-            Append("Transfer-Encoding: chunked\r\n");
+            Append("Transfer-Encoding: chunked\r\n"u8);
             return;
         }
 
-        Append("Content-Length: ");
+        Append("Content-Length: "u8);
         Ensure(20);
         Utf8Formatter.TryFormat(length.Value, _buffer.AsSpan(_count), out var digits);
         _count += digits;
-        Append("\r\n");
+        Append("\r\n"u8);
     }
 
     private void WriteField(string name, string value)
     {
-        HttpSyntax.ValidateValue(name, value);
         Append(name);
-        Append(": ");
+        Append(": "u8);
+        var start = _count;
         Append(value);
-        Append("\r\n");
+
+        // Checking bytes is cheaper than checking characters, and only a control character needs a closer look.
+        if (_buffer.AsSpan(start.._count).ContainsAnyInRange((byte)0, (byte)'\r'))
+        {
+            HttpSyntax.ValidateValue(name, value);
+        }
+
+        Append("\r\n"u8);
     }
 
     private void Append(ReadOnlySpan<char> text)
     {
         Ensure(text.Length);
-        _count += Encoding.Latin1.GetBytes(text, _buffer.AsSpan(_count));
+        var free = _buffer.AsSpan(_count);
+        _count += Ascii.FromUtf16(text, free, out var written) == OperationStatus.Done ? written : Encoding.Latin1.GetBytes(text, free);
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private void Append(ReadOnlySpan<byte> text)
+    {
+        Ensure(text.Length);
+        text.CopyTo(_buffer.AsSpan(_count));
+        _count += text.Length;
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private void Ensure(int more)
     {
-        if (_buffer.Length - _count >= more)
+        if (_buffer.Length - _count < more)
         {
-            return;
+            Grow(more);
         }
+    }
 
+    private void Grow(int more)
+    {
         var larger = ArrayPool<byte>.Shared.Rent(Math.Max(_buffer.Length * 2, _count + more));
         _buffer.AsSpan(0, _count).CopyTo(larger);
         ArrayPool<byte>.Shared.Return(_buffer);

@@ -6,7 +6,7 @@ namespace Konsul.Mesh.Http.Http1;
 
 /// <summary>
 /// Reads the head of a response, or its trailers, line by line as bytes come (RFC 9112). Strict: whatever two readers could understand
-/// differently is refused. One per connection, reused; values that an app repeats are given out as the same string.
+/// differently is refused. One per connection, reused.
 /// </summary>
 /// <remarks>Invariant: <see cref="_lineStart"/> ≤ <see cref="_scanned"/>, offsets from the first byte of the head; no byte before
 /// <see cref="_scanned"/> is looked at twice.</remarks>
@@ -22,8 +22,11 @@ public sealed class ResponseHead(int maxBytes)
     private static readonly SearchValues<byte> ValueBytes =
         SearchValues.Create([(byte)'\t', .. Enumerable.Range(0x20, 0x5F).Select(b => (byte)b), .. Enumerable.Range(0x80, 0x80).Select(b => (byte)b)]);
 
-    private readonly List<HeaderField> _fields = new(16);
-    private readonly string?[] _lastValues = new string?[KnownHeaders.Count];
+    /// <summary>The last value of each known header, for reuse. Sharing it between connections keeps it in the CPU cache.</summary>
+    [ThreadStatic]
+    private static string?[]? _lastValues;
+
+    private readonly FieldList _fields = new(8);
     private int _scanned;
     private int _lineStart;
     private bool _inFields;
@@ -42,7 +45,15 @@ public sealed class ResponseHead(int maxBytes)
 
     public IReadOnlyList<HeaderField> Fields => _fields;
 
-    public bool Has(string name) => _fields.Exists(f => f.Name.Equals(name, StringComparison.OrdinalIgnoreCase));
+    public bool Has(string name) => _fields.Contains(name);
+
+    /// <summary>A copy that outlives the next response on this connection.</summary>
+    public FieldList CopyFields()
+    {
+        var copy = new FieldList(_fields.Count);
+        copy.AddRange(_fields.AsSpan());
+        return copy;
+    }
 
     /// <summary>RFC 9112 section 9.3. A 204 that announces a body may still send it, where the next response would be read.</summary>
     public bool KeepsAlive => !_close && (!IsHttp10 || _keepAlive) && !(Status == 204 && (_length > 0 || _chunked));
@@ -173,18 +184,19 @@ public sealed class ResponseHead(int maxBytes)
         }
 
         var colon = line.IndexOf((byte)':');
-        if (colon <= 0 || line[..colon].ContainsAnyExcept(TokenBytes))
+        var known = colon > 0 ? KnownHeaders.IndexOf(line[..colon]) : -1;
+        if (known < 0 && (colon <= 0 || line[..colon].ContainsAnyExcept(TokenBytes)))
         {
             throw ResponseErrors.Invalid("Invalid response header name.");
         }
 
         var value = line[(colon + 1)..].Trim(" \t"u8);
-        if (value.ContainsAnyExcept(ValueBytes))
+        if (value.ContainsAnyExceptInRange((byte)' ', (byte)'~') && value.ContainsAnyExcept(ValueBytes))
         {
             throw ResponseErrors.Invalid("Control character in a response header value.");
         }
 
-        var known = KnownHeaders.Find(line[..colon], out var name);
+        var name = known < 0 ? Encoding.Latin1.GetString(line[..colon]) : KnownHeaders.NameAt(known);
         if (known >= 0 && IsForThisHop(name, value))
         {
             return;
@@ -198,15 +210,15 @@ public sealed class ResponseHead(int maxBytes)
         _fields.Add(new HeaderField(name, Text(known, value)));
     }
 
-    private string Text(int known, ReadOnlySpan<byte> value)
+    private static string Text(int known, ReadOnlySpan<byte> value)
     {
         if (known < 0)
         {
             return Encoding.Latin1.GetString(value);
         }
 
-        var last = _lastValues[known];
-        return last is not null && Ascii.Equals(value, last) ? last : _lastValues[known] = Encoding.Latin1.GetString(value);
+        ref var last = ref (_lastValues ??= new string?[KnownHeaders.Count])[known];
+        return last is not null && Ascii.Equals(value, last) ? last : last = Encoding.Latin1.GetString(value);
     }
 
     /// <summary>Takes note of what concerns this connection. Content-Length goes on once, everything else here does not.</summary>

@@ -49,9 +49,9 @@ internal ref struct HeaderText
         long.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : -1;
 
     /// <summary>The fields of a head or of trailers in text form, as strings.</summary>
-    public static List<HeaderField> Parse(ReadOnlySpan<byte> text, bool hasStartLine)
+    public static FieldList Parse(ReadOnlySpan<byte> text, bool hasStartLine)
     {
-        var fields = new List<HeaderField>();
+        var fields = new FieldList(0);
         text = hasStartLine ? text[(text.IndexOf((byte)'\n') + 1)..] : text;
         while (text.IndexOf((byte)'\r') is > 0 and var end)
         {

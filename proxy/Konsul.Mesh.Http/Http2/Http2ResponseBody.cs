@@ -23,21 +23,9 @@ internal sealed class Http2ResponseBody : ReadOnlyStream
     /// <summary>Called once the final head has arrived. The response owns this body.</summary>
     public HttpResponseMessage CreateResponse(HttpRequestMessage request)
     {
-        var content = new ResponseContent(this);
-        var response = new HttpResponseMessage((HttpStatusCode)_stream.Status)
-        {
-            RequestMessage = request,
-            Version = HttpVersion.Version20,
-            Content = content,
-        };
-        foreach (var (name, value) in HeaderText.Parse(_stream.Head.Span, hasStartLine: true))
-        {
-            if (!response.Headers.TryAddWithoutValidation(name, value))
-            {
-                content.Headers.TryAddWithoutValidation(name, value);
-            }
-        }
-
+        var fields = HeaderText.Parse(_stream.Head.Span, hasStartLine: true);
+        var response = new ParsedResponse(request, _stream.Status, HttpVersion.Version20, fields);
+        response.SetContent(new ResponseContent(this), request.GetSendOptions());
         return _response = response;
     }
 

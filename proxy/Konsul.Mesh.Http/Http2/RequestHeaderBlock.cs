@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Net.Http.Headers;
 using Konsul.Mesh.Http.Hpack;
 using Konsul.Mesh.Http.Messages;
 
@@ -24,15 +23,12 @@ internal static class RequestHeaderBlock
         }
 
         block.WriteKnown(request.RequestUri!.Scheme == Uri.UriSchemeHttps ? HpackStaticTable.Https : HpackStaticTable.Http);
-        block.WriteKnown(HpackStaticTable.Path, request.GetTarget() is "*" ? "*" : HttpSyntax.TargetOf(request));
-        var authority = request.Headers.NonValidated.TryGetValues("Host", out var host) ? host.ToString() : request.RequestUri.Authority;
+        var (options, own) = (request.GetSendOptions(), request.GetOwnFields());
+        block.WriteKnown(HpackStaticTable.Path, options.Target is "*" ? "*" : HttpSyntax.TargetOf(request, options));
+        var authority = options.Fields?.ValueOf("Host") ?? own?.ValueOf("Host") ?? request.RequestUri.Authority;
         block.WriteKnown(HpackStaticTable.Authority, authority);
-        Write(block, request.Headers);
-        if (request.Content is not null)
-        {
-            Write(block, request.Content.Headers);
-        }
-
+        Write(block, options.Fields);
+        Write(block, own);
         if (length is not null)
         {
             block.Write("content-length", length.Value.ToString(CultureInfo.InvariantCulture));
@@ -53,22 +49,11 @@ internal static class RequestHeaderBlock
         return block;
     }
 
-    private static void Write(HpackWriter block, HttpHeaders headers)
+    private static void Write(HpackWriter block, FieldList? fields)
     {
-        foreach (var (name, values) in headers.NonValidated)
+        foreach (var (name, value) in fields is null ? [] : fields.AsSpan())
         {
-            if (HttpSyntax.IsConnectionSpecific(name) || name.Equals("Host", StringComparison.OrdinalIgnoreCase))
-            {
-                continue;
-            }
-
-            if (values.Count > 1 && name.Equals("Cookie", StringComparison.OrdinalIgnoreCase))
-            {
-                block.Write(name, string.Join("; ", values));
-                continue;
-            }
-
-            foreach (var value in values)
+            if (!HttpSyntax.IsConnectionSpecific(name) && !HttpSyntax.IsSameName(name, "Host"))
             {
                 HttpSyntax.ValidateValue(name, value);
                 block.Write(name, value);

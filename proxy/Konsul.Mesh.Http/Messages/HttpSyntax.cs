@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Runtime.CompilerServices;
 using System.Text;
 
 namespace Konsul.Mesh.Http.Messages;
@@ -21,11 +22,12 @@ public static class HttpSyntax
 
     /// <summary>Path and query, byte by byte as they are.</summary>
     /// <exception cref="HttpRequestException">It cannot be written.</exception>
-    public static ReadOnlySpan<char> TargetOf(HttpRequestMessage request)
+    public static ReadOnlySpan<char> TargetOf(HttpRequestMessage request, SendOptions options)
     {
         var uri = request.RequestUri ?? throw InvalidRequest("missing request URI");
-        var prefix = uri.OriginalString.IndexOf('/', "http://".Length);
-        var target = prefix > 0 ? uri.OriginalString.AsSpan(prefix) : uri.PathAndQuery;
+        var target = options.PathAndQuery is { } own ? own
+            : uri.OriginalString.IndexOf('/', "http://".Length) is > 0 and var prefix ? uri.OriginalString.AsSpan(prefix)
+            : uri.PathAndQuery;
         return !IsValidTarget(target) ? throw InvalidRequest("invalid character in the request target") : target;
     }
 
@@ -38,13 +40,18 @@ public static class HttpSyntax
         }
     }
 
+    /// <summary>Compares field names, ignoring case. Most differ in their length or first letter.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static bool IsSameName(string name, string other) =>
+        name.Length == other.Length && (name.Length == 0 || ((name[0] ^ other[0]) & ~0x20) == 0) && Is(name, other);
+
     public static bool IsConnectionSpecific(string name) => name.Length switch
     {
-        7 => Is(name, "Upgrade"),
-        10 => Is(name, "Connection") || Is(name, "Keep-Alive"),
-        14 => Is(name, "Content-Length"),
-        16 => Is(name, "Proxy-Connection"),
-        17 => Is(name, "Transfer-Encoding"),
+        7 => IsSameName(name, "Upgrade"),
+        10 => IsSameName(name, "Connection") || IsSameName(name, "Keep-Alive"),
+        14 => IsSameName(name, "Content-Length"),
+        16 => IsSameName(name, "Proxy-Connection"),
+        17 => IsSameName(name, "Transfer-Encoding"),
         _ => false,
     };
 

@@ -1,4 +1,3 @@
-using System.Collections.Frozen;
 using System.Text;
 using Konsul.Mesh.Http.Messages;
 using Microsoft.AspNetCore.Http;
@@ -7,7 +6,7 @@ using Microsoft.Extensions.Primitives;
 
 namespace Konsul.Mesh.Proxy.Core.HttpRules;
 
-/// <summary>Which headers do not pass a proxy. Fixed hop-by-hop names are the forwarder's business; these are the others.</summary>
+/// <summary>Which headers do not pass a proxy.</summary>
 internal static class HeaderRules
 {
     /// <summary>Names the peer to the app. Whoever sends it from outside lies.</summary>
@@ -20,13 +19,26 @@ internal static class HeaderRules
     private const string DroppedLength = "X-Content-Length";
 
     /// <summary>RFC 9110 section 7.6.1, RFC 7540 section 3.2.1, and <see cref="Http2Hint"/>.</summary>
-    private static readonly FrozenSet<string> HopByHop = FrozenSet.Create(
-        StringComparer.OrdinalIgnoreCase,
-        "Connection", "Transfer-Encoding", "Keep-Alive", "Upgrade", "Proxy-Connection", "TE", "HTTP2-Settings", "ALPN");
+    private static readonly string[] HopByHop =
+        ["Connection", "Transfer-Encoding", "Keep-Alive", "Upgrade", "Proxy-Connection", "TE", "HTTP2-Settings", "ALPN"];
+
+    private static readonly string[][] HopByHopByLength =
+        [.. Enumerable.Range(0, HopByHop.Max(n => n.Length) + 1).Select(length => Array.FindAll(HopByHop, n => n.Length == length))];
 
     public static IEnumerable<string> HopByHopNames => HopByHop;
 
-    public static bool IsHopByHop(string name) => HopByHop.Contains(name);
+    public static bool IsHopByHop(string name)
+    {
+        foreach (var other in name.Length < HopByHopByLength.Length ? HopByHopByLength[name.Length] : [])
+        {
+            if (HttpSyntax.IsSameName(name, other))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
 
     /// <summary>Whether a name is another spelling of the header to apps that take '_' for '-'.</summary>
     public static bool IsLookalike(string name, string header) =>
@@ -69,16 +81,16 @@ internal static class HeaderRules
     public static bool IsLast(IHttpRequestFeature request) =>
         request.Headers.Connection is { Count: > 0 } options ? Is(options.ToString(), "close") : request.Protocol == "HTTP/1.0";
 
-    public static bool IsGrpc(HttpRequest request) =>
-        request.ContentType is { } type && type.StartsWith("application/grpc", StringComparison.OrdinalIgnoreCase)
+    public static bool IsGrpc(IHeaderDictionary request) =>
+        request.ContentType.ToString() is var type && type.StartsWith("application/grpc", StringComparison.OrdinalIgnoreCase)
         && (type.Length == 16 || type[16] is '+' or ';');
 
     public static bool IsGrpc(ReadOnlySpan<byte> contentType) =>
         contentType.Length >= 16 && Ascii.EqualsIgnoreCase(contentType[..16], "application/grpc"u8)
         && contentType[16..] is [] or [(byte)'+' or (byte)';', ..];
 
-    public static bool AcceptsEventStream(HttpRequest request) =>
-        request.Headers.Accept.ToString().Contains("text/event-stream", StringComparison.OrdinalIgnoreCase);
+    public static bool AcceptsEventStream(IHeaderDictionary request) =>
+        request.Accept.ToString().Contains("text/event-stream", StringComparison.OrdinalIgnoreCase);
 
     public static bool WantsTrailers(IHeaderDictionary headers)
     {

@@ -17,7 +17,5 @@ internal static class Http2Hint
 
     public static void AddTo(IHeaderEditor request) => request.Append(Name, Value);
 
-    public static void AddTo(HttpRequestMessage request) => request.Headers.TryAddWithoutValidation(Name, Value);
-
-    public static bool IsIn(HttpRequest request) => request.Headers[Name] == Value;
+    public static bool IsIn(IHeaderDictionary request) => request[Name] == Value;
 }

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.IO.Pipelines;
 using System.Runtime.CompilerServices;
 using System.Text;
+using System.Threading.Tasks.Sources;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 
@@ -11,9 +12,12 @@ namespace Konsul.Mesh.Proxy.Core.HttpRules;
 /// Kestrel's input on an HTTP/1.x connection. It disguises two request lines that common servers accept and Kestrel has no option to allow:
 /// a target with non-ASCII bytes, and an HTTP/1.0 POST or PUT, for which Kestrel demands a Content-Length.
 /// </summary>
-internal sealed class RequestLineReader(IDuplexPipe connection) : PipeReader, IDuplexPipe
+internal sealed class RequestLineReader(IDuplexPipe connection) : PipeReader, IDuplexPipe, IValueTaskSource<ReadResult>
 {
     private readonly PipeReader _inner = connection.Input;
+    private ConfiguredValueTaskAwaitable<ReadResult>.ConfiguredValueTaskAwaiter _pending;
+    private ManualResetValueTaskSourceCore<ReadResult> _source;
+    private Action? _onRead;
     private ReadOnlySequence<byte> _buffer;
     private (string Method, string Target)? _sent;
     private bool _isDisguised;
@@ -45,7 +49,7 @@ internal sealed class RequestLineReader(IDuplexPipe connection) : PipeReader, ID
     public override ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
     {
         var read = _inner.ReadAsync(cancellationToken);
-        return read.IsCompletedSuccessfully ? new(Inspect(read.Result)) : WaitAsync(read);
+        return !read.IsCompleted ? WaitAsync(read) : read.IsCompletedSuccessfully ? new(Inspect(read.Result)) : read;
     }
 
     public override bool TryRead(out ReadResult result)
@@ -79,8 +83,38 @@ internal sealed class RequestLineReader(IDuplexPipe connection) : PipeReader, ID
 
     public override void Complete(Exception? exception = null) => _inner.Complete(exception);
 
-    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
-    private async ValueTask<ReadResult> WaitAsync(ValueTask<ReadResult> read) => Inspect(await read.ConfigureAwait(false));
+    ReadResult IValueTaskSource<ReadResult>.GetResult(short token) => _source.GetResult(token);
+
+    ValueTaskSourceStatus IValueTaskSource<ReadResult>.GetStatus(short token) => _source.GetStatus(token);
+
+    void IValueTaskSource<ReadResult>.OnCompleted(
+        Action<object?> continuation, object? state, short token, ValueTaskSourceOnCompletedFlags flags) =>
+        _source.OnCompleted(continuation, state, token, flags);
+
+    /// <summary>Nearly every request begins with a read that waits, and an async method would allocate for each.</summary>
+    private ValueTask<ReadResult> WaitAsync(ValueTask<ReadResult> read)
+    {
+        _source.Reset();
+        _pending = read.ConfigureAwait(false).GetAwaiter();
+        _pending.UnsafeOnCompleted(_onRead ??= OnRead);
+        return new ValueTask<ReadResult>(this, _source.Version);
+    }
+
+    private void OnRead()
+    {
+        ReadResult result;
+        try
+        {
+            result = Inspect(_pending.GetResult());
+        }
+        catch (Exception e)
+        {
+            _source.SetException(e);
+            return;
+        }
+
+        _source.SetResult(result);
+    }
 
     private ReadResult Inspect(ReadResult result)
     {

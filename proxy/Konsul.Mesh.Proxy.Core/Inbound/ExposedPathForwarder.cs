@@ -13,8 +13,6 @@ namespace Konsul.Mesh.Proxy.Core.Inbound;
 /// <param name="config">Of the forwarder.</param>
 internal sealed class ExposedPathForwarder(IHttpForwarder forwarder, AppPool app, ForwarderConfigs config)
 {
-    private const string AppPrefix = "http://app";
-
     public async Task ForwardAsync(RequestContext context)
     {
         var path = context.Target.Path;
@@ -30,7 +28,8 @@ internal sealed class ExposedPathForwarder(IHttpForwarder forwarder, AppPool app
         context.Lane = Lane.Pipeline;
         var isHttp2 = open.Protocol == ServiceProtocol.Http2;
         var error = await forwarder.SendAsync(
-            context.Http, AppPrefix, isHttp2 ? app.Http2(open) : app.Http11(open), isHttp2 ? config.Http2 : config.Http11, context).ConfigureAwait(false);
+            context.Http, RequestTarget.AppPrefix, isHttp2 ? app.Http2(open) : app.Http11(open), isHttp2 ? config.Http2 : config.Http11,
+            context).ConfigureAwait(false);
         if (error != ForwarderError.None)
         {
             await UpstreamErrorReply.WriteAsync(context, AttemptFailure.Attribute(context, error), "the app").ConfigureAwait(false);

@@ -20,7 +20,6 @@ internal sealed class InboundForwarder(
     IHttpForwarder forwarder, ForwarderConfigs config, AppPool app, OutboundForwarder outside, RateLimiter rateLimiter,
     ProxyEngineOptions options, AuthorizationMetrics metrics, TimeProvider time)
 {
-    private const string AppPrefix = "http://app";
     private const int MaxAttempts = 3;
 
     /// <summary>The peer is known since the handshake; where its intention has no permissions, the verdict is one volatile read.</summary>
@@ -54,24 +53,24 @@ internal sealed class InboundForwarder(
             return;
         }
 
-        var isGrpc = HeaderRules.IsGrpc(context.Http.Request);
-        var upgrade = Upgrade.IsAskedFor(context.Http);
+        var upgrade = Upgrade.IsAskedFor(context);
         var h2 = context.Resumed?.Exchange?.IsHttp2 ?? (!upgrade
-            && await app.UsesHttp2Async(inbound, isGrpc, Http2Hint.IsIn(context.Http.Request), context.Http.RequestAborted)
+            && await app.UsesHttp2Async(inbound, context.IsGrpc, Http2Hint.IsIn(context.RequestHeaders), context.Http.RequestAborted)
                 .ConfigureAwait(false));
         context.ClientCertificateHeader = options.CertificateHops == 0 ? connection.ClientCertificateHeader
             : ForwardedClientCert.Append(
-                context.Http.Request.Headers[HeaderRules.ForwardedClientCertificate].ToString(), connection.ClientCertificateHeader!);
+                context.RequestHeaders[HeaderRules.ForwardedClientCertificate].ToString(), connection.ClientCertificateHeader!);
         using var limits = context.FastPath?.Timeouts
             ?? (upgrade ? null : RequestTimeouts.Of(inbound.RequestTimeout, TimeSpan.Zero, time.OnCurrentLoop()));
         var limit = (context.FastPath?.Timeouts is null ? limits?.Begin() : limits!.Attempt) ?? CancellationToken.None;
         context.Lane = Lane.Pipeline;
         var invoker = h2 ? app.Http2(inbound) : app.Http11(inbound);
-        var settings = config.For(context.Http.Request, isHttp1: !h2, options);
+        var settings = config.For(context.RequestHeaders, isHttp1: !h2, options);
         for (var attempt = 1; ; attempt++)
         {
             var next = FailedAttemptHandler.InvokerFor(context.Resumed) ?? invoker;
-            var error = await forwarder.SendAsync(context.Http, AppPrefix, next, settings, context, limit).ConfigureAwait(false);
+            var error = await forwarder.SendAsync(context.Http, RequestTarget.AppPrefix, next, settings, context, limit)
+                .ConfigureAwait(false);
             error = AttemptFailure.Attribute(context, error);
             if (context.Tunnel is { } tunnel)
             {

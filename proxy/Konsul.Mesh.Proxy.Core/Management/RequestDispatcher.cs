@@ -41,7 +41,7 @@ internal sealed class RequestDispatcher(
 
     public Task ProcessRequestAsync(RequestContext context)
     {
-        if (HttpMethods.IsConnect(context.Http.Request.Method) && !Upgrade.IsWebSocketOverHttp2(context.Http))
+        if (HttpMethods.IsConnect(context.Method) && !Upgrade.IsWebSocketOverHttp2(context.Http))
         {
             return LocalReply.WriteAsync(
                 context, StatusCodes.Status405MethodNotAllowed, ResponseFlag.DPE,
@@ -91,9 +91,9 @@ internal sealed class RequestDispatcher(
         reporter.RecordFallback(context.FastPath?.Reason ?? FallbackReason.Connection);
         reporter.Record(new CompletedRequest(context, context.Lane, time.GetElapsedTime(context.Started), http.Response.StatusCode, flag)
         {
-            BytesReceived = http.Request.ContentLength ?? 0,
+            BytesReceived = context.RequestHeaders.ContentLength ?? 0,
             BytesSent = http.Response.ContentLength ?? 0,
-            GrpcStatus = HeaderRules.IsGrpc(http.Request) ? context.TrailingGrpcStatus ?? GrpcStatus.OfHeaders(http.Response) : null,
+            GrpcStatus = context.IsGrpc ? context.TrailingGrpcStatus ?? GrpcStatus.OfHeaders(http.Response) : null,
             Cluster = context.Cluster,
             Endpoint = context.Cluster is null || context.Lane == Lane.Reject ? null : context.Attempts.Endpoint,
         });

@@ -1,3 +1,4 @@
+using Konsul.Mesh.Http.Messages;
 using Konsul.Mesh.Proxy.Core.Clusters;
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 using Konsul.Mesh.Proxy.Core.Identity;
@@ -38,7 +39,9 @@ internal sealed class HedgingHandler : HttpMessageHandler
             delay = attempts.Endpoint.Load.ResponseDeadline;
         }
 
-        return delay > TimeSpan.Zero && attempts.MayHedge ? new HedgingHandler(attempts, link, credentials, delay, time) : null;
+        return delay > TimeSpan.Zero && attempts.MayHedge && context.IsOrdinary
+            ? new HedgingHandler(attempts, link, credentials, delay, time)
+            : null;
     }
 
     protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
@@ -115,6 +118,7 @@ internal sealed class HedgingHandler : HttpMessageHandler
             copy.Headers.TryAddWithoutValidation(name, values);
         }
 
+        copy.SetSendOptions(request.GetSendOptions());
         return copy;
     }
 

@@ -1,9 +1,9 @@
 using System.Net;
 using Konsul.Mesh.Proxy.Core.Clusters;
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
-using Konsul.Mesh.Proxy.Core.HttpRules;
 using Konsul.Mesh.Proxy.Core.Routing;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
 using Yarp.ReverseProxy.Forwarder;
 
 namespace Konsul.Mesh.Proxy.Core.Outbound;
@@ -16,6 +16,13 @@ namespace Konsul.Mesh.Proxy.Core.Outbound;
 /// <param name="body">Null for a request without one.</param>
 internal sealed class MirroredRequest(RequestMirror mirrors, MirrorStep mirror, MirroredBody? body) : IDisposable
 {
+    /// <summary>End-to-end headers that YARP's default transformer drops.</summary>
+    private static readonly string[] DroppedByYarp =
+    [
+        "Upgrade-Insecure-Requests", "Alt-Svc", "Proxy-Authorization", "Proxy-Authenticate", "Proxy-Authentication-Info", "Proxy-Features",
+        "Proxy-Instruction", "Security-Scheme", "Close",
+    ];
+
     private bool _sent;
 
     /// <summary>Sends off what was kept, with the headers that the request itself was sent with; nothing if a part of the body is missing.</summary>
@@ -35,8 +42,12 @@ internal sealed class MirroredRequest(RequestMirror mirrors, MirrorStep mirror, 
         };
         await HttpTransformer.Default.TransformRequestAsync(http, request, PeerLink.PeerPrefix, CancellationToken.None)
             .ConfigureAwait(false);
-        request.RequestUri = RequestTarget.Of(PeerLink.PeerPrefix, http);
-        EndToEndHeaders.Copy(http.Request, request);
+        request.RequestUri = RequestTarget.Of(PeerLink.PeerPrefix, http.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget);
+        foreach (var name in DroppedByYarp.Where(http.Request.Headers.ContainsKey))
+        {
+            HeaderCopier.AddTo(request, name, http.Request.Headers[name]);
+        }
+
         _sent = true;
         _ = mirrors.SendAsync(mirror, request);
     }

@@ -59,7 +59,7 @@ internal sealed class OutboundForwarder(
 
         steps.RequestHeaders?.Apply(context.EditHeaders());
         steps.ResponseHeaders?.ApplyAtStart(http.Response);
-        using var copy = steps.Mirror is { } mirror ? mirrors.Begin(http, mirror) : null;
+        using var copy = steps.Mirror is { } mirror ? mirrors.Begin(context, mirror) : null;
         await SendAsync(context, plan).ConfigureAwait(false);
         if (copy is not null)
         {

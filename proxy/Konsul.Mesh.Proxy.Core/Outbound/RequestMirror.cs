@@ -2,8 +2,6 @@ using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 using Konsul.Mesh.Proxy.Core.Identity;
 using Konsul.Mesh.Proxy.Core.Routing;
 using Konsul.Mesh.Telemetry.Families;
-using Microsoft.AspNetCore.Http;
-using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Proxy.Core.Outbound;
@@ -15,9 +13,9 @@ namespace Konsul.Mesh.Proxy.Core.Outbound;
 internal sealed class RequestMirror(IdentityState identity, MirrorMetrics metrics, TimeProvider time, ILogger log)
 {
     /// <summary>Keeps the body of a request from here on. Null when it is not to be copied.</summary>
-    public MirroredRequest? Begin(HttpContext http, MirrorStep mirror)
+    public MirroredRequest? Begin(RequestContext context, MirrorStep mirror)
     {
-        if (!mirror.Takes() || Upgrade.IsAskedFor(http))
+        if (!mirror.Takes() || Upgrade.IsAskedFor(context))
         {
             return null;
         }
@@ -29,9 +27,9 @@ internal sealed class RequestMirror(IdentityState identity, MirrorMetrics metric
         }
 
         MirroredBody? body = null;
-        if (http.Features.Get<IHttpRequestBodyDetectionFeature>() is not { CanHaveBody: false })
+        if (context.Body.Exists)
         {
-            http.Request.Body = body = new MirroredBody(http.Request.Body, mirror.Rules.MaxBodyBytes);
+            context.Http.Request.Body = body = new MirroredBody(context.Http.Request.Body, mirror.Rules.MaxBodyBytes);
         }
 
         return new MirroredRequest(this, mirror, body);

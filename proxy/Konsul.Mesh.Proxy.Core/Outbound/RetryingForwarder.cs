@@ -1,11 +1,9 @@
-using System.Runtime.CompilerServices;
 using Konsul.Mesh.Http.Messages;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Proxy.Core.Clusters;
 using Konsul.Mesh.Proxy.Core.Clusters.Dialing;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
-using Konsul.Mesh.Proxy.Core.HttpRules;
 using Konsul.Mesh.Proxy.Core.Identity;
 using Konsul.Mesh.Proxy.Core.Resilience;
 using Konsul.Mesh.Proxy.Core.Routing;
@@ -27,7 +25,7 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, ForwarderConfi
             return RefuseRequestAsync(context);
         }
 
-        var upgrade = Upgrade.IsAskedFor(context.Http);
+        var upgrade = Upgrade.IsAskedFor(context);
         if (upgrade && !circuit.TryConnection())
         {
             circuit.EndRequest();
@@ -63,7 +61,22 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, ForwarderConfi
 
             while (true)
             {
-                var error = await TryPeerAsync(context, policy, credentials, upgrade).ConfigureAwait(false);
+                ForwarderError error;
+                using (var attempt = BeginAttempt(context, policy, credentials, upgrade))
+                {
+                    error = AttemptFailure.Attribute(context, await SendAsync(context, policy, attempt).ConfigureAwait(false));
+                    if (context.Tunnel is { } tunnel)
+                    {
+                        var idleTimeout = policy.IdleTimeout > TimeSpan.Zero ? policy.IdleTimeout : options.StreamIdleTimeout;
+                        await Upgrade.RelayAsync(context, tunnel, idleTimeout, time).ConfigureAwait(false);
+                    }
+
+                    if (context.ResponseStarted == 0)
+                    {
+                        RecordNoResponse(context, attempt, error);
+                    }
+                }
+
                 if (error == ForwarderError.None && !attempts.IsResponseDiscarded)
                 {
                     return;
@@ -100,55 +113,53 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, ForwarderConfi
 
     /// <summary>Nobody outside is taken for one who does, unless it is declared or the request is gRPC.</summary>
     private static bool SpeaksHttp2(RequestContext context, EndpointState endpoint) =>
-        endpoint.Cluster.Model.Config.Protocol is ServiceProtocol.Http2 or ServiceProtocol.Grpc || HeaderRules.IsGrpc(context.Http.Request);
+        endpoint.Cluster.Model.Config.Protocol is ServiceProtocol.Http2 or ServiceProtocol.Grpc || context.IsGrpc;
 
-    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
-    private async ValueTask<ForwarderError> TryPeerAsync(RequestContext context, RoutePolicy policy, PeerCredentials credentials, bool upgrade)
+    private Attempt BeginAttempt(RequestContext context, RoutePolicy policy, PeerCredentials credentials, bool upgrade)
     {
         var attempts = context.Attempts;
         var endpoint = attempts.Endpoint;
         var link = attempts.Start(credentials);
         var limit = (context.Resumed is null ? attempts.Timeouts?.Begin() : attempts.Timeouts?.Attempt) ?? CancellationToken.None;
         var isHttp1 = upgrade || ((endpoint.Target.Outside is not null || context.Affinity is not null) && !SpeaksHttp2(context, endpoint));
-        var whole = TrailersAndHints.IsNeeded(context.Http);
-        var isOrdinary = !upgrade && !whole && context is { Affinity: null, OriginalTarget: null };
-        using var hedge = isHttp1 || !isOrdinary || context.Resumed is not null
-            ? null
-            : HedgingHandler.Of(context, policy, link, credentials, time);
-        try
+        var hedge = isHttp1 || context.Resumed is not null ? null : HedgingHandler.Of(context, policy, link, credentials, time);
+        return new Attempt(endpoint, link, isHttp1, hedge, limit);
+    }
+
+    private ValueTask<ForwarderError> SendAsync(RequestContext context, RoutePolicy policy, Attempt attempt)
+    {
+        context.Lane = Lane.Pipeline;
+        var link = attempt.Link;
+        var invoker = context.Resumed is { } resumed ? FailedAttemptHandler.InvokerFor(resumed) ?? link.Begun!
+            : attempt.IsHttp1 ? (context.IsOrdinary ? link.External : link.Http1)
+            : attempt.Hedge?.Invoker ?? link.Streams;
+        var settings = config.For(context.RequestHeaders, attempt.IsHttp1, options, policy.IdleTimeout);
+        return forwarder.SendAsync(context.Http, PeerLink.PeerPrefix, invoker, settings, context, attempt.Limit);
+    }
+
+    private void RecordNoResponse(RequestContext context, Attempt attempt, ForwarderError error)
+    {
+        var endpoint = attempt.Endpoint;
+        if (context.Http.RequestAborted.IsCancellationRequested)
         {
-            context.Lane = Lane.Pipeline;
-            var invoker = context.Resumed is { } resumed ? FailedAttemptHandler.InvokerFor(resumed) ?? link.Begun!
-                : isHttp1 ? (isOrdinary ? link.External : link.Http1)
-                : hedge?.Invoker ?? link.Streams;
-            var settings = config.For(context.Http.Request, isHttp1, options, policy.IdleTimeout);
-            var error = await forwarder.SendAsync(context.Http, PeerLink.PeerPrefix, invoker, settings, context, limit)
-                .ConfigureAwait(false);
-            error = AttemptFailure.Attribute(context, error);
-            if (context.Tunnel is { } tunnel)
-            {
-                var idleTimeout = policy.IdleTimeout > TimeSpan.Zero ? policy.IdleTimeout : options.StreamIdleTimeout;
-                await Upgrade.RelayAsync(context, tunnel, idleTimeout, time).ConfigureAwait(false);
-            }
-
-            if (context.ResponseStarted == 0 && !context.Http.RequestAborted.IsCancellationRequested
-                && (limit.IsCancellationRequested ? Outcome.LocalFailure : Outcomes.OfNoResponse(error)) is { } outcome
-                && ExceptionChain.Find<DialException>(UpstreamErrorReply.ExceptionOf(context)) is not { IsOverflow: true })
-            {
-                endpoint.Cluster.Observe(endpoint, outcome, time.GetTimestamp());
-            }
-
-            if (context.ResponseStarted == 0 && context.Http.RequestAborted.IsCancellationRequested)
-            {
-                endpoint.Load.RecordCancellation(time.GetTimestamp());
-            }
-
-            return error;
+            endpoint.Load.RecordCancellation(time.GetTimestamp());
         }
-        finally
+        else if ((attempt.Limit.IsCancellationRequested ? Outcome.LocalFailure : Outcomes.OfNoResponse(error)) is { } outcome
+            && ExceptionChain.Find<DialException>(UpstreamErrorReply.ExceptionOf(context)) is not { IsOverflow: true })
         {
-            endpoint.EndRequest();
-            link.Release();
+            endpoint.Cluster.Observe(endpoint, outcome, time.GetTimestamp());
+        }
+    }
+
+    /// <summary>What one attempt holds until it has ended.</summary>
+    private readonly record struct Attempt(
+        EndpointState Endpoint, PeerLink Link, bool IsHttp1, HedgingHandler? Hedge, CancellationToken Limit) : IDisposable
+    {
+        public void Dispose()
+        {
+            Endpoint.EndRequest();
+            Link.Release();
+            Hedge?.Dispose();
         }
     }
 }

@@ -1,6 +1,7 @@
 using System.Collections.Frozen;
 using System.Globalization;
 using System.Net;
+using Konsul.Mesh.Http.Messages;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Proxy.Core.HttpRules;
 using Microsoft.AspNetCore.Http;
@@ -50,7 +51,7 @@ internal sealed class RetryRules
         "GET" or "HEAD" or "OPTIONS" or "TRACE" => Idempotency.Safe,
         "PUT" or "DELETE" => Idempotency.Idempotent,
         _ when request.Headers.ContainsKey(IdempotencyKey) => Idempotency.Idempotent,
-        _ => HeaderRules.IsGrpc(request) ? Idempotency.Grpc : Idempotency.Never,
+        _ => HeaderRules.IsGrpc(request.Headers) ? Idempotency.Grpc : Idempotency.Never,
     };
 
     public bool Allow(AttemptOutcome outcome, Idempotency request) => outcome switch
@@ -74,12 +75,12 @@ internal sealed class RetryRules
 
     /// <summary>Judges the head of an answer.</summary>
     /// <returns><see cref="AttemptOutcome.Final"/> for one to pass on.</returns>
-    public AttemptOutcome Classify(HttpResponseMessage response, Idempotency request)
+    public AttemptOutcome Classify(int status, FieldList response, Idempotency request)
     {
         // Only the peer's sidecar says this, never an app: it is taken from the app's answers.
-        if (response.Headers.NonValidated.TryGetValues(HeaderRules.ResponseFlags, out var flags))
+        if (response.ValueOf(HeaderRules.ResponseFlags) is { } flags)
         {
-            return flags.ToString() switch
+            return flags switch
             {
                 // Not reachable, overloaded, not there any more, without an identity.
                 "UF" or "UO" or "NR" or "NI" => AttemptOutcome.Unprocessed,
@@ -93,14 +94,13 @@ internal sealed class RetryRules
             Idempotency.Grpc =>
                 IsRetriableGrpcStatus(GrpcStatusOf(response)) ? AttemptOutcome.RetriableResponse : AttemptOutcome.Final,
             Idempotency.Never => AttemptOutcome.Final,
-            _ => IsRetriableStatus((int)response.StatusCode) ? AttemptOutcome.RetriableResponse : AttemptOutcome.Final,
+            _ => IsRetriableStatus(status) ? AttemptOutcome.RetriableResponse : AttemptOutcome.Final,
         };
     }
 
     /// <summary>A status in the head means that there is no message: the server has not done what was asked.</summary>
-    public static int? GrpcStatusOf(HttpResponseMessage response) =>
-        response.Headers.NonValidated.TryGetValues("grpc-status", out var status)
-        && int.TryParse(status.ToString(), NumberStyles.None, CultureInfo.InvariantCulture, out var code)
+    public static int? GrpcStatusOf(FieldList response) =>
+        response.ValueOf("grpc-status") is { } status && int.TryParse(status, NumberStyles.None, CultureInfo.InvariantCulture, out var code)
             ? code
             : null;
 

@@ -2,6 +2,7 @@ using Konsul.Mesh.Http.Http1;
 using Konsul.Mesh.Proxy.Core.Clusters;
 using Konsul.Mesh.Proxy.Core.HttpRules;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Primitives;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
@@ -24,11 +25,11 @@ internal sealed class ConnectionAffinity(TimeProvider time) : IDisposable
     public ConnectionPin Pin { get; } = new(time);
 
     /// <summary>Whether the request must use <see cref="Pin"/>. Called once for every request of the connection.</summary>
-    public bool Claims(HttpRequest request, bool isFromPeer)
+    public bool Claims(IHttpRequestFeature request, bool isFromPeer)
     {
         var headers = request.Headers;
         if (!(Pin.IsExclusive || IsConnectionBound(headers.Authorization) || IsConnectionBound(headers.ProxyAuthorization))
-            || HeaderRules.IsGrpc(request))
+            || HeaderRules.IsGrpc(headers))
         {
             return false;
         }

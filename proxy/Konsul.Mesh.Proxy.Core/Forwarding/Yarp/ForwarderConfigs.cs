@@ -17,7 +17,8 @@ internal sealed class ForwarderConfigs(TimeSpan idleTimeout)
     /// <param name="isHttp1">Whether the next hop must be HTTP/1.1.</param>
     /// <param name="options">Of the proxy.</param>
     /// <param name="routeIdleTimeout">Zero for the proxy's own.</param>
-    public ForwarderRequestConfig For(HttpRequest request, bool isHttp1, ProxyEngineOptions options, TimeSpan routeIdleTimeout = default)
+    public ForwarderRequestConfig For(
+        IHeaderDictionary request, bool isHttp1, ProxyEngineOptions options, TimeSpan routeIdleTimeout = default)
     {
         var config = isHttp1 ? Http11 : Http2;
         var isStream = HeaderRules.IsGrpc(request) || HeaderRules.AcceptsEventStream(request);

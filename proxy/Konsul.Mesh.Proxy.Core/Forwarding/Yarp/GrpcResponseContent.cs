@@ -15,9 +15,7 @@ internal sealed class GrpcResponseContent(RequestContext context, HttpResponseMe
     : StreamedContent<HttpContent>(content)
 {
     public static bool Suits(RequestContext context, HttpResponseMessage response) =>
-        HeaderRules.IsGrpc(context.Http.Request) && HeaderRules.WantsTrailers(context.Http.Request.Headers)
-        && response.StatusCode == HttpStatusCode.OK && response.Content.Headers.ContentLength is null
-        && !GrpcStatus.IsTrailersOnly(response);
+        context.IsGrpc && HeaderRules.WantsTrailers(context.RequestHeaders) && response.StatusCode == HttpStatusCode.OK;
 
     protected override async Task<Stream> CreateContentReadStreamAsync(CancellationToken cancellationToken) =>
         new Body(context, response, await Source.ReadAsStreamAsync(cancellationToken).ConfigureAwait(false));

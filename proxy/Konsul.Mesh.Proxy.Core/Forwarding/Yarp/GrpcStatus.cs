@@ -21,7 +21,7 @@ internal static class GrpcStatus
     private const string Unauthenticated = "16";
 
     /// <summary>A trailers-only response must reach the client as one HEADERS frame that ends the stream.</summary>
-    public static bool IsTrailersOnly(HttpResponseMessage response) => response.Headers.NonValidated.Contains(Header);
+    public static bool IsTrailersOnly(FieldList response) => response.Contains(Header);
 
     /// <summary>The status of a response that had none among its trailers.</summary>
     public static int OfHeaders(HttpResponse response) => Parse(response.Headers[Header].ToString());

@@ -10,10 +10,6 @@ namespace Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 /// </summary>
 internal sealed class HeaderFlushingContent(HttpContent content, HttpResponse response) : StreamedContent<HttpContent>(content)
 {
-    public static bool Suits(HttpResponseMessage response) =>
-        response.StatusCode != HttpStatusCode.SwitchingProtocols && response.Content.Headers.ContentLength is null
-        && !GrpcStatus.IsTrailersOnly(response);
-
     protected override async Task<Stream> CreateContentReadStreamAsync(CancellationToken cancellationToken) =>
         new HeaderFlushingStream(await Source.ReadAsStreamAsync(cancellationToken).ConfigureAwait(false), response);
 

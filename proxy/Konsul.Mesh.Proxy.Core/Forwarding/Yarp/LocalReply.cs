@@ -20,7 +20,7 @@ internal static class LocalReply
         }
 
         response.Headers[HeaderRules.ResponseFlags] = context.Flag.ToString();
-        if (HeaderRules.IsGrpc(context.Http.Request))
+        if (context.IsGrpc)
         {
             response.StatusCode = StatusCodes.Status200OK;
             response.ContentType = "application/grpc";

@@ -21,6 +21,9 @@ internal sealed class ReplayableBody(int limit) : ReadOnlyStream
     private int _position;
     private bool _ended;
 
+    /// <summary>Whether the request can have a body at all.</summary>
+    public bool Exists => _body is not null;
+
     /// <summary>Whether nothing of it is left to read, from the client or at all.</summary>
     public bool IsReceived => _body is null || _ended;
 

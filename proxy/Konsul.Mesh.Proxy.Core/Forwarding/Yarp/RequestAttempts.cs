@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Konsul.Mesh.Http.Messages;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Proxy.Core.Clusters;
 using Konsul.Mesh.Proxy.Core.Identity;
@@ -7,7 +8,6 @@ using Konsul.Mesh.Proxy.Core.Networking;
 using Konsul.Mesh.Proxy.Core.Resilience;
 using Konsul.Mesh.Proxy.Core.Routing;
 using Konsul.Mesh.Telemetry.Families;
-using Microsoft.AspNetCore.Http.Features;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 
@@ -70,9 +70,7 @@ internal sealed class RequestAttempts(RequestContext context, int maxAttempts, R
     }
 
     /// <summary>Whether somebody else may be asked at the same time: a first attempt that does nothing when it is made twice.</summary>
-    public bool MayHedge =>
-        _tried.Count == 1 && _request == Idempotency.Safe
-            && context.Http.Features.Get<IHttpRequestBodyDetectionFeature>() is { CanHaveBody: false };
+    public bool MayHedge => _tried.Count == 1 && _request == Idempotency.Safe && !context.Body.Exists;
 
     /// <returns>Who; null when there is nobody, or the budget of retries is used up. It had its turn then.</returns>
     public EndpointState? TryHedge()
@@ -126,12 +124,12 @@ internal sealed class RequestAttempts(RequestContext context, int maxAttempts, R
 
     /// <summary>The head of a response came.</summary>
     /// <returns>False when it is thrown away and another attempt follows.</returns>
-    public bool Accepts(HttpResponseMessage response, long now)
+    public bool Accepts(int status, FieldList fields, long now)
     {
         Endpoint.RecordLatency(Latency(now), now);
-        Endpoint.Observe((int)response.StatusCode, RetryRules.GrpcStatusOf(response), now);
+        Endpoint.Observe(status, RetryRules.GrpcStatusOf(fields), now);
 
-        var outcome = _rules.Classify(response, _request);
+        var outcome = _rules.Classify(status, fields, _request);
         if (outcome != AttemptOutcome.Final && TryRetry(outcome))
         {
             IsResponseDiscarded = true;

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Net;
 using Konsul.Mesh.Http.Http1;
 using Konsul.Mesh.Http.Messages;
+using Konsul.Mesh.Proxy.Core.Clusters.Dialing;
 using Konsul.Mesh.Proxy.Core.HttpRules;
 using Konsul.Mesh.Proxy.Core.Jwt;
 using Microsoft.AspNetCore.Http;
@@ -12,35 +13,29 @@ namespace Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 /// <summary>The request and response transforms that YARP calls.</summary>
 internal sealed partial class RequestContext
 {
-    public override async ValueTask TransformRequestAsync(
+    public override ValueTask TransformRequestAsync(
         HttpContext httpContext, HttpRequestMessage proxyRequest, string destinationPrefix, CancellationToken cancellationToken)
     {
-        await base.TransformRequestAsync(httpContext, proxyRequest, destinationPrefix, cancellationToken).ConfigureAwait(false);
-        proxyRequest.RequestUri = RequestTarget.Of(destinationPrefix, httpContext);
-        EndToEndHeaders.Copy(httpContext.Request, proxyRequest);
-        SetConnectionOptions(proxyRequest);
-        if (httpContext.Request.Protocol == "HTTP/1.1" && HeaderRules.WantsTrailers(httpContext.Request.Headers))
+        var fields = HeaderCopier.CopyRequest(RequestHeaders, proxyRequest);
+        var options = new SendOptions();
+        var external = Cluster is not null && Attempts.Endpoint.Target is { Outside: not null } target ? target : null;
+        AddOwnHeaders(fields, external);
+        TrailersAndHints.Attach(this, fields, options);
+        SetConnectionOptions(proxyRequest, options, isToPeer: Cluster is not null && external is null);
+        proxyRequest.SetSendOptions(options);
+        if (external is null)
         {
-            // The forwarder says it for HTTP/2 clients only, since it has no trailers for the others.
-            proxyRequest.Headers.TryAddWithoutValidation("TE", "trailers");
+            (options.Fields, options.PathAndQuery) = (fields, _request.RawTarget);
+            proxyRequest.RequestUri = RequestTarget.OriginOf(destinationPrefix);
         }
-
-        if (Cluster is not null && Attempts.Endpoint.Target is { Outside: { KeepHost: false } outside, Address: DnsEndPoint host })
+        else
         {
-            // Who answers for many names outside does not know those of the mesh.
-            var isUsual = host.Port == (outside.CaFile.Length > 0 ? 443 : 80);
-            proxyRequest.Headers.Host = isUsual ? host.Host : string.Create(CultureInfo.InvariantCulture, $"{host.Host}:{host.Port}");
-        }
-
-        if (Cluster is not null && httpContext.Request.Headers.Host.Count == 0)
-        {
-            // HTTP/1.0 needs no Host, but the next hop does.
-            proxyRequest.Headers.TryAddWithoutValidation("Host", Cluster.Model.Config.Identity.Service);
-        }
-
-        if (NeedsHttp2Hint)
-        {
-            Http2Hint.AddTo(proxyRequest);
+            // SocketsHttpHandler reads only the message.
+            proxyRequest.RequestUri = RequestTarget.Of(destinationPrefix, _request.RawTarget);
+            foreach (var (name, value) in fields)
+            {
+                HeaderCopier.AddTo(proxyRequest, name, value);
+            }
         }
 
         if (Resumed is { } resumed)
@@ -53,90 +48,24 @@ internal sealed partial class RequestContext
             }
         }
 
-        if (TrailersAndHints.IsNeeded(httpContext))
-        {
-            TrailersAndHints.Attach(httpContext, proxyRequest);
-        }
-
-        if (ClientCertificateHeader is not null)
-        {
-            var headers = new HttpHeadersEditor(proxyRequest.Headers);
-            HeaderRules.Set(headers, HeaderRules.ForwardedClientCertificate, ClientCertificateHeader);
-            RequestTokens.Apply(_providers, Tokens, headers);
-        }
+        return ValueTask.CompletedTask;
     }
 
-    public override async ValueTask<bool> TransformResponseAsync(
-        HttpContext httpContext, HttpResponseMessage? proxyResponse, CancellationToken cancellationToken)
-    {
-        if (proxyResponse is null)
-        {
-            return await base.TransformResponseAsync(httpContext, proxyResponse, cancellationToken).ConfigureAwait(false);
-        }
-
-        ResponseStarted = _time.GetTimestamp();
-        if (Cluster is not null && Attempts.Endpoint.Target.Outside is not null)
-        {
-            // What a sidecar says of a request decides whether it is sent again; nobody else may say it.
-            proxyResponse.Headers.Remove(HeaderRules.ResponseFlags);
-        }
-
-        if (Cluster is not null && !Attempts.Accepts(proxyResponse, ResponseStarted))
-        {
-            return false;
-        }
-
-        Body.StopBuffering();
-        TrailerContent.RemoveLengthIfTrailersFollow(httpContext, proxyResponse);
-
-        // YARP resets a broken response with CANCEL, which Node.js takes for its end. Without the feature, Kestrel sends INTERNAL_ERROR.
-        httpContext.Features.Set<IHttpResetFeature>(null);
-        var goesOn = await base.TransformResponseAsync(httpContext, proxyResponse, cancellationToken).ConfigureAwait(false);
-        if (Cluster is null)
-        {
-            // What a sidecar says of a request decides whether it is sent again; an app must not say it.
-            httpContext.Response.Headers.Remove(HeaderRules.ResponseFlags);
-        }
-
-        EndToEndHeaders.Copy(proxyResponse, httpContext.Response);
-        RemoveForbiddenContent(proxyResponse);
-        if (proxyResponse.Content is UpgradedContent tunnel)
-        {
-            Upgrade.VerifyAccept(httpContext, proxyResponse);
-
-            // YARP disposes the response and returns.
-            (Tunnel, proxyResponse.Content) = (tunnel, null);
-            return false;
-        }
-
-        CloseIfNotReusable();
-
-        if (GrpcResponseContent.Suits(this, proxyResponse))
-        {
-            proxyResponse.Content = new GrpcResponseContent(this, proxyResponse, proxyResponse.Content);
-        }
-
-        if (TrailerContent.Suits(httpContext, proxyResponse))
-        {
-            proxyResponse.Content = new TrailerContent(proxyResponse, proxyResponse.Content);
-            httpContext.Response.Headers.TransferEncoding = "chunked";
-        }
-
-        if (HeaderFlushingContent.Suits(proxyResponse))
-        {
-            proxyResponse.Content = new HeaderFlushingContent(proxyResponse.Content, httpContext.Response);
-        }
-
-        return goesOn;
-    }
+    public override ValueTask<bool> TransformResponseAsync(
+        HttpContext httpContext, HttpResponseMessage? proxyResponse, CancellationToken cancellationToken) =>
+        new(proxyResponse is not null && TransformResponse(proxyResponse));
 
     public override async ValueTask TransformResponseTrailersAsync(
         HttpContext httpContext, HttpResponseMessage proxyResponse, CancellationToken cancellationToken)
     {
         // The forwarder comes here only after it has copied the body.
         EndResponse();
-        TrailingGrpcStatus = HeaderRules.IsGrpc(httpContext.Request) ? GrpcStatus.OfTrailers(proxyResponse) : null;
-        await base.TransformResponseTrailersAsync(httpContext, proxyResponse, cancellationToken).ConfigureAwait(false);
+        TrailingGrpcStatus = IsGrpc ? GrpcStatus.OfTrailers(proxyResponse) : null;
+        if (HttpProtocol.IsHttp2(Protocol))
+        {
+            await base.TransformResponseTrailersAsync(httpContext, proxyResponse, cancellationToken).ConfigureAwait(false);
+        }
+
         if (!Body.IsReceived)
         {
             // The client gets its response now, and may close right after its last byte without canceling the upload.
@@ -145,26 +74,121 @@ internal sealed partial class RequestContext
         }
     }
 
-    /// <summary>Sets what only the HTTP/1.1 pool understands.</summary>
-    private void SetConnectionOptions(HttpRequestMessage request)
+    private void AddOwnHeaders(FieldList fields, PeerTarget? external)
     {
-        if (OriginalTarget is { } original && Http.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget == original.Equivalent)
+        if (HeaderRules.WantsTrailers(RequestHeaders) && !HttpProtocol.IsHttp10(Protocol))
         {
-            request.SetTarget(original.Sent);
+            fields.Add("TE", "trailers");
         }
 
-        if (Upgrade.IsAskedFor(Http))
+        if (external is { Outside: { KeepHost: false } outside, Address: DnsEndPoint host })
         {
-            Upgrade.Offer(Http, request);
+            // Who answers for many names outside does not know those of the mesh.
+            var isUsual = host.Port == (outside.CaFile.Length > 0 ? 443 : 80);
+            fields.Set("Host", isUsual ? host.Host : string.Create(CultureInfo.InvariantCulture, $"{host.Host}:{host.Port}"));
+        }
+        else if (Cluster is not null && RequestHeaders.Host.Count == 0)
+        {
+            // HTTP/1.0 needs no Host, but the next hop does.
+            fields.Add("Host", Cluster.Model.Config.Identity.Service ?? "");
+        }
+
+        if (NeedsHttp2Hint)
+        {
+            Http2Hint.AddTo(new FieldListEditor(fields));
+        }
+
+        if (ClientCertificateHeader is not null)
+        {
+            var editor = new FieldListEditor(fields);
+            HeaderRules.Set(editor, HeaderRules.ForwardedClientCertificate, ClientCertificateHeader);
+            RequestTokens.Apply(_providers, Tokens, editor);
+        }
+    }
+
+    /// <summary>Sets what only the HTTP/1.1 pool understands.</summary>
+    private void SetConnectionOptions(HttpRequestMessage request, SendOptions options, bool isToPeer)
+    {
+        if (OriginalTarget is { } original && _request.RawTarget == original.Equivalent)
+        {
+            options.Target = original.Sent;
+        }
+
+        if (Upgrade.IsAskedFor(this))
+        {
+            Upgrade.Offer(Http, request, options);
         }
 
         if (Affinity is not null)
         {
             Http1ConnectionPool.Pin(request, Affinity.Pin);
-            if (Cluster is not null && Attempts.Endpoint.Target.Outside is null)
-            {
-                request.SetKeepAlive(ConnectionAffinity.Exclusive);
-            }
+            options.KeepAlive = isToPeer ? ConnectionAffinity.Exclusive : null;
+        }
+    }
+
+    /// <returns>Whether YARP is to copy the body.</returns>
+    private bool TransformResponse(HttpResponseMessage response)
+    {
+        ResponseStarted = _time.GetTimestamp();
+        var (status, fields) = ((int)response.StatusCode, ParsedResponse.FieldsOf(response));
+        if (Cluster is null || Attempts.Endpoint.Target.Outside is not null)
+        {
+            // The flags decide whether a request is retried, so only a sidecar may set them.
+            fields.Remove(HeaderRules.ResponseFlags);
+        }
+
+        if (Cluster is not null && !Attempts.Accepts(status, fields, ResponseStarted))
+        {
+            return false;
+        }
+
+        Body.StopBuffering();
+        TrailerContent.RemoveLengthIfTrailersFollow(this, response, fields);
+        if (HttpProtocol.IsHttp2(Protocol))
+        {
+            // YARP resets a broken response with CANCEL, which Node.js takes for its end. Kestrel's own reset is INTERNAL_ERROR.
+            Http.Features.Set<IHttpResetFeature>(null);
+        }
+
+        var headers = Http.Response.Headers;
+        HeaderCopier.CopyResponse(fields, status, headers);
+        var hasLength = headers.ContentLength is not null || status == StatusCodes.Status205ResetContent;
+        RemoveForbiddenContent(response);
+        if (response.Content is UpgradedContent tunnel)
+        {
+            Upgrade.VerifyAccept(Http, response);
+
+            // YARP disposes the response and returns.
+            (Tunnel, response.Content) = (tunnel, null);
+            return false;
+        }
+
+        CloseIfNotReusable();
+        if (!hasLength && status != StatusCodes.Status101SwitchingProtocols)
+        {
+            WrapStreamedBody(response, fields);
+        }
+
+        return true;
+    }
+
+    private void WrapStreamedBody(HttpResponseMessage response, FieldList fields)
+    {
+        var hasBody = !GrpcStatus.IsTrailersOnly(fields);
+        if (hasBody && GrpcResponseContent.Suits(this, response))
+        {
+            response.Content = new GrpcResponseContent(this, response, response.Content);
+        }
+
+        if (TrailerContent.Suits(this, response, fields))
+        {
+            response.Content = new TrailerContent(response, response.Content);
+            Http.Response.Headers.TransferEncoding = "chunked";
+        }
+
+        if (hasBody)
+        {
+            response.Content = new HeaderFlushingContent(response.Content, Http.Response);
         }
     }
 
@@ -186,8 +210,8 @@ internal sealed partial class RequestContext
     /// <summary>While an upload outlasts its response, another client's request on the same kmux stream would wait behind it.</summary>
     private void CloseIfNotReusable()
     {
-        var isEarly = !Body.IsReceived && Connection.IsLink && Affinity is null && !HeaderRules.IsGrpc(Http.Request);
-        if ((_drain.IsDraining || isEarly) && HttpProtocol.IsHttp11(Http.Request.Protocol))
+        var isEarly = !Body.IsReceived && Connection.IsLink && Affinity is null && !IsGrpc;
+        if ((_drain.IsDraining || isEarly) && HttpProtocol.IsHttp11(Protocol))
         {
             Http.Response.Headers.Connection = "close";
         }

@@ -35,6 +35,7 @@ internal sealed partial class RequestContext : HttpTransformer, IActiveRequest, 
     private readonly IFastPathHandoff? _handoff;
     private readonly RequestLineReader? _requestLines;
     private readonly ConnectionAffinity _affinity;
+    private IHttpRequestFeature _request = null!;
 
     public RequestContext(
         IFeatureCollection features, ProxyEngineOptions options, TokenProviders tokens, DrainState drain,
@@ -59,6 +60,14 @@ internal sealed partial class RequestContext : HttpTransformer, IActiveRequest, 
     int IActiveRequest.Slot { get; set; }
 
     public DefaultHttpContext Http { get; }
+
+    /// <summary>The same as in <see cref="Http"/>, without its feature lookup on every access.</summary>
+    public IHeaderDictionary RequestHeaders { get; private set; } = null!;
+
+    public bool IsGrpc => HeaderRules.IsGrpc(RequestHeaders);
+
+    /// <summary>Whether it needs nothing that only the proxy's own connection pools support.</summary>
+    public bool IsOrdinary => Affinity is null && OriginalTarget is null && !Upgrade.IsAskedFor(this) && !TrailersAndHints.IsNeeded(this);
 
     /// <summary>What the proxy itself has to say about the response; none when the response is the upstream's.</summary>
     public ResponseFlag Flag { get; set; }
@@ -108,7 +117,7 @@ internal sealed partial class RequestContext : HttpTransformer, IActiveRequest, 
     /// <summary>Whether the local app speaks HTTP/2 with prior knowledge to a mesh service that may speak it too.</summary>
     public bool NeedsHttp2Hint =>
         Cluster is not null && HttpProtocol.IsHttp2(Protocol) && Connection.Listener.Model.Ingress is null
-        && Attempts.Endpoint.Target.Outside is null && Http2Hint.IsNeeded(Cluster.Model.Config.Protocol, HeaderRules.IsGrpc(Http.Request));
+        && Attempts.Endpoint.Target.Outside is null && Http2Hint.IsNeeded(Cluster.Model.Config.Protocol, IsGrpc);
 
     /// <summary>What the fast path has done about the request before it came here; null for nothing.</summary>
     public FastPathProgress? FastPath { get; private set; }
@@ -116,19 +125,19 @@ internal sealed partial class RequestContext : HttpTransformer, IActiveRequest, 
     /// <summary>The one that it has taken so far.</summary>
     public Lane Lane { get; set; }
 
-    public string Method => Http.Request.Method;
+    public string Method => _request.Method;
 
     public string Path => Target.Path;
 
-    public string Protocol => Http.Request.Protocol;
+    public string Protocol => _request.Protocol;
 
     public string Scheme => Http.Request.Scheme;
 
     public IPAddress? Client => Http.Connection.RemoteIpAddress;
 
-    public IEnumerable<KeyValuePair<string, StringValues>> Headers => Http.Request.Headers;
+    public IEnumerable<KeyValuePair<string, StringValues>> Headers => RequestHeaders;
 
-    public StringValues Header(string name) => Http.Request.Headers[name];
+    public StringValues Header(string name) => RequestHeaders[name];
 
     public StringValues ResponseHeader(string name) => Http.Response.Headers[name];
 
@@ -147,11 +156,12 @@ internal sealed partial class RequestContext : HttpTransformer, IActiveRequest, 
         Flag = FastPath?.Flag ?? ResponseFlag.None;
         Resumed = FastPath is { IsSent: true } ? FastPath : null;
         Started = FastPath?.Started ?? _time.GetTimestamp();
-        var request = features.GetRequiredFeature<IHttpRequestFeature>();
+        var request = _request = features.GetRequiredFeature<IHttpRequestFeature>();
+        var headers = RequestHeaders = request.Headers;
         OriginalTarget = OriginalTarget.Of(_requestLines?.BeginRequest(request) ?? request.RawTarget);
-        HeaderRules.Clean(request.Headers, _certificateHops);
-        Upgrade.RemoveHttpOffers(request.Headers);
-        Affinity = _affinity.Claims(Http.Request, isFromPeer: Connection.Peer is not null) ? _affinity : null;
+        HeaderRules.Clean(headers, _certificateHops);
+        Upgrade.RemoveHttpOffers(headers);
+        Affinity = _affinity.Claims(request, isFromPeer: Connection.Peer is not null) ? _affinity : null;
         if (_affinity.Pin.IsExclusive)
         {
             // The fast path knows only shared connections.
@@ -161,13 +171,13 @@ internal sealed partial class RequestContext : HttpTransformer, IActiveRequest, 
         var normal = Connection.Listener.Model.Normalizer;
         _carrier?.BeginRequest(HeaderRules.IsLast(request) ? ConnectionState.HalfCloseGrace : TimeSpan.Zero);
         Target = HeaderRules.Ambiguity(request) is { } ambiguity ? NormalizedTarget.Invalid(ambiguity)
-            : normal.TryClean(request.Headers) ? normal.Normalize(OriginalTarget?.Equivalent ?? request.RawTarget)
+            : normal.TryClean(headers) ? normal.Normalize(OriginalTarget?.Equivalent ?? request.RawTarget)
             : NormalizedTarget.Invalid("header names must not contain '_'");
         request.RawTarget = Target.Text;
         Body.Begin(Http);
         if (FastPath?.Body is { } sent)
         {
-            request.Headers.ContentLength = sent.ContentLength;
+            headers.ContentLength = sent.ContentLength;
             Body.Resume(sent);
         }
 
@@ -200,7 +210,7 @@ internal sealed partial class RequestContext : HttpTransformer, IActiveRequest, 
     /// <summary>Asked once by who forwards it.</summary>
     public bool Authorize(RequestPermissions permissions) => RequestAuthorizer.Allows(permissions, this, Tokens ??= NewTokens());
 
-    public IHeaderEditor EditHeaders() => new HeaderDictionaryEditor(Http.Request.Headers);
+    public IHeaderEditor EditHeaders() => new HeaderDictionaryEditor(RequestHeaders);
 
     /// <summary>Generated cookies are set when the response starts, as failed attempts clear its headers.</summary>
     public ulong? Hash(ClusterState cluster)

@@ -1,13 +1,19 @@
-using Microsoft.AspNetCore.Http;
-using Microsoft.AspNetCore.Http.Features;
+using Konsul.Mesh.Proxy.Core.Clusters;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 
 /// <summary>The address to forward to: the very bytes of the request's target, not a decoded and encoded copy of them.</summary>
 internal static class RequestTarget
 {
-    private static readonly UriCreationOptions Verbatim = new() { DangerousDisablePathAndQueryCanonicalization = true };
+    /// <summary>Prefix of the URIs of requests to the app. The pool decides where they go, so the host is a placeholder.</summary>
+    public const string AppPrefix = "http://app";
 
-    public static Uri Of(string prefix, HttpContext http) =>
-        new(string.Concat(prefix, http.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget), in Verbatim);
+    private static readonly UriCreationOptions Verbatim = new() { DangerousDisablePathAndQueryCanonicalization = true };
+    private static readonly Uri App = new(AppPrefix);
+    private static readonly Uri Peer = new(PeerLink.PeerPrefix);
+
+    public static Uri Of(string prefix, string target) => new(string.Concat(prefix, target), in Verbatim);
+
+    /// <summary>The URI without a target, for a pool that is given the target separately.</summary>
+    public static Uri OriginOf(string prefix) => prefix == AppPrefix ? App : Peer;
 }

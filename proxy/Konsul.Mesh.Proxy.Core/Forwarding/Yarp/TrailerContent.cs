@@ -2,7 +2,6 @@ using System.Net;
 using Konsul.Mesh.Http.Http1;
 using Konsul.Mesh.Http.Messages;
 using Konsul.Mesh.Proxy.Core.HttpRules;
-using Konsul.Mesh.Proxy.Core.Requests;
 using Microsoft.AspNetCore.Http;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
@@ -14,14 +13,13 @@ namespace Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 internal sealed class TrailerContent(HttpResponseMessage response, HttpContent content) : StreamedContent<HttpContent>(content)
 {
     /// <summary>Only where the app has announced trailers, or the client said that it wants any (RFC 9110 section 6.5.1).</summary>
-    public static bool Suits(HttpContext http, HttpResponseMessage response) =>
-        http.Request.Protocol == "HTTP/1.1"
-        && response.Content.Headers.ContentLength is null
-        && response.StatusCode is not (HttpStatusCode.SwitchingProtocols or HttpStatusCode.NoContent or HttpStatusCode.NotModified)
-        && !HttpMethods.IsHead(http.Request.Method)
+    public static bool Suits(RequestContext context, HttpResponseMessage response, FieldList fields) =>
+        context.Protocol == "HTTP/1.1"
+        && response.StatusCode is not (HttpStatusCode.NoContent or HttpStatusCode.NotModified)
+        && !HttpMethods.IsHead(context.Method)
         && AreWanted(
-            response.Headers.NonValidated.Contains("Trailer"), HeaderRules.WantsTrailers(http.Request.Headers),
-            http.Features.Get<ConnectionState>() is { IsLink: true } && Http2Hint.IsIn(http.Request));
+            fields.Contains("Trailer"), HeaderRules.WantsTrailers(context.RequestHeaders),
+            context.Connection.IsLink && Http2Hint.IsIn(context.RequestHeaders));
 
     /// <summary>Whether an HTTP/1.1 client gets trailers.</summary>
     /// <param name="areAnnounced">The response has a Trailer header.</param>
@@ -30,12 +28,12 @@ internal sealed class TrailerContent(HttpResponseMessage response, HttpContent c
     public static bool AreWanted(bool areAnnounced, bool areAccepted, bool isForHttp2) => areAnnounced || areAccepted || isForHttp2;
 
     /// <summary>HTTP/2 allows both a Content-Length and trailers. HTTP/1.1 does not, and the trailers matter more.</summary>
-    public static void RemoveLengthIfTrailersFollow(HttpContext http, HttpResponseMessage response)
+    public static void RemoveLengthIfTrailersFollow(RequestContext context, HttpResponseMessage response, FieldList fields)
     {
-        if (response.Version == HttpVersion.Version20 && http.Request.Protocol == "HTTP/1.1" && !HttpMethods.IsHead(http.Request.Method)
-            && (response.Headers.NonValidated.Contains("Trailer") || HeaderRules.IsGrpc(http.Request)))
+        if (response.Version.Major == 2 && context.Protocol == "HTTP/1.1" && !HttpMethods.IsHead(context.Method)
+            && (fields.Contains("Trailer") || context.IsGrpc))
         {
-            response.Content.Headers.ContentLength = null;
+            fields.Remove("Content-Length");
         }
     }
 

@@ -11,21 +11,21 @@ namespace Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 /// </summary>
 internal static class TrailersAndHints
 {
-    public static bool IsNeeded(HttpContext http) => HasTrailers(http.Request) || WantsHints(http.Request);
+    private const string FetchMode = "Sec-Fetch-Mode";
+
+    public static bool IsNeeded(RequestContext context) => HasTrailers(context) || WantsHints(context, context.RequestHeaders[FetchMode]);
 
     /// <summary>Lets the request take along what it has.</summary>
-    public static void Attach(HttpContext http, HttpRequestMessage request)
+    public static void Attach(RequestContext context, FieldList fields, SendOptions options)
     {
-        if (HasTrailers(http.Request))
+        if (HasTrailers(context))
         {
-            // The forwarder leaves it out.
-            request.Headers.Remove("Trailer");
-            request.Headers.TryAddWithoutValidation("Trailer", http.Request.Headers.Trailer.ToString());
-            request.SetTrailers(() => TrailersOf(http));
+            fields.Set("Trailer", context.RequestHeaders.Trailer.ToString());
+            options.Trailers = context.Http.ForwardedTrailers;
         }
-        else if (WantsHints(http.Request) && InformationalResponseWriter.To(http) is { } interim)
+        else if (WantsHints(context, fields.ValueOf(FetchMode)))
         {
-            request.SetInformationalWriter(interim);
+            options.InformationalWriter = InformationalResponseWriter.To(context.Http);
         }
     }
 
@@ -34,14 +34,12 @@ internal static class TrailersAndHints
         announced.Split(',', StringSplitOptions.TrimEntries).Contains(name, StringComparer.OrdinalIgnoreCase)
         && !HeaderRules.IsDecidedByHead(name);
 
-    private static bool HasTrailers(HttpRequest request) =>
-        request.Headers.Trailer.Count > 0 && request.HttpContext.Features.Get<IHttpRequestBodyDetectionFeature>() is { CanHaveBody: true };
+    private static bool HasTrailers(RequestContext context) => context.Body.Exists && context.RequestHeaders.Trailer.Count > 0;
 
-    private static bool WantsHints(HttpRequest request) =>
-        HttpMethods.IsGet(request.Method) && request.Headers["Sec-Fetch-Mode"] == "navigate"
-        && request.HttpContext.Features.Get<IHttpRequestBodyDetectionFeature>() is { CanHaveBody: false };
+    private static bool WantsHints(RequestContext context, string? fetchMode) =>
+        fetchMode == "navigate" && HttpMethods.IsGet(context.Method) && !context.Body.Exists;
 
-    private static IEnumerable<(string Name, string Value)> TrailersOf(HttpContext http)
+    private static IEnumerable<(string Name, string Value)> ForwardedTrailers(this HttpContext http)
     {
         if (http.Features.Get<IHttpRequestTrailersFeature>() is not { Available: true } trailers)
         {

@@ -19,10 +19,10 @@ internal static class Upgrade
 {
     private const string WebSocket = "websocket";
 
-    public static bool IsAskedFor(HttpContext http) =>
-        (http.Request.Headers.Upgrade.Count > 0
-            && http.Request.Headers.GetCommaSeparatedValues("Connection").Contains("upgrade", StringComparer.OrdinalIgnoreCase))
-        || IsWebSocketOverHttp2(http);
+    public static bool IsAskedFor(RequestContext context) =>
+        (context.RequestHeaders.Upgrade.Count > 0
+            && context.RequestHeaders.GetCommaSeparatedValues("Connection").Contains("upgrade", StringComparer.OrdinalIgnoreCase))
+        || (HttpMethods.IsConnect(context.Method) && IsWebSocketOverHttp2(context.Http));
 
     /// <summary>RFC 8441: a CONNECT for one stream, which goes on as an upgrade over HTTP/1.1.</summary>
     public static bool IsWebSocketOverHttp2(HttpContext http) =>
@@ -39,17 +39,17 @@ internal static class Upgrade
         }
     }
 
-    public static void Offer(HttpContext http, HttpRequestMessage request)
+    public static void Offer(HttpContext http, HttpRequestMessage request, SendOptions options)
     {
         if (IsWebSocketOverHttp2(http))
         {
-            request.SetUpgrade(WebSocket);
+            options.Upgrade = WebSocket;
             return;
         }
 
         // YARP turns WebSocket and SPDY requests into GETs.
         request.Method = HttpMethod.Parse(http.Request.Method);
-        request.SetUpgrade(http.Request.Headers.Upgrade.ToString());
+        options.Upgrade = http.Request.Headers.Upgrade.ToString();
     }
 
     /// <summary>An HTTP/2 client sends no Sec-WebSocket-Key, so the proxy makes the client's check (RFC 6455 section 4.1).</summary>

@@ -1,4 +1,4 @@
-using System.Net;
+using Konsul.Mesh.Http.Messages;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Proxy.Core.Resilience;
 using Microsoft.AspNetCore.Http;
@@ -49,9 +49,7 @@ public sealed class RetryRulesTests
     [InlineData("retriable-4xx", 409, "Safe Idempotent")]
     public void Judge_Status_DependsOnTheRule(string on, int status, string expected)
     {
-        using var answer = new HttpResponseMessage((HttpStatusCode)status);
-
-        Assert.Equal(expected, Those(r => Rules(on).Classify(answer, r) == AttemptOutcome.RetriableResponse));
+        Assert.Equal(expected, Those(r => Rules(on).Classify(status, new FieldList(0), r) == AttemptOutcome.RetriableResponse));
     }
 
     [Theory]
@@ -62,10 +60,9 @@ public sealed class RetryRulesTests
     [InlineData("UT", "")]
     public void Judge_WhatThePeersSidecarSays_DecidesWithoutARule(string flag, string expected)
     {
-        using var answer = new HttpResponseMessage(HttpStatusCode.ServiceUnavailable);
-        answer.Headers.Add("x-konsul-response-flags", flag);
+        var fields = new FieldList(1) { { "x-konsul-response-flags", flag } };
 
-        Assert.Equal(expected, Those(r => Rules("").Classify(answer, r) != AttemptOutcome.Final));
+        Assert.Equal(expected, Those(r => Rules("").Classify(503, fields, r) != AttemptOutcome.Final));
     }
 
     [Fact]

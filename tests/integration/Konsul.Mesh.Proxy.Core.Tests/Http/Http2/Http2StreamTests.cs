@@ -116,7 +116,7 @@ public sealed class Http2StreamTests : IDisposable
         await stream.WaitForHeadAsync();
         var rest = new MemoryStream([.. "rest"u8]);
         using var request = new HttpRequestMessage(HttpMethod.Post, "http://app/") { Content = new StreamContent(rest) };
-        request.SetTrailers(() => [("x-sum", "1")]);
+        request.SetSendOptions(new SendOptions { Trailers = () => [("x-sum", "1")] });
 
         Http2ConnectionPool.Resume(request, stream, failure: null, hasEnded);
         using var response = await _invoker.SendAsync(request, default);
