@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Globalization;
 using System.Text.RegularExpressions;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.TestKit;
@@ -13,7 +12,7 @@ namespace Konsul.Mesh.Proxy.Core.Tests.Forwarding.FastPath;
 public sealed partial class ChunkedUploadFuzzTests
 {
     private const string Head = "POST / HTTP/1.1\r\nHost: x\r\nConnection: close\r\nTrailer: x-sum\r\nTransfer-Encoding: chunked\r\n\r\n";
-    private const string Valid = "5\r\nhello\r\n3;a=b\r\nabc\r\n0\r\nx-sum: 1\r\n\r\n";
+    private const string Valid = "5\r\nhello\r\n3;a=b\r\nxyz\r\n0\r\nx-sum: 1\r\n\r\n";
     private const string Extensions = @"([ \t]*;[ \t]*[0-9a-z]+([ \t]*=[ \t]*[0-9a-z]+)?)*";
     private const string Smuggled = "GET /smuggled HTTP/1.1\r\nHost: x\r\n\r\n";
 
@@ -32,20 +31,23 @@ public sealed partial class ChunkedUploadFuzzTests
     [Fact]
     public async Task DamagedBody_OnBothPaths_IsTheSameRequestOrNone()
     {
-        var isLong = int.TryParse(Environment.GetEnvironmentVariable("KONSUL_FUZZ"), CultureInfo.InvariantCulture, out var asked);
-        var random = new Random(isLong ? Environment.TickCount : 1);
+        var damaged = Damaged().Distinct().ToArray();
+        new Random(1).Shuffle(damaged);
         using var certs = new CertFactory();
         ConcurrentQueue<string>[] seen = [[], []];
         await using var pipeline = await StartAsync(Lane.Pipeline, seen[0]);
         await using var fast = await StartAsync(Lane.Fast, seen[1]);
         List<string> differences = [];
 
-        foreach (var body in Known.Concat(Enumerable.Range(0, isLong ? asked / 50 : 100).Select(_ => Damage(random))))
+        foreach (var body in Known.Concat(Environment.GetEnvironmentVariable("KONSUL_FUZZ") is null ? damaged[..100] : damaged))
         {
             var results = await Task.WhenAll(AskAsync(pipeline, seen[0], body), AskAsync(fast, seen[1], body));
 
             Assert.DoesNotContain("GET /smuggled HTTP/1.1 |", results[1], StringComparison.Ordinal);
-            if (results[0] != results[1] && (results[1] != "400 " || WellFormed().IsMatch(body)))
+            var isWrong = results[1] == "400 "
+                ? WellFormed().IsMatch(body) && results[0] != "400 "
+                : results[0] != results[1] || results[1][0] != '2';
+            if (isWrong)
             {
                 differences.Add($"{body}\n- {results[0]}\n+ {results[1]}".Replace("\r", "\\r"));
             }
@@ -69,19 +71,20 @@ public sealed partial class ChunkedUploadFuzzTests
     [GeneratedRegex(@" \| x-sum: $")]
     private static partial Regex EmptyTrailer();
 
-    private static string Damage(Random random)
-    {
-        var at = random.Next(Valid.Length);
-        return Valid.Remove(at, random.Next(2)).Insert(at, Insertions[random.Next(Insertions.Length)]);
-    }
+    private static IEnumerable<string> Damaged() =>
+        from at in Enumerable.Range(0, Valid.Length)
+        from removed in Enumerable.Range(0, 2)
+        from inserted in Insertions
+        select Valid.Remove(at, removed).Insert(at, inserted);
 
     private static async Task<string> AskAsync(LanePair pair, ConcurrentQueue<string> seen, string body)
     {
         using var client = await pair.ConnectAsync();
 
         // The padding ends any chunk that the damage has enlarged.
-        var response = await client.AskAsync($"{Head}{body}{Smuggled}{new string('z', 300)}\r\n\r\n");
-        var result = $"{response?.Status} {string.Join('\n', seen)}";
+        var asking = client.AskAsync($"{Head}{body}{Smuggled}{new string('z', 300)}\r\n\r\n");
+        var failure = await Record.ExceptionAsync(() => asking);
+        var result = $"{failure?.Message ?? $"{(await asking)?.Status}"} {string.Join('\n', seen)}";
         seen.Clear();
         return result;
     }
