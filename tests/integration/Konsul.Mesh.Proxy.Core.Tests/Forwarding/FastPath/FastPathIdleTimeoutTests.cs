@@ -62,6 +62,7 @@ public sealed class FastPathIdleTimeoutTests
         }
     }
 
-    private Task<LaneRun> StartAsync(int version) =>
-        LaneRun.StartAsync(_certs, new(version, version) { Options = o => o with { RequestIdleTimeout = Timeout } }, Lane.Fast, Lane.Fast);
+    /// <summary>With one event loop, no request can overtake the end of the previous one and go to Kestrel.</summary>
+    private Task<LaneRun> StartAsync(int version) => LaneRun.StartAsync(
+        _certs, new(version, version) { Options = o => o with { RequestIdleTimeout = Timeout, EventLoops = 1 } }, Lane.Fast, Lane.Fast);
 }

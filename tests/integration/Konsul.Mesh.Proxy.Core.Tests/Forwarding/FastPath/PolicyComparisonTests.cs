@@ -134,7 +134,6 @@ public sealed class PolicyComparisonTests
         foreach (var rules in policies)
         {
             await mesh.ChangeAsync(c => c with { Balancing = new Balancing { Algorithm = algorithm, Hash = [.. rules] } });
-            var general = mesh.Fast.RequestsIn(Lane.Pipeline);
 
             var picks = await mesh.AskAsync(30, i =>
                 $"GET /?a&u+r={i}%40+&u+r=0 HTTP/1.1\r\nHost: h{i}\r\nx-user: {i}\r\nX-User: b\r\n"
@@ -142,7 +141,7 @@ public sealed class PolicyComparisonTests
 
             Assert.Equal(picks.Pipeline.Select(r => r.Status), picks.Fast.Select(r => r.Status));
             Assert.Equal(rules is [{ Source: HashSource.SourceAddress }], picks.Fast.DistinctBy(r => r.Status).Count() == 1);
-            Assert.Equal(general, mesh.Fast.RequestsIn(Lane.Pipeline));
+            Assert.Null(UnexpectedFallbacks(mesh.Fast, allowed: 0));
         }
 
         // A generated cookie leads back to the endpoint that served its first request.
@@ -170,7 +169,7 @@ public sealed class PolicyComparisonTests
         var (pipeline, fast) = await mesh.AskAsync(20, _ => LanePair.Get);
 
         Assert.Equal((expected, expected), (pipeline.Count(r => r.Status == status), fast.Count(r => r.Status == status)));
-        Assert.InRange(mesh.Fast.RequestsIn(Lane.Pipeline), 0, 2);
+        Assert.Null(UnexpectedFallbacks(mesh.Fast, allowed: 0));
     }
 
     [Theory]

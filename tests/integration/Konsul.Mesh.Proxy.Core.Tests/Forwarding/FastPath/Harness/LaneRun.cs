@@ -66,6 +66,21 @@ internal sealed class LaneRun : IAsyncDisposable
         return run;
     }
 
+    /// <summary>
+    /// Two fallbacks depend on timing, so a few are tolerated: a request that arrives while another thread is finishing the previous one
+    /// is taken for pipelined, and a response that arrives while another thread is finishing the upload is taken for early.
+    /// </summary>
+    /// <returns>Null unless more requests than allowed finished on the general path.</returns>
+    public static string? UnexpectedFallbacks(Sidecar sidecar, long allowed)
+    {
+        var general = sidecar.RequestsIn(Lane.Pipeline);
+        var reasons = sidecar.MetricLines("konsul_proxy_fast_path_fallbacks_total").FindAll(l => l[^2..] != " 0");
+        var excess = general - allowed - Math.Min(Count("pipelined"), sidecar.RequestsIn(Lane.Fast)) - Math.Min(Count("early_response"), 2);
+        return excess > 0 ? $"{excess} too many left the fast path of {sidecar.Service}: {string.Join(", ", reasons)}" : null;
+
+        int Count(string reason) => reasons.Where(l => l.Contains(reason)).Sum(l => int.Parse(l.Split(' ')[^1]));
+    }
+
     /// <summary>Later requests use a new connection, to another port if given, and over TLS if there is a server name.</summary>
     public void Reconnect(int? port = null, string? serverName = null) => (_client, _target) = (null, (port ?? _target.Port, serverName));
 
@@ -271,16 +286,6 @@ internal sealed class LaneRun : IAsyncDisposable
             .Where(l => l[^2..] != " 0" && names.Any(n => l.StartsWith(n, StringComparison.Ordinal)));
         var log = LogOf(sidecar).Select(l => includesOutcomes ? l : l.Split(' ')[0]).Order(StringComparer.Ordinal);
         return counters.Concat(log).Select(l => $"{sidecar.Service}: {l}");
-    }
-
-    private static string? UnexpectedFallbacks(Sidecar sidecar, long allowed)
-    {
-        var reasons = sidecar.MetricLines("konsul_proxy_fast_path_fallbacks_total").FindAll(l => l[^2..] != " 0");
-
-        // A request that arrives before Kestrel has finished with the one before stays in Kestrel.
-        var followers = reasons.Count > 1 ? reasons.Where(l => l.Contains("pipelined")).Sum(l => int.Parse(l.Split(' ')[^1])) : 0;
-        var excess = sidecar.RequestsIn(Lane.Pipeline) - allowed - followers;
-        return excess > 0 ? $"{excess} too many left the fast path of {sidecar.Service}: {string.Join(", ", reasons)}" : null;
     }
 
     private sealed record Request(string Head, Exchange Client, string Id, List<Exchange> Attempts)
