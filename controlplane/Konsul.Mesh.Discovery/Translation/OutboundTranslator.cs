@@ -43,8 +43,8 @@ internal static class OutboundTranslator
             Reach(target, ChainOf(view, spec, target, domain, cache), byHost: !spec.IsPod);
         }
 
-        var translation = reached.Complete(resources, topics, view, domain, options, cache, remote)
-            with { Spec = spec, PrefersNear = reached.PrefersNear(view) };
+        var translation = reached.Complete(resources, topics, view, domain, options, cache, remote);
+        translation = translation with { Spec = spec, PrefersNear = reached.PrefersNear(view) };
         if (scope is null)
         {
             return translation;

@@ -34,9 +34,11 @@ internal sealed class PlainFields
     /// <param name="uses">At most 64 names and what becomes of them, the first word counts; all others are passed on.</param>
     public PlainFields(params (FieldAction Use, string[] Names)[] uses)
     {
-        var all = uses.SelectMany(u => u.Names.Select(name => (name, u.Use))).Select((u, i) => (Name: Encoding.ASCII.GetBytes(u.name), u.Use, Bit: 1L << i)).ToArray();
+        var all = uses.SelectMany(u => u.Names.Select(name => (name, u.Use)))
+            .Select((u, i) => (Name: Encoding.ASCII.GetBytes(u.name), u.Use, Bit: 1L << i)).ToArray();
         _knownNames = all.Aggregate(0UL, (bits, u) => bits | MessageBuffer.BitOf(u.Name.Length, u.Name[0], u.Name[^1]));
-        _byLength = [.. Enumerable.Range(0, all.Max(u => u.Name.Length) + 1).Select(length => all.Where(u => u.Name.Length == length).ToArray())];
+        _byLength = [.. Enumerable.Range(0, all.Max(u => u.Name.Length) + 1)
+            .Select(length => all.Where(u => u.Name.Length == length).ToArray())];
     }
 
     /// <param name="bytes">The start of the message.</param>

@@ -30,7 +30,10 @@ internal static class UpstreamErrorReply
 
     private static Task WriteAsync(RequestContext context, ForwarderError error, Exception? cause, string upstream, bool timedOut)
     {
-        if (context.Http.RequestAborted.IsCancellationRequested)
+        // YARP aborts a response that has started when its upstream fails or times out, which is not the client's doing.
+        var isUpstreamFault = context.Http.Response.HasStarted
+            && (timedOut || (error == ForwarderError.ResponseBodyDestination && cause is not OperationCanceledException));
+        if (context.Http.RequestAborted.IsCancellationRequested && !isUpstreamFault)
         {
             context.Flag = context.Flag == ResponseFlag.None ? ResponseFlag.DC : context.Flag;
             return Task.CompletedTask;

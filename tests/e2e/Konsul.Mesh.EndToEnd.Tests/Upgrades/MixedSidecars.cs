@@ -42,16 +42,7 @@ internal sealed class MixedSidecars(string grpcAddress) : IAsyncDisposable
             await LaunchAsync(service, service == "old" ? PreviousRelease.Folder : Programs.Folder);
         }
 
-        // A server of the previous release that fails to write an alias check tries again only when the catalog changes.
-        await Eventually.HoldsAsync("the checks of both services pass", async () =>
-        {
-            var critical = JsonNode.Parse(await api.GetAsync("/v1/health/state/critical"))!.AsArray();
-            if (!critical.Any(check => Services.Any(s => ((string)check!["ServiceID"]!).StartsWith($"{s}-", StringComparison.Ordinal))))
-                return null;
-            await api.PutAsync("/v1/catalog/register", """{"Node": "wake", "Address": "127.0.0.1", "Service": {"Service": "wake"}}""");
-            await api.PutAsync("/v1/catalog/deregister", """{"Node": "wake"}""");
-            return critical.ToJsonString();
-        });
+        await Eventually.HoldsAsync("the checks of both services pass", () => WakeCriticalChecksAsync(api));
     }
 
     /// <summary>Kills the sidecar and starts the current build with the same options and cache.</summary>
@@ -63,15 +54,16 @@ internal sealed class MixedSidecars(string grpcAddress) : IAsyncDisposable
     }
 
     /// <summary>Calls the peer through the sidecar of <paramref name="caller"/> until the response has the status.</summary>
-    public Task UntilAsync(string caller, HttpStatusCode status, string path = "/") =>
+    public Task UntilAsync(string caller, HttpStatusCode status, string path = "/", AdminClient? api = null) =>
         Eventually.HoldsAsync($"{caller} gets {status} from {PeerOf(caller)}{path}", async () =>
         {
             this[caller].Process.ThrowIfEnded();
             using var response = await _client.GetAsync($"http://127.0.0.1:{_upstreamPorts[caller]}{path}");
             var body = await response.Content.ReadAsStringAsync();
+            var checks = api is not null && body.Contains("(UH)", StringComparison.Ordinal) ? await WakeCriticalChecksAsync(api) : null;
             return response.StatusCode == status && (status != HttpStatusCode.OK || body == PeerOf(caller))
                 ? null
-                : $"{response.StatusCode} {body}";
+                : $"{response.StatusCode} {body} {checks}";
         });
 
     /// <summary>In both directions: calls succeed, a deny intention stops them, and an allow intention restores them.</summary>
@@ -83,7 +75,7 @@ internal sealed class MixedSidecars(string grpcAddress) : IAsyncDisposable
             {
                 var path = $"/v1/connect/intentions/exact?source={caller}&destination={PeerOf(caller)}";
                 await api.PutAsync(path, $$"""{"Action": "{{action}}"}""");
-                await UntilAsync(caller, status);
+                await UntilAsync(caller, status, api: api);
             }
         }
     }
@@ -110,6 +102,21 @@ internal sealed class MixedSidecars(string grpcAddress) : IAsyncDisposable
         while (_running.TryPop(out var running))
             await running.DisposeAsync();
         _folder.Dispose();
+    }
+
+    /// <summary>
+    /// A server of the previous release that fails to write an alias check tries again only when the catalog changes. That can happen at
+    /// the start, and whenever a busy machine lets a TTL of 5 s lapse.
+    /// </summary>
+    /// <returns>The critical checks; null if both services have none.</returns>
+    private static async Task<string?> WakeCriticalChecksAsync(AdminClient api)
+    {
+        var critical = JsonNode.Parse(await api.GetAsync("/v1/health/state/critical"))!.AsArray();
+        if (!critical.Any(check => Services.Any(s => ((string)check!["ServiceID"]!).StartsWith($"{s}-", StringComparison.Ordinal))))
+            return null;
+        await api.PutAsync("/v1/catalog/register", """{"Node": "wake", "Address": "127.0.0.1", "Service": {"Service": "wake"}}""");
+        await api.PutAsync("/v1/catalog/deregister", """{"Node": "wake"}""");
+        return critical.ToJsonString();
     }
 
     private async Task LaunchAsync(string service, string programs)

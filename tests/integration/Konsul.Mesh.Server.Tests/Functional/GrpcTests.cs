@@ -212,7 +212,9 @@ public sealed class GrpcTests
         var refused = await Assert.ThrowsAsync<RpcException>(
             async () => await new Wire.V1.Certificates.CertificatesClient(channel).GetTrustBundleAsync(new TrustBundleRequest()));
 
-        Assert.Equal(StatusCode.Unavailable, refused.StatusCode);
+        // In TLS 1.3 the client has begun HTTP/2 by then. Its status depends on whether it sees the close in a read or in a write.
+        Assert.Contains(refused.StatusCode, new[] { StatusCode.Unavailable, StatusCode.Internal });
+        Assert.IsType<HttpRequestException>(refused.Status.DebugException);
     }
 
     [Fact]
