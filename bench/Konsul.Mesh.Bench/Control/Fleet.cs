@@ -10,7 +10,7 @@ internal sealed class Fleet(TimeProvider time) : IAsyncDisposable
 {
     private const int StartingAtOnce = 32;
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(30);
-    private static readonly TimeSpan ChangeTimeout = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan ChangeTimeout = TimeSpan.FromSeconds(90);
 
     private readonly CancellationTokenSource _stop = new();
     private readonly List<SimulatedSidecar> _sidecars = [];

@@ -53,18 +53,18 @@ internal sealed class FleetFigures(PartRun run, KonsulCluster cluster, Simulated
         var (small, large) = run.Options.Sidecars;
         if (small < large)
         {
-            // The kills come first, because a restarted server needs another warm-up.
             await GrowAsync(small);
-            await SetModeAsync(isTransparent: true);
-            await KillEachRoleAsync(restartLast: true);
+            await MeasureExplicitAsync();
+            await MeasureTransparentAsync();
             await SetModeAsync(isTransparent: false);
-            await MeasureSteadyStateAsync();
-            await SetModeAsync(isTransparent: false);
+            await KillEachRoleAsync();
         }
 
+        // The heaviest load comes last, so that a fleet that does not recover from it loses the fewest figures.
         await GrowAsync(large);
-        await MeasureSteadyStateAsync();
-        await KillEachRoleAsync(restartLast: false);
+        await MeasureExplicitAsync();
+        await KillEachRoleAsync();
+        await MeasureTransparentAsync();
         return fleet.Sidecars.Any(s => s.State.Rejected > 0) ? throw new BenchException("a sidecar rejected its configuration") : _rows;
     }
 
@@ -95,17 +95,21 @@ internal sealed class FleetFigures(PartRun run, KonsulCluster cluster, Simulated
         }
     }
 
-    private async Task MeasureSteadyStateAsync()
+    private async Task MeasureExplicitAsync()
     {
-        var disconnects = fleet.Disconnects;
         await WarmUpAsync();
         _idle = await UsageOfAsync(() => Task.Delay(IdleWindow, run.Time, cancel));
         Add("idle, CPU of all servers", "cores", [_idle.Servers / _idle.Elapsed]);
         Add("idle, CPU of the simulator", "cores", [_idle.Simulator / _idle.Elapsed]);
         await MeasureChangesAsync("explicit", SimulatedMesh.Declared);
+    }
+
+    private async Task MeasureTransparentAsync()
+    {
+        var disconnects = fleet.Disconnects;
         await SetModeAsync(isTransparent: true);
         await MeasureChangesAsync("transparent", SimulatedMesh.Undeclared);
-        Add("streams that ended during the changes", "", [fleet.Disconnects - disconnects], "0");
+        Add("transparent, streams that ended during the changes", "", [fleet.Disconnects - disconnects], "0");
     }
 
     /// <summary>Makes changes for as long as the runtimes are recompiling hot methods, for up to 8 times WARMUP.</summary>
@@ -217,14 +221,14 @@ internal sealed class FleetFigures(PartRun run, KonsulCluster cluster, Simulated
             cancel);
     }
 
-    private async Task KillEachRoleAsync(bool restartLast)
+    private async Task KillEachRoleAsync()
     {
-        await KillAsync("a follower", (await cluster.LeaderAsync(cancel) + 1) % Servers.Length, restart: true);
-        await KillAsync("the leader", await cluster.LeaderAsync(cancel), restartLast);
+        await KillAsync("a follower", (await cluster.LeaderAsync(cancel) + 1) % Servers.Length);
+        await KillAsync("the leader", await cluster.LeaderAsync(cancel));
     }
 
     /// <summary>A sidecar is in sync once it has a change that was written after the kill.</summary>
-    private async Task KillAsync(string role, int server, bool restart)
+    private async Task KillAsync(string role, int server)
     {
         var (name, address) = ($"kill -9 of {role}", $"127.0.0.1:{cluster.GrpcPort(server)}");
         var survivors = Servers.Where(s => s != server).ToArray();
@@ -253,11 +257,8 @@ internal sealed class FleetFigures(PartRun run, KonsulCluster cluster, Simulated
         var flapped = (await mesh.ReadChecksAsync(cancel)).Except(checks).DistinctBy(c => c.Key.Node).Count();
         Add($"{name}: streams that ended or failed to open", "", [fleet.Disconnects - disconnects]);
         Add($"{name}: instances whose health changed", "", [flapped], "0");
-        if (restart)
-        {
-            cluster.Start(server);
-            await cluster.ReadyAsync(server, cancel);
-        }
+        cluster.Start(server);
+        await cluster.ReadyAsync(server, cancel);
     }
 
     private async Task<Usage> UsageOfAsync(Func<Task> work, int[]? servers = null)

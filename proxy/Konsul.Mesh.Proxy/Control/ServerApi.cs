@@ -135,7 +135,7 @@ internal sealed class ServerApi(ServerPool servers, string ns, TimeProvider time
         ServerLink link, HttpRequestMessage request, string target, TimeSpan? limit, CancellationToken cancellation)
     {
         // The retry of a timeout gets longer, since it includes a handshake and the machine may just be slow.
-        var timeout = limit ?? (_timedOut ? ServerLink.ConnectTimeout : RequestTimeout);
+        var timeout = servers.Timeouts.Scale(limit ?? (_timedOut ? ServerLink.ConnectTimeout : RequestTimeout));
         var credential = request.Options.TryGetValue(ServerPool.OwnToken, out _) ? null : servers.Credential;
         _timedOut = false;
         using var deadline = new CancellationTokenSource(timeout, time);

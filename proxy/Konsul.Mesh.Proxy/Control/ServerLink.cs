@@ -18,11 +18,13 @@ internal sealed class ServerLink : IDisposable
     /// <param name="address">host:port</param>
     /// <param name="validate">Decides about the server's certificate, alone.</param>
     /// <param name="leaf">The own certificate, asked for at every handshake; null: none is shown.</param>
-    public ServerLink(string address, RemoteCertificateValidationCallback validate, Func<X509Certificate2?>? leaf = null)
+    /// <param name="connectTimeout">By default <see cref="ConnectTimeout"/>.</param>
+    public ServerLink(
+        string address, RemoteCertificateValidationCallback validate, Func<X509Certificate2?>? leaf = null, TimeSpan? connectTimeout = null)
     {
         Address = address;
         var handler = GrpcHttpHandler.Create();
-        handler.ConnectTimeout = ConnectTimeout;
+        handler.ConnectTimeout = connectTimeout ?? ConnectTimeout;
         handler.SslOptions = new SslClientAuthenticationOptions
         {
             EnabledSslProtocols = SslProtocols.Tls12 | SslProtocols.Tls13,

@@ -19,6 +19,9 @@ internal sealed class ServerMonitor(ServerPool servers, DiscoveryClient discover
     /// <summary>A little more than the time between two heartbeats.</summary>
     private static readonly TimeSpan HeartbeatValidity = TimeSpan.FromSeconds(2.5);
 
+    /// <summary>A check that fails after this has met silence and not a refusal, whichever timeout on its connection ended it.</summary>
+    private static readonly TimeSpan Silence = TimeSpan.FromSeconds(1);
+
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(3);
 
@@ -32,9 +35,15 @@ internal sealed class ServerMonitor(ServerPool servers, DiscoveryClient discover
             // While the stream moves to another server, share its connection instead of opening a second one.
             var followsStream = state.Connected || (failures < OutageThreshold && state.Denial is null);
             var link = servers.Link(followsStream ? discovery.Server : servers.Preferred);
+            var started = time.GetTimestamp();
             var hasLeader = state.Connected && link.LastHeartbeat != 0 && time.GetElapsedTime(link.LastHeartbeat) < HeartbeatValidity
                 ? true
                 : await HasLeaderAsync(link, state.Connected ? RequestTimeout : ServerLink.ConnectTimeout, cancellation);
+            if (hasLeader is not null)
+                servers.Timeouts.RecordResponse();
+            else if (time.GetElapsedTime(started) >= Silence)
+                servers.Timeouts.RecordTimeout();
+
             if (hasLeader == true)
             {
                 if (failures > 0 || discovery.State is { Connected: false, Denial: null, Disconnects: > 0 })
@@ -51,7 +60,7 @@ internal sealed class ServerMonitor(ServerPool servers, DiscoveryClient discover
     /// <returns>Null without a response.</returns>
     private async Task<bool?> HasLeaderAsync(ServerLink link, TimeSpan timeout, CancellationToken cancellation)
     {
-        using var deadline = new CancellationTokenSource(timeout, time);
+        using var deadline = new CancellationTokenSource(servers.Timeouts.Scale(timeout), time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellation);
         using var request = new HttpRequestMessage();
         try

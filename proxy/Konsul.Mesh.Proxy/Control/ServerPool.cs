@@ -28,6 +28,8 @@ internal sealed class ServerPool(IReadOnlyList<HostPort> servers, ServerTrust tr
 
     public AclCredential Credential => _credential;
 
+    public TimeoutBackoff Timeouts { get; } = new();
+
     /// <summary>The node that this proxy registers on, which scopes ids in the agent API; null if it does not register.</summary>
     public string? Node { get; init; }
 
@@ -156,7 +158,8 @@ internal sealed class ServerPool(IReadOnlyList<HostPort> servers, ServerTrust tr
         return reason;
     }
 
-    public ServerLink Link(string address) => _links.GetOrAdd(address, a => new ServerLink(a, trust.Validate, ValidLeaf));
+    public ServerLink Link(string address) =>
+        _links.GetOrAdd(address, a => new ServerLink(a, trust.Validate, ValidLeaf, Timeouts.Scale(ServerLink.ConnectTimeout)));
 
     public void Dispose() => CloseAll();
 
