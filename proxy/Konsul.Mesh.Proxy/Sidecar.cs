@@ -291,6 +291,7 @@ internal sealed class Sidecar : IAsyncDisposable
             Node = node,
             Servers = _servers.Addresses,
             Dial = _servers.Dial,
+            ScaleTimeout = _servers.Timeouts.Scale,
             Headers = () => _servers.Headers,
             Cache = _options.CacheDirectory is { } directory
                 ? new SnapshotCache(directory, new ProxyNode { ProxyId = node.ProxyId, Node = _options.Node })

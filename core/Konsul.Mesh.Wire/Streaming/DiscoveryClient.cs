@@ -277,13 +277,15 @@ public sealed class DiscoveryClient
             await SendAsync(call, new DeltaRequest());
         }
 
+        var timeout = _options.ScaleTimeout(_options.ProbeInterval);
         try
         {
-            return await next.WaitAsync(_options.ProbeInterval, _options.Time);
+            return await next.WaitAsync(timeout, _options.Time);
         }
         catch (TimeoutException)
         {
-            throw new TimeoutException($"Keepalive timeout: no message from the server for {2 * _options.ProbeInterval.TotalSeconds:0} s.");
+            var silence = _options.ProbeInterval + timeout;
+            throw new TimeoutException($"Keepalive timeout: no message from the server for {silence.TotalSeconds:0} s.");
         }
     }
 
@@ -291,7 +293,7 @@ public sealed class DiscoveryClient
     {
         try
         {
-            await call.RequestStream.WriteAsync(request).WaitAsync(_options.ProbeInterval, _options.Time);
+            await call.RequestStream.WriteAsync(request).WaitAsync(_options.ScaleTimeout(_options.ProbeInterval), _options.Time);
         }
         catch (Exception e) when (e is IOException or HttpRequestException or InvalidOperationException)
         {

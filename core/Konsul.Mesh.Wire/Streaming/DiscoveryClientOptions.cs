@@ -33,6 +33,9 @@ public sealed record DiscoveryClientOptions
     /// <summary>How long silence lasts before the server is asked for a sign of life; after a second one without, the stream is given up.</summary>
     public TimeSpan ProbeInterval { get; init; } = TimeSpan.FromSeconds(10);
 
+    /// <summary>Lengthens the wait for a connection or a probe's echo while the servers are overloaded.</summary>
+    public Func<TimeSpan, TimeSpan> ScaleTimeout { get; init; } = timeout => timeout;
+
     /// <summary>
     /// How long after a refusal by the consumer the same is asked for again, by a new stream: what stood in its way (a port that was taken)
     /// may be gone, and a server does not send refused content twice on one stream.

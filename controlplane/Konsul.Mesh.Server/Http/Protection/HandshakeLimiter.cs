@@ -3,10 +3,11 @@ using Microsoft.AspNetCore.Connections;
 namespace Konsul.Mesh.Server.Http.Protection;
 
 /// <summary>
-/// Admits TLS handshakes a few at a time, in order. When the proxies of a lost server arrive all at once, unlimited handshakes would
+/// Admits TLS handshakes a few at a time. When the proxies of a lost server arrive all at once, unlimited handshakes would
 /// starve the established connections, whose proxies would then time out and reconnect too. Thread-safe.
 /// </summary>
 /// <remarks>
+/// The newest goes first (LIFO): under overload the oldest is about to time out, and its handshake would be wasted.
 /// Clients that stall cannot block the others for long: each expired permit raises the limit by one, until nobody waits any more.
 /// </remarks>
 internal sealed class HandshakeLimiter(int limit, TimeProvider time)
@@ -14,7 +15,7 @@ internal sealed class HandshakeLimiter(int limit, TimeProvider time)
     public static readonly TimeSpan Expiry = TimeSpan.FromSeconds(1);
 
     private readonly Lock _lock = new();
-    private readonly Queue<TaskCompletionSource> _waiting = new();
+    private readonly LinkedList<TaskCompletionSource> _waiting = new();
     private int _running;
     private int _extra;
 
@@ -32,18 +33,25 @@ internal sealed class HandshakeLimiter(int limit, TimeProvider time)
     public async Task<IDisposable> AcquireAsync(CancellationToken cancellationToken)
     {
         var turn = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        using (cancellationToken.Register(() => turn.TrySetCanceled(cancellationToken)))
+        var node = new LinkedListNode<TaskCompletionSource>(turn);
+        lock (_lock)
         {
-            lock (_lock)
-            {
-                _waiting.Enqueue(turn);
-                Admit();
-            }
-
-            await turn.Task.ConfigureAwait(false);
+            _waiting.AddFirst(node);
+            Admit();
         }
 
+        using (cancellationToken.Register(() => Cancel(node, cancellationToken)))
+            await turn.Task.ConfigureAwait(false);
         return new Permit(this, time);
+    }
+
+    private void Cancel(LinkedListNode<TaskCompletionSource> node, CancellationToken cancellationToken)
+    {
+        lock (_lock)
+        {
+            if (node.Value.TrySetCanceled(cancellationToken))
+                _waiting.Remove(node);
+        }
     }
 
     private void Release(bool hasExpired)
@@ -58,8 +66,11 @@ internal sealed class HandshakeLimiter(int limit, TimeProvider time)
 
     private void Admit()
     {
-        while (_running < limit + _extra && _waiting.TryDequeue(out var next))
-            _running += next.TrySetResult() ? 1 : 0;
+        for (; _running < limit + _extra && _waiting.First is { } next; _running++)
+        {
+            _waiting.Remove(next);
+            next.Value.SetResult();
+        }
 
         // Slots that nobody needs are given up.
         _extra = Math.Clamp(_running - limit + 1, 0, _extra);

@@ -13,10 +13,10 @@ public sealed class HandshakeLimiterTests
     public HandshakeLimiterTests() => _limiter = new HandshakeLimiter(1, _time);
 
     [Fact]
-    public async Task Acquire_OverTheLimit_AdmitsInOrderAndSkipsThoseWhoLeft()
+    public async Task Acquire_OverTheLimit_AdmitsTheNewestFirstAndSkipsThoseWhoLeft()
     {
         using var left = new CancellationTokenSource();
-        var (first, gone, second, third) = (Acquire(), _limiter.AcquireAsync(left.Token), Acquire(), Acquire());
+        var (first, third, second, gone) = (Acquire(), Acquire(), Acquire(), _limiter.AcquireAsync(left.Token));
         await left.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => gone);
         Assert.False(second.IsCompleted);
@@ -35,8 +35,8 @@ public sealed class HandshakeLimiterTests
     {
         var clients = Enumerable.Range(0, 7).Select(_ => Acquire()).ToArray();
         _time.Advance(HandshakeLimiter.Expiry);
-        await Task.WhenAll(clients[..3]);
-        Assert.False(clients[3].IsCompleted);
+        await Task.WhenAll([clients[0], .. clients[5..]]);
+        Assert.False(clients[4].IsCompleted);
         _time.Advance(HandshakeLimiter.Expiry);
         Array.ForEach(await Task.WhenAll(clients), permit => permit.Dispose());
 
