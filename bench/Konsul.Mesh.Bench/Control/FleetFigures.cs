@@ -54,6 +54,7 @@ internal sealed class FleetFigures(PartRun run, KonsulCluster cluster, Simulated
         if (small < large)
         {
             await GrowAsync(small);
+            await WarmUpAsync();
             await MeasureExplicitAsync();
             await MeasureTransparentAsync();
             await SetModeAsync(isTransparent: false);
@@ -62,6 +63,7 @@ internal sealed class FleetFigures(PartRun run, KonsulCluster cluster, Simulated
 
         // The heaviest load comes last, so that a fleet that does not recover from it loses the fewest figures.
         await GrowAsync(large);
+        await WarmUpAsync(explicitOnly: true);
         await MeasureExplicitAsync();
         await KillEachRoleAsync();
         await MeasureTransparentAsync();
@@ -97,7 +99,6 @@ internal sealed class FleetFigures(PartRun run, KonsulCluster cluster, Simulated
 
     private async Task MeasureExplicitAsync()
     {
-        await WarmUpAsync();
         _idle = await UsageOfAsync(() => Task.Delay(IdleWindow, run.Time, cancel));
         Add("idle, CPU of all servers", "cores", [_idle.Servers / _idle.Elapsed]);
         Add("idle, CPU of the simulator", "cores", [_idle.Simulator / _idle.Elapsed]);
@@ -112,16 +113,17 @@ internal sealed class FleetFigures(PartRun run, KonsulCluster cluster, Simulated
         Add("transparent, streams that ended during the changes", "", [fleet.Disconnects - disconnects], "0");
     }
 
-    /// <summary>Makes changes for as long as the runtimes are recompiling hot methods, for up to 8 times WARMUP.</summary>
-    private async Task WarmUpAsync()
+    /// <summary>Makes changes for as long as the runtimes are recompiling hot methods, for up to 2 minutes.</summary>
+    private async Task WarmUpAsync(bool explicitOnly = false)
     {
         int[] processes = [Environment.ProcessId, .. Servers.Select(s => cluster.Process(s).Pid)];
-        var (started, limit) = (run.Time.GetTimestamp(), 8 * run.Options.Warmup);
+        var (started, limit) = (run.Time.GetTimestamp(), TimeSpan.FromMinutes(2));
         while (run.Time.GetElapsedTime(started) < limit && await JitActivity.IsBusyAsync(processes, run.Time, cancel))
         {
-            foreach (var isTransparent in new[] { true, false })
+            foreach (var isTransparent in explicitOnly ? new[] { false } : [true, false])
             {
-                await SetModeAsync(isTransparent);
+                if (!explicitOnly)
+                    await SetModeAsync(isTransparent);
                 await ToggleEndpointAsync();
                 await ToggleIntentionAsync();
                 await ChangeRouterAsync();

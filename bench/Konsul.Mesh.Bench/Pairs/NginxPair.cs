@@ -39,7 +39,7 @@ internal sealed class NginxPair : PeerPair
             worker_processes 1;
             pid {{folder}}/{{side}}.pid;
             error_log stderr crit;
-            events { worker_connections 16384; }
+            events { worker_connections 16384; multi_accept on; } # or thousands of new connections overflow the backlog
             http {
                 access_log off;
                 keepalive_timeout 1h;
