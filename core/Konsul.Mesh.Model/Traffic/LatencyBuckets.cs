@@ -1,0 +1,11 @@
+using System.Collections.Immutable;
+
+namespace Konsul.Mesh.Model.Traffic;
+
+/// <summary>The histogram buckets of request durations. They are part of the traffic report's wire format.</summary>
+public static class LatencyBuckets
+{
+    /// <summary>Inclusive upper bounds in seconds. One more bucket holds everything slower.</summary>
+    public static ImmutableArray<double> Bounds { get; } =
+        [0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.075, 0.1, 0.25, 0.5, 0.75, 1, 2.5, 5, 7.5, 10];
+}
