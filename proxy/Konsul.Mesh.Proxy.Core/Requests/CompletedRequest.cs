@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Konsul.Mesh.Proxy.Core.Clusters;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Telemetry.Families;
@@ -12,10 +13,10 @@ namespace Konsul.Mesh.Proxy.Core.Requests;
 /// <param name="Flag">What the proxy has to say about that.</param>
 internal readonly record struct CompletedRequest(IRequestView Request, Lane Lane, TimeSpan Duration, int Status, ResponseFlag Flag)
 {
-    /// <summary>Its Content-Length; 0 without one.</summary>
+    /// <summary>The size of the request body.</summary>
     public long BytesReceived { get; init; }
 
-    /// <summary>The same of its response.</summary>
+    /// <summary>The size of the response body.</summary>
     public long BytesSent { get; init; }
 
     /// <summary>Null unless it is gRPC.</summary>
@@ -26,4 +27,7 @@ internal readonly record struct CompletedRequest(IRequestView Request, Lane Lane
 
     /// <summary>The last instance that was asked; null for none.</summary>
     public EndpointState? Endpoint { get; init; }
+
+    /// <summary>The trace of its span; default without one. Logs and taps then take the ID from the request's headers, if any.</summary>
+    public ActivityTraceId TraceId { get; init; }
 }
