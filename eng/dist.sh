@@ -15,11 +15,17 @@ command -v dotnet >/dev/null || { echo "dist: dotnet is not on PATH; install the
 linker=$(command -v clang || command -v gcc || true)
 work=artifacts/dist
 
+# FIND-EXPRESSION...
+sources() {
+  find core ca proxy controlplane cli ui Directory.* global.json eng/{dist,ui}.sh \( -name node_modules -o -path ui/dist \) -prune \
+    -o -type f "$@"
+}
+
 fingerprint() {
   {
-    echo "$rid $linker $(dotnet --version) ${SourceRevisionId:-}"
+    echo "$rid $linker $(dotnet --version) $(command -v npm || true) ${SourceRevisionId:-}"
     [ ! -e .git ] || git rev-parse HEAD 2>/dev/null || true
-    find core ca proxy controlplane cli Directory.* global.json eng/dist.sh -type f ! -name '*.md' -exec cksum {} + | sort
+    sources ! -name '*.md' -exec cksum {} + | sort
     cksum dist/bin/{konsul-server,konsul-proxy,konsul-controller,konsulctl} 2>/dev/null || true
   } | cksum
 }
@@ -72,5 +78,5 @@ for pair in Server=konsul-server Proxy=konsul-proxy Cli=konsulctl Kubernetes=kon
 done
 rm -rf dist/bin
 mv $work/bin dist/bin
-[ -n "$(find core ca proxy controlplane cli -type f -newer $work/started)" ] || fingerprint >$work/fingerprint
+[ -n "$(sources -newer $work/started -print)" ] || fingerprint >$work/fingerprint
 echo "Published dist/bin in $SECONDS s"

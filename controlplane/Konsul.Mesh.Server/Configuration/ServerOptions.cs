@@ -41,6 +41,12 @@ internal static class ServerOptions
                 Check = text => HttpSocket.Parse(text) is null ? $"must be IP:PORT or unix:///PATH, not \"{text}\"" : null,
             },
             OptionSpec.Text("http-socket-mode", "File mode of the Unix sockets in --http-also, such as 660 (default: owner only)"),
+            OptionSpec.Flag("no-ui", "Do not serve the web UI at /ui"),
+            OptionSpec.Text("ui-dir", "Serve the web UI from this directory instead of the embedded files") with
+            {
+                Placeholder = "DIR",
+                Check = path => File.Exists(Path.Combine(path, "index.html")) ? null : $"must contain an index.html, and \"{path}\" does not",
+            },
             OptionSpec.Listen("grpc-addr",
                 "TLS listen address for gRPC (discovery, certificates) and the HTTP API (default 0.0.0.0:8503, with --dev 127.0.0.1:8503)"),
             OptionSpec.Listen("etcd-addr",

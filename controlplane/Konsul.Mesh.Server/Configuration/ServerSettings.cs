@@ -67,6 +67,11 @@ internal sealed record ServerSettings
     /// <summary>Whether checks may run programs of this machine, whoever registers them.</summary>
     public bool EnableScriptChecks { get; init; }
 
+    public bool UiEnabled { get; init; } = true;
+
+    /// <summary>Null for the embedded web UI.</summary>
+    public string? UiDirectory { get; init; }
+
     /// <summary>With one, ACLs are on.</summary>
     public string? ManagementToken { get; init; }
 
@@ -173,6 +178,8 @@ internal sealed record ServerSettings
             Advertise = AdvertiseAddress(values),
             NodeMeta = Meta(values),
             EnableScriptChecks = values.Flag("enable-script-checks"),
+            UiEnabled = !values.Flag("no-ui"),
+            UiDirectory = values.TextOrNull("ui-dir"),
             Etcd = etcd,
             BootstrapExpect = expect,
             RetryJoin = join,

@@ -54,6 +54,8 @@ internal sealed class AgentTranslator
         Set("log-level", LogLevel(_config.Text("log_level")));
         if (_config.Flag("log_json") ?? false)
             Set("log-format", "json");
+        if ((_config.Flag("ui_config.enabled"), _config.Flag("ui")) is (false, _) or (null, false))
+            Set("no-ui", true);
         Set("pid-file", _config.Text("pid_file"));
         Set("enable-script-checks", _config.Flag("enable_script_checks") ?? false);
         foreach (var (key, value) in _config.Map("node_meta"))

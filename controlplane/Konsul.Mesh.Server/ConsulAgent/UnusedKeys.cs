@@ -55,11 +55,15 @@ internal static class UnusedKeys
         .. Keys("connect.ca_config.", "cluster_id intermediate_cert_ttl rotation_period"),
 
         // Features that are always on or absent, logging and identification.
+        .. Keys("ui_config.", """
+            content_path dashboard_url_templates dir hcp_enabled metrics_provider metrics_provider_files metrics_provider_options_json
+            metrics_proxy
+            """),
         .. Keys("ports.", "expose_max_port expose_min_port proxy_max_port proxy_min_port"),
         .. Keys("", """
             build_date connect.enabled disable_anonymous_signature disable_host_node_id disable_update_check enable_central_service_config
             enable_debug enable_syslog experiments license_path locality log_rotate_bytes log_rotate_duration log_rotate_max_files node_id
-            peering reporting revision snapshot_agent syslog_facility telemetry ui ui_config ui_content_path ui_dir version
+            peering reporting revision snapshot_agent syslog_facility telemetry ui_content_path ui_dir version
             version_metadata version_prerelease
             """),
     ];

@@ -23,6 +23,7 @@ using Konsul.Mesh.Server.Features.Queries;
 using Konsul.Mesh.Server.Features.Sessions;
 using Konsul.Mesh.Server.Features.Snapshots;
 using Konsul.Mesh.Server.Features.Transactions;
+using Konsul.Mesh.Server.Features.WebUi;
 using Konsul.Mesh.Server.Features.Workloads;
 using Konsul.Mesh.Server.Http;
 using Konsul.Mesh.Server.Http.Blocking;
@@ -101,6 +102,7 @@ internal sealed partial class KonsulServer
             new AutopilotEndpoints(state, cancellation => _membership?.HealthAsync(cancellation) ?? Task.FromResult(ClusterHealth.Unknown)),
             new SnapshotEndpoints(state, identity.Version, _settings.DataDirectory),
             new ProbeEndpoints(parts.Metrics, parts.Readiness, parts.Drain),
+            new WebUiEndpoints(_settings.UiEnabled, _settings.UiDirectory),
         ];
         return new ApiMiddleware(
             new ApiRouter(endpoints.SelectMany(e => e.Routes)), settings, acl, metrics, _entered.Task, parts.Time,

@@ -17,9 +17,6 @@ internal sealed class ProbeEndpoints(MetricRegistry registry, Readiness readines
         new ApiRoute("/health").Get(RouteRule.Open, ReadyAsync),
         new ApiRoute("/health/ready").Get(RouteRule.Open, ReadyAsync),
         new ApiRoute("/health/live").Get(RouteRule.Open, static c => c.TextAsync(200, "alive\n")),
-
-        // Consul has a page here, and health checks that look at it.
-        new ApiRoute("/").Get(RouteRule.Open, static c => c.TextAsync(200, "konsul-server: the API is under /v1/\n")),
     ];
 
     private Task ReadyAsync(ApiContext context) => _ready.HandleAsync(context.Http);

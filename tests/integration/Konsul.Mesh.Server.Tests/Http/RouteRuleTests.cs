@@ -33,7 +33,7 @@ public sealed class RouteRuleTests(AclServer acl) : IClassFixture<AclServer>
     {
         Assert.Equal(
             [
-                "GET /", "GET /health", "GET /health/live", "GET /health/ready", "GET /metrics", "GET /v1/agent/connect/ca/roots", "GET /v1/catalog/datacenters",
+                "GET /", "GET /health", "GET /health/live", "GET /health/ready", "GET /metrics", "GET /ui/", "GET /v1/agent/connect/ca/roots", "GET /v1/catalog/datacenters",
                 "GET /v1/connect/ca/roots", "GET /v1/status/leader", "GET /v1/status/peers", "POST /v1/acl/login", "POST /v1/internal/federation/trust", "PUT /v1/acl/bootstrap",
             ],
             Methods.Where(m => m.Rule.Kind == RouteRuleKind.Open).Select(m => m.Name).Order(StringComparer.Ordinal));
