@@ -80,7 +80,7 @@ internal sealed class SidecarState(ProgramContext context, ServerTrust trust, Ac
     {
         _discovery = discovery;
         var started = context.Time.GetUtcNow();
-        _owned.Add(context.Mesh.Snapshot.ObserveAge(() => context.Time.GetUtcNow() - (Discovery.LastPush ?? started)));
+        _owned.Add(context.Mesh.Snapshot.ObserveAge(() => context.Time.GetUtcNow() - (Discovery.LastContact ?? started)));
     }
 
     public void Applied(ProxySnapshot snapshot, ProxyEngine engine)

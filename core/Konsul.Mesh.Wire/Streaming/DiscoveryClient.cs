@@ -301,8 +301,12 @@ public sealed class DiscoveryClient
         }
     }
 
-    private DiscoveryState Accepted(DiscoveryState state) =>
-        state with { Connected = true, ConnectedSince = state.ConnectedSince ?? _options.Time.GetUtcNow(), LastError = "", Denial = null };
+    private DiscoveryState Accepted(DiscoveryState state)
+    {
+        var now = _options.Time.GetUtcNow();
+        var since = state.ConnectedSince ?? now;
+        return state with { Connected = true, ConnectedSince = since, LastContact = now, LastError = "", Denial = null };
+    }
 
     private static TaskCompletionSource NewHint() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 

@@ -18,6 +18,9 @@ public sealed record DiscoveryState
     /// <summary>When the last response came; the age of what is in force while not connected.</summary>
     public DateTimeOffset? LastPush { get; init; }
 
+    /// <summary>When a server last sent anything, including the echo of a keepalive probe.</summary>
+    public DateTimeOffset? LastContact { get; init; }
+
     /// <summary>Version of the snapshot in force; 0: none yet.</summary>
     public ulong Version { get; init; }
 

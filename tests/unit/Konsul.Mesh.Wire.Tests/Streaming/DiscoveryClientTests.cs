@@ -174,6 +174,23 @@ public sealed class DiscoveryClientTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Run_NoChanges_EchoedProbeCountsAsContact()
+    {
+        var client = Start();
+        var stream = await _server.AcceptAsync();
+        await FeedAsync(stream, Samples.Everything());
+        await UntilAsync(() => stream.IsAwaited, client);
+        var pushed = _time.GetUtcNow();
+
+        _time.Advance(TimeSpan.FromSeconds(10));
+        Assert.Equal(new DeltaRequest(), await stream.ReadAsync());
+        stream.Send(new DeltaResponse());
+
+        await UntilAsync(() => client.State.LastContact == _time.GetUtcNow(), client);
+        Assert.Equal(pushed, client.State.LastPush);
+    }
+
+    [Fact]
     public async Task Run_Silence_IsProbedAndThenTheStreamIsGivenUp()
     {
         var client = Start();
