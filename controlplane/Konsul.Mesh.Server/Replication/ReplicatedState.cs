@@ -49,6 +49,9 @@ internal sealed class ReplicatedState(StateStore store, string nodeName, LogMetr
         remove => Store.Changed -= value;
     }
 
+    /// <summary>Raised when a command that this server proposed has been applied successfully.</summary>
+    public event Action<Command>? Committed;
+
     public StateWatch Watch(params IEnumerable<Topic> topics) => Store.Watch(topics);
 
     /// <summary>The node that registrations of this server's agent API go to.</summary>
@@ -71,7 +74,10 @@ internal sealed class ReplicatedState(StateStore store, string nodeName, LogMetr
         {
             var committed = await Log.ProposeAsync(CommandCodec.Encode(command), cancellationToken).ConfigureAwait(false);
             metrics.ProposalDuration.Observe(time.GetElapsedTime(started).TotalSeconds);
-            return (ApplyResult)committed.Result!;
+            var result = (ApplyResult)committed.Result!;
+            if (result.Success)
+                Committed?.Invoke(command);
+            return result;
         }
         catch (ProposalRefusedException e)
         {

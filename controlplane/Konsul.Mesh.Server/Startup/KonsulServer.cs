@@ -19,6 +19,7 @@ using Konsul.Mesh.Server.Features.EtcdGateway;
 using Konsul.Mesh.Server.Features.Federation;
 using Konsul.Mesh.Server.Features.HealthChecks;
 using Konsul.Mesh.Server.Features.Liveness;
+using Konsul.Mesh.Server.Features.Monitoring;
 using Konsul.Mesh.Server.Features.Proxies;
 using Konsul.Mesh.Server.Features.Queries;
 using Konsul.Mesh.Server.Features.Registration;
@@ -217,6 +218,7 @@ internal sealed partial class KonsulServer : IAsyncDisposable
 
         var aclSettings = new AclSettings { Enabled = _settings.AclEnabled, AllowsByDefault = _settings.AclAllowsByDefault, InitialToken = links.Primary is null ? _settings.ManagementToken : null };
         var acl = new AclResolver(state, aclSettings, identity.Datacenter, parts.Time, loggers.CreateLogger<AclResolver>());
+        Own(new DatacenterStateMetrics(parts.Metrics)).Watch(state, acl, identity, links.Records?.Lag);
         var callers = new CallerIdentity(state, acl);
         var api = Api = BuildApi(
             parts, identity, state, acl, issuer, ttl, host, discovery, deadlines, links, authority,

@@ -23,20 +23,38 @@ internal sealed class PrimaryReplicator(ReplicatedState state, DatacenterDirecto
     /// <summary>When that was last so.</summary>
     public DateTimeOffset LastSuccess { get; private set; }
 
+    /// <summary>A response is overdue after <see cref="Wait"/>, its jitter and a generous round trip.</summary>
+    public ReplicationLag Lag { get; } = new(time, overdue: TimeSpan.FromSeconds(13));
+
     public async Task FollowAsync(CancellationToken cancellationToken)
     {
         if (state.Log.Status.Role != LogRole.Leader)
         {
             Index = 0;
+            Lag.Stop();
             return;
         }
 
-        if (directory.Find(primary) is null)
-            return;
+        Lag.Start();
+        try
+        {
+            if (directory.Find(primary) is not null)
+                await ReplicateAsync(cancellationToken).ConfigureAwait(false);
+        }
+        catch
+        {
+            Lag.Failed();
+            throw;
+        }
+    }
+
+    private async Task ReplicateAsync(CancellationToken cancellationToken)
+    {
         using var answer = await client.SendAsync(
             primary, server => new HttpRequestMessage(HttpMethod.Get, string.Create(CultureInfo.InvariantCulture, $"https://{server}{Path}?index={Index}&wait={Wait}")),
             cancellationToken).ConfigureAwait(false);
         var there = Read(await DatacenterClient.ReadAsync(answer, cancellationToken).ConfigureAwait(false));
+        Lag.Received();
         var changes = ReplicatedRecords.Difference(state.View, there, time.GetUtcNow());
         while (changes.Count > 0)
         {
@@ -57,6 +75,7 @@ internal sealed class PrimaryReplicator(ReplicatedState state, DatacenterDirecto
 
         Index = DatacenterClient.IndexOf(answer);
         LastSuccess = time.GetUtcNow();
+        Lag.Applied();
     }
 
     /// <summary>As <see cref="Read"/> takes them.</summary>
