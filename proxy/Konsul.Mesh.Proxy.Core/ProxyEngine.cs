@@ -358,27 +358,4 @@ public sealed partial class ProxyEngine : IAsyncDisposable
         // What was accepted at the last moment is among the arrivals then.
         await Task.WhenAll(_model.Listeners.Values.Select(l => l.Accepting)).ConfigureAwait(false);
     }
-
-    private void Sweep()
-    {
-        _authorizer.Sweep();
-        _rateLimiter.Sweep();
-        _memory.Sweep(_model.Listeners.Values.Sum(l => l.OpenConnections));
-        _files.Refresh();
-        RetireStaleLinks();
-        foreach (var cluster in AllClusters)
-        {
-            cluster.Sweep();
-        }
-    }
-
-    private void RetireStaleLinks()
-    {
-        foreach (var cluster in AllClusters)
-        {
-            cluster.RetireStale(_identity.Current);
-        }
-
-        _renewals.Announce(_identity.Current);
-    }
 }

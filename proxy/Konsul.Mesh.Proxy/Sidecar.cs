@@ -1,11 +1,9 @@
 using System.Net;
-using System.Net.Sockets;
 using Konsul.Mesh.Hosting;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Identity;
 using Konsul.Mesh.Model;
-using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Proxy.Admin;
 using Konsul.Mesh.Proxy.Control;
 using Konsul.Mesh.Proxy.Core;
@@ -25,7 +23,7 @@ namespace Konsul.Mesh.Proxy;
 /// One sidecar, put together: admin and agent endpoints first, then whatever the cache has, then a server, registration, identity, the
 /// discovery stream. Nothing of this ends the process but a signal; until a step is done, the sidecar is alive and not ready.
 /// </summary>
-internal sealed class Sidecar : IAsyncDisposable
+internal sealed partial class Sidecar : IAsyncDisposable
 {
     /// <summary>Between deregistration and the end of accepting: peers hear of it within milliseconds, this is for the slow ones.</summary>
     private static readonly TimeSpan LameDuck = TimeSpan.FromMilliseconds(500);
@@ -322,48 +320,6 @@ internal sealed class Sidecar : IAsyncDisposable
             Time = _context.Time,
         },
         _context.Logging.Factory.CreateLogger<DiscoveryClient>());
-
-    /// <summary>
-    /// The server allots ports that are free in its catalog; another program of this machine may have one of them. Then any free one is taken
-    /// and registered, and the listener comes again with it.
-    /// </summary>
-    private void AvoidTakenPort(InboundListener? inbound, ProxyEngine engine)
-    {
-        if (inbound is null || _options.InboundAddress is not null || engine.InheritedInbound is not null || engine.Current.Inbound is not null || _state.Registration is not { } registration)
-        {
-            return;
-        }
-
-        var wish = new HostPort(inbound.Address, inbound.Port);
-        if (!wish.IsListenable || LocalListeners.BindError(wish) is not { } reason)
-        {
-            return;
-        }
-
-        try
-        {
-            var port = engine.ReserveInbound((wish with { Port = 0 }).ToEndPoint()).Port;
-            _log.LogWarning(
-                "Cannot bind the assigned port {Allotted} ({Reason}); registering port {Port} instead.", inbound.Port, reason, port);
-            registration.MoveTo(port);
-        }
-        catch (SocketException e)
-        {
-            _log.LogError("Cannot bind an inbound port on {Address}: {Reason}", inbound.Address, e.Message);
-        }
-    }
-
-    private IPEndPoint? ReserveInbound(ProxyEngine engine)
-    {
-        try
-        {
-            return _options.InboundAddress is { } wish ? engine.ReserveInbound(wish.ToEndPoint()) : null;
-        }
-        catch (SocketException e)
-        {
-            throw new StartupException(ExitCode.Unavailable, $"cannot listen on --inbound-addr {_options.InboundAddress}: {e.Message}", e);
-        }
-    }
 
     private async Task ShutDownAsync(ProxyEngine engine)
     {

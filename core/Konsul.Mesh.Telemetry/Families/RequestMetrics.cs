@@ -1,3 +1,4 @@
+using Konsul.Mesh.Model.Traffic;
 using Konsul.Mesh.Telemetry.Metrics;
 
 namespace Konsul.Mesh.Telemetry.Families;
@@ -9,6 +10,7 @@ public sealed class RequestMetrics
     [
         "reporter", "source_service", "source_namespace", "source_principal", "destination_service", "destination_namespace",
         "request_protocol", "http_response_status_code", "rpc_status_code", "response_flags", "connection_security_policy",
+        "destination_subset", "destination_datacenter",
     ];
 
     private static readonly string[] SizeLabels = ["reporter", "source_service", "destination_service"];
@@ -17,7 +19,8 @@ public sealed class RequestMetrics
     {
         Requests = registry.Counter("konsul.mesh.requests", "{request}", "Completed requests, including those without a response.", Labels);
         Duration = registry.Histogram(
-            "konsul.mesh.request.duration", "s", "Time from the first request byte to the last response byte.", Buckets.Durations, Labels);
+            "konsul.mesh.request.duration", "s", "Time from the first request byte to the last response byte.", LatencyBuckets.Bounds,
+            Labels);
         RequestSize = registry.Histogram(
             "konsul.mesh.request.body.size", "By", "Size of request bodies.", Buckets.Sizes, SizeLabels);
         ResponseSize = registry.Histogram(

@@ -53,7 +53,7 @@ public sealed class RequestRecorder
             http == 0 ? "" : http.ToString(CultureInfo.InvariantCulture),
             grpc < 0 ? "" : grpc.ToString(CultureInfo.InvariantCulture),
             flag == ResponseFlag.None ? "-" : flag.ToString(),
-            _labels.SecurityText,
+            _labels.SecurityText, _labels.DestinationSubset, _labels.DestinationDatacenter,
         ];
         return (_metrics.Requests.Lease(_lease, values), _metrics.Duration.Lease(_lease, values));
     }

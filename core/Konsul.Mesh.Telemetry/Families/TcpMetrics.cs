@@ -9,7 +9,7 @@ public sealed class TcpMetrics
     private static readonly string[] Labels =
     [
         "reporter", "source_service", "source_namespace", "source_principal", "destination_service", "destination_namespace",
-        "response_flags", "connection_security_policy",
+        "response_flags", "connection_security_policy", "destination_subset", "destination_datacenter",
     ];
 
     private readonly CounterFamily _opened;
@@ -42,6 +42,6 @@ public sealed class TcpMetrics
     [
         labels.ReporterText, labels.SourceService, labels.SourceNamespace, labels.SourcePrincipal,
         labels.DestinationService, labels.DestinationNamespace,
-        flag == ResponseFlag.None ? "-" : flag.ToString(), labels.SecurityText,
+        flag == ResponseFlag.None ? "-" : flag.ToString(), labels.SecurityText, labels.DestinationSubset, labels.DestinationDatacenter,
     ];
 }

@@ -23,6 +23,12 @@ public sealed record TrafficLabels
 
     public string DestinationNamespace { get => field ?? QualifiedName.NamespaceOf(_destination); init; }
 
+    /// <summary>The service-resolver subset that was called. Only the source knows it.</summary>
+    public string DestinationSubset { get; init; } = "";
+
+    /// <summary>Set by the source only.</summary>
+    public string DestinationDatacenter { get; init; } = "";
+
     /// <summary><c>http</c>, <c>http2</c>, <c>grpc</c> or <c>tcp</c>.</summary>
     public required string Protocol { get; init; }
 

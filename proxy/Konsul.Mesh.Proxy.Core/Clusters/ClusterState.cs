@@ -49,17 +49,7 @@ internal partial class ClusterState
         _model = ClusterModelBuilder.Empty(config);
         _shares = new LocalityWeights(Ticks(ReturnHold));
         _circuit = deferMetrics ? null : Activate();
-        Traffic = new TrafficRecorders(
-            metrics,
-            new TrafficLabels
-            {
-                Reporter = Reporter.Source,
-                SourceService = sourceService,
-                DestinationService = config.Service,
-                DestinationNamespace = config.Identity.Namespace ?? Konsul.Mesh.Model.Names.DefaultNamespace,
-                Protocol = "",
-            },
-            config.Protocol);
+        Traffic = TrafficRecorders.ForCluster(metrics, sourceService, config);
     }
 
     public ClusterModel Model => _model;

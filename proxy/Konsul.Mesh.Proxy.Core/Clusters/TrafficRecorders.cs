@@ -1,4 +1,6 @@
+using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Telemetry.Families;
 
 namespace Konsul.Mesh.Proxy.Core.Clusters;
@@ -15,4 +17,26 @@ internal sealed class TrafficRecorders(MeshMetrics metrics, TrafficLabels labels
     public TcpRecorder Tcp => _tcp.Value;
 
     public RequestRecorder Http(bool isGrpc) => isGrpc ? _grpc.Value : _http.Value;
+
+    public static TrafficRecorders ForCluster(MeshMetrics metrics, string source, Cluster cluster) => new(
+        metrics,
+        new TrafficLabels
+        {
+            Reporter = Reporter.Source,
+            SourceService = source,
+            DestinationService = cluster.Service,
+            DestinationNamespace = cluster.Identity.Namespace ?? Names.DefaultNamespace,
+            DestinationSubset = SubsetOf(cluster),
+            DestinationDatacenter = cluster.Datacenter,
+            Protocol = "",
+        },
+        cluster.Protocol);
+
+    /// <summary>Clusters are named <c>[instance@][subset.]service.namespace.datacenter</c>, where '~' may stand for a dot.</summary>
+    private static string SubsetOf(Cluster cluster)
+    {
+        var (ns, service) = QualifiedName.Split(cluster.Service);
+        var (name, suffix) = (cluster.Name[(cluster.Name.LastIndexOf('@') + 1)..], $".{service}.{ns}.{cluster.Datacenter}");
+        return name.Replace('~', '.').EndsWith(suffix, StringComparison.Ordinal) ? name[..^suffix.Length] : "";
+    }
 }

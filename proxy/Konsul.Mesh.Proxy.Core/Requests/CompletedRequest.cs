@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Konsul.Mesh.Proxy.Core.Clusters;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Telemetry.Families;
@@ -27,7 +26,4 @@ internal readonly record struct CompletedRequest(IRequestView Request, Lane Lane
 
     /// <summary>The last instance that was asked; null for none.</summary>
     public EndpointState? Endpoint { get; init; }
-
-    /// <summary>The trace of its span; default without one. Logs and taps then take the ID from the request's headers, if any.</summary>
-    public ActivityTraceId TraceId { get; init; }
 }

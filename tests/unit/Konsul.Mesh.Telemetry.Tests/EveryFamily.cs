@@ -15,6 +15,8 @@ internal static class EveryFamily
             SourceService = "web",
             SourcePrincipal = "spiffe://d.konsul/ns/default/dc/dc1/svc/web",
             DestinationService = "api",
+            DestinationSubset = "v2",
+            DestinationDatacenter = "dc1",
             Protocol = "http",
         };
         mesh.Requests.For(labels).Record(200, ResponseFlag.None, TimeSpan.FromMilliseconds(3), 10, 2000);

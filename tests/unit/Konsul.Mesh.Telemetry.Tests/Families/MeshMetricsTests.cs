@@ -11,7 +11,7 @@ public sealed class MeshMetricsTests : IDisposable
     public void Dispose() => _registry.Dispose();
 
     [Theory]
-    [InlineData("konsul_mesh_requests_total{reporter=\"source\",source_service=\"web\",source_namespace=\"default\",source_principal=\"spiffe://d.konsul/ns/default/dc/dc1/svc/web\",destination_service=\"api\",destination_namespace=\"default\",request_protocol=\"http\",http_response_status_code=\"200\",rpc_status_code=\"\",response_flags=\"-\",connection_security_policy=\"mutual_tls\"} 1")]
+    [InlineData("konsul_mesh_requests_total{reporter=\"source\",source_service=\"web\",source_namespace=\"default\",source_principal=\"spiffe://d.konsul/ns/default/dc/dc1/svc/web\",destination_service=\"api\",destination_namespace=\"default\",request_protocol=\"http\",http_response_status_code=\"200\",rpc_status_code=\"\",response_flags=\"-\",connection_security_policy=\"mutual_tls\",destination_subset=\"v2\",destination_datacenter=\"dc1\"} 1")]
     [InlineData("konsul_mesh_request_duration_seconds_count{")]
     [InlineData("konsul_mesh_request_body_size_bytes_sum{reporter=\"source\",source_service=\"web\",destination_service=\"api\"} 10")]
     [InlineData("konsul_mesh_response_body_size_bytes_sum{reporter=\"source\",source_service=\"web\",destination_service=\"api\"} 2000")]
