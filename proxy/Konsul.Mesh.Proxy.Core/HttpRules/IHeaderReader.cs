@@ -7,4 +7,7 @@ internal interface IHeaderReader
 {
     /// <summary>One value per field line of that name, ignoring case.</summary>
     StringValues Header(string name);
+
+    /// <summary>The values joined by commas, or empty. One value that fits <paramref name="scratch"/> allocates nothing.</summary>
+    ReadOnlySpan<char> Peek(string name, Span<char> scratch) => Header(name).ToString();
 }

@@ -87,12 +87,12 @@ internal sealed class RequestDispatcher(
     private void Record(RequestContext context, Exception? exception)
     {
         var http = context.Http;
-        var flag = exception is not null && context.Flag == ResponseFlag.None ? ResponseFlag.DC : context.Flag;
+        var flag = context.Flag != ResponseFlag.None ? context.Flag : exception is not null ? ResponseFlag.DC : context.PeerFlag;
         reporter.RecordFallback(context.FastPath?.Reason ?? FallbackReason.Connection);
         reporter.Record(new CompletedRequest(context, context.Lane, time.GetElapsedTime(context.Started), http.Response.StatusCode, flag)
         {
-            BytesReceived = context.RequestHeaders.ContentLength ?? 0,
-            BytesSent = http.Response.ContentLength ?? 0,
+            BytesReceived = context.BytesReceived,
+            BytesSent = context.BytesSent,
             GrpcStatus = context.IsGrpc ? context.TrailingGrpcStatus ?? GrpcStatus.OfHeaders(http.Response) : null,
             Cluster = context.Cluster,
             Endpoint = context.Cluster is null || context.Lane == Lane.Reject ? null : context.Attempts.Endpoint,

@@ -30,6 +30,9 @@ internal interface IRequestView : IRoutedRequest, IHeaderReader
     /// <summary>A name may come more than once.</summary>
     IEnumerable<KeyValuePair<string, StringValues>> Headers { get; }
 
+    /// <summary>The ID of its trace, sampled or not, formatted on demand; null if it has none.</summary>
+    string? TraceId => TraceHeaders.Read(this).TraceIdText;
+
     /// <summary>A header of its response, for the access log.</summary>
     StringValues ResponseHeader(string name);
 

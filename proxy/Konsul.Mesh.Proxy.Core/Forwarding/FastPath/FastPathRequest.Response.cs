@@ -61,7 +61,7 @@ internal sealed partial class FastPathRequest
 
     private async Detached RelayAsync(IUpstreamExchange exchange, PlainResponse response)
     {
-        var (flag, isAborted, grpcStatus, length) = (ResponseFlag.None, true, response.Head.GrpcStatus, Math.Max(0, response.Head.Length));
+        var (flag, isAborted, grpcStatus, length) = (ResponseFlag.None, true, response.Head.GrpcStatus, 0L);
         var limit = _progress.Timeouts?.Attempt.UnsafeRegister(static r => ((FastPathRequest)r!).Interrupt(), this) ?? default;
         try
         {
@@ -69,7 +69,6 @@ internal sealed partial class FastPathRequest
             var more = exchange.ReadAsync(Memory<byte>.Empty);
             var (framing, sendsTrailers) = EndResponseHead(response, exchange, more.IsCompletedSuccessfully && exchange.HasEnded);
             var isChunked = framing == BodyFraming.Chunked && !client.IsHttp2;
-            length = framing == BodyFraming.Chunked ? 0 : length;
             while (true)
             {
                 if (Message.Count > 0 && (!more.IsCompleted || Message.IsFull))
@@ -94,7 +93,9 @@ internal sealed partial class FastPathRequest
                     var count = await exchange.ReadAsync(Message.GetBodyMemory(exchange.SizeHint, isChunked)).ConfigureAwait(false);
 
                     // An HTTP/2 app may send data after HEAD, 204 or 304, which an HTTP/1.1 client would take for its next response.
-                    Message.AdvanceBody(framing == BodyFraming.None ? 0 : count, isChunked);
+                    count = framing == BodyFraming.None ? 0 : count;
+                    Message.AdvanceBody(count, isChunked);
+                    length += count;
                     more = exchange.ReadAsync(Memory<byte>.Empty);
                 }
                 catch (Exception e) when (IsFailure(e) && framing == BodyFraming.Chunked && CanSendGrpcStatus(response))

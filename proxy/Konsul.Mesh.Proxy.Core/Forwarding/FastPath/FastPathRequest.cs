@@ -114,6 +114,7 @@ internal sealed partial class FastPathRequest(
                 if (body is { } whole)
                 {
                     Message.Append(whole.Span);
+                    _progress.BytesReceived = whole.Length;
                     await exchange.WriteAsync(Message, isEnd: true).ConfigureAwait(false);
                     exchange.EndRequest(isComplete: true);
                     Message.Clear();
@@ -196,7 +197,7 @@ internal sealed partial class FastPathRequest(
         var now = time.GetTimestamp();
         reporter.Record(new CompletedRequest(_request, Lane.Fast, time.GetElapsedTime(_progress.Started, now), status, flag)
         {
-            BytesReceived = Plain.BodyLength,
+            BytesReceived = _upload?.Count ?? _progress.BytesReceived,
             BytesSent = length,
             GrpcStatus = Plain.Head.IsGrpc ? grpcStatus ?? GrpcStatus.Unknown : null,
             Cluster = _progress.Plan?.Cluster,

@@ -73,8 +73,28 @@ internal sealed class MessageBuffer : IHeaderEditor
 
     public StringValues Header(string name) => MayContain(name) ? FieldLines.OfHead(Written.Span).Find(name) : default;
 
+    public ReadOnlySpan<char> Peek(string name, Span<char> scratch)
+    {
+        if (!MayContain(name))
+        {
+            return default;
+        }
+
+        var fields = FieldLines.OfHead(Written.Span);
+        if (!fields.MoveTo(name))
+        {
+            return default;
+        }
+
+        var value = fields.Value;
+        return value.Length > scratch.Length || fields.MoveTo(name) ? Header(name).ToString()
+            : scratch[..Encoding.Latin1.GetChars(value, scratch)];
+    }
+
+    public void Append(string name, string value) => Append(name, value.AsSpan());
+
     /// <summary>The caller has made sure that the name is a token and that the value has no line end.</summary>
-    public void Append(string name, string value)
+    public void Append(string name, ReadOnlySpan<char> value)
     {
         var line = GetSpan(name.Length + value.Length + 4)[..(name.Length + value.Length + 4)];
         Encoding.Latin1.GetBytes(name, line);

@@ -29,6 +29,9 @@ internal sealed class RequestUpload(
     /// <summary>Whether the upstream has taken the whole body.</summary>
     public bool IsComplete => _isComplete;
 
+    /// <summary>Body bytes read so far, without framing. Final after <see cref="Stop"/>.</summary>
+    public long Count => _count;
+
     /// <summary>Why the body could not be read. The upstream has been aborted, so that it does not take a part for the whole.</summary>
     public Exception? ClientFailure { get; private set; }
 

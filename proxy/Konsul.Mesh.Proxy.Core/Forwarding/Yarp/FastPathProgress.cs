@@ -48,6 +48,9 @@ internal sealed class FastPathProgress
 
     public IStartedExchange? Exchange { get; set; }
 
+    /// <summary>The size of a request body that was sent together with the head.</summary>
+    public long BytesReceived { get; set; }
+
     /// <summary>Set when the request body was streamed, so that the general path sees only its rest.</summary>
     public SentBody? Body { get; set; }
 
@@ -63,7 +66,7 @@ internal sealed class FastPathProgress
     /// <summary>Clears it for the next request.</summary>
     public void Restart(long now)
     {
-        (Started, IsAdmitted, Flag, Hash) = (now, false, ResponseFlag.None, default);
+        (Started, IsAdmitted, Flag, Hash, BytesReceived) = (now, false, ResponseFlag.None, default, 0);
         (Tokens, Rejection, Plan, ResponseHeaders, Endpoint, Failure) = (null, null, null, null, null, null);
     }
 

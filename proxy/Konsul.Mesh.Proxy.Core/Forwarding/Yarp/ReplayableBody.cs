@@ -27,6 +27,9 @@ internal sealed class ReplayableBody(int limit) : ReadOnlyStream
     /// <summary>Whether nothing of it is left to read, from the client or at all.</summary>
     public bool IsReceived => _body is null || _ended;
 
+    /// <summary>Bytes read from the client, without framing. Replays do not count.</summary>
+    public long Count { get; private set; }
+
     /// <summary>Whether the request can be sent again from its first byte.</summary>
     public bool CanRewind
     {
@@ -43,7 +46,7 @@ internal sealed class ReplayableBody(int limit) : ReadOnlyStream
     public void Begin(HttpContext http)
     {
         _replay.Restart();
-        (_ended, _position, _resumed) = (false, 0, null);
+        (_ended, _position, _resumed, Count) = (false, 0, null, 0);
         if (http.Features.Get<IHttpRequestBodyDetectionFeature>() is { CanHaveBody: true })
         {
             _body = http.Request.BodyReader;
@@ -52,7 +55,7 @@ internal sealed class ReplayableBody(int limit) : ReadOnlyStream
     }
 
     /// <summary>Continues behind what the fast path has sent, which only a <see cref="Rewind"/> reads again.</summary>
-    public void Resume(SentBody sent) => (_replay, _position, _resumed) = (sent.Replay, sent.Replay.Count, sent);
+    public void Resume(SentBody sent) => (_replay, _position, _resumed, Count) = (sent.Replay, sent.Replay.Count, sent, sent.Count);
 
     /// <summary>After a 101, reads what follows the request on its connection.</summary>
     public void ContinueWith(PipeReader connection) => (_body, _ended) = (connection, false);
@@ -196,6 +199,7 @@ internal sealed class ReplayableBody(int limit) : ReadOnlyStream
         {
             _replay.Append(buffer[..count]);
             _position = _replay.Count;
+            Count += count;
             return count;
         }
     }

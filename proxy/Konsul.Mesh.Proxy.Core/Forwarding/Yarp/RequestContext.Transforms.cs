@@ -5,6 +5,7 @@ using Konsul.Mesh.Http.Messages;
 using Konsul.Mesh.Proxy.Core.Clusters.Dialing;
 using Konsul.Mesh.Proxy.Core.HttpRules;
 using Konsul.Mesh.Proxy.Core.Jwt;
+using Konsul.Mesh.Telemetry.Families;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 
@@ -142,6 +143,7 @@ internal sealed partial class RequestContext
             return false;
         }
 
+        PeerFlag = FlagOf(fields);
         Body.StopBuffering();
         TrailerContent.RemoveLengthIfTrailersFollow(this, response, fields);
         if (HttpProtocol.IsHttp2(Protocol))
@@ -164,13 +166,25 @@ internal sealed partial class RequestContext
         }
 
         CloseIfNotReusable();
-        if (!hasLength && status != StatusCodes.Status101SwitchingProtocols)
+        if (status == StatusCodes.Status101SwitchingProtocols)
+        {
+            return true;
+        }
+
+        response.Content = _responseBody = new CountingContent(response.Content);
+        if (!hasLength)
         {
             WrapStreamedBody(response, fields);
         }
 
         return true;
     }
+
+    /// <summary>A flag that only a newer peer knows counts as none.</summary>
+    private static ResponseFlag FlagOf(FieldList response) =>
+        response.ValueOf(HeaderRules.ResponseFlags) is { } name && Enum.TryParse(name, out ResponseFlag flag) && Enum.GetName(flag) == name
+            ? flag
+            : ResponseFlag.None;
 
     private void WrapStreamedBody(HttpResponseMessage response, FieldList fields)
     {

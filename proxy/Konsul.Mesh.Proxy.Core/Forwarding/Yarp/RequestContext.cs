@@ -36,6 +36,7 @@ internal sealed partial class RequestContext : HttpTransformer, IActiveRequest, 
     private readonly RequestLineReader? _requestLines;
     private readonly ConnectionAffinity _affinity;
     private IHttpRequestFeature _request = null!;
+    private CountingContent? _responseBody;
 
     public RequestContext(
         IFeatureCollection features, ProxyEngineOptions options, TokenProviders tokens, DrainState drain,
@@ -71,6 +72,20 @@ internal sealed partial class RequestContext : HttpTransformer, IActiveRequest, 
 
     /// <summary>What the proxy itself has to say about the response; none when the response is the upstream's.</summary>
     public ResponseFlag Flag { get; set; }
+
+    /// <summary>
+    /// The flag of a response that the peer's sidecar or gateway generated. It is only reported: unlike <see cref="Flag"/>, it does not
+    /// mean that this proxy has ended the request.
+    /// </summary>
+    public ResponseFlag PeerFlag { get; private set; }
+
+    /// <summary>Request body bytes read so far. A body that the fast path sent with the head is read again only for a retry.</summary>
+    public long BytesReceived => Math.Max(Body.Count, FastPath?.BytesReceived ?? 0);
+
+    /// <summary>Response body bytes relayed so far, or the size of a local reply.</summary>
+    public long BytesSent =>
+        HttpMethods.IsHead(Method) || Http.Response.StatusCode is StatusCodes.Status204NoContent or StatusCodes.Status304NotModified ? 0
+        : _responseBody?.Count ?? Http.Response.ContentLength ?? 0;
 
     /// <summary>When the request came, timestamp.</summary>
     public long Started { get; private set; }
@@ -147,8 +162,7 @@ internal sealed partial class RequestContext : HttpTransformer, IActiveRequest, 
     {
         Http.Initialize(features);
         Lane = Lane.Reject;
-        ResponseStarted = 0;
-        IsResponseComplete = false;
+        ForgetResponse();
         Cluster = null;
         TrailingGrpcStatus = null;
         Attempts.FastPath = FastPath = (_carrier is null ? features.Get<IFastPathHandoff>() : _handoff)?.TakeProgress();
@@ -203,6 +217,7 @@ internal sealed partial class RequestContext : HttpTransformer, IActiveRequest, 
         }
 
         Body.End();
+        _responseBody = null;
         Http.Uninitialize();
         _carrier?.EndRequest();
     }
@@ -254,9 +269,10 @@ internal sealed partial class RequestContext : HttpTransformer, IActiveRequest, 
     {
         Http.Response.Clear();
         Http.Features.Set<IForwarderErrorFeature>(null);
-        ResponseStarted = 0;
-        IsResponseComplete = false;
+        ForgetResponse();
     }
 
     public void EndResponse() => IsResponseComplete = true;
+
+    private void ForgetResponse() => (ResponseStarted, IsResponseComplete, PeerFlag, _responseBody) = (0, false, ResponseFlag.None, null);
 }

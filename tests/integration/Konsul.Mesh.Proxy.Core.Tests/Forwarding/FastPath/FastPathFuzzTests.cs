@@ -16,7 +16,14 @@ public sealed class FastPathFuzzTests(ITestOutputHelper output)
 {
     private const int Usual = 8000;
     private const int Clients = 16;
-    private static readonly string[] Counted = ["konsul_mesh_requests", "konsul_mesh_request_body", "konsul_mesh_response_body", "konsul_proxy_authz", "konsul_proxy_ratelimit_requests"];
+
+    /// <summary>How much of a rejected or malformed request body is read depends on timing, so request sizes are only counted.</summary>
+    private static readonly string[] Counted =
+    [
+        "konsul_mesh_requests", "konsul_mesh_request_body_size_bytes_count", "konsul_mesh_response_body", "konsul_proxy_authz",
+        "konsul_proxy_ratelimit_requests",
+    ];
+
     private readonly CertFactory _certs = new();
     private readonly ConcurrentDictionary<(int Pair, string? Client), string> _seen = new();
 

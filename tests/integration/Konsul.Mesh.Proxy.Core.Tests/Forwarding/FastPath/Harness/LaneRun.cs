@@ -18,7 +18,7 @@ internal sealed class LaneRun : IAsyncDisposable
     public const string Ok = "200 OK | content-length: #";
 
     private const string LogFormat =
-        "%REQ(x-id)% %REQ(:METHOD)% %REQ(:SCHEME)% %REQ(:AUTHORITY)% %REQ(:PATH)% %PROTOCOL% %RESPONSE_CODE% %BYTES_RECEIVED% %BYTES_SENT% "
+        "%REQ(x-id)% %BYTES_RECEIVED% %BYTES_SENT% %REQ(:METHOD)% %REQ(:SCHEME)% %REQ(:AUTHORITY)% %REQ(:PATH)% %PROTOCOL% %RESPONSE_CODE% "
         + "%UPSTREAM_CLUSTER% %DOWNSTREAM_PEER_URI_SAN% %REQUESTED_SERVER_NAME% %REQ(x-edit)% %REQ(x_a)% %REQ(x-forwarded-for)% "
         + "%REQ(content-type)% %RESP(x-edit)% %RESP(content-type)% %RESPONSE_FLAGS%";
 
@@ -163,6 +163,8 @@ internal sealed class LaneRun : IAsyncDisposable
     public List<string> Telemetry() =>
         [.. TelemetryOf(Pair.Web, !_setup.ClientAborts), .. TelemetryOf(Pair.Api, !_setup.ClientAborts && !_setup.SourceAborts)];
 
+    public string[] LogOf(Sidecar sidecar) => File.ReadAllLines(_logs.File(sidecar.Service));
+
     /// <returns>Null once the forwarded requests are logged and hold no circuit breaker slot or endpoint any more.</returns>
     public string? Unsettled()
     {
@@ -277,19 +279,33 @@ internal sealed class LaneRun : IAsyncDisposable
 
     private Channel<Exchange> ArrivalsOf(string id) => _arrivals.GetOrAdd(id, _ => Channel.CreateUnbounded<Exchange>());
 
-    private string[] LogOf(Sidecar sidecar) => File.ReadAllLines(_logs.File(sidecar.Service));
-
     private IEnumerable<string> TelemetryOf(Sidecar sidecar, bool includesOutcomes)
     {
         string[] names = includesOutcomes ? [.. PolicyCounters, .. RequestCounters] : PolicyCounters;
+        var (uploads, downloads) = (_requests.TrueForAll(r => r.IsUploaded), _requests.TrueForAll(r => r.IsDownloaded));
         var counters = sidecar.MetricLines("konsul_")
-            .Where(l => l[^2..] != " 0" && names.Any(n => l.StartsWith(n, StringComparison.Ordinal)));
-        var log = LogOf(sidecar).Select(l => includesOutcomes ? l : l.Split(' ')[0]).Order(StringComparer.Ordinal);
+            .Where(l => l[^2..] != " 0" && names.Any(n => l.StartsWith(n, StringComparison.Ordinal)))
+            .Where(l => l.Contains("_count{") || (l.Contains("_request_body") ? uploads : !l.Contains("_response_body") || downloads));
+        var log = LogOf(sidecar).Select(l => includesOutcomes ? WithoutPartialSizes(l) : l.Split(' ')[0]).Order(StringComparer.Ordinal);
         return counters.Concat(log).Select(l => $"{sidecar.Service}: {l}");
+    }
+
+    /// <summary>How much of a body a sidecar has read depends on timing, unless all of it arrived.</summary>
+    private string WithoutPartialSizes(string logLine)
+    {
+        var fields = logLine.Split(' ');
+        var request = _requests.Find(r => r.Id == fields[0]);
+        fields[1] = request is { IsUploaded: false } ? "?" : fields[1];
+        fields[2] = request is { IsDownloaded: false } ? "?" : fields[2];
+        return string.Join(' ', fields);
     }
 
     private sealed record Request(string Head, Exchange Client, string Id, List<Exchange> Attempts)
     {
+        public bool IsUploaded => Attempts.Count > 0 && Attempts.TrueForAll(a => a.Trailers is not null);
+
+        public bool IsDownloaded => Client.Trailers is not null;
+
         public override string ToString() =>
             $"{Id} {Head[..Math.Min(Head.Length, 200)]}{string.Concat(Attempts.Select(a => $"\n    app: {a}"))}\n    client: {Client}";
     }
