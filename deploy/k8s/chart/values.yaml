@@ -206,8 +206,14 @@ metrics:
     # Create Prometheus Operator monitors for the same pods.
     enabled: false
     interval: 30s
-    # Labels that your Prometheus selects monitors by.
+    # Labels that your Prometheus selects monitors and rules by.
     labels: {}
+  prometheusRule:
+    # Create a PrometheusRule with the alerting and recording rules.
+    enabled: false
+  dashboards:
+    # Create a ConfigMap of dashboards, labeled grafana_dashboard=1 for Grafana's sidecar.
+    enabled: false
 
 podDisruptionBudget:
   enabled: true

@@ -50,6 +50,8 @@ internal static class ChartValues
             ("metrics.serviceMonitor.enabled=true", "ServiceMonitor/konsul-control-plane", "serverName:konsul-server.mesh.svc"),
             ("metrics.serviceMonitor.interval=7s", "PodMonitor/konsul-sidecars", "interval:7s"),
             ("metrics.serviceMonitor.labels.release=prom", "PodMonitor/konsul-gateways", "release:prom"),
+            ("metrics.prometheusRule.enabled=true", "PrometheusRule/konsul-rules", "Server {{ $labels.instance }} is not renewing"),
+            ("metrics.dashboards.enabled=true", "ConfigMap/konsul-dashboards", "uid: konsul-control-plane"),
             .. Pod("server", Servers), .. Pod("controller", "Deployment/konsul-controller"), .. Pod("redis", "Deployment/konsul-redis"),
             .. Pod("meshGateway", Mesh), .. Pod("ingressGateway", Ingress),
         ],

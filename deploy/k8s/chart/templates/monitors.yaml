@@ -2,7 +2,8 @@
 {{- include "konsul.resolveSecrets" . }}
 {{- $monitor := .Values.metrics.serviceMonitor }}
 {{- $metadata := include "konsul.metadata" (list . "monitor" "konsul") | fromYaml }}
-{{- $_ := mergeOverwrite $metadata.labels $monitor.labels -}}
+{{- $_ := mergeOverwrite $metadata.labels $monitor.labels }}
+{{- $relabelings := list (dict "action" "replace" "targetLabel" "datacenter" "replacement" .Values.datacenter) | toJson -}}
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
@@ -25,8 +26,10 @@ spec:
     - port: http
     {{- end }}
       interval: {{ $monitor.interval }}
-    - port: metrics
-      interval: {{ $monitor.interval }}
+      relabelings: {{ $relabelings }}
+      # Keeps the datacenter label of konsul_datacenter_up, which names the remote datacenter.
+      honorLabels: true
+    - {port: metrics, interval: {{ $monitor.interval }}, relabelings: {{ $relabelings }}}
 {{- if .Values.controller.enabled }}
 ---
 # Pods rather than Services, because a gateway's Service may be public and must not expose its metrics.
@@ -39,7 +42,7 @@ spec:
     matchExpressions:
       - {key: app.kubernetes.io/name, operator: In, values: [konsul-mesh-gateway, konsul-ingress-gateway]}
   podMetricsEndpoints:
-    - {port: metrics, interval: {{ $monitor.interval }}}
+    - {port: metrics, interval: {{ $monitor.interval }}, relabelings: {{ $relabelings }}}
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
@@ -51,6 +54,6 @@ spec:
     matchLabels:
       konsul.io/status: injected
   podMetricsEndpoints:
-    - {port: konsul-health, interval: {{ $monitor.interval }}}
+    - {port: konsul-health, interval: {{ $monitor.interval }}, relabelings: {{ $relabelings }}}
 {{- end }}
 {{- end }}

@@ -1,0 +1,207 @@
+# Recording and alerting rules for Konsul Mesh. The datacenter label comes from the scrape configuration; without it, all targets
+# count as one datacenter. Requests are counted by the calling proxy, which also sees those that never reach the destination.
+groups:
+  - name: konsul-traffic
+    rules:
+      - record: konsul:requests:rate5m
+        expr: |-
+          sum by (datacenter, source_namespace, source_service, destination_namespace, destination_service) (
+            rate(konsul_mesh_requests_total{reporter="source"}[5m]))
+      - record: konsul:errors:rate5m
+        expr: |-
+          sum by (datacenter, source_namespace, source_service, destination_namespace, destination_service) (
+            rate(konsul_mesh_requests_total{reporter="source", http_response_status_code=~"5..|", response_flags!="DC"}[5m])
+            or rate(konsul_mesh_requests_total{reporter="source", rpc_status_code=~"2|4|12|13|14|15"}[5m]))
+          or 0 * konsul:requests:rate5m
+      - record: konsul:errors:ratio5m
+        expr: konsul:errors:rate5m / (konsul:requests:rate5m > 0)
+      - record: konsul:latency_p99:5m
+        expr: |-
+          histogram_quantile(0.99,
+            sum by (le, datacenter, source_namespace, source_service, destination_namespace, destination_service) (
+              rate(konsul_mesh_request_duration_seconds_bucket{reporter="source"}[5m])))
+
+      - alert: KonsulHighErrorRatio
+        expr: |-
+          sum by (datacenter, destination_namespace, destination_service) (konsul:errors:rate5m)
+          / (sum by (datacenter, destination_namespace, destination_service) (konsul:requests:rate5m) > 0.1) > 0.05
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $value | humanizePercentage }} of requests to {{ $labels.destination_service }} fail.'
+          fix: Find the caller with `konsulctl edges`, then run `konsulctl explain` on that call.
+      - alert: KonsulRequestsDenied
+        expr: sum by (datacenter, source, destination) (rate(konsul_proxy_authz_denied_total[5m])) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: Intentions keep denying calls from {{ $labels.source }} to {{ $labels.destination }}.
+          fix: Run `konsulctl explain` on the call to see the intention. Allow the call or stop the caller.
+      - alert: KonsulNoHealthyUpstream
+        expr: max by (datacenter, cluster) (konsul_proxy_upstream_healthy) == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: No proxy has a healthy endpoint for {{ $labels.cluster }}.
+          fix: Run `konsulctl check`. The name may be misspelled, the app may be down, or it may have no sidecar.
+      - alert: KonsulEndpointsEjected
+        expr: |-
+          sum by (datacenter, cluster) (avg_over_time(konsul_proxy_upstream_ejected[5m]))
+          / (sum by (datacenter, cluster) (konsul_proxy_upstream_instances) > 0) > 0.05
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: Proxies have ejected {{ $value | humanizePercentage }} of the endpoints of {{ $labels.cluster }}.
+          fix: Find the failing instances with `konsulctl proxy config endpoints` on a caller, and repair or remove them.
+
+  - name: konsul-proxies
+    rules:
+      - alert: KonsulProxyDisconnected
+        expr: konsul_proxy_snapshot_age_seconds > 120
+        for: 3m
+        labels: {severity: warning}
+        annotations:
+          summary: Proxy {{ $labels.instance }} has not heard from a server for {{ $value | humanizeDuration }}.
+          fix: It runs on its last configuration. Its log says why; check its --server address, its token and the network.
+      - alert: KonsulProxyRejectsConfiguration
+        expr: increase(konsul_proxy_snapshot_rejected_total[2m]) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Proxy {{ $labels.instance }} keeps rejecting {{ $labels.type }} updates (NACK).
+          fix: '`konsulctl proxy status` shows the reason, such as an upstream port that is in use.'
+      - alert: KonsulConfigurationDrift
+        expr: |-
+          count by (datacenter, service_namespace, service_name) (
+            count by (datacenter, service_namespace, service_name, config_version) (konsul_proxy_config_info)) > 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The proxies of {{ $labels.service_name }} run {{ $value }} different configurations.
+          fix: Run `konsulctl proxy status`, then `konsulctl proxy diff` on the proxy that differs.
+      - alert: KonsulProxyCertificateExpiring
+        # Leaves are renewed with at least 30% of their lifetime left. With the default lifetime, this fires 8 hours before expiry.
+        expr: konsul_proxy_identity_expiry_seconds / clamp_min(max_over_time(konsul_proxy_identity_expiry_seconds[1d]), 1) < 0.25
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: Proxy {{ $labels.instance }} is not renewing its certificate.
+          fix: Its log says why. Check its token, its clock and its connection to the servers.
+      - alert: KonsulRedisDown
+        expr: konsul_proxy_redis_up_ratio < 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: Proxy {{ $labels.instance }} cannot reach Redis; global rate limits and sessions are degraded.
+          fix: '`konsulctl check` shows the error. Check Redis and the --redis options of the proxy.'
+      - alert: KonsulProxyOverloaded
+        expr: rate(konsul_proxy_bounds_reached_total{bound=~"connections|memory"}[5m]) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: Proxy {{ $labels.instance }} is closing connections at its {{ $labels.bound }} limit.
+          fix: Add instances or raise the limit.
+
+  - name: konsul-servers
+    rules:
+      - alert: KonsulNoLeader
+        expr: max by (datacenter) (konsul_raft_leader_known) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: No server knows a leader. Writes fail, and proxies keep their last configuration.
+          fix: Bring back a majority of the servers, or the network between them. If they are lost, recover from quorum loss.
+      - alert: KonsulQuorumAtRisk
+        expr: konsul_autopilot_failure_tolerance == 0 and on (job, instance) konsul_raft_members{role="voter"} > 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: The cluster loses quorum if one more server fails.
+          fix: Find the unhealthy server with `konsulctl raft peers`, and restart or replace it. Run three or five servers.
+      - alert: KonsulLeaderFlapping
+        expr: max by (datacenter) (increase(konsul_raft_leader_changes_total[30m])) > 5
+        labels: {severity: warning}
+        annotations:
+          summary: The leader changed more than 5 times in 30 minutes.
+          fix: Look for packet loss between the servers, slow disks and CPU throttling.
+      - alert: KonsulServerLagging
+        expr: max by (datacenter) (konsul_raft_commit_index) - on (datacenter) group_right () konsul_raft_applied_index > 10000
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: Server {{ $labels.instance }} is {{ $value }} log entries behind.
+          fix: Check its disk, its CPU and its connection to the leader.
+      - alert: KonsulSlowDisk
+        expr: histogram_quantile(0.99, rate(konsul_raft_fsync_duration_seconds_bucket[5m])) > 0.1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The p99 fsync time of server {{ $labels.instance }} is {{ $value | humanizeDuration }}.
+          fix: Move its data directory to a faster disk that nothing else writes to.
+      - alert: KonsulDiskFull
+        expr: konsul_raft_disk_full == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: The disk of server {{ $labels.instance }} is full.
+          fix: Free space on the volume of its data directory or enlarge it. Do not delete files inside the directory.
+      - alert: KonsulApiErrors
+        expr: |-
+          sum by (datacenter) (rate(konsul_http_requests_total{route=~"/v[13]/.*", status=~"5.."}[5m]))
+          / sum by (datacenter) (rate(konsul_http_requests_total{route=~"/v[13]/.*"}[5m])) > 0.05
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $value | humanizePercentage }} of API requests fail.'
+          fix: Run `konsulctl check`. For failed writes, konsul_raft_proposals_refused_total gives the reason.
+      - alert: KonsulStateDiverged
+        expr: max by (datacenter, verdict) (max_over_time(konsul_raft_state_differing[15m])) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: The servers' states differ ({{ $labels.verdict }}).
+          fix: Replace a diverged server, which stops itself. In a dispute, decide whose data to keep and replace the other servers.
+      - alert: KonsulRootCertificateExpiring
+        expr: min by (datacenter) (konsul_ca_root_expiry_seconds) < 1209600
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: The signing certificate of the CA expires in {{ $value | humanizeDuration }}.
+          fix: Import a renewed certificate or run `konsulctl ca rotate`.
+      - alert: KonsulServerCertificateExpiring
+        expr: konsul_ca_leaf_expiry_seconds / clamp_min(max_over_time(konsul_ca_leaf_expiry_seconds[1d]), 1) < 0.25
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: Server {{ $labels.instance }} is not renewing its certificate.
+          fix: Its log says why. Check that it has the key-encryption key and a correct clock.
+      - alert: KonsulDatacenterDown
+        expr: max by (datacenter) (konsul_datacenter_up) == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: Datacenter {{ $labels.datacenter }} is unreachable; proxies use its last known instances.
+          fix: Check its servers and the network path to their gRPC port.
+      - alert: KonsulReplicationLag
+        expr: max by (dc, primary) (konsul_cluster_replication_lag_seconds) > 5
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: Datacenter {{ $labels.dc }} is {{ $value | humanizeDuration }} behind {{ $labels.primary }}.
+          fix: Changes to intentions, config entries and ACLs are not reaching it. The log of its leader says why.
+
+  - name: konsul-fleet
+    rules:
+      - alert: KonsulTargetDown
+        expr: up == 0 and on (job, instance) last_over_time(konsul_build_info[1d])
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Prometheus cannot scrape {{ $labels.instance }}.
+          fix: Start the server or proxy, or remove it from the scrape configuration.
+      - alert: KonsulVersionDrift
+        expr: count by (datacenter) (count by (datacenter, version) (konsul_build_info)) > 1
+        for: 6h
+        labels: {severity: info}
+        annotations:
+          summary: Servers and proxies have been running {{ $value }} different versions for 6 hours.
+          fix: '`konsulctl check` lists them. Finish the upgrade.'

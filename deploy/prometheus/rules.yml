@@ -1,0 +1,1 @@
+../k8s/chart/prometheus/rules.yml
