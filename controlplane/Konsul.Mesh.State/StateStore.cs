@@ -94,6 +94,14 @@ public sealed class StateStore
             ? TransactionCommands.Apply(new StateDraft(view, view.Index - view.IndexOffset), transaction)
             : throw new ArgumentException("The transaction is not read-only.", nameof(transaction));
 
+    /// <summary>The view that commands would lead to, or the result of the first that would fail. Nothing is stored.</summary>
+    public static (StateView? View, ApplyResult Result) Preview(StateView view, IEnumerable<Command> commands)
+    {
+        var draft = new StateDraft(view, view.Index - view.IndexOffset + 1);
+        var result = Apply(draft, new Batch { Commands = [.. commands] });
+        return (result.Success ? draft.Publish() : null, result);
+    }
+
     private void Publish(StateView before, StateView after, IReadOnlyCollection<Topic> topics, bool restored)
     {
         Volatile.Write(ref _view, after);

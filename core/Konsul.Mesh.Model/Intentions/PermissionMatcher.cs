@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.RegularExpressions;
+using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
 using Konsul.Mesh.Model.Text;
 
@@ -12,6 +13,7 @@ namespace Konsul.Mesh.Model.Intentions;
 /// </summary>
 internal sealed class PermissionMatcher
 {
+    private readonly IntentionHttpMatch? _http;
     private readonly PathMatcher? _path;
     private readonly ImmutableArray<string> _methods = [];
     private readonly ImmutableArray<(string Name, Func<string?, bool> Holds)> _headers = [];
@@ -26,6 +28,7 @@ internal sealed class PermissionMatcher
         _commonTokens = permission.CommonJwt?.Providers ?? [];
         if (permission.Http is { } http)
         {
+            _http = http;
             _path = new PathMatcher(http.PathExact, http.PathPrefix, http.PathRegex, ignoreCase: !Allows);
             _methods = http.Methods;
             _headers = [.. http.Header.Select(h => (h.Name, HeaderTest(h)))];
@@ -33,6 +36,9 @@ internal sealed class PermissionMatcher
     }
 
     public bool Allows { get; }
+
+    /// <summary>Empty for any.</summary>
+    public ImmutableArray<string> Methods => _methods;
 
     /// <exception cref="RegexMatchTimeoutException">A pattern took too long; nobody knows the answer.</exception>
     public bool Matches(PermissionRequest request) =>
@@ -43,6 +49,31 @@ internal sealed class PermissionMatcher
             : request.Header(h.Name).Any(h.Holds) || request.Members(h.Name).Any(h.Holds))
         && HasAny(_tokens, request)
         && HasAny(_commonTokens, request);
+
+    /// <summary><see cref="Matches"/> apart from the method, for a request whose headers and tokens are unknown.</summary>
+    /// <returns>Null if it cannot match; otherwise the conditions on which a match still depends.</returns>
+    /// <exception cref="RegexMatchTimeoutException">A pattern took too long.</exception>
+    public RequestCondition[]? Remaining(PartialRequest request)
+    {
+        var path = _path is null ? true
+            : request.IsPrefix ? _path.MatchesAll(request.Path)
+            : MatchesPath(_path, [request.Path, RequestPath.MostPermissive(request.Path)]);
+        if (path == false)
+        {
+            return null;
+        }
+
+        RequestCondition[] paths = path == true ? [] : [new("path", Allows, (_http!.PathExact, _http.PathPrefix, _http.PathRegex))];
+        return
+        [
+            .. paths,
+            .. (_http?.Header ?? []).Select(h => new RequestCondition($"header {h.Name}", Allows, h)),
+            .. new[] { _tokens, _commonTokens }.Where(t => !t.IsEmpty).Select(t => new RequestCondition("JWT", Allows, Describe(t))),
+        ];
+
+        static string Describe(ImmutableArray<IntentionJwtProvider> tokens) =>
+            JsonSerializer.Serialize(new IntentionJwt { Providers = tokens }, ConfigEntryJson.Default.IntentionJwt);
+    }
 
     private bool MatchesPath(PathMatcher rule, IReadOnlyList<string> paths) =>
         Allows ? rule.Matches(paths[0]) && paths.Skip(1).All(rule.MatchesDecoded) : paths.Any(rule.MatchesDecoded);

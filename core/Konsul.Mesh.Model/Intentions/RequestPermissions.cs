@@ -13,6 +13,10 @@ public sealed class RequestPermissions
 
     private RequestPermissions(ImmutableArray<PermissionMatcher> tests, bool otherwise) => (_tests, _otherwise) = (tests, otherwise);
 
+    internal ImmutableArray<PermissionMatcher> Matchers => _tests;
+
+    internal bool Otherwise => _otherwise;
+
     /// <returns>Null for an intention on connections.</returns>
     /// <exception cref="FormatException">A pattern is no regular expression.</exception>
     public static RequestPermissions? Compile(Intention intention, IntentionAction defaultAction) => intention.Permissions.IsEmpty

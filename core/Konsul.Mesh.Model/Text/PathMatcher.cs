@@ -11,11 +11,13 @@ public sealed class PathMatcher
     private readonly TextMatcher[] _spellings;
     private readonly TextMatcher? _decoded;
     private readonly bool _hasEscapes;
+    private readonly (string Exact, string Prefix, string Pattern, bool IgnoreCase) _rule;
 
     /// <summary>The first form that is not empty applies; with none, every path matches.</summary>
     /// <exception cref="FormatException">The pattern is invalid.</exception>
     public PathMatcher(string exact, string prefix, string pattern, bool ignoreCase)
     {
+        _rule = (exact, prefix, pattern, ignoreCase);
         var (rule, isPrefix) = exact.Length > 0 ? (exact, false) : (prefix, true);
         if (rule.Length == 0)
         {
@@ -52,4 +54,38 @@ public sealed class PathMatcher
     /// <param name="path">A request's path as an application might interpret it.</param>
     /// <exception cref="RegexMatchTimeoutException">The pattern took too long.</exception>
     public bool MatchesDecoded(string path) => Matches(path) || _decoded?.Matches(path) == true;
+
+    /// <summary>Whether the paths that start with <paramref name="start"/> all match (true) or none does (false); null otherwise.</summary>
+    internal bool? MatchesAll(string start)
+    {
+        var (exact, prefix, pattern, ignoreCase) = _rule;
+        var comparison = ignoreCase ? StringComparison.OrdinalIgnoreCase : StringComparison.Ordinal;
+        if (_decoded is null)
+        {
+            var literal = LiteralStart(pattern);
+            var isBelow = start.StartsWith(literal, comparison);
+            return pattern.Length == 0 || (isBelow && pattern.AsSpan(literal.Length) is ".*") ? true
+                : isBelow || literal.StartsWith(start, comparison) ? null
+                : false;
+        }
+
+        var (rule, isPrefix) = exact.Length > 0 ? (exact, false) : (prefix, true);
+        if (isPrefix && Matches(start))
+        {
+            return true;
+        }
+
+        var upper = RequestPath.UpperCaseEscapes(start);
+        var mayMatch = RequestPath.Spellings(rule, isPrefix).Append(RequestPath.Decoded(rule, isPrefix))
+            .Any(s => s.StartsWith(start, comparison) || s.StartsWith(upper, comparison) || (isPrefix && start.StartsWith(s, comparison)));
+        return mayMatch ? null : false;
+    }
+
+    /// <summary>Text with which every match of a pattern starts; possibly empty.</summary>
+    private static string LiteralStart(string pattern)
+    {
+        // An alternative may start differently, and a quantifier, even one after an inline comment, makes the character before it optional.
+        var length = pattern.Contains('|') ? 0 : pattern.TakeWhile(c => char.IsAsciiLetterOrDigit(c) || c is '/' or '-' or '_').Count();
+        return pattern[..(length > 0 && length < pattern.Length && pattern[length] is '?' or '*' or '{' or '(' ? length - 1 : length)];
+    }
 }

@@ -31,6 +31,56 @@ public static class RequestPath
 
     public static string WithoutQuery(string target) => target.IndexOf('?', StringComparison.Ordinal) is >= 0 and var end ? target[..end] : target;
 
+    /// <summary>The widest sense in which an app may take a path of normal form: everything unescaped, no parameters, slashes merged.</summary>
+    public static string MostPermissive(string path)
+    {
+        if (!path.AsSpan().ContainsAny('%', ';') && !path.Contains("//", StringComparison.Ordinal))
+        {
+            return path;
+        }
+
+        var plain = Uri.UnescapeDataString(path).Replace('\\', '/').Split('/').Select(s => s.Split(';')[0]);
+        return RemoveDots(string.Join('/', plain), mergeSlashes: true) ?? path;
+    }
+
+    /// <summary>RFC 3986 section 5.2.4, for a path that begins with '/'.</summary>
+    /// <returns>Null for a dot segment that hides behind parameters.</returns>
+    public static string? RemoveDots(string path, bool mergeSlashes)
+    {
+        var segments = path[1..].Split('/');
+        var kept = new List<string>(segments.Length);
+        for (var i = 0; i < segments.Length; i++)
+        {
+            var (segment, isLast) = (segments[i], i == segments.Length - 1);
+            if (segment.StartsWith("..;", StringComparison.Ordinal) || segment.StartsWith(".;", StringComparison.Ordinal))
+            {
+                return null;
+            }
+
+            if (segment == ".." && kept.Count > 0)
+            {
+                kept.RemoveAt(kept.Count - 1);
+            }
+
+            if (segment is "." or "..")
+            {
+                segment = "";
+            }
+            else if (segment.Length > 0 || !mergeSlashes)
+            {
+                kept.Add(segment);
+                continue;
+            }
+
+            if (isLast)
+            {
+                kept.Add(segment);
+            }
+        }
+
+        return "/" + string.Join('/', kept);
+    }
+
     /// <summary>Puts a new beginning in the place of the one that a route matched; never makes two slashes of one.</summary>
     /// <param name="path">Begins with a spelling of <paramref name="matched"/>, with or without case.</param>
     /// <param name="matched">The exact path or prefix of the route.</param>

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Globalization;
 using System.Text;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
+using Konsul.Mesh.Model.Text;
 using Microsoft.AspNetCore.Http;
 
 namespace Konsul.Mesh.Proxy.Core.HttpRules;
@@ -94,22 +95,13 @@ internal sealed class PathNormalizer
 
         var text = new StringBuilder(origin.Length);
         var (refusal, redirect) = Unescape(path, text);
-        return refusal is null && RemoveDots(text.ToString(), _mergeSlashes) is { } normal
+        return refusal is null && RequestPath.RemoveDots(text.ToString(), _mergeSlashes) is { } normal
             ? new NormalizedTarget(end < 0 ? normal : string.Concat(normal, origin[end..])) { IsRedirect = redirect }
             : NormalizedTarget.Invalid(refusal ?? "path contains a dot segment with parameters");
     }
 
-    /// <summary>The widest sense in which an app may take a path of normal form: everything unescaped, no parameters, slashes merged.</summary>
-    public static string MostPermissive(string path)
-    {
-        if (!path.AsSpan().ContainsAny('%', ';') && !path.Contains("//", StringComparison.Ordinal))
-        {
-            return path;
-        }
-
-        var plain = Uri.UnescapeDataString(path).Replace('\\', '/').Split('/').Select(s => s.Split(';')[0]);
-        return RemoveDots(string.Join('/', plain), mergeSlashes: true) ?? path;
-    }
+    /// <inheritdoc cref="RequestPath.MostPermissive"/>
+    public static string MostPermissive(string path) => RequestPath.MostPermissive(path);
 
     /// <summary>
     /// RFC 9112 section 3.2.2: a proxy is sent whole addresses. The authority is in the Host header too, Kestrel sees to that.
@@ -180,42 +172,5 @@ internal sealed class PathNormalizer
         }
 
         return (null, redirect);
-    }
-
-    /// <returns>Null for a dot segment that hides behind parameters.</returns>
-    private static string? RemoveDots(string path, bool mergeSlashes)
-    {
-        var segments = path[1..].Split('/');
-        var kept = new List<string>(segments.Length);
-        for (var i = 0; i < segments.Length; i++)
-        {
-            var (segment, isLast) = (segments[i], i == segments.Length - 1);
-            if (segment.StartsWith("..;", StringComparison.Ordinal) || segment.StartsWith(".;", StringComparison.Ordinal))
-            {
-                return null;
-            }
-
-            if (segment == ".." && kept.Count > 0)
-            {
-                kept.RemoveAt(kept.Count - 1);
-            }
-
-            if (segment is "." or "..")
-            {
-                segment = "";
-            }
-            else if (segment.Length > 0 || !mergeSlashes)
-            {
-                kept.Add(segment);
-                continue;
-            }
-
-            if (isLast)
-            {
-                kept.Add(segment);
-            }
-        }
-
-        return "/" + string.Join('/', kept);
     }
 }
