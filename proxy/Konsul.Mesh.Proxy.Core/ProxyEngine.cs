@@ -47,6 +47,8 @@ public sealed partial class ProxyEngine : IAsyncDisposable
     private readonly TokenProviders _tokens;
     private readonly RateLimiter _rateLimiter;
     private readonly AccessLog _accessLog;
+    private readonly RequestReporter _reporter;
+    private readonly SessionCounter? _sessions;
     private readonly MemoryLimiter _memory;
     private readonly OpenTcpConnections _relays = new();
     private readonly InboundTls _inboundTls;
@@ -104,15 +106,17 @@ public sealed partial class ProxyEngine : IAsyncDisposable
         _redis = options.Redis is { } redis ? new RedisLink(redis, clock, rng, metrics.Redis, log) : null;
         _budgets = _redis is null ? null : new RedisBudgets(_redis, rng);
         _rateLimiter = new RateLimiter(_budgets, clock, metrics, log, options.TrustedHops);
-        _accessLog = new AccessLog(clock, metrics.Registry);
+        _accessLog = new AccessLog(metrics.Registry);
+        _reporter = new RequestReporter(_accessLog, metrics, options, clock);
+        _sessions = HasSessions ? new SessionCounter(_redis!, metrics.Sessions, clock) : null;
         _memory = new MemoryLimiter(options.MaxMemoryBytes, ProcessMemory.Instance, BlockPool.Instance);
         var loops = new EventLoopOptions { Count = options.EventLoops, ArePinned = options.PinEventLoops, Time = clock };
         _sockets = SocketTransport.Create(options.EventLoops > 0 ? loops : null, log);
 
-        var (drain, pending, reporter) = (new DrainState(), new PendingConnections(), new RequestReporter(_accessLog, metrics));
+        var (drain, pending, reporter) = (new DrainState(), new PendingConnections(), _reporter);
         var router = new RequestRouter(
             host => _model.Route(host), new RoutePolicy { RequestTimeout = options.RequestTimeout, Retry = options.Retry });
-        var tcp = new TcpProxy(_identity, _rateLimiter, options.MaxAttempts, clock, log);
+        var tcp = new TcpProxy(_identity, _rateLimiter, reporter, options.MaxAttempts, clock, log);
         _services = ForwarderServices();
         _app = new AppPool(options, _sockets, clock);
         _exposed = new AppPool(options, _sockets, clock);
@@ -128,7 +132,7 @@ public sealed partial class ProxyEngine : IAsyncDisposable
         _inbound = new InboundHandler(
             _inboundTls, _authorizer, _rateLimiter, _identity, _http,
             peer => new InboundFastPath(peer, _app, _tokens, _rateLimiter, metrics.Authorization, clock),
-            _app, tcp, new PermissiveInbound(_app, _relays, metrics), options, metrics, clock);
+            _app, tcp, new PermissiveInbound(_app, _relays, reporter, metrics), reporter, options, metrics, clock);
         _ingress = new IngressHandler(_outbound, _identity, options, clock);
         _sniPassthrough = new SniPassthroughHandler(tcp, _relays, options.HandshakeTimeout, clock, log);
 
@@ -239,6 +243,7 @@ public sealed partial class ProxyEngine : IAsyncDisposable
         _inboundTls.Dispose();
         _tokens.Dispose();
         _accessLog.Dispose();
+        _sessions?.Dispose();
         if (_redis is not null)
         {
             await _redis.DisposeAsync().ConfigureAwait(false);

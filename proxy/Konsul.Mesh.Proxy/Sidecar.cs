@@ -10,6 +10,7 @@ using Konsul.Mesh.Proxy.Core;
 using Konsul.Mesh.Proxy.Gateways;
 using Konsul.Mesh.Proxy.Options;
 using Konsul.Mesh.Proxy.Registration;
+using Konsul.Mesh.Proxy.Reporting;
 using Konsul.Mesh.Proxy.Restart;
 using Konsul.Mesh.Wire.Caching;
 using Konsul.Mesh.Wire.Mapping;
@@ -102,6 +103,8 @@ internal sealed partial class Sidecar : IAsyncDisposable
         _endpoints.Admin.MapPost("/drain", new InboundDrain(_context, _state, () => engine.Current, _options.DrainTimeout).HandleAsync);
         _state.Watch(identity);
 
+        var log = _context.Logging.Factory.CreateLogger<TrafficReporter>();
+        await using var reporter = _options.Engine.ReportTraffic ? new TrafficReporter(engine, node, FindServer, _context.Time, log) : null;
         var joining = JoinAsync(node, identity, engine, byHost, inbound);
         if (await Task.WhenAny(joining, draining) == joining)
         {
@@ -160,6 +163,11 @@ internal sealed partial class Sidecar : IAsyncDisposable
     }
 
     private Task OpenEndpointsAsync() => _endpoints.StartAsync(_hotRestart, _stop.Token);
+
+    /// <summary>Bypasses <see cref="ServerPool.Dial"/>, so that a refused report never counts against the token.</summary>
+    private ReportTarget? FindServer() => _state.Discovery is { ConnectedSince: { } since, Server: var server }
+        ? new ReportTarget(_servers.Link(server).Invoker, _servers.Credential, since)
+        : null;
 
     private Task LoggedInAsync() => _login?.LoggedIn.WaitAsync(_stop.Token) ?? Task.CompletedTask;
 

@@ -7,6 +7,7 @@ using Konsul.Mesh.Proxy.Control;
 using Konsul.Mesh.Proxy.Core;
 using Konsul.Mesh.Proxy.Gateways;
 using Konsul.Mesh.Proxy.Registration;
+using Konsul.Mesh.Proxy.Reporting;
 using Konsul.Mesh.Wire.Mapping;
 using Konsul.Mesh.Wire.Streaming;
 using Microsoft.Extensions.Logging;
@@ -79,6 +80,8 @@ internal sealed class SidecarState(ProgramContext context, ServerTrust trust, Ac
     public void Watch(DiscoveryClient discovery)
     {
         _discovery = discovery;
+        _owned.Add(context.Mesh.Snapshot.ObserveConfig(() =>
+            discovery.Snapshot is { Version: > 0 } snapshot ? (snapshot.Service, ConfigVersion.Of(Discovery.Types, snapshot)) : null));
         var started = context.Time.GetUtcNow();
         _owned.Add(context.Mesh.Snapshot.ObserveAge(() => context.Time.GetUtcNow() - (Discovery.LastContact ?? started)));
     }

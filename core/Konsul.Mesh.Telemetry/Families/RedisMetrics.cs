@@ -24,4 +24,7 @@ public sealed class RedisMetrics
     /// <summary>Read at scrape time.</summary>
     public IDisposable ObserveUp(Func<bool> isUp) =>
         _registry.ObservableGauge("konsul.proxy.redis.up", "1", "1 if all Redis nodes are reachable.", () => isUp() ? 1 : 0);
+
+    public IDisposable ObserveConnections(Func<int> count) =>
+        _registry.ObservableGauge("konsul.proxy.redis.connections", "{connection}", "Redis servers that are connected.", () => count());
 }

@@ -1,3 +1,4 @@
+using Konsul.Mesh.Model;
 using Konsul.Mesh.Telemetry.Metrics;
 using Prometheus;
 
@@ -28,6 +29,17 @@ public sealed class SnapshotMetrics
     /// <summary>Seconds since the control plane last confirmed or changed the configuration, read at scrape time.</summary>
     public IDisposable ObserveAge(Func<TimeSpan> age) => _registry.ObservableGauge(
         "konsul.proxy.snapshot.age", "s", "Time since the last contact with the control plane.", () => age().TotalSeconds);
+
+    /// <summary>Nothing is exposed before the first configuration. <c>Service</c> is qualified.</summary>
+    public IDisposable ObserveConfig(Func<(string Service, string Version)?> read) => _registry.ObservableGauge(
+        "konsul.proxy.config.info", "", "Always 1. Instances of a service with the same configuration have the same config_version.",
+        ["config_version", "service_name", "service_namespace"], sink =>
+        {
+            if (read() is var (service, version))
+            {
+                sink.Observe(1, version, QualifiedName.NameOf(service), QualifiedName.NamespaceOf(service));
+            }
+        });
 
     /// <summary>Seconds until the leaf expires, negative afterwards; nothing is exposed while there is none.</summary>
     public IDisposable ObserveIdentityExpiry(Func<TimeSpan?> left) => _registry.ObservableGauge(

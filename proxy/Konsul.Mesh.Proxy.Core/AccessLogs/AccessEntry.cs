@@ -1,11 +1,35 @@
+using System.Globalization;
+using System.Net;
+using Konsul.Mesh.Proxy.Core.Clusters;
+using Konsul.Mesh.Proxy.Core.Listeners;
 using Konsul.Mesh.Proxy.Core.Requests;
+using Konsul.Mesh.Telemetry.Families;
 
 namespace Konsul.Mesh.Proxy.Core.AccessLogs;
 
-/// <summary>What one line is made of.</summary>
-/// <param name="Ended">The request.</param>
-/// <param name="Start">When it came.</param>
-internal sealed record AccessEntry(CompletedRequest Ended, DateTimeOffset Start)
+/// <summary>A completed request or TCP connection, as the access log and taps see it.</summary>
+internal sealed record AccessEntry(
+    string InstanceId, ListenerState Listener, EndPoint? Remote, DateTimeOffset Start, TimeSpan Duration, ResponseFlag Flag)
 {
-    public IRequestView Request => Ended.Request;
+    /// <summary>Null for a TCP connection.</summary>
+    public IRequestView? Request { get; init; }
+
+    /// <summary>Null for a TCP connection that is not from a peer or an ingress client.</summary>
+    public ConnectionState? Connection { get; init; }
+
+    /// <summary>0 for a TCP connection.</summary>
+    public int Status { get; init; }
+
+    public int? GrpcStatus { get; init; }
+
+    public long BytesReceived { get; init; }
+
+    public long BytesSent { get; init; }
+
+    public ClusterState? Cluster { get; init; }
+
+    public EndpointState? Endpoint { get; init; }
+
+    public string? UpstreamHost =>
+        Endpoint?.Endpoint is { } upstream ? string.Create(CultureInfo.InvariantCulture, $"{upstream.Address}:{upstream.Port}") : null;
 }

@@ -1,13 +1,12 @@
 using Konsul.Mesh.Model.ConfigEntries.Parts;
-using Konsul.Mesh.Proxy.Core.Requests;
 using Konsul.Mesh.Telemetry.Logging;
 using Konsul.Mesh.Telemetry.Metrics;
 using Microsoft.Win32.SafeHandles;
 
 namespace Konsul.Mesh.Proxy.Core.AccessLogs;
 
-/// <summary>A line for each request, while configuration asks for it.</summary>
-internal sealed class AccessLog(TimeProvider time, MetricRegistry metrics) : IDisposable
+/// <summary>Writes a line for each request and TCP connection, while the configuration enables it.</summary>
+internal sealed class AccessLog(MetricRegistry metrics) : IDisposable
 {
     private const int StandardOutput = 1;
     private const int StandardError = 2;
@@ -30,11 +29,11 @@ internal sealed class AccessLog(TimeProvider time, MetricRegistry metrics) : IDi
         old?.Lines.Dispose();
     }
 
-    public void Write(in CompletedRequest request)
+    public void Write(AccessEntry entry)
     {
         if (_target is { } target)
         {
-            target.Lines.Write(target.Format(new AccessEntry(request, time.GetUtcNow() - request.Duration)));
+            target.Lines.Write(target.Format(entry));
         }
     }
 

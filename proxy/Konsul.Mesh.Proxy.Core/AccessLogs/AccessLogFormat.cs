@@ -14,7 +14,8 @@ internal static class AccessLogFormat
         {"start_time":"%START_TIME%","method":"%REQ(:METHOD)%","path":"%REQ(:PATH)%","protocol":"%PROTOCOL%","response_code":"%RESPONSE_CODE%","response_flags":"%RESPONSE_FLAGS%",
          "bytes_received":"%BYTES_RECEIVED%","bytes_sent":"%BYTES_SENT%","duration":"%DURATION%","x_forwarded_for":"%REQ(X-FORWARDED-FOR)%","user_agent":"%REQ(USER-AGENT)%",
          "request_id":"%REQ(X-REQUEST-ID)%","authority":"%REQ(:AUTHORITY)%","upstream_host":"%UPSTREAM_HOST%","upstream_cluster":"%UPSTREAM_CLUSTER%",
-         "downstream_remote_address":"%DOWNSTREAM_REMOTE_ADDRESS%","downstream_peer":"%DOWNSTREAM_PEER_URI_SAN%","requested_server_name":"%REQUESTED_SERVER_NAME%"}
+         "downstream_remote_address":"%DOWNSTREAM_REMOTE_ADDRESS%","downstream_peer":"%DOWNSTREAM_PEER_URI_SAN%","requested_server_name":"%REQUESTED_SERVER_NAME%",
+         "trace_id":"%TRACE_ID%","instance_id":"%INSTANCE_ID%"}
         """;
 
     private static readonly JsonWriterOptions Relaxed = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };

@@ -1,21 +1,28 @@
+using System.Net;
 using System.Text.Json;
+using Konsul.Mesh.Proxy.Core.Authorization;
 using Konsul.Mesh.Proxy.Core.Configuration;
+using Konsul.Mesh.Proxy.Core.Listeners;
 using Konsul.Mesh.Proxy.Core.Requests;
+using Konsul.Mesh.Proxy.Core.Traffic;
 using Konsul.Mesh.Telemetry.Families;
 using Prometheus;
 
 namespace Konsul.Mesh.Proxy.Core.AccessLogs;
 
-/// <summary>Records the metrics and the access log line of each completed request, whichever lane it took.</summary>
+/// <summary>Records each completed request, from either data path, in the metrics, the traffic report, the access log and taps.</summary>
 internal sealed class RequestReporter
 {
     private readonly AccessLog _accessLog;
+    private readonly string _instanceId;
     private readonly Counter.Child[] _lanes;
     private readonly Counter.Child[] _fallbacks;
 
-    public RequestReporter(AccessLog accessLog, MeshMetrics metrics)
+    public RequestReporter(AccessLog accessLog, MeshMetrics metrics, ProxyEngineOptions options, TimeProvider time)
     {
-        _accessLog = accessLog;
+        (_accessLog, _instanceId, Time) = (accessLog, options.InstanceId, time);
+        Edges = options.ReportTraffic ? new EdgeCollector(options.ReportPaths) : null;
+        Taps = new TapManager(options.ReportPaths, time);
         _lanes = [.. Enum.GetNames<Lane>().Select(lane => metrics.Lanes.Requests(lane.ToLowerInvariant()))];
         _fallbacks =
             [.. Enum.GetNames<FallbackReason>().Select(JsonNamingPolicy.SnakeCaseLower.ConvertName).Select(metrics.Lanes.Fallbacks)];
@@ -24,15 +31,99 @@ internal sealed class RequestReporter
         metrics.Lanes.Requests("direct");
     }
 
+    /// <summary>Null when traffic is not reported.</summary>
+    public EdgeCollector? Edges { get; }
+
+    public TapManager Taps { get; }
+
+    public TimeProvider Time { get; }
+
     public bool IsLogging => _accessLog.IsOn;
+
+    public bool NeedsEntries => _accessLog.IsOn || Taps.IsActive;
 
     public void Record(in CompletedRequest ended)
     {
-        _accessLog.Write(ended);
-        (ended.Cluster?.Traffic ?? ended.Request.Connection.Traffic)?.Http(isGrpc: ended.GrpcStatus is not null)
+        var (request, connection, isGrpc) = (ended.Request, ended.Request.Connection, ended.GrpcStatus is not null);
+        var (called, result) = (ended.Endpoint?.Cluster ?? ended.Cluster, ResultOf(ended));
+
+        // A terminating gateway reports the peer's call to the external service, and not its own.
+        var edge = Edges is null ? null : (connection.Traffic ?? called?.Traffic)?.HttpEdge(Edges, isGrpc);
+        if (edge is not null)
+        {
+            var path = edge.Key.IsInbound ? request.GetPath(stackalloc char[CallTable.MaxPathLength]) : [];
+            edge.RecordRequest(
+                RequestAuthorizer.MethodOf(request), path, result, ended.Flag, ended.Duration, ended.BytesReceived, ended.BytesSent);
+        }
+
+        if (NeedsEntries)
+        {
+            Write(CreateEntry(ended), edge, result);
+        }
+
+        // After a failover to another service, the metrics still name the one that was asked for.
+        var labeled = called?.Model.Config.Service == ended.Cluster?.Model.Config.Service ? called : ended.Cluster;
+        (labeled?.Traffic ?? connection.Traffic)?.Http(isGrpc)
             .Record(ended.Status, ended.Flag, ended.Duration, ended.BytesReceived, ended.BytesSent, ended.GrpcStatus);
         _lanes[(int)ended.Lane].Inc();
     }
 
     public void RecordFallback(FallbackReason reason) => _fallbacks[(int)reason].Inc();
+
+    /// <summary>Reports the peers' requests that started before <paramref name="timestamp"/>, such as gRPC streams and WebSockets.</summary>
+    public void RecordOpenRequests(IEnumerable<ConnectionState> peers, long timestamp)
+    {
+        Action<IActiveRequest> record = active =>
+        {
+            if (Edges is not null && active.Describe() is var (request, started, isGrpc) && started < timestamp)
+            {
+                request.Connection.Traffic!.HttpEdge(Edges, isGrpc).RecordOpenRequest(RequestAuthorizer.MethodOf(request), request.Path);
+            }
+        };
+        foreach (var peer in peers)
+        {
+            peer.Requests.ForEach(record);
+        }
+    }
+
+    public AccessEntry CreateEntry(ListenerState listener, EndPoint? remote, TimeSpan duration, ResponseFlag flag) =>
+        new(_instanceId, listener, remote, Time.GetUtcNow() - duration, duration, flag);
+
+    public void Write(AccessEntry entry, EdgeState? edge, CallResult result)
+    {
+        _accessLog.Write(entry);
+        if (edge is not null)
+        {
+            Taps.Offer(edge.Key, entry, result);
+        }
+    }
+
+    private static CallResult ResultOf(in CompletedRequest ended) => ended switch
+    {
+        { Flag: ResponseFlag.INT } => CallResult.Denied,
+
+        // These end before intentions apply. They must not suggest that a denied caller was allowed.
+        { Flag: ResponseFlag.None or ResponseFlag.DPE, Lane: Lane.Reject, Request.Connection.Decision.Allowed: false } => CallResult.Denied,
+        { Flag: ResponseFlag.DC, Request.Connection.Denied: true } => CallResult.Denied,
+
+        { Flag: ResponseFlag.DC } => CallResult.Success,
+        { Status: < 100 or >= 500 } or { Flag: ResponseFlag.UC or ResponseFlag.UT or ResponseFlag.LR } => CallResult.Error,
+
+        // The codes that OpenTelemetry's gRPC conventions attribute to the server.
+        { GrpcStatus: 2 or 4 or (>= 12 and <= 15) } => CallResult.Error,
+        _ => CallResult.Success,
+    };
+
+    private AccessEntry CreateEntry(in CompletedRequest ended) =>
+        CreateEntry(ended.Request.Connection.Listener, ended.Request.Connection.Remote, ended.Duration, ended.Flag) with
+        {
+            Request = ended.Request,
+            Connection = ended.Request.Connection,
+            Status = ended.Status,
+            GrpcStatus = ended.GrpcStatus,
+            BytesReceived = ended.BytesReceived,
+            BytesSent = ended.BytesSent,
+            Cluster = ended.Cluster,
+            Endpoint = ended.Endpoint,
+        };
 }

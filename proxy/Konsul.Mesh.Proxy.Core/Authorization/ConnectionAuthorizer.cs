@@ -20,6 +20,8 @@ internal sealed class ConnectionAuthorizer(IdentityState identity, TimeProvider 
 
     public int OpenConnections => _open.Count;
 
+    public IEnumerable<ConnectionState> Connections => _open.Select(open => open.Key);
+
     public IntentionPolicy Policy => _policy;
 
     /// <returns>To be disposed when the connection is closed.</returns>

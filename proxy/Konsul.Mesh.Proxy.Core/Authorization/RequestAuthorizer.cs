@@ -1,5 +1,5 @@
 using Konsul.Mesh.Model.Intentions;
-using Konsul.Mesh.Proxy.Core.HttpRules;
+using Konsul.Mesh.Model.Text;
 using Konsul.Mesh.Proxy.Core.Jwt;
 using Konsul.Mesh.Proxy.Core.Requests;
 using Konsul.Mesh.Telemetry.Families;
@@ -15,9 +15,8 @@ internal static class RequestAuthorizer
     /// <param name="tokens">Null: it counts as one without any.</param>
     public static bool Allows(RequestPermissions permissions, IRequestView request, RequestTokens? tokens)
     {
-        // An app sees the WebSocket of HTTP/2 as what it was before.
-        var (method, path) = (HttpMethods.IsConnect(request.Method) ? HttpMethods.Get : request.Method, request.Path);
-        return permissions.Allow(new PermissionRequest(method, path, PathNormalizer.MostPermissive(path))
+        var (method, path) = (MethodOf(request), request.Path);
+        return permissions.Allow(new PermissionRequest(method, path, RequestPath.MostPermissive(path))
         {
             Tokens = tokens is null ? static _ => default : tokens.Of,
             LoadHeaders = judged =>
@@ -32,6 +31,9 @@ internal static class RequestAuthorizer
             },
         });
     }
+
+    /// <summary>The method that permissions see: a WebSocket over HTTP/2 reaches the app as GET.</summary>
+    public static string MethodOf(IRequestView request) => HttpMethods.IsConnect(request.Method) ? HttpMethods.Get : request.Method;
 
     /// <summary>Counts a verdict on a peer's connection, or on one of its requests.</summary>
     public static void Count(AuthorizationMetrics metrics, ConnectionState connection, IntentionDecision decision, bool isAllowed)

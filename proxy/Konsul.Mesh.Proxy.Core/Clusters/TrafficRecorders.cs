@@ -1,6 +1,7 @@
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Proxy.Core.Traffic;
 using Konsul.Mesh.Telemetry.Families;
 
 namespace Konsul.Mesh.Proxy.Core.Clusters;
@@ -9,14 +10,27 @@ namespace Konsul.Mesh.Proxy.Core.Clusters;
 internal sealed class TrafficRecorders(MeshMetrics metrics, TrafficLabels labels, ServiceProtocol declared)
 {
     private readonly Lazy<RequestRecorder> _http = new(
-        () => metrics.Requests.For(labels with { Protocol = declared is ServiceProtocol.Http2 or ServiceProtocol.Grpc ? "http2" : "http" }));
+        () => metrics.Requests.For(labels with { Protocol = IsHttp2(declared) ? "http2" : "http" }));
 
     private readonly Lazy<RequestRecorder> _grpc = new(() => metrics.Requests.For(labels with { Protocol = "grpc" }));
     private readonly Lazy<TcpRecorder> _tcp = new(() => metrics.Tcp.For(labels with { Protocol = "tcp" }));
 
+    private EdgeState? _httpEdge;
+    private EdgeState? _grpcEdge;
+    private EdgeState? _tcpEdge;
+
+    /// <summary>From the peer's certificate, on the destination.</summary>
+    public string SourceDatacenter { get; init; } = "";
+
     public TcpRecorder Tcp => _tcp.Value;
 
     public RequestRecorder Http(bool isGrpc) => isGrpc ? _grpc.Value : _http.Value;
+
+    public EdgeState HttpEdge(EdgeCollector collector, bool isGrpc) => isGrpc
+        ? _grpcEdge ?? CreateEdge(ref _grpcEdge, collector, ServiceProtocol.Grpc)
+        : _httpEdge ?? CreateEdge(ref _httpEdge, collector, IsHttp2(declared) ? ServiceProtocol.Http2 : ServiceProtocol.Http);
+
+    public EdgeState TcpEdge(EdgeCollector collector) => _tcpEdge ?? CreateEdge(ref _tcpEdge, collector, ServiceProtocol.Tcp);
 
     public static TrafficRecorders ForCluster(MeshMetrics metrics, string source, Cluster cluster) => new(
         metrics,
@@ -38,5 +52,21 @@ internal sealed class TrafficRecorders(MeshMetrics metrics, TrafficLabels labels
         var (ns, service) = QualifiedName.Split(cluster.Service);
         var (name, suffix) = (cluster.Name[(cluster.Name.LastIndexOf('@') + 1)..], $".{service}.{ns}.{cluster.Datacenter}");
         return name.Replace('~', '.').EndsWith(suffix, StringComparison.Ordinal) ? name[..^suffix.Length] : "";
+    }
+
+    private static bool IsHttp2(ServiceProtocol protocol) => protocol is ServiceProtocol.Http2 or ServiceProtocol.Grpc;
+
+    /// <summary>Two threads may each create one; the collector merges edges with equal keys.</summary>
+    private EdgeState CreateEdge(ref EdgeState? slot, EdgeCollector collector, ServiceProtocol protocol)
+    {
+        var isInbound = labels.Reporter == Reporter.Destination;
+        var key = new EdgeKey(
+            isInbound,
+            labels is { MutualTls: true, SourceService.Length: > 0 } ? QualifiedName.Of(labels.SourceNamespace, labels.SourceService) : "",
+            QualifiedName.Of(labels.DestinationNamespace, labels.DestinationService),
+            isInbound ? SourceDatacenter : labels.DestinationDatacenter,
+            labels.DestinationSubset,
+            protocol);
+        return slot = new EdgeState(key, collector);
     }
 }

@@ -140,6 +140,12 @@ public sealed record ProxyEngineOptions
     /// <summary>How long an ingress gateway keeps the session of a caller after its last request; needs <see cref="Redis"/>. Zero for no sessions, the default.</summary>
     public TimeSpan SessionLifetime { get; init; }
 
+    /// <summary>Whether traffic is counted for <c>ProxyEngine.CollectTraffic</c> and can be tapped. Default true.</summary>
+    public bool ReportTraffic { get; init; } = true;
+
+    /// <summary>Whether traffic reports and taps may contain request paths and headers. Default true.</summary>
+    public bool ReportPaths { get; init; } = true;
+
     public PeakEwmaOptions Balancing { get; init; } = new();
 
     internal HttpPoolOptions ToPoolOptions() => new()

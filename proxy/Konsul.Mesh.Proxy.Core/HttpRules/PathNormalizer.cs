@@ -100,9 +100,6 @@ internal sealed class PathNormalizer
             : NormalizedTarget.Invalid(refusal ?? "path contains a dot segment with parameters");
     }
 
-    /// <inheritdoc cref="RequestPath.MostPermissive"/>
-    public static string MostPermissive(string path) => RequestPath.MostPermissive(path);
-
     /// <summary>
     /// RFC 9112 section 3.2.2: a proxy is sent whole addresses. The authority is in the Host header too, Kestrel sees to that.
     /// </summary>

@@ -16,6 +16,10 @@ internal sealed class AppPool(ProxyEngineOptions options, SocketTransport socket
 {
     private readonly Lock _lock = new();
     private volatile Pair[] _pairs = [];
+    private volatile string _lastError = "";
+
+    /// <summary>Why the last connection attempt failed; empty if it succeeded.</summary>
+    public string LastError => _lastError;
 
     /// <summary>For connections that are opened from now on.</summary>
     public TimeSpan ConnectTimeout { get; set; } = options.LocalConnectTimeout;
@@ -47,12 +51,15 @@ internal sealed class AppPool(ProxyEngineOptions options, SocketTransport socket
         {
             var app = await sockets.ConnectAsync(target, either.Token).ConfigureAwait(false);
             SocketTuning.Apply(app);
+            _lastError = "";
             return app;
         }
         catch (Exception e) when (e is SocketException or OperationCanceledException)
         {
             cancellation.ThrowIfCancellationRequested();
-            throw new DialException($"Cannot connect to the app at {target}: {(limit.IsCancellationRequested ? "timeout" : e.Message)}", e);
+            var reason = $"Cannot connect to the app at {target}: {(limit.IsCancellationRequested ? "timeout" : e.Message)}";
+            _lastError = reason;
+            throw new DialException(reason, e);
         }
     }
 

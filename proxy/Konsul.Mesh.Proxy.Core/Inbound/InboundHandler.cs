@@ -4,6 +4,7 @@ using System.Net.Security;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Proxy.Core.AccessLogs;
 using Konsul.Mesh.Proxy.Core.Authorization;
 using Konsul.Mesh.Proxy.Core.Clusters;
 using Konsul.Mesh.Proxy.Core.Configuration;
@@ -27,7 +28,7 @@ namespace Konsul.Mesh.Proxy.Core.Inbound;
 internal sealed class InboundHandler(
     InboundTls handshakes, ConnectionAuthorizer authorizer, RateLimiter rateLimiter, IdentityState identity,
     KestrelHost http, Func<ConnectionState, FastPathUpstream> createLane, AppPool app, TcpProxy tcp, PermissiveInbound permissive,
-    ProxyEngineOptions options, MeshMetrics metrics, TimeProvider time) : IConnectionHandler
+    RequestReporter reporter, ProxyEngineOptions options, MeshMetrics metrics, TimeProvider time) : IConnectionHandler
 {
     private readonly ConcurrentDictionary<(SpiffeId Peer, string Service, ServiceProtocol Protocol), TrafficRecorders> _traffic = new();
     private readonly RenewalServer _renewals = new(identity, options.HandshakeTimeout, time);
@@ -39,7 +40,7 @@ internal sealed class InboundHandler(
         if (PermissiveInbound.DestinationOf(listener.Model.Inbound, client) is { } plaintext)
         {
             pending.Dispose();
-            await permissive.HandleAsync(listener.Model.Service, listener.Model.Inbound!, client, plaintext).ConfigureAwait(false);
+            await permissive.HandleAsync(listener, listener.Model.Inbound!, client, plaintext).ConfigureAwait(false);
             return;
         }
 
@@ -150,44 +151,39 @@ internal sealed class InboundHandler(
     private Task ServeTcpAsync(ConnectionState state, Stream connection, HttpSniffer? sniffer)
     {
         Count(state);
-        return state.ExternalService is not { } outside ? RelayAsync(state, connection, sniffer)
-
-            // A denial closes the connection, also one that comes later.
-            : state.Denied ? Task.CompletedTask
-            : tcp.RelayAsync(outside, connection, state.Remote, state, sniffer: sniffer);
+        return state is { ExternalService: { } outside, Denied: false }
+            ? tcp.RelayAsync(state.Listener, outside, connection, state.Remote, state, sniffer: sniffer)
+            : RelayAsync(state, connection, sniffer);
     }
 
     private async Task RelayAsync(ConnectionState state, Stream connection, HttpSniffer? sniffer)
     {
-        var traffic = state.Traffic!.Tcp;
-        traffic.Opened();
-        var flag = ResponseFlag.None;
+        var traffic = new TcpSession(reporter, state.Traffic!, state.Listener, state.Remote) { Connection = state };
         try
         {
             if (state.Denied || state.App is not { } inbound)
             {
-                flag = state.Denied ? ResponseFlag.INT : ResponseFlag.NR;
+                traffic.Flag = state.Denied ? ResponseFlag.INT : ResponseFlag.NR;
                 return;
             }
 
-            flag = ResponseFlag.RL;
+            traffic.Flag = ResponseFlag.RL;
             if (!await rateLimiter.AdmitAsync(state).ConfigureAwait(false))
             {
                 return;
             }
 
-            flag = ResponseFlag.UF;
+            traffic.Flag = ResponseFlag.UF;
             var local = await app.ConnectAsync(inbound.LocalAddress, inbound.LocalPort, default).ConfigureAwait(false);
             await using var owned = local.ConfigureAwait(false);
-            flag = ResponseFlag.None;
+            traffic.Flag = ResponseFlag.None;
             var pace = rateLimiter.PaceOf(state);
             var relay = sniffer?.RelayAsync(local, traffic, pace) ?? TcpRelay.BetweenAsync(connection, local, traffic, default, pace);
             await relay.ConfigureAwait(false);
-            flag = state.Denied ? ResponseFlag.INT : ResponseFlag.None;
         }
         finally
         {
-            traffic.Closed(flag);
+            traffic.End(isHttp: sniffer is { IsHttp: true });
         }
     }
 
@@ -246,7 +242,10 @@ internal sealed class InboundHandler(
                 DestinationService = key.Service,
                 Protocol = "",
             },
-            key.Protocol));
+            key.Protocol)
+        {
+            SourceDatacenter = key.Peer.Datacenter ?? "",
+        });
 
     /// <summary>An authenticated connection, before it is known what it carries.</summary>
     private sealed record Peer(

@@ -1,8 +1,10 @@
 using System.Net;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Proxy.Core.AccessLogs;
 using Konsul.Mesh.Proxy.Core.Clusters;
 using Konsul.Mesh.Proxy.Core.Forwarding.Tcp;
+using Konsul.Mesh.Proxy.Core.Listeners;
 using Konsul.Mesh.Proxy.Core.Networking;
 using Konsul.Mesh.Proxy.Core.Outbound;
 using Konsul.Mesh.Telemetry.Families;
@@ -14,7 +16,7 @@ namespace Konsul.Mesh.Proxy.Core.Inbound;
 /// Permissive mTLS mode: relays redirected plaintext connections to the app's port. Intentions do not apply, because these clients have no
 /// identity.
 /// </summary>
-internal sealed class PermissiveInbound(AppPool app, OpenTcpConnections relays, MeshMetrics metrics)
+internal sealed class PermissiveInbound(AppPool app, OpenTcpConnections relays, RequestReporter reporter, MeshMetrics metrics)
 {
     private TrafficRecorders? _traffic;
 
@@ -26,7 +28,7 @@ internal sealed class PermissiveInbound(AppPool app, OpenTcpConnections relays, 
             : null;
 
     /// <summary>Relays the connection, or resets it in strict mode.</summary>
-    public async Task HandleAsync(string service, InboundListener inbound, SocketStream peer, IPEndPoint destination)
+    public async Task HandleAsync(ListenerState listener, InboundListener inbound, SocketStream peer, IPEndPoint destination)
     {
         if (!inbound.IsPermissive)
         {
@@ -36,20 +38,19 @@ internal sealed class PermissiveInbound(AppPool app, OpenTcpConnections relays, 
 
         // The address that accepted the connection is the pod's own, and reaches none of the sidecar's loopback ports.
         var address = inbound.IsPod ? OriginalDestination.LocalOf(peer).Address.ToString() : inbound.LocalAddress;
-        var traffic = (_traffic ??= Recorders(service)).Tcp;
         using var entry = relays.Enter(peer);
-        traffic.Opened();
-        var flag = ResponseFlag.UF;
+        var traffic = new TcpSession(reporter, _traffic ??= Recorders(listener.Model.Service), listener, peer.RemoteEndPoint);
+        traffic.Flag = ResponseFlag.UF;
         try
         {
             var local = await app.ConnectAsync(address, destination.Port, default).ConfigureAwait(false);
             await using var owned = local.ConfigureAwait(false);
-            flag = ResponseFlag.None;
+            traffic.Flag = ResponseFlag.None;
             await TcpRelay.BetweenAsync(peer, local, traffic, default).ConfigureAwait(false);
         }
         finally
         {
-            traffic.Closed(flag);
+            traffic.End();
         }
     }
 

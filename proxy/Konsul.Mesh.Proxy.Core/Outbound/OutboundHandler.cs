@@ -112,7 +112,8 @@ internal sealed class OutboundHandler(
         var from = client.RemoteEndPoint;
         var caller = listener.Model.Ingress is null ? null
             : new ConnectionState(listener, from, isHttp: false, () => OpenTcpConnections.Abort(client)) { Pending = pending };
-        await tcp.RelayAsync(cluster.Routes?.Connection() ?? cluster, stream, from, caller, sniffer: sniffer).ConfigureAwait(false);
+        await tcp.RelayAsync(listener, cluster.Routes?.Connection() ?? cluster, stream, from, caller, sniffer: sniffer)
+            .ConfigureAwait(false);
     }
 
     private async Task LetThroughAsync(bool meshOnly, SocketStream client, IPEndPoint destination)

@@ -25,6 +25,7 @@ internal sealed class RedisLink : IAsyncDisposable
     private readonly ILogger _log;
     private readonly CancellationTokenSource _stop = new();
     private readonly IDisposable _up;
+    private readonly IDisposable _connections;
     private readonly Task _connecting;
     private Task _following = Task.CompletedTask;
     private RedisConfiguration? _configuration;
@@ -47,6 +48,7 @@ internal sealed class RedisLink : IAsyncDisposable
     {
         (_options, _time, _random, _metrics, _log) = (options, time, random, metrics, log);
         _up = metrics.ObserveUp(() => IsUp);
+        _connections = metrics.ObserveConnections(() => _connection?.GetServers().Count(s => s.IsConnected) ?? 0);
         _connecting = ConnectAsync();
         Started = StartAsync();
     }
@@ -59,6 +61,11 @@ internal sealed class RedisLink : IAsyncDisposable
 
     /// <summary>How long it took, of the slowest node; zero before the first.</summary>
     public TimeSpan LastLatency => _nodes.Values.Select(n => n.LastLatency).DefaultIfEmpty().Max();
+
+    public string Addresses => string.Join(',', _options.Addresses);
+
+    /// <summary>Why Redis is unusable; empty while it is up.</summary>
+    public string Error => IsUp ? "" : _reported.Length > 0 ? _reported : _problem.Length > 0 ? _problem : "Redis does not respond.";
 
     /// <summary>Never throws.</summary>
     /// <param name="kind">Of what is kept.</param>
@@ -78,7 +85,12 @@ internal sealed class RedisLink : IAsyncDisposable
 
     /// <summary>Deletes all of a kind whose names begin like this.</summary>
     /// <exception cref="InvalidOperationException">It is out of reach.</exception>
-    public async Task DeleteAsync(string kind, string beginning, CancellationToken cancellation)
+    public Task DeleteAsync(string kind, string beginning, CancellationToken cancellation) =>
+        ScanAsync(kind, beginning, key => _connection!.GetDatabase().KeyDeleteAsync(key), cancellation);
+
+    /// <summary>Visits all keys of a kind whose names start with <paramref name="beginning"/>.</summary>
+    /// <exception cref="InvalidOperationException">Redis is unreachable.</exception>
+    public async Task ScanAsync(string kind, string beginning, Func<RedisKey, Task> visit, CancellationToken cancellation)
     {
         if (!IsUp)
         {
@@ -92,7 +104,7 @@ internal sealed class RedisLink : IAsyncDisposable
             {
                 await foreach (var key in server.KeysAsync(_options.Database, pattern, pageSize: 1000).WithCancellation(cancellation).ConfigureAwait(false))
                 {
-                    await _connection.GetDatabase().KeyDeleteAsync(key).ConfigureAwait(false);
+                    await visit(key).ConfigureAwait(false);
                 }
             }
         }
@@ -105,6 +117,7 @@ internal sealed class RedisLink : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         _up.Dispose();
+        _connections.Dispose();
         await _stop.CancelAsync().ConfigureAwait(false);
         await _connecting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _following.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -118,8 +131,6 @@ internal sealed class RedisLink : IAsyncDisposable
             await connection.DisposeAsync().ConfigureAwait(false);
         }
     }
-
-    private string Addresses => string.Join(',', _options.Addresses);
 
     /// <summary>As a pattern that matches nothing else.</summary>
     private static string Escaped(string text) => string.Concat(text.Select(c => c is '*' or '?' or '[' or ']' or '\\' ? $"\\{c}" : c.ToString()));

@@ -48,6 +48,15 @@ internal sealed class ActiveRequests
         }
     }
 
+    /// <summary>No request leaves while <paramref name="visit"/> runs.</summary>
+    public void ForEach(Action<IActiveRequest> visit)
+    {
+        lock (_lock)
+        {
+            _running.ForEach(visit);
+        }
+    }
+
     public void AbortWhere(Func<IActiveRequest, bool> isOver)
     {
         lock (_lock)

@@ -8,6 +8,9 @@ internal interface IActiveRequest
     /// <summary>Where <see cref="ActiveRequests"/> keeps it; nobody else's affair.</summary>
     int Slot { get; set; }
 
+    /// <summary>For traffic reports. <c>Started</c> is a timestamp.</summary>
+    (IRequestView Request, long Started, bool IsGrpc) Describe();
+
     bool IsAllowedBy(RequestPermissions permissions);
 
     /// <summary>Ends it. Called only between its entering and its leaving.</summary>

@@ -36,5 +36,8 @@ internal interface IRequestView : IRoutedRequest, IHeaderReader
     /// <summary>A header of its response, for the access log.</summary>
     StringValues ResponseHeader(string name);
 
+    /// <summary>The path without the query. A view that has no string for it may write it to <paramref name="scratch"/>.</summary>
+    ReadOnlySpan<char> GetPath(Span<char> scratch) => Target.Text.AsSpan(0, Target.Text.Length - Target.Query.Length);
+
     string? IRoutedRequest.HeaderValue(string name) => Header(name) is { Count: > 0 } values ? values.ToString() : null;
 }

@@ -66,6 +66,9 @@ internal static class ProxySchema
                 "fast", "fast", "direct", "pipeline"),
             OptionSpec.Flag("pin-event-loops", "Pin each event loop to a CPU core; use only with dedicated cores"),
             OptionSpec.Choice("kmux", "Use kmux/1 instead of HTTP/2 with peers that support it", "true", "true", "false"),
+            OptionSpec.Choice(
+                "report-traffic", "Report traffic to the servers, for stat, edges, tap, rehearsal and the UI", "true", "true", "false"),
+            OptionSpec.Choice("report-paths", "Include request paths in reports, and paths and headers in taps", "true", "true", "false"),
             OptionSpec.Duration("drain-timeout", "Maximum time to drain in-flight traffic on shutdown", "30s"))
         .Add(LimitOptions.Options)
         .Verb("sidecar", "Run a sidecar proxy for a service",

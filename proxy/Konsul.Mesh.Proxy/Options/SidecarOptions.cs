@@ -178,7 +178,11 @@ internal sealed record SidecarOptions
         HotRestart = values.TextOrNull("hot-restart"),
         Redis = RedisOptionsReader.Read(values),
         DrainTimeout = values.Duration("drain-timeout"),
-        Limits = LimitOptions.Read(values),
+        Limits = LimitOptions.Read(values) with
+        {
+            ReportTraffic = values.Text("report-traffic") == "true",
+            ReportPaths = values.Text("report-paths") == "true",
+        },
         UseKmux = values.Text("kmux") == "true",
         FastestLane = values.Text("fastest-lane") == "fast" ? Lane.Fast : Lane.Pipeline,
         PinEventLoops = values.Flag("pin-event-loops"),

@@ -44,6 +44,9 @@ internal static class EveryFamily
         limit.Leased.Observe(25);
         limit.Duration.Observe(0.000002);
         mesh.Redis.ObserveUp(() => true);
+        mesh.Redis.ObserveConnections(() => 3);
+        mesh.Sessions.ObserveActive(() => 7);
+        mesh.Snapshot.ObserveConfig(() => ("prod/web", "0123456789abcdef"));
         mesh.Redis.Failures.Inc();
         mesh.Sessions.Begun.Inc();
         mesh.Redis.Duration.Observe(0.0002);

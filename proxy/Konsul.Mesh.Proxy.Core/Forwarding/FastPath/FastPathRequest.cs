@@ -93,6 +93,8 @@ internal sealed partial class FastPathRequest(
         return TimeSpan.MaxValue;
     }
 
+    public (IRequestView Request, long Started, bool IsGrpc) Describe() => (_request, _progress.Started, Plain.Head.IsGrpc);
+
     public bool IsAllowedBy(RequestPermissions permissions) => _request.IsAllowedBy(permissions);
 
     public void Abort()

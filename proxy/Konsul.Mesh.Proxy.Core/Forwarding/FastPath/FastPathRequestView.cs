@@ -79,6 +79,17 @@ internal sealed class FastPathRequestView(ConnectionState connection, TokenProvi
             : FallbackReason.RequestLine;
     }
 
+    public ReadOnlySpan<char> GetPath(Span<char> scratch)
+    {
+        if (_target is not null)
+        {
+            return _target.AsSpan(0, _target.Length - Target.Query.Length);
+        }
+
+        var path = RawTarget.IndexOf((byte)'?') is >= 0 and var query ? RawTarget[..query] : RawTarget;
+        return Encoding.ASCII.TryGetChars(path, scratch, out var length) ? scratch[..length] : Path;
+    }
+
     public StringValues Header(string name) => Fields.Find(name);
 
     public StringValues ResponseHeader(string name) => FieldLines.OfHead(ResponseHead).Find(name);

@@ -1,7 +1,9 @@
 using System.Net;
+using Konsul.Mesh.Proxy.Core.AccessLogs;
 using Konsul.Mesh.Proxy.Core.Clusters;
 using Konsul.Mesh.Proxy.Core.Clusters.Dialing;
 using Konsul.Mesh.Proxy.Core.Identity;
+using Konsul.Mesh.Proxy.Core.Listeners;
 using Konsul.Mesh.Proxy.Core.LoadBalancing;
 using Konsul.Mesh.Proxy.Core.RateLimiting;
 using Konsul.Mesh.Proxy.Core.Requests;
@@ -14,9 +16,11 @@ using Microsoft.Extensions.Logging;
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Tcp;
 
 /// <summary>Proxies a TCP connection to an endpoint of a cluster, applying rate limits, the circuit breaker and connect retries.</summary>
-internal sealed class TcpProxy(IdentityState identity, RateLimiter rateLimiter, int maxAttempts, TimeProvider time, ILogger log)
+internal sealed class TcpProxy(
+    IdentityState identity, RateLimiter rateLimiter, RequestReporter reporter, int maxAttempts, TimeProvider time, ILogger log)
 {
     /// <summary>Byte by byte, until both directions ended.</summary>
+    /// <param name="listener">Where it was accepted.</param>
     /// <param name="cluster">Who answers.</param>
     /// <param name="client">The connection.</param>
     /// <param name="from">Its other end.</param>
@@ -24,12 +28,11 @@ internal sealed class TcpProxy(IdentityState identity, RateLimiter rateLimiter, 
     /// <param name="read">What was read of it already.</param>
     /// <param name="sniffer">Set while the client may turn out to speak HTTP, which ends the relay and leaves the client open.</param>
     public async Task RelayAsync(
-        ClusterState cluster, Stream client, EndPoint? from, ConnectionState? caller = null, ReadOnlyMemory<byte> read = default,
-        HttpSniffer? sniffer = null)
+        ListenerState listener, ClusterState cluster, Stream client, EndPoint? from, ConnectionState? caller = null,
+        ReadOnlyMemory<byte> read = default, HttpSniffer? sniffer = null)
     {
-        var traffic = cluster.Traffic.Tcp;
-        traffic.Opened();
-        var flag = ResponseFlag.RL;
+        var traffic = new TcpSession(reporter, cluster.Traffic, listener, from) { Connection = caller, Cluster = cluster };
+        traffic.Flag = ResponseFlag.RL;
         try
         {
             if (caller is not null && !await rateLimiter.AdmitAsync(caller).ConfigureAwait(false))
@@ -37,17 +40,17 @@ internal sealed class TcpProxy(IdentityState identity, RateLimiter rateLimiter, 
                 return;
             }
 
-            flag = ResponseFlag.UF;
+            traffic.Flag = ResponseFlag.UF;
             if (!cluster.Circuit.TryConnection())
             {
-                flag = ResponseFlag.UO;
+                traffic.Flag = ResponseFlag.UO;
                 return;
             }
 
             try
             {
                 var pace = caller is null ? null : rateLimiter.PaceOf(caller);
-                flag = await RelayAsync(cluster, client, from, traffic, pace, read, sniffer).ConfigureAwait(false);
+                traffic.Flag = await RelayAsync(cluster, client, traffic, pace, read, sniffer).ConfigureAwait(false);
             }
             finally
             {
@@ -56,21 +59,22 @@ internal sealed class TcpProxy(IdentityState identity, RateLimiter rateLimiter, 
         }
         finally
         {
-            traffic.Closed(flag);
+            traffic.End(isHttp: sniffer is { IsHttp: true });
         }
     }
 
     private async Task<ResponseFlag> RelayAsync(
-        ClusterState cluster, Stream client, EndPoint? from, TcpRecorder traffic,
+        ClusterState cluster, Stream client, TcpSession traffic,
         Func<int, CancellationToken, ValueTask>? pace, ReadOnlyMemory<byte> read, HttpSniffer? sniffer)
     {
-        var (endpoint, upstream, noEndpoint) = await DialAsync(cluster, from, sendsFirst: !read.IsEmpty).ConfigureAwait(false);
+        var (endpoint, upstream, noEndpoint) = await DialAsync(cluster, traffic.Remote, sendsFirst: !read.IsEmpty).ConfigureAwait(false);
         if (endpoint is null || upstream is null)
         {
             return noEndpoint;
         }
 
         await using var owned = upstream.ConfigureAwait(false);
+        traffic.Endpoint = endpoint;
         var active = endpoint.Cluster.Upstream.Active;
         active.Inc();
         try
@@ -79,7 +83,7 @@ internal sealed class TcpProxy(IdentityState identity, RateLimiter rateLimiter, 
             {
                 (upstream as LoopStream)?.StaysOnLoop = true;
                 await upstream.WriteAsync(read).ConfigureAwait(false);
-                traffic.Received.Inc(read.Length);
+                traffic.AddReceived(read.Length);
             }
 
             var relay = sniffer?.RelayAsync(upstream, traffic, pace) ?? TcpRelay.BetweenAsync(client, upstream, traffic, default, pace);

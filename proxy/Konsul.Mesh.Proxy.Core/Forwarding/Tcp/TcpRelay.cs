@@ -1,5 +1,4 @@
-using Konsul.Mesh.Telemetry.Families;
-using Prometheus;
+using Konsul.Mesh.Proxy.Core.AccessLogs;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Tcp;
 
@@ -29,16 +28,17 @@ internal sealed class TcpRelay : IDisposable
     /// <param name="pace">Waited for with the number of bytes before they are passed on; null for as fast as can be.</param>
     /// <returns>Bytes, both ways.</returns>
     public static async Task<long> BetweenAsync(
-        Stream client, Stream upstream, TcpRecorder? traffic, CancellationToken cancellation,
+        Stream client, Stream upstream, TcpSession? traffic, CancellationToken cancellation,
         Func<int, CancellationToken, ValueTask>? pace = null)
     {
         using var relay = new TcpRelay(client, upstream, pace);
         using var canceled = cancellation.UnsafeRegister(static r => ((TcpRelay)r!).Abort(), relay);
         using var stalled = relay._stalled.Token.UnsafeRegister(static r => ((TcpRelay)r!).Abort(), relay);
         var (near, far) = (relay._client, relay._upstream);
+        traffic?.Establish();
         near.StayOnLoop();
         far.StayOnLoop();
-        var (there, back) = (relay.CopyAsync(near, far, traffic?.Received), relay.CopyAsync(far, near, traffic?.Sent));
+        var (there, back) = (relay.CopyAsync(near, far, traffic), relay.CopyAsync(far, near, traffic));
         await Task.WhenAll(there, (Task)back).ConfigureAwait(false);
         if (relay._isAborted || (!relay._ended.IsCancellationRequested && (near.HasWriteFailed || far.HasWriteFailed)))
         {
@@ -56,7 +56,7 @@ internal sealed class TcpRelay : IDisposable
     }
 
     /// <returns>The bytes that were delivered.</returns>
-    private async Task<long> CopyAsync(RelayEnd from, RelayEnd to, Counter.Child? counter)
+    private async Task<long> CopyAsync(RelayEnd from, RelayEnd to, TcpSession? traffic)
     {
         var total = 0L;
         bool isReset;
@@ -80,7 +80,15 @@ internal sealed class TcpRelay : IDisposable
                 }
 
                 total += count;
-                counter?.Inc(count);
+                if (from == _client)
+                {
+                    traffic?.AddReceived(count);
+                }
+                else
+                {
+                    traffic?.AddSent(count);
+                }
+
                 if (from.HasWriteFailed)
                 {
                     RestartDrainTimeout();

@@ -246,6 +246,8 @@ internal sealed partial class RequestContext : HttpTransformer, IActiveRequest, 
         return hash.Value;
     }
 
+    (IRequestView Request, long Started, bool IsGrpc) IActiveRequest.Describe() => (this, Started, IsGrpc);
+
     /// <summary>May be asked by anybody while it runs: nothing that it looks at changes any more.</summary>
     bool IActiveRequest.IsAllowedBy(RequestPermissions permissions) => RequestAuthorizer.Allows(permissions, this, NewTokens());
 

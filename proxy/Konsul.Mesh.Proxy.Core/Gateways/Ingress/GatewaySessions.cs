@@ -18,7 +18,7 @@ internal sealed class GatewaySessions(RedisLink redis, TimeSpan life, SessionMet
 {
     public const string Header = "x-konsul-session";
     public const string Cookie = "konsul_session";
-    private const string Kind = "session";
+    public const string Kind = "session";
     private const int IdBytes = 32;
 
     /// <summary>Before the request is sent on.</summary>

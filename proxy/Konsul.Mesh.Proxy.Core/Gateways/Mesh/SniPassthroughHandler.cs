@@ -33,7 +33,7 @@ internal sealed class SniPassthroughHandler(
             pending.Dispose();
             if (listener.Model.SniRoutes?.Find(name) is { } cluster)
             {
-                await tcp.RelayAsync(cluster, client, client.RemoteEndPoint, read: hello).ConfigureAwait(false);
+                await tcp.RelayAsync(listener, cluster, client, client.RemoteEndPoint, read: hello).ConfigureAwait(false);
             }
             else
             {

@@ -78,6 +78,8 @@ public sealed class ActiveRequestsTests
 
         public Action? OnAbort { get; set; }
 
+        public (IRequestView Request, long Started, bool IsGrpc) Describe() => throw new NotSupportedException();
+
         public bool IsAllowedBy(RequestPermissions permissions) => true;
 
         public void Abort()

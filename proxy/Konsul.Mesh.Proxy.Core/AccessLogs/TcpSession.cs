@@ -1,0 +1,99 @@
+using System.Net;
+using Konsul.Mesh.Proxy.Core.Clusters;
+using Konsul.Mesh.Proxy.Core.Listeners;
+using Konsul.Mesh.Proxy.Core.Requests;
+using Konsul.Mesh.Proxy.Core.Traffic;
+using Konsul.Mesh.Telemetry.Families;
+
+namespace Konsul.Mesh.Proxy.Core.AccessLogs;
+
+/// <summary>Records one proxied TCP connection in the metrics, the traffic report, the access log and taps.</summary>
+internal sealed class TcpSession
+{
+    private readonly RequestReporter _reporter;
+    private readonly TrafficRecorders _recorders;
+    private readonly TcpRecorder _metrics;
+    private readonly ListenerState _listener;
+    private readonly long _started;
+    private EdgeState? _edge;
+    private long _received;
+    private long _sent;
+
+    public TcpSession(RequestReporter reporter, TrafficRecorders recorders, ListenerState listener, EndPoint? remote)
+    {
+        (_reporter, _recorders, _metrics, _listener, Remote) = (reporter, recorders, recorders.Tcp, listener, remote);
+        _started = reporter.Time.GetTimestamp();
+        _metrics.Opened();
+    }
+
+    public EndPoint? Remote { get; }
+
+    /// <summary>Set for peers and ingress clients.</summary>
+    public ConnectionState? Connection { get; init; }
+
+    public ClusterState? Cluster { get; init; }
+
+    public EndpointState? Endpoint { get; set; }
+
+    /// <summary>The outcome if the connection ended now.</summary>
+    public ResponseFlag Flag { get; set; }
+
+    /// <summary>Reports the connection as open. Until then it may still fail to connect, fail over or turn out to be HTTP.</summary>
+    public void Establish()
+    {
+        _edge = FindEdge();
+        _edge?.OpenConnection();
+        _edge?.AddBytes(_received, _sent);
+    }
+
+    public void AddReceived(int bytes)
+    {
+        _received += bytes;
+        _metrics.Received.Inc(bytes);
+        _edge?.AddBytes(bytes, 0);
+    }
+
+    public void AddSent(int bytes)
+    {
+        _sent += bytes;
+        _metrics.Sent.Inc(bytes);
+        _edge?.AddBytes(0, bytes);
+    }
+
+    /// <param name="isHttp">Whether protocol detection found HTTP, whose requests are reported and logged instead.</param>
+    public void End(bool isHttp = false)
+    {
+        var flag = Connection is { Denied: true } ? ResponseFlag.INT : Flag;
+        _metrics.Closed(flag);
+        if (isHttp)
+        {
+            return;
+        }
+
+        var edge = _edge ?? FindEdge();
+        var result = flag switch
+        {
+            ResponseFlag.None or ResponseFlag.RL => CallResult.Success,
+            ResponseFlag.INT => CallResult.Denied,
+            _ => CallResult.Error,
+        };
+        edge?.CloseConnection(wasOpened: _edge is not null, result, flag);
+        if (_reporter.NeedsEntries)
+        {
+            var entry = _reporter.CreateEntry(_listener, Remote, _reporter.Time.GetElapsedTime(_started), flag) with
+            {
+                Connection = Connection,
+                BytesReceived = _received,
+                BytesSent = _sent,
+                Cluster = Cluster,
+                Endpoint = Endpoint,
+            };
+            _reporter.Write(entry, edge, result);
+        }
+    }
+
+    /// <summary>A mesh gateway has none: it does not see who calls, and both ends report the traffic.</summary>
+    private EdgeState? FindEdge() => _reporter.Edges is { } edges && !_listener.Model.IsSniPassthrough
+        ? (Connection?.Traffic ?? Endpoint?.Cluster.Traffic ?? _recorders).TcpEdge(edges)
+        : null;
+}

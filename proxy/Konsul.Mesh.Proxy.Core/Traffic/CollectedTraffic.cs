@@ -1,0 +1,6 @@
+namespace Konsul.Mesh.Proxy.Core.Traffic;
+
+/// <summary>The traffic of one interval.</summary>
+/// <param name="Edges">Those with traffic or open connections.</param>
+/// <param name="Dropped">Requests and connections of the edges that exceeded the limit.</param>
+public sealed record CollectedTraffic(IReadOnlyList<KeyValuePair<EdgeKey, EdgeStats>> Edges, long Dropped);

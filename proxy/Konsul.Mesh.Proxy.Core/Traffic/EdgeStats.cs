@@ -1,0 +1,63 @@
+using Konsul.Mesh.Model.Traffic;
+using Konsul.Mesh.Telemetry.Families;
+
+namespace Konsul.Mesh.Proxy.Core.Traffic;
+
+/// <summary>The traffic of one edge in one interval.</summary>
+public sealed class EdgeStats
+{
+    private static readonly int FlagCount = Enum.GetValues<ResponseFlag>().Length;
+
+    public long Requests { get; internal set; }
+
+    /// <summary>Requests and connections that failed. Denials are not errors.</summary>
+    public long Errors { get; internal set; }
+
+    public long Denied { get; internal set; }
+
+    /// <summary>TCP connections that were opened or denied.</summary>
+    public long Connections { get; internal set; }
+
+    /// <summary>TCP connections and long requests that are open at the end of the interval.</summary>
+    public long Open { get; internal set; }
+
+    public long RequestBytes { get; internal set; }
+
+    public long ResponseBytes { get; internal set; }
+
+    /// <summary>Requests by <see cref="LatencyBuckets"/>.</summary>
+    public IReadOnlyList<long> Latency => LatencyCounts;
+
+    public IEnumerable<(ResponseFlag Flag, long Count)> Flags =>
+        FlagCounts.Select((count, flag) => (Flag: (ResponseFlag)flag, Count: count)).Where(f => f.Flag != ResponseFlag.None && f.Count > 0);
+
+    /// <summary>On inbound HTTP edges.</summary>
+    public IReadOnlyList<CallCount> Calls { get; internal set; } = [];
+
+    internal long[] LatencyCounts { get; } = new long[LatencyBuckets.Bounds.Length + 1];
+
+    internal long[] FlagCounts { get; } = new long[FlagCount];
+
+    internal EdgeStats Add(EdgeStats other)
+    {
+        Requests += other.Requests;
+        Errors += other.Errors;
+        Denied += other.Denied;
+        Connections += other.Connections;
+        Open += other.Open;
+        RequestBytes += other.RequestBytes;
+        ResponseBytes += other.ResponseBytes;
+        Calls = [.. Calls, .. other.Calls];
+        Add(LatencyCounts, other.LatencyCounts);
+        Add(FlagCounts, other.FlagCounts);
+        return this;
+    }
+
+    private static void Add(long[] sums, long[] counts)
+    {
+        for (var i = 0; i < sums.Length; i++)
+        {
+            sums[i] += counts[i];
+        }
+    }
+}
