@@ -11,7 +11,8 @@ groups:
         expr: |-
           sum by (datacenter, source_namespace, source_service, destination_namespace, destination_service) (
             rate(konsul_mesh_requests_total{reporter="source", http_response_status_code=~"5..|", response_flags!="DC"}[5m])
-            or rate(konsul_mesh_requests_total{reporter="source", rpc_status_code=~"2|4|12|13|14|15"}[5m]))
+            or rate(konsul_mesh_requests_total{reporter="source", rpc_status_code=~"2|4|12|13|14|15"}[5m])
+            or rate(konsul_mesh_requests_total{reporter="source", response_flags=~"UC|UT|LR"}[5m]))
           or 0 * konsul:requests:rate5m
       - record: konsul:errors:ratio5m
         expr: konsul:errors:rate5m / (konsul:requests:rate5m > 0)
@@ -57,7 +58,8 @@ groups:
   - name: konsul-proxies
     rules:
       - alert: KonsulProxyDisconnected
-        expr: konsul_proxy_snapshot_age_seconds > 120
+        # The second operand skips older proxies, which report the time since the last change instead.
+        expr: konsul_proxy_snapshot_age_seconds > 120 and on (job, instance) (konsul_proxy_config_info or konsul_proxy_snapshot_version == 0)
         for: 3m
         labels: {severity: warning}
         annotations:
