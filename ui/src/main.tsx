@@ -1,4 +1,11 @@
 import { render } from 'preact';
+import { restoreSession } from './api/session';
+import { App } from './app/App';
+import { startRouter } from './app/router';
+import { startTheme } from './app/theme';
 import './styles/index.css';
 
-render(<h1>Konsul Mesh</h1>, document.getElementById('app') ?? document.body);
+startTheme();
+startRouter();
+void restoreSession();
+render(<App />, document.getElementById('app') ?? document.body);

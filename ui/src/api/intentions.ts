@@ -1,0 +1,81 @@
+import type { Named } from '../lib/names';
+import { withParams } from '../lib/url';
+import { serviceUrl, type ConfigEntry } from './catalog';
+import { send } from './client';
+import type { TrafficWindow } from './traffic';
+
+export type Action = 'allow' | 'deny';
+
+export interface Permission {
+  Action: Action;
+  HTTP?: { PathExact?: string; PathPrefix?: string; PathRegex?: string; Methods?: string[]; Header?: { Name: string }[] };
+  JWT?: unknown;
+}
+
+export interface Source extends Named {
+  Action?: Action;
+  Permissions?: Permission[];
+  Description?: string;
+  Precedence?: number;
+}
+
+export interface IntentionsEntry extends ConfigEntry {
+  Sources: Source[];
+  JWT?: unknown;
+}
+
+/** Replaces the entry of a destination if it is still at `index` (0: there is none). An entry without sources is deleted. */
+export interface Change {
+  destination: string;
+  index: number;
+  entry: IntentionsEntry;
+}
+
+export type Verdict = Action | 'undetermined';
+
+export interface ChangedCall {
+  Source: string;
+  Destination: string;
+  Protocol: string;
+  Method: string;
+  Path: string;
+  PathIsPrefix: boolean;
+  Count: number;
+  LastSeen: string;
+  Before: Verdict;
+  After: Verdict;
+  Effect: 'deny' | 'may-deny' | 'allow' | 'may-allow';
+  Reason: string;
+}
+
+export interface RehearsalResult {
+  Window: TrafficWindow;
+  Observed: number;
+  Unchanged: number;
+  Changes: ChangedCall[];
+  /** How many of the changes deny, or may deny. */
+  Denied: number;
+  Notes: string[];
+}
+
+export interface Suggestion {
+  Window: TrafficWindow;
+  Entries: IntentionsEntry[];
+  Notes: string[];
+  Skipped: { Source: string; Destination: string; Reason: string }[];
+}
+
+export const intentionsUrl = (ns: string) => withParams('/v1/config/service-intentions', { ns });
+
+const deletes = (change: Change) => change.entry.Sources.length === 0;
+
+export const rehearse = (changes: Change[], defaultDeny: boolean) => send<RehearsalResult>('POST', '/v1/mesh/intentions/rehearse', {
+  Entries: changes.filter((change) => !deletes(change)).map((change) => change.entry),
+  Delete: changes.filter(deletes).map((change) => change.destination),
+  DefaultPolicy: defaultDeny ? 'deny' : undefined,
+});
+
+/** False if the entry has changed since it was read. */
+export const apply = (change: Change) => deletes(change)
+  ? send<boolean>('DELETE', serviceUrl('/v1/config/service-intentions', change.destination, { cas: change.index }))
+  : send<boolean>('PUT', withParams('/v1/config', { cas: change.index }), change.entry);

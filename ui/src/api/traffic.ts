@@ -1,0 +1,97 @@
+export interface TrafficWindow {
+  From: string;
+  To: string;
+  Seconds: number;
+  Gaps: { Kind: string; Subject: string; Message: string }[];
+}
+
+export interface Stats {
+  Requests: number;
+  Errors: number;
+  Denied: number;
+  RequestsPerSecond: number;
+  SuccessRate: number | null;
+  LatencyP50Ms: number | null;
+  LatencyP95Ms: number | null;
+  LatencyP99Ms: number | null;
+  Connections: number;
+  OpenConnections: number;
+  RequestBytes: number;
+  ResponseBytes: number;
+  Flags: Record<string, number>;
+}
+
+export interface ServiceTraffic {
+  Name: string;
+  Instances: number;
+  Healthy: number;
+  Meshed: number;
+  Stats: Stats;
+  Subsets: { Subset: string; Datacenter: string; Stats: Stats }[];
+}
+
+export interface ServiceList {
+  Window: TrafficWindow;
+  Total: Stats;
+  Services: ServiceTraffic[];
+}
+
+export interface Edge {
+  Source: string;
+  Destination: string;
+  Datacenter: string;
+  Subset: string;
+  Protocol: string;
+  MutualTLS: boolean;
+  Stats: Stats;
+}
+
+export interface Series {
+  Window: TrafficWindow;
+  StepSeconds: number;
+  Points: { Time: string; Stats: Stats | null }[];
+}
+
+export interface MapNode {
+  ID: string;
+  Label: string;
+  Kind: 'service' | 'gateway' | 'group' | 'external';
+  Namespace: string;
+  Services: number;
+  Health: 'passing' | 'warning' | 'critical' | 'unknown';
+  Stats: Stats;
+}
+
+export type MapEdge = Pick<Edge, 'Source' | 'Destination' | 'Stats'>;
+
+export interface ServiceMap {
+  Window: TrafficWindow;
+  Aggregated: boolean;
+  TotalServices: number;
+  Nodes: MapNode[];
+  Edges: MapEdge[];
+  OmittedEdges: number;
+}
+
+export interface TapEvent {
+  Time: string;
+  Proxy: string;
+  Direction: 'inbound' | 'outbound';
+  Source: string;
+  Destination: string;
+  Protocol: string;
+  Method: string;
+  Path: string;
+  Status: number;
+  GrpcStatus?: number | null;
+  Flag: string;
+  DurationMs: number;
+  ResponseBytes: number;
+  TraceID: string;
+  Headers?: Record<string, string> | null;
+  Skipped: number;
+}
+
+export const isIdle = (stats: Stats) => stats.Requests + stats.Connections + stats.OpenConnections + stats.Denied === 0;
+
+export const successStatus = (ratio: number) => (ratio >= 0.99 ? 'ok' : ratio >= 0.9 ? 'warning' : 'error');

@@ -1,0 +1,79 @@
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { createStore } from '../lib/store';
+import { ApiError, get, hasStatus, toError } from './client';
+
+export const paused = createStore(false);
+export const visible = createStore(!document.hidden);
+document.addEventListener('visibilitychange', () => visible.set(!document.hidden));
+
+export interface Query<T> {
+  /** The last result, which outlives a failed refresh. Undefined until there is one. */
+  data?: T;
+  error?: Error;
+  reload: () => void;
+}
+
+const timeoutMs = 30_000;
+
+/** Loads whenever the key changes, and again every `refreshMs` (0: never) while the tab is visible and updates are not paused. */
+export function useQuery<T>(key: string, load: (signal: AbortSignal) => Promise<T>, refreshMs = 5000): Query<T> {
+  const [state, setState] = useState<{ key: string; data?: T; error?: Error }>({ key });
+  const [reloads, setReloads] = useState(0);
+  const [isVisible, isPaused] = [visible.use(), paused.use()];
+  const live = isVisible && !isPaused && refreshMs > 0;
+  const request = `${reloads} ${key}`;
+  const loaded = useRef<string | null>(null);
+
+  useLayoutEffect(() => {
+    if (!live && loaded.current === request) return;
+    let timer: number | undefined;
+    let current: AbortController;
+    let stopped = false;
+    const run = async () => {
+      current = new AbortController();
+      timer = setTimeout(() => current.abort(new ApiError(0, `No response within ${timeoutMs / 1000} seconds.`)), timeoutMs);
+      const result = await load(current.signal).then((data) => ({ data }), (error: unknown) => ({ error: toError(error) }));
+      if (stopped) return;
+      clearTimeout(timer);
+      loaded.current = request;
+      const forbidden = 'error' in result && hasStatus(result.error, 403);
+      setState((last) => ({ key, data: last.key === key && !forbidden ? last.data : undefined, ...result }));
+      if (live) timer = setTimeout(() => void run(), refreshMs);
+    };
+    void run();
+    return () => {
+      stopped = true;
+      clearTimeout(timer);
+      current.abort();
+    };
+  }, [request, live]);
+
+  return { ...(state.key === key && state), reload: () => setReloads((value) => value + 1) };
+}
+
+export const useApi = <T>(url: string, refreshMs?: number) => useQuery(url, (signal) => get<T>(url, signal), refreshMs);
+
+/** The state of something that the user starts, such as a write. */
+export function useAction() {
+  const [state, setState] = useState<{ busy: boolean; error?: Error }>({ busy: false });
+  const running = useRef(false);
+  const run = (action: () => Promise<void> | void) => {
+    if (running.current) return;
+    running.current = true;
+    setState({ busy: true });
+    void Promise.resolve().then(action).then(() => undefined, toError).then((error) => {
+      running.current = false;
+      setState({ busy: false, error });
+    });
+  };
+  return { ...state, run, clear: () => setState({ busy: running.current }) };
+}
+
+/** Runs `effect` with a signal that is aborted when a dependency changes or the component is removed. */
+export function useAbortable(effect: (signal: AbortSignal) => void, dependencies: unknown[]) {
+  useEffect(() => {
+    const controller = new AbortController();
+    effect(controller.signal);
+    return () => controller.abort();
+  }, dependencies);
+}

@@ -1,0 +1,63 @@
+import { successStatus, type Stats } from '../api/traffic';
+import { serviceHref } from '../app/router';
+import { count, latency, none, percent, rate } from '../lib/format';
+import { Badge, Status } from './Status';
+import type { Column } from './Table';
+
+/** Callers outside the mesh have no name, and wildcards no page. */
+export function ServiceLink({ name }: { name: string }) {
+  if (!name || name === 'unknown') return <span class="muted">Outside the mesh</span>;
+  return name.includes('*') ? <span class="name">{name}</span> : <a class="name" href={serviceHref(name)}>{name}</a>;
+}
+
+export function SuccessRate({ stats: { SuccessRate: ratio } }: { stats: Stats }) {
+  if (ratio === null) return <>{none}</>;
+  return successStatus(ratio) === 'ok' ? <>{percent(ratio)}</> : <Status status={successStatus(ratio)}>{percent(ratio)}</Status>;
+}
+
+export const Denied = ({ stats }: { stats: Stats }) =>
+  stats.Denied > 0 ? <Badge tone="error" icon="deny">{count(stats.Denied)}</Badge> : <>{none}</>;
+
+/** Requests per second, or the number of connections for plain TCP. */
+export function throughput({ Requests, RequestsPerSecond, Connections, OpenConnections }: Stats) {
+  if (Requests > 0) return `${rate(RequestsPerSecond)} rps`;
+  return Connections + OpenConnections > 0 ? `${count(Math.max(Connections, OpenConnections))} conn` : none;
+}
+
+const latencyColumn = (header: string, field: `LatencyP${50 | 95 | 99}Ms`): Column<{ Stats: Stats }> =>
+  ({ header, numeric: true, optional: true, sort: (row) => row.Stats[field], cell: (row) => latency(row.Stats[field]) });
+
+export const statColumns: Column<{ Stats: Stats }>[] = [
+  { header: 'Rate', numeric: true, sort: (row) => row.Stats.RequestsPerSecond, cell: (row) => throughput(row.Stats) },
+  { header: 'Success', numeric: true, sort: (row) => row.Stats.SuccessRate, cell: (row) => <SuccessRate stats={row.Stats} /> },
+  latencyColumn('p50', 'LatencyP50Ms'),
+  latencyColumn('p95', 'LatencyP95Ms'),
+  latencyColumn('p99', 'LatencyP99Ms'),
+  { header: 'Denied', numeric: true, sort: (row) => row.Stats.Denied, cell: (row) => <Denied stats={row.Stats} /> },
+];
+
+const flagMeanings: Record<string, string | undefined> = {
+  UH: 'No healthy upstream',
+  UF: 'Upstream connection failure',
+  UO: 'Circuit breaker overflow',
+  UC: 'Upstream closed the connection',
+  UT: 'Upstream timeout',
+  NR: 'No route',
+  RL: 'Rate limited',
+  FI: 'Injected fault',
+  DPE: 'Downstream protocol error',
+  DC: 'Client disconnected',
+  INT: 'Denied by an intention',
+  NI: 'The proxy has no certificate',
+};
+
+export function Flags({ stats }: { stats: Stats }) {
+  const flags = Object.entries(stats.Flags);
+  return flags.length === 0 ? null : (
+    <ul class="flags">
+      {flags.map(([flag, total]) => <li key={flag}><code>{flag}</code><span>{flagMeanings[flag]}</span>{count(total)}</li>)}
+    </ul>
+  );
+}
+
+export const Flag = ({ flag }: { flag: string }) => <code title={flagMeanings[flag]}>{flag}</code>;

@@ -1,0 +1,68 @@
+import type { ComponentChildren } from 'preact';
+import { isIdle, type Series, type Stats } from '../api/traffic';
+import { useApi } from '../api/useQuery';
+import { useScope } from '../app/router';
+import { count, latency, none, rate } from '../lib/format';
+import { withParams } from '../lib/url';
+import { Chart, type Line } from './Chart';
+import { Empty } from './Empty';
+import { Loaded } from './Notice';
+import { SuccessRate } from './Stats';
+
+function Panel(props: { title: string; value: ComponentChildren; unit?: string; children: ComponentChildren }) {
+  return (
+    <section class="card metric">
+      <h2>{props.title}</h2>
+      <p class="metric-value">{props.value}{props.unit && <small>{props.unit}</small>}</p>
+      {props.children}
+    </section>
+  );
+}
+
+function Charts({ series: { Points, StepSeconds }, total }: { series: Series; total?: Stats }) {
+  const times = Points.map((point) => Date.parse(point.Time) / 1000);
+  const line = (label: string, color: Line['color'], value: (stats: Stats) => number | null, style?: Partial<Line>): Line =>
+    ({ label, color, values: Points.map((point) => point.Stats && value(point.Stats)), ...style });
+  const denied = total && total.Denied > 0 ? `${count(total.Denied)} denied` : undefined;
+  return (
+    <div class="grid three">
+      <Panel title="Request rate" value={total ? rate(total.RequestsPerSecond) : none} unit="per second">
+        <Chart label="Request rate" times={times} format={rate} lines={[
+          line('Requests/s', 'accent', (stats) => stats.RequestsPerSecond, { filled: true }),
+          line('Connections/s', 'teal', (stats) => stats.Connections / StepSeconds, { dashed: true }),
+        ]} />
+      </Panel>
+      <Panel title="Success rate" value={total ? <SuccessRate stats={total} /> : none} unit={denied}>
+        <Chart label="Errors and denials" times={times} format={rate} lines={[
+          line('Errors/s', 'warning-solid', (stats) => stats.Errors / StepSeconds, { filled: true }),
+          line('Denied/s', 'error-solid', (stats) => stats.Denied / StepSeconds, { dashed: true }),
+        ]} />
+      </Panel>
+      <Panel title="Latency" value={latency(total?.LatencyP99Ms ?? null)} unit="p99">
+        <Chart label="Latency" times={times} format={latency} lines={[
+          line('p50', 'teal', (stats) => stats.LatencyP50Ms),
+          line('p95', 'accent', (stats) => stats.LatencyP95Ms, { dashed: true }),
+          line('p99', 'violet', (stats) => stats.LatencyP99Ms),
+        ]} />
+      </Panel>
+    </div>
+  );
+}
+
+/** Rate, errors and latency of the calls to one service, or of all calls. The charts cover at least five minutes. */
+export function TrafficCharts({ service, total }: { service?: string; total?: Stats }) {
+  const { ns, window } = useScope();
+  const scope = service ? { to: service } : { ns };
+  const query = useApi<Series>(withParams('/v1/mesh/traffic/series', { ...scope, window: window === '1m' ? '5m' : window }));
+  return (
+    <Loaded query={query}>
+      {(series) => series.Points.some((point) => point.Stats && !isIdle(point.Stats)) ? <Charts series={series} total={total} /> : (
+        <div class="card">
+          <Empty icon="pulse" title="No traffic in this time window" command="curl http://127.0.0.1:9191/">
+            Charts appear once an app calls {service ?? 'a service'} through an upstream port of its sidecar, such as:
+          </Empty>
+        </div>
+      )}
+    </Loaded>
+  );
+}

@@ -1,0 +1,89 @@
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { isIdle, type MapNode, type ServiceMap } from '../../api/traffic';
+import { theme } from '../../app/theme';
+import { Icon, IconButton } from '../../components/Icon';
+import { throughput } from '../../components/Stats';
+import { healthOutcome, Status } from '../../components/Status';
+import { latency, plural } from '../../lib/format';
+import { MapGraph } from './graph';
+import type { Point } from './layout';
+import { card, type Selection } from './model';
+
+interface CanvasProps {
+  map: ServiceMap;
+  /** Identifies what is shown. The component must be mounted again when this or `detailed` changes. */
+  view: string;
+  detailed: boolean;
+  selection: Selection;
+  onSelect: (selection: Selection) => void;
+  onOpen: (node: string) => void;
+}
+
+function caption({ Kind, Services, Stats }: MapNode) {
+  if (Kind === 'group') return plural(Services, 'service');
+  if (isIdle(Stats)) return Kind === 'service' ? 'No inbound calls' : Kind === 'gateway' ? 'Gateway' : 'External';
+  return Stats.LatencyP99Ms === null ? throughput(Stats) : `${throughput(Stats)} · ${latency(Stats.LatencyP99Ms)}`;
+}
+
+function neighborsOf({ Edges }: ServiceMap, selection: Selection) {
+  if (!selection) return null;
+  if (!('node' in selection)) return new Set([selection.from, selection.to]);
+  const ends = Edges.map((edge) => [edge.Source, edge.Destination]).filter((pair) => pair.includes(selection.node));
+  return new Set([selection.node, ...ends.flat()]);
+}
+
+export function Canvas(props: CanvasProps) {
+  const { map, view, detailed, selection, onSelect } = props;
+  const latest = useRef(props);
+  latest.current = props;
+  const host = useRef<HTMLDivElement>(null);
+  const overlay = useRef<HTMLDivElement>(null);
+  const graph = useRef<MapGraph | null>(null);
+  const [positions, setPositions] = useState(new Map<string, Point>());
+  const chosen = selection && 'node' in selection ? selection.node : null;
+
+  useLayoutEffect(() => {
+    if (!host.current) return;
+    const created: MapGraph = new MapGraph(host.current, view, detailed, {
+      select: (next) => latest.current.onSelect(next),
+      open: (node) => latest.current.onOpen(node),
+      viewport: ({ x, y }, zoom) => overlay.current?.style.setProperty('transform', `translate(${x}px, ${y}px) scale(${zoom})`),
+      moved: () => detailed && setPositions(new Map(created.layout?.positions)),
+    });
+    graph.current = created;
+    return () => created.destroy();
+  }, []);
+  useLayoutEffect(() => graph.current?.restyle(), [theme.use()]);
+  useLayoutEffect(() => {
+    graph.current?.select(selection);
+    if (chosen !== null) graph.current?.reveal(chosen);
+  }, [JSON.stringify(selection)]);
+  useLayoutEffect(() => graph.current?.update(map), [map]);
+
+  const near = neighborsOf(map, selection);
+  const nodeCard = (node: MapNode) => {
+    const at = positions.get(node.ID);
+    return at && (
+      <button key={node.ID} class={`node ${node.Kind} ${node.Health} ${near?.has(node.ID) === false ? 'far' : ''}`}
+        aria-pressed={node.ID === chosen} onClick={() => onSelect({ node: node.ID })} onFocus={() => graph.current?.reveal(node.ID)}
+        style={{ width: `${card.width}px`, height: `${card.height}px`, left: `${at.x}px`, top: `${at.y}px` }}>
+        <span class="glyph"><Icon name={node.Kind} /></span>
+        <span class="grow"><strong class="truncate">{node.Label}</strong> <small class="truncate">{caption(node)}</small></span>
+        {(node.Health === 'warning' || node.Health === 'critical') && <Status status={healthOutcome[node.Health]} />}
+      </button>
+    );
+  };
+  const summary = `Map of ${plural(map.Nodes.length, 'node')} and ${plural(map.Edges.length, 'edge')}. The table view lists the same data.`;
+  return (
+    <div class="map-canvas">
+      <div class="map-graph" ref={host} role="img" aria-label={summary} />
+      <div class="map-overlay" ref={overlay}>{detailed && map.Nodes.map(nodeCard)}</div>
+      <div class="map-controls">
+        <IconButton icon="plus" label="Zoom in" onClick={() => graph.current?.zoomBy(1.4)} />
+        <IconButton icon="minus" label="Zoom out" onClick={() => graph.current?.zoomBy(1 / 1.4)} />
+        <IconButton icon="fit" label="Fit to the screen" onClick={() => graph.current?.fit()} />
+        <IconButton icon="refresh" label="Arrange again" onClick={() => graph.current?.rearrange()} />
+      </div>
+    </div>
+  );
+}

@@ -1,0 +1,102 @@
+import { Graph, layout as layered } from '@dagrejs/dagre';
+import { forceCollide, forceLink, forceManyBody, forceSimulation, forceX, forceY } from 'd3-force';
+
+export interface Point {
+  x: number;
+  y: number;
+}
+
+export interface Link {
+  id: string;
+  source: string;
+  target: string;
+}
+
+export interface Size {
+  width: number;
+  height: number;
+}
+
+export interface Layout {
+  positions: Map<string, Point>;
+  /** The points that each link passes through, where the layout has routed it. */
+  routes: Map<string, Point[]>;
+  /** The nodes that had a link when the whole graph was last arranged. */
+  arranged: Set<string>;
+}
+
+const dotSpacing = 44;
+
+function arrangeInLayers(layout: Layout, links: Link[], card: Size) {
+  const graph = new Graph().setGraph({ rankdir: 'LR', nodesep: 34, edgesep: 14, ranksep: 44 });
+  for (const id of layout.arranged) graph.setNode(id, { ...card });
+  for (const link of links) graph.setEdge(link.source, link.target, { width: 72, height: 18, labelpos: 'c' });
+  layered(graph);
+  for (const id of layout.arranged) {
+    const { x, y } = graph.node(id) as Point;
+    layout.positions.set(id, { x, y });
+  }
+  for (const link of links) layout.routes.set(link.id, (graph.edge(link.source, link.target) as { points: Point[] }).points.slice(1, -1));
+}
+
+/** A layered layout takes seconds at hundreds of nodes; a short force simulation does not, and is just as deterministic. */
+function arrangeByForce(layout: Layout, links: Link[]) {
+  const ticks = 70;
+  const nodes = [...layout.arranged].map((id) => ({ id, x: NaN, y: NaN }));
+  forceSimulation(nodes)
+    .alphaDecay(1 - 0.01 ** (1 / ticks))
+    .force('link', forceLink(links.map((link) => ({ ...link }))).id((node) => (node as { id: string }).id).distance(2 * dotSpacing))
+    .force('charge', forceManyBody().strength(-420).theta(1.4))
+    .force('x', forceX().strength(0.05))
+    .force('y', forceY().strength(0.13))
+    .stop()
+    .tick(ticks - 5)
+    .force('collide', forceCollide(dotSpacing / 2))
+    .tick(5);
+  for (const { id, x, y } of nodes) layout.positions.set(id, { x, y });
+}
+
+/** Puts nodes without links in rows below everything else. */
+function placeInRows(positions: Map<string, Point>, ids: string[], cell: Size) {
+  const [xs, ys] = [[...positions.values()].map(({ x }) => x), [...positions.values()].map(({ y }) => y)];
+  const [left, right, top] = xs.length > 0 ? [Math.min(...xs), Math.max(...xs), Math.max(...ys) + 1.25 * cell.height] : [0, 0, 0];
+  const landscape = Math.ceil(Math.sqrt((1.6 * ids.length * cell.height) / cell.width));
+  const columns = Math.max(Math.floor((right - left) / cell.width) + 1, landscape);
+  for (const [index, id] of ids.entries()) {
+    positions.set(id, { x: left + (index % columns) * cell.width, y: top + Math.floor(index / columns) * cell.height });
+  }
+}
+
+/** Takes the nearest free place in the column next to a neighbor. */
+function placeBeside(positions: Map<string, Point>, id: string, links: Link[], cell: Size) {
+  const link = links.find(({ source, target }) => (source === id && positions.has(target)) || (target === id && positions.has(source)));
+  const neighbor = link && positions.get(link.source === id ? link.target : link.source);
+  if (!neighbor) return placeInRows(positions, [id], cell);
+  const x = neighbor.x + (link.source === id ? -1.4 : 1.4) * cell.width;
+  const column = [...positions.values()].filter((other) => Math.abs(other.x - x) < cell.width);
+  for (let step = 0; !positions.has(id); step++) {
+    const y = neighbor.y + (step % 2 ? 1 : -1) * Math.ceil(step / 2) * cell.height;
+    if (column.every((other) => Math.abs(other.y - y) >= cell.height)) positions.set(id, { x, y });
+  }
+}
+
+/**
+ * Gives every node a position. Nodes of the previous layout keep theirs, unless a third of the linked nodes are new to it, as when
+ * traffic starts; then the whole graph is arranged again. Without a card size, nodes are dots.
+ */
+export function arrange(ids: string[], allLinks: Link[], card: Size | null, previous?: Layout): Layout {
+  const links = allLinks.filter((link) => link.source !== link.target);
+  const linked = new Set(links.flatMap((link) => [link.source, link.target]).sort());
+  const cell = card ? { width: card.width + 32, height: card.height + 30 } : { width: 2 * dotSpacing, height: dotSpacing };
+  const isMostlyKnown = previous && [...linked].filter((id) => !previous.arranged.has(id)).length <= linked.size / 3;
+  const layout: Layout = isMostlyKnown ? previous : { positions: new Map(), routes: new Map(), arranged: linked };
+
+  if (isMostlyKnown) {
+    for (const id of [...linked].filter((node) => !layout.positions.has(node))) placeBeside(layout.positions, id, links, cell);
+  } else if (linked.size > 0) {
+    if (card) arrangeInLayers(layout, links, card);
+    else arrangeByForce(layout, links);
+  }
+  placeInRows(layout.positions, ids.filter((id) => !layout.positions.has(id)), cell);
+  return layout;
+}

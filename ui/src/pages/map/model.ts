@@ -1,0 +1,23 @@
+import { isIdle, successStatus, type MapEdge, type ServiceMap, type Stats } from '../../api/traffic';
+import { throughput } from '../../components/Stats';
+import { count, percent } from '../../lib/format';
+
+export type Selection = { node: string } | { from: string; to: string } | null;
+
+export const edgeId = ({ Source, Destination }: Pick<MapEdge, 'Source' | 'Destination'>) => JSON.stringify([Source, Destination]);
+
+export function edgeState(stats: Stats) {
+  if (stats.Denied > 0) return 'denied';
+  if (stats.SuccessRate !== null && successStatus(stats.SuccessRate) !== 'ok') return 'failing';
+  return isIdle(stats) ? 'idle' : 'healthy';
+}
+
+export function edgeLabel(stats: Stats) {
+  const errors = `${percent(1 - (stats.SuccessRate ?? 1))} errors`;
+  return { denied: `${count(stats.Denied)} denied`, failing: errors, healthy: throughput(stats), idle: '' }[edgeState(stats)];
+}
+
+/** Small maps are drawn as cards in layers, and larger ones as dots. */
+export const isDetailed = ({ Nodes, Edges }: ServiceMap) => Nodes.length <= 50 && Edges.length <= 90;
+
+export const card = { width: 176, height: 54 };

@@ -1,0 +1,55 @@
+import { useState } from 'preact/hooks';
+import type { CheckReport } from '../../api/diagnostics';
+import { useApi } from '../../api/useQuery';
+import { Fix, Prose } from '../../components/Command';
+import { Empty } from '../../components/Empty';
+import { Loaded } from '../../components/Notice';
+import { Card } from '../../components/Page';
+import { Status } from '../../components/Status';
+import { count, plural } from '../../lib/format';
+
+function Report({ report: { Checks } }: { report: CheckReport }) {
+  const [limit, setLimit] = useState(5);
+  const findings = Checks
+    .flatMap((check) => check.Findings)
+    .filter(({ Status }) => Status === 'error' || Status === 'warning')
+    .sort((a, b) => Number(b.Status === 'error') - Number(a.Status === 'error'));
+  const [passed, skipped] = ['ok', 'skipped'].map((status) => Checks.filter((check) => check.Status === status).length);
+  return (
+    <>
+      {findings.length === 0 ? <Empty icon="ok" title="No problems found" /> : (
+        <ul class="rows">
+          {findings.slice(0, limit).map((finding, index) => (
+            <li key={index} class="finding">
+              <Status status={finding.Status} />
+              <div><strong>{finding.Subject}</strong><p><Prose>{finding.Message}</Prose></p><Fix>{finding.Fix}</Fix></div>
+            </li>
+          ))}
+          {findings.length > limit && (
+            <li><button class="button" onClick={() => setLimit(limit + 50)}>Show more ({count(findings.length - limit)})</button></li>
+          )}
+        </ul>
+      )}
+      <details class="card-footer">
+        <summary>{passed} of {plural(Checks.length, 'check')} passed{skipped ? `, ${skipped} skipped` : ''}</summary>
+        <ul class="checks">
+          {Checks.map((check) => (
+            <li key={check.ID}>
+              <Status status={check.Status} />
+              <span>{check.Description}{check.Status === 'skipped' && <small>{check.Findings[0]?.Message}</small>}</span>
+            </li>
+          ))}
+        </ul>
+      </details>
+    </>
+  );
+}
+
+export function Findings() {
+  const query = useApi<CheckReport>('/v1/mesh/check', 15_000);
+  return (
+    <Card title="Findings" actions={<code>konsulctl check</code>}>
+      <Loaded query={query}>{(report) => <Report report={report} />}</Loaded>
+    </Card>
+  );
+}

@@ -1,0 +1,48 @@
+import { isIdle, type ServiceList, type ServiceTraffic } from '../../api/traffic';
+import { useApi } from '../../api/useQuery';
+import { href, useScope } from '../../app/router';
+import { Empty, NoServices } from '../../components/Empty';
+import { Icon } from '../../components/Icon';
+import { Gaps, Loaded } from '../../components/Notice';
+import { Card, Page } from '../../components/Page';
+import { ServiceLink, statColumns } from '../../components/Stats';
+import { Table, type Column } from '../../components/Table';
+import { TrafficCharts } from '../../components/TrafficCharts';
+import { withParams } from '../../lib/url';
+import { Findings } from './Findings';
+import { Tiles } from './Tiles';
+
+const columns: Column<ServiceTraffic>[] = [
+  { header: 'Service', cell: (service) => <ServiceLink name={service.Name} /> },
+  ...statColumns.filter(({ header }) => header !== 'p50' && header !== 'p95').map((column) => ({ ...column, sort: undefined })),
+];
+
+const failures = ({ Stats }: ServiceTraffic) => Stats.Errors + Stats.Denied;
+
+const topServices = (services: ServiceTraffic[]) => services
+  .filter((service) => !isIdle(service.Stats))
+  .sort((a, b) => failures(b) - failures(a) || b.Stats.Requests - a.Stats.Requests)
+  .slice(0, 8);
+
+export function OverviewPage() {
+  const scope = useScope();
+  const services = useApi<ServiceList>(withParams('/v1/mesh/traffic/services', scope));
+  return (
+    <Page title="Overview" actions={<a class="button" href={href('map')}><Icon name="map" />Open the map</a>}>
+      <Tiles services={services} />
+      {services.data && <Gaps window={services.data.Window} />}
+      <TrafficCharts total={services.data?.Total} />
+      <div class="grid two">
+        <Findings />
+        <Card title="Top services" actions={<span class="muted small">By failures, then by rate</span>}>
+          <Loaded query={services}>
+            {({ Services }) => (
+              <Table label="Top services" columns={columns} rows={topServices(Services)} rowKey={(service) => service.Name}
+                empty={Services.length > 0 ? <Empty icon="pulse" title="All services are idle" /> : <NoServices />} />
+            )}
+          </Loaded>
+        </Card>
+      </div>
+    </Page>
+  );
+}

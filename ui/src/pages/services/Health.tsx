@@ -1,0 +1,15 @@
+import type { ServiceTraffic } from '../../api/traffic';
+import { Badge, Status } from '../../components/Status';
+import { count } from '../../lib/format';
+
+export function Health({ service: { Healthy, Instances } }: { service: ServiceTraffic }) {
+  if (Instances === 0) return <Status status="skipped">No instances</Status>;
+  const status = Healthy === Instances ? 'ok' : Healthy > 0 ? 'warning' : 'error';
+  return <Status status={status}>{count(Healthy)} of {count(Instances)} healthy</Status>;
+}
+
+export function Meshed({ service: { Meshed, Instances } }: { service: ServiceTraffic }) {
+  if (Meshed === 0) return Instances > 0 ? <Badge icon="unlock">Not meshed</Badge> : null;
+  if (Meshed >= Instances) return <Badge tone="accent" icon="lock">Meshed</Badge>;
+  return <Badge tone="warning" icon="unlock">{count(Meshed)} of {count(Instances)} meshed</Badge>;
+}

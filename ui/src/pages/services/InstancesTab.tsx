@@ -1,0 +1,67 @@
+import { serviceUrl, type Instance } from '../../api/catalog';
+import { get } from '../../api/client';
+import { useQuery } from '../../api/useQuery';
+import { Empty } from '../../components/Empty';
+import { Loaded } from '../../components/Notice';
+import { Badge, healthOutcome, Status } from '../../components/Status';
+import { Table, type Column } from '../../components/Table';
+import { shellWord } from '../../lib/format';
+
+type Row = Instance & { sidecar?: Instance };
+
+const keyOf = ({ Node, Service }: Instance) => `${Node.Node} ${Service.ID}`;
+
+function address({ Node, Service }: Instance) {
+  const host = Service.Address || Node.Address;
+  return `${host.includes(':') ? `[${host}]` : host}:${Service.Port}`;
+}
+
+/** Both lists include the checks of the node. */
+const checksOf = (row: Row) =>
+  [...new Map([...row.Checks, ...(row.sidecar?.Checks ?? [])].map((check) => [check.CheckID, check])).values()];
+
+const columns: Column<Row>[] = [
+  {
+    header: 'Instance',
+    sort: (row) => row.Service.ID,
+    cell: ({ Service }) => (
+      <span class="inline"><span class="name">{Service.ID}</span>{Service.Tags?.map((tag) => <Badge key={tag}>{tag}</Badge>)}</span>
+    ),
+  },
+  { header: 'Node', optional: true, sort: (row) => row.Node.Node, cell: (row) => row.Node.Node },
+  { header: 'Address', cell: (row) => <code>{address(row)}</code> },
+  { header: 'Sidecar', optional: true, cell: (row) => (row.sidecar ? <code>{address(row.sidecar)}</code> : 'None') },
+  {
+    header: 'Checks',
+    sort: (row) => -checksOf(row).filter((check) => check.Status !== 'passing').length,
+    cell: (row) => checksOf(row).map((check) => (
+      <div key={check.CheckID} class="check">
+        <Status status={healthOutcome[check.Status]} />
+        <span>{check.Name}{check.Status !== 'passing' && check.Output && <samp>{check.Output}</samp>}</span>
+      </div>
+    )),
+  },
+];
+
+async function load(name: string, signal: AbortSignal): Promise<Row[]> {
+  const list = (kind: string) => get<Instance[]>(serviceUrl(`/v1/health/${kind}`, name), signal);
+  const [instances, proxies] = await Promise.all([list('service'), list('connect')]);
+  const sidecars = new Map(proxies.map((proxy) => [`${proxy.Node.Node} ${proxy.Service.Proxy?.DestinationServiceID}`, proxy]));
+  return instances.map((instance) => ({ ...instance, sidecar: sidecars.get(keyOf(instance)) }));
+}
+
+export function InstancesTab({ name }: { name: string }) {
+  const query = useQuery(name, (signal) => load(name, signal));
+  const empty = (
+    <Empty icon="service" title="No instances" command={`konsul-proxy sidecar --service ${shellWord(name)} --service-port 8080`}>
+      A sidecar registers the app beside it. Instances on nodes that your token may not read are hidden.
+    </Empty>
+  );
+  return (
+    <div class="card">
+      <Loaded query={query}>
+        {(rows) => <Table label="Instances" columns={columns} rows={rows} rowKey={keyOf} empty={empty} />}
+      </Loaded>
+    </div>
+  );
+}

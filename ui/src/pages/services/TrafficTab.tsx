@@ -1,0 +1,74 @@
+import type { Edge, ServiceTraffic, TrafficWindow } from '../../api/traffic';
+import { useApi } from '../../api/useQuery';
+import { serviceHref, useScope } from '../../app/router';
+import { Gaps, Loaded } from '../../components/Notice';
+import { Card } from '../../components/Page';
+import { Flags, ServiceLink, statColumns } from '../../components/Stats';
+import { Badge } from '../../components/Status';
+import { Table, type Column } from '../../components/Table';
+import { TrafficCharts } from '../../components/TrafficCharts';
+import { withParams } from '../../lib/url';
+
+const edgeColumns = (header: string, peer: (edge: Edge) => string): Column<Edge>[] => [
+  {
+    header,
+    sort: peer,
+    cell: (edge) => <span class="inline"><ServiceLink name={peer(edge)} />{edge.Subset && <Badge>{edge.Subset}</Badge>}</span>,
+  },
+  { header: 'Datacenter', optional: true, cell: (edge) => edge.Datacenter },
+  {
+    header: 'Protocol',
+    optional: true,
+    cell: ({ Protocol, MutualTLS }) => (
+      <span class="inline">{Protocol}<Badge icon={MutualTLS ? 'lock' : 'unlock'}>{MutualTLS ? 'mTLS' : 'No mTLS'}</Badge></span>
+    ),
+  },
+  ...statColumns,
+  {
+    header: 'Diagnose',
+    numeric: true,
+    cell: (edge) => edge.Source && <a href={serviceHref(edge.Destination, { tab: 'explain', source: edge.Source })}>Explain</a>,
+  },
+];
+
+const callerColumns = edgeColumns('Caller', (edge) => edge.Source);
+const upstreamColumns = edgeColumns('Upstream', (edge) => edge.Destination);
+const subsetColumns: Column<ServiceTraffic['Subsets'][number]>[] = [
+  { header: 'Subset', cell: (row) => (row.Subset ? <span class="name">{row.Subset}</span> : <span class="muted">No subset</span>) },
+  { header: 'Datacenter', cell: (row) => row.Datacenter },
+  ...statColumns,
+];
+
+const edgeKey = (edge: Edge) => [edge.Source, edge.Destination, edge.Datacenter, edge.Subset, edge.Protocol, edge.MutualTLS].join(' ');
+
+export function TrafficTab({ name, service }: { name: string; service?: ServiceTraffic }) {
+  const url = withParams('/v1/mesh/traffic/edges', { service: name, ns: '*', window: useScope().window });
+  const query = useApi<{ Window: TrafficWindow; Edges: Edge[] }>(url);
+  const subsets = service?.Subsets ?? [];
+  return (
+    <>
+      {query.data && <Gaps window={query.data.Window} />}
+      <TrafficCharts service={name} total={service?.Stats} />
+      {(subsets.length > 1 || subsets[0]?.Subset) && (
+        <Card title="Subsets">
+          <Table label="Subsets" columns={subsetColumns} rows={subsets} rowKey={(row) => `${row.Subset} ${row.Datacenter}`} />
+        </Card>
+      )}
+      <Loaded query={query}>
+        {({ Edges }) => (
+          <>
+            <Card title="Callers">
+              <Table label="Callers" columns={callerColumns} rows={Edges.filter((edge) => edge.Destination === name)} rowKey={edgeKey}
+                pageSize={15} empty={<p class="card-note">No service called {name} in this time window.</p>} />
+            </Card>
+            <Card title="Upstreams">
+              <Table label="Upstreams" columns={upstreamColumns} rows={Edges.filter((edge) => edge.Source === name)} rowKey={edgeKey}
+                pageSize={15} empty={<p class="card-note">{name} called no service in this time window.</p>} />
+            </Card>
+          </>
+        )}
+      </Loaded>
+      {service && Object.keys(service.Stats.Flags).length > 0 && <Card title="Response flags"><Flags stats={service.Stats} /></Card>}
+    </>
+  );
+}
