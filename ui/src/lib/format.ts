@@ -23,7 +23,7 @@ export function percent(ratio: number | null): string {
 
 export function latency(ms: number | null): string {
   if (ms === null) return none;
-  return ms >= 999.5 ? `${significant(ms / 1000)} s` : `${significant(ms, ms < 10 ? 2 : 3)} ms`;
+  return ms >= 999.5 ? `${significant(ms / 1000)} s` : `${significant(ms, ms < 100 ? 2 : 3)} ms`;
 }
 
 export function bytes(value: number): string {

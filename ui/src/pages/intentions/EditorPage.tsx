@@ -8,10 +8,9 @@ import { Form, ServiceField } from '../../components/Form';
 import { Icon } from '../../components/Icon';
 import { ErrorNotice, Loaded, Notice } from '../../components/Notice';
 import { Card, Page } from '../../components/Page';
-import { plural } from '../../lib/format';
 import { qualify, split } from '../../lib/names';
 import { withParams } from '../../lib/url';
-import { missingSources, newSource, sourceDraft, toChange, type SourceDraft } from './draft';
+import { newSource, sourceDraft, toChange, type SourceDraft } from './draft';
 import { Rehearsal } from './Rehearsal';
 import { SourceEditor } from './SourceEditor';
 
@@ -34,11 +33,11 @@ function Editor({ destination, stored, reload }: EditorProps) {
   useLeaveGuard(differsFrom(initial));
 
   const suggesting = useAction();
-  const suggest = () => suggesting.run(async () => {
+  const suggest = () => mayLeave() && suggesting.run(async () => {
     const { Entries } = await get<Suggestion>(withParams('/v1/mesh/intentions/suggest', { destination }));
-    const added = missingSources(sources.map(({ name }) => name), Entries.find((entry) => qualify(entry) === destination));
-    setSources((last) => [...last, ...added.map(sourceDraft)]);
-    setNote(added.length > 0 ? `Added ${plural(added.length, 'observed caller')}.` : 'No further allowed caller was observed.');
+    const suggested = Entries[0]?.Sources;
+    if (suggested) setSources(suggested.map(sourceDraft));
+    setNote(suggested ? 'The sources are now the least set that allows the observed calls.' : 'No allowed call was observed.');
   });
 
   const owner = stored && kubernetesOwner(stored);

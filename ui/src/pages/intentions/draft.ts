@@ -64,6 +64,8 @@ export const toChange = (destination: string, stored: IntentionsEntry | null, so
   entry: { Kind: 'service-intentions', ...split(destination), ...stored, Sources: sources.map(toSource) },
 });
 
-/** The suggested sources that the entry does not name yet. Existing ones are never replaced. */
-export const missingSources = (existing: string[], suggested?: IntentionsEntry) =>
-  suggested?.Sources.filter((source) => !existing.includes(qualify(source))) ?? [];
+const meaning = (sources: Source[]) =>
+  sources.map((source) => JSON.stringify([qualify(source), source.Action, source.Permissions])).sort().join();
+
+/** Whether both lists decide alike, whatever their order, descriptions and generated fields. */
+export const decideAlike = (a: Source[], b: Source[]) => meaning(a) === meaning(b);

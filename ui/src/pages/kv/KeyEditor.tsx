@@ -32,7 +32,7 @@ function KeyForm({ ns, entry: loaded, reload, onWritten }: FormProps) {
   const action = useAction();
   const isNew = entry.ModifyIndex === 0;
   const form = useRef<HTMLDivElement>(null);
-  useLayoutEffect(() => form.current?.querySelector<HTMLElement>('input, textarea')?.focus(), []);
+  useLayoutEffect(() => (form.current?.querySelector('input') ?? form.current)?.focus(), []);
 
   const leaveTo = (url: string) => {
     release();
@@ -67,7 +67,7 @@ function KeyForm({ ns, entry: loaded, reload, onWritten }: FormProps) {
   return (
     <Card title={isNew ? 'New key' : entry.Key} actions={formats}>
       {!isNew && <Facts facts={{ Size: bytes(entry.Value.length), Flags: entry.Flags, Index: entry.ModifyIndex, TTL: entry.TTL }} />}
-      <div ref={form}>
+      <div ref={form} tabIndex={-1}>
         <Form class="card-body stack" onSubmit={save}>
           {entry.Session && <Notice status="warning">Session {entry.Session} holds a lock on this key. Saving keeps the lock.</Notice>}
           {isNew && <TextField label="Key" value={key} onInput={setKey} required placeholder="app/config/color" />}

@@ -56,7 +56,7 @@ export function Canvas(props: CanvasProps) {
   useLayoutEffect(() => graph.current?.restyle(), [theme.use()]);
   useLayoutEffect(() => {
     graph.current?.select(selection);
-    if (chosen !== null) graph.current?.reveal(chosen);
+    graph.current?.reveal(selection);
   }, [JSON.stringify(selection)]);
   useLayoutEffect(() => graph.current?.update(map), [map]);
 
@@ -65,7 +65,8 @@ export function Canvas(props: CanvasProps) {
     const at = positions.get(node.ID);
     return at && (
       <button key={node.ID} class={`node ${node.Kind} ${node.Health} ${near?.has(node.ID) === false ? 'far' : ''}`}
-        aria-pressed={node.ID === chosen} onClick={() => onSelect({ node: node.ID })} onFocus={() => graph.current?.reveal(node.ID)}
+        aria-pressed={node.ID === chosen} onClick={() => onSelect({ node: node.ID })}
+        onFocus={() => graph.current?.reveal({ node: node.ID })}
         style={{ width: `${card.width}px`, height: `${card.height}px`, left: `${at.x}px`, top: `${at.y}px` }}>
         <span class="glyph"><Icon name={node.Kind} /></span>
         <span class="grow"><strong class="truncate">{node.Label}</strong> <small class="truncate">{caption(node)}</small></span>

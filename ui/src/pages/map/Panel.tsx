@@ -77,7 +77,7 @@ function EdgeDetails({ edge: { Source, Destination, Stats }, map }: { edge: MapE
   const groups = map.Nodes.filter((node) => node.Kind === 'group' && (node.ID === Source || node.ID === Destination));
   return (
     <>
-      {Stats.Denied > 0 && <Notice status="error">{plural(Stats.Denied, 'call')} denied in this time window.</Notice>}
+      {Stats.Denied > 0 && <Notice status="error">{plural(Stats.Denied, 'call')} denied</Notice>}
       <div class="actions">
         {groups.map((group) => <a key={group.ID} class="button" href={href('map', { group: group.ID })}>Open {group.Label}</a>)}
         {groups.length === 0 && Source && (

@@ -1,5 +1,6 @@
-import cytoscape, { type EdgeSingular, type ElementDefinition, type EventObjectEdge, type EventObjectNode } from 'cytoscape';
+import cytoscape, { type ElementDefinition, type EventObjectEdge, type EventObjectNode } from 'cytoscape';
 import type { ServiceMap, Stats } from '../../api/traffic';
+import { curve } from './curve';
 import { arrange, type Layout, type Point } from './layout';
 import { card, edgeId, edgeLabel, edgeState, type Selection } from './model';
 import { mapStyle } from './style';
@@ -14,34 +15,16 @@ export interface GraphEvents {
 /** Layouts outlive the page, so that a view looks the same when the user comes back to it. */
 const layouts = new Map<string, Layout>();
 const maxLayouts = 20;
+const margin = 28;
+
+/** Dots are labeled from this zoom on. Measuring hundreds of unreadable labels would delay the first frame. */
+const readableZoom = 0.65;
 
 // Cytoscape needs non-empty IDs that differ between nodes and edges.
 const nodeId = (id: string) => `node ${id}`;
 
 /** From 0 to 4, by order of magnitude, so that sizes rarely change between refreshes. */
 const magnitude = (stats: Stats) => Math.min(4, Math.round(2 * Math.log10(1 + stats.RequestsPerSecond)) / 2);
-
-/** Leaves one card on its right side, passes the given points, and enters the other on its left. */
-function route(edge: EdgeSingular, through: Point[] = []) {
-  const [source, target] = [edge.source().position(), edge.target().position()];
-  const [start, end] = [{ x: source.x + card.width / 2, y: source.y }, { x: target.x - card.width / 2, y: target.y }];
-  const [dx, dy] = [end.x - start.x, end.y - start.y];
-  edge.removeStyle();
-  if (edge.isLoop()) return;
-  if (dx < 20) return void edge.style({ 'curve-style': 'unbundled-bezier', 'control-point-distances': -110, 'control-point-weights': 0.5 });
-
-  const lead = through.length > 0 ? 26 : dx / 3;
-  const points = [{ x: lead, y: 0 }, ...through.map(({ x, y }) => ({ x: x - start.x, y: y - start.y })), { x: dx - lead, y: dy }];
-  const length = Math.hypot(dx, dy);
-  edge.style({
-    'curve-style': 'unbundled-bezier',
-    'edge-distances': 'endpoints',
-    'source-endpoint': '50% 0',
-    'target-endpoint': '-50% 0',
-    'control-point-weights': points.map(({ x, y }) => (x * dx + y * dy) / length ** 2),
-    'control-point-distances': points.map(({ x, y }) => (y * dx - x * dy) / length),
-  });
-}
 
 /** The drawing of one view of the map. */
 export class MapGraph {
@@ -60,15 +43,20 @@ export class MapGraph {
     cy.on('tap', (event) => event.target === cy && events.select(null));
     cy.on('tap', 'node, edge', (event: EventObjectEdge) => events.select(event.target.data('selection') as Selection));
     cy.on('dbltap', 'node', (event: EventObjectNode) => events.open(event.target.data('name') as string));
-    cy.on('mouseover mouseout', 'node, edge', (event) => container.classList.toggle('pointing', event.type === 'mouseover'));
+    cy.on('mouseover mouseout', 'node, edge', ({ type, target }: EventObjectNode) => {
+      container.title = container.classList.toggle('pointing', type === 'mouseover') ? (target.data('label') as string) : '';
+    });
     cy.on('viewport', () => events.viewport(cy.pan(), cy.zoom()));
     cy.on('dragpan scrollzoom pinchzoom', () => (this.fitted = false));
-    cy.on('resize', () => this.fitted && this.fit());
+    cy.on('zoom', () => this.scaleLabels());
+    cy.on('resize', () => this.fitted && !this.selection && this.fit());
     cy.on('drag', 'node', ({ target }: EventObjectNode) => {
-      this.layout?.positions.set(target.data('name') as string, { ...target.position() });
+      const { layout } = this;
+      if (!layout) return;
+      layout.positions.set(target.data('name') as string, { ...target.position() });
       target.connectedEdges().forEach((edge) => {
-        this.layout?.routes.delete(edge.id());
-        if (detailed) route(edge);
+        layout.routes.delete(edge.id());
+        if (detailed) curve(edge, layout);
       });
       events.moved();
     });
@@ -84,7 +72,8 @@ export class MapGraph {
     const known = new Set(ids);
     const edges = map.Edges.filter((edge) => known.has(edge.Source) && known.has(edge.Destination));
     const links = edges.map((edge) => ({ id: edgeId(edge), source: edge.Source, target: edge.Destination }));
-    const layout = arrange(ids, links, this.detailed ? card : null, this.layout);
+    const viewport = { width: this.cy.width() - 2 * margin, height: this.cy.height() - 2 * margin };
+    const layout = arrange(ids, links, this.detailed ? { card, viewport } : null, this.layout);
     if (layout !== this.layout) {
       this.cy.elements().remove();
       if (layouts.size >= maxLayouts) layouts.clear();
@@ -94,7 +83,8 @@ export class MapGraph {
     const added = this.sync([
       ...map.Nodes.map(({ ID, Label, Kind, Health, Stats }) => ({
         data: {
-          id: nodeId(ID), name: ID, label: Label, size: (Kind === 'group' ? 26 : 12) + 5 * magnitude(Stats), selection: { node: ID },
+          id: nodeId(ID), name: ID, label: Label, size: (Kind === 'group' || Health === 'critical' ? 28 : 14) + 4 * magnitude(Stats),
+          selection: { node: ID },
         },
         classes: `${Kind} ${Health}`,
         position: { x: 0, y: 0, ...layout.positions.get(ID) },
@@ -102,15 +92,16 @@ export class MapGraph {
       ...edges.map(({ Source: from, Destination: to, Stats }) => ({
         data: {
           id: edgeId({ Source: from, Destination: to }), source: nodeId(from), target: nodeId(to), label: edgeLabel(Stats),
-          size: 1.25 + 0.5 * magnitude(Stats), selection: { from, to },
+          size: 1.5 + 0.5 * magnitude(Stats), selection: { from, to },
         },
         classes: edgeState(Stats),
       })),
     ]);
-    if (this.detailed) added.edges().forEach((edge) => route(edge, layout.routes.get(edge.id())));
+    if (this.detailed) added.edges().forEach((edge) => curve(edge, layout));
     this.map = map;
     if (this.selection) this.select(this.selection);
     if (this.fitted && added.nodes().nonempty()) this.fit();
+    this.scaleLabels();
     this.events.moved();
   }
 
@@ -131,22 +122,41 @@ export class MapGraph {
   /** Highlights an element and its neighbors, and dims the rest. */
   select(selection: Selection) {
     this.selection = selection;
-    const id = !selection ? ''
-      : 'node' in selection ? nodeId(selection.node) : edgeId({ Source: selection.from, Destination: selection.to });
-    const chosen = this.cy.getElementById(id);
+    const chosen = this.find(selection);
     const near = chosen.nodes().closedNeighborhood().union(chosen).union(chosen.edges().connectedNodes());
     this.cy.batch(() => this.cy.elements().forEach((element) => {
       const isNear = near.has(element);
-      element.toggleClass('chosen', element.id() === id).toggleClass('near', isNear).toggleClass('far', near.nonempty() && !isNear);
+      element.toggleClass('chosen', chosen.has(element)).toggleClass('near', isNear).toggleClass('far', near.nonempty() && !isNear);
     }));
+    this.scaleLabels();
   }
 
-  /** Pans to a node that is out of view. */
-  reveal(id: string) {
-    const node = this.cy.getElementById(nodeId(id));
-    if (node.empty()) return;
-    const { x1, y1, x2, y2 } = node.renderedBoundingBox();
-    if (x1 < 0 || y1 < 0 || x2 > this.cy.width() || y2 > this.cy.height()) this.cy.center(node);
+  /** Labels all dots once there is room, and keeps the labels around the selection readable at any zoom. */
+  private scaleLabels() {
+    if (this.detailed) return;
+    const zoom = this.cy.zoom();
+    const fontSize = Math.round(12 / Math.min(1, zoom));
+    this.cy.batch(() => {
+      this.cy.nodes().toggleClass('labeled', zoom >= readableZoom);
+      this.cy.elements(`.near[fontSize != ${fontSize}]`).data({ fontSize });
+    });
+  }
+
+  /** Pans to an element that is out of view, as it may be once the details take part of the screen. */
+  reveal(selection: Selection) {
+    const element = this.find(selection);
+    const nodes = element.union(element.edges().connectedNodes());
+    if (nodes.empty()) return;
+    this.cy.resize();
+    const { x1, y1, x2, y2 } = nodes.renderedBoundingBox();
+    const shift = (from: number, to: number, size: number) => (from < 0 ? margin - from : to > size ? size - margin - to : 0);
+    this.cy.panBy({ x: shift(x1, x2, this.cy.width()), y: shift(y1, y2, this.cy.height()) });
+  }
+
+  private find(selection: Selection) {
+    if (!selection) return this.cy.collection();
+    const id = 'node' in selection ? nodeId(selection.node) : edgeId({ Source: selection.from, Destination: selection.to });
+    return this.cy.getElementById(id);
   }
 
   /** Computed from the positions, because measuring every label and edge of a large map is slow. */
@@ -156,7 +166,7 @@ export class MapGraph {
     const [xs, ys] = [points.map(({ x }) => x), points.map(({ y }) => y)];
     const [left, right, top, bottom] = [Math.min(...xs), Math.max(...xs), Math.min(...ys), Math.max(...ys)];
     const [width, height] = [this.cy.width(), this.cy.height()];
-    const scale = Math.min((width - 48) / (right - left + card.width), (height - 72) / (bottom - top + card.height));
+    const scale = Math.min((width - 2 * margin) / (right - left + card.width), (height - 2 * margin) / (bottom - top + card.height));
     const zoom = Math.max(this.cy.minZoom(), Math.min(1.1, scale));
     this.cy.viewport({ zoom, pan: { x: (width - zoom * (left + right)) / 2, y: (height - zoom * (top + bottom)) / 2 } });
     this.fitted = true;

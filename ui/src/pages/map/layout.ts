@@ -17,7 +17,13 @@ export interface Size {
   height: number;
 }
 
+export interface Cards {
+  card: Size;
+  viewport: Size;
+}
+
 export interface Layout {
+  vertical: boolean;
   positions: Map<string, Point>;
   /** The points that each link passes through, where the layout has routed it. */
   routes: Map<string, Point[]>;
@@ -27,11 +33,22 @@ export interface Layout {
 
 const dotSpacing = 44;
 
-function arrangeInLayers(layout: Layout, links: Link[], card: Size) {
-  const graph = new Graph().setGraph({ rankdir: 'LR', nodesep: 34, edgesep: 14, ranksep: 44 });
-  for (const id of layout.arranged) graph.setNode(id, { ...card });
-  for (const link of links) graph.setEdge(link.source, link.target, { width: 72, height: 18, labelpos: 'c' });
+function layers({ arranged }: Layout, links: Link[], { card, viewport }: Cards, vertical: boolean) {
+  const spacing = vertical ? { rankdir: 'TB', nodesep: 48, ranksep: 44 } as const : { rankdir: 'LR', nodesep: 64, ranksep: 48 } as const;
+  const graph = new Graph().setGraph({ ...spacing, edgesep: 24 });
+  for (const id of arranged) graph.setNode(id, { ...card });
+  for (const link of links) graph.setEdge(link.source, link.target, { width: 76, height: 18, labelpos: 'c' });
   layered(graph);
+  const { width, height } = graph.graph() as Size;
+  return { graph, scale: Math.min(1, viewport.width / width, viewport.height / height) };
+}
+
+/** Calls run from left to right, unless top to bottom fits the screen much better. */
+function arrangeInLayers(layout: Layout, links: Link[], cards: Cards) {
+  const across = layers(layout, links, cards, false);
+  const down = across.scale < 0.8 ? layers(layout, links, cards, true) : across;
+  layout.vertical = down.scale > 1.15 * across.scale;
+  const { graph } = layout.vertical ? down : across;
   for (const id of layout.arranged) {
     const { x, y } = graph.node(id) as Point;
     layout.positions.set(id, { x, y });
@@ -67,34 +84,35 @@ function placeInRows(positions: Map<string, Point>, ids: string[], cell: Size) {
   }
 }
 
-/** Takes the nearest free place in the column next to a neighbor. */
-function placeBeside(positions: Map<string, Point>, id: string, links: Link[], cell: Size) {
+/** Takes the nearest free place in the layer next to a neighbor. */
+function placeBeside({ positions, vertical }: Layout, id: string, links: Link[], cell: Size) {
   const link = links.find(({ source, target }) => (source === id && positions.has(target)) || (target === id && positions.has(source)));
   const neighbor = link && positions.get(link.source === id ? link.target : link.source);
   if (!neighbor) return placeInRows(positions, [id], cell);
-  const x = neighbor.x + (link.source === id ? -1.4 : 1.4) * cell.width;
-  const column = [...positions.values()].filter((other) => Math.abs(other.x - x) < cell.width);
+  const along = link.source === id ? -1.45 : 1.45;
+  const taken = [...positions.values()];
   for (let step = 0; !positions.has(id); step++) {
-    const y = neighbor.y + (step % 2 ? 1 : -1) * Math.ceil(step / 2) * cell.height;
-    if (column.every((other) => Math.abs(other.y - y) >= cell.height)) positions.set(id, { x, y });
+    const aside = (step % 2 ? 1 : -1) * Math.ceil(step / 2);
+    const [x, y] = [neighbor.x + (vertical ? aside : along) * cell.width, neighbor.y + (vertical ? along : aside) * cell.height];
+    if (taken.every((other) => Math.abs(other.x - x) >= cell.width || Math.abs(other.y - y) >= cell.height)) positions.set(id, { x, y });
   }
 }
 
 /**
  * Gives every node a position. Nodes of the previous layout keep theirs, unless a third of the linked nodes are new to it, as when
- * traffic starts; then the whole graph is arranged again. Without a card size, nodes are dots.
+ * traffic starts; then the whole graph is arranged again. Without cards, nodes are dots.
  */
-export function arrange(ids: string[], allLinks: Link[], card: Size | null, previous?: Layout): Layout {
+export function arrange(ids: string[], allLinks: Link[], cards: Cards | null, previous?: Layout): Layout {
   const links = allLinks.filter((link) => link.source !== link.target);
   const linked = new Set(links.flatMap((link) => [link.source, link.target]).sort());
-  const cell = card ? { width: card.width + 32, height: card.height + 30 } : { width: 2 * dotSpacing, height: dotSpacing };
+  const cell = cards ? { width: cards.card.width + 32, height: cards.card.height + 30 } : { width: 2 * dotSpacing, height: dotSpacing };
   const isMostlyKnown = previous && [...linked].filter((id) => !previous.arranged.has(id)).length <= linked.size / 3;
-  const layout: Layout = isMostlyKnown ? previous : { positions: new Map(), routes: new Map(), arranged: linked };
+  const layout: Layout = isMostlyKnown ? previous : { vertical: false, positions: new Map(), routes: new Map(), arranged: linked };
 
   if (isMostlyKnown) {
-    for (const id of [...linked].filter((node) => !layout.positions.has(node))) placeBeside(layout.positions, id, links, cell);
+    for (const id of [...linked].filter((node) => !layout.positions.has(node))) placeBeside(layout, id, links, cell);
   } else if (linked.size > 0) {
-    if (card) arrangeInLayers(layout, links, card);
+    if (cards) arrangeInLayers(layout, links, cards);
     else arrangeByForce(layout, links);
   }
   placeInRows(layout.positions, ids.filter((id) => !layout.positions.has(id)), cell);

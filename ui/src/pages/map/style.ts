@@ -5,7 +5,7 @@ import { card } from './model';
 /** Cards are HTML above the canvas, so in a detailed map the nodes only take clicks and anchor the edges. */
 export function mapStyle(detailed: boolean): StylesheetJson {
   const [canvas, text, muted, edge, accent] = ['canvas', 'text', 'muted', 'edge', 'accent'].map(cssVariable);
-  const [ok, warning, error] = ['ok-solid', 'warning-solid', 'error-solid'].map(cssVariable);
+  const [warning, error] = ['warning-solid', 'error-solid'].map(cssVariable);
   const label = { 'font-family': cssVariable('font'), 'text-background-color': canvas, 'text-background-padding': '3px' };
   const line = (color?: string) => ({ 'line-color': color, 'target-arrow-color': color });
   const labeledEdge = { label: 'data(label)', 'text-background-opacity': 1 };
@@ -18,20 +18,23 @@ export function mapStyle(detailed: boolean): StylesheetJson {
     {
       selector: 'node',
       style: {
-        ...label, width: 'data(size)', height: 'data(size)', 'background-color': muted, label: 'data(label)', color: text,
-        'font-size': 13, 'min-zoomed-font-size': 9, 'text-valign': 'bottom', 'text-margin-y': 4,
+        ...label, width: 'data(size)', height: 'data(size)', 'background-color': edge, color: text, 'font-size': 13,
+        'text-valign': 'bottom', 'text-margin-y': 4,
       },
     },
-    { selector: 'node.passing', style: { 'background-color': ok } },
+    { selector: 'node.labeled, node.group, node.near', style: { label: 'data(label)' } },
+    { selector: 'node.passing', style: { 'background-color': cssVariable('dot') } },
     { selector: 'node.warning', style: { 'background-color': warning, shape: 'triangle' } },
     { selector: 'node.critical', style: { 'background-color': error, shape: 'diamond' } },
-    { selector: 'node.group', style: { shape: 'round-rectangle', 'font-size': 18, 'min-zoomed-font-size': 6 } },
-    { selector: 'node.chosen', style: { 'outline-width': 4, 'outline-color': accent, 'outline-offset': 3, 'font-weight': 'bold' } },
-    { selector: 'node.near', style: { 'min-zoomed-font-size': 0, 'text-background-opacity': 0.85 } },
-    { selector: 'edge', style: { 'curve-style': 'straight' } },
-    { selector: 'edge.healthy, edge.idle', style: { 'curve-style': 'haystack', 'haystack-radius': 0, ...line(cssVariable('edge-dense')) } },
-    { selector: 'edge.near', style: { ...labeledEdge, 'curve-style': 'bezier', 'min-zoomed-font-size': 8 } },
+    { selector: 'node.group', style: { shape: 'round-rectangle', 'font-size': 16 } },
+    { selector: 'node.chosen', style: { 'outline-width': 5, 'outline-color': accent, 'outline-offset': 4, 'font-weight': 'bold' } },
+    { selector: 'node.near', style: { 'text-background-opacity': 0.85 } },
+    { selector: 'edge', style: { 'curve-style': 'straight', width: 3.5 } },
+    { selector: 'edge.healthy, edge.idle', style: { 'curve-style': 'haystack', width: 'data(size)', ...line(cssVariable('edge-dense')) } },
+    { selector: 'edge.near', style: { 'curve-style': 'bezier', width: 3.5, 'arrow-scale': 1.6 } },
     { selector: 'edge.near.healthy', style: line(accent) },
+    { selector: 'edge.chosen', style: labeledEdge },
+    { selector: '.near[fontSize]', style: { 'font-size': 'data(fontSize)' } },
   ];
   return [
     { selector: 'core', style: { 'active-bg-opacity': 0 } },
@@ -39,7 +42,7 @@ export function mapStyle(detailed: boolean): StylesheetJson {
     {
       selector: 'edge',
       style: {
-        ...label, ...line(edge), width: 'data(size)', 'target-arrow-shape': 'triangle', 'arrow-scale': 0.9, color: muted, 'font-size': 12,
+        ...label, ...line(edge), width: 'data(size)', 'target-arrow-shape': 'triangle', 'arrow-scale': 0.9, color: muted, 'font-size': 13,
       },
     },
     ...(detailed ? cards : dots),
@@ -56,6 +59,6 @@ export function mapStyle(detailed: boolean): StylesheetJson {
     },
     { selector: 'edge.failing, edge.denied', style: { 'font-weight': 'bold', 'z-index': 1 } },
     { selector: 'edge.chosen', style: { 'underlay-color': accent, 'underlay-opacity': 0.18, 'underlay-padding': 7 } },
-    { selector: '.far', style: { opacity: detailed ? 0.3 : 0.15 } },
+    { selector: '.far', style: { opacity: detailed ? 0.4 : 0.2 } },
   ] as StylesheetJson;
 }

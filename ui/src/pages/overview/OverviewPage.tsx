@@ -22,7 +22,7 @@ const failures = ({ Stats }: ServiceTraffic) => Stats.Errors + Stats.Denied;
 const topServices = (services: ServiceTraffic[]) => services
   .filter((service) => !isIdle(service.Stats))
   .sort((a, b) => failures(b) - failures(a) || b.Stats.Requests - a.Stats.Requests)
-  .slice(0, 8);
+  .slice(0, 6);
 
 export function OverviewPage() {
   const scope = useScope();
