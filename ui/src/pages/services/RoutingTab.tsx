@@ -12,8 +12,9 @@ const implied = ['Kind', 'Name', 'Namespace', 'CreateIndex', 'ModifyIndex'];
 
 function Tree({ value }: { value: unknown }) {
   if (typeof value !== 'object' || value === null) return <code>{String(value)}</code>;
-  if (Array.isArray(value)) return <ol class="tree">{value.map((item, index) => <li key={index}><Tree value={item} /></li>)}</ol>;
-  const fields = Object.entries(value).map(([key, item]) => <div key={key}><dt>{key}</dt><dd><Tree value={item} /></dd></div>);
+  if (Array.isArray(value)) return <ol class="tree">{value.map((item: unknown, at) => <li key={at}><Tree value={item} /></li>)}</ol>;
+  const fields = Object.entries(value)
+    .map(([key, item]: [string, unknown]) => <div key={key}><dt>{key}</dt><dd><Tree value={item} /></dd></div>);
   return <dl class="tree">{fields}</dl>;
 }
 
