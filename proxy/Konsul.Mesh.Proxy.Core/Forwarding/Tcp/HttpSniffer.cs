@@ -38,7 +38,7 @@ internal sealed class HttpSniffer(Stream client, TimeProvider time)
     }
 
     /// <summary>As <see cref="TcpRelay.BetweenAsync"/>, but returns with the client still open once <see cref="IsHttp"/> is set.</summary>
-    public async Task<long> RelayAsync(Stream upstream, TcpSession traffic, Func<int, CancellationToken, ValueTask>? pace)
+    public async Task<long> RelayAsync(Stream upstream, TcpSession? traffic, Func<int, CancellationToken, ValueTask>? pace)
     {
         var server = new PeekableStream(upstream);
         var sent = 0;
@@ -50,7 +50,7 @@ internal sealed class HttpSniffer(Stream client, TimeProvider time)
                 break;
             }
 
-            traffic.AddReceived(unsent.Length);
+            traffic?.AddReceived(unsent.Length);
             sent += unsent.Length;
             if (!await IsClientNextAsync(server).ConfigureAwait(false))
             {
