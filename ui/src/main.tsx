@@ -1,11 +1,14 @@
 import { render } from 'preact';
 import { restoreSession } from './api/session';
 import { App } from './app/App';
-import { startRouter } from './app/router';
+import { route, startRouter } from './app/router';
 import { startTheme } from './app/theme';
+import { loadCanvas } from './pages/map/MapPage';
 import './styles/index.css';
 
 startTheme();
 startRouter();
 void restoreSession();
+// Fetch the map's code while the session is checked. The page reports a failure.
+if (route.get().path === 'map') loadCanvas().catch(() => undefined);
 render(<App />, document.getElementById('app') ?? document.body);

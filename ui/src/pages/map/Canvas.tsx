@@ -7,7 +7,7 @@ import { healthOutcome, Status } from '../../components/Status';
 import { latency, plural } from '../../lib/format';
 import { MapGraph } from './graph';
 import type { Point } from './layout';
-import { card, type Selection } from './model';
+import { card, isSelected, type Selection } from './model';
 
 interface CanvasProps {
   map: ServiceMap;
@@ -25,11 +25,10 @@ function caption({ Kind, Services, Stats }: MapNode) {
   return Stats.LatencyP99Ms === null ? throughput(Stats) : `${throughput(Stats)} · ${latency(Stats.LatencyP99Ms)}`;
 }
 
-function neighborsOf({ Edges }: ServiceMap, selection: Selection) {
-  if (!selection) return null;
-  if (!('node' in selection)) return new Set([selection.from, selection.to]);
-  const ends = Edges.map((edge) => [edge.Source, edge.Destination]).filter((pair) => pair.includes(selection.node));
-  return new Set([selection.node, ...ends.flat()]);
+/** All edges as one path, which costs a fraction of what as many Cytoscape elements would. */
+function backdrop({ Edges }: ServiceMap, positions: ReadonlyMap<string, Point>) {
+  const lines = Edges.map((edge) => [positions.get(edge.Source), positions.get(edge.Destination)]);
+  return lines.map(([from, to]) => (from && to ? `M${from.x | 0} ${from.y | 0}L${to.x | 0} ${to.y | 0}` : '')).join('');
 }
 
 export function Canvas(props: CanvasProps) {
@@ -37,34 +36,33 @@ export function Canvas(props: CanvasProps) {
   const latest = useRef(props);
   latest.current = props;
   const host = useRef<HTMLDivElement>(null);
-  const overlay = useRef<HTMLDivElement>(null);
+  const layer = useRef<HTMLDivElement>(null);
   const graph = useRef<MapGraph | null>(null);
   const [positions, setPositions] = useState(new Map<string, Point>());
+  const selectionKey = JSON.stringify(selection);
   const chosen = selection && 'node' in selection ? selection.node : null;
 
   useLayoutEffect(() => {
     if (!host.current) return;
-    const created: MapGraph = new MapGraph(host.current, view, detailed, {
+    const created = new MapGraph(host.current, view, detailed, {
       select: (next) => latest.current.onSelect(next),
       open: (node) => latest.current.onOpen(node),
-      viewport: ({ x, y }, zoom) => overlay.current?.style.setProperty('transform', `translate(${x}px, ${y}px) scale(${zoom})`),
-      moved: () => detailed && setPositions(new Map(created.layout?.positions)),
+      viewport: ({ x, y }, zoom) => layer.current?.style.setProperty('transform', `translate(${x}px, ${y}px) scale(${zoom})`),
+      moved: (moved) => setPositions(new Map(moved)),
     });
     graph.current = created;
     return () => created.destroy();
   }, []);
   useLayoutEffect(() => graph.current?.restyle(), [theme.use()]);
-  useLayoutEffect(() => {
-    graph.current?.select(selection);
-    graph.current?.reveal(selection);
-  }, [JSON.stringify(selection)]);
-  useLayoutEffect(() => graph.current?.update(map), [map]);
+  useLayoutEffect(() => graph.current?.update(map, selection), [map, selectionKey]);
+  useLayoutEffect(() => graph.current?.reveal(selection), [selectionKey]);
 
-  const near = neighborsOf(map, selection);
+  const selectedEdges = map.Edges.filter((edge) => isSelected(edge, selection));
+  const near = new Set([chosen, ...selectedEdges.flatMap((edge) => [edge.Source, edge.Destination])]);
   const nodeCard = (node: MapNode) => {
     const at = positions.get(node.ID);
     return at && (
-      <button key={node.ID} class={`node ${node.Kind} ${node.Health} ${near?.has(node.ID) === false ? 'far' : ''}`}
+      <button key={node.ID} class={`node ${node.Kind} ${node.Health} ${selection && !near.has(node.ID) ? 'far' : ''}`}
         aria-pressed={node.ID === chosen} onClick={() => onSelect({ node: node.ID })}
         onFocus={() => graph.current?.reveal({ node: node.ID })}
         style={{ width: `${card.width}px`, height: `${card.height}px`, left: `${at.x}px`, top: `${at.y}px` }}>
@@ -78,12 +76,15 @@ export function Canvas(props: CanvasProps) {
   return (
     <div class="map-canvas">
       <div class="map-graph" ref={host} role="img" aria-label={summary} />
-      <div class="map-overlay" ref={overlay}>{detailed && map.Nodes.map(nodeCard)}</div>
+      <div class={`map-layer ${detailed ? '' : 'backdrop'}`} ref={layer}>
+        {detailed ? map.Nodes.map(nodeCard)
+          : <svg class={selection ? 'far' : ''} aria-hidden="true"><path d={backdrop(map, positions)} /></svg>}
+      </div>
       <div class="map-controls">
         <IconButton icon="plus" label="Zoom in" onClick={() => graph.current?.zoomBy(1.4)} />
         <IconButton icon="minus" label="Zoom out" onClick={() => graph.current?.zoomBy(1 / 1.4)} />
         <IconButton icon="fit" label="Fit to the screen" onClick={() => graph.current?.fit()} />
-        <IconButton icon="refresh" label="Arrange again" onClick={() => graph.current?.rearrange()} />
+        <IconButton icon="refresh" label="Arrange again" onClick={() => graph.current?.rearrange(map)} />
       </div>
     </div>
   );

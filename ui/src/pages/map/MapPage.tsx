@@ -16,6 +16,9 @@ import { MapTables } from './MapTables';
 import { isDetailed, type Selection } from './model';
 import { Panel } from './Panel';
 
+/** The graph libraries are most of the UI's code, so only this page loads them. */
+export const loadCanvas = () => import('./Canvas');
+
 const select = (selection: Selection) => setParams({ node: null, from: null, to: null, ...selection });
 
 function describe({ TotalServices, Aggregated, Nodes, Edges, OmittedEdges }: ServiceMap) {
@@ -47,7 +50,7 @@ export function MapPage() {
   const { ns, window } = useScope();
   const { focus, group, view, node, from = '', to } = route.use().params;
   const query = useApi<ServiceMap>(withParams('/v1/mesh/traffic/map', { ns, window, focus, group }));
-  const drawing = useQuery('canvas', () => import('./Canvas'), 0);
+  const drawing = useQuery('canvas', loadCanvas, 0);
   const labels = useMemo(() => new Map(query.data?.Nodes.map(({ ID, Label }) => [ID, Label])), [query.data]);
   const label = (id: string) => labels.get(id) ?? id;
   const selection: Selection = node ? { node } : to ? { from, to } : null;

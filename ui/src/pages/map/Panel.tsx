@@ -8,7 +8,7 @@ import { Facts } from '../../components/Page';
 import { Denied, Flags, SuccessRate, throughput } from '../../components/Stats';
 import { Badge, healthOutcome, Status } from '../../components/Status';
 import { count, latency, plural } from '../../lib/format';
-import { edgeId, edgeLabel, edgeState, type Selection } from './model';
+import { edgeId, edgeLabel, edgeState, isSelected, type Selection } from './model';
 
 interface PanelProps {
   map: ServiceMap;
@@ -118,7 +118,7 @@ function Frame({ title, onClose, children }: { title: string; onClose: () => voi
 export function Panel(props: PanelProps) {
   const { map, selection, label, onSelect } = props;
   const node = 'node' in selection && map.Nodes.find(({ ID }) => ID === selection.node);
-  const edge = 'from' in selection && map.Edges.find((other) => other.Source === selection.from && other.Destination === selection.to);
+  const edge = 'from' in selection && map.Edges.find((other) => isSelected(other, selection));
   const title = 'node' in selection ? label(selection.node) : `${label(selection.from)} → ${label(selection.to)}`;
   return (
     <Frame title={title} onClose={() => onSelect(null)}>

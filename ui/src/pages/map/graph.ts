@@ -1,15 +1,16 @@
 import cytoscape, { type ElementDefinition, type EventObjectEdge, type EventObjectNode } from 'cytoscape';
-import type { ServiceMap, Stats } from '../../api/traffic';
+import type { MapEdge, ServiceMap } from '../../api/traffic';
 import { curve } from './curve';
+import { edgeElement, elementId, nodeElement } from './elements';
 import { arrange, type Layout, type Point } from './layout';
-import { card, edgeId, edgeLabel, edgeState, type Selection } from './model';
+import { card, edgeId, edgeState, isSelected, type Selection } from './model';
 import { mapStyle } from './style';
 
 export interface GraphEvents {
   select: (selection: Selection) => void;
   open: (node: string) => void;
   viewport: (pan: Point, zoom: number) => void;
-  moved: () => void;
+  moved: (positions: ReadonlyMap<string, Point>) => void;
 }
 
 /** Layouts outlive the page, so that a view looks the same when the user comes back to it. */
@@ -20,17 +21,10 @@ const margin = 28;
 /** Dots are labeled from this zoom on. Measuring hundreds of unreadable labels would delay the first frame. */
 const readableZoom = 0.65;
 
-// Cytoscape needs non-empty IDs that differ between nodes and edges.
-const nodeId = (id: string) => `node ${id}`;
-
-/** From 0 to 4, by order of magnitude, so that sizes rarely change between refreshes. */
-const magnitude = (stats: Stats) => Math.min(4, Math.round(2 * Math.log10(1 + stats.RequestsPerSecond)) / 2);
-
-/** The drawing of one view of the map. */
+/** The interactive drawing of one view of the map. */
 export class MapGraph {
   private readonly cy: cytoscape.Core;
   private readonly key: string;
-  private map?: ServiceMap;
   private selection: Selection = null;
   private fitted = true;
 
@@ -38,7 +32,6 @@ export class MapGraph {
     this.key = `${detailed} ${view}`;
     const cy = (this.cy = cytoscape({
       container, style: mapStyle(detailed), minZoom: 0.08, maxZoom: 2.5, autounselectify: true, boxSelectionEnabled: false,
-      textureOnViewport: !detailed,
     }));
     cy.on('tap', (event) => event.target === cy && events.select(null));
     cy.on('tap', 'node, edge', (event: EventObjectEdge) => events.select(event.target.data('selection') as Selection));
@@ -51,58 +44,41 @@ export class MapGraph {
     cy.on('zoom', () => this.scaleLabels());
     cy.on('resize', () => this.fitted && !this.selection && this.fit());
     cy.on('drag', 'node', ({ target }: EventObjectNode) => {
-      const { layout } = this;
+      const layout = layouts.get(this.key);
       if (!layout) return;
       layout.positions.set(target.data('name') as string, { ...target.position() });
       target.connectedEdges().forEach((edge) => {
         layout.routes.delete(edge.id());
         if (detailed) curve(edge, layout);
       });
-      events.moved();
+      events.moved(layout.positions);
     });
     cy.one('render', () => performance.mark('map drawn'));
   }
 
-  get layout() {
-    return layouts.get(this.key);
-  }
-
-  update(map: ServiceMap) {
+  update(map: ServiceMap, selection: Selection) {
     const ids = map.Nodes.map((node) => node.ID);
     const known = new Set(ids);
     const edges = map.Edges.filter((edge) => known.has(edge.Source) && known.has(edge.Destination));
     const links = edges.map((edge) => ({ id: edgeId(edge), source: edge.Source, target: edge.Destination }));
     const viewport = { width: this.cy.width() - 2 * margin, height: this.cy.height() - 2 * margin };
-    const layout = arrange(ids, links, this.detailed ? { card, viewport } : null, this.layout);
-    if (layout !== this.layout) {
+    const layout = arrange(ids, links, this.detailed ? { card, viewport } : null, layouts.get(this.key));
+    if (layout !== layouts.get(this.key)) {
       this.cy.elements().remove();
       if (layouts.size >= maxLayouts) layouts.clear();
       layouts.set(this.key, layout);
     }
 
-    const added = this.sync([
-      ...map.Nodes.map(({ ID, Label, Kind, Health, Stats }) => ({
-        data: {
-          id: nodeId(ID), name: ID, label: Label, size: (Kind === 'group' || Health === 'critical' ? 28 : 14) + 4 * magnitude(Stats),
-          selection: { node: ID },
-        },
-        classes: `${Kind} ${Health}`,
-        position: { x: 0, y: 0, ...layout.positions.get(ID) },
-      })),
-      ...edges.map(({ Source: from, Destination: to, Stats }) => ({
-        data: {
-          id: edgeId({ Source: from, Destination: to }), source: nodeId(from), target: nodeId(to), label: edgeLabel(Stats),
-          size: 1.5 + 0.5 * magnitude(Stats), selection: { from, to },
-        },
-        classes: edgeState(Stats),
-      })),
-    ]);
+    // Among dots, an ordinary edge is only a line of the backdrop until one of its ends is selected.
+    const isInteractive = (edge: MapEdge) =>
+      this.detailed || ['denied', 'failing'].includes(edgeState(edge.Stats)) || isSelected(edge, selection);
+    const added = this.sync([...map.Nodes.map((node) => nodeElement(node, layout)), ...edges.filter(isInteractive).map(edgeElement)]);
     if (this.detailed) added.edges().forEach((edge) => curve(edge, layout));
-    this.map = map;
-    if (this.selection) this.select(this.selection);
+    if (selection ?? this.selection) this.highlight(selection);
+    this.selection = selection;
     if (this.fitted && added.nodes().nonempty()) this.fit();
     this.scaleLabels();
-    this.events.moved();
+    this.events.moved(layout.positions);
   }
 
   /** Changes only what differs, because every change restyles an element. Returns the new elements. */
@@ -119,16 +95,18 @@ export class MapGraph {
     return this.cy.add([...missing.values()]);
   }
 
-  /** Highlights an element and its neighbors, and dims the rest. */
-  select(selection: Selection) {
-    this.selection = selection;
+  private find(selection: Selection) {
+    return selection ? this.cy.getElementById(elementId(selection)) : this.cy.collection();
+  }
+
+  /** Marks an element and its neighbors, and dims the rest. */
+  private highlight(selection: Selection) {
     const chosen = this.find(selection);
     const near = chosen.nodes().closedNeighborhood().union(chosen).union(chosen.edges().connectedNodes());
     this.cy.batch(() => this.cy.elements().forEach((element) => {
       const isNear = near.has(element);
       element.toggleClass('chosen', chosen.has(element)).toggleClass('near', isNear).toggleClass('far', near.nonempty() && !isNear);
     }));
-    this.scaleLabels();
   }
 
   /** Labels all dots once there is room, and keeps the labels around the selection readable at any zoom. */
@@ -138,7 +116,7 @@ export class MapGraph {
     const fontSize = Math.round(12 / Math.min(1, zoom));
     this.cy.batch(() => {
       this.cy.nodes().toggleClass('labeled', zoom >= readableZoom);
-      this.cy.elements(`.near[fontSize != ${fontSize}]`).data({ fontSize });
+      this.cy.elements('.near, .group').filter((element) => element.data('fontSize') !== fontSize).data({ fontSize });
     });
   }
 
@@ -153,12 +131,6 @@ export class MapGraph {
     this.cy.panBy({ x: shift(x1, x2, this.cy.width()), y: shift(y1, y2, this.cy.height()) });
   }
 
-  private find(selection: Selection) {
-    if (!selection) return this.cy.collection();
-    const id = 'node' in selection ? nodeId(selection.node) : edgeId({ Source: selection.from, Destination: selection.to });
-    return this.cy.getElementById(id);
-  }
-
   /** Computed from the positions, because measuring every label and edge of a large map is slow. */
   fit() {
     const points = this.cy.nodes().map((node) => node.position());
@@ -167,7 +139,7 @@ export class MapGraph {
     const [left, right, top, bottom] = [Math.min(...xs), Math.max(...xs), Math.min(...ys), Math.max(...ys)];
     const [width, height] = [this.cy.width(), this.cy.height()];
     const scale = Math.min((width - 2 * margin) / (right - left + card.width), (height - 2 * margin) / (bottom - top + card.height));
-    const zoom = Math.max(this.cy.minZoom(), Math.min(1.1, scale));
+    const zoom = Math.max(this.cy.minZoom(), Math.min(1.15, scale));
     this.cy.viewport({ zoom, pan: { x: (width - zoom * (left + right)) / 2, y: (height - zoom * (top + bottom)) / 2 } });
     this.fitted = true;
   }
@@ -177,10 +149,10 @@ export class MapGraph {
     this.fitted = false;
   }
 
-  rearrange() {
+  rearrange(map: ServiceMap) {
     layouts.delete(this.key);
     this.fitted = true;
-    if (this.map) this.update(this.map);
+    this.update(map, this.selection);
   }
 
   restyle() {

@@ -34,7 +34,7 @@ export interface Layout {
 const dotSpacing = 44;
 
 function layers({ arranged }: Layout, links: Link[], { card, viewport }: Cards, vertical: boolean) {
-  const spacing = vertical ? { rankdir: 'TB', nodesep: 48, ranksep: 44 } as const : { rankdir: 'LR', nodesep: 64, ranksep: 48 } as const;
+  const spacing = vertical ? { rankdir: 'TB', nodesep: 48, ranksep: 56 } as const : { rankdir: 'LR', nodesep: 64, ranksep: 48 } as const;
   const graph = new Graph().setGraph({ ...spacing, edgesep: 24 });
   for (const id of arranged) graph.setNode(id, { ...card });
   for (const link of links) graph.setEdge(link.source, link.target, { width: 76, height: 18, labelpos: 'c' });
@@ -58,7 +58,7 @@ function arrangeInLayers(layout: Layout, links: Link[], cards: Cards) {
 
 /** A layered layout takes seconds at hundreds of nodes; a short force simulation does not, and is just as deterministic. */
 function arrangeByForce(layout: Layout, links: Link[]) {
-  const ticks = 70;
+  const ticks = 50;
   const nodes = [...layout.arranged].map((id) => ({ id, x: NaN, y: NaN }));
   forceSimulation(nodes)
     .alphaDecay(1 - 0.01 ** (1 / ticks))

@@ -6,6 +6,12 @@ export type Selection = { node: string } | { from: string; to: string } | null;
 
 export const edgeId = ({ Source, Destination }: Pick<MapEdge, 'Source' | 'Destination'>) => JSON.stringify([Source, Destination]);
 
+/** Whether the edge, or one of its ends, is selected. */
+export function isSelected({ Source, Destination }: MapEdge, selection: Selection) {
+  if (!selection) return false;
+  return 'node' in selection ? [Source, Destination].includes(selection.node) : Source === selection.from && Destination === selection.to;
+}
+
 export function edgeState(stats: Stats) {
   if (stats.Denied > 0) return 'denied';
   if (stats.SuccessRate !== null && successStatus(stats.SuccessRate) !== 'ok') return 'failing';

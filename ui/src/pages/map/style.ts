@@ -26,15 +26,14 @@ export function mapStyle(detailed: boolean): StylesheetJson {
     { selector: 'node.passing', style: { 'background-color': cssVariable('dot') } },
     { selector: 'node.warning', style: { 'background-color': warning, shape: 'triangle' } },
     { selector: 'node.critical', style: { 'background-color': error, shape: 'diamond' } },
-    { selector: 'node.group', style: { shape: 'round-rectangle', 'font-size': 16 } },
+    { selector: 'node.group', style: { shape: 'round-rectangle' } },
     { selector: 'node.chosen', style: { 'outline-width': 5, 'outline-color': accent, 'outline-offset': 4, 'font-weight': 'bold' } },
     { selector: 'node.near', style: { 'text-background-opacity': 0.85 } },
     { selector: 'edge', style: { 'curve-style': 'straight', width: 3.5 } },
-    { selector: 'edge.healthy, edge.idle', style: { 'curve-style': 'haystack', width: 'data(size)', ...line(cssVariable('edge-dense')) } },
-    { selector: 'edge.near', style: { 'curve-style': 'bezier', width: 3.5, 'arrow-scale': 1.6 } },
+    { selector: 'edge.near', style: { 'curve-style': 'bezier', 'arrow-scale': 1.6 } },
     { selector: 'edge.near.healthy', style: line(accent) },
     { selector: 'edge.chosen', style: labeledEdge },
-    { selector: '.near[fontSize]', style: { 'font-size': 'data(fontSize)' } },
+    { selector: '.near[fontSize], .group[fontSize]', style: { 'font-size': 'data(fontSize)' } },
   ];
   return [
     { selector: 'core', style: { 'active-bg-opacity': 0 } },
