@@ -111,6 +111,7 @@ internal static class ServerOptions
         .Add(HttpsSettings.Options)
         .Add(ProtectionSettings.Options)
         .Add(DnsSettings.Options)
+        .Add(TrafficSettings.Options)
 
         // An empty value, such as an unset shell variable, must not silently turn a protection off.
         .RequireValue(

@@ -50,6 +50,8 @@ internal sealed record ServerSettings
     /// <summary>Where etcd's clients are served over gRPC; null: nowhere.</summary>
     public HostPort? EtcdAddress { get; init; }
 
+    public TrafficSettings Traffic { get; init; } = new();
+
     /// <summary>Null: no DNS.</summary>
     public DnsOptions? Dns { get; init; }
 
@@ -129,6 +131,7 @@ internal sealed record ServerSettings
         var ca = Certificates(values);
         var etcd = EtcdSettings.From(values, datacenter);
         var dns = DnsSettings.From(values, host, datacenter, node);
+        var traffic = TrafficSettings.From(values);
         var (expect, join) = (BootstrapSettings.Expect(values), JoinAddresses(values));
         if (etcd is not null && (expect > 1 || !join.IsEmpty))
             throw Usage("--bootstrap-expect and --retry-join cannot be used with --log etcd: servers find each other through etcd");
@@ -166,6 +169,7 @@ internal sealed record ServerSettings
             Protection = ProtectionSettings.From(values),
             EtcdAddress = values.HostPortOrNull("etcd-addr"),
             Dns = dns,
+            Traffic = traffic,
             Raft = values.HostPortOrNull("raft-addr") ?? new HostPort(host, 7000),
             RaftPortIsFree = dev && values.HostPortOrNull("raft-addr") is null,
             ManagementToken = token,

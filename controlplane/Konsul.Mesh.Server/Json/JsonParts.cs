@@ -14,6 +14,20 @@ internal static class JsonParts
         writer.WriteEndArray();
     }
 
+    /// <summary>An array with an object for each item; <paramref name="members"/> writes what is inside it.</summary>
+    public static void WriteObjects<T>(this Utf8JsonWriter writer, string name, IEnumerable<T> items, Action<T> members)
+    {
+        writer.WriteStartArray(name);
+        foreach (var item in items)
+        {
+            writer.WriteStartObject();
+            members(item);
+            writer.WriteEndObject();
+        }
+
+        writer.WriteEndArray();
+    }
+
     public static void WriteMap(this Utf8JsonWriter writer, string name, ImmutableSortedDictionary<string, string> map)
     {
         writer.WriteStartObject(name);

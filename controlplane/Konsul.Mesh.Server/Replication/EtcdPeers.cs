@@ -1,6 +1,7 @@
 using System.Globalization;
 using Konsul.Mesh.Etcd;
 using Konsul.Mesh.Server.Errors;
+using Konsul.Mesh.State.Cluster;
 
 namespace Konsul.Mesh.Server.Replication;
 
@@ -42,15 +43,17 @@ internal sealed class EtcdPeers(
 
         var alive = Alive(default);
         return await Task.WhenAll(state.View.Cluster.Servers.Where(s => s.Name != state.NodeName && alive.Contains(s.Name)).Select(async s =>
-            (s.Name, await CallAsync(s.GrpcAddress, kind, body, cancellationToken).ConfigureAwait(false)))).ConfigureAwait(false);
+            (s.Name, await CallAsync(s, kind, body, cancellationToken).ConfigureAwait(false)))).ConfigureAwait(false);
     }
 
-    private async Task<ReadOnlyMemory<byte>> CallAsync(string address, ushort kind, ReadOnlyMemory<byte> body, CancellationToken cancellation)
+    public async Task<ReadOnlyMemory<byte>> CallAsync(
+        ServerMember server, ushort kind, ReadOnlyMemory<byte> body, CancellationToken cancellation)
     {
         using var timeout = new CancellationTokenSource(CallTimeout, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellation);
         try
         {
+            var address = server.GrpcAddress;
             var url = string.Create(CultureInfo.InvariantCulture, $"https://{address}{Path}{kind}?body={Convert.ToHexString(body.Span)}");
             using var request = new HttpRequestMessage(HttpMethod.Get, url);
             using var response = await send(request, either.Token).ConfigureAwait(false);

@@ -22,4 +22,13 @@ internal static class PeerCallKind
 
     /// <summary>Resets a TTL check's timer on the server that runs it.</summary>
     public const ushort UpdateTtl = ClusterNode.FirstHostKind + 5;
+
+    /// <summary>Fetches the traffic reports that a server has received since the last call.</summary>
+    public const ushort PullTraffic = ClusterNode.FirstHostKind + 6;
+
+    /// <summary>Fetches one page of a server's whole traffic window.</summary>
+    public const ushort CopyTraffic = ClusterNode.FirstHostKind + 7;
+
+    /// <summary>Keeps a tap in force on a server's proxies, and fetches its events.</summary>
+    public const ushort PollTap = ClusterNode.FirstHostKind + 8;
 }

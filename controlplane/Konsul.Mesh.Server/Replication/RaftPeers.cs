@@ -1,6 +1,7 @@
 using Konsul.Mesh.Raft.Host;
 using Konsul.Mesh.Raft.Host.Cluster;
 using Konsul.Mesh.Raft.Host.Peers.Calls;
+using Konsul.Mesh.State.Cluster;
 
 namespace Konsul.Mesh.Server.Replication;
 
@@ -20,6 +21,10 @@ internal sealed class RaftPeers(ReplicatedState state, ClusterNode node) : IServ
         ushort kind, ReadOnlyMemory<byte> body, CancellationToken cancellationToken) =>
         await Task.WhenAll(node.Consensus.Members.Where(m => m.Id != node.NodeId).Select(async m =>
             (ServerId.Format(m.Id), await CallAsync(node, m.Id, kind, body, cancellationToken).ConfigureAwait(false)))).ConfigureAwait(false);
+
+    public async Task<ReadOnlyMemory<byte>> CallAsync(
+        ServerMember server, ushort kind, ReadOnlyMemory<byte> body, CancellationToken cancellation) =>
+        ServerId.TryParse(server.Id, out var id) ? await CallAsync(node, id, kind, body, cancellation).ConfigureAwait(false) : default;
 
     /// <returns>Empty when there is no response.</returns>
     public static async Task<ReadOnlyMemory<byte>> CallAsync(

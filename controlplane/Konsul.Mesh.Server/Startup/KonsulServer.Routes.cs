@@ -97,6 +97,7 @@ internal sealed partial class KonsulServer
                 state, queries, authority, links.Greeter, links.Proof, () => _dns, identity, parts.Time, parts.Logging.Factory.CreateLogger<FederationEndpoints>()),
             new StatusEndpoints(state, identity, c => _membership?.HealthAsync(c) ?? Task.FromResult(ClusterHealth.Unknown)),
             new MeshEndpoints(discovery, (id, c) => CallPeersAsync(PeerCallKind.ListProxies, id, c)),
+            .. TrafficRoutes(parts, state),
             new PeerEndpoints(host, identity.Datacenter),
             new RaftEndpoints(state, (id, c) => _membership?.ForgetAsync(id, c) ?? throw ApiException.Failed("No cluster leader")),
             new AutopilotEndpoints(state, cancellation => _membership?.HealthAsync(cancellation) ?? Task.FromResult(ClusterHealth.Unknown)),

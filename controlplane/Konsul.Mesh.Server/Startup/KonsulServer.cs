@@ -208,7 +208,8 @@ internal sealed partial class KonsulServer : IAsyncDisposable
         var deadlines = _deadlines = new DeadlineService(state, parts.Time, loggers.CreateLogger<DeadlineService>());
         var ttl = new TtlRouter(
             state, node => node == state.NodeName ? _checks?.Ttl : _orphans?.TtlOf(node), (body, c) => CallPeersAsync(PeerCallKind.UpdateTtl, body, c));
-        var host = new ClusterHost(state, _settings.KekFile, discovery, deadlines, spread.Own, _heartbeats, ttl);
+        BuildTraffic(parts, state);
+        var host = new ClusterHost(state, _settings.KekFile, discovery, deadlines, spread.Own, _heartbeats, ttl, OnTrafficCall);
         var log = _serverLog = Own(new ServerLog(_settings, parts, host));
         Declared = Own(new DeclaredRegistration(state, parts.Declared, _settings.DataDirectory, loggers.CreateLogger<DeclaredRegistration>()));
         var checks = _checks = Own(new HealthCheckService(state, state.NodeName, MayRun, parts.Time, parts.Random, loggers, runScripts: true));
@@ -224,11 +225,12 @@ internal sealed partial class KonsulServer : IAsyncDisposable
             parts, identity, state, acl, issuer, ttl, host, discovery, deadlines, links, authority,
             new CaEndpoints(state, roots, spread, _settings.Ca, parts.Time));
         Wire.V1.Discovery.DiscoveryBase streams = acl.Enabled ? new AuthorizedDiscovery(discovery, callers) : discovery;
+        var reports = BuildReports(parts, state, callers);
         var protection = new ProtectionMetrics(parts.Metrics);
         var gate = new RequestGate(_settings.Protection, () => state.Log.Status.Role == LogRole.Leader, protection, parts.Time, loggers.CreateLogger<RequestGate>());
         _listeners = Own(await ServerListeners.StartAsync(
-            _settings, parts, certificate, _https, protection, gate, api, new CertificatesService(issuer, callers), streams, _clients,
-            cancellationToken).ConfigureAwait(false));
+            _settings, parts, certificate, _https, protection, gate, api, new CertificatesService(issuer, callers), streams, reports,
+            _clients, cancellationToken).ConfigureAwait(false));
 
         if (_settings.EtcdAddress is { } etcdAddress)
         {
@@ -240,6 +242,7 @@ internal sealed partial class KonsulServer : IAsyncDisposable
 
         // Taken apart first: streams would hold the listeners open.
         Own(discovery);
+        Own(reports);
 
         await log.ListenAsync(AddressesOf(identity), peers).ConfigureAwait(false);
         (identity.RaftPort, identity.HttpPort, identity.GrpcText) = (log.Node?.Port ?? 0, HttpPort, AddressesOf(identity).Grpc);
@@ -299,6 +302,8 @@ internal sealed partial class KonsulServer : IAsyncDisposable
         liveness.Start();
         rotation.Start();
         _caughtUp = true;
+        reports.Start();
+        await Own(_replicator).StartAsync(others, cancellationToken).ConfigureAwait(false);
         ready.Met();
         new StartReport(parts.Time, started, listening, opened).Tell(loggers.CreateLogger<KonsulServer>(), log.Node?.Recovery, _log.Status.AppliedIndex);
     }

@@ -46,7 +46,8 @@ internal sealed class ServerListeners : IAsyncDisposable
     public static async Task<ServerListeners> StartAsync(
         ServerSettings settings, ServerParts parts, ServerCertificate certificate, HttpsCredentials? credentials,
         ProtectionMetrics protection, RequestGate gate, ApiMiddleware api, Wire.V1.Certificates.CertificatesBase certificates,
-        Wire.V1.Discovery.DiscoveryBase discovery, ConnectionDrain clients, CancellationToken cancellationToken)
+        Wire.V1.Discovery.DiscoveryBase discovery, Wire.V1.Traffic.TrafficBase traffic, ConnectionDrain clients,
+        CancellationToken cancellationToken)
     {
         var builder = BareHost.CreateBuilder(parts.Logging);
         var connections = new ConnectionLimit(settings.Protection.MaxConnectionsPerClient, protection, parts.Time);
@@ -113,7 +114,8 @@ internal sealed class ServerListeners : IAsyncDisposable
         app.Use((http, next) => http.GetEndpoint() is null || !http.Request.IsHttps ? gate.InvokeAsync(http, api.InvokeAsync) : next(http));
         app.MapGrpcService(Wire.V1.Certificates.BindService(certificates));
         app.MapGrpcService(Wire.V1.Discovery.BindService(discovery));
-        app.MapGrpcReflection(Wire.V1.Certificates.Descriptor, Wire.V1.Discovery.Descriptor);
+        app.MapGrpcService(Wire.V1.Traffic.BindService(traffic));
+        app.MapGrpcReflection(Wire.V1.Certificates.Descriptor, Wire.V1.Discovery.Descriptor, Wire.V1.Traffic.Descriptor);
         var sockets = settings.HttpAlso.OfType<UnixDomainSocketEndPoint>().Select(s => s.ToString()).ToList();
         sockets.ForEach(HttpSocket.Clear);
         try

@@ -7,7 +7,7 @@ namespace Konsul.Mesh.Server.Tests.Functional;
 
 public sealed class GrpcReflectionTests
 {
-    private static readonly string[] Services = ["konsul.mesh.v1.Certificates", "konsul.mesh.v1.Discovery"];
+    private static readonly string[] Services = ["konsul.mesh.v1.Certificates", "konsul.mesh.v1.Discovery", "konsul.mesh.v1.Traffic"];
 
     [Fact]
     public async Task V1_ListsTheServices_AndDescribesThem()

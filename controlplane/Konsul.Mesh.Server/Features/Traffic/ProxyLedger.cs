@@ -1,0 +1,239 @@
+using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Server.Configuration;
+using Konsul.Mesh.State.Catalog;
+using Konsul.Mesh.Wire.V1;
+
+namespace Konsul.Mesh.Server.Features.Traffic;
+
+/// <summary>
+/// Which intervals have arrived from which proxy, and which proxies the catalog expects. It recognizes resent intervals and finds the gaps.
+/// A gap that late reports could still close is derived on demand; only final ones go into <paramref name="gaps"/>.
+/// </summary>
+internal sealed class ProxyLedger(TrafficSettings settings, GapSet gaps)
+{
+    private const int MaxRuns = 4;
+    private const int MaxMissing = 8;
+
+    /// <summary>A proxy deregisters before it drains and sends its last report.</summary>
+    private const long KeepDeregisteredMs = 600_000;
+
+    /// <summary>Consecutive intervals are joined if transit times have moved them apart by less than this.</summary>
+    private const long JitterMs = 1000;
+
+    private readonly Dictionary<(string Node, string Id), TrackedProxy> _proxies = [];
+    private readonly long _silence = (long)settings.Silence.TotalMilliseconds;
+    private ulong? _catalogIndex;
+
+    public IEnumerable<TrackedProxy> Proxies => _proxies.Values;
+
+    public void Import(TrackedProxy proxy) => _proxies[(proxy.Node, proxy.Id)] = proxy;
+
+    public bool IsReporting(TrackedProxy proxy, long now) =>
+        proxy.Runs.Any(r => IsLive(r, now)) || (proxy.AwaitedSinceMs > 0 && now - proxy.AwaitedSinceMs <= _silence);
+
+    /// <returns>The period of the entry's interval; null if it has none, or if that was counted before.</returns>
+    public (long Start, long End)? Accept(TrafficEntry entry)
+    {
+        var proxy = Track(entry.Node, entry.ProxyId, entry.Service, entry.ReceivedMs);
+        var awaited = proxy.AwaitedSinceMs;
+        if (entry.ReceivedMs >= proxy.LastReportMs)
+        {
+            proxy.LastReportMs = entry.ReceivedMs;
+            proxy.AwaitedSinceMs = entry.Interval is not null ? 0 : awaited > 0 ? awaited : entry.ReceivedMs;
+            if (entry.Status is not null)
+                (proxy.Status, proxy.SkewMs) = (entry.Status, entry.SkewMs);
+        }
+
+        if (entry.Interval is not { Sequence: > 0 } interval)
+            return null;
+        var end = entry.ReceivedMs - interval.AgeMs;
+        var start = end - interval.DurationMs;
+        if (interval.Sequence == 1 && awaited > 0 && start > awaited + JitterMs)
+            gaps.Add(TrafficGap.MissingReports, proxy.Service, awaited, start);
+        var run = RunOf(proxy, interval, start);
+        if (interval.Sequence > run.Highest)
+        {
+            if (interval.Sequence > run.Highest + 1)
+                run.Missing.Add(Missing(run.Highest + 1, interval.Sequence - 1, run.EndMs, start));
+            else if (Math.Abs(start - run.EndMs) < JitterMs && run.EndMs < end)
+                start = run.EndMs;
+            (run.Highest, run.EndMs, run.Ended) = (interval.Sequence, Math.Max(run.EndMs, end), interval.Last);
+        }
+        else if (!Fill(run, interval.Sequence, start, end))
+        {
+            return null;
+        }
+
+        run.StartMs = Math.Min(run.StartMs, start);
+        if (run.Missing.Count > MaxMissing)
+        {
+            gaps.Add(TrafficGap.MissingReports, proxy.Service, run.Missing[0].FromMs, run.Missing[0].ToMs);
+            run.Missing.RemoveAt(0);
+        }
+
+        return (start, end);
+    }
+
+    /// <summary>For each service with a running proxy, the period for which all of those have reported.</summary>
+    public Dictionary<string, (long From, long To)> Coverage(long now)
+    {
+        var coverage = new Dictionary<string, (long From, long To)>();
+        foreach (var proxy in _proxies.Values)
+        {
+            foreach (var run in proxy.Runs)
+            {
+                var (from, to) = coverage.GetValueOrDefault(proxy.Service, (now, now));
+                coverage[proxy.Service] = (Math.Min(from, run.StartMs), IsLive(run, now) ? Math.Min(to, run.EndMs) : to);
+            }
+        }
+
+        return coverage;
+    }
+
+    /// <summary>Compares the reports with the catalog.</summary>
+    /// <param name="catalog">The current one.</param>
+    /// <param name="now">The current time.</param>
+    /// <param name="open">Receives each gap that is not final.</param>
+    /// <returns>For each service, how many proxies are registered and how many of them do not report.</returns>
+    public Dictionary<string, (int Registered, int Silent)> Audit(CatalogView catalog, long now, Action<string, string, long, long> open)
+    {
+        Follow(catalog, now);
+        var counts = new Dictionary<string, (int Registered, int Silent)>();
+        foreach (var (key, proxy) in _proxies)
+        {
+            if (proxy.DeregisteredMs > 0 && now - Math.Max(proxy.DeregisteredMs, proxy.LastReportMs) > KeepDeregisteredMs)
+            {
+                FindMissing(proxy, now, gaps.Add);
+                _proxies.Remove(key);
+                continue;
+            }
+
+            FindMissing(proxy, now, open);
+            if (proxy.DeregisteredMs > 0)
+                continue;
+            var silentSince = SilentSince(proxy, catalog, now);
+            if (silentSince is { } since)
+                open(TrafficGap.NotReporting, proxy.Service, since, now);
+            var (registered, silent) = counts.GetValueOrDefault(proxy.Service);
+            counts[proxy.Service] = (registered + 1, silent + (silentSince is null ? 0 : 1));
+        }
+
+        return counts;
+    }
+
+    private static MissingIntervals Missing(ulong first, ulong last, long from, long to) =>
+        new() { First = first, Last = last, FromMs = from, ToMs = Math.Max(from, to) };
+
+    private static bool Fill(TrackedRun run, ulong sequence, long start, long end)
+    {
+        if (run.Missing.FirstOrDefault(m => m.First <= sequence && sequence <= m.Last) is not { } missing)
+            return false;
+        run.Missing.Remove(missing);
+        if (missing.First < sequence)
+            run.Missing.Add(Missing(missing.First, sequence - 1, missing.FromMs, start));
+        if (sequence < missing.Last)
+            run.Missing.Add(Missing(sequence + 1, missing.Last, end, missing.ToMs));
+        return true;
+    }
+
+    /// <summary>A mesh gateway sees only TLS, and both ends report what passes through it.</summary>
+    private static string? ServiceOf(ServiceInstance instance) => instance switch
+    {
+        { Kind: ServiceKind.ConnectProxy, Proxy: { } proxy } => proxy.DestinationServiceName,
+        { Kind: ServiceKind.IngressGateway or ServiceKind.TerminatingGateway } or { ConnectNative: true } => instance.Name,
+        _ => null,
+    };
+
+    private bool IsLive(TrackedRun run, long now) => !run.Ended && now - run.EndMs <= _silence;
+
+    private TrackedProxy Track(string node, string id, string service, long now)
+    {
+        if (_proxies.TryGetValue((node, id), out var proxy))
+        {
+            if (proxy.Service == service)
+                return proxy;
+            proxy.DeregisteredMs = now;
+            FindMissing(proxy, now, gaps.Add);
+        }
+
+        _catalogIndex = null;
+        return _proxies[(node, id)] = new TrackedProxy { Node = node, Id = id, Service = service, FirstSeenMs = now };
+    }
+
+    private TrackedRun RunOf(TrackedProxy proxy, TrafficInterval interval, long start)
+    {
+        if (proxy.Runs.FirstOrDefault(r => r.Id == interval.Run) is { } known)
+            return known;
+        var earlier = (long)Math.Min(interval.Sequence - 1, 1_000_000) * interval.DurationMs;
+        var run = new TrackedRun { Id = interval.Run, StartMs = start, EndMs = start - earlier };
+        proxy.Runs.Add(run);
+        if (proxy.Runs.Count > MaxRuns)
+        {
+            FindMissing(proxy, proxy.Runs[0], long.MaxValue, gaps.Add);
+            proxy.Runs.RemoveAt(0);
+        }
+
+        return run;
+    }
+
+    private void Follow(CatalogView catalog, long now)
+    {
+        if (_catalogIndex == catalog.ServicesIndex)
+            return;
+        foreach (var instance in catalog.AllInstances)
+        {
+            if (ServiceOf(instance) is { } service)
+                Track(instance.Node, instance.Id, service, now).DeregisteredMs = 0;
+        }
+
+        foreach (var proxy in _proxies.Values)
+        {
+            if (proxy.DeregisteredMs == 0 && (catalog.Instance(proxy.Node, proxy.Id) is not { } instance || ServiceOf(instance) is null))
+                (proxy.DeregisteredMs, proxy.UnreportedSinceMs) = (now, 0);
+        }
+
+        _catalogIndex = catalog.ServicesIndex;
+    }
+
+    private void FindMissing(TrackedProxy proxy, long now, Action<string, string, long, long> add)
+    {
+        foreach (var run in proxy.Runs)
+            FindMissing(proxy, run, now, add);
+        if (proxy is { AwaitedSinceMs: > 0, DeregisteredMs: > 0 } && now - proxy.AwaitedSinceMs > _silence)
+            add(TrafficGap.MissingReports, proxy.Service, proxy.AwaitedSinceMs, Math.Max(proxy.AwaitedSinceMs, proxy.DeregisteredMs));
+    }
+
+    /// <summary>A process that fell silent may have served traffic until it was replaced or deregistered.</summary>
+    private void FindMissing(TrackedProxy proxy, TrackedRun run, long now, Action<string, string, long, long> add)
+    {
+        foreach (var missing in run.Missing)
+            add(TrafficGap.MissingReports, proxy.Service, missing.FromMs, missing.ToMs);
+        if (run.Ended || IsLive(run, now))
+            return;
+        var replaced = proxy.Runs.Where(r => r.StartMs > run.StartMs).Min(r => (long?)r.StartMs) ?? proxy.DeregisteredMs;
+        var nextReport = run.EndMs + (long)settings.ReportInterval.TotalMilliseconds;
+        if (replaced > 0)
+            add(TrafficGap.MissingReports, proxy.Service, run.EndMs, Math.Max(replaced, nextReport));
+    }
+
+    /// <summary>Null if a registered proxy reports, or has exited with a last report and nothing has taken its place.</summary>
+    private long? SilentSince(TrackedProxy proxy, CatalogView catalog, long now)
+    {
+        var unreported = proxy.UnreportedSinceMs;
+        proxy.UnreportedSinceMs = 0;
+        if (IsReporting(proxy, now))
+            return null;
+        var last = proxy.Runs.MaxBy(r => r.EndMs);
+        if (last is { Ended: false })
+            return last.EndMs;
+
+        // The period stays a gap only if the proxy was healthy: a pod that takes a minute to start has served nothing.
+        var healthy = catalog.StatusOf(proxy.Node, proxy.Id) != CheckStatus.Critical;
+        if (healthy)
+            proxy.UnreportedSinceMs = unreported > 0 ? unreported : now;
+        var overdue = healthy && now - proxy.UnreportedSinceMs > _silence;
+        if (overdue)
+            gaps.Add(TrafficGap.NotReporting, proxy.Service, proxy.UnreportedSinceMs, now);
+        return last is null ? proxy.FirstSeenMs : overdue || proxy.AwaitedSinceMs > 0 ? last.EndMs : null;
+    }
+}

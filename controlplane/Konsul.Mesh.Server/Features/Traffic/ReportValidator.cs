@@ -1,0 +1,109 @@
+using Konsul.Mesh.Model;
+using Konsul.Mesh.Model.Traffic;
+using Konsul.Mesh.Wire.V1;
+
+namespace Konsul.Mesh.Server.Features.Traffic;
+
+/// <summary>Limits what a proxy reports, in place. An edge that is invalid, or not the proxy's to report, counts as dropped.</summary>
+internal static class ReportValidator
+{
+    public const int MaxEdges = 1000;
+    public const int MaxCalls = 2000;
+    public const int MaxPath = 256;
+    public const int MaxMethod = 32;
+
+    private const ulong MaxCount = 1_000_000_000;
+    private const ulong MaxBytes = 1UL << 48;
+    private const uint MaxSpanMs = 86_400_000;
+
+    /// <param name="interval">As received.</param>
+    /// <param name="service">The proxy's own.</param>
+    /// <param name="standsFor">Whether a terminating gateway accepts traffic for another service.</param>
+    public static void Limit(TrafficInterval interval, string service, Func<string, bool>? standsFor)
+    {
+        (interval.DurationMs, interval.AgeMs) = (Math.Clamp(interval.DurationMs, 1, MaxSpanMs), Math.Min(interval.AgeMs, MaxSpanMs));
+        List<EdgeReport> valid = [.. interval.Edges.Where(e => IsValid(e, service, standsFor)).Take(MaxEdges)];
+        if (valid.Count < interval.Edges.Count)
+        {
+            interval.Dropped |= 1;
+            interval.Edges.Clear();
+            interval.Edges.Add(valid);
+        }
+
+        var calls = MaxCalls;
+        foreach (var edge in valid)
+        {
+            Limit(edge);
+            Truncate(edge.Calls, edge.Inbound ? calls : 0);
+            calls -= edge.Calls.Count;
+            foreach (var call in edge.Calls)
+                Limit(call);
+        }
+    }
+
+    public static ProxyStatus Limit(ProxyStatus status) => new()
+    {
+        Version = DisplayText.Of(status.Version),
+        SentAtMs = Time(status.SentAtMs),
+        CertificateExpiryMs = Time(status.CertificateExpiryMs),
+        AppError = DisplayText.Of(status.AppError, 256),
+        Redis = status.Redis is not { } redis ? null : new RedisStatus
+        {
+            Address = DisplayText.Of(redis.Address, 256),
+            Error = DisplayText.Of(redis.Error, 256),
+            LatencyUs = redis.LatencyUs,
+        },
+    };
+
+    /// <summary>Within the range of <see cref="DateTimeOffset"/>.</summary>
+    public static long Time(long unixMs) => Math.Clamp(unixMs, 0, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds());
+
+    private static bool IsValid(EdgeReport edge, string service, Func<string, bool>? standsFor) =>
+        (edge.Inbound
+            ? (edge.Source.Length == 0 || IsService(edge.Source))
+                && (edge.Destination == service || standsFor?.Invoke(edge.Destination) == true)
+            : edge.Source == service && IsService(edge.Destination))
+        && (edge.Datacenter.Length == 0 || Names.CheckName(edge.Datacenter) is null)
+        && (edge.Subset.Length == 0 || Names.CheckName(edge.Subset) is null);
+
+    private static bool IsService(string name) => QualifiedName.Check(name) is null && QualifiedName.Resolve("", name) == name;
+
+    private static void Limit(EdgeReport edge)
+    {
+        (edge.Requests, edge.Connections) = (Math.Min(edge.Requests, MaxCount), Math.Min(edge.Connections, MaxCount));
+        var total = edge.Requests + edge.Connections;
+        (edge.Errors, edge.Denied, edge.Open) = (Math.Min(edge.Errors, total), Math.Min(edge.Denied, total), Math.Min(edge.Open, MaxCount));
+        (edge.RequestBytes, edge.ResponseBytes) = (Math.Min(edge.RequestBytes, MaxBytes), Math.Min(edge.ResponseBytes, MaxBytes));
+        edge.Subset = edge.Inbound ? "" : edge.Subset;
+        if (edge.Protocol is < Protocol.Tcp or > Protocol.Grpc)
+            edge.Protocol = edge.Requests > 0 ? Protocol.Http : Protocol.Tcp;
+        Truncate(edge.Latency, LatencyBuckets.Bounds.Length + 1);
+        for (var i = 0; i < edge.Latency.Count; i++)
+            edge.Latency[i] = Math.Min(edge.Latency[i], MaxCount);
+        if (edge.Flags.Count == 0)
+            return;
+        var flags = edge.Flags.Where(f => f.Key.Length is > 0 and <= 8 && f.Key.All(char.IsAsciiLetterUpper)).Take(TrafficStats.MaxFlags)
+            .ToDictionary(f => f.Key, f => Math.Min(f.Value, total));
+        edge.Flags.Clear();
+        edge.Flags.Add(flags);
+    }
+
+    private static void Limit(CallReport call)
+    {
+        (call.Allowed, call.Denied) = (Math.Min(call.Allowed, MaxCount), Math.Min(call.Denied, MaxCount));
+        call.Open = Math.Min(call.Open, MaxCount);
+        if (call.Method.Length > MaxMethod || call.Method.AsSpan().ContainsAnyExceptInRange('!', '~'))
+            call.Method = "";
+        if (call.Path.Length > MaxPath)
+        {
+            var prefix = call.Path[..(char.IsHighSurrogate(call.Path[MaxPath - 1]) ? MaxPath - 1 : MaxPath)];
+            (call.Path, call.Prefix) = (CallSet.Covers(prefix, call.Path) ? prefix : "/", true);
+        }
+    }
+
+    private static void Truncate<T>(IList<T> list, int count)
+    {
+        while (list.Count > count)
+            list.RemoveAt(list.Count - 1);
+    }
+}

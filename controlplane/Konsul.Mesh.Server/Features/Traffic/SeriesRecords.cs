@@ -1,0 +1,103 @@
+using System.Buffers;
+using System.Numerics;
+using System.Text;
+
+namespace Konsul.Mesh.Server.Features.Traffic;
+
+/// <summary>
+/// Reads the records of an <see cref="EdgeSeries"/>, about 25 bytes each. A record is a sequence of varints: its length, its start (zigzag,
+/// relative to a base), its duration, a mask of the nonzero <see cref="TrafficStats.Values"/>, those values, and then for each flag its
+/// length, its letters and its count. Servers copy records from each other, so the format is part of the wire protocol.
+/// </summary>
+internal ref struct SeriesRecords(ReadOnlySpan<byte> data, long baseMs)
+{
+    private const int MaxRecord = 1024;
+
+    private readonly ReadOnlySpan<byte> _data = data;
+    private int _body;
+    private int _next;
+
+    public long Start { get; private set; }
+
+    public long End { get; private set; }
+
+    public static void Write(ArrayBufferWriter<byte> to, long start, long duration, TrafficStats stats)
+    {
+        Span<byte> record = stackalloc byte[MaxRecord];
+        var (length, mask) = (0, 0UL);
+        for (var i = 0; i < stats.Values.Length; i++)
+            mask |= stats.Values[i] >= 0.5 ? 1UL << i : 0;
+        Put(record, ref length, (ulong)((start << 1) ^ (start >> 63)));
+        Put(record, ref length, (ulong)duration);
+        Put(record, ref length, mask);
+        for (; mask != 0; mask &= mask - 1)
+            Put(record, ref length, (ulong)(stats.Values[BitOperations.TrailingZeroCount(mask)] + 0.5));
+        foreach (var (flag, count) in stats.Flags)
+        {
+            Put(record, ref length, (ulong)flag.Length);
+            length += Encoding.ASCII.GetBytes(flag, record[length..]);
+            Put(record, ref length, (ulong)count);
+        }
+
+        var header = 0;
+        Put(to.GetSpan(2), ref header, (ulong)length);
+        to.Advance(header);
+        to.Write(record[..length]);
+    }
+
+    public bool MoveNext()
+    {
+        if (_next >= _data.Length)
+            return false;
+        _body = _next;
+        var length = (int)Get(ref _body);
+        _next = _body + length;
+        var zigzag = Get(ref _body);
+        Start = baseMs + ((long)(zigzag >> 1) ^ -(long)(zigzag & 1));
+        End = Start + (long)Get(ref _body);
+        return true;
+    }
+
+    /// <summary>The milliseconds of the current record that lie in a period.</summary>
+    public readonly double Overlap(long from, long to) => Math.Max(0, Math.Min(End, to) - Math.Max(Start, from));
+
+    /// <summary>Adds the current record, with separate weights for its counts, its open connections and its requests as a rate.</summary>
+    public readonly void AddTo(TrafficStats stats, double counts, double open, double rate)
+    {
+        var at = _body;
+        for (var mask = Get(ref at); mask != 0; mask &= mask - 1)
+        {
+            var (index, value) = (BitOperations.TrailingZeroCount(mask), (double)Get(ref at));
+            stats.Values[index] += value * (index == TrafficStats.OpenIndex ? open : counts);
+            if (index == TrafficStats.RequestsIndex)
+                stats.RequestsPerSecond += value * rate;
+        }
+
+        while (at < _next && counts > 0)
+        {
+            var length = (int)Get(ref at);
+            var flag = Encoding.ASCII.GetString(_data.Slice(at, length));
+            at += length;
+            stats.AddFlag(flag, Get(ref at) * counts);
+        }
+    }
+
+    private static void Put(Span<byte> to, ref int at, ulong value)
+    {
+        for (; value >= 0x80; value >>= 7)
+            to[at++] = (byte)(value | 0x80);
+        to[at++] = (byte)value;
+    }
+
+    private readonly ulong Get(ref int at)
+    {
+        var value = 0UL;
+        for (var shift = 0; ; shift += 7)
+        {
+            var next = _data[at++];
+            value |= (ulong)(next & 0x7F) << shift;
+            if (next < 0x80)
+                return value;
+        }
+    }
+}

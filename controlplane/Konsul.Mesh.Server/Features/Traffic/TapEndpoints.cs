@@ -1,0 +1,184 @@
+using System.Buffers;
+using System.Collections.Concurrent;
+using System.IO.Pipelines;
+using System.Security.Cryptography;
+using System.Text.Json;
+using Konsul.Mesh.Model.Acl;
+using Konsul.Mesh.Server.Errors;
+using Konsul.Mesh.Server.Http;
+using Konsul.Mesh.Server.Json;
+using Konsul.Mesh.Server.Replication;
+using Konsul.Mesh.State.Cluster;
+using Konsul.Mesh.Wire.V1;
+
+namespace Konsul.Mesh.Server.Features.Traffic;
+
+/// <summary><c>/v1/mesh/tap</c>: a sample of one service's requests from its proxies on all servers, as lines of JSON.</summary>
+internal sealed class TapEndpoints(
+    ReportHub hub, TrafficReplicator peers, ReplicatedState state, TimeProvider time, CancellationToken draining) : IEndpoints
+{
+    private const int DefaultRate = 50;
+    private const int MaxRate = 500;
+
+    private static readonly TimeSpan PollEvery = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan KeepaliveEvery = TimeSpan.FromSeconds(1);
+
+    /// <summary>Long enough for a service's only proxy to restart or to move to another server.</summary>
+    private static readonly TimeSpan UnservedFor = TimeSpan.FromSeconds(15);
+
+    public IEnumerable<ApiRoute> Routes =>
+        [new ApiRoute("/v1/mesh/tap") { Namespaced = true }.Get(Http.RouteRule.Handler, TapAsync)];
+
+    private static TapRequest Parse(ApiContext context)
+    {
+        var (method, path) = (context.Query.Value("method"), context.Query.Value("path"));
+        if (method.Length > ReportValidator.MaxMethod || method.AsSpan().ContainsAnyExceptInRange('!', '~'))
+            throw TrafficQuery.Invalid("method", method, "is not an HTTP method");
+        if (path.Length > ReportValidator.MaxPath || (path.Length > 0 && path[0] != '/'))
+            throw TrafficQuery.Invalid("path", path, $"must start with / and have at most {ReportValidator.MaxPath} characters");
+        return new TapRequest
+        {
+            Id = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(8)),
+            Source = TrafficQuery.Service(context, "from") ?? "",
+            Destination = TrafficQuery.Service(context, "to") ?? "",
+            Method = method.ToUpperInvariant(),
+            PathPrefix = path,
+            MinStatus = (uint)(TrafficQuery.Number(context, "min-status", 100, 599) ?? 0),
+            MaxPerSecond = (uint)(TrafficQuery.Number(context, "rate", 1, MaxRate) ?? DefaultRate),
+            Headers = context.Query.Has("headers"),
+        };
+    }
+
+    private static string Unserved(string service) =>
+        $"No proxy of \"{service}\" can serve a tap: none is connected, or they run an older version or have reporting turned off";
+
+    private static void WriteLine(PipeWriter body, Action<Utf8JsonWriter> members)
+    {
+        using (var writer = new Utf8JsonWriter(body, JsonOutput.Compact))
+        {
+            writer.WriteStartObject();
+            members(writer);
+            writer.WriteEndObject();
+        }
+
+        body.Write("\n"u8);
+    }
+
+    private static void Write(Utf8JsonWriter w, string proxy, TapEvent e)
+    {
+        w.WriteTime("Time", DateTimeOffset.FromUnixTimeMilliseconds(e.StartedAtMs));
+        w.WriteString("Proxy", proxy);
+        w.WriteString("Direction", e.Inbound ? "inbound" : "outbound");
+        w.WriteString("Source", e.Source);
+        w.WriteString("Destination", e.Destination);
+        w.WriteString("Protocol", e.Protocol.ToString().ToLowerInvariant());
+        w.WriteString("Method", e.Method);
+        w.WriteString("Path", e.Path);
+        w.WriteNumber("Status", e.Status);
+        if (e.HasGrpcStatus)
+            w.WriteNumber("GrpcStatus", e.GrpcStatus);
+        else
+            w.WriteNull("GrpcStatus");
+        w.WriteString("Flag", e.Flag);
+        w.WriteNumber("DurationMs", e.DurationUs / 1000d);
+        w.WriteNumber("RequestBytes", e.RequestBytes);
+        w.WriteNumber("ResponseBytes", e.ResponseBytes);
+        w.WriteString("Upstream", e.Upstream);
+        w.WriteString("TraceID", e.TraceId);
+        w.WriteStartObject("Headers");
+        foreach (var (name, value) in e.Headers.OrderBy(h => h.Key, StringComparer.Ordinal))
+            w.WriteString(name, value);
+        w.WriteEndObject();
+        w.WriteNumber("Skipped", e.Skipped);
+    }
+
+    private async Task TapAsync(ApiContext context)
+    {
+        var service = TrafficQuery.Service(context, "service") ?? throw ApiException.BadRequest("Missing query parameter: service");
+        context.Access.Require(AclResource.Service, AclAccess.Write, service);
+        var tap = hub.Open(service, Parse(context)) ?? throw new ApiException(
+            429, $"Too many taps: the limit is {ReportHub.MaxTaps}, and {ReportHub.MaxTapsPerService} for one service");
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(context.Aborted, draining);
+        var polling = Task.CompletedTask;
+        try
+        {
+            var proxies = new ConcurrentDictionary<string, uint>();
+            bool IsServed() => hub.StreamsOf(service) > 0 || proxies.Any(p => p.Value > 0);
+            await Task.WhenAll(peers.Others.Select(s => PollAsync(s, tap, proxies, context.Aborted))).ConfigureAwait(false);
+            if (!IsServed())
+            {
+                throw state.View.Catalog.HasService(service) || state.View.Catalog.ConnectInstances(service).Any()
+                    ? new ApiException(503, Unserved(service))
+                    : ApiException.NotFound($"Service \"{service}\" is not registered");
+            }
+
+            polling = KeepPollingAsync(tap, proxies, stop.Token);
+            (context.Blocked, context.Http.Response.ContentType) = (true, "application/x-ndjson");
+            var error = await StreamAsync(context, tap, IsServed, stop.Token).ConfigureAwait(false);
+            WriteLine(context.Http.Response.BodyWriter, w => w.WriteString("Error", error));
+        }
+        finally
+        {
+            hub.Close(tap);
+            await stop.CancelAsync().ConfigureAwait(false);
+            await polling.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    /// <returns>Why the tap ended.</returns>
+    private async Task<string> StreamAsync(ApiContext context, Tap tap, Func<bool> isServed, CancellationToken stop)
+    {
+        var body = context.Http.Response.BodyWriter;
+        Task arrived = Task.CompletedTask, keepalive = Task.CompletedTask;
+        try
+        {
+            for (var servedAt = time.GetTimestamp(); time.GetElapsedTime(servedAt) < UnservedFor;)
+            {
+                context.Access.Renew();
+                for (var i = 0; i < Tap.QueueLength && tap.Events.TryRead(out var next); i++)
+                    WriteLine(body, w => Write(w, next.ProxyId, next.Event));
+                if (keepalive.IsCompleted)
+                {
+                    body.Write("\n"u8);
+                    servedAt = isServed() ? time.GetTimestamp() : servedAt;
+                    keepalive = Task.Delay(KeepaliveEvery, time, stop);
+                }
+
+                await body.FlushAsync(stop).ConfigureAwait(false);
+                arrived = arrived.IsCompleted ? tap.Events.WaitToReadAsync(stop).AsTask() : arrived;
+                await Task.WhenAny(arrived, keepalive).ConfigureAwait(false);
+                stop.ThrowIfCancellationRequested();
+            }
+
+            return Unserved(tap.Service);
+        }
+        catch (ApiException e)
+        {
+            return e.Message;
+        }
+        catch (OperationCanceledException) when (!context.Aborted.IsCancellationRequested)
+        {
+            return "The server is shutting down";
+        }
+    }
+
+    private async Task KeepPollingAsync(Tap tap, ConcurrentDictionary<string, uint> proxies, CancellationToken stop)
+    {
+        var polls = new Dictionary<string, Task>();
+        while (true)
+        {
+            await Task.Delay(PollEvery, time, stop).ConfigureAwait(false);
+            foreach (var server in peers.Others.Where(s => polls.GetValueOrDefault(s.Name) is not { IsCompleted: false }))
+                polls[server.Name] = PollAsync(server, tap, proxies, stop);
+        }
+    }
+
+    private async Task PollAsync(ServerMember server, Tap tap, ConcurrentDictionary<string, uint> proxies, CancellationToken stop)
+    {
+        var poll = new TapPoll { Service = tap.Service, Tap = tap.Request };
+        var batch = await peers.CallAsync(server, PeerCallKind.PollTap, poll, TapBatch.Parser, stop).ConfigureAwait(false);
+        proxies[server.Name] = batch?.Proxies ?? 0;
+        foreach (var e in batch?.Events ?? [])
+            tap.Offer(e.ProxyId, e.Event);
+    }
+}

@@ -1,0 +1,18 @@
+using Konsul.Mesh.Model.Catalog;
+
+namespace Konsul.Mesh.Server.Features.Traffic;
+
+/// <summary>The traffic from one service to another in a window, counted once although both ends report it.</summary>
+/// <param name="Source">Qualified; empty for clients without a mesh identity.</param>
+/// <param name="SourceDatacenter">Never empty.</param>
+/// <param name="Destination">Qualified.</param>
+/// <param name="Datacenter">Of the destination; never empty.</param>
+/// <param name="Subset">Of the destination. Only the source knows it.</param>
+/// <param name="Protocol">As the reporting proxy handled it.</param>
+/// <param name="Stats">Its totals and rate.</param>
+internal sealed record TrafficEdge(
+    string Source, string SourceDatacenter, string Destination, string Datacenter, string Subset, ServiceProtocol Protocol,
+    TrafficStats Stats)
+{
+    public bool MutualTls => Source.Length > 0;
+}

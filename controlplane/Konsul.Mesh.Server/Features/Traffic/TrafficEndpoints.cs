@@ -1,0 +1,119 @@
+using System.Text.Json;
+using Konsul.Mesh.Model.Acl;
+using Konsul.Mesh.Server.Http;
+using Konsul.Mesh.Server.Json;
+using Konsul.Mesh.Server.Replication;
+
+namespace Konsul.Mesh.Server.Features.Traffic;
+
+/// <summary><c>/v1/mesh/traffic/</c>: recent traffic by service, by edge, over time and as a map.</summary>
+internal sealed class TrafficEndpoints(TrafficStore store, ReplicatedState state) : IEndpoints
+{
+    private static readonly StringComparer Ordinal = StringComparer.Ordinal;
+
+    private Tuple<(ulong, ulong), Dictionary<string, CatalogService>>? _catalog;
+
+    public IEnumerable<ApiRoute> Routes =>
+    [
+        new ApiRoute("/v1/mesh/traffic/services") { AllNamespaces = true }.Get(RouteRule.Filtered, ServicesAsync),
+        new ApiRoute("/v1/mesh/traffic/edges") { AllNamespaces = true }.Get(RouteRule.Filtered, EdgesAsync),
+        new ApiRoute("/v1/mesh/traffic/series") { AllNamespaces = true }.Get(RouteRule.Filtered, SeriesAsync),
+        new ApiRoute("/v1/mesh/traffic/map") { AllNamespaces = true }.Get(RouteRule.Filtered, MapAsync),
+    ];
+
+    private static Task RespondAsync(ApiContext context, TrafficWindow window, Action<Utf8JsonWriter> members) => context.JsonAsync(w =>
+    {
+        w.WriteStartObject();
+        window.Write(w);
+        members(w);
+        w.WriteEndObject();
+    });
+
+    /// <summary>The traffic to each service; with <c>to</c> alone, the traffic from each of its callers.</summary>
+    private Task ServicesAsync(ApiContext context)
+    {
+        var scope = new TrafficScope(context, Catalog());
+        if (scope.Service is not null)
+            context.Access.Require(AclResource.Service, AclAccess.Read, scope.Service);
+        var snapshot = Snapshot(context, 1);
+        var window = scope.Window(snapshot);
+        Func<string, string, string> row = scope.To is null ? (_, destination) => destination : (source, _) => source;
+        var edges = snapshot.Edges((s, d) => scope.Includes(s, d) && scope.Lists(row(s, d)) && (scope.Service ?? row(s, d)) == row(s, d));
+        var rows = edges.ToLookup(e => row(e.Source, e.Destination));
+        return RespondAsync(context, window, w =>
+        {
+            TrafficStats.Sum(edges).Write(w, "Total");
+            w.WriteObjects("Services", scope.Listed.Union(rows.Select(r => r.Key)).Order(Ordinal), name =>
+            {
+                var service = scope.Describe(name);
+                w.WriteString("Name", name);
+                w.WriteNumber("Instances", service.Instances);
+                w.WriteNumber("Healthy", service.Healthy);
+                w.WriteNumber("Meshed", service.Meshed);
+                TrafficStats.Sum(rows[name]).Write(w);
+                var subsets = rows[name].GroupBy(e => (e.Subset, e.Datacenter));
+                w.WriteObjects("Subsets", subsets.OrderBy(s => s.Key.Subset, Ordinal).ThenBy(s => s.Key.Datacenter, Ordinal), subset =>
+                {
+                    w.WriteString("Subset", subset.Key.Subset);
+                    w.WriteString("Datacenter", subset.Key.Datacenter);
+                    TrafficStats.Sum(subset).Write(w);
+                });
+            });
+        });
+    }
+
+    private Task EdgesAsync(ApiContext context)
+    {
+        var (scope, snapshot) = (new TrafficScope(context, Catalog()), Snapshot(context, 1));
+        var window = scope.Window(snapshot);
+        var edges = snapshot.Edges(scope.Includes).OrderBy(e => e.Source, Ordinal).ThenBy(e => e.Destination, Ordinal)
+            .ThenBy(e => e.Subset, Ordinal).ThenBy(e => e.Datacenter, Ordinal).ThenBy(e => e.SourceDatacenter, Ordinal).ThenBy(e => e.Protocol);
+        return RespondAsync(context, window, w => w.WriteObjects("Edges", edges, edge =>
+        {
+            w.WriteString("Source", edge.Source);
+            w.WriteString("SourceDatacenter", edge.SourceDatacenter);
+            w.WriteString("Destination", edge.Destination);
+            w.WriteString("Datacenter", edge.Datacenter);
+            w.WriteString("Subset", edge.Subset);
+            w.WriteString("Protocol", edge.Protocol.ToString().ToLowerInvariant());
+            w.WriteBoolean("MutualTLS", edge.MutualTls);
+            edge.Stats.Write(w);
+        }));
+    }
+
+    private Task SeriesAsync(ApiContext context)
+    {
+        var (scope, snapshot) = (new TrafficScope(context, Catalog()), Snapshot(context, 15));
+        var window = scope.Window(snapshot);
+        var (step, points) = snapshot.Points(scope.Includes);
+        return RespondAsync(context, window, w =>
+        {
+            w.WriteNumber("StepSeconds", step / 1000);
+            w.WriteObjects("Points", points, point =>
+            {
+                w.WriteTime("Time", point.Time);
+                if (point.Stats is null)
+                    w.WriteNull("Stats");
+                point.Stats?.Write(w);
+            });
+        });
+    }
+
+    private Task MapAsync(ApiContext context)
+    {
+        var limit = TrafficQuery.Number(context, "limit", 4, 5000) ?? 500;
+        var (scope, snapshot) = (new TrafficScope(context, Catalog(), "focus"), Snapshot(context, 1));
+        var window = scope.Window(snapshot);
+        return RespondAsync(context, window, new TrafficMap(scope, snapshot.Edges(scope.Includes), context.Query.Value("group"), limit).Write);
+    }
+
+    private TrafficSnapshot Snapshot(ApiContext context, int defaultMinutes) =>
+        store.Snapshot(TrafficQuery.Window(context) ?? TimeSpan.FromMinutes(defaultMinutes));
+
+    private Dictionary<string, CatalogService> Catalog()
+    {
+        var catalog = state.View.Catalog;
+        var version = (catalog.ServicesIndex, catalog.ChecksIndex);
+        return (_catalog is { } cached && cached.Item1 == version ? cached : _catalog = new(version, CatalogService.All(catalog))).Item2;
+    }
+}

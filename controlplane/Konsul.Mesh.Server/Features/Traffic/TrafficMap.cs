@@ -1,0 +1,143 @@
+using System.Text.Json;
+using Konsul.Mesh.Model;
+using Konsul.Mesh.Server.Errors;
+using Konsul.Mesh.Server.Json;
+
+namespace Konsul.Mesh.Server.Features.Traffic;
+
+/// <summary>A graph of services with a limited number of nodes. Beyond the limit, nodes are namespaces or ranges of names.</summary>
+internal sealed class TrafficMap
+{
+    private const string NamespacePrefix = "ns:";
+    private const string RangePrefix = "range:";
+    private const string External = "(external)";
+    private const int MaxRanges = 50;
+    private const int EdgesPerNode = 4;
+
+    private static readonly Comparer<string> ByNamespace = Comparer<string>.Create((a, b) =>
+    {
+        var order = NamespaceOf(a).SequenceCompareTo(NamespaceOf(b));
+        return order != 0 ? order : string.CompareOrdinal(a, b);
+    });
+
+    private readonly TrafficScope _scope;
+    private readonly List<TrafficEdge> _edges;
+    private readonly List<Node> _nodes;
+    private readonly int _services;
+    private readonly int _limit;
+
+    /// <summary>The services of the open group; null without one.</summary>
+    private readonly HashSet<string>? _inside;
+
+    /// <param name="scope">Its <see cref="TrafficScope.Service"/> is the focus, which is never grouped.</param>
+    /// <param name="edges">Those in scope.</param>
+    /// <param name="group">The ID of a group to open; empty for none.</param>
+    /// <param name="limit">Of nodes; at least 4.</param>
+    public TrafficMap(TrafficScope scope, List<TrafficEdge> edges, string group, int limit)
+    {
+        (_scope, _edges, _limit) = (scope, edges, limit);
+        List<string> all = [.. scope.Listed.Union(edges.SelectMany(e => new[] { e.Source, e.Destination })).Order(ByNamespace)];
+        _services = all.Count(s => s.Length > 0);
+        _nodes = scope.Service is { } focus && all.Remove(focus) ? [Node.Of(focus)] : [];
+        limit -= _nodes.Count;
+        if (group.Length == 0)
+        {
+            _nodes.AddRange(Partition(all, limit));
+            return;
+        }
+
+        // Beside an open group stand the groups of its neighbors.
+        var members = all.FindAll(MembersOf(group));
+        if (members.Count == 0)
+            throw ApiException.NotFound($"Group \"{DisplayText.Of(group)}\" has no services");
+        var inside = _inside = [.. members];
+        var neighbors = edges.Where(IsShown).SelectMany(e => new[] { e.Source, e.Destination }).ToHashSet();
+        var around = Partition(all, limit)
+            .SelectMany(n => n.Services.Exists(inside.Contains) ? Siblings(n) : [n])
+            .Where(n => n.Services.Exists(neighbors.Contains)).Take(limit / 2).ToList();
+        _nodes.AddRange([.. Partition(members, limit - around.Count), .. around]);
+
+        // The rest of the group that holds the open one, on either side of it so that no range overlaps it.
+        IEnumerable<Node> Siblings(Node parent) => parent.Services.Where(s => !inside.Contains(s))
+            .GroupBy(s => ByNamespace.Compare(s, members[0]) < 0).SelectMany(side => Ranges([.. side], MaxRanges / 2));
+    }
+
+    public void Write(Utf8JsonWriter w)
+    {
+        var nodeOf = _nodes.SelectMany(n => n.Services.Select(s => (Service: s, n.Id))).ToDictionary(n => n.Service, n => n.Id);
+        var inbound = _edges.ToLookup(e => nodeOf.GetValueOrDefault(e.Destination));
+        var links = _edges.Where(IsShown)
+            .GroupBy(e => (Source: nodeOf.GetValueOrDefault(e.Source), Destination: nodeOf.GetValueOrDefault(e.Destination)))
+            .Where(g => g.Key.Source != g.Key.Destination || g.Key.Source == g.First().Source)
+            .Select(g => (g.Key.Source, g.Key.Destination, Stats: TrafficStats.Sum(g))).ToList();
+
+        // Trouble first, then the busiest.
+        var kept = links.Where(l => l is { Source: not null, Destination: not null })
+            .OrderByDescending(l => (l.Stats.Errors + l.Stats.Denied > 0, l.Stats.Requests + l.Stats.Connections)).Take(_limit * EdgesPerNode)
+            .OrderBy(l => l.Source, StringComparer.Ordinal).ThenBy(l => l.Destination, StringComparer.Ordinal).ToList();
+        w.WriteBoolean("Aggregated", _nodes.Exists(n => n.IsGroup));
+        w.WriteNumber("TotalServices", _services);
+        w.WriteObjects("Nodes", _nodes, node =>
+        {
+            var services = node.Services.ConvertAll(_scope.Describe);
+            var health = services.Select(s => s.Health).Where(h => h != CatalogService.Unknown.Health).Distinct().ToList();
+            var (first, last) = (QualifiedName.NamespaceOf(node.Services[0]), QualifiedName.NamespaceOf(node.Services[^1]));
+            w.WriteString("ID", node.Id);
+            w.WriteString("Label", node.Label);
+            w.WriteString("Kind", node.IsGroup ? "group" : services[0].IsGateway ? "gateway" : node.Id == External ? "external" : "service");
+            w.WriteString("Namespace", node.Id != External && first == last ? last : "");
+            w.WriteNumber("Services", node.Services.Count);
+            w.WriteString("Health", health.Count > 1 ? "warning" : health.FirstOrDefault(CatalogService.Unknown.Health));
+            TrafficStats.Sum(inbound[node.Id]).Write(w);
+        });
+        w.WriteObjects("Edges", kept, link =>
+        {
+            w.WriteString("Source", link.Source);
+            w.WriteString("Destination", link.Destination);
+            link.Stats.Write(w);
+        });
+        w.WriteNumber("OmittedEdges", links.Count - kept.Count);
+    }
+
+    private static ReadOnlySpan<char> NamespaceOf(string service) =>
+        service.IndexOf(QualifiedName.Separator, StringComparison.Ordinal) is > 0 and var at ? service.AsSpan(0, at) : Names.DefaultNamespace;
+
+    private static Predicate<string> MembersOf(string group)
+    {
+        if (group.StartsWith(NamespacePrefix, StringComparison.Ordinal) && group[NamespacePrefix.Length..] is var ns)
+            return s => NamespaceOf(s).SequenceEqual(ns);
+        return group.StartsWith(RangePrefix, StringComparison.Ordinal) && group[RangePrefix.Length..].Split('|', 2) is [var first, var last]
+            ? s => ByNamespace.Compare(first, s) <= 0 && ByNamespace.Compare(s, last) <= 0
+            : throw TrafficQuery.Invalid("group", group, "is not the ID of a group");
+    }
+
+    /// <summary>At most <paramref name="limit"/> nodes for sorted services.</summary>
+    private static List<Node> Partition(List<string> services, int limit)
+    {
+        if (services.Count <= limit)
+            return services.ConvertAll(Node.Of);
+        var namespaces = services.GroupBy(QualifiedName.NamespaceOf).ToList();
+        return namespaces.Count > 1 && namespaces.Count <= limit
+            ? namespaces.ConvertAll(ns => Node.Group(NamespacePrefix + ns.Key, ns.Key, [.. ns]))
+            : Ranges(services, limit);
+    }
+
+    private static List<Node> Ranges(List<string> services, int limit)
+    {
+        var ranges = Math.Min(limit, Math.Min(MaxRanges, (int)Math.Ceiling(Math.Sqrt(services.Count))));
+        return [.. services.Chunk((services.Count + ranges - 1) / ranges)
+            .Select(r => Node.Group($"{RangePrefix}{r[0]}|{r[^1]}", $"{Node.Of(r[0]).Id} – {r[^1]}", [.. r]))];
+    }
+
+    private bool IsShown(TrafficEdge edge) => _inside is null || _inside.Contains(edge.Source) || _inside.Contains(edge.Destination);
+
+    private sealed record Node(string Id, string Label, List<string> Services)
+    {
+        public bool IsGroup => Services.Count > 1;
+
+        public static Node Of(string service) =>
+            service.Length == 0 ? new(External, "outside the mesh", [service]) : new(service, QualifiedName.NameOf(service), [service]);
+
+        public static Node Group(string id, string label, List<string> services) => services is [var only] ? Of(only) : new(id, label, services);
+    }
+}

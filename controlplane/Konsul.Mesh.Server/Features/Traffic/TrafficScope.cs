@@ -1,0 +1,67 @@
+using Konsul.Mesh.Model;
+using Konsul.Mesh.Server.Http;
+
+namespace Konsul.Mesh.Server.Features.Traffic;
+
+/// <summary>The traffic that one request asks for and may see: the services that it names, or else its namespace.</summary>
+internal sealed class TrafficScope
+{
+    private readonly ApiContext _context;
+    private readonly Dictionary<string, CatalogService> _catalog;
+    private readonly Dictionary<string, bool> _readable = new() { [""] = false };
+    private readonly List<string> _named;
+
+    /// <param name="context">The request.</param>
+    /// <param name="catalog">From <see cref="CatalogService.All"/>.</param>
+    /// <param name="either">The parameter that names a service at either end.</param>
+    public TrafficScope(ApiContext context, Dictionary<string, CatalogService> catalog, string either = "service")
+    {
+        (_context, _catalog) = (context, catalog);
+        Service = TrafficQuery.Service(context, either);
+        (From, To) = (TrafficQuery.Service(context, "from"), TrafficQuery.Service(context, "to"));
+        _named = [.. new[] { Service, From, To }.OfType<string>()];
+    }
+
+    public string? Service { get; }
+
+    public string? From { get; }
+
+    public string? To { get; }
+
+    /// <summary>The registered services to list even if they have no traffic.</summary>
+    public IEnumerable<string> Listed => _named.Count == 0 ? _catalog.Keys.Where(Lists) : Service is null ? [] : [Service];
+
+    public bool Lists(string service) => _named.Count > 0 || (IsInNamespace(service) && CanRead(service));
+
+    public CatalogService Describe(string service) =>
+        _catalog.TryGetValue(service, out var known) && CanRead(service) ? known : CatalogService.Unknown;
+
+    /// <summary>An edge is visible if the token may read one of its ends.</summary>
+    public bool Includes(string source, string destination) =>
+        (_named.Count > 0
+            ? (From ?? source) == source && (To ?? destination) == destination && (Service is null || Service == source || Service == destination)
+            : IsInNamespace(source) || IsInNamespace(destination))
+        && (CanRead(destination) || CanRead(source));
+
+    /// <summary>The gaps that could affect the result: those of the services in scope and at the other ends of their edges.</summary>
+    public TrafficWindow Window(TrafficSnapshot snapshot)
+    {
+        var ends = snapshot.Ends(Includes);
+
+        // To a token that may not read it, a service is as unknown as one that does not exist.
+        var unknown = _named.FindAll(s => !ends.Contains(s) && Describe(s).Instances == 0);
+        if (unknown.Count > 0 && snapshot.Ends((source, destination) => CanRead(source) || CanRead(destination)) is var visible
+            && unknown.Find(s => !visible.Contains(s)) is { } missing)
+        {
+            throw TrafficQuery.Unknown(missing);
+        }
+
+        return snapshot.Window.About(s => ends.Contains(s) || (_named.Count > 0 ? _named.Contains(s) : IsInNamespace(s))).VisibleTo(_context.Sees);
+    }
+
+    private bool IsInNamespace(string service) =>
+        service.Length > 0 && (_context.AllNamespaces || _context.Includes(QualifiedName.NamespaceOf(service)));
+
+    private bool CanRead(string service) =>
+        _readable.TryGetValue(service, out var readable) ? readable : _readable[service] = _context.Sees.Service(service);
+}

@@ -1,0 +1,161 @@
+using Grpc.Core;
+using Konsul.Mesh.Model.Acl;
+using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Server.Features.Ca;
+using Konsul.Mesh.Server.Replication;
+using Konsul.Mesh.Server.Scheduling;
+using Konsul.Mesh.State.Queries;
+using Konsul.Mesh.Wire.V1;
+using Microsoft.Extensions.Logging;
+
+namespace Konsul.Mesh.Server.Features.Traffic;
+
+/// <summary>The server end of the report stream, authorized like the discovery stream. Dispose it before the listener stops.</summary>
+internal sealed class TrafficService : Wire.V1.Traffic.TrafficBase, IAsyncDisposable
+{
+    private const int MaxIntervals = 256;
+
+    // A stream that sends more is read more slowly, so that it cannot flush others' reports out of the outbox.
+    private const double BytesPerSecond = 256 << 10;
+    private const double BurstBytes = 4 << 20;
+
+    /// <summary>An interval is acknowledged once every server has it, or after this long: a server may be down or too old.</summary>
+    private static readonly TimeSpan AcknowledgeWithin = TimeSpan.FromSeconds(15);
+
+    private readonly CancellationTokenSource _stopping = new();
+    private readonly TrafficStore _store;
+    private readonly ReportHub _hub;
+    private readonly TrafficReplicator _replicator;
+    private readonly CallerIdentity _callers;
+    private readonly ReplicatedState _state;
+    private readonly TimeProvider _time;
+    private readonly PeriodicTask _upkeep;
+    private ulong _checkedIndex;
+    private int _rounds;
+
+    public TrafficService(
+        TrafficStore store, ReportHub hub, TrafficReplicator replicator, CallerIdentity callers, ReplicatedState state, TimeProvider time,
+        ILogger<TrafficService> log)
+    {
+        (_store, _hub, _replicator, _callers, _state, _time) = (store, hub, replicator, callers, state, time);
+        _upkeep = new PeriodicTask("Cannot maintain the traffic window", _ => MaintainAsync(), TimeSpan.FromSeconds(1), time, log);
+    }
+
+    public void Start() => _upkeep.Start();
+
+    public async ValueTask DisposeAsync()
+    {
+        await _stopping.CancelAsync().ConfigureAwait(false);
+        await _upkeep.DisposeAsync().ConfigureAwait(false);
+    }
+
+    public override async Task Report(
+        IAsyncStreamReader<ProxyReport> requestStream, IServerStreamWriter<ReportControl> responseStream, ServerCallContext context)
+    {
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken, _stopping.Token);
+        try
+        {
+            if (await requestStream.MoveNext(ended.Token).ConfigureAwait(false))
+                await ServeAsync(requestStream, responseStream, context, ended).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is OperationCanceledException or IOException
+            || (e is InvalidOperationException && context.CancellationToken.IsCancellationRequested))
+        {
+            throw new RpcException(
+                _stopping.IsCancellationRequested ? new Status(StatusCode.Unavailable, "The server is shutting down.") : Status.DefaultCancelled);
+        }
+    }
+
+    private async Task ServeAsync(
+        IAsyncStreamReader<ProxyReport> reports, IServerStreamWriter<ReportControl> controls, ServerCallContext context,
+        CancellationTokenSource ended)
+    {
+        var id = reports.Current.Node?.ProxyId ?? "";
+        var node = _callers.NodeOf(id, reports.Current.Node?.Node ?? "");
+        var caller = _callers.Authorize(context, id, node);
+        var stream = new ReportStream(node, id, caller.Service, () => _callers.Renew(caller, id, node));
+        if (!_hub.TryAdd(stream))
+            throw new RpcException(new Status(StatusCode.ResourceExhausted, $"\"{id}\" has too many open report streams."));
+        var reading = ReadAsync(reports, stream, caller, ended.Token);
+        try
+        {
+            ReportControl? control = new() { IntervalMs = (uint)_store.Settings.ReportInterval.TotalMilliseconds };
+            for (; control is not null; control = await stream.NextAsync(ended.Token).ConfigureAwait(false))
+                await controls.WriteAsync(control, ended.Token).ConfigureAwait(false);
+        }
+        finally
+        {
+            _hub.Remove(stream);
+            await ended.CancelAsync().ConfigureAwait(false);
+            await reading.ConfigureAwait(false);
+        }
+    }
+
+    private async Task ReadAsync(IAsyncStreamReader<ProxyReport> reports, ReportStream stream, AuthorizedCaller caller, CancellationToken stop)
+    {
+        var isGateway = _state.View.Catalog.Instance(stream.Node, stream.ProxyId) is { Kind: ServiceKind.TerminatingGateway };
+        var unacknowledged = new Queue<(ulong Sequence, ulong Entry, long At)>();
+        var (debt, paidAt) = (0d, _time.GetTimestamp());
+        try
+        {
+            do
+            {
+                var (report, now) = (reports.Current, _time.GetTimestamp());
+                if (report.Intervals.Count > MaxIntervals)
+                    throw new RpcException(new Status(StatusCode.InvalidArgument, $"A report may have at most {MaxIntervals} intervals."));
+                stream.Reauthorize();
+                foreach (var e in report.Taps)
+                    _hub.Publish(stream, e);
+                var cost = 64 + (report.Status is null ? 0 : 256) + report.Intervals.Sum(i => 256 + i.CalculateSize());
+                var entry = _store.Record(stream.Node, stream.ProxyId, stream.Service, report, isGateway ? LinkedTo(caller) : null);
+                if (report.Intervals.Count > 0)
+                    unacknowledged.Enqueue((report.Intervals[^1].Sequence, entry, now));
+                while (unacknowledged.TryPeek(out var next)
+                    && (next.Entry <= _replicator.Replicated || _time.GetElapsedTime(next.At, now) > AcknowledgeWithin))
+                {
+                    stream.Acknowledge(unacknowledged.Dequeue().Sequence);
+                }
+
+                (debt, paidAt) = (Math.Max(0, debt - (_time.GetElapsedTime(paidAt, now).TotalSeconds * BytesPerSecond)) + cost, now);
+                if (debt > BurstBytes)
+                    await Task.Delay(TimeSpan.FromSeconds((debt - BurstBytes) / BytesPerSecond), _time, stop).ConfigureAwait(false);
+            }
+            while (await reports.MoveNext(stop).ConfigureAwait(false));
+            stream.End(null);
+        }
+        catch (Exception e)
+        {
+            stream.End(e);
+        }
+    }
+
+    /// <summary>The rule for its certificates: a terminating gateway stands for linked services that its token may write.</summary>
+    private Func<string, bool> LinkedTo(AuthorizedCaller gateway)
+    {
+        HashSet<string>? linked = null;
+        return service => (linked ??= [.. GatewayLink.Of(_state.View, gateway.Service).Where(l => l.Outside is not null).Select(l => l.Service)])
+            .Contains(service) && gateway.Access.Allows(AclResource.Service, AclAccess.Write, service);
+    }
+
+    private Task MaintainAsync()
+    {
+        _hub.CloseAbandoned();
+        if (_rounds++ % 5 == 0)
+            _store.Maintain();
+        var index = _state.View.Index;
+        foreach (var stream in index == _checkedIndex ? [] : _hub.Streams())
+        {
+            try
+            {
+                stream.Reauthorize();
+            }
+            catch (RpcException e)
+            {
+                stream.End(e);
+            }
+        }
+
+        _checkedIndex = index;
+        return Task.CompletedTask;
+    }
+}

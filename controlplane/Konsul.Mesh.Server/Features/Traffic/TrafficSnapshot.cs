@@ -1,0 +1,162 @@
+using Konsul.Mesh.Wire.Mapping;
+using Konsul.Mesh.Wire.V1;
+
+namespace Konsul.Mesh.Server.Features.Traffic;
+
+/// <summary>The statistics of a window as the store held them, and the queries on them. It needs no lock.</summary>
+/// <param name="window">With all gaps.</param>
+/// <param name="length">The requested length of the window, in milliseconds.</param>
+/// <param name="datacenter">This server's.</param>
+/// <param name="series">Those with records in the window.</param>
+/// <param name="coverage">From <see cref="ProxyLedger.Coverage"/>.</param>
+internal sealed class TrafficSnapshot(
+    TrafficWindow window, long length, string datacenter, List<TrafficSnapshot.Series> series,
+    Dictionary<string, (long From, long To)> coverage)
+{
+    /// <summary>Response flags of requests that the destination's proxy never saw.</summary>
+    private static readonly string[] NeverArrived = ["UH", "NR", "UO", "UF"];
+
+    private readonly long _now = window.To.ToUnixTimeMilliseconds();
+
+    public TrafficWindow Window => window;
+
+    /// <summary>The services at the ends of the selected edges.</summary>
+    public HashSet<string> Ends(Func<string, string, bool> include) =>
+        [.. series.Where(s => include(s.Key.Source, s.Key.Destination)).SelectMany(s => new[] { s.Key.Source, s.Key.Destination })];
+
+    /// <param name="include">Selects by source and destination; null for all.</param>
+    public List<TrafficEdge> Edges(Func<string, string, bool>? include = null)
+    {
+        var edges = new Dictionary<EdgeKey, TrafficEdge>();
+        foreach (var (key, part) in Resolve(include))
+        {
+            if (edges.TryGetValue(key, out var edge))
+            {
+                part.AddTo(edge.Stats, part.Total);
+                continue;
+            }
+
+            var (source, sourceDatacenter, destination, destinationDatacenter) = key.Pair;
+            _ = ProtocolMapping.TryToModel(key.Protocol, out var protocol);
+            edge = edges[key] = new TrafficEdge(
+                source, Named(sourceDatacenter), destination, Named(destinationDatacenter), key.Subset, protocol, new TrafficStats());
+            part.AddTo(edge.Stats, part.Total);
+        }
+
+        return [.. edges.Values];
+    }
+
+    /// <summary>The selected edges' sum in each step of the requested window; null where nothing was reported.</summary>
+    public (long StepMs, List<(DateTimeOffset Time, TrafficStats? Stats)> Points) Points(Func<string, string, bool> include)
+    {
+        var step = EdgeSeries.StepMs(length);
+        var first = (_now - length) / step * step;
+        var from = Math.Max(first, coverage.Values.Min(c => (long?)c.From) ?? _now);
+        var to = coverage.Values.Min(c => (long?)c.To) ?? _now;
+        var count = (int)((to - first + step - 1) / step);
+        var sums = Enumerable.Range(0, Math.Max(count, 0)).Select(_ => new TrafficStats()).ToArray();
+        foreach (var (_, part) in Resolve(include))
+        {
+            for (var record = part.Series.Read(); record.MoveNext();)
+            {
+                for (var i = Math.Max(0, (record.Start - first) / step); i < count && first + (i * step) < record.End; i++)
+                {
+                    var (start, end) = Period(i);
+                    var overlap = record.Overlap(start, end);
+                    if (overlap == 0)
+                        continue;
+                    var (share, target) = (overlap / (record.End - record.Start), part.Weight == 1 ? sums[i] : new TrafficStats());
+                    record.AddTo(target, share, overlap / (end - start), share * 1000 / (end - start));
+                    if (target != sums[i])
+                        part.AddTo(sums[i], target);
+                }
+            }
+        }
+
+        return (step, [.. sums.Select((sum, i) =>
+            (DateTimeOffset.FromUnixTimeMilliseconds(first + (i * step)), Period(i).End > Period(i).Start ? sum : null))]);
+
+        (long Start, long End) Period(long i) => (Math.Max(from, first + (i * step)), Math.Min(to, first + ((i + 1) * step)));
+    }
+
+    private static double Calls(TrafficStats stats) => stats.Values[TrafficStats.RequestsIndex] + stats.Values[TrafficStats.ConnectionsIndex];
+
+    private static bool IsTcp(Part part) => part.Series.Key.Protocol == Protocol.Tcp;
+
+    private string Named(string other) => other.Length > 0 ? other : datacenter;
+
+    /// <summary>
+    /// Decides how much of each series counts. The source's view counts in full: it includes requests that never arrived, and counts a
+    /// retried request once. The destination's view adds only what the source's proxies cannot have reported.
+    /// </summary>
+    private IEnumerable<(EdgeKey Edge, Part Part)> Resolve(Func<string, string, bool>? include)
+    {
+        var incomplete = window.Gaps.Where(g => g.Kind != TrafficGap.BeforeStart).Select(g => g.Subject).ToHashSet();
+        foreach (var pair in series.Where(s => include?.Invoke(s.Key.Source, s.Key.Destination) != false).GroupBy(s => s.Key.Pair))
+        {
+            var parts = pair.Select(s => new Part(s, Total(s), 1)).Where(p => !p.Total.IsEmpty).ToList();
+            var sent = parts.FindAll(p => !p.Series.Key.Inbound);
+            foreach (var part in sent)
+                yield return (part.Series.Key, part);
+            foreach (var part in parts.Where(p => p.Series.Key.Inbound))
+            {
+                var key = part.Series.Key;
+                var alike = sent.FindAll(p => IsTcp(p) == IsTcp(part));
+
+                // Connections at the destination may carry the source's requests; requests there add detail to the source's connections.
+                var weight = sent.Count == 0 || (alike.Count == 0 && !IsTcp(part)) ? 1
+                    : incomplete.Contains(key.Source) || incomplete.Contains("") ? Excess(part, parts, alike)
+                    : 0;
+                if (weight > 0)
+                    yield return (key.Datacenter.Length > 0 ? key : key with { Inbound = false }, part with { Weight = weight });
+                else if (part.Total.Denied > 0 && sent.TrueForAll(p => p.Total.Denied == 0))
+                    yield return (sent.MaxBy(p => Calls(p.Total)).Series.Key, part with { Weight = 0 });
+            }
+        }
+    }
+
+    /// <summary>The share of what the destination received that no source has reported.</summary>
+    private static double Excess(Part part, List<Part> all, List<Part> sent)
+    {
+        var received = all.Where(p => p.Series.Key.Inbound && IsTcp(p) == IsTcp(part)).Sum(p => Calls(p.Total));
+        var arrived = sent.Sum(p => Math.Max(0, Calls(p.Total) - NeverArrived.Sum(p.Total.Flags.GetValueOrDefault)));
+        return received > arrived ? 1 - (arrived / received) : 0;
+    }
+
+    /// <summary>Counts are of whole intervals. The rate ends where all of the service's proxies have reported, so it does not sag.</summary>
+    private TrafficStats Total(Series one)
+    {
+        var (from, to) = coverage.GetValueOrDefault(one.Owner, (window.From.ToUnixTimeMilliseconds(), _now));
+        var total = new TrafficStats();
+        var record = one.Read();
+        if (!record.MoveNext())
+            return total;
+        from = Math.Max(to - length, Math.Min(from, record.Start));
+        do
+        {
+            var (counted, overlap) = (record.End > _now - length, record.Overlap(from, to));
+            var rate = overlap > 0 ? overlap * 1000 / (record.End - record.Start) / (to - from) : 0;
+            if (counted || overlap > 0)
+                record.AddTo(total, counted ? 1 : 0, record.Start < to && to <= record.End ? 1 : 0, rate);
+        }
+        while (record.MoveNext());
+        return total;
+    }
+
+    internal sealed record Series(EdgeKey Key, string Owner, ReadOnlyMemory<byte> Records, long BaseMs)
+    {
+        public SeriesRecords Read() => new(Records.Span, BaseMs);
+    }
+
+    /// <summary>A series and how much of it counts. With weight 0 only its denials do, which the source could not tell from errors.</summary>
+    private readonly record struct Part(Series Series, TrafficStats Total, double Weight)
+    {
+        public void AddTo(TrafficStats sum, TrafficStats stats)
+        {
+            if (Weight > 0)
+                sum.Add(stats, Weight);
+            else
+                sum.Values[TrafficStats.DeniedIndex] += stats.Values[TrafficStats.DeniedIndex];
+        }
+    }
+}

@@ -1,0 +1,172 @@
+using System.Buffers;
+using Google.Protobuf;
+using Konsul.Mesh.Server.Configuration;
+using Konsul.Mesh.Wire.V1;
+
+namespace Konsul.Mesh.Server.Features.Traffic;
+
+/// <summary>Everything that a server holds about traffic. Times are Unix milliseconds. Not thread-safe.</summary>
+internal sealed class TrafficState
+{
+    private readonly ArrayBufferWriter<byte> _scratch = new();
+    private readonly TrafficSettings _settings;
+
+    // Separate pools, so that statistics never displace the calls that rehearsal depends on.
+    private readonly MemoryAccount.Pool _seriesPool;
+    private readonly MemoryAccount.Pool _callPool;
+
+    public TrafficState(TrafficSettings settings, long since)
+    {
+        (_settings, Since) = (settings, since);
+        _seriesPool = new MemoryAccount.Pool(settings.MemoryBytes * 5 / 8);
+        _callPool = new MemoryAccount.Pool(settings.MemoryBytes * 5 / 16);
+        Ledger = new ProxyLedger(settings, Gaps);
+    }
+
+    /// <summary>When the first server began to collect.</summary>
+    public long Since { get; }
+
+    public Dictionary<EdgeKey, EdgeSeries> Series { get; } = [];
+
+    public Dictionary<EdgeKey, CallSet> Calls { get; } = [];
+
+    public GapSet Gaps { get; } = new();
+
+    public ProxyLedger Ledger { get; }
+
+    public long UsedBytes => _seriesPool.Used + _callPool.Used;
+
+    public void Apply(TrafficEntry entry, long now)
+    {
+        if (Ledger.Accept(entry) is not var (start, end))
+            return;
+        var complete = entry.Interval.Dropped == 0;
+        foreach (var edge in entry.Interval.Edges)
+        {
+            var (key, stats) = (EdgeKey.Of(edge), TrafficStats.Of(edge));
+            if (stats.IsEmpty)
+                continue;
+            complete &= AddCalls(key.Subset.Length == 0 ? key : key with { Subset = "" }, edge, entry.Service, start, end);
+            if (!Series.TryGetValue(key, out var series) && _seriesPool.Of(entry.Service) is var account && account.TryTake(key.Bytes))
+                series = Series[key] = new EdgeSeries(account, end, []);
+            complete &= series?.TryAppend(start, end, stats, now, _scratch) == true;
+        }
+
+        if (!complete)
+            Gaps.Add(TrafficGap.Overflow, entry.Service, start, end);
+    }
+
+    public void RemoveExpired(long now)
+    {
+        var oldest = now - (long)_settings.Retention.TotalMilliseconds;
+        foreach (var (key, series) in Series)
+        {
+            if (now - series.End > EdgeSeries.RetentionMs && Series.Remove(key))
+                series.Account.Take(-key.Bytes - series.Capacity);
+        }
+
+        foreach (var (key, calls) in Calls)
+        {
+            calls.RemoveWhere(c => c.LastMs < oldest);
+            if (calls.Calls.Count == 0 && Calls.Remove(key))
+                calls.Account.Take(-key.Bytes);
+        }
+
+        Gaps.RemoveBefore(Math.Min(oldest, now - EdgeSeries.RetentionMs));
+        _seriesPool.RemoveEmpty();
+        _callPool.RemoveEmpty();
+    }
+
+    /// <summary>A consistent copy, as the messages of <see cref="TrafficCopyPage"/>. It shares the series' bytes.</summary>
+    public List<IMessage> Export()
+    {
+        List<IMessage> items = [.. Ledger.Proxies.Select(p => p.Clone()), .. Gaps.All.Select(g => g.Clone())];
+        foreach (var (key, series) in Series)
+        {
+            var edge = key.ToStored(series.Account.Service);
+            (edge.Records, edge.BaseMs) = (UnsafeByteOperations.UnsafeWrap(series.Records), series.BaseMs);
+            items.Add(edge);
+        }
+
+        foreach (var (key, calls) in Calls)
+        {
+            var edge = key.ToStored(calls.Account.Service);
+            edge.Calls.Add(calls.Calls.Select(c => c.Clone()));
+            items.Add(edge);
+        }
+
+        return items;
+    }
+
+    /// <param name="page">From another server.</param>
+    /// <param name="offset">This server's clock minus that server's.</param>
+    public void Import(TrafficCopyPage page, long offset)
+    {
+        long Local(long time) => time == 0 ? 0 : time + offset;
+        foreach (var gap in page.Gaps)
+            Gaps.Add(gap.Kind, gap.Subject, Local(gap.FromMs), Local(gap.ToMs));
+        foreach (var p in page.Proxies)
+        {
+            (p.FirstSeenMs, p.LastReportMs, p.DeregisteredMs) = (Local(p.FirstSeenMs), Local(p.LastReportMs), Local(p.DeregisteredMs));
+            (p.AwaitedSinceMs, p.UnreportedSinceMs) = (Local(p.AwaitedSinceMs), Local(p.UnreportedSinceMs));
+            foreach (var run in p.Runs)
+                (run.StartMs, run.EndMs) = (Local(run.StartMs), Local(run.EndMs));
+            foreach (var missing in p.Runs.SelectMany(r => r.Missing))
+                (missing.FromMs, missing.ToMs) = (Local(missing.FromMs), Local(missing.ToMs));
+            Ledger.Import(p);
+        }
+
+        foreach (var edge in page.Edges)
+        {
+            foreach (var call in edge.Calls)
+                (call.FirstMs, call.LastMs) = (Local(call.FirstMs), Local(call.LastMs));
+            if (!TryImport(edge, Local(edge.BaseMs)))
+                Gaps.Add(TrafficGap.Overflow, edge.Owner, Since, Local(page.NowMs));
+        }
+    }
+
+    private bool TryImport(StoredEdge edge, long baseMs)
+    {
+        var key = EdgeKey.Of(edge);
+        if (edge.Calls.Count == 0)
+        {
+            var account = _seriesPool.Of(edge.Owner);
+            return account.TryTake(key.Bytes + edge.Records.Length)
+                && Series.TryAdd(key, new EdgeSeries(account, baseMs, edge.Records.ToByteArray()));
+        }
+
+        if (CallsOf(key, edge.Owner) is not { } calls)
+            return false;
+
+        // Prefixes last, or they would absorb the frequent paths that were kept beside them.
+        foreach (var call in edge.Calls.OrderBy(c => c.Prefix).ThenByDescending(c => c.Path.Length))
+            calls.Add(call);
+        return true;
+    }
+
+    private CallSet? CallsOf(EdgeKey key, string owner) => Calls.TryGetValue(key, out var calls) ? calls
+        : _callPool.Of(owner) is var account && account.TryTake(key.Bytes) ? Calls[key] = new CallSet(account)
+        : null;
+
+    private bool AddCalls(EdgeKey key, EdgeReport edge, string owner, long start, long end)
+    {
+        if (CallsOf(key, owner) is not { } calls)
+            return false;
+        var neverSent = edge.Inbound ? 0 : edge.Flags.GetValueOrDefault("UH") + edge.Flags.GetValueOrDefault("NR");
+        var (allowed, denied) = ((long)(edge.Requests + edge.Connections - edge.Denied) - (long)neverSent, (long)edge.Denied);
+        var open = (long)edge.Open;
+        foreach (var call in edge.Calls)
+        {
+            calls.Add(Call(call.Method, call.Path, call.Prefix, (long)call.Allowed, (long)call.Denied), call.Open > 0);
+            (allowed, denied, open) = (allowed - (long)call.Allowed, denied - (long)call.Denied, open - (long)call.Open);
+        }
+
+        // The rest has no known path: connections, what the source saw, and calls beyond a limit.
+        if (allowed > 0 || denied > 0 || open > 0 || neverSent > 0)
+            calls.Add(Call("", "", edge.Protocol != Protocol.Tcp, Math.Max(allowed, 0), Math.Max(denied, 0)), open > 0);
+        return true;
+
+        StoredCall Call(string method, string path, bool prefix, long allowed, long denied) =>
+            new() { Method = method, Path = path, Prefix = prefix, Allowed = allowed, Denied = denied, FirstMs = start, LastMs = end };
+    }
+}

@@ -1,0 +1,136 @@
+using System.Text.Json;
+using Konsul.Mesh.Model.Traffic;
+using Konsul.Mesh.Wire.V1;
+
+namespace Konsul.Mesh.Server.Features.Traffic;
+
+/// <summary>A sum of traffic. Counts are fractional inside, because an interval may lie partly in a period.</summary>
+internal sealed class TrafficStats
+{
+    // Indexes into Values, followed by the latency buckets. They are part of the format of SeriesRecords.
+    public const int RequestsIndex = 0;
+    public const int ErrorsIndex = 1;
+    public const int DeniedIndex = 2;
+    public const int ConnectionsIndex = 3;
+    public const int OpenIndex = 4;
+    public const int MaxFlags = 32;
+    private const int RequestBytesIndex = 5;
+    private const int ResponseBytesIndex = 6;
+    private const int LatencyIndex = 7;
+
+    private static readonly Dictionary<string, double> NoFlags = [];
+    private Dictionary<string, double>? _flags;
+
+    public double[] Values { get; } = new double[LatencyIndex + LatencyBuckets.Bounds.Length + 1];
+
+    public double RequestsPerSecond { get; set; }
+
+    public long Requests => Count(RequestsIndex);
+
+    public long Connections => Count(ConnectionsIndex);
+
+    public long OpenConnections => Count(OpenIndex);
+
+    /// <summary>Requests and connections that an intention denied.</summary>
+    public long Denied => Math.Min(Count(DeniedIndex), Requests + Connections);
+
+    /// <summary>Failed requests and connections, without the denied ones.</summary>
+    public long Errors => Math.Min(Count(ErrorsIndex), Requests + Connections - Denied);
+
+    /// <summary>Of what was not denied; null if that is nothing.</summary>
+    public double? SuccessRate => Requests + Connections - Denied is > 0 and var admitted ? 1 - ((double)Errors / admitted) : null;
+
+    public IReadOnlyDictionary<string, double> Flags => _flags ?? NoFlags;
+
+    public bool IsEmpty => RequestsPerSecond == 0 && Values.AsSpan().IndexOfAnyExcept(0d) < 0;
+
+    public static TrafficStats Of(EdgeReport edge)
+    {
+        var stats = new TrafficStats();
+        ReadOnlySpan<double> counts =
+            [edge.Requests, edge.Errors, edge.Denied, edge.Connections, edge.Open, edge.RequestBytes, edge.ResponseBytes];
+        counts.CopyTo(stats.Values);
+        for (var i = 0; i < edge.Latency.Count; i++)
+            stats.Values[LatencyIndex + i] = edge.Latency[i];
+        foreach (var (flag, count) in edge.Flags)
+            stats.AddFlag(flag, count);
+        return stats;
+    }
+
+    public static TrafficStats Sum(IEnumerable<TrafficEdge> edges)
+    {
+        var sum = new TrafficStats();
+        foreach (var edge in edges)
+            sum.Add(edge.Stats);
+        return sum;
+    }
+
+    public void Add(TrafficStats other, double weight = 1)
+    {
+        for (var i = 0; i < Values.Length; i++)
+            Values[i] += other.Values[i] * weight;
+        RequestsPerSecond += other.RequestsPerSecond * weight;
+        foreach (var (flag, count) in other._flags ?? NoFlags)
+            AddFlag(flag, count * weight);
+    }
+
+    public void AddFlag(string flag, double count)
+    {
+        _flags ??= [];
+        if (_flags.TryGetValue(flag, out var known) || _flags.Count < MaxFlags)
+            _flags[flag] = known + count;
+    }
+
+    /// <summary>Interpolated within its bucket, as Prometheus does; null without requests.</summary>
+    public double? LatencyMs(double quantile)
+    {
+        var buckets = Values.AsSpan(LatencyIndex);
+        var rank = 0d;
+        foreach (var count in buckets)
+            rank += count * quantile;
+        if (rank == 0)
+            return null;
+        var bounds = LatencyBuckets.Bounds;
+        for (var i = 0; i < bounds.Length; rank -= buckets[i++])
+        {
+            var lower = i == 0 ? 0 : bounds[i - 1];
+            if (rank <= buckets[i])
+                return 1000 * (lower + ((bounds[i] - lower) * rank / buckets[i]));
+        }
+
+        return 1000 * bounds[^1];
+    }
+
+    public void Write(Utf8JsonWriter w, string name = "Stats")
+    {
+        w.WriteStartObject(name);
+        w.WriteNumber("Requests"u8, Requests);
+        w.WriteNumber("Errors"u8, Errors);
+        w.WriteNumber("Denied"u8, Denied);
+        Write(w, "RequestsPerSecond"u8, RequestsPerSecond, 4);
+        Write(w, "SuccessRate"u8, SuccessRate, 6);
+        Write(w, "LatencyP50Ms"u8, LatencyMs(0.5), 3);
+        Write(w, "LatencyP95Ms"u8, LatencyMs(0.95), 3);
+        Write(w, "LatencyP99Ms"u8, LatencyMs(0.99), 3);
+        w.WriteNumber("Connections"u8, Connections);
+        w.WriteNumber("OpenConnections"u8, OpenConnections);
+        w.WriteNumber("RequestBytes"u8, Count(RequestBytesIndex));
+        w.WriteNumber("ResponseBytes"u8, Count(ResponseBytesIndex));
+        w.WriteStartObject("Flags"u8);
+        foreach (var (flag, count) in _flags?.Where(f => f.Value >= 0.5).OrderBy(f => f.Key, StringComparer.Ordinal).ToArray() ?? [])
+            w.WriteNumber(flag, (long)(count + 0.5));
+        w.WriteEndObject();
+        w.WriteEndObject();
+    }
+
+    private static void Write(Utf8JsonWriter w, ReadOnlySpan<byte> name, double? value, int digits)
+    {
+        if (value is { } number)
+            w.WriteNumber(name, Math.Round(number, digits));
+        else
+            w.WriteNull(name);
+    }
+
+    /// <summary>Limited so that the sum of two cannot overflow.</summary>
+    private long Count(int index) => (long)Math.Min(Values[index] + 0.5, 1L << 61);
+}

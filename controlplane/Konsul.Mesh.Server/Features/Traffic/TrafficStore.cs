@@ -1,0 +1,224 @@
+using Google.Protobuf;
+using Konsul.Mesh.Server.Configuration;
+using Konsul.Mesh.State;
+using Konsul.Mesh.Wire.Mapping;
+using Konsul.Mesh.Wire.V1;
+
+namespace Konsul.Mesh.Server.Features.Traffic;
+
+/// <summary>The traffic of the whole datacenter, in memory and outside the replicated log. Results are not filtered. Thread-safe.</summary>
+internal sealed class TrafficStore(TrafficSettings settings, string datacenter, Func<StateView> view, TimeProvider time)
+{
+    private readonly Lock _lock = new();
+    private readonly TrafficOutbox _outbox = new(settings.MemoryBytes / 16);
+    private readonly Dictionary<string, long> _unreachable = [];
+    private TrafficState _state = new(settings, time.GetUtcNow().ToUnixTimeMilliseconds());
+    private long _sweptAt;
+
+    public TrafficSettings Settings => settings;
+
+    public long Now => time.GetUtcNow().ToUnixTimeMilliseconds();
+
+    public long Since => Locked(() => _state.Since);
+
+    /// <summary>What statistics and calls hold of <see cref="TrafficSettings.MemoryBytes"/>.</summary>
+    public long UsedBytes => Locked(() => _state.UsedBytes);
+
+    /// <summary>The number of the newest entry that other servers can pull.</summary>
+    public ulong LastEntry => Locked(() => _outbox.Last);
+
+    /// <summary>Every proxy that has reported, until a few minutes after its deregistration.</summary>
+    public IReadOnlyList<ReportingProxy> Proxies => Locked<IReadOnlyList<ReportingProxy>>(() =>
+    [
+        .. _state.Ledger.Proxies.Where(p => p.LastReportMs > 0).Select(p => new ReportingProxy(
+            p.Id, p.Node, p.Service, p.Status ?? new ProxyStatus(), TimeSpan.FromMilliseconds(p.SkewMs), At(p.LastReportMs),
+            _state.Ledger.IsReporting(p, Now))),
+    ]);
+
+    /// <summary>Validates and stores a report of an authorized proxy. It may change <paramref name="report"/>.</summary>
+    /// <returns><see cref="LastEntry"/> after it.</returns>
+    public ulong Record(string node, string proxyId, string service, ProxyReport report, Func<string, bool>? standsFor = null)
+    {
+        var (now, status) = (Now, report.Status is null ? null : ReportValidator.Limit(report.Status));
+        var hasPeers = view().Cluster.Servers.Skip(1).Any();
+        foreach (var interval in report.Intervals)
+            ReportValidator.Limit(interval, service, standsFor);
+        lock (_lock)
+        {
+            foreach (var interval in report.Intervals.DefaultIfEmpty().Where(i => i is not null || status is not null))
+            {
+                var entry = new TrafficEntry { Node = node, ProxyId = proxyId, Service = service, ReceivedMs = now, Interval = interval };
+                (entry.Status, entry.SkewMs) = (status, status is { SentAtMs: > 0 } ? status.SentAtMs - now : 0);
+                _state.Apply(entry, now);
+
+                // Even a duplicate: the server that first received it may have failed before every peer had it.
+                if (hasPeers)
+                    _outbox.Add(entry);
+            }
+
+            return _outbox.Last;
+        }
+    }
+
+    /// <summary>The statistics of a window, which is limited to an hour.</summary>
+    public TrafficSnapshot Snapshot(TimeSpan window)
+    {
+        lock (_lock)
+        {
+            var (now, length) = (Now, Math.Min((long)window.TotalMilliseconds, EdgeSeries.RetentionMs));
+
+            // Rates and steps may begin a little before the window.
+            var oldest = now - length - EdgeSeries.StepMs(length) - (long)settings.Silence.TotalMilliseconds;
+            var series = _state.Series.Where(s => s.Value.End > oldest)
+                .Select(s => new TrafficSnapshot.Series(s.Key, s.Value.Account.Service, s.Value.Records, s.Value.BaseMs));
+            var described = Describe(window, TimeSpan.FromMilliseconds(EdgeSeries.RetentionMs), now);
+            return new TrafficSnapshot(described, length, datacenter, [.. series], _state.Ledger.Coverage(now));
+        }
+    }
+
+    public (TrafficWindow Window, IReadOnlyList<TrafficEdge> Edges) Edges(TimeSpan window)
+    {
+        var snapshot = Snapshot(window);
+        return (snapshot.Window, snapshot.Edges());
+    }
+
+    /// <summary>The calls last seen in a window, by default the whole retention, in no particular order.</summary>
+    public (TrafficWindow Window, IReadOnlyList<ObservedCall> Calls) Calls(TimeSpan? window)
+    {
+        lock (_lock)
+        {
+            var (now, asked) = (Now, window ?? settings.Retention);
+            var from = now - (long)Math.Min(asked.TotalMilliseconds, settings.Retention.TotalMilliseconds);
+            var received = _state.Calls.Where(e => e.Key.Inbound && e.Value.Calls.Any(c => c.LastMs > from)).Select(e => e.Key.Pair).ToHashSet();
+            var calls = new List<ObservedCall>();
+            foreach (var (key, set) in _state.Calls.Where(e => e.Key.Inbound || !received.Contains(e.Key.Pair)))
+            {
+                _ = ProtocolMapping.TryToModel(key.Protocol, out var protocol);
+                calls.AddRange(set.Calls.Where(c => c.LastMs > from).Select(c => new ObservedCall(
+                    key.Source, key.Destination, protocol, c.Method, c.Path, c.Prefix, c.Allowed, c.Denied, At(c.FirstMs), At(c.LastMs), key.Inbound)
+                {
+                    SourceDatacenter = key.Pair.SourceDatacenter,
+                    DestinationDatacenter = key.Pair.Datacenter,
+                }));
+            }
+
+            return (Describe(asked, settings.Retention, now), calls);
+        }
+    }
+
+    /// <summary>Call every few seconds, so that a proxy that comes and goes without reporting leaves a gap.</summary>
+    public void Maintain()
+    {
+        lock (_lock)
+        {
+            var now = Now;
+            _state.Ledger.Audit(view().Catalog, now, static (_, _, _, _) => { });
+            _outbox.RemoveExpired(now);
+            if (Math.Abs(now - _sweptAt) < 60_000)
+                return;
+            _sweptAt = now;
+            _state.RemoveExpired(now);
+        }
+    }
+
+    public TrafficPullResponse ReadOutbox(ulong cursor) => Locked(() => _outbox.Read(cursor));
+
+    /// <summary>Stores what another server has received; <paramref name="offset"/> is this server's clock minus that one's.</summary>
+    public void Apply(ByteString encoded, long offset)
+    {
+        var entry = TrafficEntry.Parser.ParseFrom(encoded);
+        entry.ReceivedMs += offset;
+        lock (_lock)
+            _state.Apply(entry, Now);
+    }
+
+    public (long Since, List<IMessage> Items) Export() => Locked(() => (_state.Since, _state.Export()));
+
+    /// <summary>Continues with another server's copy, plus what this one has recently received itself.</summary>
+    public void Replace(TrafficState copy)
+    {
+        lock (_lock)
+        {
+            _state = copy;
+            foreach (var entry in _outbox.Entries)
+                copy.Apply(TrafficEntry.Parser.ParseFrom(entry), Now);
+        }
+    }
+
+    /// <summary>Notes since when a server has not responded; null once it does, or is no longer a member.</summary>
+    public void SetUnreachable(string server, long? since)
+    {
+        lock (_lock)
+        {
+            if (since is { } start)
+                _unreachable[server] = start;
+            else
+                _unreachable.Remove(server);
+        }
+    }
+
+    /// <summary>Notes that a server has discarded reports before this one could pull them.</summary>
+    public void AddLoss(string server, long since)
+    {
+        lock (_lock)
+            _state.Gaps.Add(TrafficGap.ServerUnreachable, server, since, Now);
+    }
+
+    private static DateTimeOffset At(long unixMs) => DateTimeOffset.FromUnixTimeMilliseconds(unixMs);
+
+    private static string Explain(StoredGap gap, (int Registered, int Silent) proxies)
+    {
+        const string Causes = "(not running, disconnected, an older version, or reporting is off)";
+        var service = gap.Subject.Length > 0 ? gap.Subject : "other services";
+        return gap.Kind switch
+        {
+            TrafficGap.NotReporting => proxies switch
+            {
+                (_, 0) => $"A proxy of {service} did not report traffic for a time",
+                (1, _) => $"The proxy of {service} does not report traffic {Causes}",
+                var (all, silent) => $"{silent} of {all} proxies of {service} {(silent == 1 ? "does" : "do")} not report traffic {Causes}",
+            },
+            TrafficGap.MissingReports => $"Reports of {service} are missing: a proxy was disconnected, or stopped without a last report",
+            TrafficGap.ServerUnreachable => $"Reports sent to server {service} may be missing: it was unreachable or runs an older version",
+            _ => $"Some traffic of {service} was not recorded: too many or invalid edges, or --traffic-memory-mib is too low",
+        };
+    }
+
+    private TrafficWindow Describe(TimeSpan asked, TimeSpan retention, long now)
+    {
+        var askedFrom = Math.Max(0, now - (long)asked.TotalMilliseconds);
+        var since = Math.Min(_state.Since, now);
+        var from = Math.Max(askedFrom, Math.Max(since, now - (long)retention.TotalMilliseconds));
+        var found = new GapSet();
+        void Add(string kind, string subject, long start, long end)
+        {
+            if (end > from || end == now)
+                found.Add(kind, subject, Math.Clamp(start, from, now), Math.Min(end, now));
+        }
+
+        var proxies = _state.Ledger.Audit(view().Catalog, now, Add);
+        foreach (var gap in _state.Gaps.All)
+            Add(gap.Kind, gap.Subject, gap.FromMs, gap.ToMs);
+        foreach (var (server, start) in _unreachable)
+            Add(TrafficGap.ServerUnreachable, server, start, now);
+        List<TrafficGap> gaps =
+        [
+            .. found.All.OrderBy(g => g.Kind, StringComparer.Ordinal).ThenBy(g => g.Subject, StringComparer.Ordinal).Select(g =>
+                new TrafficGap(g.Kind, g.Subject, At(g.FromMs), At(g.ToMs), Explain(g, proxies.GetValueOrDefault(g.Subject)))),
+        ];
+        if (from > askedFrom)
+        {
+            var held = DurationText.Format(TimeSpan.FromSeconds((now - from) / 1000));
+            var message = from == since ? $"The servers began to collect traffic {held} ago" : $"Only the last {held} of traffic is kept";
+            gaps.Insert(0, new TrafficGap(TrafficGap.BeforeStart, "", At(askedFrom), At(from), message));
+        }
+
+        return new TrafficWindow(At(from), At(now), gaps);
+    }
+
+    private T Locked<T>(Func<T> read)
+    {
+        lock (_lock)
+            return read();
+    }
+}
