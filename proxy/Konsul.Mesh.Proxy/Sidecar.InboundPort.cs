@@ -12,12 +12,13 @@ namespace Konsul.Mesh.Proxy;
 internal sealed partial class Sidecar
 {
     /// <summary>
-    /// The server allots ports that are free in its catalog; another program of this machine may have one of them. Then any free one is taken
-    /// and registered, and the listener comes again with it.
+    /// The server allots ports that are free in its catalog; another program of this machine may have one of them. Then any free one
+    /// is taken and registered, and the listener comes again with it.
     /// </summary>
     private void AvoidTakenPort(InboundListener? inbound, ProxyEngine engine)
     {
-        if (inbound is null || _options.InboundAddress is not null || engine.InheritedInbound is not null || engine.Current.Inbound is not null || _state.Registration is not { } registration)
+        if (inbound is null || _options.InboundAddress is not null || engine.InheritedInbound is not null
+            || engine.Current.Inbound is not null || _state.Registration is not { } registration)
         {
             return;
         }

@@ -29,6 +29,9 @@ internal sealed partial class Sidecar : IAsyncDisposable
     /// <summary>Between deregistration and the end of accepting: peers hear of it within milliseconds, this is for the slow ones.</summary>
     private static readonly TimeSpan LameDuck = TimeSpan.FromMilliseconds(500);
 
+    /// <summary>The end of the drain timeout that is reserved for the last report and the logout.</summary>
+    private static readonly TimeSpan LogoutMargin = TimeSpan.FromSeconds(3);
+
     /// <summary>Keeps the backoff under 2 s while the proxy waits for its first server.</summary>
     private const int MaxStartupDoublings = 5;
 
@@ -111,7 +114,7 @@ internal sealed partial class Sidecar : IAsyncDisposable
             await joining;
         }
 
-        await ShutDownAsync(engine);
+        await ShutDownAsync(engine, reporter);
         await joining.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return ExitCode.Ok;
     }
@@ -329,7 +332,7 @@ internal sealed partial class Sidecar : IAsyncDisposable
         },
         _context.Logging.Factory.CreateLogger<DiscoveryClient>());
 
-    private async Task ShutDownAsync(ProxyEngine engine)
+    private async Task ShutDownAsync(ProxyEngine engine, TrafficReporter? reporter)
     {
         var started = _context.Time.GetTimestamp();
         await _stop.CancelAsync();
@@ -340,10 +343,18 @@ internal sealed partial class Sidecar : IAsyncDisposable
             await Task.Delay(pause, _context.Time, _context.Drain.Forced).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        var logout = _login is null || _hotRestart.IsReplaced ? Task.CompletedTask : _login.LogoutAsync(_context.Drain.Forced);
-        var left = _options.DrainTimeout - _context.Time.GetElapsedTime(started);
-        await engine.DrainAsync(left > TimeSpan.Zero ? left : TimeSpan.Zero, _context.Drain.Forced).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        await logout;
+        var login = _hotRestart.IsReplaced ? null : _login;
+        var draining = engine.DrainAsync(TimeLeft(TimeSpan.Zero), _context.Drain.Forced);
+
+        // The last report follows the drain but needs the token, and the logout must not miss the deadline.
+        await draining.WaitAsync(login is null ? Timeout.InfiniteTimeSpan : TimeLeft(LogoutMargin), _context.Time)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await (reporter?.DisposeAsync() ?? default);
+        await (login?.LogoutAsync(_context.Drain.Forced) ?? Task.CompletedTask);
+        await draining.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _log.LogInformation("Drained.");
+
+        TimeSpan TimeLeft(TimeSpan margin) =>
+            TimeSpan.FromTicks(Math.Max(0, (_options.DrainTimeout - margin - _context.Time.GetElapsedTime(started)).Ticks));
     }
 }

@@ -19,6 +19,11 @@ internal static class Wrk
         return WrkResult.Parse(await ReportAsync(arguments, connections, duration, cancel), errorShare);
     }
 
+    /// <summary>Sends the requests that a Lua script creates from its argument.</summary>
+    public static async Task<WrkResult> ScriptAsync(
+        Uri address, int connections, TimeSpan duration, string script, string argument, CancellationToken cancel) =>
+        WrkResult.Parse(await ReportAsync(["-s", script, address.ToString(), argument], connections, duration, cancel));
+
     /// <summary>One thread, so that the generator takes at most one core from what it measures.</summary>
     private static async Task<string> ReportAsync(string[] more, int connections, TimeSpan duration, CancellationToken cancel)
     {

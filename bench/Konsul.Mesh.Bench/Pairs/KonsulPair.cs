@@ -39,7 +39,7 @@ internal sealed class KonsulPair : ProxyPair
 
     public override string HopProtocol => "h2";
 
-    private (int Outbound, int Inbound) AdminPorts { get; init; }
+    public (int Outbound, int Inbound) AdminPorts { get; private init; }
 
     /// <param name="server">A server that runs already and outlives the pair, or null to start one.</param>
     /// <param name="name">In reports.</param>

@@ -16,6 +16,8 @@ internal static class SidecarParts
         new("footprint", ["nginx", "openssl", "wrk"], (run, cancel) => PairFigures.RunAsync(run, FootprintFigures.RunAsync, cancel)),
         new("tcp", ["nginx", "openssl", "curl", "wrk"], (run, cancel) => PairFigures.RunAsync(run, TcpFigures.RunAsync, cancel, isTcp: true)),
         new("storm", ["nginx", "openssl"], (run, cancel) => PairFigures.RunAsync(run, StormFigures.RunAsync, cancel)),
+        new("telemetry", ["nginx", "openssl", "wrk"], TelemetryFigures.CpuAsync),
+        new("paths", ["nginx", "openssl", "wrk"], (run, cancel) => PairFigures.RunAsync(run, TelemetryFigures.MemoryAsync, cancel)),
         new("faults", [], FaultFigures.RunAsync),
         new("restarts", [], RestartFigures.RunAsync),
         new("attacks", ["python3", "chrt"], AttackFigures.RunAsync),

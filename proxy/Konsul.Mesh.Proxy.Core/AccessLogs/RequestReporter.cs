@@ -70,7 +70,7 @@ internal sealed class RequestReporter
 
     public void RecordFallback(FallbackReason reason) => _fallbacks[(int)reason].Inc();
 
-    /// <summary>Reports the peers' requests that started before <paramref name="timestamp"/>, such as gRPC streams and WebSockets.</summary>
+    /// <summary>Reports inbound requests older than <paramref name="timestamp"/>, such as gRPC streams and WebSockets.</summary>
     public void RecordOpenRequests(IEnumerable<ConnectionState> peers, long timestamp)
     {
         Action<IActiveRequest> record = active =>

@@ -5,7 +5,7 @@ using Konsul.Mesh.Proxy.Core.Traffic;
 
 namespace Konsul.Mesh.Proxy.Core.AccessLogs;
 
-/// <summary>Filters, rate limits and redacts the records of the active taps. A full queue drops records and never delays a request.</summary>
+/// <summary>Filters, rate limits and redacts the records of taps. A full queue drops records and never delays a request.</summary>
 public sealed class TapManager
 {
     internal const int QueueCapacity = 256;

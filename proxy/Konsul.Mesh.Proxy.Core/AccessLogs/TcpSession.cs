@@ -38,10 +38,16 @@ internal sealed class TcpSession
     /// <summary>The outcome if the connection ended now.</summary>
     public ResponseFlag Flag { get; set; }
 
+    /// <summary>
+    /// Whether the client left before it sent anything that shows its protocol. A peer does so when its own client turns out to speak HTTP,
+    /// so this is no evidence of TCP traffic.
+    /// </summary>
+    public bool IsAbandoned { get; set; }
+
     /// <summary>Reports the connection as open. Until then it may still fail to connect, fail over or turn out to be HTTP.</summary>
     public void Establish()
     {
-        _edge = FindEdge();
+        _edge = IsAbandoned ? null : FindEdge();
         _edge?.OpenConnection();
         _edge?.AddBytes(_received, _sent);
     }
@@ -70,13 +76,18 @@ internal sealed class TcpSession
             return;
         }
 
-        var edge = _edge ?? FindEdge();
+        var edge = _edge ?? (IsAbandoned && _sent == 0 && flag == ResponseFlag.None ? null : FindEdge());
         var result = flag switch
         {
             ResponseFlag.None or ResponseFlag.RL => CallResult.Success,
             ResponseFlag.INT => CallResult.Denied,
             _ => CallResult.Error,
         };
+        if (_edge is null)
+        {
+            edge?.AddBytes(_received, _sent);
+        }
+
         edge?.CloseConnection(wasOpened: _edge is not null, result, flag);
         if (_reporter.NeedsEntries)
         {

@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 
 namespace Konsul.Mesh.Proxy.Core.Traffic;
 
-/// <summary>Gathers the edges that had traffic since the last collection. They are independent of the metrics and their series cap.</summary>
+/// <summary>Gathers the edges that had traffic since the last collection. The metrics' series cap does not apply to them.</summary>
 internal sealed class EdgeCollector(bool includesPaths)
 {
     public const int MaxEdges = 1000;

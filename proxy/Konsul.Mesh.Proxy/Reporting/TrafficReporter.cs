@@ -31,6 +31,7 @@ internal sealed class TrafficReporter : IAsyncDisposable
     private readonly Task _collecting;
     private readonly Task _streaming;
     private volatile Task _stream = Task.CompletedTask;
+    private Task? _stopping;
     private int _failures;
 
     /// <summary>Starts reporting. <paramref name="target"/> returns null while there is no discovery stream.</summary>
@@ -43,7 +44,9 @@ internal sealed class TrafficReporter : IAsyncDisposable
     }
 
     /// <summary>Sends the last interval, if a stream is open.</summary>
-    public async ValueTask DisposeAsync()
+    public ValueTask DisposeAsync() => new(_stopping ??= StopAsync());
+
+    private async Task StopAsync()
     {
         _timer.Dispose();
         await _collecting;

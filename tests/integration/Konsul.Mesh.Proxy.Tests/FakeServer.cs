@@ -48,7 +48,8 @@ internal sealed class FakeServer : IAsyncDisposable
 
     public int Port => int.Parse(Address.Split(':')[1]);
 
-    public static async Task<FakeServer> StartAsync(CertFactory certificates, int port = 0, SpiffeId? id = null)
+    public static async Task<FakeServer> StartAsync(
+        CertFactory certificates, int port = 0, SpiffeId? id = null, Traffic.TrafficBase? traffic = null)
     {
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
@@ -73,6 +74,11 @@ internal sealed class FakeServer : IAsyncDisposable
         app.UseRouting();
         app.MapGrpcService(Certificates.BindService(new FakeCertificates(server)));
         app.MapGrpcService(Wire.V1.Discovery.BindService(new FakeDiscovery(server)));
+        if (traffic is not null)
+        {
+            app.MapGrpcService(Traffic.BindService(traffic));
+        }
+
         app.MapFallback("{**path}", server.HandleAsync);
         await app.StartAsync();
         return server;

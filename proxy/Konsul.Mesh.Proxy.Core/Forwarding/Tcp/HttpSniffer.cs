@@ -64,6 +64,7 @@ internal sealed class HttpSniffer(Stream client, TimeProvider time)
 
         if (!IsHttp)
         {
+            traffic?.IsAbandoned = Input is { HasEnded: true, Peeked.IsEmpty: true };
             Input.Skip(sent);
             return sent + await TcpRelay.BetweenAsync(Input, server, traffic, default, pace).ConfigureAwait(false);
         }

@@ -1,6 +1,8 @@
+using System.Net.Sockets;
 using System.Text.Json;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
+using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.TestKit;
 using Konsul.Mesh.TestKit.Apps;
 
@@ -20,7 +22,7 @@ public sealed class AccessLogTests : IAsyncLifetime
     {
         _app = await FakeApp.SayingAsync("ok");
         _api = await Sidecar.ForAppAsync(_certs, "api", _app.Port, ServiceProtocol.Http);
-        _web = await Sidecar.ForAppAsync(_certs, "web", _app.Port);
+        _web = await Sidecar.ForAppAsync(_certs, "web", _app.Port, options: Sidecar.Patient with { InstanceId = "web-1" });
         _port = await _web.AddUpstreamAsync("api", ServiceProtocol.Http, ("a", _api.InboundPort));
     }
 
@@ -75,6 +77,44 @@ public sealed class AccessLogTests : IAsyncLifetime
 
         Assert.Equal("/a?access_token=****&b=1 /a?access_token=*** https://****@x/?token=**** **** **** -", (await LinesAsync("out"))[0]);
         Assert.Equal("/a?access_token=****&b=1", Parse((await LinesAsync("in"))[0])["path"].GetString());
+    }
+
+    [Fact]
+    public async Task Request_WithATraceParent_IsLoggedWithItsTraceAndTheInstance()
+    {
+        const string trace = "0af7651916cd43dd8448eb211c80319c";
+        await UseAsync(_web, "out", new AccessLogsConfig());
+
+        await RawClient.AskAsync(_port, $"GET / HTTP/1.1\r\nHost: x\r\ntraceparent: 00-{trace}-b7ad6b7169203331-00\r\n\r\n");
+
+        var line = Parse((await LinesAsync("out"))[0]);
+        Assert.Equal((trace, "web-1"), (line["trace_id"].GetString(), line["instance_id"].GetString()));
+    }
+
+    [Fact]
+    public async Task TcpConnection_ClosedOrDenied_IsOneLine()
+    {
+        using var echo = TcpEcho.Start("hi");
+        await using var db = await Sidecar.ForAppAsync(_certs, "db", echo.Port, ServiceProtocol.Tcp);
+        var port = await _web.AddUpstreamAsync("db", ServiceProtocol.Tcp, ("d", db.InboundPort));
+        const string common = "%PROTOCOL% %RESPONSE_CODE% %RESPONSE_FLAGS% %BYTES_RECEIVED% %BYTES_SENT% %REQ(:PATH)%";
+        await UseAsync(_web, "out", new AccessLogsConfig { TextFormat = $"{common} %UPSTREAM_CLUSTER% %UPSTREAM_HOST%" });
+        await UseAsync(db, "in", new AccessLogsConfig { TextFormat = $"{common} %DOWNSTREAM_PEER_URI_SAN%" });
+
+        using var allowed = new TcpClient("127.0.0.1", port);
+        await TcpEcho.RoundTripAsync(allowed, "hello");
+        await TcpEcho.EndAsync(allowed);
+        Assert.Equal([$"TCP 0 - 5 7 - db.default.dc1 127.0.0.1:{db.InboundPort}"], await LinesAsync("out"));
+        Assert.Equal([$"TCP 0 - 5 7 - {_certs.Id("web")}"], await LinesAsync("in"));
+
+        await db.MustApplyAsync(s => s with { Intentions = Sidecar.Policy("db", IntentionAction.Deny) });
+        await Eventually.HoldsAsync("a denied connection is logged", async () =>
+        {
+            // The first may still meet the peer connection that the denial is closing.
+            using var denied = new TcpClient("127.0.0.1", port);
+            await TcpEcho.ReadToEndAsync(denied);
+            return (await LinesAsync("in")).Contains($"TCP 0 INT 0 0 - {_certs.Id("web")}");
+        });
     }
 
     private static Dictionary<string, JsonElement> Parse(string line) => JsonSerializer.Deserialize<Dictionary<string, JsonElement>>(line)!;

@@ -4,6 +4,7 @@ using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Gateways.Ingress;
+using Konsul.Mesh.Proxy.Core.Tests.Traffic;
 using Konsul.Mesh.TestKit;
 using Konsul.Mesh.TestKit.Apps;
 using Konsul.Mesh.TestKit.Processes;
@@ -69,6 +70,13 @@ public sealed class GatewaySessionTests : IAsyncLifetime
         Assert.Equal("visit 3", await VisitAsync(0));
         var cookie = Assert.Single(_cookies.GetAllCookies());
         Assert.True(cookie.HttpOnly);
+        var other = (Sidecar)_running[^1];
+        await Eventually.TrueAsync(
+            () => other.MetricLines("konsul_proxy_sessions_active") is ["konsul_proxy_sessions_active 1"], () => "no count");
+        Assert.Equal(["konsul_proxy_redis_connections 1"], other.MetricLines("konsul_proxy_redis_connections"));
+        Assert.Equal((_redis.Address, ""), (other.Engine.RedisStatus?.Address, other.Engine.RedisStatus?.Error));
+        var (edge, _) = await other.EdgeAsync(s => s.Requests == 1);
+        Assert.Equal((false, "way-in", "shop"), (edge.IsInbound, edge.Source, edge.Destination));
 
         Assert.Equal("bye", await VisitAsync(1, "/logout"));
         Assert.Equal("visit 1", await VisitAsync(0));

@@ -7,6 +7,7 @@ using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Proxy.Core.Identity;
+using Konsul.Mesh.Proxy.Core.Tests.Traffic;
 using Konsul.Mesh.TestKit;
 using Konsul.Mesh.TestKit.Apps;
 using Microsoft.AspNetCore.Http;
@@ -90,6 +91,9 @@ public sealed class TerminatingTests : IAsyncLifetime
 
         Assert.Equal(HttpStatusCode.Forbidden, denied.StatusCode);
         Assert.Contains("web may not call billing", await denied.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+        var (edge, stats) = await _gateway.EdgeAsync(s => s.Requests == 2);
+        Assert.Equal((true, "web", "billing"), (edge.IsInbound, edge.Source, edge.Destination));
+        Assert.InRange(stats.Denied, 1, 2);
     }
 
     [Fact]
@@ -103,6 +107,8 @@ public sealed class TerminatingTests : IAsyncLifetime
         await _gateway.MustApplyAsync(s => s with { OutsideIntentions = ImmutableDictionary<string, IntentionPolicy>.Empty });
 
         Assert.Equal("", await TcpEcho.ReadToEndAsync(client));
+        var (edge, _) = await _gateway.EdgeAsync(s => s is { Connections: 2, Denied: 1, RequestBytes: 4 });
+        Assert.Equal((true, "web", "billing"), (edge.IsInbound, edge.Source, edge.Destination));
     }
 
     [Fact]

@@ -1,0 +1,277 @@
+using System.Net;
+using System.Net.Sockets;
+using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.Intentions;
+using Konsul.Mesh.Proxy.Core.AccessLogs;
+using Konsul.Mesh.Proxy.Core.Configuration;
+using Konsul.Mesh.Proxy.Core.Traffic;
+using Konsul.Mesh.Telemetry.Families;
+using Konsul.Mesh.TestKit;
+using Konsul.Mesh.TestKit.Apps;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
+
+namespace Konsul.Mesh.Proxy.Core.Tests.Traffic;
+
+/// <summary>What the engines of web and api report and tap.</summary>
+public sealed class TrafficReportTests : IAsyncDisposable
+{
+    private readonly CertFactory _certs = new();
+    private readonly List<IAsyncDisposable> _running = [];
+    private Sidecar _api = null!;
+    private Sidecar _web = null!;
+    private int _port;
+
+    public static TheoryData<Lane> Lanes => [Lane.Fast, Lane.Pipeline];
+
+    public async ValueTask DisposeAsync()
+    {
+        foreach (var running in Enumerable.Reverse(_running))
+        {
+            await running.DisposeAsync();
+        }
+
+        _certs.Dispose();
+    }
+
+    [Theory]
+    [MemberData(nameof(Lanes))]
+    public async Task Requests_OnEitherPath_AreReportedByBothEndsAsIntentionsSeeThem(Lane lane)
+    {
+        await StartHttpAsync(Sidecar.Patient with { FastestLane = lane });
+        IntentionPermission[] permissions =
+        [
+            new() { Action = "deny", Http = new IntentionHttpMatch { PathPrefix = "/admin" } },
+            new() { Action = "allow", Http = new IntentionHttpMatch { PathPrefix = "/" } },
+        ];
+        await _api.MustApplyAsync(s => s with
+        {
+            Intentions = Sidecar.Policy("api", IntentionAction.Deny, Sidecar.Deny("web", "api") with { Permissions = [.. permissions] }),
+        });
+
+        foreach (var line in new[] { "GET /a?token=s3cret", "GET /x/../%61", "POST /fail", "DELETE /admin" })
+        {
+            await AskAsync(line);
+        }
+
+        var (inbound, outbound) = (await _api.EdgeAsync(s => s.Requests == 4), await _web.EdgeAsync(s => s.Requests == 4));
+        Assert.Equal(new EdgeKey(IsInbound: true, "web", "api", "", "", ServiceProtocol.Http), inbound.Key);
+        Assert.Equal(inbound.Key with { IsInbound = false }, outbound.Key);
+        Assert.Equal(["DELETE /admin +0 -1", "GET /a +2 -0", "POST /fail +1 -0"], inbound.Stats.Calls.Describe());
+        Assert.Empty(outbound.Stats.Calls);
+        Assert.All([inbound.Stats, outbound.Stats], stats =>
+        {
+            Assert.Equal((1, 1, 4), (stats.Errors, stats.Denied, stats.Latency.Sum()));
+            Assert.Equal([(ResponseFlag.INT, 1L)], stats.Flags);
+        });
+        Assert.Empty(_web.MetricLines("konsul_proxy_authz_denied_total"));
+    }
+
+    [Fact]
+    public async Task Grpc_Statuses_AreErrorsOnlyIfTheServerIsAtFault()
+    {
+        var app = await FakeApp.StartAsync(
+            context =>
+            {
+                context.Response.ContentType = "application/grpc";
+                context.Response.Headers["grpc-status"] = context.Request.Path.Value![1..];
+                return Task.CompletedTask;
+            },
+            HttpProtocols.Http2);
+        _running.Add(app);
+        await StartAsync(app.Port, ServiceProtocol.Grpc);
+        using var client = Sidecar.Client(_port);
+        (client.DefaultRequestVersion, client.DefaultVersionPolicy) = (HttpVersion.Version20, HttpVersionPolicy.RequestVersionExact);
+
+        foreach (var status in new[] { 0, 5, 13 })
+        {
+            using var body = new ByteArrayContent(new byte[5]) { Headers = { ContentType = new("application/grpc") } };
+            using var response = await client.PostAsync($"/{status}", body);
+        }
+
+        foreach (var sidecar in new[] { _api, _web })
+        {
+            var (key, stats) = await sidecar.EdgeAsync(s => s.Requests == 3);
+            Assert.Equal((ServiceProtocol.Grpc, 1), (key.Protocol, stats.Errors));
+        }
+    }
+
+    [Theory]
+    [MemberData(nameof(Lanes))]
+    public async Task Request_ThatStaysOpen_IsReportedInEveryInterval(Lane lane)
+    {
+        await StartHttpAsync(Sidecar.Patient with { FastestLane = lane });
+        using var client = Sidecar.Client(_port);
+
+        using var response = await client.GetAsync("/events?since=1", HttpCompletionOption.ResponseHeadersRead);
+
+        await _api.EdgeAsync(s => s.Open == 1);
+        var stats = Assert.Single(_api.Engine.CollectTraffic().Edges).Value;
+        Assert.Equal((0, 1), (stats.Requests, stats.Open));
+        Assert.Equal([new CallCount("GET", "/events", IsPrefix: false, 0, 0, Open: 1)], stats.Calls);
+    }
+
+    [Fact]
+    public async Task Tcp_OpenAcrossIntervals_IsReportedUntilAnIntentionClosesIt()
+    {
+        using var echo = TcpEcho.Start();
+        await StartAsync(echo.Port, ServiceProtocol.Tcp);
+        using var client = new TcpClient("127.0.0.1", _port);
+        await TcpEcho.RoundTripAsync(client, "hello");
+
+        foreach (var sidecar in new[] { _api, _web })
+        {
+            var (key, first) = await sidecar.EdgeAsync(s => s is { RequestBytes: 5, ResponseBytes: 5 });
+            var idle = Assert.Single(sidecar.Engine.CollectTraffic().Edges).Value;
+            Assert.Equal(("web", "api", ServiceProtocol.Tcp), (key.Source, key.Destination, key.Protocol));
+            Assert.Equal((1, 1, 0, 1), (first.Connections, first.Open, idle.Connections, idle.Open));
+        }
+
+        await _api.MustApplyAsync(s => s with { Intentions = Sidecar.Policy("api", IntentionAction.Deny) });
+
+        var (_, closed) = await _api.EdgeAsync(s => s.Denied == 1);
+        Assert.Equal((1, 0, 0), (closed.Connections, closed.Open, closed.Errors));
+        Assert.Empty(_api.Engine.CollectTraffic().Edges);
+    }
+
+    [Fact]
+    public async Task Tcp_ToAStoppedApp_IsAnErrorWithItsReason()
+    {
+        await StartAsync(FreePorts.Next(), ServiceProtocol.Tcp);
+        using var client = new TcpClient("127.0.0.1", _port);
+
+        var (_, stats) = await _api.EdgeAsync(s => s.Connections == 1);
+
+        Assert.Equal((1, 0), (stats.Errors, stats.Open));
+        Assert.Equal([(ResponseFlag.UF, 1L)], stats.Flags);
+        Assert.StartsWith("Cannot connect to the app at 127.0.0.1:", _api.Engine.AppError, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Http_ThatStartsAfterTheDetectionTimeout_IsNotReportedAsTcp()
+    {
+        await StartHttpAsync(Sidecar.Patient with { DetectionTimeout = TimeSpan.FromMilliseconds(1) }, ServiceProtocol.Auto);
+        using var client = new TcpClient("127.0.0.1", _port);
+        await Eventually.TrueAsync(() => _api.MetricLines("konsul_mesh_tcp_connections_opened_total").Count > 0, () => "no connection");
+
+        await client.GetStream().WriteAsync("GET /late HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n"u8.ToArray());
+        await TcpEcho.ReadToEndAsync(client);
+
+        Assert.Equal(ServiceProtocol.Http, (await _web.EdgeAsync(s => s.Requests == 1)).Key.Protocol);
+        Assert.Equal(ServiceProtocol.Http, (await _api.EdgeAsync(s => s.Requests == 1)).Key.Protocol);
+    }
+
+    [Fact]
+    public async Task Request_AfterAFailover_IsLabeledWithTheSubsetAndDatacenterThatServedIt()
+    {
+        await StartHttpAsync(Sidecar.Patient);
+        const string primary = "api.default.dc1", backup = "v2.api.default.dc2";
+        await _web.MustApplyAsync(s => s with
+        {
+            Clusters = s.Clusters.SetItem(backup, s.Clusters[primary] with { Name = backup, Datacenter = "dc2" })
+                .SetItem(primary, s.Clusters[primary] with { Failover = [backup] }),
+            Endpoints = s.Endpoints.SetItem(backup, s.Endpoints[primary]).SetItem(primary, []),
+        });
+
+        await AskAsync("GET /");
+
+        var (key, _) = await _web.EdgeAsync(s => s.Requests == 1);
+        Assert.Equal(("v2", "dc2"), (key.Subset, key.Datacenter));
+        await Eventually.TrueAsync(
+            () => _web.MetricLines("konsul_mesh_request_duration_seconds_bucket").Exists(line =>
+                line.Contains("destination_subset=\"v2\",destination_datacenter=\"dc2\",le=\"0.00025\"", StringComparison.Ordinal)),
+            () => string.Join('\n', _web.MetricLines("konsul_mesh_request")));
+    }
+
+    [Theory]
+    [MemberData(nameof(Lanes))]
+    public async Task Tap_MatchingRequest_IsRedactedAndTruncated(Lane lane)
+    {
+        await StartHttpAsync(Sidecar.Patient with { FastestLane = lane });
+        _web.Engine.Taps.Use(
+            [new(7) { Destination = "api", Method = "get", PathPrefix = "/fail", MinStatus = 500, IncludesHeaders = true }]);
+        _api.Engine.Taps.Use([new(8) { Source = "other" }, new(9) { MinStatus = 501 }]);
+
+        await AskAsync("GET /other");
+        await AskAsync("POST /fail");
+        await AskAsync(
+            $"GET /fail?access_token=s3cret&pad={new string('x', 2000)}",
+            "Authorization: Digest s3cret\r\nCookie: a=s3cret\r\nReferer: http://x/?sig=s3cret\r\n"
+            + "traceparent: 00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-00\r\n" + $"X-Long: {new string('y', 999)}\r\n");
+
+        var record = await NextAsync(_web);
+        Assert.Equal((7UL, "GET", 500, $"127.0.0.1:{_api.InboundPort}"), (record.Tap, record.Method, record.Status, record.Upstream));
+        Assert.Equal("0af7651916cd43dd8448eb211c80319c", record.TraceId);
+        Assert.StartsWith("/fail?access_token=****&pad=x", record.Path, StringComparison.Ordinal);
+        Assert.Equal((TapManager.MaxPathLength, TapManager.MaxHeaderLength), (record.Path.Length, record.Headers["x-long"].Length));
+        Assert.Equal(["****", "****", "http://x/?sig=****"], new[] { "authorization", "cookie", "referer" }.Select(h => record.Headers[h]));
+        await Eventually.TrueAsync(() => _api.RequestsIn(Lane.Fast) + _api.RequestsIn(Lane.Pipeline) == 3, () => "api has not finished");
+        Assert.Equal(0, _api.Engine.Taps.Records.Count + _web.Engine.Taps.Records.Count);
+    }
+
+    [Theory]
+    [InlineData(2, 2)]
+    [InlineData(1000, TapManager.QueueCapacity)]
+    public async Task Tap_OverItsRateOrQueue_SkipsAndCountsRequests(int rate, int kept)
+    {
+        var time = new ManualTimeProvider(TimeProvider.System.GetUtcNow());
+        await StartHttpAsync(Sidecar.Patient, time: time);
+        _api.Engine.Taps.Use([new(1) { MaxPerSecond = rate }]);
+        using var client = Sidecar.Client(_port);
+
+        for (var i = 0; i < kept + 3; i++)
+        {
+            await client.GetStringAsync("/");
+        }
+
+        await Eventually.TrueAsync(() => _api.RequestsIn(Lane.Fast) + _api.RequestsIn(Lane.Pipeline) == kept + 3, () => "not finished");
+        Assert.Equal(kept, Enumerable.Range(0, kept + 3).Count(i => _api.Engine.Taps.Records.TryRead(out _)));
+        time.Advance(TimeSpan.FromSeconds(1));
+        await client.GetStringAsync("/");
+        Assert.Equal(3, (await NextAsync(_api)).Skipped);
+    }
+
+    [Fact]
+    public async Task ReportPaths_Off_KeepsPathsAndHeadersInTheProxy()
+    {
+        await StartHttpAsync(Sidecar.Patient with { ReportPaths = false });
+        _api.Engine.Taps.Use([new(1) { PathPrefix = "/patients" }, new(2) { IncludesHeaders = true }]);
+
+        await AskAsync("GET /patients/alice");
+
+        var record = await NextAsync(_api);
+        Assert.Equal((2UL, "", 0), (record.Tap, record.Path, record.Headers.Count));
+        Assert.Equal(["GET /* +1 -0"], (await _api.EdgeAsync(s => s.Requests == 1)).Stats.Calls.Describe());
+    }
+
+    private static Task<TapRecord> NextAsync(Sidecar sidecar) =>
+        sidecar.Engine.Taps.Records.ReadAsync().AsTask().WaitAsync(Eventually.DefaultTimeout);
+
+    private static async Task RespondAsync(HttpContext context)
+    {
+        context.Response.StatusCode = context.Request.Path == "/fail" ? 500 : 200;
+        await context.Response.WriteAsync("ok");
+        if (context.Request.Path == "/events")
+        {
+            await Task.Delay(Timeout.Infinite, context.RequestAborted).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private Task<string> AskAsync(string line, string headers = "") =>
+        RawClient.AskAsync(_port, $"{line} HTTP/1.1\r\nHost: x\r\n{headers}Content-Length: 0\r\nConnection: close\r\n\r\n");
+
+    private async Task StartHttpAsync(
+        ProxyEngineOptions options, ServiceProtocol protocol = ServiceProtocol.Http, TimeProvider? time = null)
+    {
+        var app = await FakeApp.StartAsync(RespondAsync);
+        _running.Add(app);
+        await StartAsync(app.Port, protocol, options, time);
+    }
+
+    private async Task StartAsync(int appPort, ServiceProtocol protocol, ProxyEngineOptions? options = null, TimeProvider? time = null)
+    {
+        _running.Add(_api = await Sidecar.ForAppAsync(_certs, "api", appPort, protocol, options, time));
+        _running.Add(_web = await Sidecar.StartAsync(_certs, "web", options));
+        _port = await _web.AddUpstreamAsync("api", protocol, ("a", _api.InboundPort));
+    }
+}
