@@ -15,7 +15,7 @@ public sealed class ProgramContext : IDisposable
     private readonly ILogger _log;
     private readonly Lock _reloading = new();
 
-    internal ProgramContext(OptionSchema schema, ProcessEnvironment environment, OptionValues values, TimeProvider time)
+    internal ProgramContext(OptionSchema schema, ProcessEnvironment environment, OptionValues values, TimeProvider time, string instanceId)
     {
         _schema = schema;
         Environment = environment;
@@ -25,7 +25,7 @@ public sealed class ProgramContext : IDisposable
         Metrics.IncludeMeters("System.Runtime");
         Mesh = new MeshMetrics(Metrics);
         var format = values.Text(CommonOptions.LogFormat) == "json" ? LogFormat.Json : LogFormat.Text;
-        Logging = new LoggingSetup(environment.Error, format, LevelOf(values), time, Metrics);
+        Logging = new LoggingSetup(environment.Error, format, LevelOf(values), time, Metrics) { InstanceId = instanceId };
         Ports = new PortsFile(values.TextOrNull(CommonOptions.PortsFile));
         Drain = new Drain(time);
         _log = Logging.Factory.CreateLogger("Konsul.Mesh.Program");

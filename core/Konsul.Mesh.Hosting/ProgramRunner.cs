@@ -21,12 +21,14 @@ public static class ProgramRunner
     /// is logged or opened.</param>
     /// <param name="main">Runs until the program ends and returns its exit code.</param>
     /// <param name="time">The system's when null.</param>
+    /// <param name="instanceId">The default of <c>--instance-id</c>; the host name when null.</param>
     public static async Task<int> RunAsync<TSettings>(
         OptionSchema schema,
         ProcessEnvironment environment,
         Func<OptionValues, TSettings> read,
         Func<ProgramContext, TSettings, Task<int>> main,
-        TimeProvider? time = null)
+        TimeProvider? time = null,
+        Func<TSettings, string?>? instanceId = null)
     {
         try
         {
@@ -38,7 +40,8 @@ public static class ProgramRunner
             }
 
             var settings = read(values);
-            using var context = new ProgramContext(schema, environment, values, time ?? TimeProvider.System);
+            var id = values.TextOrNull(CommonOptions.InstanceId) ?? instanceId?.Invoke(settings) ?? Environment.MachineName;
+            using var context = new ProgramContext(schema, environment, values, time ?? TimeProvider.System, id);
             context.LogStart();
             return await main(context, settings).ConfigureAwait(false);
         }

@@ -12,4 +12,6 @@ public sealed class SystemRandom : IRandom
     public int Next(int exclusiveMax) => Random.Shared.Next(exclusiveMax);
 
     public double NextDouble() => Random.Shared.NextDouble();
+
+    public static void Fill(Span<byte> bytes) => Random.Shared.NextBytes(bytes);
 }

@@ -21,6 +21,7 @@ using Konsul.Mesh.Proxy.Core.Outbound;
 using Konsul.Mesh.Proxy.Core.RateLimiting;
 using Konsul.Mesh.Proxy.Core.Redis;
 using Konsul.Mesh.Proxy.Core.Routing;
+using Konsul.Mesh.Proxy.Core.Tracing;
 using Konsul.Mesh.Telemetry.Families;
 using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Loops;
@@ -49,6 +50,7 @@ public sealed partial class ProxyEngine : IAsyncDisposable
     private readonly AccessLog _accessLog;
     private readonly RequestReporter _reporter;
     private readonly SessionCounter? _sessions;
+    private readonly Tracer? _tracer;
     private readonly MemoryLimiter _memory;
     private readonly OpenTcpConnections _relays = new();
     private readonly InboundTls _inboundTls;
@@ -109,6 +111,7 @@ public sealed partial class ProxyEngine : IAsyncDisposable
         _accessLog = new AccessLog(metrics.Registry);
         _reporter = new RequestReporter(_accessLog, metrics, options, clock);
         _sessions = HasSessions ? new SessionCounter(_redis!, metrics.Sessions, clock) : null;
+        _tracer = options.Tracing is { } tracing ? new Tracer(tracing, metrics.Traces, clock, loggers.CreateLogger<Tracer>()) : null;
         _memory = new MemoryLimiter(options.MaxMemoryBytes, ProcessMemory.Instance, BlockPool.Instance);
         var loops = new EventLoopOptions { Count = options.EventLoops, ArePinned = options.PinEventLoops, Time = clock };
         _sockets = SocketTransport.Create(options.EventLoops > 0 ? loops : null, log);
@@ -125,13 +128,13 @@ public sealed partial class ProxyEngine : IAsyncDisposable
         _dispatcher = CreateDispatcher(router, ingress, drain, reporter, rng);
 
         var passthrough = new OriginalDestinationProxy(options.PassthroughConnectTimeout, clock, log);
-        var fastPath = new OutboundFastPath(router, _identity, _tokens, clock);
+        var fastPath = new OutboundFastPath(router, _identity, _tokens, _tracer, clock);
         var ingressFastPath = new IngressFastPath(fastPath, ingress, HasSessions);
         _outbound = new OutboundHandler(_http, fastPath, ingressFastPath, tcp, passthrough, _relays, options, metrics.Bounds, clock, log);
         _inboundTls = new InboundTls(_identity, outside, options, metrics.Bounds, clock, log);
         _inbound = new InboundHandler(
             _inboundTls, _authorizer, _rateLimiter, _identity, _http,
-            peer => new InboundFastPath(peer, _app, _tokens, _rateLimiter, metrics.Authorization, clock),
+            peer => new InboundFastPath(peer, _app, _tokens, _rateLimiter, metrics.Authorization, _tracer, clock),
             _app, tcp, new PermissiveInbound(_app, _relays, reporter, metrics), reporter, options, metrics, clock);
         _ingress = new IngressHandler(_outbound, _identity, options, clock);
         _sniPassthrough = new SniPassthroughHandler(tcp, _relays, options.HandshakeTimeout, clock, log);
@@ -254,6 +257,7 @@ public sealed partial class ProxyEngine : IAsyncDisposable
         _exposed.Dispose();
         await _sockets.DisposeAsync().ConfigureAwait(false);
         await _services.DisposeAsync().ConfigureAwait(false);
+        _tracer?.Dispose();
         _writer.Dispose();
     }
 
@@ -271,7 +275,7 @@ public sealed partial class ProxyEngine : IAsyncDisposable
             outbound,
             new IngressForwarder(outbound, ingress, sessions),
             new ExposedPathForwarder(forwarder, _exposed, config),
-            reporter, _options.TrustedHops, _time);
+            reporter, _tracer, _options.TrustedHops, _time);
     }
 
     /// <summary>YARP's forwarder and nothing else of it; it gets no logger, since it formats a line per request for one.</summary>
@@ -317,6 +321,7 @@ public sealed partial class ProxyEngine : IAsyncDisposable
             next.OutsideIntentions.Values.SelectMany(i => i.TokenProviders).Concat(next.Gateway?.TokenProviders ?? []));
         _rateLimiter.Publish(next.RateLimits);
         _accessLog.Use(next.Inbound?.AccessLogs ?? next.Gateway?.AccessLogs);
+        _tracer?.Start(next.Service);
         _authorizer.Publish(next.Intentions, next.OutsideIntentions);
         foreach (var (listener, model) in models)
         {

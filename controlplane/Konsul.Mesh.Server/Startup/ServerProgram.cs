@@ -14,7 +14,8 @@ internal static class ServerProgram
     /// <param name="declared">What its configuration files register, as they were read last; null: nothing.</param>
     public static Task<int> RunAsync(ProcessEnvironment environment, Func<StaticDefinitions>? declared = null) => ProgramRunner.RunAsync(
         ServerOptions.Schema, environment, ServerSettings.From,
-        (context, settings) => RunAsync(context, settings, declared ?? (static () => StaticDefinitions.Empty)));
+        (context, settings) => RunAsync(context, settings, declared ?? (static () => StaticDefinitions.Empty)),
+        instanceId: settings => settings.NodeName);
 
     private static async Task<int> RunAsync(ProgramContext context, ServerSettings settings, Func<StaticDefinitions> declared)
     {

@@ -8,6 +8,7 @@ public static class CommonOptions
     public const string Config = "config";
     public const string LogLevel = "log-level";
     public const string LogFormat = "log-format";
+    public const string InstanceId = "instance-id";
     public const string PortsFile = "ports-file";
 
     public static OptionSchema AddCommon(this OptionSchema schema) => schema.Add(
@@ -18,6 +19,10 @@ public static class CommonOptions
             Check = text => LogLevels.TryParse(text, out _) ? null : $"must be one of {string.Join(", ", LogLevels.Names)}, not \"{text}\"",
         },
         OptionSpec.Choice(LogFormat, "Log format", "text", "text", "json"),
+        OptionSpec.Text(InstanceId, "Names this process in JSON logs and spans; default: the proxy's ID or the node name") with
+        {
+            Placeholder = "ID",
+        },
         OptionSpec.Text(PortsFile, "Write the bound ports to this file as JSON") with { Placeholder = "FILE" })
         .RequireValue(Config);
 }

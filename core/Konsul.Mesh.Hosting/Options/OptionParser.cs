@@ -10,6 +10,9 @@ internal sealed class OptionParser(OptionSchema schema, ProcessEnvironment envir
     /// <summary>By option name, the variable or key that was left empty.</summary>
     private readonly Dictionary<string, string> _empty = new(StringComparer.Ordinal);
 
+    /// <summary>By option name, the variable whose value is used.</summary>
+    private readonly Dictionary<string, string> _variables = new(StringComparer.Ordinal);
+
     public OptionParseResult Parse()
     {
         var line = CommandLine.Read(schema, environment.Arguments);
@@ -48,7 +51,7 @@ internal sealed class OptionParser(OptionSchema schema, ProcessEnvironment envir
             }
         }
 
-        return new OptionParseResult(new OptionValues(line.Verb, values, _warnings), null);
+        return new OptionParseResult(new OptionValues(line.Verb, values, _variables, _warnings), null);
     }
 
     private Dictionary<string, string> ReadEnvironment(IReadOnlyList<OptionSpec> options)
@@ -75,6 +78,7 @@ internal sealed class OptionParser(OptionSchema schema, ProcessEnvironment envir
                     values[option.Name] = option.Validate(value) is { } reason
                         ? throw new StartupException(ExitCode.Usage, $"environment variable {name} {reason}")
                         : value;
+                    _variables[option.Name] = name;
                 }
             }
         }

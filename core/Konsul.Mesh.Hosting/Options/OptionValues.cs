@@ -6,13 +6,15 @@ namespace Konsul.Mesh.Hosting.Options;
 public sealed class OptionValues
 {
     private readonly Dictionary<string, (OptionSpec Spec, string? Value, OptionSource Source)> _values;
+    private readonly Dictionary<string, string> _variables;
 
     internal OptionValues(
-        string verb, Dictionary<string, (OptionSpec Spec, string? Value, OptionSource Source)> values, IReadOnlyList<string> warnings)
+        string verb, Dictionary<string, (OptionSpec Spec, string? Value, OptionSource Source)> values,
+        Dictionary<string, string> variables, IReadOnlyList<string> warnings)
     {
         Verb = verb;
         Warnings = warnings;
-        _values = values;
+        (_values, _variables) = (values, variables);
     }
 
     /// <summary>Empty when the program has no verbs.</summary>
@@ -23,6 +25,9 @@ public sealed class OptionValues
 
     /// <summary>Whether somebody set it, rather than the default.</summary>
     public bool IsSet(string name) => _values[name].Source != OptionSource.Default;
+
+    /// <summary>The environment variable that its value came from; null for any other source.</summary>
+    public string? VariableOf(string name) => _values[name].Source == OptionSource.Environment ? _variables[name] : null;
 
     public string? TextOrNull(string name) => _values[name].Value is { Length: > 0 } text ? text : null;
 

@@ -18,6 +18,7 @@ public sealed class MeshMetrics(MetricRegistry registry)
     private readonly Lazy<SessionMetrics> _sessions = new(() => new SessionMetrics(registry));
     private readonly Lazy<BoundMetrics> _bounds = new(() => new BoundMetrics(registry));
     private readonly Lazy<LaneMetrics> _lanes = new(() => new LaneMetrics(registry));
+    private readonly Lazy<TraceMetrics> _traces = new(() => new TraceMetrics(registry));
     private readonly Lazy<SnapshotMetrics> _snapshot = new(() => new SnapshotMetrics(registry));
     private readonly Lazy<CaMetrics> _ca = new(() => new CaMetrics(registry));
     private readonly Lazy<LogMetrics> _log = new(() => new LogMetrics(registry));
@@ -49,6 +50,8 @@ public sealed class MeshMetrics(MetricRegistry registry)
     public BoundMetrics Bounds => _bounds.Value;
 
     public LaneMetrics Lanes => _lanes.Value;
+
+    public TraceMetrics Traces => _traces.Value;
 
     public SnapshotMetrics Snapshot => _snapshot.Value;
 

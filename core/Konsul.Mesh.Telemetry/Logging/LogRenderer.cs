@@ -39,10 +39,22 @@ internal static class LogRenderer
         json.WriteString("level", LogLevels.NameOf(entry.Level));
         json.WriteString("category", entry.Category);
         json.WriteString("message", entry.Message);
-        if (entry.Fields.Length > 0)
+        if (entry.InstanceId is not null)
+        {
+            json.WriteString("instance_id", entry.InstanceId);
+        }
+
+        var fields = entry.Fields.DistinctBy(f => f.Key).ToList();
+        if (fields.FindIndex(f => f.Key == TraceScope.Field) is >= 0 and var trace)
+        {
+            json.WriteString(TraceScope.Field, fields[trace].Value);
+            fields.RemoveAt(trace);
+        }
+
+        if (fields.Count > 0)
         {
             json.WriteStartObject("fields");
-            foreach (var (name, value) in entry.Fields.DistinctBy(f => f.Key))
+            foreach (var (name, value) in fields)
             {
                 json.WriteString(name, value);
             }

@@ -27,6 +27,9 @@ public sealed class LoggingSetup : ILoggerProvider
 
     public LogFormat Format { get; }
 
+    /// <summary>The <c>instance_id</c> of JSON lines; null for none.</summary>
+    public string? InstanceId { get; init; }
+
     /// <summary>Takes effect at the next event, everywhere.</summary>
     public LogLevel Level
     {

@@ -69,7 +69,7 @@ internal sealed class QueueLogger(string category, LoggingSetup setup, LogQueue 
         var entry = new LogEvent(
             time.GetUtcNow(), logLevel, category, Redactor.Redact(formatter(state, exception)),
             [.. fields.Select(f => KeyValuePair.Create(f.Key, Redactor.Redact(f.Value)))],
-            failure is null ? null : Redactor.Redact(failure));
+            failure is null ? null : Redactor.Redact(failure), setup.InstanceId);
         if (IsEnabled(logLevel, setup.Level))
         {
             queue.Enqueue(entry);

@@ -146,6 +146,9 @@ public sealed record ProxyEngineOptions
     /// <summary>Whether traffic reports and taps may contain request paths and headers. Default true.</summary>
     public bool ReportPaths { get; init; } = true;
 
+    /// <summary>Null for no tracing, the default.</summary>
+    public TracingOptions? Tracing { get; init; }
+
     public PeakEwmaOptions Balancing { get; init; } = new();
 
     internal HttpPoolOptions ToPoolOptions() => new()

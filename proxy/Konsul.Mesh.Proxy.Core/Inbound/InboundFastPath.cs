@@ -9,14 +9,15 @@ using Konsul.Mesh.Proxy.Core.Networking;
 using Konsul.Mesh.Proxy.Core.RateLimiting;
 using Konsul.Mesh.Proxy.Core.Requests;
 using Konsul.Mesh.Proxy.Core.Resilience;
+using Konsul.Mesh.Proxy.Core.Tracing;
 using Konsul.Mesh.Telemetry.Families;
 
 namespace Konsul.Mesh.Proxy.Core.Inbound;
 
 /// <summary>The fast path for requests from one peer: authorizes them, applies rate limits and sends them to the app.</summary>
 internal sealed class InboundFastPath(
-    ConnectionState peer, AppPool app, TokenProviders tokens, RateLimiter rateLimiter, AuthorizationMetrics metrics, TimeProvider time)
-    : FastPathUpstream(tokens)
+    ConnectionState peer, AppPool app, TokenProviders tokens, RateLimiter rateLimiter, AuthorizationMetrics metrics, Tracer? tracer,
+    TimeProvider time) : FastPathUpstream(tokens, tracer)
 {
     public override async ValueTask BeginAsync(FastPathRequestView request, FastPathProgress progress, CancellationToken aborted)
     {

@@ -6,6 +6,7 @@ using Konsul.Mesh.Proxy.Core.HttpRules;
 using Konsul.Mesh.Proxy.Core.Inbound;
 using Konsul.Mesh.Proxy.Core.Outbound;
 using Konsul.Mesh.Proxy.Core.Requests;
+using Konsul.Mesh.Proxy.Core.Tracing;
 using Konsul.Mesh.Telemetry.Families;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Hosting.Server.Abstractions;
@@ -21,7 +22,7 @@ namespace Konsul.Mesh.Proxy.Core.Management;
 internal sealed class RequestDispatcher(
     Func<IFeatureCollection, RequestContext> createContext,
     InboundForwarder inbound, OutboundForwarder outbound, IngressForwarder ingress, ExposedPathForwarder exposed,
-    RequestReporter reporter, int trustedHops, TimeProvider time) : IHttpApplication<RequestContext>
+    RequestReporter reporter, Tracer? tracer, int trustedHops, TimeProvider time) : IHttpApplication<RequestContext>
 {
     public RequestContext CreateContext(IFeatureCollection contextFeatures)
     {
@@ -36,6 +37,7 @@ internal sealed class RequestDispatcher(
         }
 
         context.Enter(contextFeatures);
+        context.Trace = context.FastPath?.Trace ?? StartTrace(context);
         return context;
     }
 
@@ -84,18 +86,33 @@ internal sealed class RequestDispatcher(
         context.Leave();
     }
 
+    /// <summary>Exposed paths serve probes and scrapes, which are not traced.</summary>
+    private RequestTrace? StartTrace(RequestContext context)
+    {
+        if (tracer is null || !context.Connection.Listener.Model.Exposed.IsEmpty)
+        {
+            return null;
+        }
+
+        var trace = context.Trace ?? new RequestTrace(tracer);
+        trace.Start(context, context.Connection);
+        return trace;
+    }
+
     private void Record(RequestContext context, Exception? exception)
     {
         var http = context.Http;
         var flag = context.Flag != ResponseFlag.None ? context.Flag : exception is not null ? ResponseFlag.DC : context.PeerFlag;
         reporter.RecordFallback(context.FastPath?.Reason ?? FallbackReason.Connection);
-        reporter.Record(new CompletedRequest(context, context.Lane, time.GetElapsedTime(context.Started), http.Response.StatusCode, flag)
+        var ended = new CompletedRequest(context, context.Lane, time.GetElapsedTime(context.Started), http.Response.StatusCode, flag)
         {
             BytesReceived = context.BytesReceived,
             BytesSent = context.BytesSent,
             GrpcStatus = context.IsGrpc ? context.TrailingGrpcStatus ?? GrpcStatus.OfHeaders(http.Response) : null,
             Cluster = context.Cluster,
             Endpoint = context.Cluster is null || context.Lane == Lane.Reject ? null : context.Attempts.Endpoint,
-        });
+        };
+        context.Trace?.End(ended, ended.Endpoint is null ? 0 : context.Attempts.Retries);
+        reporter.Record(ended);
     }
 }

@@ -26,7 +26,7 @@ internal sealed class MirroredRequest(RequestMirror mirrors, MirrorStep mirror, 
     private bool _sent;
 
     /// <summary>Sends off what was kept, with the headers that the request itself was sent with; nothing if a part of the body is missing.</summary>
-    public async ValueTask SendAsync(HttpContext http)
+    public async ValueTask SendAsync(HttpContext http, string? traceId)
     {
         if (body is { IsWhole: false })
         {
@@ -49,7 +49,7 @@ internal sealed class MirroredRequest(RequestMirror mirrors, MirrorStep mirror, 
         }
 
         _sent = true;
-        _ = mirrors.SendAsync(mirror, request);
+        _ = mirrors.SendAsync(mirror, request, traceId);
     }
 
     public void Dispose()

@@ -9,6 +9,7 @@ using Konsul.Mesh.Proxy.Core.Jwt;
 using Konsul.Mesh.Proxy.Core.Networking;
 using Konsul.Mesh.Proxy.Core.Requests;
 using Konsul.Mesh.Proxy.Core.Routing;
+using Konsul.Mesh.Proxy.Core.Tracing;
 
 namespace Konsul.Mesh.Proxy.Core.Outbound;
 
@@ -16,8 +17,9 @@ namespace Konsul.Mesh.Proxy.Core.Outbound;
 /// The fast path for requests from the local app: routes them, picks an endpoint and sends them over a kmux link. Retries run in
 /// <see cref="RetryingForwarder"/>.
 /// </summary>
-internal sealed class OutboundFastPath(RequestRouter router, IdentityState identity, TokenProviders tokens, TimeProvider time)
-    : FastPathUpstream(tokens)
+internal sealed class OutboundFastPath(
+    RequestRouter router, IdentityState identity, TokenProviders tokens, Tracer? tracer, TimeProvider time)
+    : FastPathUpstream(tokens, tracer)
 {
     public override ValueTask BeginAsync(FastPathRequestView request, FastPathProgress progress, CancellationToken aborted)
     {

@@ -63,7 +63,8 @@ internal sealed class OutboundForwarder(
         await SendAsync(context, plan).ConfigureAwait(false);
         if (copy is not null)
         {
-            await copy.SendAsync(http).ConfigureAwait(false);
+            context.Trace?.Inject(context.EditHeaders());
+            await copy.SendAsync(http, context.TraceId).ConfigureAwait(false);
         }
     }
 

@@ -2,6 +2,7 @@ using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 using Konsul.Mesh.Proxy.Core.Identity;
 using Konsul.Mesh.Proxy.Core.Routing;
 using Konsul.Mesh.Telemetry.Families;
+using Konsul.Mesh.Telemetry.Logging;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Proxy.Core.Outbound;
@@ -38,7 +39,7 @@ internal sealed class RequestMirror(IdentityState identity, MirrorMetrics metric
     /// <summary>For a request that is not copied after all, since its body is too large or did not come to its end.</summary>
     public void Drop(MirrorStep mirror) => metrics.Dropped(mirror.Cluster.Model.Config.Name).Inc();
 
-    public async Task SendAsync(MirrorStep mirror, HttpRequestMessage request)
+    public async Task SendAsync(MirrorStep mirror, HttpRequestMessage request, string? traceId)
     {
         var cluster = mirror.Cluster;
         metrics.Sent(cluster.Model.Config.Name).Inc();
@@ -65,6 +66,7 @@ internal sealed class RequestMirror(IdentityState identity, MirrorMetrics metric
         }
         catch (Exception e) when (e is HttpRequestException or IOException or OperationCanceledException)
         {
+            using var scope = log.BeginTraceScope(traceId);
             log.LogDebug("Mirrored request to {Cluster} failed: {Reason}", cluster.Model.Config.Name, e.Message);
         }
         finally

@@ -70,6 +70,7 @@ internal static class ProxySchema
                 "report-traffic", "Report traffic to the servers, for stat, edges, tap, rehearsal and the UI", "true", "true", "false"),
             OptionSpec.Choice("report-paths", "Include request paths in reports, and paths and headers in taps", "true", "true", "false"),
             OptionSpec.Duration("drain-timeout", "Maximum time to drain in-flight traffic on shutdown", "30s"))
+        .Add(TracingOptionsReader.Options)
         .Add(LimitOptions.Options)
         .Verb("sidecar", "Run a sidecar proxy for a service",
             OptionSpec.Text("sidecar-for", "ID of a registered service instance to proxy for") with

@@ -34,6 +34,7 @@ internal sealed record SidecarOptions
         KeyFile = Service?.Gateway?.KeyFile ?? "",
         TrustedHops = TrustedHops,
         Redis = Redis,
+        Tracing = Tracing,
         SessionLifetime = Service?.Gateway?.SessionLifetime ?? TimeSpan.Zero,
         CertificateHops = ForwardClientCertificate ? TrustedHops : 0,
         UseKmux = UseKmux,
@@ -96,6 +97,9 @@ internal sealed record SidecarOptions
 
     /// <summary>Where budgets are shared; null: nowhere.</summary>
     public RedisOptions? Redis { get; private init; }
+
+    /// <summary>Null while tracing is off.</summary>
+    public TracingOptions? Tracing { get; init; }
 
     public required TimeSpan DrainTimeout { get; init; }
 
@@ -177,6 +181,7 @@ internal sealed record SidecarOptions
         CacheDirectory = values.TextOrNull("cache-dir"),
         HotRestart = values.TextOrNull("hot-restart"),
         Redis = RedisOptionsReader.Read(values),
+        Tracing = TracingOptionsReader.Read(values),
         DrainTimeout = values.Duration("drain-timeout"),
         Limits = LimitOptions.Read(values) with
         {

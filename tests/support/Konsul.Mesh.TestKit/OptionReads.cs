@@ -16,7 +16,8 @@ public sealed class OptionReads : IEqualityComparer<string>
         field.SetValue(values, Activator.CreateInstance(field.FieldType, declared, recorder));
         recorder._read.Clear();
         read(values);
-        return declared.Keys.Cast<string>().Except(recorder._read).Except(["config", "log-level", "log-format", "ports-file"]);
+        return declared.Keys.Cast<string>().Except(recorder._read)
+            .Except(["config", "log-level", "log-format", "instance-id", "ports-file"]);
     }
 
     public bool Equals(string? x, string? y) => x == y;

@@ -3,6 +3,7 @@ using Konsul.Mesh.Proxy.Core.AccessLogs;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 using Konsul.Mesh.Proxy.Core.Requests;
+using Konsul.Mesh.Proxy.Core.Tracing;
 using Konsul.Mesh.Telemetry.Families;
 using Konsul.Mesh.Transport.Loops;
 using Microsoft.AspNetCore.Http;
@@ -30,6 +31,8 @@ internal sealed partial class FastPathRequest(
 
     /// <summary>The request head on its way upstream, and later the response on its way to the client.</summary>
     private MessageBuffer Message => _request.Message;
+
+    private bool KeepsEdits => reporter.IsLogging || _request.Trace is { IsSampled: true };
 
     /// <summary>Whether every plain request is within the limits that Kestrel would enforce.</summary>
     public static bool IsEnabled(ProxyEngineOptions options) =>
@@ -69,6 +72,11 @@ internal sealed partial class FastPathRequest(
     {
         var (now, head) = (time.GetTimestamp(), Plain.Head);
         _progress.Restart(now);
+        if (upstream.Tracer is { } tracer)
+        {
+            (_request.Trace ??= new RequestTrace(tracer)).Start(Message, connection);
+        }
+
         _isTimedOut = false;
         _idle.Start(head.IsGrpc || head.IsEventStream ? options.StreamIdleTimeout : options.RequestIdleTimeout, now);
 
@@ -110,7 +118,7 @@ internal sealed partial class FastPathRequest(
         {
             // 1.
             await upstream.BeginAsync(_request, _progress, client.Aborted).ConfigureAwait(false);
-            _request.EndEdits(reporter.IsLogging);
+            _request.EndEdits(KeepsEdits);
             if ((_exchange = (IUpstreamExchange?)_progress.Exchange) is { } exchange)
             {
                 if (body is { } whole)
@@ -147,7 +155,7 @@ internal sealed partial class FastPathRequest(
         }
 
         // 3.
-        _request.EndEdits(reporter.IsLogging);
+        _request.EndEdits(KeepsEdits);
         Message.Clear();
         FallBack();
     }
@@ -183,7 +191,7 @@ internal sealed partial class FastPathRequest(
 
         Leave();
         (var progress, _progress) = (_progress, new FastPathProgress());
-        progress.Tokens = _request.Tokens;
+        (progress.Tokens, progress.Trace, _request.Trace) = (_request.Tokens, _request.Trace, null);
         client.FallBack(progress);
     }
 
@@ -197,14 +205,16 @@ internal sealed partial class FastPathRequest(
         }
 
         var now = time.GetTimestamp();
-        reporter.Record(new CompletedRequest(_request, Lane.Fast, time.GetElapsedTime(_progress.Started, now), status, flag)
+        var ended = new CompletedRequest(_request, Lane.Fast, time.GetElapsedTime(_progress.Started, now), status, flag)
         {
             BytesReceived = _upload?.Count ?? _progress.BytesReceived,
             BytesSent = length,
             GrpcStatus = Plain.Head.IsGrpc ? grpcStatus ?? GrpcStatus.Unknown : null,
             Cluster = _progress.Plan?.Cluster,
             Endpoint = _progress.Endpoint,
-        });
+        };
+        _request.Trace?.End(ended, retries: 0);
+        reporter.Record(ended);
         Leave();
         _progress.Release();
         connection.RequestEnded(isCanceled: flag == ResponseFlag.DC);

@@ -7,6 +7,7 @@ using Konsul.Mesh.Proxy.Core.Clusters;
 using Konsul.Mesh.Proxy.Core.HttpRules;
 using Konsul.Mesh.Proxy.Core.Jwt;
 using Konsul.Mesh.Proxy.Core.Requests;
+using Konsul.Mesh.Proxy.Core.Tracing;
 using Microsoft.Extensions.Primitives;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
@@ -44,6 +45,11 @@ internal sealed class FastPathRequestView(ConnectionState connection, TokenProvi
     public IPAddress? Client => _trustedClient ?? (connection.Remote as IPEndPoint)?.Address;
 
     public RequestTokens? Tokens { get; private set; }
+
+    /// <summary>Null while tracing is off.</summary>
+    public RequestTrace? Trace { get; set; }
+
+    public string? TraceId => Trace is null ? TraceHeaders.Read(this).TraceIdText : Trace.TraceId;
 
     public IEnumerable<KeyValuePair<string, StringValues>> Headers
     {
@@ -109,9 +115,10 @@ internal sealed class FastPathRequestView(ConnectionState connection, TokenProvi
 
     public bool NeedsHttp2Hint(ClusterState cluster) => isHttp2 && Http2Hint.IsNeeded(cluster.Model.Config.Protocol, _plain.Head.IsGrpc);
 
-    /// <summary>Adds the framing for the next hop and ends the head.</summary>
+    /// <summary>Adds the trace context and the framing for the next hop, and ends the head.</summary>
     public void EndHead()
     {
+        Trace?.Inject(Message);
         Message.Append(_plain.Head.IsChunked ? "Transfer-Encoding: chunked\r\n"u8
             : _plain.Head.Length < 0 && _plain.NeedsLength ? "Content-Length: 0\r\n"u8
             : default);
@@ -119,7 +126,7 @@ internal sealed class FastPathRequestView(ConnectionState connection, TokenProvi
     }
 
     /// <summary>Lets go of <see cref="Message"/>, which is about to be sent.</summary>
-    /// <param name="keepsEdits">Whether the access log will ask for the edited headers.</param>
+    /// <param name="keepsEdits">Whether the access log or a span will ask for the edited headers.</param>
     public void EndEdits(bool keepsEdits)
     {
         if (_isEdited && keepsEdits)

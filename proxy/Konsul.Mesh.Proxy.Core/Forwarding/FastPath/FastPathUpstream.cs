@@ -1,5 +1,6 @@
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 using Konsul.Mesh.Proxy.Core.Jwt;
+using Konsul.Mesh.Proxy.Core.Tracing;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
 
@@ -7,9 +8,12 @@ namespace Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
 /// Applies policy to fast path requests and selects their upstream. Shared by connections; per-request state is in
 /// <see cref="FastPathProgress"/>.
 /// </summary>
-internal abstract class FastPathUpstream(TokenProviders tokens)
+internal abstract class FastPathUpstream(TokenProviders tokens, Tracer? tracer)
 {
     public TokenProviders Tokens => tokens;
+
+    /// <summary>Null while tracing is off.</summary>
+    public Tracer? Tracer => tracer;
 
     /// <summary>
     /// Edits and ends the request's head, and sets <see cref="FastPathProgress.Exchange"/> to an <see cref="IUpstreamExchange"/>. Without

@@ -3,6 +3,7 @@ using Konsul.Mesh.Http.Http2;
 using Konsul.Mesh.Http.Messages;
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 using Konsul.Mesh.Proxy.Core.Requests;
+using Konsul.Mesh.Telemetry.Logging;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Http;
@@ -66,6 +67,7 @@ internal sealed class Http2Fallback(
         }
         catch (Exception e)
         {
+            using var scope = log.BeginTraceScope(context.TraceId);
             LogUnhandled(error = e);
             response.Fail();
         }

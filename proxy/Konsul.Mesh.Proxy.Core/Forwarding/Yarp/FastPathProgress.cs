@@ -4,6 +4,7 @@ using Konsul.Mesh.Proxy.Core.LoadBalancing;
 using Konsul.Mesh.Proxy.Core.Requests;
 using Konsul.Mesh.Proxy.Core.Resilience;
 using Konsul.Mesh.Proxy.Core.Routing;
+using Konsul.Mesh.Proxy.Core.Tracing;
 using Konsul.Mesh.Telemetry.Families;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
@@ -23,6 +24,9 @@ internal sealed class FastPathProgress
     public bool IsAdmitted { get; set; }
 
     public RequestTokens? Tokens { get; set; }
+
+    /// <summary>Already started. Null also while tracing is off.</summary>
+    public RequestTrace? Trace { get; set; }
 
     /// <summary>Set when it must not be forwarded.</summary>
     public Rejection? Rejection { get; set; }

@@ -44,6 +44,9 @@ internal sealed class RequestAttempts(RequestContext context, int maxAttempts, R
     /// <summary>Whether the last response was thrown away for another attempt.</summary>
     public bool IsResponseDiscarded { get; private set; }
 
+    /// <summary>Attempts after the first, including a hedge. Set by <see cref="End"/>.</summary>
+    public int Retries { get; private set; }
+
     /// <summary>Pause before the attempt that comes.</summary>
     public TimeSpan Pause { get; private set; }
 
@@ -66,6 +69,7 @@ internal sealed class RequestAttempts(RequestContext context, int maxAttempts, R
         Timeouts = null;
         _cluster = null;
         _link = null;
+        Retries = Math.Max(0, _tried.Count - 1);
         _tried.Clear();
     }
 

@@ -94,6 +94,7 @@ internal sealed partial class RequestContext
             fields.Add("Host", Cluster.Model.Config.Identity.Service ?? "");
         }
 
+        Trace?.Inject(new FieldListEditor(fields));
         if (NeedsHttp2Hint)
         {
             Http2Hint.AddTo(new FieldListEditor(fields));

@@ -11,6 +11,7 @@ using Konsul.Mesh.Proxy.Core.Jwt;
 using Konsul.Mesh.Proxy.Core.Listeners;
 using Konsul.Mesh.Proxy.Core.LoadBalancing;
 using Konsul.Mesh.Proxy.Core.Requests;
+using Konsul.Mesh.Proxy.Core.Tracing;
 using Konsul.Mesh.Telemetry.Families;
 using Konsul.Mesh.Transport.Connections;
 using Microsoft.AspNetCore.Http;
@@ -116,6 +117,11 @@ internal sealed partial class RequestContext : HttpTransformer, IActiveRequest, 
 
     /// <summary>Set on the inbound side when its intention was asked about this request: what it has brought.</summary>
     public RequestTokens? Tokens { get; private set; }
+
+    /// <summary>Null while tracing is off, and for exposed paths.</summary>
+    public RequestTrace? Trace { get; set; }
+
+    public string? TraceId => Trace is null ? TraceHeaders.Read(this).TraceIdText : Trace.TraceId;
 
     /// <summary>Used on the outbound side.</summary>
     public RequestAttempts Attempts { get; }

@@ -6,7 +6,8 @@ using Konsul.Mesh.Proxy.Core.Requests;
 namespace Konsul.Mesh.Proxy.Core.Gateways.Ingress;
 
 /// <summary>The fast path for HTTP/1.1 ingress requests: applies the policy, then sends them like outbound requests.</summary>
-internal sealed class IngressFastPath(OutboundFastPath peers, IngressPolicy policy, bool hasSessions) : FastPathUpstream(peers.Tokens)
+internal sealed class IngressFastPath(OutboundFastPath peers, IngressPolicy policy, bool hasSessions)
+    : FastPathUpstream(peers.Tokens, peers.Tracer)
 {
     public override async ValueTask BeginAsync(FastPathRequestView request, FastPathProgress progress, CancellationToken aborted)
     {
