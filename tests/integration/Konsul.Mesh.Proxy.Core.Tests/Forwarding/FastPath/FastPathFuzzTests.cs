@@ -4,7 +4,9 @@ using System.Text;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Proxy.Core.Configuration;
+using Konsul.Mesh.Proxy.Core.Tests.Tracing;
 using Konsul.Mesh.TestKit;
+using Konsul.Mesh.TestKit.Apps;
 
 namespace Konsul.Mesh.Proxy.Core.Tests.Forwarding.FastPath;
 
@@ -36,9 +38,11 @@ public sealed class FastPathFuzzTests(ITestOutputHelper output)
         var (runs, seed) = isLong ? (asked / 2, Environment.TickCount) : (Usual / 2, 1);
         (Lane Source, Lane Destination)[] lanes =
             [(Lane.Pipeline, Lane.Pipeline), (Lane.Fast, Lane.Fast), hasRules ? (Lane.Fast, Lane.Pipeline) : (Lane.Pipeline, Lane.Fast)];
-        await using var pipeline = await StartAsync(0, lanes[0], hasRules);
-        await using var fast = await StartAsync(1, lanes[1], hasRules);
-        await using var mixed = isLong ? await StartAsync(2, lanes[2], hasRules) : null;
+        await using var collector = hasRules ? await OtlpReceiver.StartAsync() : null;
+        var tracing = collector is null ? null : TracingComparisonTests.To(collector) with { Ratio = 0 };
+        await using var pipeline = await StartAsync(0, lanes[0], hasRules, tracing);
+        await using var fast = await StartAsync(1, lanes[1], hasRules, tracing);
+        await using var mixed = isLong ? await StartAsync(2, lanes[2], hasRules, tracing) : null;
         LanePair[] pairs = mixed is null ? [pipeline, fast] : [pipeline, fast, mixed];
         output.WriteLine($"seed {seed}; pairs {string.Join(", ", lanes)}");
 
@@ -58,12 +62,13 @@ public sealed class FastPathFuzzTests(ITestOutputHelper output)
 
     private static string CountsOf(LanePair pair) => string.Join('\n', new[] { pair.Web, pair.Api }.SelectMany(s => Counted.SelectMany(s.MetricLines)));
 
-    private async Task<LanePair> StartAsync(int index, (Lane Source, Lane Destination) lanes, bool hasRules)
+    private async Task<LanePair> StartAsync(int index, (Lane Source, Lane Destination) lanes, bool hasRules, TracingOptions? tracing)
     {
-        var options = LanePair.Options(lanes.Source);
+        var options = LanePair.Options(lanes.Source) with { Tracing = tracing };
         var pair = await LanePair.StartAsync(_certs, options, destination: lanes.Destination, answer: (request, sidecar) =>
         {
-            _seen.AddOrUpdate((index, request["x-client"]), _ => $"{request}", (_, before) => $"{before}\n{request}");
+            var seen = tracing is null ? $"{request}" : TracingComparisonTests.MaskIds($"{request}");
+            _seen.AddOrUpdate((index, request["x-client"]), _ => seen, (_, before) => $"{before}\n{seen}");
             return GeneratedRequest.AnswerTo(request) is { Length: > 0 } answer ? sidecar.WriteAsync(answer) : throw new EndOfStreamException();
         });
         if (hasRules)

@@ -156,7 +156,7 @@ internal sealed class LaneRun : IAsyncDisposable
     {
         await Task.WhenAll(_requests.SelectMany(r => r.Attempts.Append(r.Client)).Select(e => e.EndAsync()));
         Assert.Empty(_arrivals.Values.Select(a => a.Reader.TryPeek(out var app) ? $"Unexpected at the app: {app}" : null).OfType<string>());
-        return _requests.ConvertAll(r => $"{r}");
+        return _requests.ConvertAll(r => _setup.Mask($"{r}"));
     }
 
     /// <summary>Counters and access logs. Sidecars record a request shortly after it has ended.</summary>

@@ -20,6 +20,9 @@ internal sealed record LaneSetup(int Client = 1, int App = 1)
 
     public Func<ProxyEngineOptions, ProxyEngineOptions> Options { get; init; } = options => options;
 
+    /// <summary>Hides the part of a transcript line that is random by design.</summary>
+    public Func<string, string> Mask { get; init; } = line => line;
+
     /// <summary>For retries, which back off. Otherwise each sidecar's clock stands still until the test moves it.</summary>
     public bool UsesRealTime { get; init; }
 
