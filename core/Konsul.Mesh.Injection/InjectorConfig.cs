@@ -61,6 +61,8 @@ public sealed record InjectorConfig
 
     public RedisConfig Redis { get; init; } = new();
 
+    public TracingConfig Tracing { get; init; } = new();
+
     /// <summary>Further environment variables of the sidecar, and thus any proxy option.</summary>
     public IReadOnlyDictionary<string, string> Env { get; init; } = new Dictionary<string, string>();
 
@@ -95,6 +97,13 @@ public sealed record InjectorConfig
             throw new InjectionException($"preStopSeconds must be between 0 and {MaxPreStopSeconds}");
         if (Redis.Address.Contains('@') || Env.Keys.Any(name => name.EndsWith("_PASSWORD", StringComparison.Ordinal)))
             throw new InjectionException("a password in redis.address or env would be in every pod spec; use redis.passwordSecret");
+        if (Tracing.Endpoint.Length > 0 && !(Uri.TryCreate(Tracing.Endpoint, UriKind.Absolute, out var collector)
+            && collector is { Scheme: "http" or "https", UserInfo: "", Query: "" }))
+            throw new InjectionException("tracing.endpoint must be an http:// or https:// URL without a user name or a query");
+        if (Tracing.Protocol.Length > 0)
+            OneOf("tracing.protocol", Tracing.Protocol, ["grpc", "http/protobuf"]);
+        if (Tracing.SampleRatio is < 0 or > 1)
+            throw new InjectionException("tracing.sampleRatio must be between 0 and 1");
         SidecarResources.Validate(Resources);
         return this;
     }

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.Json.Nodes;
 
 namespace Konsul.Mesh.Injection;
@@ -125,6 +126,15 @@ internal static class SidecarContainers
                 var key = new JsonObject { ["name"] = redis.PasswordSecret, ["key"] = SidecarDefaults.RedisPasswordKey };
                 variables.Add(From("KONSUL_REDIS_PASSWORD", "secretKeyRef", key));
             }
+        }
+
+        if (config.Tracing is { Endpoint.Length: > 0 } tracing)
+        {
+            values["OTEL_EXPORTER_OTLP_ENDPOINT"] = tracing.Endpoint;
+            values["OTEL_TRACES_SAMPLER_ARG"] = tracing.SampleRatio.ToString(CultureInfo.InvariantCulture);
+            values["OTEL_RESOURCE_ATTRIBUTES"] = "k8s.namespace.name=$(POD_NAMESPACE),k8s.pod.name=$(POD_NAME)";
+            if (tracing.Protocol.Length > 0)
+                values["OTEL_EXPORTER_OTLP_PROTOCOL"] = tracing.Protocol;
         }
 
         foreach (var (name, value) in config.Env)

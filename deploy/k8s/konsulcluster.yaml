@@ -24,6 +24,7 @@ spec:
     membershipGossip: false
   observability:
     metrics: true
+    # true requires the Helm value tracing.endpoint.
     tracing: false
     logging:
       level: info

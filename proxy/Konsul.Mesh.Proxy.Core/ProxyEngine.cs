@@ -321,7 +321,7 @@ public sealed partial class ProxyEngine : IAsyncDisposable
             next.OutsideIntentions.Values.SelectMany(i => i.TokenProviders).Concat(next.Gateway?.TokenProviders ?? []));
         _rateLimiter.Publish(next.RateLimits);
         _accessLog.Use(next.Inbound?.AccessLogs ?? next.Gateway?.AccessLogs);
-        _tracer?.Start(next.Service);
+        _tracer?.Start(next.Service, _options.InstanceId);
         _authorizer.Publish(next.Intentions, next.OutsideIntentions);
         foreach (var (listener, model) in models)
         {

@@ -36,8 +36,7 @@ internal static class ProxyProgram
 
     private static async Task<int> ServeAsync(ProgramContext context, SidecarOptions options)
     {
-        var tracing = options.Tracing is { } on ? on with { InstanceId = context.Logging.InstanceId! } : null;
-        await using var sidecar = new Sidecar(context, options with { Tracing = tracing });
+        await using var sidecar = new Sidecar(context, options with { InstanceId = context.Logging.InstanceId! });
         return await sidecar.RunAsync();
     }
 }

@@ -30,6 +30,7 @@ internal sealed class ClusterSpec(JsonObject? spec)
         Resources = Resources is { } resources && ResourcesError() is null ? resources : config.Resources,
         LogLevel = LogLevel ?? config.LogLevel,
         PrometheusAnnotations = (bool?)spec?["observability"]?["metrics"] ?? config.PrometheusAnnotations,
+        Tracing = (bool?)spec?["observability"]?["tracing"] == false ? new() : config.Tracing,
     };
 
     /// <summary>"FIELD: REASON" for each field that asks for something the release cannot do.</summary>
@@ -49,8 +50,8 @@ internal sealed class ClusterSpec(JsonObject? spec)
             yield return $"spec.federation.primaryDatacenter: the primary is {release.PrimaryDatacenter} and cannot be changed";
         if ((bool?)spec?["federation"]?["membershipGossip"] == true)
             yield return "spec.federation.membershipGossip: there is no gossip; datacenters find each other through the primary";
-        if ((bool?)spec?["observability"]?["tracing"] == true)
-            yield return "spec.observability.tracing: proxies forward trace headers but do not emit spans";
+        if ((bool?)spec?["observability"]?["tracing"] == true && !release.HasTraceEndpoint)
+            yield return "spec.observability.tracing: there is no collector; set the Helm value tracing.endpoint";
     }
 
     private string? ResourcesError()

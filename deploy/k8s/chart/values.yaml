@@ -215,6 +215,15 @@ metrics:
     # Create a ConfigMap of dashboards, labeled grafana_dashboard=1 for Grafana's sidecar.
     enabled: false
 
+# Of injected sidecars and the ingress gateway.
+tracing:
+  # An OTLP collector, such as http://otel-collector.monitoring.svc:4318. Default: no tracing.
+  endpoint: ""
+  # grpc or http/protobuf. Default: grpc for port 4317, else http/protobuf.
+  protocol: ""
+  # The share of new traces that is sampled, from 0 to 1.
+  sampleRatio: 0.01
+
 podDisruptionBudget:
   enabled: true
 

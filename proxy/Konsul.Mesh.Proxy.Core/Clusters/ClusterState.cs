@@ -44,7 +44,7 @@ internal partial class ClusterState
     {
         (_dialer, _identity, _options, _metrics, _time, _random, _log) = (dialer, identity, options, metrics, time, random, log);
         _turns = new RoundRobinCounter(random.Next(int.MaxValue));
-        _proxy = StableHash.Of(options.InstanceId);
+        _proxy = StableHash.Of(options.SubsetKey);
         _models = new ClusterModelBuilder(Place.Unknown, _proxy, _turns, time.TimestampFrequency);
         _model = ClusterModelBuilder.Empty(config);
         _shares = new LocalityWeights(Ticks(ReturnHold));

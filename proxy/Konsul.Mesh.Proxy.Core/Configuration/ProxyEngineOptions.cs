@@ -7,6 +7,9 @@ namespace Konsul.Mesh.Proxy.Core.Configuration;
 public sealed record ProxyEngineOptions
 {
     /// <summary>Tells this proxy from all others, for subsets of large services; the same after a restart. Default empty.</summary>
+    public string SubsetKey { get; init; } = "";
+
+    /// <summary>Names this proxy in access logs and spans. Default empty.</summary>
     public string InstanceId { get; init; } = "";
 
     /// <summary>From accept to the end of an inbound handshake, queueing included. Default 10 s.</summary>

@@ -25,10 +25,7 @@ public sealed record TracingOptions(Uri Endpoint)
     /// <summary>Traces per second that an ingress gateway samples because of a client's headers. Default 100.</summary>
     public int IngressLimit { get; init; } = 100;
 
-    /// <summary>The <c>service.instance.id</c> of the spans; empty for none.</summary>
-    public string InstanceId { get; init; } = "";
-
-    /// <summary>They override <see cref="InstanceId"/> and the name of the proxy's service.</summary>
+    /// <summary>They override the name of the proxy's service and its instance ID.</summary>
     public ImmutableDictionary<string, string> ResourceAttributes { get; init; } = [];
 
     /// <summary>The longest that a span waits for its batch to fill. Default 2 s.</summary>

@@ -57,7 +57,7 @@ internal static class TraceHeaders
     {
         Span<char> text = stackalloc char[MaxLength];
         var decision = context.IsSampled is not true ? '0' : context.IsDebug ? 'd' : '1';
-        if (context.Formats == TraceFormats.None || context.Formats.HasFlag(TraceFormats.W3C))
+        if (context.Formats == TraceFormats.None || (context.Formats & TraceFormats.W3C) != 0)
         {
             if (context.Source != TraceFormats.W3C)
             {
@@ -83,12 +83,12 @@ internal static class TraceHeaders
         var spanId = Format(context.SpanId, text.Slice(length + 1, 16));
         var parentId = context.ParentSpanId == 0 ? default : Format(context.ParentSpanId, text.Slice(length + 20, 16));
         (text[length], text[length + 17], text[length + 18], text[length + 19]) = ('-', '-', decision, '-');
-        if (context.Formats.HasFlag(TraceFormats.B3Single))
+        if ((context.Formats & TraceFormats.B3Single) != 0)
         {
             Set(headers, B3, text[..(length + (parentId.IsEmpty ? 19 : 36))]);
         }
 
-        if (context.Formats.HasFlag(TraceFormats.B3Multi))
+        if ((context.Formats & TraceFormats.B3Multi) != 0)
         {
             Set(headers, B3TraceId, traceId);
             Set(headers, B3SpanId, spanId);

@@ -32,7 +32,9 @@ internal sealed class SpanExporter : IDisposable
     private int _dropped;
     private long? _warned;
 
-    public SpanExporter(ActivitySource source, TracingOptions options, string service, TraceMetrics metrics, TimeProvider time, ILogger log)
+    public SpanExporter(
+        ActivitySource source, TracingOptions options, string service, string instanceId, TraceMetrics metrics, TimeProvider time,
+        ILogger log)
     {
         (_options, _metrics, _time, _log) = (options, metrics, time, log);
         _handler = new CollectorHandler(options);
@@ -47,7 +49,7 @@ internal sealed class SpanExporter : IDisposable
         _provider = Sdk.CreateTracerProviderBuilder()
             .AddSource(source.Name)
             .SetSampler(new AlwaysOnSampler())
-            .SetResourceBuilder(ResourceBuilder.CreateEmpty().AddTelemetrySdk().AddAttributes(ResourceOf(options, service)))
+            .SetResourceBuilder(ResourceBuilder.CreateEmpty().AddTelemetrySdk().AddAttributes(ResourceOf(options, service, instanceId)))
             .AddProcessor(new Processor(this, source, new Exporter(this, otlp)))
             .Build();
     }
@@ -60,19 +62,15 @@ internal sealed class SpanExporter : IDisposable
         _handler.Dispose();
     }
 
-    private static Dictionary<string, object> ResourceOf(TracingOptions options, string service)
+    private static Dictionary<string, object> ResourceOf(TracingOptions options, string service, string instanceId)
     {
         var resource = options.ResourceAttributes.ToDictionary(a => a.Key, a => (object)a.Value);
         var (ns, name) = QualifiedName.Split(service);
         resource.TryAdd("service.name", name);
+        resource.TryAdd("service.instance.id", instanceId);
         if (name != service)
         {
             resource.TryAdd("service.namespace", ns);
-        }
-
-        if (options.InstanceId.Length > 0)
-        {
-            resource.TryAdd("service.instance.id", options.InstanceId);
         }
 
         return resource;

@@ -37,7 +37,8 @@ internal sealed class Tracer(TracingOptions options, TraceMetrics metrics, TimeP
     }
 
     /// <summary>Starts the exporter, once a snapshot has named the proxy's service. Later calls do nothing.</summary>
-    public void Start(string service) => _exporter ??= new SpanExporter(_source, options, service, metrics, time, log);
+    public void Start(string service, string instanceId) =>
+        _exporter ??= new SpanExporter(_source, options, service, instanceId, metrics, time, log);
 
     /// <param name="parent">What the request's headers say.</param>
     /// <param name="traceId">The parent's, or a new one.</param>

@@ -24,11 +24,15 @@ internal sealed record SidecarOptions
     public string Namespace => Service?.Namespace ?? QualifiedName.NamespaceOf(SidecarFor!);
 
     /// <summary>Tells this sidecar from others; the same after a restart.</summary>
-    public string InstanceId =>
+    public string SubsetKey =>
         $"{Environment.MachineName}/{Node}/{SidecarFor ?? Service?.QualifiedId ?? $"{Service?.Name}:{Service?.Port}"}";
+
+    /// <summary>--instance-id, or its default.</summary>
+    public string InstanceId { get; init; } = "";
 
     public ProxyEngineOptions Engine => Limits with
     {
+        SubsetKey = SubsetKey,
         InstanceId = InstanceId,
         CertificateFile = Service?.Gateway?.CertificateFile ?? "",
         KeyFile = Service?.Gateway?.KeyFile ?? "",
@@ -99,7 +103,7 @@ internal sealed record SidecarOptions
     public RedisOptions? Redis { get; private init; }
 
     /// <summary>Null while tracing is off.</summary>
-    public TracingOptions? Tracing { get; init; }
+    public TracingOptions? Tracing { get; private init; }
 
     public required TimeSpan DrainTimeout { get; init; }
 

@@ -2,9 +2,11 @@ using System.Net;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using System.Text;
+using System.Text.Json.Nodes;
 using Konsul.Mesh.Hosting.Admin;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Hosting.Options;
+using Konsul.Mesh.Telemetry.Logging;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Hosting.Tests;
@@ -32,6 +34,27 @@ public sealed class ProgramRunnerTests
         Assert.False(ran);
         Assert.Equal("konsul-test: unknown option --htp-addr; did you mean --http-addr?\n", Error);
         Assert.Empty(Out);
+    }
+
+    [Theory]
+    [InlineData("--log-level=info", "node-1")]
+    [InlineData("--instance-id=own", "own")]
+    public async Task RunAsync_JsonLog_NamesTheInstanceInEveryLine_AndTheTraceInItsScope(string option, string id)
+    {
+        var environment = new ProcessEnvironment(["--log-format=json", option], new Dictionary<string, string>(), _out, _error);
+
+        await ProgramRunner.RunAsync(Schema, environment, _ => "node-1", LogAsync, instanceId: node => node);
+
+        var lines = Error.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonNode.Parse(line)!);
+        Assert.Equal([(id, null), (id, "ab12")], lines.Select(line => ((string?)line["instance_id"], (string?)line["trace_id"])));
+
+        static Task<int> LogAsync(ProgramContext context, string node)
+        {
+            var log = context.Logging.Factory.CreateLogger("test");
+            using var scope = log.BeginTraceScope("ab12");
+            log.LogInformation("Failed.");
+            return Task.FromResult(0);
+        }
     }
 
     [Fact]

@@ -212,6 +212,21 @@ public sealed class PodInjectorTests
         Assert.DoesNotContain("serviceAccountToken", pod.ToJsonString(), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void Inject_Tracing_SetsTheOpenTelemetryVariables()
+    {
+        var config = InjectorConfig.Parse("""{"tracing":{"endpoint":"http://otel:4317","protocol":"grpc","sampleRatio":0.5}}""");
+
+        var variables = Pod().Injected(config: config).Sidecar().ObjectsAt("env").Select(v => $"{v.TextAt("name")}={v.TextAt("value")}");
+
+        Assert.Equal(
+            [
+                "OTEL_EXPORTER_OTLP_ENDPOINT=http://otel:4317", "OTEL_EXPORTER_OTLP_PROTOCOL=grpc",
+                "OTEL_RESOURCE_ATTRIBUTES=k8s.namespace.name=$(POD_NAMESPACE),k8s.pod.name=$(POD_NAME)", "OTEL_TRACES_SAMPLER_ARG=0.5",
+            ],
+            variables.Where(v => v.StartsWith("OTEL_", StringComparison.Ordinal)));
+    }
+
     [Theory]
     [InlineData("", "20200")]
     [InlineData("'annotations':{'prometheus.io/scrape':'true'}", null)]
@@ -223,6 +238,8 @@ public sealed class PodInjectorTests
     [InlineData("""{"server":null}""", "server is unknown, repeated or has an invalid value")]
     [InlineData("""{"imagePullPolicy":"always"}""", "imagePullPolicy")]
     [InlineData("""{"redis":{"address":"redis://:secret@redis"}}""", "redis.passwordSecret")]
+    [InlineData("""{"tracing":{"endpoint":"otel:4317"}}""", "tracing.endpoint")]
+    [InlineData("""{"tracing":{"sampleRatio":5}}""", "tracing.sampleRatio")]
     [InlineData("""{"resources":{"requests":{"cpu":2},"limits":{"cpu":"1"}}}""", "resources.requests.cpu exceeds")]
     public void ParseConfig_InvalidSetting_IsNamed(string json, string reason) =>
         Assert.Contains(reason, Assert.Throws<InjectionException>(() => InjectorConfig.Parse(json)).Message, StringComparison.Ordinal);

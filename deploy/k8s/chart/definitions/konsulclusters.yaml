@@ -108,7 +108,7 @@ spec:
                       description: Whether new injected pods get prometheus.io annotations.
                       type: boolean
                     tracing:
-                      description: Not implemented; proxies forward trace headers but emit no spans.
+                      description: Whether new sidecars send spans to the collector in the Helm value tracing.endpoint.
                       type: boolean
                     logging:
                       type: object

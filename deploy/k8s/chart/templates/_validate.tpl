@@ -18,6 +18,8 @@
   {{- fail "gateways and Redis require controller.enabled: the controller hands the CA roots and credentials to the proxies" }}
 {{- else if and $v.metrics.serviceMonitor.enabled (not $v.metrics.enabled) }}
   {{- fail "metrics.serviceMonitor.enabled requires metrics.enabled" }}
+{{- else if and $v.tracing.endpoint (not $v.controller.enabled) }}
+  {{- fail "tracing.endpoint requires controller.enabled: without it, the release runs no proxies" }}
 {{- else if and $v.acl.existingSecret (not $v.acl.enabled) }}
   {{- fail "acl.existingSecret requires acl.enabled" }}
 {{- else if and $v.tls.existingSecret (not $v.tls.enabled) }}

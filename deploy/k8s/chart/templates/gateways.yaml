@@ -88,6 +88,14 @@ spec:
             {{- if and $redis $v.secrets.redis }}
             {{- include "konsul.secretVariable" (list "KONSUL_REDIS_PASSWORD" $v.secrets.redis) | nindent 12 }}
             {{- end }}
+            {{- if and (eq $kind "ingress") $v.tracing.endpoint }}
+            - {name: OTEL_EXPORTER_OTLP_ENDPOINT, value: {{ $v.tracing.endpoint | quote }}}
+            {{- with $v.tracing.protocol }}
+            - {name: OTEL_EXPORTER_OTLP_PROTOCOL, value: {{ . | quote }}}
+            {{- end }}
+            - {name: OTEL_TRACES_SAMPLER_ARG, value: {{ $v.tracing.sampleRatio | quote }}}
+            - {name: OTEL_RESOURCE_ATTRIBUTES, value: "k8s.namespace.name={{ $.Release.Namespace }},k8s.pod.name=$(POD_NAME)"}
+            {{- end }}
           ports:
             {{- range $targets }}
             - {containerPort: {{ . }}}

@@ -5,23 +5,21 @@ using Konsul.Mesh.Http.Streams;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 
-/// <summary>A response body that counts the bytes read from it.</summary>
-internal sealed class CountingContent(HttpContent content) : StreamedContent<HttpContent>(content)
+/// <summary>A response body that adds the bytes read from it to <see cref="RequestContext.BytesRelayed"/>.</summary>
+internal sealed class CountingContent(RequestContext context, HttpContent content) : StreamedContent<HttpContent>(content)
 {
-    public long Count { get; private set; }
-
     protected override async Task<Stream> CreateContentReadStreamAsync(CancellationToken cancellationToken) =>
-        new Body(this, await Source.ReadAsStreamAsync(cancellationToken).ConfigureAwait(false));
+        new Body(context, await Source.ReadAsStreamAsync(cancellationToken).ConfigureAwait(false));
 
     protected override Task SerializeToStreamAsync(Stream stream, TransportContext? context) => throw new NotSupportedException();
 
-    private sealed class Body(CountingContent owner, Stream inner) : ReadOnlyStream
+    private sealed class Body(RequestContext context, Stream inner) : ReadOnlyStream
     {
         [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
         public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
         {
             var count = await inner.ReadAsync(buffer, cancellationToken).ConfigureAwait(false);
-            owner.Count += count;
+            context.BytesRelayed += count;
             return count;
         }
 

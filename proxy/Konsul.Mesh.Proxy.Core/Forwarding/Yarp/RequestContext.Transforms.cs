@@ -172,7 +172,7 @@ internal sealed partial class RequestContext
             return true;
         }
 
-        response.Content = _responseBody = new CountingContent(response.Content);
+        (response.Content, BytesRelayed) = (new CountingContent(this, response.Content), 0);
         if (!hasLength)
         {
             WrapStreamedBody(response, fields);

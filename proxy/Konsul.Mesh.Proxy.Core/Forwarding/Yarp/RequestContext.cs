@@ -37,7 +37,6 @@ internal sealed partial class RequestContext : HttpTransformer, IActiveRequest, 
     private readonly RequestLineReader? _requestLines;
     private readonly ConnectionAffinity _affinity;
     private IHttpRequestFeature _request = null!;
-    private CountingContent? _responseBody;
 
     public RequestContext(
         IFeatureCollection features, ProxyEngineOptions options, TokenProviders tokens, DrainState drain,
@@ -83,10 +82,13 @@ internal sealed partial class RequestContext : HttpTransformer, IActiveRequest, 
     /// <summary>Request body bytes read so far. A body that the fast path sent with the head is read again only for a retry.</summary>
     public long BytesReceived => Math.Max(Body.Count, FastPath?.BytesReceived ?? 0);
 
+    /// <summary>Bytes read from the upstream's response body; null until a response is relayed.</summary>
+    public long? BytesRelayed { get; set; }
+
     /// <summary>Response body bytes relayed so far, or the size of a local reply.</summary>
     public long BytesSent =>
         HttpMethods.IsHead(Method) || Http.Response.StatusCode is StatusCodes.Status204NoContent or StatusCodes.Status304NotModified ? 0
-        : _responseBody?.Count ?? Http.Response.ContentLength ?? 0;
+        : BytesRelayed ?? Http.Response.ContentLength ?? 0;
 
     /// <summary>When the request came, timestamp.</summary>
     public long Started { get; private set; }
@@ -223,7 +225,6 @@ internal sealed partial class RequestContext : HttpTransformer, IActiveRequest, 
         }
 
         Body.End();
-        _responseBody = null;
         Http.Uninitialize();
         _carrier?.EndRequest();
     }
@@ -282,5 +283,5 @@ internal sealed partial class RequestContext : HttpTransformer, IActiveRequest, 
 
     public void EndResponse() => IsResponseComplete = true;
 
-    private void ForgetResponse() => (ResponseStarted, IsResponseComplete, PeerFlag, _responseBody) = (0, false, ResponseFlag.None, null);
+    private void ForgetResponse() => (ResponseStarted, IsResponseComplete, PeerFlag, BytesRelayed) = (0, false, ResponseFlag.None, null);
 }

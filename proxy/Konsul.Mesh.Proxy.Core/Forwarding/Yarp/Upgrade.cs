@@ -81,9 +81,10 @@ internal static class Upgrade
         using var owned = upstream;
         using var idle = new CancellationTokenSource(idleTimeout, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted, idle.Token);
+        var (isHttp2, uploaded, bothWays) = (IsWebSocketOverHttp2(http), context.Body.Count, (long)upstream.Received.Length);
         try
         {
-            var client = await (IsWebSocketOverHttp2(http) ? AcceptStreamAsync(http) : SwitchProtocolsAsync(context)).ConfigureAwait(false);
+            var client = await (isHttp2 ? AcceptStreamAsync(http) : SwitchProtocolsAsync(context)).ConfigureAwait(false);
             context.EndResponse();
             await client.WriteAsync(upstream.Received, either.Token).ConfigureAwait(false);
             await TcpRelay.BetweenAsync(client, upstream.Connection, null, either.Token, ResetIdleAsync).ConfigureAwait(false);
@@ -93,6 +94,8 @@ internal static class Upgrade
             http.Abort();
         }
 
+        // Only an HTTP/1.1 client is read through the request body, which tells the two directions apart.
+        context.BytesRelayed = isHttp2 ? 0 : Math.Max(0, bothWays - (context.Body.Count - uploaded));
         if (idle.IsCancellationRequested && context.Flag == ResponseFlag.None)
         {
             context.Flag = ResponseFlag.UT;
@@ -100,6 +103,7 @@ internal static class Upgrade
 
         ValueTask ResetIdleAsync(int bytes, CancellationToken cancellation)
         {
+            Interlocked.Add(ref bothWays, bytes);
             idle.CancelAfter(idleTimeout);
             return ValueTask.CompletedTask;
         }

@@ -64,7 +64,6 @@ public sealed class TracerTests : IDisposable
             UsesGrpc = usesGrpc,
             CaCertificates = [_certs.Root],
             Headers = To(collector).Headers.Add("authorization", "Basic a,b=="),
-            InstanceId = "web-1",
         });
 
         Record(tracer, 3);
@@ -138,7 +137,7 @@ public sealed class TracerTests : IDisposable
     private Tracer Start(TracingOptions options)
     {
         var tracer = new Tracer(options, _metrics, _time, _warnings);
-        tracer.Start("prod/web");
+        tracer.Start("prod/web", "web-1");
         return tracer;
     }
 

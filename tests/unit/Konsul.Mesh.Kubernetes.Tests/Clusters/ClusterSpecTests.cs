@@ -74,6 +74,18 @@ public sealed class ClusterSpecTests
             (config.Resources.ToJsonString(), config.LogLevel, config.PrometheusAnnotations, config.AutoInject));
     }
 
+    [Theory]
+    [InlineData("{}", "http://otel:4318")]
+    [InlineData("""{"observability": {"tracing": true}}""", "http://otel:4318")]
+    [InlineData("""{"observability": {"tracing": false}}""", "")]
+    public void Tracing_WithACollector_IsApplied(string json, string endpoint)
+    {
+        var spec = new ClusterSpec(Cluster(json).Spec);
+
+        Assert.Empty(spec.Unapplied(Running.Release with { HasTraceEndpoint = true }));
+        Assert.Equal(endpoint, spec.Overlay(new InjectorConfig { Tracing = new() { Endpoint = "http://otel:4318" } }).Tracing.Endpoint);
+    }
+
     [Fact]
     public void Active_SeveralResources_IsTheOldestInTheReleaseNamespace()
     {

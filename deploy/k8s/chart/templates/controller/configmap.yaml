@@ -6,7 +6,11 @@
   "imagePullPolicy" $v.image.pullPolicy "imagePullSecrets" $v.image.pullSecrets
   "server" (print (include "konsul.serverHost" .) ":8503") "authMethod" ($v.acl.enabled | ternary "kubernetes" "")
   "resources" $v.injector.resources "logLevel" $v.logLevel "logFormat" $v.logFormat "transparentProxy" $v.injector.transparentProxy
-  "prometheusAnnotations" $v.metrics.enabled "enabled" $v.injector.enabled "redis" $redis "env" $v.injector.env -}}
+  "prometheusAnnotations" $v.metrics.enabled "enabled" $v.injector.enabled "redis" $redis "env" $v.injector.env }}
+{{- if $v.tracing.endpoint }}
+{{- /* --set makes a fraction a string. */}}
+{{- $_ := set $config "tracing" (set (deepCopy $v.tracing) "sampleRatio" (float64 $v.tracing.sampleRatio)) }}
+{{- end -}}
 apiVersion: v1
 kind: ConfigMap
 metadata:

@@ -25,6 +25,7 @@ metadata:
     # What the controller maintains unless a KonsulCluster overrides it.
     konsul.io/release: {{ dict "replicas" $desired "datacenter" $v.datacenter "federated" $v.global.federation.enabled
       "primaryDatacenter" ($v.global.primaryDatacenter | default $v.datacenter) "etcd" (not (empty $v.etcd.endpoints))
+      "hasTraceEndpoint" (not (empty $v.tracing.endpoint))
       "logLevel" $v.logLevel "defaultIntentionPolicy" $v.server.defaultIntentionPolicy | toJson | quote }}
     {{- end }}
     {{- with $expected }}

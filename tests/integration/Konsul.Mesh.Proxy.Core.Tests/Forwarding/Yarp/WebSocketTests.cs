@@ -44,5 +44,10 @@ public sealed class WebSocketTests
         await socket.CloseAsync(WebSocketCloseStatus.NormalClosure, null, limit.Token);
 
         Assert.Equal("ping", Encoding.ASCII.GetString(buffer, 0, echo.Count));
+
+        // A text frame and a close frame each way; the client's are masked.
+        socket.Dispose();
+        await Eventually.TrueAsync(() => (SizeOf("request"), SizeOf("response")) == ("18", "10"), () => "the bytes are not counted");
+        string? SizeOf(string message) => api.MetricLines($"konsul_mesh_{message}_body_size_bytes_sum").SingleOrDefault()?.Split(' ')[^1];
     }
 }

@@ -1,0 +1,13 @@
+namespace Konsul.Mesh.Injection;
+
+/// <summary>The OTLP collector that injected sidecars send spans to.</summary>
+public sealed record TracingConfig
+{
+    /// <summary>As the proxy's <c>--trace-endpoint</c>. Empty for no tracing.</summary>
+    public string Endpoint { get; init; } = "";
+
+    /// <summary>As the proxy's <c>--trace-protocol</c>. Empty for its default.</summary>
+    public string Protocol { get; init; } = "";
+
+    public double SampleRatio { get; init; } = 0.01;
+}
