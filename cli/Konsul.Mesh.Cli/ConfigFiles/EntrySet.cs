@@ -15,13 +15,16 @@ internal sealed class EntrySet : IConfigEntrySet
     /// <summary>Takes an entry in, in place of one with the same key.</summary>
     public void Put(ConfigEntry entry) => _entries[(entry.Kind, entry.Name)] = entry;
 
-    /// <summary>Reads files and refuses two entries with one key.</summary>
+    /// <summary>Reads files and refuses two entries with one key. With <paramref name="input"/>, "-" names that stream.</summary>
     public static IReadOnlyList<(ConfigDocument Document, ConfigEntry Entry)> ReadFiles(
-        IEnumerable<string> paths, Action<string> skipped, string? ns = null)
+        IEnumerable<string> paths, Action<string> skipped, string? ns = null, Stream? input = null)
     {
         var read = new List<(ConfigDocument, ConfigEntry)>();
         var seen = new Dictionary<(string, string), string>();
-        foreach (var document in ConfigFileReader.Find(paths, skipped).SelectMany(file => ConfigFileReader.Read(file, skipped)))
+        var documents = ConfigFileReader.Find(paths, skipped).SelectMany(file => file == "-" && input is not null
+            ? ConfigFileReader.Read(input, "standard input", skipped)
+            : ConfigFileReader.Read(file, skipped));
+        foreach (var document in documents)
         {
             var entry = document.Read(ns);
             if (!seen.TryAdd((entry.Kind, entry.Name), document.File))

@@ -39,6 +39,18 @@ internal static class ConfigPermissions
     public static void RequireWrite(RequestAccess access, ConfigEntry entry)
     {
         RequireWrite(access, entry.Kind, entry.Name);
+        RequireTargets(access, entry);
+    }
+
+    /// <summary>To validate an entry without writing it. The errors of a mesh-wide one can name any service.</summary>
+    public static void RequireRehearse(RequestAccess access, ConfigEntry entry)
+    {
+        access.Require(ToRead(entry.Kind) ?? AclResource.Mesh, AclAccess.Read, entry.Name);
+        RequireTargets(access, entry);
+    }
+
+    private static void RequireTargets(RequestAccess access, ConfigEntry entry)
+    {
         foreach (var service in LedTo(entry).Where(s => s.Length > 0 && s != entry.Name).Distinct(StringComparer.Ordinal))
             access.Require(AclResource.Service, AclAccess.Read, service);
     }

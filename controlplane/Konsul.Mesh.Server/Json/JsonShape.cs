@@ -52,6 +52,9 @@ internal sealed class JsonShape<T>(Func<T> create)
     public T Decode(ReadOnlySpan<byte> body) =>
         Decode(body, (ref reader, path) => reader.TokenType == JsonTokenType.Null ? create() : Read(ref reader, path));
 
+    /// <summary>Without the limit on objects and lists, for a shape that skips over its large fields instead of decoding them.</summary>
+    public T DecodeLarge(ReadOnlySpan<byte> body) => Parse(body, maxDepth: 64, Read);
+
     /// <summary>A body that is a list of such objects.</summary>
     /// <param name="body">The whole of it.</param>
     /// <param name="max">So many at most.</param>
@@ -75,13 +78,14 @@ internal sealed class JsonShape<T>(Func<T> create)
         return count <= max ? items : throw tooMany(count);
     });
 
-    private static TValue Decode<TValue>(ReadOnlySpan<byte> body, JsonValues.ItemReader<TValue> read)
+    private static TValue Decode<TValue>(ReadOnlySpan<byte> body, JsonValues.ItemReader<TValue> read) =>
+        JsonLimits.Check(body, MaxDepth) is { } exceeded ? throw new DecodeException(exceeded) : Parse(body, MaxDepth, read);
+
+    private static TValue Parse<TValue>(ReadOnlySpan<byte> body, int maxDepth, JsonValues.ItemReader<TValue> read)
     {
-        if (JsonLimits.Check(body, MaxDepth) is { } exceeded)
-            throw new DecodeException(exceeded);
         try
         {
-            var reader = new Utf8JsonReader(body, new JsonReaderOptions { MaxDepth = MaxDepth });
+            var reader = new Utf8JsonReader(body, new JsonReaderOptions { MaxDepth = maxDepth });
             if (!reader.Read())
                 throw new DecodeException("EOF");
             var value = read(ref reader, "");

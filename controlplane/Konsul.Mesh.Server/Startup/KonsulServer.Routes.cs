@@ -20,6 +20,7 @@ using Konsul.Mesh.Server.Features.Login;
 using Konsul.Mesh.Server.Features.Monitoring;
 using Konsul.Mesh.Server.Features.Proxies;
 using Konsul.Mesh.Server.Features.Queries;
+using Konsul.Mesh.Server.Features.Rehearsal;
 using Konsul.Mesh.Server.Features.Sessions;
 using Konsul.Mesh.Server.Features.Snapshots;
 using Konsul.Mesh.Server.Features.Transactions;
@@ -88,6 +89,7 @@ internal sealed partial class KonsulServer
             new TxnEndpoints(state, queries, settings),
             new EtcdJsonEndpoints(_etcd, parts.Drain.Draining),
             new IntentionEndpoints(state, queries, _settings.DefaultIntention, parts.Time),
+            new RehearsalEndpoints(state, queries, Traffic, settings, _settings.DefaultIntention),
             new ConfigEndpoints(state, queries, parts.Time),
             new DiscoveryChainEndpoints(queries, settings),
             new PreparedQueryEndpoints(state, queries, acl, settings, parts.Random),

@@ -6,6 +6,10 @@ namespace Konsul.Mesh.Model.Intentions;
 /// <summary>All of what is given must hold; of the three path forms at most one is given.</summary>
 public sealed record IntentionHttpMatch
 {
+    /// <summary>The methods that a rule may name.</summary>
+    public static ImmutableArray<string> KnownMethods { get; } =
+        ["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS", "CONNECT", "TRACE"];
+
     public string PathExact { get; init => field = value ?? ""; } = "";
 
     public string PathPrefix { get; init => field = value ?? ""; } = "";

@@ -1,6 +1,6 @@
 namespace Konsul.Mesh.Model.Intentions;
 
-/// <summary>A part of a permission that cannot be evaluated for a <see cref="PartialRequest"/>. Equal conditions have equal results.</summary>
+/// <summary>A test that cannot be evaluated for a <see cref="PartialRequest"/>. Equal conditions have equal results.</summary>
 /// <param name="Subject">What it tests, for messages.</param>
 /// <param name="InAllow">The same test is stricter in an allow than in a deny.</param>
 /// <param name="Test">Compared by value.</param>

@@ -31,7 +31,7 @@ public static class RequestPath
 
     public static string WithoutQuery(string target) => target.IndexOf('?', StringComparison.Ordinal) is >= 0 and var end ? target[..end] : target;
 
-    /// <summary>The widest sense in which an app may take a path of normal form: everything unescaped, no parameters, slashes merged.</summary>
+    /// <summary>The loosest interpretation of a normalized path by an app: everything unescaped, no parameters, slashes merged.</summary>
     public static string MostPermissive(string path)
     {
         if (!path.AsSpan().ContainsAny('%', ';') && !path.Contains("//", StringComparison.Ordinal))

@@ -14,5 +14,7 @@ internal static class IntentionCommands
         IntentionListCommand.Create(environment),
         IntentionCheckCommand.Create(environment),
         IntentionGetCommand.Create(environment),
+        IntentionRehearseCommand.Create(environment),
+        IntentionSuggestCommand.Create(environment),
     };
 }

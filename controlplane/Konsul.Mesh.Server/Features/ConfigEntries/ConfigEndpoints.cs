@@ -15,7 +15,7 @@ namespace Konsul.Mesh.Server.Features.ConfigEntries;
 internal sealed class ConfigEndpoints(ReplicatedState state, BlockingQueries queries, TimeProvider time) : IEndpoints
 {
     /// <summary>Routers of hundreds of routes are real.</summary>
-    private const int MaxEntry = 512 * 1024;
+    public const int MaxEntry = 512 * 1024;
 
     public IEnumerable<ApiRoute> Routes =>
     [
@@ -27,14 +27,8 @@ internal sealed class ConfigEndpoints(ReplicatedState state, BlockingQueries que
     private async Task PutAsync(ApiContext context)
     {
         var body = await context.BodyAsync().ConfigureAwait(false);
-        var entry = Read(body.Span, context);
-        var command = new SetConfigEntry
-        {
-            Entry = entry,
-            Cas = CasParameter.Of(context.Query),
-            Ids = entry is ServiceIntentions intentions ? [.. intentions.Sources.Select(_ => Guid.NewGuid().ToString("D"))] : [],
-            At = time.GetUtcNow(),
-        };
+        var entry = Read(body.Span, context, ConfigPermissions.RequireWrite);
+        var command = CommandOf(entry, time.GetUtcNow()) with { Cas = CasParameter.Of(context.Query) };
         var result = await state.ProposeAsync(command, context.Aborted).ConfigureAwait(false);
         await context.BoolAsync(result.CasHeld).ConfigureAwait(false);
     }
@@ -109,11 +103,18 @@ internal sealed class ConfigEndpoints(ReplicatedState state, BlockingQueries que
             : (kind, QualifiedName.Resolve(context.SingleNamespace, name));
     }
 
-    private static ConfigEntry Read(ReadOnlySpan<byte> body, ApiContext context)
+    public static SetConfigEntry CommandOf(ConfigEntry entry, DateTimeOffset now) => new()
+    {
+        Entry = entry,
+        Ids = entry is ServiceIntentions intentions ? [.. intentions.Sources.Select(_ => Guid.NewGuid().ToString("D"))] : [],
+        At = now,
+    };
+
+    public static ConfigEntry Read(ReadOnlySpan<byte> body, ApiContext context, Action<RequestAccess, ConfigEntry> authorize)
     {
         try
         {
-            return ConfigEntryReader.ReadNew(body, entry => ConfigPermissions.RequireWrite(context.Access, entry), context.SingleNamespace);
+            return ConfigEntryReader.ReadNew(body, entry => authorize(context.Access, entry), context.SingleNamespace);
         }
         catch (ConfigEntryException e)
         {

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
+using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.Model.Text;
 
 namespace Konsul.Mesh.Model.ConfigEntries.Rules;
@@ -10,8 +11,6 @@ internal static class Rule
 {
     private const int MaxMeta = 64;
     private const int MaxMetaLength = 512;
-
-    private static readonly string[] Methods = ["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS", "CONNECT", "TRACE"];
 
     public static void Require([DoesNotReturnIf(false)] bool good, string path, string message)
     {
@@ -52,7 +51,7 @@ internal static class Rule
         Valid(path, name, name.Length == 0 ? null : QualifiedName.Check(name));
 
     /// <summary>A qualified name or a wildcard.</summary>
-    public static void IntentionName(string path, string name) => Valid(path, name, Intentions.Intention.CheckName(name));
+    public static void IntentionName(string path, string name) => Valid(path, name, Intention.CheckName(name));
 
     private static void Valid(string path, string name, string? wrong)
     {
@@ -119,7 +118,8 @@ internal static class Rule
     {
         foreach (var method in methods)
         {
-            Require(Methods.Contains(method), path, $"{path} contains an invalid method \"{DisplayText.Of(method)}\"");
+            Require(
+                IntentionHttpMatch.KnownMethods.Contains(method), path, $"{path} contains an invalid method \"{DisplayText.Of(method)}\"");
         }
 
         Require(methods.Distinct().Count() == methods.Length, path, $"{path} contains a method more than once");

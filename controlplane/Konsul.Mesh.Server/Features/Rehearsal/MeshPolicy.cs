@@ -1,0 +1,25 @@
+using Google.Protobuf;
+using Konsul.Mesh.Discovery.Translation;
+using Konsul.Mesh.Model.Intentions;
+using Konsul.Mesh.State;
+
+namespace Konsul.Mesh.Server.Features.Rehearsal;
+
+/// <summary>The policies that proxies would enforce in one state, compiled on first use. Not thread-safe.</summary>
+internal sealed class MeshPolicy(StateView view, bool defaultAllow)
+{
+    private readonly Dictionary<string, ByteString> _resources = [];
+    private readonly Dictionary<string, IntentionPolicy> _policies = [];
+
+    public StateView View => view;
+
+    public bool DefaultAllow => defaultAllow;
+
+    public ByteString Resource(string destination) => _resources.TryGetValue(destination, out var known)
+        ? known
+        : _resources[destination] = SidecarPolicy.Resource(view, destination, defaultAllow);
+
+    public IntentionPolicy For(string destination) => _policies.TryGetValue(destination, out var known)
+        ? known
+        : _policies[destination] = SidecarPolicy.Compile(destination, Resource(destination));
+}

@@ -1,0 +1,97 @@
+using System.Text.Json;
+using Konsul.Mesh.Model;
+using Konsul.Mesh.Model.ConfigEntries;
+using Konsul.Mesh.Model.ConfigFiles;
+using Konsul.Mesh.Model.Intentions;
+using Konsul.Mesh.Server.Authorization;
+using Konsul.Mesh.Server.Errors;
+using Konsul.Mesh.Server.Features.ConfigEntries;
+using Konsul.Mesh.Server.Http;
+using Konsul.Mesh.Server.Json;
+using Konsul.Mesh.State;
+using Konsul.Mesh.State.Commands;
+
+namespace Konsul.Mesh.Server.Features.Rehearsal;
+
+/// <summary>A change to rehearse.</summary>
+/// <param name="Entries">To write. Kinds other than service-intentions can be prerequisites, such as a protocol or a JWT provider.</param>
+/// <param name="Delete">Destinations whose intentions are deleted first.</param>
+/// <param name="DefaultAllow">Null keeps the server's default intention policy.</param>
+internal sealed record Proposal(IReadOnlyList<ConfigEntry> Entries, IReadOnlyList<string> Delete, bool? DefaultAllow)
+{
+    private const int MaxEntries = 50_000;
+
+    /// <summary>Services and wildcards.</summary>
+    public IEnumerable<string> Destinations => Entries.OfType<ServiceIntentions>().Select(e => e.Name).Union(Delete);
+
+    /// <summary>Checks each entry as <c>PUT /v1/config</c> does, but requires only read access.</summary>
+    public static Proposal Read(ReadOnlySpan<byte> json, ApiContext context)
+    {
+        var body = Body.Shape.DecodeLarge(json);
+        var entries = new List<ConfigEntry>();
+        foreach (var range in body.Entries)
+        {
+            context.Aborted.ThrowIfCancellationRequested();
+            entries.Add(json[range].Length > ConfigEndpoints.MaxEntry
+                ? throw new ApiException(413, $"Entries[{entries.Count}] is too large, max size: {ConfigEndpoints.MaxEntry} bytes")
+                : ConfigEndpoints.Read(json[range], context, ConfigPermissions.RequireRehearse));
+        }
+
+        var delete = new List<string>();
+        foreach (var name in body.Delete.Select(d => QualifiedName.Resolve(context.SingleNamespace, d)))
+        {
+            if (Intention.CheckName(name) is { } wrong)
+                throw ApiException.BadRequest($"Invalid destination \"{JsonValues.Shown(name)}\" to delete: it {wrong}");
+            ConfigPermissions.RequireRead(context.Access, ServiceIntentions.KindWord, name);
+            delete.Add(name);
+        }
+
+        return new Proposal(entries, delete, body.DefaultPolicy switch
+        {
+            "" => null,
+            "allow" or "deny" => body.DefaultPolicy == "allow",
+            var other => throw ApiException.BadRequest($"DefaultPolicy must be allow or deny, got \"{JsonValues.Shown(other)}\""),
+        });
+    }
+
+    /// <summary>The state after the change, written in the given order or, failing that, in dependency order.</summary>
+    /// <exception cref="ApiException">400, with the error that the write would return.</exception>
+    public StateView ApplyTo(StateView view, ICollection<string> notes)
+    {
+        if (Preview(Entries).View is { } next)
+            return next;
+        var (reordered, result) = Preview(Entries.OrderBy(EntryOrder.Of));
+        notes.Add("The entries depend on later ones. Write them with `konsulctl config apply`, which orders them.");
+        return reordered ?? throw ApiException.BadRequest(result.Reason);
+
+        (StateView? View, ApplyResult Result) Preview(IEnumerable<ConfigEntry> entries) => StateStore.Preview(view,
+        [
+            .. Delete.Select(name => new DeleteConfigEntry { Kind = ServiceIntentions.KindWord, Name = name }),
+            .. entries.Select(entry => ConfigEndpoints.CommandOf(entry, default)),
+        ]);
+    }
+
+    private sealed class Body
+    {
+        public static JsonShape<Body> Shape { get; } = new JsonShape<Body>(() => new Body())
+            .Add("Entries", static (ref r, d, p) => JsonValues.List(ref r, p, d.AddEntry))
+            .Add("Delete", static (ref r, d, p) => d.Delete = JsonValues.Strings(ref r, p))
+            .Add("DefaultPolicy", static (ref r, d, p) => d.DefaultPolicy = JsonValues.String(ref r, p));
+
+        public List<Range> Entries { get; } = [];
+
+        public IReadOnlyList<string> Delete { get; private set; } = [];
+
+        public string DefaultPolicy { get; private set; } = "";
+
+        private bool AddEntry(ref Utf8JsonReader reader, string path)
+        {
+            if (reader.TokenType != JsonTokenType.StartObject)
+                throw JsonValues.Wrong(ref reader, path, "an object");
+            var start = (int)reader.TokenStartIndex;
+            reader.Skip();
+            Entries.Add(start..(int)reader.BytesConsumed);
+            return Entries.Count <= MaxEntries ? true : throw new DecodeException($"more than {MaxEntries} entries");
+        }
+    }
+}

@@ -1,0 +1,147 @@
+using Konsul.Mesh.Discovery.Translation;
+using Konsul.Mesh.Model;
+using Konsul.Mesh.Model.Acl;
+using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.ConfigEntries;
+using Konsul.Mesh.Model.Intentions;
+using Konsul.Mesh.Server.Features.Traffic;
+using Konsul.Mesh.Server.Http;
+using Konsul.Mesh.Server.Http.Blocking;
+using Konsul.Mesh.Server.Json;
+using Konsul.Mesh.Server.Replication;
+using Konsul.Mesh.State;
+
+namespace Konsul.Mesh.Server.Features.Rehearsal;
+
+/// <summary><c>/v1/mesh/intentions/*</c>: rehearses and suggests intentions from observed traffic. Writes nothing.</summary>
+internal sealed class RehearsalEndpoints(
+    ReplicatedState state, BlockingQueries queries, TrafficStore traffic, ApiSettings settings, IntentionAction defaultAction) : IEndpoints
+{
+    public IEnumerable<ApiRoute> Routes =>
+    [
+        new ApiRoute("/v1/mesh/intentions/rehearse") { MaxBody = 16 << 20, AllNamespaces = true }.Post(RouteRule.Handler, RehearseAsync),
+        new ApiRoute("/v1/mesh/intentions/suggest") { AllNamespaces = true }.Get(RouteRule.Handler, SuggestAsync),
+    ];
+
+    private async Task RehearseAsync(ApiContext context)
+    {
+        // Any intention:read satisfies this; it keeps other callers from uploading a large body.
+        context.Access.Require(AclResource.Intention, AclAccess.Read, Intention.Everything);
+        var asked = TrafficQuery.Window(context);
+        var proposal = Proposal.Read((await context.BodyAsync().ConfigureAwait(false)).Span, context);
+        if (proposal.Entries.Any(EntryNamespaces.AreUsedBy))
+            await state.Namespaces.RequireAsync(context.Aborted).ConfigureAwait(false);
+        var (view, notes) = (await queries.ViewAsync(context).ConfigureAwait(false), new List<string>());
+        var before = new MeshPolicy(view, defaultAction == IntentionAction.Allow);
+        var after = new MeshPolicy(proposal.ApplyTo(view, notes), proposal.DefaultAllow ?? before.DefaultAllow);
+
+        var (window, calls) = traffic.Calls(asked);
+        var observed = new Observation(calls, view, context.Access);
+        var comparison = new PolicyComparison(before, after, observed);
+        var changes = comparison.Changes();
+
+        // Calls are judged by their destination's reports, so a gap in those of an unaffected service hides nothing.
+        window = window.About(service => MayEnforce(view, service, comparison.Affects));
+        window = WithGaps(window, context, ReachesHidden(context, proposal), Unjudged(proposal, comparison, observed));
+        notes.AddRange(proposal.Delete.Where(d => view.Config.Find(ServiceIntentions.KindWord, d) is null)
+            .Select(d => $"{d} has no intentions to delete."));
+        notes.AddRange(observed.Plaintext.Where(comparison.Affects).Select(Observation.PlaintextNote));
+
+        var total = observed.Calls.Values.Sum(d => d.Sum(c => c.Allowed + c.Denied));
+        await context.JsonAsync(w =>
+        {
+            w.WriteStartObject();
+            window.Write(w);
+            w.WriteNumber("Observed", total);
+            w.WriteNumber("Unchanged", total - changes.Sum(c => c.Count));
+            w.WriteNumber("Denied", changes.Count(c => c.MayDeny));
+            w.WritePropertyName("Changes");
+            w.WriteList(changes, CallChange.Write);
+            w.WriteStrings("Notes", notes);
+            w.WriteEndObject();
+        }).ConfigureAwait(false);
+    }
+
+    private async Task SuggestAsync(ApiContext context)
+    {
+        var only = TrafficQuery.Service(context, "destination");
+        context.Access.Require(AclResource.Intention, AclAccess.Read, only ?? Intention.Everything);
+        var l7 = context.Query.Has("l7");
+        if (l7 && context.Query.Value("l7") is { Length: > 0 } text && !GoBool.TryParse(text, out l7))
+            throw TrafficQuery.Invalid("l7", text, "must be true or false");
+
+        var view = await queries.ViewAsync(context).ConfigureAwait(false);
+        var (window, calls) = traffic.Calls(TrafficQuery.Window(context));
+        var observed = new Observation(calls, view, context.Access);
+        var suggestion = new Suggestion(new MeshPolicy(view, defaultAction == IntentionAction.Allow), observed);
+        foreach (var destination in observed.Calls.Keys.Where(IsAsked))
+            suggestion.Add(destination, l7);
+        suggestion.Notes.UnionWith(observed.Plaintext.Where(IsAsked).Select(Observation.PlaintextNote));
+        var isFiltered = only is null && !ReadsAll(context, context.Namespace);
+        window = WithGaps(window.About(service => MayEnforce(view, service, IsAsked)), context, isFiltered, []);
+
+        await context.JsonAsync(w =>
+        {
+            w.WriteStartObject();
+            window.Write(w);
+            w.WritePropertyName("Entries");
+            w.WriteList(suggestion.Entries, static (writer, json) => writer.WriteRawValue(json, skipInputValidation: true));
+            w.WritePropertyName("Skipped");
+            w.WriteList(suggestion.Skipped, static (writer, skipped) =>
+            {
+                writer.WriteStartObject();
+                writer.WriteString("Source", skipped.Source);
+                writer.WriteString("Destination", skipped.Destination);
+                writer.WriteString("Reason", skipped.Reason);
+                writer.WriteEndObject();
+            });
+            w.WriteStrings("Notes", suggestion.Notes);
+            w.WriteEndObject();
+        }).ConfigureAwait(false);
+
+        bool IsAsked(string destination) => only is null ? context.Includes(QualifiedName.NamespaceOf(destination)) : destination == only;
+    }
+
+    /// <summary>Whether a service's proxies may enforce the intentions of one of some destinations.</summary>
+    private static bool MayEnforce(StateView view, string service, Func<string, bool> destinations) =>
+        SidecarPolicy.Identities(view, service).Append(service).Any(destinations)
+        || view.Catalog.Instances(service).Any(i => i.Kind == ServiceKind.TerminatingGateway);
+
+    private static bool ReadsAll(ApiContext context, string ns) => context.Caller.Authorizer.AllowsPrefix(
+        AclResource.Intention, AclAccess.Read, ns == Intention.Wildcard ? "" : $"{(ns.Length > 0 ? ns : Names.DefaultNamespace)}/");
+
+    /// <summary>Whether the change can affect destinations that the token may not read. The result reveals nothing about traffic.</summary>
+    private static bool ReachesHidden(ApiContext context, Proposal proposal) =>
+        proposal.DefaultAllow is not null || proposal.Entries.Any(e => e is ProxyDefaults or JwtProvider)
+            ? !ReadsAll(context, Intention.Wildcard)
+            : proposal.Destinations.Any(d => Intention.IsWildcard(d) && !ReadsAll(context, QualifiedName.NamespaceOf(d)))
+                || proposal.Entries.Any(e => e is ServiceDefaults && !context.Access.Allows(AclResource.Intention, AclAccess.Read, e.Name));
+
+    private static IEnumerable<Gap> Unjudged(Proposal proposal, PolicyComparison comparison, Observation observed) =>
+    [
+        .. observed.Calls.Count == 0
+            ? [new Gap("no-calls", "", "No calls were observed")]
+            : proposal.Destinations.Where(d => Intention.IsWildcard(d)
+                    ? !observed.Calls.Keys.Any(service => Intention.Covers(d, service))
+                    : !observed.Calls.ContainsKey(d) && comparison.Restricts(d))
+                .Select(d => new Gap("no-calls", d, $"No calls to {d} were observed")),
+        .. proposal.Entries
+            .Where(e => e is not (ServiceIntentions or ServiceDefaults or ProxyDefaults or JwtProvider)
+                && comparison.Modifies(e.Kind, e.Name))
+            .Select(e => new Gap("not-rehearsed", e.Name, $"{e.Kind} {e.Name} is valid, but its effect on traffic is not predicted")),
+    ];
+
+    private TrafficWindow WithGaps(TrafficWindow window, ApiContext context, bool isFiltered, IEnumerable<Gap> gaps)
+    {
+        if (isFiltered)
+            gaps = gaps.Append(new Gap(TrafficGap.Hidden, "", "Calls to services whose intentions this token may not read are left out"));
+        var remote = (settings.Remote?.Names ?? []).Where(settings.IsElsewhere).Order(StringComparer.Ordinal).Select(dc => new Gap(
+            "other-datacenter", dc, $"Intentions also apply in the datacenter {dc}, whose servers keep its traffic"));
+        var visible = window.VisibleTo(context.Sees);
+        var added = gaps.Concat(remote).Select(g => new TrafficGap(g.Kind, g.Subject, window.From, window.To, g.Message));
+        return visible with { Gaps = [.. visible.Gaps, .. added] };
+    }
+
+    /// <summary>A gap that spans the window.</summary>
+    private sealed record Gap(string Kind, string Subject, string Message);
+}

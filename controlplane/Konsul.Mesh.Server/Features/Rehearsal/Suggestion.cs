@@ -1,0 +1,150 @@
+using Konsul.Mesh.Model.Chains;
+using Konsul.Mesh.Model.ConfigEntries;
+using Konsul.Mesh.Model.ConfigEntries.Parts;
+using Konsul.Mesh.Model.ConfigFiles;
+using Konsul.Mesh.Model.Intentions;
+using Konsul.Mesh.Server.Features.ConfigEntries;
+using Konsul.Mesh.Server.Features.Traffic;
+
+namespace Konsul.Mesh.Server.Features.Rehearsal;
+
+/// <summary>
+/// The smallest entries under which the calls that succeed now also succeed with default deny. An entry replaces its destination's, so it
+/// keeps every deny, permission and JWT requirement: it never allows a call that is denied now.
+/// </summary>
+internal sealed class Suggestion(MeshPolicy current, Observation observed)
+{
+    private readonly MeshPolicy _defaultDeny = new(current.View, defaultAllow: false);
+
+    /// <summary>As JSON.</summary>
+    public List<byte[]> Entries { get; } = [];
+
+    public List<(string Source, string Destination, string Reason)> Skipped { get; } = [];
+
+    public SortedSet<string> Notes { get; } = new(StringComparer.Ordinal);
+
+    /// <param name="destination">One with observed calls.</param>
+    /// <param name="l7">Whether to allow only the observed methods and paths.</param>
+    public void Add(string destination, bool l7)
+    {
+        var (skipped, entry) = (Skipped.Count, Build(destination, l7));
+        if (entry.Sources.IsEmpty)
+            return;
+        var json = EntryContent.Of(entry);
+        if (Problem(json) is not { } problem)
+        {
+            Entries.Add(json);
+            return;
+        }
+
+        Skipped.RemoveRange(skipped, Skipped.Count - skipped);
+        if (l7)
+        {
+            Notes.Add($"{destination} is not narrowed to methods and paths: {problem}.");
+            Add(destination, l7: false);
+        }
+        else
+        {
+            Skipped.Add((Intention.Everything, destination, $"its entry would be invalid: {problem}; use wildcard sources"));
+        }
+    }
+
+    private static string? Problem(byte[] json)
+    {
+        try
+        {
+            ConfigEntryReader.ReadNew(json);
+            return json.Length > ConfigEndpoints.MaxEntry ? "the entry is too large" : null;
+        }
+        catch (ConfigEntryException e)
+        {
+            return e.Message;
+        }
+    }
+
+    private ServiceIntentions Build(string destination, bool l7)
+    {
+        var entry = EntryOf(destination) ?? new ServiceIntentions { Name = destination };
+        var intentions = current.View.Intentions.ForDestination(destination);
+        var wildcards = intentions.Where(i => i.DestinationName != destination && i.Action == IntentionAction.Allow).ToList();
+        Notes.UnionWith(wildcards.Select(i =>
+            $"The intention {i.SourceName} => {i.DestinationName} still allows calls that were not observed. Rehearse deleting it."));
+
+        // An allow is the widest rule, so removing one allows nothing new, unless its callers then reach a wildcard that needs no JWT.
+        var sources = entry.Sources.Where(s => s.Action != "allow" || (entry.Jwt is not null && wildcards.Count > 0))
+            .ToDictionary(s => s.Name);
+        var used = new HashSet<string>();
+        foreach (var edge in observed.Calls[destination].GroupBy(c => c.Source).OrderBy(s => s.Key, StringComparer.Ordinal))
+        {
+            var calls = edge.ToLookup(c => Predict(current, c).Verdict ?? c.Allowed > 0);
+            if (calls[false].Sum(c => c.Allowed + c.Denied) is > 0 and var denied)
+                Skipped.Add((edge.Key, destination, $"{denied} of {edge.Sum(c => c.Allowed + c.Denied)} observed calls are denied now"));
+            if (!calls.Contains(true))
+                continue;
+            var decisive = intentions.FirstOrDefault(i => i.Matches(edge.Key, destination));
+            used.Add(decisive?.DestinationName == destination ? decisive.SourceName : "");
+            if (SourceOf(entry, decisive, [.. calls[true]], l7) is { } source)
+                sources[source.Name] = source;
+        }
+
+        foreach (var source in sources.Count > 0 ? entry.Sources : [])
+        {
+            var isUsed = used.Contains(source.Name);
+            if (!sources.ContainsKey(source.Name))
+                Skipped.Add((source.Name, destination, isUsed ? "replaced by its observed callers" : "unused, so removed"));
+            else if (source.Action != "deny" && !isUsed)
+                Notes.Add($"The intention {source.Name} => {destination} was not used, but is kept because removing it could allow more.");
+        }
+
+        return entry with { Sources = [.. sources.Values] };
+    }
+
+    /// <summary>The source that allows one service's calls; null if the intention that decides now remains and suffices.</summary>
+    private SourceIntention? SourceOf(ServiceIntentions entry, Intention? decisive, List<ObservedCall> calls, bool l7)
+    {
+        var (name, destination) = (calls[0].Source, entry.Name);
+        var source = entry.Sources.FirstOrDefault(s => s.Name == name) ?? new SourceIntention { Name = name };
+        var jwt = Intention.PatternsOf(destination).Select(pattern => EntryOf(pattern)?.Jwt).FirstOrDefault(j => j is not null);
+        if (decisive is not null && decisive.DestinationName != destination && jwt is not null)
+        {
+            Skipped.Add((name, destination, $"left to {decisive.SourceName} => {decisive.DestinationName}, because a JWT is required"));
+            return null;
+        }
+
+        // Calls that the default policy allows need a wildcard entry's JWT. An intention of their own would exempt them.
+        var inherited = entry.Jwt is null && decisive is not { Permissions.IsEmpty: true } ? jwt : null;
+        if (decisive is { Permissions.IsEmpty: false })
+        {
+            calls = calls.FindAll(c => Predict(current, c).MayAllowMoreThan(Predict(_defaultDeny, c)));
+            return calls.Count == 0 ? null : source with { Permissions = [.. decisive.Permissions, .. Permissions(l7)] };
+        }
+
+        var isHttp = ConfigEntrySets.IsHttpLike(current.View.Config.ProtocolOf(destination));
+        if (inherited is not null && !isHttp)
+        {
+            Skipped.Add((name, destination, "keeping the JWT of a wildcard entry requires an HTTP protocol in service-defaults"));
+            return null;
+        }
+
+        var obstacle = !l7 || calls.TrueForAll(c => Observation.RequestOf(c) is null) ? null
+            : !isHttp ? "its service-defaults declare no HTTP protocol"
+            : calls.Exists(c => Observation.RequestOf(c) is null) ? $"{name} also opened TCP connections"
+            : calls.Find(c => Observation.RequestOf(c) == PartialRequest.Any) is { } unknown ? $"for {name}, {observed.WhyPartial(unknown)}"
+            : "";
+        if (obstacle is { Length: > 0 })
+            Notes.Add($"{destination} is not narrowed to methods and paths: {obstacle}.");
+        return obstacle == "" || inherited is not null
+            ? source with { Action = "", Permissions = [.. Permissions(obstacle == "")] }
+            : source with { Action = "allow" };
+
+        IEnumerable<IntentionPermission> Permissions(bool narrow) =>
+            PermissionSuggestion.Allowing(narrow ? calls.Select(Observation.RequestOf).OfType<PartialRequest>() : [PartialRequest.Any])
+                .Select(p => p with { Jwt = inherited });
+    }
+
+    private static CallPrediction Predict(MeshPolicy policy, ObservedCall call) =>
+        CallPrediction.Of(policy.For(call.Destination).Decide(call.Source), Observation.RequestOf(call));
+
+    private ServiceIntentions? EntryOf(string destination) =>
+        current.View.Config.Find(ServiceIntentions.KindWord, destination) as ServiceIntentions;
+}
