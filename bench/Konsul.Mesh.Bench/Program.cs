@@ -7,6 +7,7 @@ using Konsul.Mesh.Bench.Parts;
 using Konsul.Mesh.Bench.Relay;
 using Konsul.Mesh.Bench.Restore;
 using Konsul.Mesh.Bench.Sidecar;
+using Konsul.Mesh.Bench.Traffic;
 
 if (args is [StockYarp.Command, .. var rest])
 {
@@ -39,6 +40,8 @@ using var hangup = PosixSignalRegistration.Create(PosixSignal.SIGHUP, Stop);
 
 try
 {
+    if (args is [TrafficFigures.FeedCommand, .. var feed])
+        return await TrafficFigures.FeedAsync(feed, TimeProvider.System, Console.Out, stop.Token);
     var options = BenchOptions.Read(args, Environment.GetEnvironmentVariable);
     return await (options switch
     {

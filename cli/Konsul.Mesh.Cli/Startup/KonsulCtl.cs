@@ -21,6 +21,7 @@ using Konsul.Mesh.Cli.Commands.Route;
 using Konsul.Mesh.Cli.Commands.Service;
 using Konsul.Mesh.Cli.Commands.Session;
 using Konsul.Mesh.Cli.Commands.Snapshot;
+using Konsul.Mesh.Cli.Commands.Traffic;
 using Konsul.Mesh.Model.Text;
 
 namespace Konsul.Mesh.Cli.Startup;
@@ -63,6 +64,9 @@ internal static class KonsulCtl
             new HelpOption(),
             ServiceCommands.Create(environment),
             IntentionCommands.Create(environment),
+            StatCommand.Create(environment),
+            EdgesCommand.Create(environment),
+            TapCommand.Create(environment),
             KvCommands.Create(environment),
             SessionCommands.Create(environment),
             LockCommand.Create(environment),

@@ -18,6 +18,7 @@ internal sealed partial class KonsulServer
     private void BuildTraffic(ServerParts parts, ReplicatedState state)
     {
         Traffic = new TrafficStore(_settings.Traffic, _settings.Datacenter, () => state.View, parts.Time);
+        Own(Traffic.Observe(parts.Metrics));
         _reportHub = new ReportHub(parts.Time);
         _replicator = new TrafficReplicator(Traffic, state, parts.Time, parts.Logging.Factory.CreateLogger<TrafficReplicator>());
     }

@@ -1,0 +1,105 @@
+using System.Globalization;
+using System.Text.Json;
+using Konsul.Mesh.Bench.Parts;
+using Konsul.Mesh.Bench.Processes;
+using Konsul.Mesh.Bench.Report;
+using Konsul.Mesh.Wire.V1;
+using Http = Konsul.Mesh.Bench.Pairs.Http;
+
+namespace Konsul.Mesh.Bench.Traffic;
+
+/// <summary>What an hour of traffic costs one server: the time of its queries, CPU per report, and memory.</summary>
+internal static class TrafficFigures
+{
+    /// <summary><c>feed HTTP GRPC SERVICES</c> fills a development server with simulated traffic until it is interrupted.</summary>
+    public const string FeedCommand = "feed";
+
+    private const int Services = 5000;
+    private const int PathsPerReport = 2000;
+    private const int IntervalSeconds = 5;
+    private const double MiB = 1 << 20;
+
+    public static async Task<IReadOnlyList<FigureRow>> RunAsync(PartRun run, CancellationToken cancel)
+    {
+        using var feeder = await TrafficFeeder.ConnectAsync(run.Server.Api, run.Server.Grpc, run.Time, cancel);
+        var mesh = new SimulatedTraffic(Services);
+        string[] few = [.. mesh.Services.Take(SimulatedTraffic.Block)], rest = [.. mesh.Services.Skip(few.Length)];
+        await feeder.RegisterAsync(few, cancel);
+        await feeder.ReportAsync(few, mesh.LastHour, cancel);
+        List<FigureRow> rows = [await QueryAsync(run, "map of 500 services", "map", "< 200 ms", m => Nodes(m) == few.Length, cancel)];
+
+        await feeder.RegisterAsync(rest, cancel);
+        await feeder.ReportAsync(rest, mesh.LastHour, cancel);
+        var cpu = ProcStat.CpuMicroseconds(run.Server.Pid);
+        await feeder.ReportAsync(mesh.Services, s => [mesh.Interval(s, IntervalSeconds)], cancel);
+        rows.Add(Row("server CPU per report of 4 edges", "µs", (ProcStat.CpuMicroseconds(run.Server.Pid) - cpu) / Services));
+        rows.Add(Row("traffic window, 10,000 edges for an hour", "MiB", await WindowMiBAsync(run, cancel), "< 96 MiB"));
+        rows.Add(Row("private memory of the server, with 5,000 report streams", "MiB", ProcStat.PrivateBytes(run.Server.Pid) / MiB));
+        rows.Add(await QueryAsync(run, "map of 5,000 services, aggregated", "map", "< 1,000 ms", m => Nodes(m) is > 1 and <= 500, cancel));
+        rows.Add(await QueryAsync(
+            run, "one hour of the whole mesh as a series", "series?window=1h", null, s => s.GetProperty("Points").GetArrayLength() > 1, cancel));
+
+        await feeder.ReportAsync(few, s => [DistinctPaths(s)], cancel);
+        rows.Add(Row("traffic window after a million distinct paths", "MiB", await WindowMiBAsync(run, cancel), "< 96 MiB"));
+        rows.Add(Row("private memory of the server after them", "MiB", ProcStat.PrivateBytes(run.Server.Pid) / MiB));
+        return rows;
+    }
+
+    public static async Task<int> FeedAsync(string[] arguments, TimeProvider time, TextWriter output, CancellationToken cancel)
+    {
+        if (arguments is not [var http, var grpc, var count] || !int.TryParse(count, CultureInfo.InvariantCulture, out var services)
+            || services < 1 || !Uri.TryCreate($"http://{http}/v1/", UriKind.Absolute, out var api))
+        {
+            throw new BenchException($"usage: bench {FeedCommand} HTTP_HOST:PORT GRPC_HOST:PORT SERVICES", 64);
+        }
+
+        using var feeder = await TrafficFeeder.ConnectAsync(api, grpc, time, cancel);
+        var mesh = new SimulatedTraffic(services);
+        await feeder.RegisterAsync(mesh.Services, cancel);
+        await feeder.ReportAsync(mesh.Services, mesh.LastHour, cancel);
+        await output.WriteLineAsync($"reporting for {services} services until interrupted");
+        using var timer = new PeriodicTimer(TimeSpan.FromSeconds(IntervalSeconds), time);
+        while (await timer.WaitForNextTickAsync(cancel))
+            await feeder.ReportAsync(mesh.Services, s => [mesh.Interval(s, IntervalSeconds)], cancel);
+        return 0;
+    }
+
+    private static int Nodes(JsonElement map) => map.GetProperty("Edges").GetArrayLength() > 0 ? map.GetProperty("Nodes").GetArrayLength() : 0;
+
+    private static FigureRow Row(string name, string unit, double value, string? wanted = null) => new(name, unit, Spread.Of([value]), wanted);
+
+    /// <summary>Half share a directory, and half share nothing.</summary>
+    private static TrafficInterval DistinctPaths(string service)
+    {
+        var calls = Enumerable.Range(0, PathsPerReport).Select(i =>
+            new CallReport { Method = "GET", Path = i % 2 == 0 ? $"/users/{Guid.NewGuid()}/orders" : $"/{Guid.NewGuid()}", Allowed = 1 });
+        var edge = new EdgeReport { Inbound = true, Source = "crawler", Destination = service, Requests = PathsPerReport, Calls = { calls } };
+        return new TrafficInterval { DurationMs = IntervalSeconds * 1000, Edges = { edge } };
+    }
+
+    private static async Task<double> WindowMiBAsync(PartRun run, CancellationToken cancel)
+    {
+        const string Name = "konsul_traffic_window_bytes ";
+        var metrics = await Http.Client.GetStringAsync(new Uri(run.Server.Api, "/metrics"), cancel);
+        var line = metrics.Split('\n').FirstOrDefault(l => l.StartsWith(Name, StringComparison.Ordinal))
+            ?? throw new BenchException($"the server has no metric {Name}");
+        return double.Parse(line[Name.Length..], CultureInfo.InvariantCulture) / MiB;
+    }
+
+    private static async Task<FigureRow> QueryAsync(
+        PartRun run, string name, string endpoint, string? wanted, Func<JsonElement, bool> isRight, CancellationToken cancel)
+    {
+        List<double> times = [];
+        for (var i = 0; i < run.Options.Changes; i++)
+        {
+            var started = run.Time.GetTimestamp();
+            var body = await Http.Client.GetByteArrayAsync(new Uri(run.Server.Api, $"mesh/traffic/{endpoint}"), cancel);
+            times.Add(run.Time.GetElapsedTime(started).TotalMilliseconds);
+            using var json = JsonDocument.Parse(body);
+            if (!isRight(json.RootElement))
+                throw new BenchException($"the {name} is wrong");
+        }
+
+        return new FigureRow(name, "ms", Spread.Of(times), wanted);
+    }
+}
