@@ -49,7 +49,8 @@ public sealed partial class ChainCompiler
         if (_advanced && !ConfigEntrySets.IsHttpLike(_protocol))
         {
             throw new ChainException(
-                $"discovery chain \"{service}\" uses a protocol \"{_protocol}\" that does not permit advanced routing or splitting behavior");
+                $"discovery chain \"{service}\" uses a protocol \"{_protocol}\" that does not permit advanced routing or splitting behavior"
+                + ConfigEntrySets.ProtocolHint(service));
         }
 
         DropUnused(start);

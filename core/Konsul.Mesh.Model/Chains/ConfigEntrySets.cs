@@ -40,5 +40,9 @@ public static class ConfigEntrySets
             : null;
     }
 
+    /// <summary>The suffix of an error about a service that lacks a protocol.</summary>
+    internal static string ProtocolHint(string service, string protocol = "http") =>
+        $"; it needs a service-defaults entry named \"{service}\" with Protocol = \"{protocol}\"";
+
     public static bool IsHttpLike(string protocol) => protocol is "http" or "http2" or "grpc";
 }

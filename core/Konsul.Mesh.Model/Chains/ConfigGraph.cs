@@ -103,6 +103,7 @@ public static class ConfigGraph
         var protocol = onRequests ? entries.ProtocolOf(intentions.Name) : "";
         return onRequests && !ConfigEntrySets.IsHttpLike(protocol)
             ? $"service \"{intentions.Name}\" has protocol \"{protocol}\", which is incompatible with L7 intention permissions"
+                + (Intention.IsWildcard(intentions.Name) ? "" : ConfigEntrySets.ProtocolHint(intentions.Name))
             : null;
     }
 
@@ -124,7 +125,8 @@ public static class ConfigGraph
                 if (protocol != listener.Protocol)
                 {
                     return $"service \"{service.Name}\" has protocol \"{protocol}\", which is incompatible with the protocol \"{listener.Protocol}\""
-                        + $" of the listener on port {listener.Port} of ingress-gateway \"{gateway.Name}\"";
+                        + $" of the listener on port {listener.Port} of ingress-gateway \"{gateway.Name}\""
+                        + ConfigEntrySets.ProtocolHint(service.Name, listener.Protocol);
                 }
             }
         }

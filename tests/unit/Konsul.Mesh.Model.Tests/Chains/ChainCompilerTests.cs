@@ -31,7 +31,10 @@ public sealed class ChainCompilerTests
     {
         var e = Assert.Throws<ChainException>(() => EntrySet.Of(entry).Compile("web"));
 
-        Assert.Equal("discovery chain \"web\" uses a protocol \"tcp\" that does not permit advanced routing or splitting behavior", e.Message);
+        Assert.Equal(
+            "discovery chain \"web\" uses a protocol \"tcp\" that does not permit advanced routing or splitting behavior"
+            + "; it needs a service-defaults entry named \"web\" with Protocol = \"http\"",
+            e.Message);
     }
 
     [Fact]
