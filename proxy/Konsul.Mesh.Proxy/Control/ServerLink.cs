@@ -24,13 +24,18 @@ internal sealed class ServerLink : IDisposable
     {
         Address = address;
         var handler = GrpcHttpHandler.Create();
+        var outer = new PlaintextPortHandler(handler);
         handler.ConnectTimeout = connectTimeout ?? ConnectTimeout;
         handler.SslOptions = new SslClientAuthenticationOptions
         {
             EnabledSslProtocols = SslProtocols.Tls12 | SslProtocols.Tls13,
             CertificateRevocationCheckMode = X509RevocationMode.NoCheck,
             AllowTlsResume = false,
-            RemoteCertificateValidationCallback = validate,
+            RemoteCertificateValidationCallback = (sender, certificate, chain, errors) =>
+            {
+                outer.SpeaksTls = true;
+                return validate(sender, certificate, chain, errors);
+            },
 
             // SslStream builds a chain before it calls validate. Without the system's roots and downloads that is cheap.
             CertificateChainPolicy = new X509ChainPolicy
@@ -41,8 +46,8 @@ internal sealed class ServerLink : IDisposable
             },
             LocalCertificateSelectionCallback = leaf is null ? null : (_, _, _, _, _) => leaf()!,
         };
-        _http = new HttpMessageInvoker(handler);
-        _channel = GrpcChannel.ForAddress($"https://{address}", new GrpcChannelOptions { HttpHandler = handler });
+        _http = new HttpMessageInvoker(outer);
+        _channel = GrpcChannel.ForAddress($"https://{address}", new GrpcChannelOptions { HttpHandler = outer });
         Invoker = _channel.CreateCallInvoker();
     }
 

@@ -151,7 +151,9 @@ internal sealed class ServerPool(IReadOnlyList<HostPort> servers, ServerTrust tr
             }
             catch (RpcException e)
             {
-                reason = $"{address}: {(e.Status.Detail.Length > 0 ? e.Status.Detail : e.StatusCode)}";
+                reason = e.Status.DebugException is HttpRequestException { InnerException: null } cause
+                    ? $"{address}: {cause.Message}"
+                    : $"{address}: {(e.Status.Detail.Length > 0 ? e.Status.Detail : e.StatusCode)}";
             }
         }
 
