@@ -32,6 +32,8 @@ public sealed class DiscoveryService : Wire.V1.Discovery.DiscoveryBase, IAsyncDi
         store.Changed += OnChanged;
     }
 
+    public DiscoveryOptions Options => _context.Options;
+
     /// <summary>The open streams, oldest first.</summary>
     public ImmutableArray<ConnectedProxy> ConnectedProxies =>
     [

@@ -134,6 +134,11 @@ internal sealed class ApiClient : IDisposable
             await response.Content.LoadIntoBufferAsync(MaxResponseBytes, cancellation);
             var body = await response.Content.ReadAsByteArrayAsync(cancellation);
             ShowIfVerbose(request, response, string.Create(CultureInfo.InvariantCulture, $"{body.Length} bytes"));
+            foreach (var warning in response.Headers.TryGetValues("X-Konsul-Warning", out var warnings) ? warnings : [])
+            {
+                Renderer.WriteError(_environment.Error, $"konsulctl: warning: {Line(warning)}\n");
+            }
+
             return EnsureSuccess(new ApiResponse(response.StatusCode, body) { Headers = response.Headers });
         }
         catch (OperationCanceledException e)
@@ -143,6 +148,11 @@ internal sealed class ApiClient : IDisposable
         catch (HttpRequestException e) when (e.InnerException is SocketException socket)
         {
             throw Unreachable(socket.SocketErrorCode == SocketError.ConnectionRefused ? "connection refused" : socket.Message);
+        }
+        catch (HttpRequestException e) when (_address.Scheme == Uri.UriSchemeHttp
+            && e.HttpRequestError is HttpRequestError.ResponseEnded or HttpRequestError.InvalidResponse && _address.Port is 8501 or 8503)
+        {
+            throw Unreachable("the port speaks TLS; use https:// or the HTTP port (8500 by default)");
         }
         catch (HttpRequestException e) when (e.HttpRequestError != HttpRequestError.ConfigurationLimitExceeded)
         {

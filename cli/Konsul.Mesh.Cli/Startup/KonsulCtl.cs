@@ -6,6 +6,7 @@ using Konsul.Mesh.Cli.Commands.Ca;
 using Konsul.Mesh.Cli.Commands.Config;
 using Konsul.Mesh.Cli.Commands.Connect;
 using Konsul.Mesh.Cli.Commands.Datacenter;
+using Konsul.Mesh.Cli.Commands.Diagnostics;
 using Konsul.Mesh.Cli.Commands.Dns;
 using Konsul.Mesh.Cli.Commands.Inject;
 using Konsul.Mesh.Cli.Commands.Intention;
@@ -64,6 +65,8 @@ internal static class KonsulCtl
             new HelpOption(),
             ServiceCommands.Create(environment),
             IntentionCommands.Create(environment),
+            CheckCommand.Create(environment),
+            ExplainCommand.Create(environment),
             StatCommand.Create(environment),
             EdgesCommand.Create(environment),
             TapCommand.Create(environment),

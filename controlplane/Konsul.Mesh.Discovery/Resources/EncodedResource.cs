@@ -10,6 +10,7 @@ public sealed class EncodedResource
     public EncodedResource(ResourceType type, string name, IMessage body)
     {
         Type = type;
+        EmptyReason = (body as Endpoints)?.EmptyReason ?? "";
         var bytes = body.ToByteString();
         Wire = new Resource { Name = name, Version = ResourceVersion.Of(bytes.Span), Body = bytes };
     }
@@ -19,6 +20,9 @@ public sealed class EncodedResource
     public string Name => Wire.Name;
 
     public string Version => Wire.Version;
+
+    /// <summary>Of endpoints of which none is ready; otherwise empty.</summary>
+    public string EmptyReason { get; }
 
     /// <summary>Stands in for what is not known yet: a proxy that has something keeps that.</summary>
     public bool IsStandIn { get; init; }

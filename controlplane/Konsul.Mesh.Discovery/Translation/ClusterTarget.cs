@@ -10,7 +10,7 @@ using Konsul.Mesh.Wire.Mapping;
 namespace Konsul.Mesh.Discovery.Translation;
 
 /// <summary>The instances behind one end of a chain: a cluster on the proxy, and its endpoints.</summary>
-internal sealed record ClusterTarget
+public sealed record ClusterTarget
 {
     public required string Service { get; init; }
 

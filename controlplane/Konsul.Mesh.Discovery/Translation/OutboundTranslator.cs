@@ -65,8 +65,7 @@ internal static class OutboundTranslator
         ServiceProtocol Reach(UpstreamTarget target, UpstreamChain chain, bool byHost, UpstreamSettings? registered = null)
         {
             var isKnown = target.Datacenter == options.Datacenter && !chain.Clusters[0].IsHidden;
-            var protocol = new[] { chain.Protocol, isKnown ? cache.Facts(view, target.Service).Protocol : default, chain.CommonProtocol }
-                .FirstOrDefault(p => p != ServiceProtocol.Auto);
+            var protocol = chain.ProtocolWith(isKnown ? cache.Facts(view, target.Service).Protocol : default);
             reached.Add(chain, protocol, registered);
             var routes = byHost ? RouteTranslator.Translate(target, chain.Cluster, options.Datacenter, service) : [];
             resources.AddRange(routes.Select(cache.Route));

@@ -21,8 +21,7 @@ internal static class RateLimitsTranslator
     /// <returns>At most one.</returns>
     public static IEnumerable<EncodedResource> Translate(StateView view, string service, Func<int> holders)
     {
-        var shared = (view.Config.Find(RateLimit.KindWord, service) as RateLimit)?.Limits ?? [];
-        var own = InstanceLimits((view.Config.Find(ServiceDefaults.KindWord, service) as ServiceDefaults)?.RateLimits?.InstanceLevel);
+        var (shared, own) = Limits(view, service);
         if (shared.IsEmpty && own.IsEmpty)
         {
             yield break;
@@ -37,6 +36,10 @@ internal static class RateLimitsTranslator
             Routes = isByRoute && view.Config.Find(ServiceRouter.KindWord, service) is ServiceRouter router ? [.. router.Routes.Select(r => r.Match?.Http ?? new())] : [],
         }));
     }
+
+    public static (ImmutableArray<RateLimitRule> Shared, ImmutableArray<RateLimitRule> Own) Limits(StateView view, string service) => (
+        (view.Config.Find(RateLimit.KindWord, service) as RateLimit)?.Limits ?? [],
+        InstanceLimits((view.Config.Find(ServiceDefaults.KindWord, service) as ServiceDefaults)?.RateLimits?.InstanceLevel));
 
     /// <summary>Who holds the budgets matters only where there are any.</summary>
     public static IEnumerable<Topic> Topics(StateView view, string service) =>

@@ -103,13 +103,19 @@ public sealed class ResourceCache
     internal IReadOnlyList<EncodedResource> Endpoints(StateView view, ClusterTarget target, Func<ServiceInstance, bool>? sees = null)
     {
         var isDirect = CaptureTranslator.IsDialedDirectly(view.Config, target.Service);
-        return sees is null || EndpointsTranslator.Instances(view, target.Service).All(sees)
+        return sees is null || (EndpointsTranslator.Instances(view, target.Service) is var all && all.Any() && all.All(sees))
             ? _endpoints.Get(target.Name, (EndpointsTranslator.Stamp(view, target.Service), target.Subset, isDirect), () => Encode(null))
             : Encode(sees);
 
         // Told apart by what is in them: parts that a change does not touch are not made again, and who sees the same gets the same bytes.
-        IReadOnlyList<EncodedResource> Encode(Func<ServiceInstance, bool>? filter) =>
-            Endpoints(target.Name, EndpointsTranslator.Translate(view, target.Service, target.Subset, filter, isDirect, _memo));
+        IReadOnlyList<EncodedResource> Encode(Func<ServiceInstance, bool>? filter)
+        {
+            var endpoints = EndpointsTranslator.Translate(view, target.Service, target.Subset, filter, isDirect, _memo);
+            if (endpoints.Count > EndpointParts.Undivided || endpoints.Any(e => !e.IsDirectOnly))
+                return Endpoints(target.Name, endpoints);
+            var (part, reason) = (new EndpointPart(target.Name, endpoints, 0), EmptyReason.Of(view, target, filter));
+            return [Get(ResourceType.Endpoints, target.Name, (part, reason), () => new Endpoints(part.ToWire()) { EmptyReason = reason })];
+        }
     }
 
     /// <summary>The same for instances elsewhere.</summary>

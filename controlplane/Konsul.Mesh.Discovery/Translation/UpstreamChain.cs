@@ -16,4 +16,8 @@ internal sealed record UpstreamChain(
 {
     /// <summary>The cluster that the upstream's listener and hosts lead to, before any routing.</summary>
     public string Cluster => Clusters[0].Name;
+
+    /// <summary>What callers speak, given what the upstream's sidecars were registered with.</summary>
+    public ServiceProtocol ProtocolWith(ServiceProtocol registered) =>
+        Protocol != ServiceProtocol.Auto ? Protocol : registered != ServiceProtocol.Auto ? registered : CommonProtocol;
 }

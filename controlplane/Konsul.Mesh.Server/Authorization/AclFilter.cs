@@ -48,6 +48,8 @@ internal sealed class AclFilter(IAclAuthorizer authorizer, IAclResolver? nodes =
     public bool Intention(Intention intention) => Note(Reads(AclResource.Intention, intention.DestinationName)
         || (intention.SourceName != "*/*" && Reads(AclResource.Intention, intention.SourceName)));
 
+    public bool IntentionsOf(string destination) => Note(Reads(AclResource.Intention, destination));
+
     public bool Note(bool visible)
     {
         LeftOut |= !visible;

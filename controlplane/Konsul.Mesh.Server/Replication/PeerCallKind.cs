@@ -31,4 +31,7 @@ internal static class PeerCallKind
 
     /// <summary>Keeps a tap in force on a server's proxies, and fetches its events.</summary>
     public const ushort PollTap = ClusterNode.FirstHostKind + 8;
+
+    /// <summary>Fetches a server's clock, certificate expiry and discovery streams.</summary>
+    public const ushort GetStatus = ClusterNode.FirstHostKind + 9;
 }

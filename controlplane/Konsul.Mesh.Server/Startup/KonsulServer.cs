@@ -208,8 +208,8 @@ internal sealed partial class KonsulServer : IAsyncDisposable
         var deadlines = _deadlines = new DeadlineService(state, parts.Time, loggers.CreateLogger<DeadlineService>());
         var ttl = new TtlRouter(
             state, node => node == state.NodeName ? _checks?.Ttl : _orphans?.TtlOf(node), (body, c) => CallPeersAsync(PeerCallKind.UpdateTtl, body, c));
-        BuildTraffic(parts, state);
-        var host = new ClusterHost(state, _settings.KekFile, discovery, deadlines, spread.Own, _heartbeats, ttl, OnTrafficCall);
+        BuildObservability(parts, state, discovery, certificate);
+        var host = new ClusterHost(state, _settings.KekFile, discovery, deadlines, spread.Own, _heartbeats, ttl, OnObservabilityCall);
         var log = _serverLog = Own(new ServerLog(_settings, parts, host));
         Declared = Own(new DeclaredRegistration(state, parts.Declared, _settings.DataDirectory, loggers.CreateLogger<DeclaredRegistration>()));
         var checks = _checks = Own(new HealthCheckService(state, state.NodeName, MayRun, parts.Time, parts.Random, loggers, runScripts: true));
@@ -230,7 +230,7 @@ internal sealed partial class KonsulServer : IAsyncDisposable
         var gate = new RequestGate(_settings.Protection, () => state.Log.Status.Role == LogRole.Leader, protection, parts.Time, loggers.CreateLogger<RequestGate>());
         _listeners = Own(await ServerListeners.StartAsync(
             _settings, parts, certificate, _https, protection, gate, api, new CertificatesService(issuer, callers), streams, reports,
-            _clients, cancellationToken).ConfigureAwait(false));
+            _clients, _misdirected, cancellationToken).ConfigureAwait(false));
 
         if (_settings.EtcdAddress is { } etcdAddress)
         {

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
@@ -47,7 +48,7 @@ internal sealed class ServerListeners : IAsyncDisposable
         ServerSettings settings, ServerParts parts, ServerCertificate certificate, HttpsCredentials? credentials,
         ProtectionMetrics protection, RequestGate gate, ApiMiddleware api, Wire.V1.Certificates.CertificatesBase certificates,
         Wire.V1.Discovery.DiscoveryBase discovery, Wire.V1.Traffic.TrafficBase traffic, ConnectionDrain clients,
-        CancellationToken cancellationToken)
+        MisdirectedClients misdirected, CancellationToken cancellationToken)
     {
         var builder = BareHost.CreateBuilder(parts.Logging);
         var connections = new ConnectionLimit(settings.Protection.MaxConnectionsPerClient, protection, parts.Time);
@@ -109,6 +110,7 @@ internal sealed class ServerListeners : IAsyncDisposable
         });
 
         var app = builder.Build();
+        misdirected.Watch(app.Services.GetRequiredService<DiagnosticListener>());
         app.Use(ConnectionDrain.InvokeAsync);
         app.UseRouting();
         app.Use((http, next) => http.GetEndpoint() is null || !http.Request.IsHttps ? gate.InvokeAsync(http, api.InvokeAsync) : next(http));

@@ -58,7 +58,8 @@ public static class EntryNamespaces
             : QualifiedName.Of(ns, field == Service ? QualifiedName.NameOf(entryName) : "");
     }
 
-    internal static IEnumerable<string?> References(ConfigEntry entry) => entry switch
+    /// <summary>The services and wildcards that an entry names besides itself. An omitted one is null or empty.</summary>
+    public static IEnumerable<string?> References(ConfigEntry entry) => entry switch
     {
         ServiceRouter router => router.Routes.SelectMany(r => new[] { r.Destination?.Service, r.Mirror?.Service }),
         ServiceSplitter splitter => splitter.Splits.Select(s => s.Service),

@@ -34,6 +34,9 @@ public sealed record ProxySnapshot
     public ImmutableDictionary<string, ImmutableArray<Endpoint>> Endpoints { get; init; } =
         ImmutableDictionary<string, ImmutableArray<Endpoint>>.Empty;
 
+    /// <summary>By cluster: why none of its endpoints is ready, where the server has said so.</summary>
+    public ImmutableDictionary<string, string> EmptyReasons { get; init; } = ImmutableDictionary<string, string>.Empty;
+
     public IntentionPolicy Intentions { get; init; } = IntentionPolicy.DenyAll;
 
     /// <summary>On a terminating gateway: those about the services that it stands for, by service.</summary>

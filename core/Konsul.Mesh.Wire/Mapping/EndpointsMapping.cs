@@ -84,7 +84,9 @@ public static class EndpointsMapping
             });
         }
 
-        endpoints = fields.Good ? new EndpointsResource(read.DrainToImmutable(), (int)wire.Parts) : null;
+        // It goes into the grpc-message header.
+        var reason = wire.EmptyReason.Length > 200 || wire.EmptyReason.AsSpan().ContainsAnyExceptInRange(' ', '~') ? "" : wire.EmptyReason;
+        endpoints = fields.Good ? new EndpointsResource(read.DrainToImmutable(), (int)wire.Parts, reason) : null;
         return fields.Error;
     }
 }

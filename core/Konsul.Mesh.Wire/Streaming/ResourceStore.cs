@@ -19,6 +19,9 @@ internal sealed record ResourceStore
     /// <summary>By cluster, all of them. One that is being divided anew has those from before until all its parts are here.</summary>
     public ImmutableDictionary<string, ImmutableArray<Endpoint>> Endpoints { get; private init; } = ImmutableDictionary<string, ImmutableArray<Endpoint>>.Empty;
 
+    /// <summary>By cluster; only those that have one.</summary>
+    public ImmutableDictionary<string, string> EmptyReasons { get; private init; } = ImmutableDictionary<string, string>.Empty;
+
     public ImmutableSortedDictionary<string, StoredResource> Of(ResourceType type) =>
         _byType.GetValueOrDefault(type) ?? ImmutableSortedDictionary.Create<string, StoredResource>(StringComparer.Ordinal);
 
@@ -77,6 +80,10 @@ internal sealed record ResourceStore
         {
             _byType = _byType.SetItem(type, held.ToImmutable()),
             Endpoints = type == ResourceType.Endpoints ? Join(held, touched) : Endpoints,
+            EmptyReasons = type != ResourceType.Endpoints ? EmptyReasons : touched.Aggregate(EmptyReasons, (all, name) =>
+                held.GetValueOrDefault(name)?.Model is EndpointsResource { EmptyReason: { Length: > 0 } reason }
+                    ? all.SetItem(name, reason)
+                    : all.Remove(name)),
         };
         return null;
     }

@@ -50,6 +50,7 @@ internal static class SnapshotAssembler
                 .Where(c => known.Contains(c.Name)).Concat(kept.Select(c => (c, previous.Clusters[c])))),
             Endpoints = Sync(previous.Endpoints, held.Endpoints.Select(e => (Name: e.Key, e.Value))
                 .Where(e => known.Contains(e.Name)).Concat(kept.Select(c => (c, previous.Endpoints[c])))),
+            EmptyReasons = Sync(previous.EmptyReasons, held.EmptyReasons.Where(r => known.Contains(r.Key)).Select(r => (r.Key, r.Value))),
             Intentions = intentions.Policy,
             OutsideIntentions = gateway is null ? previous.OutsideIntentions : Sync(
                 previous.OutsideIntentions, held.Models<IntentionsResource>(ResourceType.Intentions).Where(i => i.Name != inbound.Service).Select(i => (i.Name, i.Model.Policy))),
@@ -124,6 +125,7 @@ internal static class SnapshotAssembler
         a.Version > 0 && a.Service == b.Service && ReferenceEquals(a.Inbound, b.Inbound) && ReferenceEquals(a.Gateway, b.Gateway) && a.Outbound == b.Outbound
         && ReferenceEquals(a.Routes, b.Routes) && ReferenceEquals(a.RouteTables, b.RouteTables)
         && ReferenceEquals(a.Clusters, b.Clusters) && ReferenceEquals(a.Endpoints, b.Endpoints)
+        && ReferenceEquals(a.EmptyReasons, b.EmptyReasons)
         && ReferenceEquals(a.Intentions, b.Intentions) && ReferenceEquals(a.OutsideIntentions, b.OutsideIntentions)
         && ReferenceEquals(a.RateLimits, b.RateLimits) && ReferenceEquals(a.TrustBundle, b.TrustBundle);
 }

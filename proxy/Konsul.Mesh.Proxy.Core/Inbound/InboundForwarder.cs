@@ -29,8 +29,10 @@ internal sealed class InboundForwarder(
         var decision = connection.Decision!;
         if (!decision.Allowed && !IsAllowed(context, decision))
         {
+            var cause = decision is { IntentionId: "", Permissions: null } ? ": no intention matches, and the default is deny" : "";
             await AuthorizationReply.WriteAsync(
-                context, $"access denied: {connection.Peer!.QualifiedService} may not call {connection.Service}").ConfigureAwait(false);
+                context, $"access denied: {connection.Peer!.QualifiedService} may not call {connection.Service}{cause}")
+                .ConfigureAwait(false);
             return;
         }
 

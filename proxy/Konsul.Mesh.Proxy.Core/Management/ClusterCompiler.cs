@@ -44,6 +44,7 @@ internal sealed class ClusterCompiler(Func<Cluster, ProxySnapshot, RoutedCluster
                 ? []
                 : [.. config.Failover.Where(other => other != name).Select(other => clusters.GetValueOrDefault(other))
                     .OfType<RoutedCluster>()];
+            state.EmptyReason = next.EmptyReasons.GetValueOrDefault(name, "");
             state.Update(config, endpoints.IsDefault ? [] : endpoints, own);
         }
     }

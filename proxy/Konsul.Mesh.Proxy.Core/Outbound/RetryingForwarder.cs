@@ -53,9 +53,11 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, ForwarderConfi
         {
             if (!attempts.TryBegin(cluster, policy))
             {
+                var message = cluster.ReportEmpty();
                 await LocalReply.WriteAsync(
                     context, StatusCodes.Status503ServiceUnavailable, ResponseFlag.UH,
-                    $"no healthy upstream for {NameOf(context, cluster)}").ConfigureAwait(false);
+                    context.Connection.Listener.Model.Ingress is null ? message : "no healthy upstream for the service")
+                    .ConfigureAwait(false);
                 return;
             }
 

@@ -41,14 +41,7 @@ internal sealed class LimitModel
         MaxDelay = (rule.MaxDelay > TimeSpan.Zero ? rule.MaxDelay : DefaultMaxDelay).TotalSeconds;
         MaxKeys = rule.MaxKeys > 0 ? rule.MaxKeys : DefaultMaxKeys;
         Key = new LimitKey(rule.Key, policy.Routes, client);
-        Matcher = rule.Match is not { } match ? null : new RouteMatcher(new ServiceRouteHttpMatch
-        {
-            PathExact = match.PathExact,
-            PathPrefix = match.PathPrefix,
-            PathRegex = match.PathRegex,
-            Methods = match.Methods,
-            Header = match.Header,
-        });
+        Matcher = rule.Match is not { } match ? null : new RouteMatcher(match.AsRouteMatch());
     }
 
     public string Service { get; }

@@ -4,6 +4,7 @@ export interface Finding {
   Status: Outcome;
   Subject: string;
   Message: string;
+  Details: string[];
   Fix: string;
 }
 

@@ -19,7 +19,7 @@ namespace Konsul.Mesh.Server.Features.Cluster;
 /// <summary>What the cluster's servers ask of each other beyond consensus.</summary>
 internal sealed class ClusterHost(
     ReplicatedState state, string kekFile, DiscoveryService discovery, DeadlineService deadlines, Func<TrustReport> trust,
-    Heartbeats heartbeats, TtlRouter ttl, Func<ushort, ReadOnlyMemory<byte>, byte[]?> traffic) : IClusterHost
+    Heartbeats heartbeats, TtlRouter ttl, Func<ushort, ReadOnlyMemory<byte>, byte[]?> observability) : IClusterHost
 {
     public bool IsRemoved(ulong node) => state.View.Cluster.IsRemoved(ServerId.Format(node));
 
@@ -72,7 +72,7 @@ internal sealed class ClusterHost(
         PeerCallKind.GetTrustReport => trust().ToJson(),
         PeerCallKind.ListConnected => ConnectedSidecars.Encode(discovery, heartbeats),
         PeerCallKind.UpdateTtl => ttl.OnCall(body),
-        _ => traffic(kind, body),
+        _ => observability(kind, body),
     };
 
     public static ServerMember Describe(ulong node, ServerAddresses addresses, string version) => new()

@@ -30,6 +30,8 @@ internal sealed class ConfigEndpoints(ReplicatedState state, BlockingQueries que
         var entry = Read(body.Span, context, ConfigPermissions.RequireWrite);
         var command = CommandOf(entry, time.GetUtcNow()) with { Cas = CasParameter.Of(context.Query) };
         var result = await state.ProposeAsync(command, context.Aborted).ConfigureAwait(false);
+        if (ConfigEntryReader.IsNamespaced(entry.Kind))
+            NameWarnings.Add(context, state.View, EntryNamespaces.References(entry).Prepend(entry.Name));
         await context.BoolAsync(result.CasHeld).ConfigureAwait(false);
     }
 

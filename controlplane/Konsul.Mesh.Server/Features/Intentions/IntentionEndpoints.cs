@@ -80,6 +80,7 @@ internal sealed class IntentionEndpoints(ReplicatedState state, BlockingQueries 
         RequireSame("SourceName", body.Source(source), source);
         RequireSame("DestinationName", body.Destination(destination), destination);
         await state.ProposeAsync(new UpsertIntention { Intention = New(body, source, destination) }, context.Aborted).ConfigureAwait(false);
+        NameWarnings.Add(context, state.View, [source, destination]);
         await context.BoolAsync(true).ConfigureAwait(false);
     }
 

@@ -15,4 +15,7 @@ public sealed record RateLimitMatch
     public ImmutableArray<string> Methods { get; init => field = value.IsDefault ? [] : value; } = [];
 
     public ImmutableArray<HeaderMatch> Header { get; init => field = value.IsDefault ? [] : value; } = [];
+
+    public ServiceRouteHttpMatch AsRouteMatch() =>
+        new() { PathExact = PathExact, PathPrefix = PathPrefix, PathRegex = PathRegex, Methods = Methods, Header = Header };
 }

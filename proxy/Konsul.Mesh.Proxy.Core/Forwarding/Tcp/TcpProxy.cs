@@ -157,6 +157,11 @@ internal sealed class TcpProxy(
             }
         }
 
+        if (flag == ResponseFlag.UH)
+        {
+            cluster.ReportEmpty();
+        }
+
         return (null, null, flag);
     }
 }

@@ -60,6 +60,7 @@ internal sealed record AclCase(string Path, string Rules, string? Body = null, i
         ["DELETE /v1/connect/intentions/"] = new("{intention}", WritesIntentions),
         ["POST /v1/mesh/intentions/rehearse"] = new("", ReadsService, """{"Delete":["marked"]}"""),
         ["GET /v1/mesh/intentions/suggest"] = new("?destination=marked", ReadsService),
+        ["GET /v1/mesh/explain"] = new("?source=marked&destination=marked", ReadsService),
         ["GET /v1/mesh/tap"] = new("?service=marked", WritesService),
         ["POST /v1/query"] = new("", """query "second" { policy = "write" }""", """{"Name":"second","Service":{"Service":"marked"}}"""),
         ["GET /v1/query/"] = new("{query}", """query "marked" { policy = "read" }"""),

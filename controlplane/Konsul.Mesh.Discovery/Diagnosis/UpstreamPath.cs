@@ -1,0 +1,31 @@
+using System.Collections.Immutable;
+using Konsul.Mesh.Discovery.Translation;
+using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.Snapshots;
+
+namespace Konsul.Mesh.Discovery.Diagnosis;
+
+/// <summary>Where a proxy sends the calls to one upstream.</summary>
+/// <param name="Listener">How the app reaches it, such as "127.0.0.1:9001".</param>
+/// <param name="Protocol">Auto if the proxy detects it.</param>
+/// <param name="Clusters">The upstream's own, then all that routes, splits and failover lead to.</param>
+/// <param name="Table">Null if every call goes to the upstream's own cluster.</param>
+public sealed record UpstreamPath(string Listener, ServiceProtocol Protocol, ImmutableArray<ClusterTarget> Clusters, RouteTable? Table)
+{
+    public string Service => Clusters[0].Service;
+
+    public string Datacenter => Clusters[0].Datacenter;
+
+    /// <summary>Set if a transparent proxy lets the calls pass, because the destination is not in the mesh.</summary>
+    public bool LeavesMesh { get; init; }
+
+    /// <summary>The routes in order; the last one matches everything.</summary>
+    public ImmutableArray<RouteRule> Rules => Table?.Rules ?? [new RouteRule { Shares = [new(Clusters[0].Name, RouteShare.Whole)] }];
+
+    /// <summary>A cluster, then those that it fails over to.</summary>
+    public List<ClusterTarget> WithFailover(string cluster)
+    {
+        var first = Clusters.First(c => c.Name == cluster);
+        return [first, .. first.Failover.SelectMany(name => Clusters.Where(c => c.Name == name))];
+    }
+}

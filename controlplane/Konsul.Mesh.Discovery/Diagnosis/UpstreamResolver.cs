@@ -1,0 +1,92 @@
+using Konsul.Mesh.Discovery.Configuration;
+using Konsul.Mesh.Discovery.Remote;
+using Konsul.Mesh.Discovery.Translation;
+using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.ConfigEntries.Parts;
+using Konsul.Mesh.Model.Identity;
+using Konsul.Mesh.Model.Intentions;
+using Konsul.Mesh.State;
+using Konsul.Mesh.State.Queries;
+
+namespace Konsul.Mesh.Discovery.Diagnosis;
+
+/// <summary>Answers questions about one state with the code that translates it for proxies. It ignores their ACL tokens.</summary>
+public sealed class UpstreamResolver(StateView view, DiscoveryOptions options)
+{
+    private readonly ResourceCache _cache = new();
+    private readonly TrustDomain _domain = TrustDomain.ForCluster(view.Ca?.ClusterId ?? Guid.Empty);
+
+    /// <summary>What must be known of other datacenters to judge a cluster.</summary>
+    public IEnumerable<RemoteService> Needs(ClusterTarget target) => target.IsIn(options.Datacenter) ? [] : RemoteEndpoints.Needs(target);
+
+    /// <summary>The upstreams of a sidecar, or the services that an ingress gateway's entry names.</summary>
+    public IEnumerable<UpstreamPath> Declared(ServiceInstance proxy) => proxy.Kind switch
+    {
+        ServiceKind.ConnectProxy when SpecOf(proxy) is { } spec => spec.Upstreams.Select(
+            u => PathOf($"{u.Address}:{u.Port}", OutboundTranslator.ChainOf(view, spec, u.Target, _domain, _cache))),
+        ServiceKind.IngressGateway => GatewayLink.Of(view, proxy.Name).Where(link => !link.FromWildcard).Select(PathOf),
+        _ => [],
+    };
+
+    /// <summary>The path to a service that a proxy reaches without declaring it; null if there is none.</summary>
+    public UpstreamPath? Implied(ServiceInstance proxy, string destination)
+    {
+        if (proxy.Kind == ServiceKind.IngressGateway)
+            return GatewayLink.Of(view, proxy.Name).Where(link => link.Service == destination).Select(PathOf).FirstOrDefault();
+        if (SpecOf(proxy) is not { } spec || CaptureTranslator.Of(view.Config, spec.Service, proxy.Proxy!) is not { } capture)
+            return null;
+        var chain = OutboundTranslator.ChainOf(view, spec, UpstreamTarget.Of(destination, options.Datacenter), _domain, _cache);
+        var isMeshed = chain.Clusters.Any(c => !c.IsIn(options.Datacenter) || _cache.Facts(view, c.Service).IsMeshed);
+        return PathOf("transparent proxy", chain) with { LeavesMesh = !isMeshed && !capture.MeshOnly };
+    }
+
+    /// <summary>The path that a caller without settings of its own would have.</summary>
+    public UpstreamPath Default(string destination) =>
+        PathOf("", _cache.Chain(view, UpstreamTarget.Of(destination, options.Datacenter), _domain));
+
+    /// <summary>The number of ready endpoints and, if that is 0, the reason: locally one of <see cref="EmptyReason"/>.</summary>
+    public (int Healthy, string Reason) Health(ClusterTarget target, RemoteView remote)
+    {
+        if (target.IsIn(options.Datacenter))
+        {
+            var healthy = EndpointsTranslator.Translate(view, target.Service, target.Subset).Count(e => !e.IsDirectOnly);
+            return (healthy, healthy > 0 ? "" : EmptyReason.Of(view, target, null));
+        }
+
+        if (!remote.Datacenters.Contains(target.Datacenter))
+            return (0, $"the datacenter {target.Datacenter} is unknown");
+        if (!remote.Services.TryGetValue(target.Remote, out var instances))
+            return (0, $"the servers of {target.Datacenter} do not respond");
+        if (!instances.Any(e => !e.IsDirectOnly))
+            return (0, $"{target.Datacenter} has no healthy instance");
+        return RemoteEndpoints.Of(view, target, remote, new ServiceVisibility(view, "", null, options, _cache)).IsDefaultOrEmpty
+            ? (0, $"{(target.MeshGateway == "local" ? options.Datacenter : target.Datacenter)} has no healthy mesh gateway")
+            : (instances.Count(e => !e.IsDirectOnly), "");
+    }
+
+    /// <summary>What the proxies of a cluster decide about a caller, by the identity that they have.</summary>
+    public IEnumerable<(string Destination, IntentionDecision Decision)> Decide(string source, ClusterTarget target) =>
+        ServiceVisibility.IdentitiesOf(view, target, options.Datacenter, _cache)
+            .Select(identity => (identity, _cache.Policy(view, identity, options.DefaultAllow).Decide(source)));
+
+    /// <summary>Every shared limit that matches a request applies, but only the first matching one of each instance.</summary>
+    public (IReadOnlyList<RateLimitRule> Shared, IReadOnlyList<RateLimitRule> PerInstance) RateLimits(string service) =>
+        RateLimitsTranslator.Limits(view, service);
+
+    private OutboundSpec? SpecOf(ServiceInstance instance) => instance is { Kind: ServiceKind.ConnectProxy, Proxy: { } proxy }
+        ? OutboundSpec.Of(proxy, PodRecords.IsOnPod(view.Catalog, instance), captures: false, options)
+        : null;
+
+    private UpstreamPath PathOf(GatewayLink link)
+    {
+        var protocol = Enum.TryParse<ServiceProtocol>(link.Protocol, ignoreCase: true, out var parsed) ? parsed : ServiceProtocol.Tcp;
+        var target = new UpstreamTarget(link.Service, options.Datacenter, protocol, TimeSpan.Zero);
+        return PathOf($"port {link.Port}", _cache.Chain(view, target, _domain));
+    }
+
+    private UpstreamPath PathOf(string listener, UpstreamChain chain)
+    {
+        var registered = chain.Clusters[0].IsIn(options.Datacenter) ? _cache.Facts(view, chain.Clusters[0].Service).Protocol : default;
+        return new UpstreamPath(listener, chain.ProtocolWith(registered), chain.Clusters, chain.Table);
+    }
+}

@@ -1,0 +1,36 @@
+using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.State;
+
+namespace Konsul.Mesh.Discovery.Translation;
+
+/// <summary>Why a cluster has no ready endpoint. Proxies put these texts in their 503 responses, so they name nothing.</summary>
+public static class EmptyReason
+{
+    public const string NotRegistered = "the service is not registered";
+    public const string Unreadable = "no instance is registered that this proxy's ACL token may read";
+    public const string NoSidecar = "its instances have no sidecar";
+    public const string SidecarsDown = "its sidecars are down or cannot reach the servers";
+    public const string Unhealthy = "every instance fails a health check";
+    public const string EmptySubset = "no healthy instance is in this subset";
+    public const string NoPort = "no instance has an address, a port and a weight";
+
+    /// <param name="view">The state.</param>
+    /// <param name="target">In this datacenter, without a ready endpoint.</param>
+    /// <param name="sees">The instances that the proxy may know of; null for all. The result reveals nothing about others.</param>
+    internal static string Of(StateView view, ClusterTarget target, Func<ServiceInstance, bool>? sees)
+    {
+        var (catalog, isVisible) = (view.Catalog, sees ?? (static _ => true));
+        var proxies = EndpointsTranslator.Instances(view, target.Service).Where(isVisible).ToList();
+        if (proxies.Count == 0)
+            return catalog.Instances(target.Service).Any(isVisible) ? NoSidecar : sees is null ? NotRegistered : Unreadable;
+        if (!target.IsWhole && EndpointsTranslator.Of(view, proxies).Any(e => !e.IsDirectOnly))
+            return EmptySubset;
+        return proxies.TrueForAll(IsDisconnected) ? SidecarsDown : proxies.TrueForAll(IsCritical) ? Unhealthy : NoPort;
+
+        bool IsDisconnected(ServiceInstance proxy) =>
+            catalog.ChecksOf(proxy.Node, proxy.Id).Any(c => c is { Type: LivenessChecks.SidecarType, Status: CheckStatus.Critical });
+
+        bool IsCritical(ServiceInstance proxy) => catalog.StatusOf(proxy.Node, proxy.Id) == CheckStatus.Critical
+            || (proxy.Proxy is { DestinationServiceId: { Length: > 0 } app } && catalog.StatusOf(proxy.Node, app) == CheckStatus.Critical);
+    }
+}

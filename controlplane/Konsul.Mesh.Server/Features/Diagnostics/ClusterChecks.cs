@@ -1,0 +1,110 @@
+using Konsul.Mesh.Server.Configuration;
+using Konsul.Mesh.Server.Features.Autopilot;
+using Konsul.Mesh.Server.Features.Ca;
+using Konsul.Mesh.Server.Features.Federation;
+
+namespace Konsul.Mesh.Server.Features.Diagnostics;
+
+/// <summary>The checks of the control plane. They need operator:read.</summary>
+internal sealed class ClusterChecks(MeshFacts facts)
+{
+    private static readonly TimeSpan MaxReplicationLag = TimeSpan.FromSeconds(30);
+
+    /// <summary>Null below 5 s. Certificates are backdated by at most 30 s, so more skew makes new ones invalid for a while.</summary>
+    public static Finding? Skew(string who, TimeSpan skew, string reference) => skew.Duration() < TimeSpan.FromSeconds(5) ? null : new(
+        skew.Duration() >= Mesh.Ca.CertificateAuthority.MaxBackdate ? Outcome.Error : Outcome.Warning,
+        $"The clock of {who} is {Finding.Round(skew)} {(skew > TimeSpan.Zero ? "ahead of" : "behind")} {reference}.",
+        "Synchronize the clocks with NTP: new certificates are rejected as not yet valid at 30s of skew.");
+
+    /// <param name="health">Null if no leader confirms a read.</param>
+    public IEnumerable<Finding> Quorum(ClusterHealth? health)
+    {
+        var silent = facts.Servers.Where(s => s.Status is null).Select(s => s.Name).ToList();
+        if (health is null)
+        {
+            yield return Finding.Error(
+                "There is no leader, so nothing can be changed; proxies keep their last configuration."
+                + (silent.Count > 0 ? $" Not responding: {Finding.List(silent)}." : ""),
+                "Start a majority of the servers (and etcd, with `--log etcd`). If they are lost, run `konsul-server recover`.")
+                .About(facts.Datacenter);
+            yield break;
+        }
+
+        foreach (var server in health.Servers.Where(s => !s.IsHealthy))
+        {
+            yield return Finding.Warning(
+                $"The server is unreachable or behind the leader. The cluster tolerates {health.FailureTolerance} more failures.",
+                $"Start it, or remove it with `konsulctl raft remove-peer {server.Id}`.").About(server.Name);
+        }
+
+        foreach (var name in silent.Where(name => health.Servers.Any(s => s.Name == name && s.IsHealthy)))
+        {
+            yield return Finding.Warning(
+                "The server is healthy but did not report, so its clock and its proxies are not checked.",
+                "Upgrade it if it runs an older version; otherwise check the network between the servers.").About(name);
+        }
+    }
+
+    public IEnumerable<Finding> Versions()
+    {
+        var versions = facts.View.Cluster.Servers.Where(s => s.Version.Length > 0).GroupBy(s => s.Version)
+            .Select(g => $"{g.Key} ({Finding.List(g.Select(s => s.Name))})").ToList();
+        return versions.Count < 2 ? [] :
+        [
+            Finding.Warning($"The servers run different versions: {string.Join(", ", versions)}.", "Finish the rolling upgrade.")
+                .About(facts.Datacenter),
+        ];
+    }
+
+    public IEnumerable<Finding> Clocks() =>
+        facts.Servers.Select(s => Skew(s.Name, s.ClockSkew, facts.Servers[0].Name)?.About(s.Name)).OfType<Finding>();
+
+    public IEnumerable<Finding> Authority(CaSettings settings)
+    {
+        if (facts.View.Ca is not { } ca)
+        {
+            yield return Finding.Error("The CA is not initialized.", "The leader's log says why; it needs a quorum.").About("CA");
+            yield break;
+        }
+
+        var root = new RotationStatusReader().Read(ca, facts.Now).Active;
+        var policy = settings.With(ca.Config).PolicyFor(ca.Active);
+
+        // The servers replace a root of their own. Only an operator can replace an intermediate.
+        if (facts.Now >= (root.IsIntermediate ? policy.WarnAt(root) : policy.RenewAt(root) + (2 * policy.PublishWait)))
+        {
+            yield return new Finding(
+                facts.Now >= root.NotAfter ? Outcome.Error : Outcome.Warning,
+                $"The active CA certificate {(facts.Now >= root.NotAfter ? "expired" : "expires")} at {root.NotAfter:u}.",
+                root.IsIntermediate
+                    ? "Import a new intermediate with `konsulctl ca import`."
+                    : "`konsulctl ca status` shows what a rotation is waiting for; `konsulctl ca rotate` starts one.").About("CA");
+        }
+
+        foreach (var server in facts.Servers.Where(s => s.Status is { } own && own.CertificateExpiryMs <= own.NowMs))
+        {
+            yield return Finding.Error(
+                "The server has no valid certificate, so proxies cannot connect to it.",
+                "Its log says why. Every server needs the same `--ca-kek-file`.").About(server.Name);
+        }
+    }
+
+    public static IEnumerable<Finding> Datacenters(DatacenterLinks links)
+    {
+        foreach (var datacenter in links.Directory.Others.Where(d => !d.Answers))
+        {
+            yield return Finding.Error(
+                $"No server responds at {Finding.List(datacenter.Servers)}.",
+                "Start its servers, and open their gRPC port to this datacenter.").About(datacenter.Name);
+        }
+
+        if (links.PrimaryName is { } primary && links.Directory.Find(primary) is null)
+            yield return Finding.Error("The primary datacenter has not been found.", "Correct `--retry-join-wan`.").About(primary);
+        if (links.Records?.Lag.Value is { } lag && lag > MaxReplicationLag)
+        {
+            yield return Finding.Warning(
+                $"Intentions, config entries and ACLs have not been replicated for {Finding.Round(lag)}.", "The leader's log says why.")
+                .About(links.PrimaryName!);
+        }
+    }
+}

@@ -1,0 +1,88 @@
+using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.Chains;
+using Konsul.Mesh.Model.ConfigEntries;
+using Konsul.Mesh.Model.Intentions;
+using Konsul.Mesh.State.Queries;
+
+namespace Konsul.Mesh.Server.Features.Diagnostics;
+
+/// <summary>The checks of intentions and config entries: names that lead nowhere, and rules that cannot apply.</summary>
+/// <param name="facts">The mesh.</param>
+/// <param name="includes">Selects the services whose entries to check.</param>
+internal sealed class ConfigChecks(MeshFacts facts, Func<string, bool> includes)
+{
+    private static readonly string[] Kinds =
+    [
+        ServiceDefaults.KindWord, ServiceRouter.KindWord, ServiceSplitter.KindWord, ServiceResolver.KindWord, RateLimit.KindWord,
+        IngressGateway.KindWord, TerminatingGateway.KindWord,
+    ];
+
+    public IEnumerable<Finding> Intentions() =>
+        from intention in facts.View.Intentions.All
+        where (includes(intention.DestinationName) || Intention.IsWildcard(intention.DestinationName)) && facts.Sees.Intention(intention)
+        let pair = $"{Quoted(intention.SourceName)} {Quoted(intention.DestinationName)}"
+        from name in new[] { intention.SourceName, intention.DestinationName }.Distinct().Where(IsDangling)
+        select Finding.Warning(
+            facts.NotRegistered(name), $"Correct the name, or run `konsulctl intention delete {pair}` if the service is gone.")
+            .About($"{intention.SourceName} => {intention.DestinationName}");
+
+    public IEnumerable<Finding> Entries() =>
+        from entry in Kinds.SelectMany(facts.View.Config.OfKind)
+        where includes(entry.Name)
+        from finding in Dangling(entry).Concat(entry is RateLimit limit ? UnusedLimits(limit) : [])
+        select finding.About($"{entry.Kind}/{entry.Name}");
+
+    public IEnumerable<Finding> Gateways() =>
+        Gateways(IngressGateway.KindWord, ServiceKind.IngressGateway, "ingress")
+            .Concat(Gateways(TerminatingGateway.KindWord, ServiceKind.TerminatingGateway, "terminating"))
+            .Concat(
+                from instance in facts.View.Catalog.AllInstances
+                where instance.Kind == ServiceKind.MeshGateway && includes(instance.QualifiedName)
+                group instance by instance.QualifiedName into gateway
+                where !gateway.Any(IsHealthy)
+                select Finding.Error("No instance of this mesh gateway is healthy.", "Start `konsul-proxy gateway --kind mesh`.")
+                    .About(gateway.Key));
+
+    private static string Quoted(string name) => Intention.IsWildcard(name) ? $"'{name}'" : name;
+
+    private IEnumerable<Finding> Gateways(string entryKind, ServiceKind kind, string word)
+    {
+        var (catalog, config) = (facts.View.Catalog, facts.View.Config);
+        var running = catalog.AllInstances.Where(i => i.Kind == kind).ToLookup(i => i.QualifiedName);
+        foreach (var name in running.Select(g => g.Key).Union(config.OfKind(entryKind).Select(e => e.Name)).Where(includes))
+        {
+            if (config.Find(entryKind, name) is null)
+            {
+                yield return Finding.Warning(
+                    $"The gateway has no {entryKind} entry, so it serves nothing.",
+                    $"Write an entry of kind {entryKind} named {name} with `konsulctl config write`.").About(name);
+            }
+            else if (!running[name].Any(IsHealthy) && (running.Contains(name) || facts.Remote.Datacenters.IsEmpty))
+            {
+                yield return Finding.Error(
+                    running.Contains(name) ? "No instance of this gateway is healthy." : $"The gateway {facts.NotRegistered(name)}",
+                    $"Start `konsul-proxy gateway --kind {word} --service {name}`, or delete its {entryKind} entry.").About(name);
+            }
+        }
+    }
+
+    private bool IsHealthy(ServiceInstance instance) => facts.View.Catalog.StatusOf(instance.Node, instance.Id) != CheckStatus.Critical;
+
+    /// <summary>Entries are replicated to all datacenters, so with several only a likely misspelling is worth a warning.</summary>
+    private bool IsDangling(string name) =>
+        name.Length > 0 && !Intention.IsWildcard(name) && facts.Sees.Service(name) && !KnownServices.Contains(facts.View, name)
+        && (facts.Remote.Datacenters.IsEmpty || facts.Suggest(name) is not null);
+
+    private IEnumerable<Finding> Dangling(ConfigEntry entry) =>
+        from name in EntryNamespaces.References(entry).Append(entry is IngressGateway or TerminatingGateway ? "" : entry.Name)
+            .OfType<string>().Distinct()
+        where IsDangling(name)
+        select Finding.Warning(facts.NotRegistered(name), "Correct the name in the entry, or remove it if the service is gone.");
+
+    private IEnumerable<Finding> UnusedLimits(RateLimit entry) =>
+        from limit in entry.Limits
+        where limit.Unit is "" or "requests" && facts.View.Config.DeclaredProtocolOf(entry.Name) == "tcp"
+        select Finding.Warning(
+            $"The limit {limit.Name} counts requests, but the protocol of {entry.Name} is tcp.",
+            $"Set Protocol to http in the service-defaults entry of {entry.Name}, or the limit's Unit to connections.");
+}

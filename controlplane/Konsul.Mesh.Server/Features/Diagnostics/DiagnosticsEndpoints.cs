@@ -1,0 +1,168 @@
+using Konsul.Mesh.Discovery.Configuration;
+using Konsul.Mesh.Discovery.Diagnosis;
+using Konsul.Mesh.Model;
+using Konsul.Mesh.Model.Acl;
+using Konsul.Mesh.Server.Configuration;
+using Konsul.Mesh.Server.Errors;
+using Konsul.Mesh.Server.Features.Autopilot;
+using Konsul.Mesh.Server.Features.Federation;
+using Konsul.Mesh.Server.Features.Traffic;
+using Konsul.Mesh.Server.Http;
+using Konsul.Mesh.Server.Json;
+using Konsul.Mesh.Server.Replication;
+
+namespace Konsul.Mesh.Server.Features.Diagnostics;
+
+/// <summary><c>/v1/mesh/check</c> and <c>/v1/mesh/explain</c>. Both work from this server's state when there is no leader.</summary>
+internal sealed class DiagnosticsEndpoints(
+    ReplicatedState state, StatusCollector statuses, TrafficStore traffic, DatacenterLinks links, DiscoveryOptions options, CaSettings ca,
+    Func<CancellationToken, Task<ClusterHealth>> health, TimeProvider time) : IEndpoints
+{
+    private const int MaxFindings = 50;
+
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
+
+    public IEnumerable<ApiRoute> Routes =>
+    [
+        new ApiRoute("/v1/mesh/check") { AllNamespaces = true }.Get(RouteRule.Filtered, CheckAsync),
+        new ApiRoute("/v1/mesh/explain").Get(RouteRule.Handler, ExplainAsync),
+    ];
+
+    private async Task CheckAsync(ApiContext context)
+    {
+        var hasLeader = await HasLeaderAsync(context).ConfigureAwait(false);
+        var facts = await FactsAsync(context).ConfigureAwait(false);
+        var isScoped = context.Query.Has("ns") || context.Http.Request.Headers.ContainsKey("X-Consul-Namespace");
+        var (cluster, services, config) = (new ClusterChecks(facts), new ServiceChecks(facts, Includes), new ConfigChecks(facts, Includes));
+        await ResolveAsync(facts, services.Upstreams.Select(u => u.Path), context.Aborted).ConfigureAwait(false);
+
+        var isOperator = context.Access.Allows(AclResource.Operator, AclAccess.Read, "");
+        var servers = isOperator && hasLeader ? await health(context.Aborted).ConfigureAwait(false) : null;
+        var readsAny = context.Sees.WholeCatalog || facts.View.Catalog.ServiceNames.Any(s => s != Names.ServerService && Includes(s));
+        var leafTtl = ca.With(facts.View.Ca?.Config).LeafTtl;
+        (string Category, string Id, string Description, List<Finding> Findings)[] checks =
+        [
+            ("cluster", "quorum", "There is a leader, and every server is healthy", Operator(() => cluster.Quorum(servers))),
+            ("cluster", "server-versions", "The servers run one version", Operator(cluster.Versions)),
+            ("cluster", "server-clocks", "The servers' clocks agree", Operator(cluster.Clocks)),
+            ("cluster", "ca", "The CA and the servers have valid certificates", Operator(() => cluster.Authority(ca))),
+            ("cluster", "datacenters", "Other datacenters respond", Operator(() => ClusterChecks.Datacenters(links))),
+            ("proxies", "proxy-connections", "Every registered proxy is connected", Catalog(services.Connected)),
+            ("proxies", "proxy-sync", "Proxies have accepted their configuration", Catalog(services.InSync)),
+            ("proxies", "proxy-versions", "Proxies run this server's version", Catalog(() => services.Versions(ServerOptions.ProgramVersion))),
+            ("proxies", "proxy-clocks", "The proxies' clocks agree with the servers'", Catalog(services.Clocks)),
+            ("proxies", "proxy-certificates", "Proxies renew their certificates", Catalog(() => services.Certificates(leafTtl))),
+            ("proxies", "redis", "Proxies that share rate limits reach Redis", Catalog(services.Redis)),
+            ("services", "health", "Instances pass their health checks", Catalog(services.Health)),
+            ("services", "upstreams", "Every upstream has an endpoint", Catalog(services.Endpoints)),
+            ("services", "access", "No upstream lacks an intention", Catalog(services.Access)),
+            ("services", "gateways", "Gateways are running and configured", Catalog(config.Gateways)),
+            ("config", "intentions", "Intentions name registered services", Catalog(config.Intentions)),
+            ("config", "config-entries", "Config entries name registered services and can apply", Catalog(config.Entries)),
+        ];
+        await context.JsonAsync(w =>
+        {
+            w.WriteStartObject();
+            w.WriteBoolean("Success", checks.All(c => c.Findings.TrueForAll(f => f.Status != Outcome.Error)));
+            w.WriteObjects("Checks", checks, check =>
+            {
+                w.WriteString("Category", check.Category);
+                w.WriteString("ID", check.Id);
+                w.WriteString("Description", check.Description);
+                w.WriteString("Status", (check.Findings.FirstOrDefault()?.Status ?? Outcome.Ok).ToString().ToLowerInvariant());
+                w.WriteObjects("Findings", check.Findings.Take(MaxFindings), finding =>
+                {
+                    w.WriteString("Subject", finding.Subject);
+                    finding.Write(w);
+                });
+                w.WriteNumber("OmittedFindings", Math.Max(0, check.Findings.Count - MaxFindings));
+            });
+            w.WriteEndObject();
+        }).ConfigureAwait(false);
+
+        bool Includes(string service) => (!isScoped || context.Includes(QualifiedName.NamespaceOf(service))) && context.Sees.Service(service);
+
+        List<Finding> Operator(Func<IEnumerable<Finding>> check) => Run(isOperator, "This token lacks operator:read.", check);
+
+        List<Finding> Catalog(Func<IEnumerable<Finding>> check) => Run(readsAny, "This token may read no service.", check);
+    }
+
+    private static List<Finding> Run(bool isAllowed, string refusal, Func<IEnumerable<Finding>> check) => isAllowed
+        ? [.. check().DistinctBy(f => (f.Subject, f.Message)).OrderByDescending(f => f.Status).ThenBy(f => f.Subject, StringComparer.Ordinal)]
+        : [Finding.Skipped(refusal)];
+
+    private async Task ExplainAsync(ApiContext context)
+    {
+        var (source, destination) = (Required("source"), Required("destination"));
+        context.Access.Require(AclResource.Service, AclAccess.Read, source);
+        context.Access.Require(AclResource.Service, AclAccess.Read, destination);
+        var (method, path) = (context.Query.Value("method").ToUpperInvariant(), context.Query.Value("path"));
+        if (!method.All(c => char.IsAsciiLetter(c) || c == '-'))
+            throw TrafficQuery.Invalid("method", method, "must be an HTTP method, such as GET");
+        if (path.Length > 0 && (path[0] != '/' || path.Any(c => char.IsControl(c) || c == ' ')))
+            throw TrafficQuery.Invalid("path", path, "must start with / and contain no spaces");
+
+        await HasLeaderAsync(context).ConfigureAwait(false);
+        var facts = await FactsAsync(context).ConfigureAwait(false);
+        var call = new CallExplainer(facts, source, destination);
+        await ResolveAsync(facts, [call.Path], context.Aborted).ConfigureAwait(false);
+        var steps = call.Explain(method, path, traffic.Snapshot(TimeSpan.FromMinutes(1))).ToList();
+        var failed = steps.Where(s => s.Result.Status == Outcome.Error).Select(s => s.Name).FirstOrDefault();
+        await context.JsonAsync(w =>
+        {
+            w.WriteStartObject();
+            w.WriteString("Source", source);
+            w.WriteString("Destination", destination);
+            w.WriteBoolean("Success", failed is null);
+            w.WriteString("FailedStep", failed);
+            w.WriteObjects("Steps", steps, step =>
+            {
+                w.WriteString("Name", step.Name);
+                step.Result.Write(w);
+            });
+            w.WriteEndObject();
+        }).ConfigureAwait(false);
+
+        string Required(string parameter) =>
+            TrafficQuery.Service(context, parameter) ?? throw ApiException.BadRequest($"Missing {parameter}: name a service");
+    }
+
+    /// <summary>Also catches up with the leader, so that a write just before the request counts.</summary>
+    private async Task<bool> HasLeaderAsync(ApiContext context)
+    {
+        using var timeout = new CancellationTokenSource(Timeout, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, context.Aborted);
+        try
+        {
+            await state.BarrierAsync(either.Token).ConfigureAwait(false);
+            return true;
+        }
+        catch (Exception e) when (e is ApiException or OperationCanceledException && !context.Aborted.IsCancellationRequested)
+        {
+            return false;
+        }
+    }
+
+    private async Task<MeshFacts> FactsAsync(ApiContext context)
+    {
+        var servers = await statuses.CollectAsync(context.Aborted).ConfigureAwait(false);
+        var view = state.View;
+        return new MeshFacts(view, new UpstreamResolver(view, options), servers, traffic.Proxies, context.Sees)
+        {
+            Datacenter = options.Datacenter,
+            Now = time.GetUtcNow(),
+        };
+    }
+
+    /// <summary>Fetches what the paths need from other datacenters, which this server may not be following yet.</summary>
+    private async Task ResolveAsync(MeshFacts facts, IEnumerable<UpstreamPath> paths, CancellationToken cancellation)
+    {
+        var needs = paths.SelectMany(p => p.Clusters).SelectMany(facts.Resolver.Needs)
+            .Where(s => links.Directory.Find(s.Datacenter) is { Answers: true }).ToHashSet();
+        using var following = links.Services.Follow(needs);
+        var started = time.GetTimestamp();
+        while (!needs.All(links.Services.View.Services.ContainsKey) && time.GetElapsedTime(started) < Timeout)
+            await Task.Delay(TimeSpan.FromMilliseconds(20), time, cancellation).ConfigureAwait(false);
+        facts.Remote = links.Services.View;
+    }
+}

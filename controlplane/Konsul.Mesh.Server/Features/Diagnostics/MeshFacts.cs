@@ -1,0 +1,84 @@
+using Konsul.Mesh.Discovery.Diagnosis;
+using Konsul.Mesh.Discovery.Remote;
+using Konsul.Mesh.Model;
+using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Server.Authorization;
+using Konsul.Mesh.Server.Features.Traffic;
+using Konsul.Mesh.State;
+using Konsul.Mesh.State.Queries;
+using Konsul.Mesh.Wire.V1;
+
+namespace Konsul.Mesh.Server.Features.Diagnostics;
+
+/// <summary>What one request knows about the mesh, and what its token may be told. Not thread-safe.</summary>
+internal sealed class MeshFacts(
+    StateView view, UpstreamResolver resolver, IReadOnlyList<ServerReport> servers, IReadOnlyList<ReportingProxy> reports, AclFilter sees)
+{
+    /// <summary>Each suggestion scans the catalog.</summary>
+    private const int MaxSuggestions = 200;
+
+    private readonly Dictionary<string, string?> _suggestions = [];
+    private readonly ILookup<(string, string), StreamStatus> _streams =
+        servers.SelectMany(s => s.Status?.Streams ?? []).ToLookup(s => KeyOf(view, s.Node, s.ProxyId));
+
+    private readonly ILookup<(string, string), ReportingProxy> _reports =
+        reports.Where(r => r.IsReporting).ToLookup(r => KeyOf(view, r.Node, r.Id));
+
+    public StateView View => view;
+
+    public UpstreamResolver Resolver => resolver;
+
+    public IReadOnlyList<ServerReport> Servers => servers;
+
+    public AclFilter Sees => sees;
+
+    public required string Datacenter { get; init; }
+
+    public required DateTimeOffset Now { get; init; }
+
+    public RemoteView Remote { get; set; } = RemoteView.Empty;
+
+    /// <summary>The service that a sidecar stands for, or a gateway's own.</summary>
+    public static string ServiceOf(ServiceInstance proxy) =>
+        proxy is { Kind: ServiceKind.ConnectProxy, Proxy: { } sidecar } ? sidecar.DestinationServiceName : proxy.QualifiedName;
+
+    /// <summary>Whether it is a process of its own, unlike the other records of a pod's sidecar.</summary>
+    public bool IsProxy(ServiceInstance instance) => instance.Kind != ServiceKind.Typical
+        && (!KubernetesCatalog.IsPod(view.Catalog.Node(instance.Node))
+            || !instance.Meta.TryGetValue(KubernetesCatalog.IdentityKey, out var identity)
+            || QualifiedName.Resolve("", identity) == ServiceOf(instance));
+
+    /// <summary>The sidecars of a service, or the instances of a gateway.</summary>
+    public List<ServiceInstance> ProxiesOf(string service) =>
+    [
+        .. view.Catalog.ConnectInstances(service).Where(i => i.Kind == ServiceKind.ConnectProxy),
+        .. view.Catalog.Instances(service).Where(i => i.Kind is not (ServiceKind.Typical or ServiceKind.ConnectProxy)),
+    ];
+
+    public StreamStatus? StreamOf(ServiceInstance proxy) => _streams[KeyOf(view, proxy.Node, proxy.Id)].LastOrDefault();
+
+    /// <summary>Null unless it reports traffic.</summary>
+    public ReportingProxy? ReportOf(ServiceInstance proxy) => _reports[KeyOf(view, proxy.Node, proxy.Id)].FirstOrDefault();
+
+    public string Name(ServiceInstance instance) => sees.Instance(instance) ? $"{instance.Id} on {instance.Node}" : "an instance";
+
+    public string Names(IEnumerable<ServiceInstance> instances) => Finding.List(instances.Select(Name));
+
+    /// <summary>A registered service that an unknown name may have been meant to be: a near spelling, or another namespace's.</summary>
+    public string? Suggest(string name)
+    {
+        if (_suggestions.TryGetValue(name, out var known) || _suggestions.Count >= MaxSuggestions)
+            return known;
+        return _suggestions[name] = KnownServices.Nearest(view, name, sees.Service)
+            ?? view.Catalog.ServiceNames.Where(s => s != name && QualifiedName.NameOf(s) == QualifiedName.NameOf(name))
+                .FirstOrDefault(sees.Service);
+    }
+
+    /// <summary>A sentence about a name that is not in the catalog.</summary>
+    public string NotRegistered(string name) =>
+        $"{name} is not registered in {Datacenter}{(Suggest(name) is { } meant ? $"; did you mean {meant}?" : ".")}";
+
+    /// <summary>All records of a pod belong to its one sidecar.</summary>
+    private static (string, string) KeyOf(StateView view, string node, string id) =>
+        (node.ToLowerInvariant(), KubernetesCatalog.IsPod(view.Catalog.Node(node)) ? "" : id.ToLowerInvariant());
+}

@@ -1,0 +1,10 @@
+namespace Konsul.Mesh.Server.Features.Diagnostics;
+
+/// <summary>The result of a check or a step, by increasing severity.</summary>
+internal enum Outcome
+{
+    Ok,
+    Skipped,
+    Warning,
+    Error,
+}

@@ -1,0 +1,102 @@
+using System.Globalization;
+using Konsul.Mesh.Discovery.Diagnosis;
+using Konsul.Mesh.Discovery.Translation;
+using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.Intentions;
+using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.State.Queries;
+
+namespace Konsul.Mesh.Server.Features.Diagnostics;
+
+/// <summary>What a call meets between an upstream and its destination. Both check and explain report these.</summary>
+internal sealed class PathFindings(MeshFacts facts)
+{
+    private readonly Dictionary<(string, string), (int Healthy, string Reason)> _health = [];
+
+    public static string Percent(RouteShare share) =>
+        (100.0 * share.Parts / RouteShare.Whole).ToString("0.####", CultureInfo.InvariantCulture) + "%";
+
+    public string Name(ClusterTarget target) =>
+        (target.IsWhole ? target.Service : $"{target.Service} (subset {target.SubsetName})")
+        + (target.IsIn(facts.Datacenter) ? "" : $" in {target.Datacenter}");
+
+    /// <summary>The first of a cluster and its failover targets that has endpoints; null if none has.</summary>
+    public ClusterTarget? Serving(UpstreamPath path, string cluster) => path.WithFailover(cluster).Find(t => Health(t).Healthy > 0);
+
+    /// <param name="path">The upstream.</param>
+    /// <param name="cluster">One that it leads to.</param>
+    /// <param name="callers">The proxies that have this upstream.</param>
+    public Finding Endpoints(UpstreamPath path, string cluster, IEnumerable<ServiceInstance> callers)
+    {
+        var own = path.WithFailover(cluster)[0];
+        if (Serving(path, cluster) is not { } serving)
+            return Empty(own);
+        if (callers.Where(p => facts.StreamOf(p)?.UnreadableClusters.Contains(serving.Name) == true).ToList() is [_, ..] blind)
+        {
+            return Finding.Error(
+                $"The ACL token of {facts.Names(blind)} may not read any instance of {serving.Service}.",
+                $"Grant the token service:read on {serving.Service} and node:read; across namespaces, an allowing intention suffices.");
+        }
+
+        var healthy = Health(serving).Healthy;
+        var summary = $"{Name(serving)} has {healthy} healthy {(healthy == 1 ? "instance" : "instances")}.";
+        if (serving == own)
+            return Finding.Ok(summary);
+        var empty = Empty(own);
+        return empty with { Status = Outcome.Warning, Message = $"{empty.Message} Calls fail over: {summary}" };
+    }
+
+    /// <summary>The fix for a call that no intention matches. A misspelled source or destination is the usual cause.</summary>
+    public Finding DeniedByDefault(string source, string destination)
+    {
+        var intentions = facts.View.Intentions;
+        var typo = intentions.ForDestination(destination).Where(i => IsTypo(i.SourceName, source))
+            .Concat(intentions.ForSource(source).Where(i => IsTypo(i.DestinationName, destination)))
+            .FirstOrDefault(facts.Sees.Intention);
+        var denied = $"No intention matches {source} => {destination}, and the default is deny.";
+        var create = $"Run `konsulctl intention create --allow {source} {destination}`";
+        return typo is null ? Finding.Error(denied, create + ".") : Finding.Error(
+            $"{denied} The intention {typo.SourceName} => {typo.DestinationName} looks misspelled.",
+            $"{create}, then `konsulctl intention delete {typo.SourceName} {typo.DestinationName}`.");
+
+        bool IsTypo(string written, string meant) =>
+            !Intention.IsWildcard(written) && !KnownServices.Contains(facts.View, written) && facts.Suggest(written) == meant;
+    }
+
+    /// <summary>The critical checks of some instances, with their output.</summary>
+    public List<string> FailingChecks(IEnumerable<ServiceInstance> instances) =>
+    [
+        .. (from instance in instances.Where(facts.Sees.Instance)
+            from check in facts.View.Catalog.ChecksOf(instance.Node, instance.Id)
+            where check.Status == CheckStatus.Critical
+            let output = check.Output.Length > 0 ? $": {DisplayText.Of(check.Output.ReplaceLineEndings(" "), 200)}" : ""
+            select $"{facts.Name(instance)} fails the check \"{check.Name}\"{output}").Take(5),
+    ];
+
+    private (int Healthy, string Reason) Health(ClusterTarget target) =>
+        _health.TryGetValue((target.Name, target.MeshGateway), out var known)
+            ? known
+            : _health[(target.Name, target.MeshGateway)] = facts.Resolver.Health(target, facts.Remote);
+
+    private Finding Empty(ClusterTarget target)
+    {
+        var (service, reason) = (target.Service, Health(target).Reason);
+        if (reason == EmptyReason.NotRegistered)
+            return Finding.Error(facts.NotRegistered(service), $"Correct the name, or start {service} with a sidecar.");
+        var fix = reason switch
+        {
+            EmptyReason.NoSidecar =>
+                $"Run `konsul-proxy sidecar` beside each instance of {service}, inject its pods, or link it to a terminating gateway.",
+            EmptyReason.SidecarsDown => "Start the sidecars, and check that their `--server` names the gRPC port (8503 by default).",
+            EmptyReason.Unhealthy => $"Start or repair the app. `konsulctl service get {service} --all` lists its checks.",
+            EmptyReason.EmptySubset => $"Correct the subset's Filter ({target.Subset.Filter}), or start an instance that matches it.",
+            EmptyReason.NoPort => $"Register {service} with a port and a weight above 0.",
+            _ => $"Run `konsulctl datacenter list`, and `konsulctl check` against a server of {target.Datacenter}.",
+        };
+        var catalog = facts.View.Catalog;
+        return Finding.Error($"{Name(target)} has no endpoint: {reason}.", fix) with
+        {
+            Details = FailingChecks(target.IsIn(facts.Datacenter) ? catalog.Instances(service).Concat(facts.ProxiesOf(service)) : []),
+        };
+    }
+}

@@ -1,0 +1,78 @@
+using Konsul.Mesh.Model.Catalog;
+
+namespace Konsul.Mesh.Server.Features.Diagnostics;
+
+/// <summary>What is wrong with the proxies of one service. Both check and explain report these.</summary>
+internal sealed class ProxyFindings(MeshFacts facts)
+{
+    private const string ServerFix = "Give `konsul-proxy --server` the gRPC port (8503 by default), not the HTTP port (8500).";
+
+    /// <summary>Null if there are none, or if the token may not see servers.</summary>
+    public Finding? Misdirected()
+    {
+        var clients = facts.Servers.Where(s => facts.Sees.Node(s.Name)).SelectMany(s => s.Status?.MisdirectedClients ?? []).ToList();
+        return clients.Count == 0 ? null : Finding.Error(
+            $"{Finding.List(clients)} sent TLS handshakes to a server's plaintext HTTP port in the last minute.", ServerFix);
+    }
+
+    public IEnumerable<Finding> Disconnected(IReadOnlyList<ServiceInstance> proxies)
+    {
+        var absent = proxies.Where(p => facts.StreamOf(p) is null).ToList();
+        if (absent.Count == 0)
+            yield break;
+        var isCertain = facts.Servers.All(s => s.Status is not null);
+        yield return new Finding(
+            isCertain && absent.Count == proxies.Count ? Outcome.Error : Outcome.Warning,
+            $"Not connected to {(isCertain ? "a server" : "any server that responded")}: {facts.Names(absent)}.",
+            "Start the proxy, or read its log: `--server` must name the gRPC port (8503 by default), and its token needs service:write. "
+            + "If the instance is gone, run `konsulctl service deregister`.");
+    }
+
+    public IEnumerable<Finding> OutOfSync(IReadOnlyList<ServiceInstance> proxies)
+    {
+        foreach (var group in proxies.GroupBy(p => facts.StreamOf(p)?.NackError ?? "").Where(g => g.Key.Length > 0))
+        {
+            yield return Finding.Error(
+                $"{facts.Names(group)} rejected an update and keeps its previous configuration: {group.Key}",
+                "Correct the cause, such as a port that is in use. `konsulctl proxy diff` shows what the proxy lacks.");
+        }
+
+        if (proxies.Where(p => facts.StreamOf(p) is { } stream && stream.Sent > stream.Responded).ToList() is [_, ..] stale)
+        {
+            yield return Finding.Warning(
+                $"{facts.Names(stale)} has not acknowledged an update within a second.",
+                "Look for an overloaded or suspended process, or a broken network path to the servers.");
+        }
+    }
+
+    /// <param name="proxies">Of one service.</param>
+    /// <param name="margin">A certificate should have been renewed before it has so little time left.</param>
+    public IEnumerable<Finding> Expiring(IReadOnlyList<ServiceInstance> proxies, TimeSpan margin) =>
+        from proxy in proxies
+        let expiry = facts.ReportOf(proxy)?.Status.CertificateExpiryMs ?? 0
+        where expiry > 0
+        let left = TimeSpan.FromMilliseconds(expiry - facts.Now.ToUnixTimeMilliseconds())
+        where left < margin
+        select new Finding(
+            left > TimeSpan.Zero ? Outcome.Warning : Outcome.Error,
+            $"The certificate of {facts.Name(proxy)} {(left > TimeSpan.Zero ? $"expires in {Finding.Round(left)}" : "has expired")}.",
+            "The proxy's log says why renewal fails. Check its token and the servers' `--csr-max-per-second`.");
+
+    public IEnumerable<Finding> UnreachableRedis(IReadOnlyList<ServiceInstance> proxies) =>
+        from proxy in proxies
+        let redis = facts.ReportOf(proxy)?.Status.Redis
+        where redis is { Error.Length: > 0 }
+        group proxy by (redis.Address, redis.Error) into failed
+        select Finding.Error(
+            $"{facts.Names(failed)} cannot use Redis at {failed.Key.Address}: {failed.Key.Error}",
+            "Start Redis, or correct `--redis` and its credentials. Until then each limit follows its OnBackendFailure.");
+
+    public IEnumerable<Finding> UnreachableApp(IReadOnlyList<ServiceInstance> proxies) =>
+        from proxy in proxies
+        let error = facts.ReportOf(proxy)?.Status.AppError ?? ""
+        where error.Length > 0
+        group proxy by error into failed
+        select Finding.Warning(
+            $"The last connection from {facts.Names(failed)} to its app failed: {failed.Key}",
+            "Start the app, or correct the port that its sidecar forwards to.");
+}

@@ -1,0 +1,8 @@
+using Konsul.Mesh.Wire.V1;
+
+namespace Konsul.Mesh.Server.Features.Diagnostics;
+
+/// <param name="Name">The server's node.</param>
+/// <param name="Status">Null if it is unreachable, or too old to know the call.</param>
+/// <param name="ClockSkew">Its clock minus this server's.</param>
+internal sealed record ServerReport(string Name, ServerStatus? Status, TimeSpan ClockSkew);

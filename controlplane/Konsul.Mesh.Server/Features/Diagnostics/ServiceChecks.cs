@@ -1,0 +1,107 @@
+using Konsul.Mesh.Discovery.Diagnosis;
+using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.ConfigEntries;
+
+namespace Konsul.Mesh.Server.Features.Diagnostics;
+
+/// <summary>The checks of what is running: proxies, instances and the upstreams between them.</summary>
+/// <param name="facts">The mesh.</param>
+/// <param name="includes">Selects the services to check.</param>
+internal sealed class ServiceChecks(MeshFacts facts, Func<string, bool> includes)
+{
+    private static readonly TimeSpan SlowRedis = TimeSpan.FromMilliseconds(25);
+
+    private readonly ProxyFindings _proxies = new(facts);
+    private readonly PathFindings _paths = new(facts);
+
+    private Dictionary<string, ServiceInstance[]> Proxies => field ??= facts.View.Catalog.AllInstances.Where(facts.IsProxy)
+        .GroupBy(MeshFacts.ServiceOf).Where(g => includes(g.Key)).ToDictionary(g => g.Key, g => g.ToArray());
+
+    /// <summary>Each distinct upstream of each service, with the proxies that have it.</summary>
+    public List<(string Source, UpstreamPath Path, ServiceInstance[] Callers)> Upstreams => field ??=
+    [
+        .. from service in Proxies
+           from proxy in service.Value
+           from path in facts.Resolver.Declared(proxy)
+           where path.Clusters.All(c => facts.Sees.Service(c.Service))
+           group (path, proxy) by (service.Key, path.Service, path.Datacenter) into same
+           select (same.Key.Key, same.First().path, same.Select(s => s.proxy).ToArray()),
+    ];
+
+    public IEnumerable<Finding> Connected() =>
+        Each(_proxies.Disconnected).Concat(_proxies.Misdirected() is { } found ? [found.About("HTTP port")] : []);
+
+    public IEnumerable<Finding> InSync() => Each(_proxies.OutOfSync);
+
+    public IEnumerable<Finding> Certificates(TimeSpan leafTtl) =>
+        Each(proxies => _proxies.Expiring(proxies, TimeSpan.FromTicks(Math.Min(leafTtl.Ticks / 10, TimeSpan.TicksPerHour))));
+
+    public IEnumerable<Finding> Clocks() => Each(proxies => proxies
+        .Select(p => facts.ReportOf(p) is { } report ? ClusterChecks.Skew(facts.Name(p), report.ClockSkew, "its server") : null)
+        .OfType<Finding>());
+
+    public IEnumerable<Finding> Versions(string current) => Each(proxies =>
+        from proxy in proxies
+        group proxy by facts.StreamOf(proxy)?.Version ?? current into same
+        where same.Key != current
+        select Finding.Warning(
+            $"{facts.Names(same)} runs {(same.Key.Length > 0 ? same.Key : "an unknown version")}, and this server runs {current}.",
+            "Upgrade the servers first, then restart the proxies with the same version."));
+
+    public IEnumerable<Finding> Redis() => Each(proxies => _proxies.UnreachableRedis(proxies).Concat(RedisSetup(proxies)));
+
+    public IEnumerable<Finding> Health() => Each(_proxies.UnreachableApp).Concat(
+        from instance in facts.View.Catalog.AllInstances
+        where instance.Kind != ServiceKind.ConnectProxy
+        group instance by instance.QualifiedName into service
+        where service.Key != Model.Names.ServerService && includes(service.Key)
+        let failing = service.Where(i => facts.View.Catalog.StatusOf(i.Node, i.Id) == CheckStatus.Critical).ToList()
+        where failing.Count > 0
+        select new Finding(
+            Outcome.Warning, $"{failing.Count} of {service.Count()} instances fail a health check.",
+            "Start or repair them. If they are gone, run `konsulctl service deregister`.")
+        { Subject = service.Key, Details = _paths.FailingChecks(failing) });
+
+    public IEnumerable<Finding> Endpoints() =>
+        from upstream in Upstreams
+        from cluster in ClustersOf(upstream.Path)
+        let finding = _paths.Endpoints(upstream.Path, cluster, upstream.Callers)
+        where finding.Status != Outcome.Ok
+        select finding.About($"{upstream.Source} => {upstream.Path.Service}");
+
+    /// <summary>An explicit deny is someone's decision. A declared upstream that only the default denies is an oversight.</summary>
+    public IEnumerable<Finding> Access() =>
+        from upstream in Upstreams
+        from cluster in ClustersOf(upstream.Path)
+        let target = _paths.Serving(upstream.Path, cluster)
+        where target is not null
+        from decided in facts.Resolver.Decide(upstream.Source, target)
+        where decided.Decision is { Allowed: false, IntentionId: "", Permissions: null } && facts.Sees.IntentionsOf(decided.Destination)
+        select _paths.DeniedByDefault(upstream.Source, decided.Destination).About($"{upstream.Source} => {upstream.Path.Service}");
+
+    private static IEnumerable<string> ClustersOf(UpstreamPath path) =>
+        path.Rules.SelectMany(r => r.Shares).Where(s => s.Parts > 0).Select(s => s.Cluster).Distinct();
+
+    private IEnumerable<Finding> RedisSetup(IReadOnlyList<ServiceInstance> proxies)
+    {
+        var limits = (facts.View.Config.Find(RateLimit.KindWord, MeshFacts.ServiceOf(proxies[0])) as RateLimit)?.Limits ?? [];
+        if (proxies.Count > 1 && limits.Any(l => l.Mode != "local")
+            && proxies.Where(p => facts.ReportOf(p) is { Status.Redis: null }).ToList() is [_, ..] alone)
+        {
+            yield return Finding.Warning(
+                $"{facts.Names(alone)} has no Redis, so it admits the service's whole rate limit by itself.",
+                "Start the proxies with `--redis`, or set the limit's Mode to local.");
+        }
+
+        if (proxies.Where(p => facts.ReportOf(p)?.Status.Redis is { Error: "" } r && r.LatencyUs > SlowRedis.TotalMicroseconds).ToList()
+            is [_, ..] slow)
+        {
+            yield return Finding.Warning(
+                $"Redis takes more than {SlowRedis.TotalMilliseconds} ms to respond to {facts.Names(slow)}.",
+                "Move Redis closer to the proxies, or raise `--redis-timeout`.");
+        }
+    }
+
+    private IEnumerable<Finding> Each(Func<IReadOnlyList<ServiceInstance>, IEnumerable<Finding>> check) =>
+        Proxies.SelectMany(service => check(service.Value).Select(finding => finding.About(service.Key)));
+}

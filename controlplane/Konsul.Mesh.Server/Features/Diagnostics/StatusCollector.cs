@@ -1,0 +1,83 @@
+using Google.Protobuf;
+using Konsul.Mesh.Discovery;
+using Konsul.Mesh.Discovery.Translation;
+using Konsul.Mesh.Server.Features.Ca;
+using Konsul.Mesh.Server.Http;
+using Konsul.Mesh.Server.Replication;
+using Konsul.Mesh.State.Cluster;
+using Konsul.Mesh.Wire.V1;
+
+namespace Konsul.Mesh.Server.Features.Diagnostics;
+
+/// <summary>Asks every server of the datacenter about itself and its discovery streams.</summary>
+internal sealed class StatusCollector(
+    ReplicatedState state, DiscoveryService discovery, ServerCertificate certificate, MisdirectedClients misdirected,
+    Func<IServerPeers?> peers, TimeProvider time)
+{
+    private const int MaxUnreadable = 50;
+
+    /// <summary>How long a proxy may take to respond to an update.</summary>
+    private static readonly TimeSpan AckTimeout = TimeSpan.FromSeconds(1);
+
+    public byte[] OnCall() => Own().ToByteArray();
+
+    private ServerStatus Own()
+    {
+        var now = time.GetUtcNow();
+        var streams = discovery.ConnectedProxies.Select(proxy => new StreamStatus
+        {
+            Node = proxy.Node,
+            ProxyId = proxy.ProxyId,
+            Version = DisplayText.Of(proxy.Version),
+            Sent = proxy.Types.Sum(t => t.Sent),
+            Responded = proxy.Types.Sum(t => t.Acked + t.Nacked),
+            NackError = DisplayText.Of(proxy.Types.Select(t => t.LastNackError).FirstOrDefault(e => e is not null) ?? "", 300),
+            UnreadableClusters =
+            {
+                proxy.Types.Where(t => t.Type == "endpoints").SelectMany(t => t.Wanted.Values)
+                    .Where(r => r.EmptyReason == EmptyReason.Unreadable).Take(MaxUnreadable).Select(r => r.Name),
+            },
+        });
+        return new ServerStatus
+        {
+            NowMs = now.ToUnixTimeMilliseconds(),
+            CertificateExpiryMs = (now + certificate.RemainingLife)?.ToUnixTimeMilliseconds() ?? 0,
+            MisdirectedClients = { misdirected.Recent },
+            Streams = { streams },
+        };
+    }
+
+    /// <summary>If an update is in flight, asks twice. Afterwards <c>Sent</c> counts only what should have been acknowledged.</summary>
+    public async Task<IReadOnlyList<ServerReport>> CollectAsync(CancellationToken cancellation)
+    {
+        var first = await AskAllAsync(cancellation).ConfigureAwait(false);
+        var waiting = first.SelectMany(s => s.Status?.Streams ?? []).Where(s => s.Sent > s.Responded)
+            .ToLookup(s => (s.Node, s.ProxyId), s => s.Sent);
+        if (waiting.Count == 0)
+            return first;
+        await Task.Delay(AckTimeout, time, cancellation).ConfigureAwait(false);
+        var second = await AskAllAsync(cancellation).ConfigureAwait(false);
+        foreach (var stream in second.SelectMany(s => s.Status?.Streams ?? []))
+            stream.Sent = Math.Min(stream.Sent, waiting[(stream.Node, stream.ProxyId)].FirstOrDefault());
+        return second;
+    }
+
+    private async Task<ServerReport[]> AskAllAsync(CancellationToken cancellation)
+    {
+        var others = state.View.Cluster.Servers.Where(s => s.Name != state.NodeName).Select(s => AskAsync(s, cancellation));
+        return [new ServerReport(state.NodeName, Own(), TimeSpan.Zero), .. await Task.WhenAll(others).ConfigureAwait(false)];
+    }
+
+    private async Task<ServerReport> AskAsync(ServerMember server, CancellationToken cancellation)
+    {
+        var sent = time.GetUtcNow().ToUnixTimeMilliseconds();
+        var call = peers()?.CallAsync(server, PeerCallKind.GetStatus, default, cancellation);
+        if (call is null || await call.ConfigureAwait(false) is not { IsEmpty: false } body)
+            return new ServerReport(server.Name, null, TimeSpan.Zero);
+        var received = Math.Max(sent, time.GetUtcNow().ToUnixTimeMilliseconds());
+        var status = ServerStatus.Parser.ParseFrom(body.Span);
+
+        // Only what the round trip cannot explain.
+        return new ServerReport(server.Name, status, TimeSpan.FromMilliseconds(status.NowMs - Math.Clamp(status.NowMs, sent, received)));
+    }
+}
