@@ -9,7 +9,7 @@ export interface Finding {
 }
 
 export interface CheckReport {
-  Checks: { Category: string; ID: string; Description: string; Status: Outcome; Findings: Finding[] }[];
+  Checks: { Category: string; ID: string; Description: string; Status: Outcome; Findings: Finding[]; OmittedFindings: number }[];
 }
 
 export interface Explanation {

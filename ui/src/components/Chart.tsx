@@ -39,8 +39,8 @@ function options({ lines, format }: ChartProps, width: number, onCursor: (index:
     scales: { y: { range: (_plot, _min, max: number | null) => [0, max ? max * 1.15 : 1] } },
     axes: [
       {
-        ...axis, size: 26, space: 64, grid: { show: false },
-        values: (_plot, ticks, _axis, _space, step) => ticks.map((time) => clock(time * 1000).slice(0, step < 60 ? 8 : 5)),
+        ...axis, size: 26, space: 44, incrs: [60, 120, 300, 600, 900, 1800, 3600], grid: { show: false },
+        values: (_plot, ticks) => ticks.map((time) => clock(time * 1000).slice(0, 5)),
       },
       { ...axis, size: 54, space: 32, grid: { stroke: cssVariable('line'), width: 1 }, values: (_plot, ticks) => ticks.map(format) },
     ],

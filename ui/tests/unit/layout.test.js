@@ -30,3 +30,8 @@ test('dots are placed the same way every time', () => {
   assert.deepEqual(place(), place());
   assert.ok([...place().values()].every(({ x, y }) => Number.isFinite(x + y)));
 });
+
+test('two links from one service do not cross', () => {
+  const { positions, routes } = arrange([...'akipqrs'], links('aq', 'kp', 'kq', 'is', 'ra', 'rp', 'sa', 'sk'), cards);
+  assert.equal(routes.get('kp')[0].y < routes.get('kq')[0].y, positions.get('p').y < positions.get('q').y);
+});

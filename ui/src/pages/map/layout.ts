@@ -37,7 +37,7 @@ function layers({ arranged }: Layout, links: Link[], { card, viewport }: Cards, 
   const spacing = vertical ? { rankdir: 'TB', nodesep: 48, ranksep: 56 } as const : { rankdir: 'LR', nodesep: 64, ranksep: 48 } as const;
   const graph = new Graph().setGraph({ ...spacing, edgesep: 24 });
   for (const id of arranged) graph.setNode(id, { ...card });
-  for (const link of links) graph.setEdge(link.source, link.target, { width: 76, height: 18, labelpos: 'c' });
+  for (const link of links) graph.setEdge(link.source, link.target, { width: vertical ? 104 : 84, height: vertical ? 18 : 26, labelpos: 'c' });
   layered(graph);
   const { width, height } = graph.graph() as Size;
   return { graph, scale: Math.min(1, viewport.width / width, viewport.height / height) };
@@ -54,6 +54,19 @@ function arrangeInLayers(layout: Layout, links: Link[], cards: Cards) {
     layout.positions.set(id, { x, y });
   }
   for (const link of links) layout.routes.set(link.id, (graph.edge(link.source, link.target) as { points: Point[] }).points.slice(1, -1));
+  untangle(layout, links);
+}
+
+/** Dagre may order the labels between two layers so that links cross twice, so their places are handed out again in order. */
+function untangle({ positions, routes, vertical }: Layout, links: Link[]) {
+  const [along, across] = vertical ? ['y', 'x'] as const : ['x', 'y'] as const;
+  const short = links.flatMap(({ id, source, target }) => {
+    const [from, to, route] = [positions.get(source), positions.get(target), routes.get(id)];
+    return from && to && route?.[0] && route.length === 1 ? [{ id, label: route[0], middle: from[across] + to[across] }] : [];
+  });
+  const places = short.map(({ label }) => label).sort((a, b) => a[along] - b[along] || a[across] - b[across]);
+  short.sort((a, b) => a.label[along] - b.label[along] || a.middle - b.middle);
+  for (const [index, { id }] of short.entries()) routes.set(id, places.slice(index, index + 1));
 }
 
 /** A layered layout takes seconds at hundreds of nodes; a short force simulation does not, and is just as deterministic. */

@@ -58,6 +58,7 @@ export function mapStyle(detailed: boolean): StylesheetJson {
     },
     { selector: 'edge.failing, edge.denied', style: { 'font-weight': 'bold', 'z-index': 1 } },
     { selector: 'edge.chosen', style: { 'underlay-color': accent, 'underlay-opacity': 0.18, 'underlay-padding': 7 } },
-    { selector: '.far', style: { opacity: detailed ? 0.4 : 0.2 } },
+    // A translucent label would let its own line show through.
+    { selector: '.far', style: detailed ? { 'line-opacity': 0.35, color: edge } : { opacity: 0.2 } },
   ] as StylesheetJson;
 }

@@ -14,6 +14,7 @@ function Report({ report: { Checks } }: { report: CheckReport }) {
     .flatMap((check) => check.Findings)
     .filter(({ Status }) => Status === 'error' || Status === 'warning')
     .sort((a, b) => Number(b.Status === 'error') - Number(a.Status === 'error'));
+  const omitted = Checks.reduce((sum, check) => sum + check.OmittedFindings, 0);
   const [passed, skipped] = ['ok', 'skipped'].map((status) => Checks.filter((check) => check.Status === status).length);
   return (
     <>
@@ -22,12 +23,18 @@ function Report({ report: { Checks } }: { report: CheckReport }) {
           {findings.slice(0, limit).map((finding, index) => (
             <li key={index} class="finding">
               <Status status={finding.Status} />
-              <div><strong>{finding.Subject}</strong><p><Prose>{finding.Message}</Prose></p><Fix>{finding.Fix}</Fix></div>
+              <div>
+                <strong>{finding.Subject}</strong>
+                <p><Prose>{finding.Message}</Prose></p>
+                {finding.Details.map((detail, at) => <p key={at} class="muted small"><Prose>{detail}</Prose></p>)}
+                <Fix>{finding.Fix}</Fix>
+              </div>
             </li>
           ))}
           {findings.length > limit && (
             <li><button class="button" onClick={() => setLimit(limit + 50)}>Show more ({count(findings.length - limit)})</button></li>
           )}
+          {findings.length <= limit && omitted > 0 && <li class="muted">and {plural(omitted, 'more finding')}</li>}
         </ul>
       )}
       <details class="card-footer">
