@@ -11,6 +11,7 @@ stage=$(mktemp -d)
 trap 'rm -rf "$stage"' EXIT
 mkdir "$stage/$name"
 cp -R dist/bin deploy/{systemd,compose,README.md} CHANGELOG.md "$stage/$name/"
+cp -RL deploy/{grafana,prometheus} "$stage/$name/"
 rm -f "$stage/$name/bin/konsul-controller" # ships in the server's image
 echo 'KONSUL_PROGRAMS=../bin' >"$stage/$name/compose/.env"
 chmod -R u=rwX,go=rX "$stage/$name"

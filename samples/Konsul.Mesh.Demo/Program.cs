@@ -19,6 +19,7 @@ IDemoStep[] steps =
     new TcpServiceStep(),
     new ControlPlaneOutageStep(),
     new MetricsStep(),
+    new LiveTrafficStep(),
 ];
 
 try
@@ -44,7 +45,9 @@ try
     Console.WriteLine($"\nAll {steps.Length} steps passed.");
     if (!once)
     {
-        Console.WriteLine("The mesh is still running. Press Ctrl-C to stop it.");
+        Console.WriteLine($"The mesh is still running, with traffic. Open {mesh.Server.Http.BaseAddress}ui/map, or try:");
+        Console.WriteLine($"  KONSUL_ADDRESS={mesh.Server.Http.BaseAddress} artifacts/programs/konsulctl check");
+        Console.WriteLine("Press Ctrl-C to stop it.");
         await Task.Delay(Timeout.Infinite, interrupt.Token);
     }
 

@@ -20,7 +20,8 @@ public sealed record UpstreamPath(string Listener, ServiceProtocol Protocol, Imm
     public bool LeavesMesh { get; init; }
 
     /// <summary>The routes in order; the last one matches everything.</summary>
-    public ImmutableArray<RouteRule> Rules => Table?.Rules ?? [new RouteRule { Shares = [new(Clusters[0].Name, RouteShare.Whole)] }];
+    public ImmutableArray<RouteRule> Rules { get; } =
+        Table?.Rules ?? [new RouteRule { Shares = [new(Clusters[0].Name, RouteShare.Whole)] }];
 
     /// <summary>A cluster, then those that it fails over to.</summary>
     public List<ClusterTarget> WithFailover(string cluster)

@@ -30,7 +30,8 @@ internal sealed class ClusterCompiler(Func<Cluster, ProxySnapshot, RoutedCluster
     /// <summary>Brings the live objects up to date, once the snapshot is accepted.</summary>
     public static void Update(ImmutableDictionary<string, RoutedCluster> clusters, EngineModel old, ProxySnapshot next)
     {
-        if (ReferenceEquals(old.Snapshot.Clusters, next.Clusters) && ReferenceEquals(old.Snapshot.Endpoints, next.Endpoints))
+        if (ReferenceEquals(old.Snapshot.Clusters, next.Clusters) && ReferenceEquals(old.Snapshot.Endpoints, next.Endpoints)
+            && ReferenceEquals(old.Snapshot.EmptyReasons, next.EmptyReasons))
         {
             return;
         }

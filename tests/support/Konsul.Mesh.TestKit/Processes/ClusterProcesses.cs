@@ -210,7 +210,7 @@ public sealed class ClusterProcesses : IAsyncDisposable
         "--grpc-addr", site.At(GrpcPort),
         "--dns-addr", site.At(DnsPort),
         "--raft-addr", site.At(RaftPort),
-        "--default-intention-policy", "allow",
+        .. _plan.Options.Contains("--default-intention-policy") ? [] : (string[])["--default-intention-policy", "allow"],
         "--drain-timeout", "1s",
         .. EngineOptions(),
         .. _plan.Options,

@@ -1,0 +1,36 @@
+using System.Text.Json.Nodes;
+using Konsul.Mesh.TestKit;
+using Konsul.Mesh.TestKit.Processes;
+
+namespace Konsul.Mesh.Demo.Steps;
+
+internal sealed class LiveTrafficStep : IDemoStep
+{
+    public string Title => "Live traffic: three more services start, and konsulctl shows who calls whom and why a call fails";
+
+    public async Task<IReadOnlyList<string>> RunAsync(DemoMesh mesh, CancellationToken cancellation)
+    {
+        mesh.Keep(await Shop.StartAsync(mesh));
+        await Eventually.HoldsAsync(
+            "the proxies report the new edges",
+            async () =>
+            {
+                var json = await mesh.Server.Http.GetStringAsync("/v1/mesh/traffic/edges", cancellation);
+                var pairs = JsonNode.Parse(json)!["Edges"]!.AsArray().Select(e => $"{e!["Source"]} {e["Destination"]}");
+                return Expected.Except(pairs).Any() ? json : null;
+            },
+            cancellation: cancellation);
+        var explained = await CtlAsync(mesh, 1, "explain", "reports", "payments");
+        return [.. await CtlAsync(mesh, 0, "edges"), "", .. explained];
+    }
+
+    private static string[] Expected => ["web api", "checkout api", "checkout payments", "reports checkout", "reports payments"];
+
+    private static async Task<string[]> CtlAsync(DemoMesh mesh, int expectedCode, params string[] arguments)
+    {
+        await using var ctl = ProgramProcess.Start(
+            "konsulctl", Programs.Ctl, [.. arguments, "--quiet", "--timeout", "60s", "--address", mesh.Server.Http.BaseAddress!.ToString()]);
+        StepFailedException.Unless(await ctl.WaitForExitAsync() == expectedCode, ctl.Output);
+        return [$"$ konsulctl {string.Join(' ', arguments)}", .. ctl.Lines];
+    }
+}
