@@ -27,10 +27,11 @@ internal static class EdgesCommand
         // Columns that would say the same in every row are for the wide form.
         string Column(string header, Func<JsonNode, bool> differs) => edges.Exists(e => differs(e)) ? header : header + "+";
         static bool IsRemote(JsonNode edge) => edge.Text("SourceDatacenter") != edge.Text("Datacenter");
+        static string Name(JsonNode e) => TableView.Printable($"{TrafficClient.Source(e.Text("Source"))} => {e.Text("Destination")}");
         string[] columns =
         [
-            "SOURCE", Column("SOURCE_DC", IsRemote), "DESTINATION", Column("DC", IsRemote), Column("SUBSET", e => e.Text("Subset").Length > 0),
-            "PROTOCOL", "MTLS", .. TrafficClient.StatsColumns,
+            "SOURCE", Column("SOURCE_DC", IsRemote), "DESTINATION", Column("DC", IsRemote),
+            Column("SUBSET", e => e.Text("Subset").Length > 0), "PROTOCOL", "MTLS", .. TrafficClient.StatsColumns,
         ];
         return new CommandResult
         {
@@ -41,7 +42,7 @@ internal static class EdgesCommand
                 TrafficClient.OrDash(e.Text("Subset")), e.Text("Protocol"), e.IsTrue("MutualTLS") ? "yes" : "no",
                 .. TrafficClient.Cells(e["Stats"]),
             ])),
-            Names = [.. edges.Select(e => TableView.Printable($"{TrafficClient.Source(e.Text("Source"))} => {e.Text("Destination")}")).Distinct()],
+            Names = [.. edges.Select(Name).Distinct()],
             Message = TrafficClient.Message(run, response, isIdle: edges.Count == 0),
         };
     }

@@ -21,7 +21,12 @@ internal static class TapCommand
         HelpName = "CODE",
     };
 
-    private static readonly Option<int?> Rate = new("--rate") { Description = "Most requests per second, up to 500 [default: 50]", HelpName = "N" };
+    private static readonly Option<int?> Rate = new("--rate")
+    {
+        Description = "Most requests per second, up to 500 [default: 50]",
+        HelpName = "N",
+    };
+
     private static readonly Option<int?> Count = new("--count") { Description = "Exit after this many requests", HelpName = "N" };
     private static readonly Option<bool> Headers = new("--headers") { Description = "Show request headers, with credentials redacted" };
 

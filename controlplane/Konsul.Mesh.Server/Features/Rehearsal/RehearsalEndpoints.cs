@@ -66,9 +66,7 @@ internal sealed class RehearsalEndpoints(
     {
         var only = TrafficQuery.Service(context, "destination");
         context.Access.Require(AclResource.Intention, AclAccess.Read, only ?? Intention.Everything);
-        var l7 = context.Query.Has("l7");
-        if (l7 && context.Query.Value("l7") is { Length: > 0 } text && !GoBool.TryParse(text, out l7))
-            throw TrafficQuery.Invalid("l7", text, "must be true or false");
+        var l7 = TrafficQuery.Flag(context, "l7");
 
         var view = await queries.ViewAsync(context).ConfigureAwait(false);
         var (window, calls) = traffic.Calls(TrafficQuery.Window(context));

@@ -12,11 +12,17 @@ internal sealed class CallSet(MemoryAccount account)
     /// <summary>A prefix is worth its loss of detail if it stands for this many paths.</summary>
     private const int MinGroup = MaxCalls / 8;
 
+    /// <summary>In <see cref="StoredCall.Allowed"/>: a call is in progress, and none has been counted yet.</summary>
+    private const long OnlyOpen = -1;
+
     private readonly List<StoredCall> _calls = [];
 
     public MemoryAccount Account => account;
 
     public IReadOnlyList<StoredCall> Calls => _calls;
+
+    /// <summary>A call in progress counts as one until a report has counted any.</summary>
+    public static long AllowedOf(StoredCall call) => call.Allowed == OnlyOpen ? 1 : call.Allowed;
 
     /// <summary>Whether a prefix may stand for a path. Intentions also judge its decoded form, which may lie elsewhere.</summary>
     public static bool Covers(string prefix, string path) => path.StartsWith(prefix, StringComparison.Ordinal)
@@ -26,14 +32,13 @@ internal sealed class CallSet(MemoryAccount account)
     /// <param name="open">Such a call is in progress. It was counted in another interval, or will be, but must show as allowed now.</param>
     public void Add(StoredCall call, bool open = false)
     {
-        var known = Find(call);
-        if (open && call.Allowed == 0 && known is not { Allowed: > 0 })
-            call.Allowed = 1;
-        if (known is not null)
+        if (open && call.Allowed == 0)
+            call.Allowed = OnlyOpen;
+        if (Find(call) is { } known)
         {
             Merge(known, call);
         }
-        else if (account.TryTake(BytesOf(call)))
+        else if (account.TryTakeForPath(BytesOf(call)))
         {
             _calls.Add(call);
             if (_calls.Count > MaxCalls)
@@ -60,7 +65,9 @@ internal sealed class CallSet(MemoryAccount account)
     private static void Merge(StoredCall into, StoredCall call)
     {
         const long Most = 1L << 53;
-        (into.Allowed, into.Denied) = (Math.Min(into.Allowed + call.Allowed, Most), Math.Min(into.Denied + call.Denied, Most));
+        var counted = Math.Max(into.Allowed, 0) + Math.Max(call.Allowed, 0);
+        into.Allowed = counted > 0 ? Math.Min(counted, Most) : Math.Min(into.Allowed, call.Allowed);
+        into.Denied = Math.Min(into.Denied + call.Denied, Most);
         (into.FirstMs, into.LastMs) = (Math.Min(into.FirstMs, call.FirstMs), Math.Max(into.LastMs, call.LastMs));
     }
 

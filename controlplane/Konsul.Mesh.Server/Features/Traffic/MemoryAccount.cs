@@ -10,13 +10,10 @@ internal sealed class MemoryAccount(MemoryAccount.Pool pool, string service)
 
     public string Service => service;
 
-    public bool TryTake(long bytes)
-    {
-        if (bytes > 0 && _used + bytes > (pool.Free - bytes) / 2)
-            return false;
-        Take(bytes);
-        return true;
-    }
+    public bool TryTake(long bytes) => TryTake(bytes, pool.Free);
+
+    /// <summary>Leaves a third of the pool, so that paths cannot crowd out edges that appear later.</summary>
+    public bool TryTakeForPath(long bytes) => TryTake(bytes, pool.Free - (pool.Capacity / 3));
 
     /// <summary>Regardless of the limit; negative to release.</summary>
     public void Take(long bytes)
@@ -25,9 +22,19 @@ internal sealed class MemoryAccount(MemoryAccount.Pool pool, string service)
         pool.Used += bytes;
     }
 
+    private bool TryTake(long bytes, long free)
+    {
+        if (bytes > 0 && _used + bytes > (free - bytes) / 2)
+            return false;
+        Take(bytes);
+        return true;
+    }
+
     internal sealed class Pool(long capacity)
     {
         private readonly Dictionary<string, MemoryAccount> _accounts = [];
+
+        public long Capacity => capacity;
 
         public long Used { get; set; }
 

@@ -45,7 +45,7 @@ internal sealed class TapEndpoints(
             PathPrefix = path,
             MinStatus = (uint)(TrafficQuery.Number(context, "min-status", 100, 599) ?? 0),
             MaxPerSecond = (uint)(TrafficQuery.Number(context, "rate", 1, MaxRate) ?? DefaultRate),
-            Headers = context.Query.Has("headers"),
+            Headers = TrafficQuery.Flag(context, "headers"),
         };
     }
 

@@ -67,7 +67,8 @@ internal sealed class TrafficEndpoints(TrafficStore store, ReplicatedState state
         var (scope, snapshot) = (new TrafficScope(context, Catalog()), Snapshot(context, 1));
         var window = scope.Window(snapshot);
         var edges = snapshot.Edges(scope.Includes).OrderBy(e => e.Source, Ordinal).ThenBy(e => e.Destination, Ordinal)
-            .ThenBy(e => e.Subset, Ordinal).ThenBy(e => e.Datacenter, Ordinal).ThenBy(e => e.SourceDatacenter, Ordinal).ThenBy(e => e.Protocol);
+            .ThenBy(e => e.Subset, Ordinal).ThenBy(e => e.Datacenter, Ordinal).ThenBy(e => e.SourceDatacenter, Ordinal)
+            .ThenBy(e => e.Protocol);
         return RespondAsync(context, window, w => w.WriteObjects("Edges", edges, edge =>
         {
             w.WriteString("Source", edge.Source);
@@ -104,7 +105,8 @@ internal sealed class TrafficEndpoints(TrafficStore store, ReplicatedState state
         var limit = TrafficQuery.Number(context, "limit", 4, 5000) ?? 500;
         var (scope, snapshot) = (new TrafficScope(context, Catalog(), "focus"), Snapshot(context, 1));
         var window = scope.Window(snapshot);
-        return RespondAsync(context, window, new TrafficMap(scope, snapshot.Edges(scope.Includes), context.Query.Value("group"), limit).Write);
+        var map = new TrafficMap(scope, snapshot.Edges(scope.Includes), context.Query.Value("group"), limit);
+        return RespondAsync(context, window, map.Write);
     }
 
     private TrafficSnapshot Snapshot(ApiContext context, int defaultMinutes) =>

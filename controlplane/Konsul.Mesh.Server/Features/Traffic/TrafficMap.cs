@@ -73,7 +73,8 @@ internal sealed class TrafficMap
 
         // Trouble first, then the busiest.
         var kept = links.Where(l => l is { Source: not null, Destination: not null })
-            .OrderByDescending(l => (l.Stats.Errors + l.Stats.Denied > 0, l.Stats.Requests + l.Stats.Connections)).Take(_limit * EdgesPerNode)
+            .OrderByDescending(l => (l.Stats.Errors + l.Stats.Denied > 0, l.Stats.Requests + l.Stats.Connections))
+            .Take(_limit * EdgesPerNode)
             .OrderBy(l => l.Source, StringComparer.Ordinal).ThenBy(l => l.Destination, StringComparer.Ordinal).ToList();
         w.WriteBoolean("Aggregated", _nodes.Exists(n => n.IsGroup));
         w.WriteNumber("TotalServices", _services);
@@ -84,7 +85,8 @@ internal sealed class TrafficMap
             var (first, last) = (QualifiedName.NamespaceOf(node.Services[0]), QualifiedName.NamespaceOf(node.Services[^1]));
             w.WriteString("ID", node.Id);
             w.WriteString("Label", node.Label);
-            w.WriteString("Kind", node.IsGroup ? "group" : services[0].IsGateway ? "gateway" : node.Id == External ? "external" : "service");
+            var kind = node.IsGroup ? "group" : services[0].IsGateway ? "gateway" : node.Id == External ? "external" : "service";
+            w.WriteString("Kind", kind);
             w.WriteString("Namespace", node.Id != External && first == last ? last : "");
             w.WriteNumber("Services", node.Services.Count);
             w.WriteString("Health", health.Count > 1 ? "warning" : health.FirstOrDefault(CatalogService.Unknown.Health));
@@ -100,7 +102,9 @@ internal sealed class TrafficMap
     }
 
     private static ReadOnlySpan<char> NamespaceOf(string service) =>
-        service.IndexOf(QualifiedName.Separator, StringComparison.Ordinal) is > 0 and var at ? service.AsSpan(0, at) : Names.DefaultNamespace;
+        service.IndexOf(QualifiedName.Separator, StringComparison.Ordinal) is > 0 and var at
+            ? service.AsSpan(0, at)
+            : Names.DefaultNamespace;
 
     private static Predicate<string> MembersOf(string group)
     {
@@ -138,6 +142,7 @@ internal sealed class TrafficMap
         public static Node Of(string service) =>
             service.Length == 0 ? new(External, "outside the mesh", [service]) : new(service, QualifiedName.NameOf(service), [service]);
 
-        public static Node Group(string id, string label, List<string> services) => services is [var only] ? Of(only) : new(id, label, services);
+        public static Node Group(string id, string label, List<string> services) =>
+            services is [var only] ? Of(only) : new(id, label, services);
     }
 }

@@ -1,6 +1,7 @@
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Server.Errors;
 using Konsul.Mesh.Server.Http;
+using Konsul.Mesh.Server.Json;
 
 namespace Konsul.Mesh.Server.Features.Traffic;
 
@@ -29,6 +30,13 @@ internal static class TrafficQuery
         "" => null,
         var text when int.TryParse(text, System.Globalization.NumberStyles.None, null, out var n) && n >= minimum && n <= maximum => n,
         var text => throw Invalid(parameter, text, $"must be a number from {minimum} to {maximum}"),
+    };
+
+    /// <summary>A parameter without a value is true.</summary>
+    public static bool Flag(ApiContext context, string parameter) => context.Query.Value(parameter) switch
+    {
+        "" => context.Query.Has(parameter),
+        var text => GoBool.TryParse(text, out var flag) ? flag : throw Invalid(parameter, text, "must be true or false"),
     };
 
     public static ApiException Invalid(string parameter, string value, string reason) =>

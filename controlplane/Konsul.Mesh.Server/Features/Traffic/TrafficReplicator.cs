@@ -39,7 +39,7 @@ internal sealed class TrafficReplicator(TrafficStore store, ReplicatedState stat
 
     public IEnumerable<ServerMember> Others => state.View.Cluster.Servers.Where(s => s.Name != state.NodeName);
 
-    /// <summary>Returns once the window has been copied, so that a rolling restart does not move on before; or after a few seconds.</summary>
+    /// <summary>Waits a few seconds at most for a copy of the window, so that a rolling restart does not lose it.</summary>
     public async Task StartAsync(IServerPeers transport, CancellationToken cancellationToken)
     {
         _transport = transport;
@@ -61,7 +61,9 @@ internal sealed class TrafficReplicator(TrafficStore store, ReplicatedState stat
     public async Task<T?> CallAsync<T>(ServerMember server, ushort kind, IMessage request, MessageParser<T> parser, CancellationToken stop)
         where T : class, IMessage<T>
     {
-        var response = _transport is null ? default : await _transport.CallAsync(server, kind, request.ToByteArray(), stop).ConfigureAwait(false);
+        var response = _transport is null
+            ? default
+            : await _transport.CallAsync(server, kind, request.ToByteArray(), stop).ConfigureAwait(false);
         return response.IsEmpty ? null : parser.ParseFrom(response.Span);
     }
 
@@ -73,7 +75,8 @@ internal sealed class TrafficReplicator(TrafficStore store, ReplicatedState stat
         if (_peers.TryGetValue(request.Server, out var peer))
             peer.Pulled = cursor;
         var response = store.ReadOutbox(cursor);
-        (response.Run, response.NowMs, response.SinceMs, response.Lost) = (_run, store.Now, store.Since, response.Lost && request.Run == _run);
+        (response.Run, response.NowMs, response.SinceMs) = (_run, store.Now, store.Since);
+        response.Lost &= request.Run == _run;
         return response.ToByteArray();
     }
 
@@ -146,7 +149,8 @@ internal sealed class TrafficReplicator(TrafficStore store, ReplicatedState stat
                 (peer.Copies, peer.Run) = (copies, 0);
             var request = new TrafficPullRequest { Server = state.NodeName, Run = peer.Run, Cursor = peer.Cursor };
             var sent = store.Now;
-            var response = await CallAsync(server, PeerCallKind.PullTraffic, request, TrafficPullResponse.Parser, stop).ConfigureAwait(false);
+            var response = await CallAsync(server, PeerCallKind.PullTraffic, request, TrafficPullResponse.Parser, stop)
+                .ConfigureAwait(false);
             store.SetUnreachable(server.Name, response is null ? peer.RespondedAt : null);
             if (response is null)
                 return;
@@ -170,7 +174,8 @@ internal sealed class TrafficReplicator(TrafficStore store, ReplicatedState stat
             var request = new TrafficCopyRequest { Server = state.NodeName };
             do
             {
-                if (await CallAsync(server, PeerCallKind.CopyTraffic, request, TrafficCopyPage.Parser, stop).ConfigureAwait(false) is not { } page)
+                var page = await CallAsync(server, PeerCallKind.CopyTraffic, request, TrafficCopyPage.Parser, stop).ConfigureAwait(false);
+                if (page is null)
                     return false;
                 (copy ??= new TrafficState(store.Settings, page.SinceMs + offset)).Import(page, offset);
                 request.Offset = page.Next;

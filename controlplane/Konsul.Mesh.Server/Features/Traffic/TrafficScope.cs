@@ -39,7 +39,8 @@ internal sealed class TrafficScope
     /// <summary>An edge is visible if the token may read one of its ends.</summary>
     public bool Includes(string source, string destination) =>
         (_named.Count > 0
-            ? (From ?? source) == source && (To ?? destination) == destination && (Service is null || Service == source || Service == destination)
+            ? (From ?? source) == source && (To ?? destination) == destination
+                && (Service is null || Service == source || Service == destination)
             : IsInNamespace(source) || IsInNamespace(destination))
         && (CanRead(destination) || CanRead(source));
 
@@ -56,7 +57,8 @@ internal sealed class TrafficScope
             throw TrafficQuery.Unknown(missing);
         }
 
-        return snapshot.Window.About(s => ends.Contains(s) || (_named.Count > 0 ? _named.Contains(s) : IsInNamespace(s))).VisibleTo(_context.Sees);
+        return snapshot.Window.About(s => ends.Contains(s) || (_named.Count > 0 ? _named.Contains(s) : IsInNamespace(s)))
+            .VisibleTo(_context.Sees);
     }
 
     private bool IsInNamespace(string service) =>

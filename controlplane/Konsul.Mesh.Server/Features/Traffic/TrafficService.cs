@@ -61,8 +61,9 @@ internal sealed class TrafficService : Wire.V1.Traffic.TrafficBase, IAsyncDispos
         catch (Exception e) when (e is OperationCanceledException or IOException
             || (e is InvalidOperationException && context.CancellationToken.IsCancellationRequested))
         {
-            throw new RpcException(
-                _stopping.IsCancellationRequested ? new Status(StatusCode.Unavailable, "The server is shutting down.") : Status.DefaultCancelled);
+            throw new RpcException(_stopping.IsCancellationRequested
+                ? new Status(StatusCode.Unavailable, "The server is shutting down.")
+                : Status.DefaultCancelled);
         }
     }
 
@@ -91,7 +92,8 @@ internal sealed class TrafficService : Wire.V1.Traffic.TrafficBase, IAsyncDispos
         }
     }
 
-    private async Task ReadAsync(IAsyncStreamReader<ProxyReport> reports, ReportStream stream, AuthorizedCaller caller, CancellationToken stop)
+    private async Task ReadAsync(
+        IAsyncStreamReader<ProxyReport> reports, ReportStream stream, AuthorizedCaller caller, CancellationToken stop)
     {
         var isGateway = _state.View.Catalog.Instance(stream.Node, stream.ProxyId) is { Kind: ServiceKind.TerminatingGateway };
         var unacknowledged = new Queue<(ulong Sequence, ulong Entry, long At)>();
@@ -133,8 +135,9 @@ internal sealed class TrafficService : Wire.V1.Traffic.TrafficBase, IAsyncDispos
     private Func<string, bool> LinkedTo(AuthorizedCaller gateway)
     {
         HashSet<string>? linked = null;
-        return service => (linked ??= [.. GatewayLink.Of(_state.View, gateway.Service).Where(l => l.Outside is not null).Select(l => l.Service)])
-            .Contains(service) && gateway.Access.Allows(AclResource.Service, AclAccess.Write, service);
+        return service =>
+            (linked ??= [.. GatewayLink.Of(_state.View, gateway.Service).Where(l => l.Outside is not null).Select(l => l.Service)])
+                .Contains(service) && gateway.Access.Allows(AclResource.Service, AclAccess.Write, service);
     }
 
     private Task MaintainAsync()

@@ -79,7 +79,8 @@ internal sealed class TrafficSnapshot(
         (long Start, long End) Period(long i) => (Math.Max(from, first + (i * step)), Math.Min(to, first + ((i + 1) * step)));
     }
 
-    private static double Calls(TrafficStats stats) => stats.Values[TrafficStats.RequestsIndex] + stats.Values[TrafficStats.ConnectionsIndex];
+    private static double Calls(TrafficStats stats) =>
+        stats.Values[TrafficStats.RequestsIndex] + stats.Values[TrafficStats.ConnectionsIndex];
 
     private static bool IsTcp(Part part) => part.Series.Key.Protocol == Protocol.Tcp;
 
@@ -123,7 +124,7 @@ internal sealed class TrafficSnapshot(
         return received > arrived ? 1 - (arrived / received) : 0;
     }
 
-    /// <summary>Counts are of whole intervals. The rate ends where all of the service's proxies have reported, so it does not sag.</summary>
+    /// <summary>Counts whole intervals. The rate ends where all the service's proxies have reported, or it would sag.</summary>
     private TrafficStats Total(Series one)
     {
         var (from, to) = coverage.GetValueOrDefault(one.Owner, (window.From.ToUnixTimeMilliseconds(), _now));
@@ -148,7 +149,7 @@ internal sealed class TrafficSnapshot(
         public SeriesRecords Read() => new(Records.Span, BaseMs);
     }
 
-    /// <summary>A series and how much of it counts. With weight 0 only its denials do, which the source could not tell from errors.</summary>
+    /// <summary>A series and how much of it counts. With weight 0 only its denials do, which the source took for errors.</summary>
     private readonly record struct Part(Series Series, TrafficStats Total, double Weight)
     {
         public void AddTo(TrafficStats sum, TrafficStats stats)

@@ -37,7 +37,8 @@ internal sealed class TrafficStore(TrafficSettings settings, string datacenter, 
     ]);
 
     public IDisposable Observe(MetricRegistry registry) => registry.ObservableGauge(
-        "konsul.traffic.window", "By", "Memory held by traffic statistics and observed calls; --traffic-memory-mib limits it.", () => UsedBytes);
+        "konsul.traffic.window", "By", "Memory held by traffic statistics and observed calls; --traffic-memory-mib limits it.",
+        () => UsedBytes);
 
     /// <summary>Validates and stores a report of an authorized proxy. It may change <paramref name="report"/>.</summary>
     /// <returns><see cref="LastEntry"/> after it.</returns>
@@ -93,13 +94,15 @@ internal sealed class TrafficStore(TrafficSettings settings, string datacenter, 
         {
             var (now, asked) = (Now, window ?? settings.Retention);
             var from = now - (long)Math.Min(asked.TotalMilliseconds, settings.Retention.TotalMilliseconds);
-            var received = _state.Calls.Where(e => e.Key.Inbound && e.Value.Calls.Any(c => c.LastMs > from)).Select(e => e.Key.Pair).ToHashSet();
+            var received = _state.Calls.Where(e => e.Key.Inbound && e.Value.Calls.Any(c => c.LastMs > from))
+                .Select(e => e.Key.Pair).ToHashSet();
             var calls = new List<ObservedCall>();
             foreach (var (key, set) in _state.Calls.Where(e => e.Key.Inbound || !received.Contains(e.Key.Pair)))
             {
                 _ = ProtocolMapping.TryToModel(key.Protocol, out var protocol);
                 calls.AddRange(set.Calls.Where(c => c.LastMs > from).Select(c => new ObservedCall(
-                    key.Source, key.Destination, protocol, c.Method, c.Path, c.Prefix, c.Allowed, c.Denied, At(c.FirstMs), At(c.LastMs), key.Inbound)
+                    key.Source, key.Destination, protocol, c.Method, c.Path, c.Prefix, CallSet.AllowedOf(c), c.Denied,
+                    At(c.FirstMs), At(c.LastMs), key.Inbound)
                 {
                     SourceDatacenter = key.Pair.SourceDatacenter,
                     DestinationDatacenter = key.Pair.Datacenter,

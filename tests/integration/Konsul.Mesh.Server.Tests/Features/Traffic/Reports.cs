@@ -1,0 +1,21 @@
+using Konsul.Mesh.Server.Features.Traffic;
+using Konsul.Mesh.Wire.V1;
+
+namespace Konsul.Mesh.Server.Tests.Features.Traffic;
+
+/// <summary>Builds the reports of proxies.</summary>
+internal static class Reports
+{
+    public static EdgeReport Sent(string source, string destination, ulong requests) =>
+        new() { Source = source, Destination = destination, Protocol = Protocol.Http, Requests = requests };
+
+    public static EdgeReport Received(string source, string destination, ulong requests) =>
+        new(Sent(source, destination, requests)) { Inbound = true };
+
+    /// <summary>Stores five seconds that have just ended. The store ignores a repeated sequence number.</summary>
+    public static void Report(this TrafficStore store, string service, ulong sequence, params IEnumerable<EdgeReport> edges)
+    {
+        var interval = new TrafficInterval { Run = 1, Sequence = sequence, DurationMs = 5000, Edges = { edges } };
+        store.Record("node-1", $"{service}-sidecar-proxy", service, new ProxyReport { Intervals = { interval } });
+    }
+}
