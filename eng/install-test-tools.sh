@@ -14,7 +14,7 @@ declare -A package=(
   [h2load]=nghttp2-client [wrk]=wrk [node]=nodejs [npm]=npm [etcd]=etcd-server [etcdctl]=etcd-client
   [dig]=bind9-dnsutils [delv]=bind9-dnsutils [haproxy]=haproxy [nginx]=nginx-light [unbound]=unbound
   [patroni]=patroni [psql]=postgresql [slowhttptest]=slowhttptest [shellcheck]=shellcheck
-  [jq]=jq [systemd-analyze]=systemd [python3]=python3 [javac]=default-jdk-headless
+  [jq]=jq [systemd-analyze]=systemd [python3]=python3 [javac]=default-jdk-headless [chromium]=chromium
 )
 missing=()
 for tool in "${!package[@]}"; do

@@ -1,0 +1,52 @@
+import assert from 'node:assert/strict';
+import axe from 'axe-core';
+import { server, timeoutMs } from './mesh.js';
+
+/** Opens a tab that records what no test may cause: script errors, CSP violations, alerts and requests to other origins. */
+export async function openTab(browser) {
+  const page = await browser.newPage({ viewport: { width: 1280, height: 800 }, colorScheme: 'light', reducedMotion: 'reduce' });
+  page.setDefaultTimeout(timeoutMs);
+  const problems = [];
+  page.on('pageerror', (error) => problems.push(error.stack));
+  page.on('dialog', (dialog) => {
+    problems.push(`${dialog.type()}: ${dialog.message()}`);
+    return dialog.accept();
+  });
+  page.on('request', (request) => new URL(request.url()).origin === server || problems.push(`request to ${request.url()}`));
+  await page.exposeFunction('reportProblem', (problem) => problems.push(problem));
+  await page.addInitScript(() => addEventListener('securitypolicyviolation', ({ violatedDirective, blockedURI, sourceFile }) =>
+    window.reportProblem(`CSP: ${violatedDirective} blocked ${blockedURI} in ${sourceFile}`)));
+  return { page, problems };
+}
+
+/** Follows a link within the app, which is much faster than loading it again. */
+export const follow = (page, path) => page.evaluate((url) => {
+  history.pushState(null, '', url);
+  dispatchEvent(new PopStateEvent('popstate'));
+}, `/ui/${path}`);
+
+/** Checks the loaded page with all of axe's default rules, or only the given ones. */
+export async function assertAccessible(page, rules) {
+  await page.locator('.skeleton').first().waitFor({ state: 'detached' });
+  if (!(await page.evaluate(() => 'axe' in window))) await page.evaluate(axe.source);
+  const violations = await page.evaluate(async (runOnly) => {
+    await Promise.allSettled(document.getAnimations().filter((a) => a instanceof CSSTransition).map((a) => a.finished));
+    const { violations } = await window.axe.run({ runOnly, resultTypes: ['violations'], preload: false });
+    return violations.flatMap(({ id, nodes }) => nodes.map((node) => `${id}: ${node.html} ${node.failureSummary}`));
+  }, rules);
+  assert.deepEqual(violations, [], `${page.url()}\n${violations.join('\n')}`);
+}
+
+/** The number of pixels on the canvases within `locator` that have the color of a custom property. */
+export const countPixels = (locator, property) => locator.evaluate((element, name) => {
+  const color = getComputedStyle(element).getPropertyValue(name).trim();
+  const wanted = [1, 3, 5].map((at) => parseInt(color.slice(at, at + 2), 16));
+  let count = 0;
+  for (const canvas of element.querySelectorAll('canvas')) {
+    const { data } = canvas.getContext('2d').getImageData(0, 0, canvas.width, canvas.height);
+    for (let at = 0; at < data.length; at += 4) {
+      if (data[at + 3] > 200 && wanted.every((value, channel) => Math.abs(data[at + channel] - value) < 8)) count++;
+    }
+  }
+  return count;
+}, property);
