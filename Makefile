@@ -22,7 +22,7 @@ install: ## install the programs and systemd units (PREFIX=/usr/local, DESTDIR)
 docs: ## regenerate the option and metric reference pages
 	@KONSUL_UPDATE_GOLDEN=1 dotnet run -c Release --project tests/unit/Konsul.Mesh.Docs.Tests
 
-lint: ## check analyzers, formatting, line length and scripts
+lint: ## check analyzers, formatting, line length, scripts and the web UI
 	@eng/lint.sh
 
 test: ## install test tools, build, and run the unit, integration and smoke tests
@@ -90,6 +90,9 @@ bench-sidecar: ## benchmark sidecars: added latency, faults, many endpoints and 
 
 bench-k8s: ## benchmark Kubernetes: install, pod start, enforcement, controller scale (root)
 	@bench/k8s/run
+
+bench-ui: ## benchmark the service map in Chromium at 500 and 5,000 services
+	@bench/ui/run
 
 bench-restore: ## benchmark restoring a large snapshot (BEFORE=programs to compare with)
 	@eng/bench.sh restore

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# make lint: analyzers, formatting, line length, and the linters of scripts. NO_BUILD=1 relies on an earlier build for the analyzers.
+# make lint: analyzers, formatting, line length, scripts and the web UI. NO_BUILD=1 relies on an earlier build for the analyzers.
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit
 export LC_ALL=C
@@ -48,7 +48,7 @@ line_length() {
 
 scripts() {
   command -v shellcheck >/dev/null || { echo "SKIP scripts: shellcheck is not installed"; return; }
-  shellcheck -x .ci/run eng/*.sh eng/*/*.sh
+  shellcheck -x .ci/run eng/*.sh eng/*/*.sh bench/ui/run
 }
 
 # PATTERN...: sets files to those that are newer than their linter, and fails if there are none.
@@ -65,10 +65,18 @@ python_scripts() {
 }
 
 node_scripts() {
-  new_files '*.mjs' '*.js' || return 0
+  new_files '*.mjs' '*.js' ':!ui/' || return 0
   command -v npm >/dev/null || { echo "SKIP JavaScript: npm is not installed"; return; }
   [ -d eng/lint/node_modules ] || npm ci --prefix eng/lint --ignore-scripts --silent || return
   eng/lint/node_modules/.bin/eslint --config eng/lint/eslint.config.mjs "${files[@]}"
+}
+
+web_ui() {
+  if ! command -v npm >/dev/null || [ "$(node -p 'parseInt(process.versions.node) >= 20')" != true ]; then
+    echo "SKIP web UI: Node.js 20 or later with npm is not installed"
+    return
+  fi
+  eng/ui.sh dev >/dev/null && npm run --prefix ui --silent --no-update-notifier lint
 }
 
 java_scripts() {
@@ -85,5 +93,6 @@ line_length || fail "line length"
 scripts || fail shellcheck
 python_scripts || fail ruff
 node_scripts || fail eslint
+web_ui || fail "web UI"
 java_scripts || fail javac
 exit "$status"
