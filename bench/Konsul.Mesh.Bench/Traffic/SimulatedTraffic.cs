@@ -22,12 +22,13 @@ internal sealed class SimulatedTraffic
             let first = source - (source % Block)
             from step in Enumerable.Range(1, 2)
             select (source, first + (((2 * (source - first)) + step) % Math.Min(Block, services - first)));
-        _edges = edges.SelectMany(e => new[] { e.source, e.Item2 }.Distinct(), (edge, end) => (edge, end)).ToLookup(e => NameOf(e.end), e => e.edge);
+        _edges = edges.SelectMany(e => new[] { e.source, e.Item2 }.Distinct(), (edge, end) => (edge, end))
+            .ToLookup(e => NameOf(e.end), e => e.edge);
     }
 
     public IReadOnlyList<string> Services { get; }
 
-    /// <summary>One hour, in intervals as long as the steps in which the server keeps them, so that it holds as much as it ever will.</summary>
+    /// <summary>One hour, in intervals as long as the server's steps, so that it holds as much as it ever will.</summary>
     public IEnumerable<TrafficInterval> LastHour(string service)
     {
         for (var age = 3540; age > 0;)

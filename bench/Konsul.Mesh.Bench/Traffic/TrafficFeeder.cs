@@ -29,18 +29,18 @@ internal sealed class TrafficFeeder(Uri api, GrpcChannel channel, TimeProvider t
     }
 
     /// <summary>Registers an instance and a sidecar for each service.</summary>
-    public Task RegisterAsync(IEnumerable<string> services, CancellationToken cancel) => ForEachAsync(services, cancel, async service =>
+    public Task RegisterAsync(IEnumerable<string> services, CancellationToken cancel) => ForEachAsync(services, async service =>
     {
         var proxy = new { DestinationServiceName = service, LocalServicePort = 8080 };
         await PutAsync(service, new { Service = service, Port = 8080 }, cancel);
         await PutAsync(service, new { Kind = "connect-proxy", Service = SidecarOf(service), Port = 21_000, Proxy = proxy }, cancel);
         _reporters[service] = new Reporter();
-    });
+    }, cancel);
 
     /// <summary>Sends one report for each registered service given, and waits until the server has stored them all.</summary>
     /// <param name="intervals">Oldest first; their runs and sequence numbers are filled in.</param>
     public Task ReportAsync(IEnumerable<string> services, Func<string, IEnumerable<TrafficInterval>> intervals, CancellationToken cancel) =>
-        ForEachAsync(services, cancel, async service =>
+        ForEachAsync(services, async service =>
         {
             var reporter = _reporters[service];
             var status = new ProxyStatus { Version = "simulated", SentAtMs = time.GetUtcNow().ToUnixTimeMilliseconds() };
@@ -70,19 +70,21 @@ internal sealed class TrafficFeeder(Uri api, GrpcChannel channel, TimeProvider t
                 cancel.ThrowIfCancellationRequested();
                 throw new BenchException($"the report of {service} failed: {e.Status.Detail}");
             }
-        });
+        }, cancel);
 
     public void Dispose() => channel.Dispose();
 
     private static string SidecarOf(string service) => $"{service}-sidecar-proxy";
 
-    private static Task ForEachAsync(IEnumerable<string> services, CancellationToken cancel, Func<string, ValueTask> work) =>
-        Parallel.ForEachAsync(services, new ParallelOptions { MaxDegreeOfParallelism = Concurrency, CancellationToken = cancel }, (s, _) => work(s));
+    private static Task ForEachAsync(IEnumerable<string> services, Func<string, ValueTask> work, CancellationToken cancel) =>
+        Parallel.ForEachAsync(
+            services, new ParallelOptions { MaxDegreeOfParallelism = Concurrency, CancellationToken = cancel }, (s, _) => work(s));
 
     private async Task PutAsync(string node, object service, CancellationToken cancel)
     {
         var body = new { Node = node, Address = "127.0.0.1", Service = service };
-        using var response = await Http.Client.PutAsJsonAsync(new Uri(api, "catalog/register"), body, JsonSerializerOptions.Default, cancel);
+        using var response = await Http.Client.PutAsJsonAsync(
+            new Uri(api, "catalog/register"), body, JsonSerializerOptions.Default, cancel);
         if (!response.IsSuccessStatusCode)
             throw new BenchException($"registering {node} failed: {await response.Content.ReadAsStringAsync(cancel)}");
     }

@@ -8,7 +8,7 @@ using Http = Konsul.Mesh.Bench.Pairs.Http;
 
 namespace Konsul.Mesh.Bench.Traffic;
 
-/// <summary>What an hour of traffic costs one server: the time of its queries, CPU per report, and memory.</summary>
+/// <summary>What an hour of traffic costs one server: the time of queries and rehearsals, CPU per report, and memory.</summary>
 internal static class TrafficFigures
 {
     /// <summary><c>feed HTTP GRPC SERVICES</c> fills a development server with simulated traffic until it is interrupted.</summary>
@@ -26,7 +26,8 @@ internal static class TrafficFigures
         string[] few = [.. mesh.Services.Take(SimulatedTraffic.Block)], rest = [.. mesh.Services.Skip(few.Length)];
         await feeder.RegisterAsync(few, cancel);
         await feeder.ReportAsync(few, mesh.LastHour, cancel);
-        List<FigureRow> rows = [await QueryAsync(run, "map of 500 services", "map", "< 200 ms", m => Nodes(m) == few.Length, cancel)];
+        List<FigureRow> rows =
+            [await QueryAsync(run, "map of 500 services", "traffic/map", "< 200 ms", m => Nodes(m) == few.Length, cancel)];
 
         await feeder.RegisterAsync(rest, cancel);
         await feeder.ReportAsync(rest, mesh.LastHour, cancel);
@@ -35,9 +36,23 @@ internal static class TrafficFigures
         rows.Add(Row("server CPU per report of 4 edges", "µs", (ProcStat.CpuMicroseconds(run.Server.Pid) - cpu) / Services));
         rows.Add(Row("traffic window, 10,000 edges for an hour", "MiB", await WindowMiBAsync(run, cancel), "< 96 MiB"));
         rows.Add(Row("private memory of the server, with 5,000 report streams", "MiB", ProcStat.PrivateBytes(run.Server.Pid) / MiB));
-        rows.Add(await QueryAsync(run, "map of 5,000 services, aggregated", "map", "< 1,000 ms", m => Nodes(m) is > 1 and <= 500, cancel));
         rows.Add(await QueryAsync(
-            run, "one hour of the whole mesh as a series", "series?window=1h", null, s => s.GetProperty("Points").GetArrayLength() > 1, cancel));
+            run, "map of 5,000 services, aggregated", "traffic/map", "< 1,000 ms", m => Nodes(m) is > 1 and <= 500, cancel));
+        rows.Add(await QueryAsync(
+            run, "one hour of the whole mesh as a series", "traffic/series?window=1h", null, s => Length(s, "Points") > 1, cancel));
+
+        // The worst case: every edge changes and is listed.
+        const string DenyAll = """{"DefaultPolicy":"deny"}""";
+        rows.Add(await QueryAsync(
+            run, "rehearsal of default deny over 10,000 edges", "intentions/rehearse", "< 1,000 ms",
+            r => Length(r, "Changes") == 2 * Services, cancel, DenyAll));
+        rows.Add(await QueryAsync(
+            run, "suggestion for 10,000 edges", "intentions/suggest", null, s => Length(s, "Entries") > Services * 0.9, cancel));
+        using var suggestion = JsonDocument.Parse(await SendAsync(run, "intentions/suggest", null, cancel));
+        rows.Add(await QueryAsync(
+            run, "rehearsal of the suggested entries with default deny", "intentions/rehearse", "< 1,000 ms",
+            r => r.GetProperty("Unchanged").GetInt64() > 0.9 * r.GetProperty("Observed").GetInt64(), cancel,
+            $$"""{"DefaultPolicy":"deny","Entries":{{suggestion.RootElement.GetProperty("Entries")}}}"""));
 
         await feeder.ReportAsync(few, s => [DistinctPaths(s)], cancel);
         rows.Add(Row("traffic window after a million distinct paths", "MiB", await WindowMiBAsync(run, cancel), "< 96 MiB"));
@@ -64,16 +79,20 @@ internal static class TrafficFigures
         return 0;
     }
 
-    private static int Nodes(JsonElement map) => map.GetProperty("Edges").GetArrayLength() > 0 ? map.GetProperty("Nodes").GetArrayLength() : 0;
+    private static int Length(JsonElement parent, string array) => parent.GetProperty(array).GetArrayLength();
 
-    private static FigureRow Row(string name, string unit, double value, string? wanted = null) => new(name, unit, Spread.Of([value]), wanted);
+    private static int Nodes(JsonElement map) => Length(map, "Edges") > 0 ? Length(map, "Nodes") : 0;
+
+    private static FigureRow Row(string name, string unit, double value, string? wanted = null) =>
+        new(name, unit, Spread.Of([value]), wanted);
 
     /// <summary>Half share a directory, and half share nothing.</summary>
     private static TrafficInterval DistinctPaths(string service)
     {
         var calls = Enumerable.Range(0, PathsPerReport).Select(i =>
             new CallReport { Method = "GET", Path = i % 2 == 0 ? $"/users/{Guid.NewGuid()}/orders" : $"/{Guid.NewGuid()}", Allowed = 1 });
-        var edge = new EdgeReport { Inbound = true, Source = "crawler", Destination = service, Requests = PathsPerReport, Calls = { calls } };
+        var edge = new EdgeReport { Inbound = true, Source = "crawler", Destination = service, Requests = PathsPerReport };
+        edge.Calls.Add(calls);
         return new TrafficInterval { DurationMs = IntervalSeconds * 1000, Edges = { edge } };
     }
 
@@ -87,13 +106,14 @@ internal static class TrafficFigures
     }
 
     private static async Task<FigureRow> QueryAsync(
-        PartRun run, string name, string endpoint, string? wanted, Func<JsonElement, bool> isRight, CancellationToken cancel)
+        PartRun run, string name, string endpoint, string? wanted, Func<JsonElement, bool> isRight, CancellationToken cancel,
+        string? post = null)
     {
         List<double> times = [];
         for (var i = 0; i < run.Options.Changes; i++)
         {
             var started = run.Time.GetTimestamp();
-            var body = await Http.Client.GetByteArrayAsync(new Uri(run.Server.Api, $"mesh/traffic/{endpoint}"), cancel);
+            var body = await SendAsync(run, endpoint, post, cancel);
             times.Add(run.Time.GetElapsedTime(started).TotalMilliseconds);
             using var json = JsonDocument.Parse(body);
             if (!isRight(json.RootElement))
@@ -101,5 +121,16 @@ internal static class TrafficFigures
         }
 
         return new FigureRow(name, "ms", Spread.Of(times), wanted);
+    }
+
+    private static async Task<byte[]> SendAsync(PartRun run, string endpoint, string? post, CancellationToken cancel)
+    {
+        var method = post is null ? HttpMethod.Get : HttpMethod.Post;
+        using var request = new HttpRequestMessage(method, new Uri(run.Server.Api, $"mesh/{endpoint}"));
+        request.Content = post is null ? null : new StringContent(post);
+        using var response = await Http.Client.SendAsync(request, cancel);
+        return response.IsSuccessStatusCode
+            ? await response.Content.ReadAsByteArrayAsync(cancel)
+            : throw new BenchException($"{endpoint} failed: {await response.Content.ReadAsStringAsync(cancel)}");
     }
 }
