@@ -37,7 +37,8 @@ function layers({ arranged }: Layout, links: Link[], { card, viewport }: Cards, 
   const spacing = vertical ? { rankdir: 'TB', nodesep: 48, ranksep: 56 } as const : { rankdir: 'LR', nodesep: 64, ranksep: 48 } as const;
   const graph = new Graph().setGraph({ ...spacing, edgesep: 24 });
   for (const id of arranged) graph.setNode(id, { ...card });
-  for (const link of links) graph.setEdge(link.source, link.target, { width: vertical ? 104 : 84, height: vertical ? 18 : 26, labelpos: 'c' });
+  const label = vertical ? { width: 104, height: 18 } : { width: 84, height: 26 };
+  for (const link of links) graph.setEdge(link.source, link.target, { ...label, labelpos: 'c' });
   layered(graph);
   const { width, height } = graph.graph() as Size;
   return { graph, scale: Math.min(1, viewport.width / width, viewport.height / height) };
@@ -72,6 +73,10 @@ function untangle({ positions, routes, vertical }: Layout, links: Link[]) {
 /** A layered layout takes seconds at hundreds of nodes; a short force simulation does not, and is just as deterministic. */
 function arrangeByForce(layout: Layout, links: Link[]) {
   const ticks = 50;
+  // A few dots, such as groups, are labeled from the start, and labels need more room across than down.
+  const { radius, stretch, settling } = layout.arranged.size <= 100
+    ? { radius: 1.3 * dotSpacing, stretch: 1.6, settling: 25 }
+    : { radius: dotSpacing / 2, stretch: 1, settling: 5 };
   const nodes = [...layout.arranged].map((id) => ({ id, x: NaN, y: NaN }));
   forceSimulation(nodes)
     .alphaDecay(1 - 0.01 ** (1 / ticks))
@@ -80,10 +85,10 @@ function arrangeByForce(layout: Layout, links: Link[]) {
     .force('x', forceX().strength(0.05))
     .force('y', forceY().strength(0.13))
     .stop()
-    .tick(ticks - 5)
-    .force('collide', forceCollide(dotSpacing / 2))
-    .tick(5);
-  for (const { id, x, y } of nodes) layout.positions.set(id, { x, y });
+    .tick(ticks - settling)
+    .force('collide', forceCollide(radius))
+    .tick(settling);
+  for (const { id, x, y } of nodes) layout.positions.set(id, { x: x * stretch, y });
 }
 
 /** Puts nodes without links in rows below everything else. */

@@ -26,7 +26,7 @@ export function mapStyle(detailed: boolean): StylesheetJson {
     { selector: 'node.passing', style: { 'background-color': cssVariable('dot') } },
     { selector: 'node.warning', style: { 'background-color': warning, shape: 'triangle' } },
     { selector: 'node.critical', style: { 'background-color': error, shape: 'diamond' } },
-    { selector: 'node.group', style: { shape: 'round-rectangle' } },
+    { selector: 'node.group', style: { shape: 'round-rectangle', 'text-background-opacity': 0.85 } },
     { selector: 'node.chosen', style: { 'outline-width': 5, 'outline-color': accent, 'outline-offset': 4, 'font-weight': 'bold' } },
     { selector: 'node.near', style: { 'text-background-opacity': 0.85 } },
     { selector: 'edge', style: { 'curve-style': 'straight', width: 3.5 } },
