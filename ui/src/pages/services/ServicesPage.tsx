@@ -23,7 +23,7 @@ export function ServicesPage() {
   const query = useApi<ServiceList>(withParams('/v1/mesh/traffic/services', useScope()));
   const filter = useFilter();
   return (
-    <Page title="Services" summary={`${query.data ? plural(query.data.Services.length, 'service') : 'Services'}, with inbound traffic`}
+    <Page title="Services" summary={`${query.data ? plural(query.data.Services.length, 'service') : 'Services'}; rates are inbound`}
       actions={<Filter label="Filter services" />}>
       {query.data && <Gaps window={query.data.Window} />}
       <div class="card">
