@@ -38,7 +38,7 @@ public sealed class DiagnosedMesh : IAsyncLifetime
         await AllowAsync("web", "api");
         await Task.WhenAll(SidecarAsync("api"), SidecarAsync("web", "--upstream", $"api:{FreePorts.Next()}"));
         await Eventually.HoldsAsync("the mesh without mistakes passes every check", async () =>
-            await CtlAsync("check", "--strict") is (not 0, var output) ? output : null, TimeSpan.FromSeconds(55));
+            await CtlAsync("check", "--strict") is (not 0, var output) ? output : null);
         _shared = _running.Count;
     }
 
@@ -152,7 +152,7 @@ public sealed class DiagnosedMesh : IAsyncLifetime
         $"{finding["Status"]} {finding["Message"]} {string.Join(' ', finding["Details"]!.AsArray())} {finding["Fix"]}";
 
     private static Task<TimeSpan> UntilAsync(string pattern, Func<Task<string>> read) => Eventually.HoldsAsync(
-        pattern, async () => await read() is var text && System.Text.RegularExpressions.Regex.IsMatch(text, pattern) ? null : text, TimeSpan.FromSeconds(25));
+        pattern, async () => await read() is var text && System.Text.RegularExpressions.Regex.IsMatch(text, pattern) ? null : text);
 
     private async Task<string> TokenAsync(object grants) => (string)(await PutAsync("/v1/acl/token", grants))["SecretID"]!;
 

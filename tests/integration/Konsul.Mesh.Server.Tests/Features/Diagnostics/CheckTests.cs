@@ -87,7 +87,7 @@ public sealed class CheckTests(AclServer acl) : IClassFixture<AclServer>
         Assert.Equal((HttpStatusCode.OK, false), (limited.Status, limited.Headers.ContainsKey("X-Konsul-Warning")));
     }
 
-    private static ServiceChecks Services(MeshFacts facts) => new(facts, _ => true);
+    private static ServiceChecks Services(MeshFacts facts) => new(facts, service => service == "api");
 
     private static string Text(IEnumerable<Finding> findings, bool isEmpty = false)
     {
