@@ -26,13 +26,13 @@ internal sealed record CallChange(ObservedCall Call, bool? Before, bool? After, 
         writer.WriteString("Method", call.Method);
         writer.WriteString("Path", call.Path);
         writer.WriteBoolean("PathIsPrefix", call.IsPrefix && call.Path.Length > 0);
-        writer.WriteNumber("Count", change.Count);
+        writer.WriteNumber("Count"u8, change.Count);
         writer.WriteTime("FirstSeen", call.FirstSeen);
         writer.WriteTime("LastSeen", call.LastSeen);
-        writer.WriteString("Before", Word(change.Before));
-        writer.WriteString("After", Word(change.After));
-        writer.WriteString("Effect", change.Effect);
-        writer.WriteString("Reason", change.Reason);
+        writer.WriteString("Before"u8, Word(change.Before));
+        writer.WriteString("After"u8, Word(change.After));
+        writer.WriteString("Effect"u8, change.Effect);
+        writer.WriteString("Reason"u8, change.Reason);
         writer.WriteEndObject();
     }
 

@@ -28,7 +28,7 @@ internal sealed record TrafficWindow(DateTimeOffset From, DateTimeOffset To, IRe
         w.WriteTime("From", From);
         w.WriteTime("To", To);
         w.WriteNumber("Seconds", Math.Round((To - From).TotalSeconds, 3));
-        w.WriteStartArray("Gaps");
+        w.WriteStartArray("Gaps"u8);
         foreach (var gap in Gaps.GroupBy(g => g.Kind).SelectMany(kind => Shorten(kind.Key, [.. kind])))
         {
             w.WriteStartObject();

@@ -43,6 +43,20 @@ public sealed class TapTests(TrafficMesh mesh)
     }
 
     [Fact]
+    public async Task Tap_TokenDeleted_Ends()
+    {
+        var accessor = Guid.NewGuid();
+        var token = await mesh.TokenAsync($$"""{"AccessorID":"{{accessor}}","ServiceIdentities":[{"ServiceName":"api"}]}""");
+        await using var tap = mesh.StartCtl(0, ["tap", "api"], token);
+        await tap.WaitForLineAsync("Tapping api");
+
+        await mesh.ApiAsync(0, $"/v1/acl/token/{accessor}", "", HttpMethod.Delete);
+
+        Assert.Equal(77, await tap.WaitForExitAsync());
+        Assert.Contains("the tap ended", tap.Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Tap_MoreRequestsThanItsRate_SaysHowManyItSkipped()
     {
         await using var tap = mesh.StartCtl(2, ["tap", "api", "--rate", "2", "-o", "json"]);
