@@ -12,7 +12,8 @@ internal sealed class Shop : IAsyncDisposable
     private readonly HttpClient _client = new();
     private readonly Task _calling;
 
-    private Shop(string[] urls) => _calling = Task.WhenAll(urls.Select((url, i) => CallAsync(url, TimeSpan.FromMilliseconds(60 + (70 * i)))));
+    private Shop(string[] urls) =>
+        _calling = Task.WhenAll(urls.Select((url, i) => CallAsync(url, TimeSpan.FromMilliseconds(60 + (70 * i)))));
 
     public static async Task<Shop> StartAsync(DemoMesh mesh)
     {
@@ -23,7 +24,8 @@ internal sealed class Shop : IAsyncDisposable
         await mesh.Server.SetIntentionAsync("reports", "payments", "deny");
         await mesh.AddSidecarAsync("payments", "payments", flaky.Port, "--protocol", "http");
         await mesh.AddSidecarAsync("checkout", "checkout", app.Port, "--upstream", $"payments:{ports[0]}", "--upstream", $"api:{ports[1]}");
-        await mesh.AddSidecarAsync("reports", "reports", app.Port, "--upstream", $"checkout:{ports[2]}", "--upstream", $"payments:{ports[3]}");
+        await mesh.AddSidecarAsync(
+            "reports", "reports", app.Port, "--upstream", $"checkout:{ports[2]}", "--upstream", $"payments:{ports[3]}");
         string[] paths = ["charge", "", "orders", "refunds"];
         return new Shop([mesh.Web.BaseAddress!.ToString(), .. paths.Select((path, i) => $"http://127.0.0.1:{ports[i]}/{path}")]);
     }

@@ -45,7 +45,8 @@ internal static class ServerOptions
             OptionSpec.Text("ui-dir", "Serve the web UI from this directory instead of the embedded files") with
             {
                 Placeholder = "DIR",
-                Check = path => File.Exists(Path.Combine(path, "index.html")) ? null : $"must contain an index.html, and \"{path}\" does not",
+                Check = path =>
+                    File.Exists(Path.Combine(path, "index.html")) ? null : $"must contain an index.html, and \"{path}\" does not",
             },
             OptionSpec.Listen("grpc-addr",
                 "TLS listen address for gRPC (discovery, certificates) and the HTTP API (default 0.0.0.0:8503, with --dev 127.0.0.1:8503)"),

@@ -56,6 +56,13 @@ internal sealed class PermissiveInbound(AppPool app, OpenTcpConnections relays, 
 
     private TrafficRecorders Recorders(string service) => new(
         metrics,
-        new TrafficLabels { Reporter = Reporter.Destination, SourceService = "unknown", DestinationService = service, Protocol = "", MutualTls = false },
+        new TrafficLabels
+        {
+            Reporter = Reporter.Destination,
+            SourceService = "unknown",
+            DestinationService = service,
+            Protocol = "",
+            MutualTls = false,
+        },
         ServiceProtocol.Tcp);
 }

@@ -29,7 +29,8 @@ internal sealed class LiveTrafficStep : IDemoStep
     private static async Task<string[]> CtlAsync(DemoMesh mesh, int expectedCode, params string[] arguments)
     {
         await using var ctl = ProgramProcess.Start(
-            "konsulctl", Programs.Ctl, [.. arguments, "--quiet", "--timeout", "60s", "--address", mesh.Server.Http.BaseAddress!.ToString()]);
+            "konsulctl", Programs.Ctl,
+            [.. arguments, "--quiet", "--timeout", "60s", "--address", mesh.Server.Http.BaseAddress!.ToString()]);
         StepFailedException.Unless(await ctl.WaitForExitAsync() == expectedCode, ctl.Output);
         return [$"$ konsulctl {string.Join(' ', arguments)}", .. ctl.Lines];
     }

@@ -27,7 +27,8 @@ internal static class CheckCommand
             text.Line(check.Text("Status"), check.Text("ID"), check.Text("Description"));
             foreach (var finding in check.Items("Findings"))
             {
-                text.Note(finding.Text("Subject") is { Length: > 0 } subject ? $"{subject}: {finding.Text("Message")}" : finding.Text("Message"));
+                text.Note(
+                    finding.Text("Subject") is { Length: > 0 } subject ? $"{subject}: {finding.Text("Message")}" : finding.Text("Message"));
                 text.DetailsAndFix(finding, "  ");
             }
 
@@ -37,7 +38,8 @@ internal static class CheckCommand
 
         var problems = checks.Where(c => c.Text("Status") != "ok").ToList();
         var isPartial = response.Headers?.Contains("X-Consul-Results-Filtered-By-ACLs") == true;
-        var summary = string.Join(", ", ((string[])["ok", "warning", "error", "skipped"]).Where(counts.ContainsKey).Select(s => $"{counts[s]} {s}"));
+        var summary = string.Join(", ", ((string[])["ok", "warning", "error", "skipped"])
+            .Where(counts.ContainsKey).Select(s => $"{counts[s]} {s}"));
         return new CommandResult
         {
             Code = !report.IsTrue("Success") || (run.Value(Strict) && problems.Count > 0) ? CliExit.Failed : CliExit.Ok,

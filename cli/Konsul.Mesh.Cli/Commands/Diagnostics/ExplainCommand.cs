@@ -24,7 +24,8 @@ internal static class ExplainCommand
         if (path is not ("" or ['/', ..]))
             throw new CliException(CliExit.Usage, $"--path must start with /, got \"{TableView.Printable(path)}\"");
         var query = $"{ApiPath.Pair(source, destination)}&method={Uri.EscapeDataString(run.Value(Method) ?? "")}";
-        var result = FindingText.Read(await run.Api.GetAsync($"/v1/mesh/explain?{query}&path={Uri.EscapeDataString(path)}", run.Cancellation));
+        var result = FindingText.Read(
+            await run.Api.GetAsync($"/v1/mesh/explain?{query}&path={Uri.EscapeDataString(path)}", run.Cancellation));
 
         var text = new FindingText(run.Settings.Color, "endpoints".Length + 2);
         foreach (var step in result.Items("Steps"))

@@ -73,8 +73,10 @@ internal sealed class CallExplainer
         var known = Path.Protocol == ServiceProtocol.Tcp ? null : new PartialRequest(method, forwarded.Path, IsPrefix: target.Length == 0);
         var seen = TrafficStats.Sum(traffic.Edges((from, to) => from == _source && (to == _destination || services.Contains(to))));
         yield return ("endpoints", Finding.Merge(shares.Select(Endpoints).Concat(services.SelectMany(Receivers))));
-        yield return ("intention", Finding.Merge(targets.SelectMany(t => _facts.Resolver.Decide(_source, t)).Select(d => Decide(d, known))));
-        yield return ("limit", Finding.Merge(services.Select(s => new LimitFindings(_facts, s).Of(known is null ? null : forwarded, seen))));
+        yield return ("intention", Finding.Merge(targets.SelectMany(t => _facts.Resolver.Decide(_source, t))
+            .Select(d => Decide(d, known))));
+        yield return ("limit", Finding.Merge(
+            services.Select(s => new LimitFindings(_facts, s).Of(known is null ? null : forwarded, seen))));
         yield return ("traffic", Traffic(seen));
     }
 
@@ -82,7 +84,8 @@ internal sealed class CallExplainer
     {
         if (_callers.Count > 0)
         {
-            var summary = Finding.Ok($"{_source} has {_callers.Count} {(_callers.Count == 1 ? "proxy" : "proxies")}, connected and in sync.");
+            var summary = Finding.Ok(
+                $"{_source} has {_callers.Count} {(_callers.Count == 1 ? "proxy" : "proxies")}, connected and in sync.");
             var problems = _proxies.Disconnected(_callers).Concat(_proxies.OutOfSync(_callers));
             return Finding.Merge(problems.Concat(_proxies.Expiring(_callers, TimeSpan.Zero)).DefaultIfEmpty(summary));
         }
@@ -104,7 +107,8 @@ internal sealed class CallExplainer
             : $"Add {_destination} to a listener in the ingress-gateway entry of {_source}.";
         if (_declared.Count == 0)
         {
-            var others = _callers.SelectMany(_facts.Resolver.Declared).Select(p => p.Service).Where(_facts.Sees.Service).Distinct().ToList();
+            var others = _callers.SelectMany(_facts.Resolver.Declared)
+                .Select(p => p.Service).Where(_facts.Sees.Service).Distinct().ToList();
             var typo = others.Find(s => !KnownServices.Contains(_facts.View, s) && _facts.Suggest(s) == _destination);
             var has = typo is not null ? $" Its upstream {typo} is not registered and looks misspelled."
                 : others.Count > 0 ? $" It has {Finding.List(others)}."

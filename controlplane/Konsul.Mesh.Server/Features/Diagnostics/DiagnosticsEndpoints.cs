@@ -49,7 +49,8 @@ internal sealed class DiagnosticsEndpoints(
             ("cluster", "datacenters", "Other datacenters respond", Operator(() => ClusterChecks.Datacenters(links))),
             ("proxies", "proxy-connections", "Every registered proxy is connected", Catalog(services.Connected)),
             ("proxies", "proxy-sync", "Proxies have accepted their configuration", Catalog(services.InSync)),
-            ("proxies", "proxy-versions", "Proxies run this server's version", Catalog(() => services.Versions(ServerOptions.ProgramVersion))),
+            ("proxies", "proxy-versions", "Proxies run this server's version",
+                Catalog(() => services.Versions(ServerOptions.ProgramVersion))),
             ("proxies", "proxy-clocks", "The proxies' clocks agree with the servers'", Catalog(services.Clocks)),
             ("proxies", "proxy-certificates", "Proxies renew their certificates", Catalog(() => services.Certificates(leafTtl))),
             ("proxies", "redis", "Proxies that share rate limits reach Redis", Catalog(services.Redis)),
@@ -80,7 +81,8 @@ internal sealed class DiagnosticsEndpoints(
             w.WriteEndObject();
         }).ConfigureAwait(false);
 
-        bool Includes(string service) => (!isScoped || context.Includes(QualifiedName.NamespaceOf(service))) && context.Sees.Service(service);
+        bool Includes(string service) =>
+            (!isScoped || context.Includes(QualifiedName.NamespaceOf(service))) && context.Sees.Service(service);
 
         List<Finding> Operator(Func<IEnumerable<Finding>> check) => Run(isOperator, "This token lacks operator:read.", check);
 
@@ -88,7 +90,8 @@ internal sealed class DiagnosticsEndpoints(
     }
 
     private static List<Finding> Run(bool isAllowed, string refusal, Func<IEnumerable<Finding>> check) => isAllowed
-        ? [.. check().DistinctBy(f => (f.Subject, f.Message)).OrderByDescending(f => f.Status).ThenBy(f => f.Subject, StringComparer.Ordinal)]
+        ? [.. check().DistinctBy(f => (f.Subject, f.Message))
+            .OrderByDescending(f => f.Status).ThenBy(f => f.Subject, StringComparer.Ordinal)]
         : [Finding.Skipped(refusal)];
 
     private async Task ExplainAsync(ApiContext context)

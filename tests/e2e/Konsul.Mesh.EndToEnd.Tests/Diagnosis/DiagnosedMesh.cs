@@ -74,7 +74,8 @@ public sealed class DiagnosedMesh : IAsyncLifetime
     public Task AllowAsync(string source, string destination) =>
         PutAsync($"/v1/connect/intentions/exact?source={source}&destination={destination}", new { Action = "allow" });
 
-    public Task<string> ServiceTokenAsync(string service) => TokenAsync(new { ServiceIdentities = new[] { new { ServiceName = service } } });
+    public Task<string> ServiceTokenAsync(string service) =>
+        TokenAsync(new { ServiceIdentities = new[] { new { ServiceName = service } } });
 
     public async Task<string> TokenAsync(string rules)
     {
@@ -156,5 +157,6 @@ public sealed class DiagnosedMesh : IAsyncLifetime
 
     private async Task<string> TokenAsync(object grants) => (string)(await PutAsync("/v1/acl/token", grants))["SecretID"]!;
 
-    private async Task<JsonNode> GetAsync(string path) => JsonNode.Parse(await _http.GetStringAsync(new Uri(Cluster.HttpAddress(2), path)))!;
+    private async Task<JsonNode> GetAsync(string path) =>
+        JsonNode.Parse(await _http.GetStringAsync(new Uri(Cluster.HttpAddress(2), path)))!;
 }

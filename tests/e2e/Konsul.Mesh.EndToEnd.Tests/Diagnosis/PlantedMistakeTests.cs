@@ -113,7 +113,8 @@ public sealed class PlantedMistakeTests(DiagnosedMesh mesh) : IClassFixture<Diag
         var refused = await mesh.CtlAsync("config", "write", rule);
 
         Assert.Equal(1, refused.Code);
-        Assert.Contains("it needs a service-defaults entry named \"orders\" with Protocol = \"http\"", refused.Output, StringComparison.Ordinal);
+        Assert.Contains(
+            "it needs a service-defaults entry named \"orders\" with Protocol = \"http\"", refused.Output, StringComparison.Ordinal);
         await mesh.ExplainsAsync("mobile", "orders", "^intention\n(.|\n)*route warning .*Write a service-defaults entry", "&path=/v1");
         await mesh.FindsAsync("access", "mobile => orders error No intention matches");
 
@@ -122,7 +123,8 @@ public sealed class PlantedMistakeTests(DiagnosedMesh mesh) : IClassFixture<Diag
         await mesh.RespondsAsync(port, "^200", "/v1/x");
         await mesh.RespondsAsync(port, "^403", "/v2/x");
         await mesh.ExplainsAsync("mobile", "orders", "^none\n", "&method=get&path=/v1/x");
-        await mesh.ExplainsAsync("mobile", "orders", "^intention\n(.|\n)*no permission that allows GET /v2/x", "&method=GET&path=/v1/../v2/x");
+        await mesh.ExplainsAsync(
+            "mobile", "orders", "^intention\n(.|\n)*no permission that allows GET /v2/x", "&method=GET&path=/v1/../v2/x");
         await mesh.ExplainsAsync("mobile", "orders", "^none\n(.|\n)*intention warning .*depending on: (path, method|method, path)");
     }
 
@@ -143,7 +145,8 @@ public sealed class PlantedMistakeTests(DiagnosedMesh mesh) : IClassFixture<Diag
             """);
 
         await mesh.RespondsAsync(port, "^503 .*v2.catalog.default.dc1: no healthy instance is in this subset", "/canary");
-        await mesh.ExplainsAsync("frontend", "catalog", "^endpoints\n(.|\n)*Routes\\[0\\](.|\n)*Service.Meta.version == v2", "&path=/canary");
+        await mesh.ExplainsAsync(
+            "frontend", "catalog", "^endpoints\n(.|\n)*Routes\\[0\\](.|\n)*Service.Meta.version == v2", "&path=/canary");
         await mesh.FindsAsync("upstreams", "frontend => catalog error catalog \\(subset v2\\) has no endpoint");
 
         await mesh.RespondsAsync(port, "^503 .*catalgo.default.dc1: the service is not registered", "/typo");

@@ -81,7 +81,8 @@ public sealed class CheckTests(AclServer acl) : IClassFixture<AclServer>
         var token = await acl.TokenAsync("""service "apii" { policy = "write" }""");
         const string Entry = """{"Kind":"service-defaults","Name":"apii"}""";
 
-        var (root, limited) = (await acl.AsAsync(AclServer.Root, "PUT", "/v1/config", Entry), await acl.AsAsync(token, "PUT", "/v1/config", Entry));
+        var (root, limited) =
+            (await acl.AsAsync(AclServer.Root, "PUT", "/v1/config", Entry), await acl.AsAsync(token, "PUT", "/v1/config", Entry));
 
         Assert.Equal("apii is not a registered service; did you mean api?", root.Headers["X-Konsul-Warning"]);
         Assert.Equal((HttpStatusCode.OK, false), (limited.Status, limited.Headers.ContainsKey("X-Konsul-Warning")));
@@ -96,9 +97,11 @@ public sealed class CheckTests(AclServer acl) : IClassFixture<AclServer>
         return string.Concat(lines);
     }
 
-    private async Task<MeshFacts> FactsAsync(TimeSpan skew = default, TimeSpan left = default, TimeSpan later = default, StreamStatus? stream = null)
+    private async Task<MeshFacts> FactsAsync(
+        TimeSpan skew = default, TimeSpan left = default, TimeSpan later = default, StreamStatus? stream = null)
     {
-        await acl.AsAsync(AclServer.Root, "PUT", "/v1/agent/service/register", """{"Name":"api","Port":80,"Connect":{"SidecarService":{}}}""");
+        await acl.AsAsync(
+            AclServer.Root, "PUT", "/v1/agent/service/register", """{"Name":"api","Port":80,"Connect":{"SidecarService":{}}}""");
         var (view, now) = (acl.Server.Server.Store.View, DateTimeOffset.UtcNow + later);
         var node = view.Catalog.ConnectInstances("api").Single().Node;
         stream = new StreamStatus(stream ?? new()) { Node = node, ProxyId = Sidecar };
