@@ -8,6 +8,9 @@ public static class Names
     /// <summary>The service that every server is in the catalog, as in Consul.</summary>
     public const string ServerService = "consul";
 
+    /// <summary>In the metadata of a server's <see cref="ServerService"/> instance: the port of its --wan-addr.</summary>
+    public const string WanPortKey = "wan_port";
+
     public const int MaxNameLength = 128;
     public const int MaxIdLength = 255;
 

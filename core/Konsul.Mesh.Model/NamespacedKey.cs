@@ -6,6 +6,9 @@ namespace Konsul.Mesh.Model;
 /// </summary>
 public static class NamespacedKey
 {
+    /// <summary>Starts the namespaces in which servers keep records of their own.</summary>
+    public const string ReservedPrefix = "konsul.reserved.";
+
     private const char Mark = '\0';
 
     /// <summary>The first key that belongs to the default namespace, in ordinal order.</summary>
@@ -14,6 +17,10 @@ public static class NamespacedKey
     /// <param name="ns">"" and "default" are the same.</param>
     /// <param name="name">A name, or the start of one.</param>
     public static string Of(string ns, string name) => IsDefault(ns) ? name : $"{Mark}{ns}{Mark}{name}";
+
+    /// <summary>Why a client may not name this namespace; null if it may.</summary>
+    public static string? CheckNamespace(string ns) =>
+        Names.CheckName(ns) ?? (ns.StartsWith(ReservedPrefix, StringComparison.Ordinal) ? "is reserved" : null);
 
     public static bool IsDefault(string ns) => ns.Length == 0 || ns == Names.DefaultNamespace;
 

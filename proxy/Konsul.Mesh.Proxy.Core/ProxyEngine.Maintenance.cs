@@ -16,6 +16,12 @@ public sealed partial class ProxyEngine
         }
     }
 
+    private IEnumerable<(string Gateways, bool IsWaiting)> GatewaysInUse() =>
+        from cluster in _model.Clusters.Values
+        let endpoints = cluster.Model.Endpoints
+        where endpoints is [{ Target.Gateways.Length: > 0 }, ..]
+        select (endpoints[0].Target.Gateways, endpoints.Any(e => e.Load.Pending > 0));
+
     private void RetireStaleLinks()
     {
         foreach (var cluster in AllClusters)

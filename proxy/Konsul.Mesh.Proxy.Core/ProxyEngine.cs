@@ -75,6 +75,7 @@ public sealed partial class ProxyEngine : IAsyncDisposable
     private readonly ServiceProvider _services;
     private readonly SemaphoreSlim _writer = new(1);
     private readonly ITimer _sweep;
+    private readonly GatewayMonitor _gateways;
     private volatile EngineModel _model = EngineModel.Empty;
     private volatile bool _draining;
     private int _disposed;
@@ -139,7 +140,8 @@ public sealed partial class ProxyEngine : IAsyncDisposable
         _ingress = new IngressHandler(_outbound, _identity, options, clock);
         _sniPassthrough = new SniPassthroughHandler(tcp, _relays, options.HandshakeTimeout, clock, log);
 
-        var dialer = new MeshDialer(_sockets, options.PeerAckTimeout, clock, new TlsOrigination(_files));
+        _gateways = new GatewayMonitor(GatewaysInUse, clock, rng, log);
+        var dialer = new MeshDialer(_sockets, options.PeerAckTimeout, clock, new TlsOrigination(_files), _gateways);
         _renewals = new RenewalClient(dialer, clock, log);
         RoutedCluster Create(Cluster config, ProxySnapshot snapshot) => new(
             config, snapshot.Service, dialer, _identity, options, metrics, clock, rng, log, snapshot.Inbound is { IsPod: true });
@@ -232,6 +234,7 @@ public sealed partial class ProxyEngine : IAsyncDisposable
         }
 
         await _sweep.DisposeAsync().ConfigureAwait(false);
+        _gateways.Dispose();
         await StopAcceptingAsync().ConfigureAwait(false);
         _relays.AbortAll();
         _authorizer.AbortAll();

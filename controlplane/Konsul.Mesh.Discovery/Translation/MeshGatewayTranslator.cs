@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Konsul.Mesh.Discovery.Configuration;
 using Konsul.Mesh.Discovery.Remote;
 using Konsul.Mesh.Discovery.Resources;
+using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Model.ConfigEntries;
@@ -23,6 +24,8 @@ internal static class MeshGatewayTranslator
 {
     /// <summary>Stands for the gateways of a datacenter where a cluster must name a service.</summary>
     private const string Gateways = "mesh-gateways";
+
+    private const string Servers = "konsul-wan-servers";
 
     public static ProxyTranslation Translate(
         StateView view, ServiceInstance gateway, TrustDomain domain, DiscoveryOptions options, ResourceCache cache, ReadAccess? access,
@@ -46,8 +49,17 @@ internal static class MeshGatewayTranslator
         foreach (var there in others)
         {
             var target = new ClusterTarget { Service = Gateways, Datacenter = there.Datacenter, ConnectTimeout = TimeSpan.FromSeconds(5) };
-            Add(target, ServiceSni.For(there.Datacenter, domain), cache.Endpoints(target.Name, remote.Services.GetValueOrDefault(there)));
+            Add(target, ServiceSni.For(there.Datacenter, domain), cache.Endpoints(target.Name, RemoteEndpoints.OfDatacenter(there.Datacenter, remote)));
             topics.Add(Topic.Remote(there.Datacenter, there.Service));
+        }
+
+        topics.UnionWith([Topic.Service(Names.ServerService), Topic.Servers]);
+        if (WanListeners(view).ToList() is [_, ..] listeners)
+        {
+            // A server in another datacenter gives up after 2 s, by when a second server here should have had its turn.
+            var target = new ClusterTarget { Service = Servers, Datacenter = options.Datacenter, ConnectTimeout = TimeSpan.FromSeconds(1) };
+            var healthy = EndpointsTranslator.Of(view, listeners);
+            Add(target, ServiceSni.Servers, cache.Endpoints(target.Name, [.. healthy]));
         }
 
         var side = new Gateway
@@ -78,6 +90,14 @@ internal static class MeshGatewayTranslator
             })));
         }
     }
+
+    /// <summary>The servers that accept other datacenters' servers through gateways, at the port for that.</summary>
+    private static IEnumerable<ServiceInstance> WanListeners(StateView view) =>
+        from instance in view.Catalog.Instances(Names.ServerService)
+        where view.Cluster.Servers.Any(s => s.Name == instance.Node)
+        let port = ushort.TryParse(instance.Meta.GetValueOrDefault(Names.WanPortKey), out var parsed) ? parsed : 0
+        where port > 0
+        select instance with { Port = port };
 
     private static IEnumerable<ClusterTarget> Targets(StateView view, string service, DiscoveryOptions options)
     {

@@ -7,7 +7,7 @@ using Konsul.Mesh.State.Events;
 
 namespace Konsul.Mesh.Discovery.Translation;
 
-/// <summary>The way to a service of another datacenter: to its instances, or, while it has any, to the mesh gateways there or here.</summary>
+/// <summary>The way to a service of another datacenter: its instances, dialed directly or through the mesh gateways there or here.</summary>
 internal static class RemoteEndpoints
 {
     private const string Local = "local";
@@ -34,16 +34,27 @@ internal static class RemoteEndpoints
         var gateways = target.MeshGateway == Local
             ? [.. MeshGateways.Of(view, fromAfar: false)]
             : remote.Services.GetValueOrDefault(RemoteService.GatewaysOf(target.Datacenter));
-        if (gateways.IsDefault || instances.All(e => e.Identities.Length == 0))
+        if (gateways.IsDefaultOrEmpty)
         {
             return gateways;
         }
 
-        // The gateway picks the instance, so any of their identities may answer.
         var names = instances.Select(e => e.Identities.Length > 0 ? e.Identities : QualifiedName.NameOf(target.Service));
-        var identities = string.Join(',', names.Distinct().Order(StringComparer.Ordinal));
-        return [.. gateways.Select(g => g with { Identities = identities })];
+        var identities = instances.All(e => e.Identities.Length == 0) ? "" : string.Join(',', names.Distinct().Order(StringComparer.Ordinal));
+        var via = Join(gateways);
+        return [.. instances.Select(e => e with { Identities = identities, Gateways = via, DirectPort = 0, SecondaryAddress = "" })];
     }
+
+    /// <summary>A mesh gateway's way to another datacenter: one endpoint, behind all of that datacenter's gateways.</summary>
+    /// <returns>Default while they are not known.</returns>
+    public static ImmutableArray<Endpoint> OfDatacenter(string datacenter, RemoteView remote) =>
+        remote.Services.GetValueOrDefault(RemoteService.GatewaysOf(datacenter)) is var gateways && gateways.IsDefaultOrEmpty
+            ? gateways
+            : [new Endpoint(datacenter, gateways[0].Address, gateways[0].Port, 1) { Gateways = Join(gateways) }];
+
+    /// <summary>Gateways behind one load balancer have the same address.</summary>
+    private static string Join(ImmutableArray<Endpoint> gateways) =>
+        string.Join(' ', gateways.Select(g => g.Authority()).Where(a => !a.Contains(' ')).Distinct().Order(StringComparer.Ordinal));
 
     /// <summary>What must be known for it.</summary>
     public static IEnumerable<RemoteService> Needs(ClusterTarget target) =>

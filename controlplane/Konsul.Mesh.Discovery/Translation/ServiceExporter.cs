@@ -23,6 +23,10 @@ public static class ServiceExporter
         ? MeshGateways.Of(view, fromAfar: true)
         : EndpointsTranslator.Translate(view, asked.Service, asked.Subset).Where(e => !e.IsDirectOnly)).ToByteArray();
 
+    /// <summary>HOST:PORT of the healthy mesh gateways, as other datacenters reach them.</summary>
+    public static IEnumerable<string> GatewayAddresses(StateView view) =>
+        MeshGateways.Of(view, fromAfar: true).Select(g => g.Authority()).Distinct();
+
     /// <summary>What another datacenter told.</summary>
     /// <exception cref="InvalidDataException">That is no answer; says why.</exception>
     public static ImmutableArray<Endpoint> Decode(RemoteService asked, ReadOnlySpan<byte> answer) =>

@@ -9,7 +9,12 @@ namespace Konsul.Mesh.Model.Identity;
 /// </summary>
 public static class ServiceSni
 {
+    /// <summary>Mesh gateways relay it to their own datacenter's servers. A new datacenter does not know the trust domain yet.</summary>
+    public const string Servers = "servers.konsul";
+
     private const int MaxLength = 253;
+    private const string InstanceMark = "i--";
+    private const int InstanceLength = 19;
 
     /// <summary>Characters kept free for each part that may be put in front: enough for a digest and its dot.</summary>
     private const int Reserved = 30;
@@ -32,6 +37,20 @@ public static class ServiceSni
         var name = Prepend(service, PrependNamespace(ns, Suffix(datacenter, trustDomain)), MaxLength - Reserved);
         return subset is null ? name : Prepend(subset, name, MaxLength);
     }
+
+    /// <summary>The label that selects one endpoint at a mesh gateway.</summary>
+    public static string InstanceLabel(string endpointId) =>
+        InstanceMark + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(endpointId)), 0, 8);
+
+    /// <summary>Puts an endpoint's label in front of its service's name, if there is room.</summary>
+    public static string ForInstance(string endpointId, string service) =>
+        InstanceLength + 1 + service.Length <= MaxLength ? $"{InstanceLabel(endpointId)}.{service}" : service;
+
+    /// <summary>The label of <see cref="ForInstance"/>, if the name has one, and the rest of the name.</summary>
+    public static (string? Instance, string Service) SplitInstance(string name) =>
+        name.IndexOf('.') == InstanceLength && name.StartsWith(InstanceMark, StringComparison.Ordinal)
+            ? (name[..InstanceLength], name[(InstanceLength + 1)..])
+            : (null, name);
 
     private static string Suffix(string datacenter, string trustDomain) =>
         Prepend(datacenter, $"internal.{trustDomain}", MaxLength - (3 * Reserved));

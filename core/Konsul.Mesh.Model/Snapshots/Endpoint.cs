@@ -1,3 +1,5 @@
+using System.Globalization;
+
 namespace Konsul.Mesh.Model.Snapshots;
 
 /// <summary>One instance of a cluster: the inbound listener of its sidecar.</summary>
@@ -20,8 +22,21 @@ public sealed record Endpoint(string Id, string Address, int Port, int Weight)
     public bool IsDirectOnly { get; init; }
 
     /// <summary>
-    /// The service in its certificate, within the cluster's namespace; empty for the cluster's own. A mesh gateway has those of all
-    /// instances behind it, separated by commas.
+    /// The service in its certificate, within the cluster's namespace; empty for the cluster's own. Behind mesh gateways, those of all
+    /// the cluster's instances, separated by commas, because an older gateway picks any of them.
     /// </summary>
     public string Identities { get; init; } = "";
+
+    /// <summary>The mesh gateways to dial instead of its address, as HOST:PORT separated by spaces; empty to dial it directly.</summary>
+    public string Gateways { get; init; } = "";
+
+    /// <summary>HOST:PORT, with brackets around an IPv6 address.</summary>
+    public string Authority() => Address.Contains(':') ? $"[{Address}]:{Port}" : $"{Address}:{Port}";
+
+    /// <summary>The reverse of <see cref="Authority"/>, whose result it must be given.</summary>
+    public static (string Address, int Port) Split(string authority)
+    {
+        var colon = authority.LastIndexOf(':');
+        return (authority[..colon].Trim('[', ']'), int.Parse(authority.AsSpan(colon + 1), CultureInfo.InvariantCulture));
+    }
 }

@@ -19,7 +19,8 @@ public static class EndpointParts
 
     public static IEnumerable<EndpointPart> Divide(string cluster, IReadOnlyList<Endpoint> endpoints)
     {
-        if (endpoints.Count <= Undivided)
+        // Every part would repeat the gateways.
+        if (endpoints.Count <= Undivided || endpoints[0].Gateways.Length > 0)
         {
             return [new EndpointPart(cluster, endpoints, 0)];
         }

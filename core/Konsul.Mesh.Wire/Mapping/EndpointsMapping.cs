@@ -16,7 +16,12 @@ public static class EndpointsMapping
         var wire = new Endpoints { Parts = (uint)parts };
         foreach (var e in endpoints)
         {
-            (e.IsDirectOnly ? wire.DirectOnly : wire.Endpoints_).Add(new V1.Endpoint
+            if (e.Gateways.Length > 0 && wire.Endpoints_.Count == 0)
+            {
+                wire.Endpoints_.Add(e.Gateways.Split(' ').Select(gateway => GatewayOf(gateway, e.Identities)));
+            }
+
+            (e.Gateways.Length > 0 ? wire.BehindGateways : e.IsDirectOnly ? wire.DirectOnly : wire.Endpoints_).Add(new V1.Endpoint
             {
                 Id = e.Id,
                 Address = e.Address,
@@ -49,9 +54,42 @@ public static class EndpointsMapping
             fields.Fail("parts", "must be a power of two and cannot be combined with inline endpoints");
         }
 
-        var read = ImmutableArray.CreateBuilder<Endpoint>(count);
-        var ids = new HashSet<string>(count, StringComparer.Ordinal);
-        foreach (var endpoint in wire.Endpoints_.Concat(wire.DirectOnly))
+        var read = Read(fields, name, [.. wire.Endpoints_, .. wire.DirectOnly], ready: wire.Endpoints_.Count);
+        if (wire.BehindGateways.Count > 0 && wire.Endpoints_.Count > 0)
+        {
+            if (read.Any(gateway => gateway.Address.Contains(' ')))
+            {
+                fields.Fail("endpoints", "has a gateway address with a space");
+            }
+
+            var gateways = string.Join(' ', read.Select(gateway => gateway.Authority()));
+            read = [.. Read(fields, name, [.. wire.BehindGateways], wire.BehindGateways.Count).Select(e => e with { Gateways = gateways })];
+        }
+
+        // It goes into the grpc-message header.
+        var reason = wire.EmptyReason.Length > 200 || wire.EmptyReason.AsSpan().ContainsAnyExceptInRange(' ', '~') ? "" : wire.EmptyReason;
+        endpoints = fields.Good ? new EndpointsResource(read, (int)wire.Parts, reason) : null;
+        return fields.Error;
+    }
+
+    private static V1.Endpoint GatewayOf(string authority, string identities)
+    {
+        var (address, port) = Endpoint.Split(authority);
+        return new V1.Endpoint
+        {
+            Id = authority,
+            Address = address,
+            Port = (uint)port,
+            Weight = 1,
+            Identities = { identities.Split(',', StringSplitOptions.RemoveEmptyEntries) },
+        };
+    }
+
+    private static ImmutableArray<Endpoint> Read(ResourceFields fields, string name, V1.Endpoint[] wire, int ready)
+    {
+        var read = ImmutableArray.CreateBuilder<Endpoint>(wire.Length);
+        var ids = new HashSet<string>(wire.Length, StringComparer.Ordinal);
+        foreach (var endpoint in wire)
         {
             var field = $"endpoint \"{endpoint.Id}\"";
             if (!ids.Add(fields.Text("endpoints.id", endpoint.Id)))
@@ -79,14 +117,11 @@ public static class EndpointsMapping
                 Zone = endpoint.Zone,
                 DirectPort = endpoint.DirectPort == 0 ? 0 : fields.Port($"{field}: direct_port", endpoint.DirectPort),
                 SecondaryAddress = endpoint.SecondaryAddress,
-                IsDirectOnly = read.Count >= wire.Endpoints_.Count,
+                IsDirectOnly = read.Count >= ready,
                 Identities = string.Join(',', endpoint.Identities.Select(i => fields.Name($"{field}: identities", i))),
             });
         }
 
-        // It goes into the grpc-message header.
-        var reason = wire.EmptyReason.Length > 200 || wire.EmptyReason.AsSpan().ContainsAnyExceptInRange(' ', '~') ? "" : wire.EmptyReason;
-        endpoints = fields.Good ? new EndpointsResource(read.DrainToImmutable(), (int)wire.Parts, reason) : null;
-        return fields.Error;
+        return read.DrainToImmutable();
     }
 }

@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Security;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Proxy.Core.Clusters.Dialing;
 using Konsul.Mesh.Proxy.Core.Configuration;
@@ -46,6 +47,9 @@ internal sealed class EndpointState(
     public PeerTarget Target => target;
 
     public EndpointLoad Load => load;
+
+    /// <summary>How the SNI names it at a mesh gateway.</summary>
+    public string SniLabel => field ??= ServiceSni.InstanceLabel(_endpoint.Id);
 
     /// <summary>Counts a request as active, for load balancing and metrics, until <see cref="EndRequest"/>.</summary>
     /// <returns>True when the request probes an endpoint that has been unresponsive.</returns>

@@ -1,3 +1,4 @@
+using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Model.Snapshots;
 
 namespace Konsul.Mesh.Proxy.Core.Listeners;
@@ -23,8 +24,10 @@ internal sealed class AppPorts
 
     public IEnumerable<InboundListener> All => _bySni.Values;
 
-    /// <param name="sni">A service's name, or that of one of its subsets.</param>
-    public InboundListener? Find(string sni) =>
+    /// <param name="sni">A service's name, or that of one of its subsets, after the label that a mesh gateway has used.</param>
+    public InboundListener? Find(string sni) => FindService(ServiceSni.SplitInstance(sni).Service);
+
+    private InboundListener? FindService(string sni) =>
         _bySni.GetValueOrDefault(sni)
         ?? (sni.IndexOf('.', StringComparison.Ordinal) is > 0 and var dot && dot < sni.Length - 1
             ? _bySni.GetValueOrDefault(sni[(dot + 1)..])

@@ -12,6 +12,19 @@ internal readonly record struct TcpInfo(bool IsClosed, long Backlog)
     private const byte StateClose = 7;
     private const int UnackedOffset = 24;
     private const int NotSentOffset = 144;
+    private const int LastDataReceivedOffset = 52;
+    private const int BytesReceivedOffset = 128;
+
+    /// <summary>The time since data last arrived; null if none has, or if that is unknown.</summary>
+    public static TimeSpan? SinceReceived(SocketStream socket)
+    {
+        Span<byte> info = stackalloc byte[BytesReceivedOffset + sizeof(ulong)];
+        info.Clear();
+        return OperatingSystem.IsLinux() && socket.TryGetOption((int)ProtocolType.Tcp, Option, info)
+            && BitConverter.ToUInt64(info[BytesReceivedOffset..]) > 0
+            ? TimeSpan.FromMilliseconds(BitConverter.ToUInt32(info[LastDataReceivedOffset..]))
+            : null;
+    }
 
     /// <returns>The default value for a disposed socket, a Unix socket and other systems.</returns>
     public static TcpInfo Of(SocketStream socket)

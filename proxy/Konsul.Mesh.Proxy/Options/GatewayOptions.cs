@@ -25,6 +25,9 @@ internal sealed record GatewayOptions(string KindWord, HostPort Listen)
     /// <summary>After the last request; zero: there are no sessions.</summary>
     public TimeSpan SessionLifetime { get; private init; }
 
+    /// <summary>Where other datacenters reach a mesh gateway; null for its own address. Port 0 means its own port.</summary>
+    public HostPort? Wan { get; private init; }
+
     /// <summary>Where peers connect; null for a gateway that no peer connects to.</summary>
     public HostPort? Inbound => KindWord == Ingress ? null : Listen;
 
@@ -79,10 +82,17 @@ internal sealed record GatewayOptions(string KindWord, HostPort Listen)
             CertificateFile = values.Text("cert-file"),
             KeyFile = values.Text("key-file"),
             SessionLifetime = values.Duration("session-ttl"),
+            Wan = values.TextOrNull("wan-address") is { } wan ? ReadWan(wan, kind) : null,
         };
         var (name, id, address) = SidecarOptions.ReadNames(values);
         var bound = listen.ToEndPoint().Address;
         address ??= bound.Equals(IPAddress.Any) || bound.Equals(IPAddress.IPv6Any) ? null : bound.ToString();
         return new ServiceOptions(name, id, listen.Port, address, "auto", []) { Gateway = gateway };
     }
+
+    private static HostPort ReadWan(string text, string kind) =>
+        kind != "mesh" ? throw SidecarOptions.Usage("option --wan-address requires --kind mesh")
+        : HostPort.TryParse(text, out var address) && address is { Host.Length: > 0, Port: > 0 } ? address
+        : Uri.CheckHostName(text.Trim('[', ']')) != UriHostNameType.Unknown ? new HostPort(text.Trim('[', ']'), 0)
+        : throw SidecarOptions.Usage($"option --wan-address must be HOST or HOST:PORT, not \"{text}\"");
 }

@@ -128,6 +128,11 @@ internal static class ProxySchema
             OptionSpec.Text("service-id", "Gateway instance ID; default: NAME-ADDRESS-PORT") with { Placeholder = "ID" },
             OptionSpec.Text("service-address",
                 "Address advertised in the catalog; default: the bind address, else the local address that reaches the server"),
+            OptionSpec.Text("wan-address",
+                "Mesh: where other datacenters reach this gateway, such as a load balancer; default: its advertised address") with
+            {
+                Placeholder = "HOST[:PORT]",
+            },
             OptionSpec.Text("cert-file",
                 "Ingress: PEM certificate chain for TLS listeners that configure none; default: a certificate from the mesh CA") with
             {

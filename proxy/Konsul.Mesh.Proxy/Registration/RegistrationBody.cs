@@ -38,7 +38,7 @@ internal static class RegistrationBody
     {
         if (service.Gateway is { } gateway)
         {
-            return new JsonObject
+            var body = new JsonObject
             {
                 ["ID"] = id,
                 ["Name"] = service.BareName,
@@ -48,6 +48,13 @@ internal static class RegistrationBody
                 ["Check"] = Check(id, "Gateway is ready", status),
                 ["Proxy"] = new JsonObject { ["Config"] = new JsonObject { ["bind_address"] = gateway.Listen.ToEndPoint().Address.ToString() } },
             };
+            if (gateway.Wan is { } wan)
+            {
+                var tagged = new JsonObject { ["Address"] = wan.Host, ["Port"] = wan.Port > 0 ? wan.Port : inboundPort };
+                body["TaggedAddresses"] = new JsonObject { ["wan"] = tagged };
+            }
+
+            return body;
         }
 
         var config = new JsonObject();

@@ -17,7 +17,9 @@ namespace Konsul.Mesh.Proxy.Core.Clusters.Dialing;
 /// <param name="ackTimeout">How long a peer may leave bytes unacknowledged.</param>
 /// <param name="time">The clock.</param>
 /// <param name="outside">For services that are not in the mesh; null where there are none.</param>
-internal sealed class MeshDialer(SocketTransport sockets, TimeSpan ackTimeout, TimeProvider time, TlsOrigination? outside = null)
+/// <param name="gateways">For endpoints behind mesh gateways; null where there are none.</param>
+internal sealed class MeshDialer(
+    SocketTransport sockets, TimeSpan ackTimeout, TimeProvider time, TlsOrigination? outside = null, GatewayMonitor? gateways = null)
 {
     private readonly ConcurrentDictionary<PeerStream, bool> _open = new();
 
@@ -37,6 +39,40 @@ internal sealed class MeshDialer(SocketTransport sockets, TimeSpan ackTimeout, T
         PeerTarget target, PeerCredentials credentials, SslApplicationProtocol protocol, SslApplicationProtocol? better,
         CancellationToken cancellation, bool sendsFirst = false)
     {
+        if (target.Gateways.Length == 0)
+        {
+            return await ConnectAsync(target, credentials, protocol, better, sendsFirst, null, cancellation).ConfigureAwait(false);
+        }
+
+        var (started, order) = (time.GetTimestamp(), gateways!.InOrder(target.Gateways));
+        for (var i = 0; ; i++)
+        {
+            var gateway = order[i];
+            using var attempt = CancellationTokenSource.CreateLinkedTokenSource(cancellation, gateway.BeginDial());
+            try
+            {
+                var through = target with { Address = gateway.Address };
+                return await ConnectAsync(through, credentials, protocol, better, sendsFirst, gateway, attempt.Token).ConfigureAwait(false);
+            }
+            catch (Exception e) when (e is DialException or OperationCanceledException && !cancellation.IsCancellationRequested)
+            {
+                // An instance that is down fails through every gateway, and is not worth waiting for a silent one.
+                if (i + 1 == order.Count || order[i + 1].IsDown || time.GetElapsedTime(started) >= target.ConnectTimeout)
+                {
+                    throw e as DialException ?? new DialException($"{gateway.Authority}: the mesh gateway does not respond.", e);
+                }
+            }
+            finally
+            {
+                gateway.EndDial();
+            }
+        }
+    }
+
+    private async ValueTask<Stream> ConnectAsync(
+        PeerTarget target, PeerCredentials credentials, SslApplicationProtocol protocol, SslApplicationProtocol? better, bool sendsFirst,
+        GatewayState? gateway, CancellationToken cancellation)
+    {
         var isPlaintext = target.Outside is { CaFile.Length: 0 };
         using var limit = new CancellationTokenSource(target.ConnectTimeout, isPlaintext ? time.OnCurrentLoop() : time);
         using var linked = cancellation.CanBeCanceled ? CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellation) : null;
@@ -50,6 +86,7 @@ internal sealed class MeshDialer(SocketTransport sockets, TimeSpan ackTimeout, T
                 ? LoopStream.ConnectAsync(loop, target.Address, either.Token, sendsFirst)
                 : sockets.ConnectAsync(target.Address, either.Token);
             plain = await connecting.ConfigureAwait(false);
+            gateway?.Track(plain);
             SocketTuning.Apply(plain);
             SocketTuning.DetectVanishedPeer(plain, ackTimeout);
             if (isPlaintext)

@@ -13,6 +13,9 @@ internal sealed record PeerTarget(EndPoint Address, string Sni, SpiffeId Identit
     /// <summary>Services that are accepted in place of <see cref="Identity"/>; see <see cref="Endpoint.Identities"/>.</summary>
     public string Identities { get; init; } = "";
 
+    /// <summary>See <see cref="Endpoint.Gateways"/>.</summary>
+    public string Gateways { get; init; } = "";
+
     /// <summary>The peer must prove one of these.</summary>
     public SpiffeId[] Accepted => Identities.Length == 0 ? [Identity] :
     [
@@ -20,14 +23,18 @@ internal sealed record PeerTarget(EndPoint Address, string Sni, SpiffeId Identit
     ];
 
     public static PeerTarget Of(Cluster cluster, Endpoint endpoint) => new(
-        IPAddress.TryParse(endpoint.Address, out var ip) ? new IPEndPoint(ip, endpoint.Port) : new DnsEndPoint(endpoint.Address, endpoint.Port),
-        cluster.Sni,
+        AddressOf(endpoint.Address, endpoint.Port),
+        endpoint.Gateways.Length > 0 ? ServiceSni.ForInstance(endpoint.Id, cluster.Sni) : cluster.Sni,
         cluster.Identity,
         cluster.ConnectTimeout,
         cluster.Outside)
     {
         Identities = endpoint.Identities,
+        Gateways = endpoint.Gateways,
     };
+
+    public static EndPoint AddressOf(string host, int port) =>
+        IPAddress.TryParse(host, out var ip) ? new IPEndPoint(ip, port) : new DnsEndPoint(host, port);
 
     public override string ToString() => Address is DnsEndPoint dns ? $"{dns.Host}:{dns.Port}" : Address.ToString()!;
 }

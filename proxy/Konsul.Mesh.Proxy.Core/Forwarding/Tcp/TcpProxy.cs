@@ -27,9 +27,10 @@ internal sealed class TcpProxy(
     /// <param name="caller">Who is to be held to rate limits; null for nobody.</param>
     /// <param name="read">What was read of it already.</param>
     /// <param name="sniffer">Set while the client may turn out to speak HTTP, which ends the relay and leaves the client open.</param>
+    /// <param name="pinned">The only endpoint to try; null to balance.</param>
     public async Task RelayAsync(
         ListenerState listener, ClusterState cluster, Stream client, EndPoint? from, ConnectionState? caller = null,
-        ReadOnlyMemory<byte> read = default, HttpSniffer? sniffer = null)
+        ReadOnlyMemory<byte> read = default, HttpSniffer? sniffer = null, EndpointState? pinned = null)
     {
         var traffic = new TcpSession(reporter, cluster.Traffic, listener, from) { Connection = caller, Cluster = cluster };
         traffic.Flag = ResponseFlag.RL;
@@ -50,7 +51,7 @@ internal sealed class TcpProxy(
             try
             {
                 var pace = caller is null ? null : rateLimiter.PaceOf(caller);
-                traffic.Flag = await RelayAsync(cluster, client, traffic, pace, read, sniffer).ConfigureAwait(false);
+                traffic.Flag = await RelayAsync(cluster, client, traffic, pace, read, sniffer, pinned).ConfigureAwait(false);
             }
             finally
             {
@@ -65,9 +66,10 @@ internal sealed class TcpProxy(
 
     private async Task<ResponseFlag> RelayAsync(
         ClusterState cluster, Stream client, TcpSession traffic,
-        Func<int, CancellationToken, ValueTask>? pace, ReadOnlyMemory<byte> read, HttpSniffer? sniffer)
+        Func<int, CancellationToken, ValueTask>? pace, ReadOnlyMemory<byte> read, HttpSniffer? sniffer, EndpointState? pinned)
     {
-        var (endpoint, upstream, noEndpoint) = await DialAsync(cluster, traffic.Remote, sendsFirst: !read.IsEmpty).ConfigureAwait(false);
+        var (endpoint, upstream, noEndpoint) =
+            await DialAsync(cluster, traffic.Remote, pinned, sendsFirst: !read.IsEmpty).ConfigureAwait(false);
         if (endpoint is null || upstream is null)
         {
             return noEndpoint;
@@ -113,7 +115,7 @@ internal sealed class TcpProxy(
 
     /// <summary>Tries different endpoints until one takes the connection. Its load is begun for the caller.</summary>
     private async Task<(EndpointState? Endpoint, Stream? Stream, ResponseFlag Flag)> DialAsync(
-        ClusterState cluster, EndPoint? client, bool sendsFirst)
+        ClusterState cluster, EndPoint? client, EndpointState? pinned, bool sendsFirst)
     {
         if (identity.Current is not { } credentials)
         {
@@ -121,11 +123,11 @@ internal sealed class TcpProxy(
         }
 
         var hash = cluster.HashOf(client);
-        var tried = new EndpointLoad?[maxAttempts];
+        var tried = new EndpointLoad?[pinned is null ? maxAttempts : 1];
         var flag = ResponseFlag.UH;
         for (var attempt = 0; attempt < tried.Length; attempt++)
         {
-            if (cluster.Pick(hash, tried.AsSpan(0, attempt)) is not { } endpoint)
+            if ((pinned ?? cluster.Pick(hash, tried.AsSpan(0, attempt))) is not { } endpoint)
             {
                 break;
             }

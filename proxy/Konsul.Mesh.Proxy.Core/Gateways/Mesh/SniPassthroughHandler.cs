@@ -1,3 +1,5 @@
+using Konsul.Mesh.Model.Identity;
+using Konsul.Mesh.Proxy.Core.Clusters;
 using Konsul.Mesh.Proxy.Core.Forwarding.Tcp;
 using Konsul.Mesh.Proxy.Core.Listeners;
 using Konsul.Mesh.Proxy.Core.Networking;
@@ -31,19 +33,31 @@ internal sealed class SniPassthroughHandler(
         {
             var (name, hello) = await ReadAsync(client).ConfigureAwait(false);
             pending.Dispose();
-            if (listener.Model.SniRoutes?.Find(name) is { } cluster)
+            if (listener.Model.SniRoutes?.Find(name) is { } cluster && TryPin(cluster, name, out var pinned))
             {
-                await tcp.RelayAsync(listener, cluster, client, client.RemoteEndPoint, read: hello).ConfigureAwait(false);
+                await tcp.RelayAsync(listener, cluster, client, client.RemoteEndPoint, read: hello, pinned: pinned).ConfigureAwait(false);
             }
             else
             {
-                log.LogDebug("No cluster matches SNI \"{Name}\"; closing the connection.", name);
+                log.LogDebug("No cluster or instance matches SNI \"{Name}\"; closing the connection.", name);
             }
         }
         catch (InvalidDataException e)
         {
             log.LogDebug("{Client}: {Reason}", client.RemoteEndPoint, e.Message);
         }
+    }
+
+    /// <summary>
+    /// The caller balances, retries and ejects by instance, so it must get the one that it names or none. Only the destination's own
+    /// gateway knows the instances.
+    /// </summary>
+    private static bool TryPin(ClusterState cluster, string name, out EndpointState? pinned)
+    {
+        var (endpoints, label) = (cluster.Model.Endpoints, ServiceSni.SplitInstance(name).Instance);
+        var isPinned = label is not null && endpoints is not [{ Target.Gateways.Length: > 0 }];
+        pinned = isPinned ? Array.Find(endpoints, e => e.SniLabel == label) : null;
+        return !isPinned || pinned is not null;
     }
 
     /// <returns>The SNI, and a copy of all that was read, so that no relay keeps the larger buffer.</returns>

@@ -149,7 +149,9 @@ public sealed class PodTests
                 .Add(RemoteService.GatewaysOf("dc2"), [new Endpoint("edge/gateway", "192.0.2.1", 8443, 1)]),
         };
 
-        Assert.True(Snapshot().Endpoints["api.prod.dc2"] is [{ Address: "192.0.2.1", Identities: "api,backend" }]);
+        Assert.Equal(
+            [("pod/api", "192.0.2.1:8443", "api,backend"), ("vm/api", "192.0.2.1:8443", "api,backend")],
+            Snapshot().Endpoints["api.prod.dc2"].Select(e => (e.Id, e.Gateways, e.Identities)).Order());
     }
 
     [Theory]
