@@ -124,7 +124,7 @@ internal static class GlobalOptions
     /// <summary>Attached to the <c>kv</c> commands only, so it is not in <see cref="All"/>.</summary>
     public static readonly Option<bool> PrimaryDatacenter = new("--global")
     {
-        Description = "Use the primary datacenter's keys, which all datacenters share",
+        Description = "Use the primary datacenter's keys; those written this way are replicated to every datacenter",
         Recursive = true,
         Validators = { RejectWithDatacenter },
     };

@@ -62,10 +62,12 @@ public sealed class DnsServer : IAsyncDisposable
 
     /// <summary>Answers a message that did not come to its port.</summary>
     /// <returns>Null when it is none, or others have to answer.</returns>
-    public byte[]? Answer(ReadOnlySpan<byte> query)
+    public async Task<byte[]?> AnswerAsync(byte[] query)
     {
         var output = new byte[ushort.MaxValue];
         var length = _handler.Handle(query, udp: false, _handler.NewWriter(), output);
+        if (length == DnsHandler.Elsewhere && _handler.FailsOver(query))
+            length = await _handler.ResolveAsync(query, udp: false, null, output).ConfigureAwait(false);
         return length > 0 ? output[..length] : null;
     }
 

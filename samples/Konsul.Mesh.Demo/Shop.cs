@@ -20,7 +20,10 @@ internal sealed class Shop : IAsyncDisposable
         var (ports, calls) = (FreePorts.Next(4), 0);
         var app = mesh.Keep(await FakeApp.SayingAsync("ok"));
         var flaky = mesh.Keep(await FakeApp.StartAsync(context =>
-            Task.FromResult(context.Response.StatusCode = Interlocked.Increment(ref calls) % FailEvery == 0 ? 500 : 200)));
+        {
+            context.Response.StatusCode = Interlocked.Increment(ref calls) % FailEvery == 0 ? 500 : 200;
+            return Task.CompletedTask;
+        }));
         await mesh.Server.SetIntentionAsync("reports", "payments", "deny");
         await mesh.AddSidecarAsync("payments", "payments", flaky.Port, "--protocol", "http");
         await mesh.AddSidecarAsync("checkout", "checkout", app.Port, "--upstream", $"payments:{ports[0]}", "--upstream", $"api:{ports[1]}");

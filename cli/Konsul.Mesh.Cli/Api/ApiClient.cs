@@ -19,6 +19,7 @@ internal sealed class ApiClient : IDisposable
 
     /// <summary>Null: the server's own.</summary>
     private string? _datacenter;
+    private bool _isGlobal;
 
     public ApiClient(Uri address, Settings settings, CliEnvironment environment)
     {
@@ -44,8 +45,15 @@ internal sealed class ApiClient : IDisposable
     public async Task UsePrimaryAsync(CancellationToken cancellation)
     {
         var self = await GetAsync("/v1/agent/self", cancellation);
-        _datacenter = self.Object()["Config"].Text("PrimaryDatacenter");
+
+        // A 0.1.0 server knows only "dc".
+        (_datacenter, _isGlobal) = (self.Object()["Config"].Text("PrimaryDatacenter"), true);
     }
+
+    /// <summary>From now on this datacenter is asked.</summary>
+    public void Use(string option, string datacenter) => _datacenter = _datacenter is null || _datacenter == datacenter
+        ? datacenter
+        : throw new CliException(CliExit.Usage, $"{option} {datacenter} contradicts --datacenter {_datacenter}");
 
     public Task<ApiResponse> GetAsync(string pathAndQuery, CancellationToken cancellation) =>
         SendAsync(HttpMethod.Get, pathAndQuery, null, cancellation);
@@ -94,6 +102,7 @@ internal sealed class ApiClient : IDisposable
         if (_datacenter is { } datacenter)
         {
             pathAndQuery += $"{(pathAndQuery.Contains('?', StringComparison.Ordinal) ? '&' : '?')}dc={Uri.EscapeDataString(datacenter)}";
+            pathAndQuery += _isGlobal ? "&global" : "";
         }
 
         // Keys may hold ".." and "%2F": the path must arrive as it was written.

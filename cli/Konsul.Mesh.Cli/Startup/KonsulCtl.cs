@@ -82,6 +82,7 @@ internal static class KonsulCtl
             RbacCommands.Create(environment),
             RaftCommands.Create(environment),
             DatacenterCommands.Create(environment),
+            ReplicationCommands.Create(environment),
             LeaveCommand.Create(environment),
             SnapshotCommands.Create(environment),
             MigrateCommand.Create(environment),

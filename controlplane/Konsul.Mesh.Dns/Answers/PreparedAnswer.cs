@@ -11,4 +11,7 @@ internal sealed record PreparedAnswer(Answer Answer, Stamp Stamp)
 
     /// <summary>The datacenter that has to answer instead; null for this one.</summary>
     public string? Elsewhere { get; init; }
+
+    /// <summary>For a prepared query that fails over: computes the answer. <see cref="Elsewhere"/> is empty then.</summary>
+    public Func<CancellationToken, Task<Answer>>? Failover { get; init; }
 }

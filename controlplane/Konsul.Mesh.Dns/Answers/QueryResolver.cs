@@ -117,11 +117,19 @@ internal sealed class QueryResolver
 
     private PreparedAnswer Query(Lookup lookup, string name)
     {
-        if (_sources.Query(lookup.View, name) is not { Endpoints.IsEmpty: false } result)
-            return new(Answers.Answer.NoName(lookup.Zone), Everything(lookup));
-        var ttl = result.Ttl ?? _ttls.Of(QualifiedName.NameOf(result.Endpoints[0].Service.QualifiedName));
-        var there = lookup with { Datacenter = result.Datacenter };
-        return new(_endpoints.Answer(there, result.Endpoints, ttl, result.KeepOrder), Everything(lookup));
+        var local = _sources.Query(lookup.View, name);
+        var prepared = new PreparedAnswer(Of(local), Everything(lookup));
+        return local?.Failover is { } failover
+            ? prepared with { Elsewhere = "", Failover = async c => Of(await failover(c).ConfigureAwait(false)) }
+            : prepared;
+
+        Answer Of(DnsQueryResult? result)
+        {
+            if (result is not { Endpoints: [var first, ..] })
+                return Answers.Answer.NoName(lookup.Zone);
+            var ttl = result.Ttl ?? _ttls.Of(QualifiedName.NameOf(first.Service.QualifiedName));
+            return _endpoints.Answer(lookup with { Datacenter = result.Datacenter }, result.Endpoints, ttl, result.KeepOrder);
+        }
     }
 
     private PreparedAnswer OfInstances(Lookup lookup, IEnumerable<ServiceInstance> instances, TimeSpan ttl, Stamp stamp)

@@ -89,8 +89,8 @@ internal sealed class DnsHandler
     /// <returns>The reply's length.</returns>
     public async Task<int> ResolveAsync(byte[] packet, bool udp, IPAddress? source, Memory<byte> output)
     {
-        var (question, chased, datacenter) = Wanted(packet);
-        var ask = datacenter is null ? (Func<Task<CachedReply?>>?)null : () => AskAsync(datacenter, question!);
+        var (question, chased, remote) = Wanted(packet);
+        var ask = remote?.Elsewhere is null ? (Func<Task<CachedReply?>>?)null : () => AskAsync(remote, question!);
         var reply = question is null ? null : _recursor.Kept(question) ?? await _recursor.AskAsync(question, source, ask).ConfigureAwait(false);
         return Finish(packet, udp, reply, chased, output.Span);
     }
@@ -144,7 +144,7 @@ internal sealed class DnsHandler
     }
 
     /// <summary>What to ask the recursors, or another datacenter, for: the question itself, or the name outside that one of our names stands for.</summary>
-    private (byte[]? Question, AnswerRecord? Chased, string? Datacenter) Wanted(ReadOnlySpan<byte> packet)
+    private (byte[]? Question, AnswerRecord? Chased, PreparedAnswer? Remote) Wanted(ReadOnlySpan<byte> packet)
     {
         Span<byte> name = stackalloc byte[DomainName.MaxLength];
         if (QueryReader.Read(packet, name, out var query) != QueryFault.None)
@@ -154,7 +154,7 @@ internal sealed class DnsHandler
             return default;
         var prepared = Prepare(view, query.Name, query.Type);
         if (prepared is not { Answer: { Single: true } answer })
-            return (Question(query, question).ToArray(), null, prepared?.Elsewhere);
+            return (Question(query, question).ToArray(), null, prepared);
         var outside = Array.FindAll(answer.Records, static r => r.Outside is not null);
         if (outside.Length == 0)
             return default;
@@ -163,15 +163,30 @@ internal sealed class DnsHandler
         return ([.. chased.Outside!, 0, (byte)type, 0, (byte)HeaderFlags.Internet], chased, null);
     }
 
-    private async Task<CachedReply?> AskAsync(string datacenter, byte[] question)
+    private async Task<CachedReply?> AskAsync(PreparedAnswer remote, byte[] question)
     {
         var id = (ushort)_random.Next(ushort.MaxValue + 1);
         using var deadline = new CancellationTokenSource(_options.RecursorTimeout, _time);
-        var reply = await _sources.AskAsync(datacenter, UpstreamClient.Query(id, question).AsMemory(2), deadline.Token).ConfigureAwait(false);
+        var query = UpstreamClient.Query(id, question).AsMemory(2);
+        var reply = remote.Failover is { } failover
+            ? Write(query, await failover(deadline.Token).ConfigureAwait(false))
+            : await _sources.AskAsync(remote.Elsewhere!, query, deadline.Token).ConfigureAwait(false);
         return reply is not null && UpstreamReply.Read(reply, id, question) is { } read
             ? new CachedReply(read, _time.GetTimestamp())
             : null;
     }
+
+    /// <summary>The reply that a server with this answer would send, so that it is shared and cached like theirs.</summary>
+    private byte[] Write(Memory<byte> packet, Answer answer)
+    {
+        Span<byte> name = stackalloc byte[DomainName.MaxLength];
+        QueryReader.Read(packet.Span, name, out var query);
+        var output = new byte[ushort.MaxValue];
+        return output[..NewWriter().Write(query, answer, (uint)(_view()?.Index ?? 0), udp: false, output)];
+    }
+
+    /// <summary>Whether the question is about a prepared query of this datacenter that fails over.</summary>
+    public bool FailsOver(ReadOnlySpan<byte> packet) => Wanted(packet).Remote?.Failover is not null;
 
     private int Finish(ReadOnlySpan<byte> packet, bool udp, CachedReply? kept, AnswerRecord? chased, Span<byte> output)
     {

@@ -45,6 +45,9 @@ internal sealed record ServerIdentity(
     /// <summary>Where others reach the gRPC port; known once it is listened on.</summary>
     public string GrpcText { get; set; } = "";
 
+    /// <summary>The port of --wan-addr once it is listened on; 0 without.</summary>
+    public int WanPort { get; set; }
+
     public string HttpText => new HostPort(Address, HttpPort).ToString();
 
     public string RaftText => new HostPort(Address, RaftPort).ToString();

@@ -30,7 +30,7 @@ internal static class ServerOptions
             },
             OptionSpec.Text("datacenter", "Datacenter name", "dc1"),
             OptionSpec.Text("primary-datacenter",
-                "Datacenter that is authoritative for the root CA, intentions and config entries (default: --datacenter)"),
+                "Datacenter that is authoritative for the root CA, intentions and config entries until a failover (default: --datacenter)"),
             OptionSpec.Listen("http-addr", "HTTP API listen address (default 0.0.0.0:8500, with --dev 127.0.0.1:8500)") with
             {
                 EnvironmentAliases = ["KONSUL_ADDRESS"],
@@ -69,10 +69,15 @@ internal static class ServerOptions
             {
                 EnvironmentAliases = ["KONSUL_RAFT_JOIN"],
             },
-            OptionSpec.List("retry-join-wan", "gRPC addresses of servers in other datacenters to federate with, retried indefinitely") with
+            OptionSpec.List(
+                "retry-join-wan",
+                "gRPC addresses of servers, or mesh gateways, in other datacenters to federate with, retried indefinitely") with
             {
                 Check = WanRefusal,
             },
+            OptionSpec.Listen(
+                "wan-addr", "Listen address, such as 0.0.0.0:8302, to which the mesh gateways relay other datacenters' servers; with it, "
+                + "those dial the gateways instead of the servers"),
             OptionSpec.Secret("join-token",
                 "Shared secret that authenticates servers, also across datacenters, until they have certificates; without it, servers "
                 + "can join only over loopback"),
@@ -113,6 +118,7 @@ internal static class ServerOptions
         .Add(ProtectionSettings.Options)
         .Add(DnsSettings.Options)
         .Add(TrafficSettings.Options)
+        .Add(BackupSettings.Options)
 
         // An empty value, such as an unset shell variable, must not silently turn a protection off.
         .RequireValue(

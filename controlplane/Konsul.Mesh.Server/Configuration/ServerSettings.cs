@@ -52,6 +52,11 @@ internal sealed record ServerSettings
 
     public TrafficSettings Traffic { get; init; } = new();
 
+    public BackupSettings Backup { get; init; } = new();
+
+    /// <summary>Where mesh gateways relay other datacenters' servers to; null if those dial this server directly.</summary>
+    public HostPort? Wan { get; init; }
+
     /// <summary>Null: no DNS.</summary>
     public DnsOptions? Dns { get; init; }
 
@@ -140,6 +145,8 @@ internal sealed record ServerSettings
         var wan = values.List("retry-join-wan").Select(text => HostPort.TryParse(text, out var address) ? address : default).ToImmutableArray();
         if (primary != datacenter && wan.IsEmpty)
             throw Usage($"--primary-datacenter {primary} requires --retry-join-wan with the gRPC addresses of its servers");
+        if (values.HostPortOrNull("wan-addr") is not null && values.TextOrNull("join-token") is null)
+            throw Usage("--wan-addr requires --join-token, because anyone who reaches a mesh gateway reaches that port");
         var (https, httpsOnly) = (HttpsSettings.From(values), values.Flag("https-only"));
         if (httpsOnly && https is null)
             throw Usage("--https-only requires --https-addr");
@@ -147,6 +154,8 @@ internal sealed record ServerSettings
             throw Usage("--https-only cannot be used with --http-addr");
         if (!dev && values.TextOrNull("data-dir") is null)
             throw Usage("--data-dir is required (or use --dev for a temporary data directory)");
+
+        var backup = BackupSettings.From(values);
 
         // Made last, when nothing can be refused any more.
         var temporary = values.TextOrNull("data-dir") is null ? Directory.CreateTempSubdirectory("konsul-server-").FullName : null;
@@ -170,6 +179,8 @@ internal sealed record ServerSettings
             EtcdAddress = values.HostPortOrNull("etcd-addr"),
             Dns = dns,
             Traffic = traffic,
+            Backup = backup,
+            Wan = values.HostPortOrNull("wan-addr"),
             Raft = values.HostPortOrNull("raft-addr") ?? new HostPort(host, 7000),
             RaftPortIsFree = dev && values.HostPortOrNull("raft-addr") is null,
             ManagementToken = token,

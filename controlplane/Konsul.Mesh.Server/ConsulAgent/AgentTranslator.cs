@@ -14,6 +14,7 @@ internal sealed class AgentTranslator
     private const int DefaultGrpcTls = 8503;
     private const int DefaultSerf = 8301;
     private const int DefaultSerfWan = 8302;
+    private const int DefaultMeshGateway = 8443;
 
     /// <summary>The fixed limit on KV values and transactions, in bytes.</summary>
     private const int MaxValueSize = 512 * 1024;
@@ -128,6 +129,13 @@ internal sealed class AgentTranslator
         var (wan, grpc) = (_config.Number("ports.serf_wan") ?? DefaultSerfWan, _config.Number("ports.grpc_tls") ?? DefaultGrpcTls);
         foreach (var address in _config.List("retry_join_wan").Concat(_config.List("start_join_wan")))
             Set("retry-join-wan", Joined(address, wan, grpc));
+        foreach (var address in _config.List("primary_gateways"))
+            Set("retry-join-wan", Joined(address, serf: 0, server: DefaultMeshGateway));
+        if (_config.Flag("connect.enable_mesh_gateway_wan_federation") ?? false)
+        {
+            var bind = Address("bind_addr", _config.Text("bind_addr")) ?? (dev ? "127.0.0.1" : "0.0.0.0");
+            Set("wan-addr", new HostPort(bind, wan > 0 ? wan : DefaultSerfWan).ToString());
+        }
     }
 
     /// <summary>Where Consul names the port of its gossip, that one is meant here on which servers talk to each other.</summary>

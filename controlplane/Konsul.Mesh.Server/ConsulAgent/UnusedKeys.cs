@@ -10,7 +10,6 @@ internal static class UnusedKeys
 {
     private const string Enterprise = "it is a Consul Enterprise feature";
     private const string ImportCa = "import your CA with konsulctl ca import";
-    private const string Federation = "federate directly with retry_join_wan";
     private const string Gossip = "there is no gossip; restrict who can join with -join-token";
     private const string SocketOwner = "the socket belongs to the server's user and group; use unix_sockets.mode";
     private const string SidecarPorts = "sidecars get ports from 21000 to 21255 unless their registration sets one";
@@ -81,13 +80,11 @@ internal static class UnusedKeys
         ["connect.ca_config.private_key_bits"] = ("256", "use konsulctl ca rotate --key-bits"),
         ["connect.ca_config.private_key_type"] = ("ec", "use konsulctl ca rotate --key-type"),
         ["connect.ca_config.root_cert"] = ("", ImportCa),
-        ["connect.enable_mesh_gateway_wan_federation"] = ("", Federation),
         ["enable_agent_tls_for_checks"] = ("", "checks present no client certificate and trust the system's roots"),
         ["non_voting_server"] = ("", Enterprise),
         ["partition"] = ("default", Enterprise),
         ["ports.sidecar_max_port"] = ("21255", SidecarPorts),
         ["ports.sidecar_min_port"] = ("21000", SidecarPorts),
-        ["primary_gateways"] = ("", Federation),
         ["read_replica"] = ("", Enterprise),
         ["segment"] = ("", Enterprise),
         ["segments"] = ("", Enterprise),

@@ -37,6 +37,14 @@ internal sealed class ApiContext(HttpContext http, ApiRoute route, string parame
     /// <summary>The datacenter whose server asks; empty where that is not asked for.</summary>
     public string Peer { get; set; } = "";
 
+    public bool IsGlobal => Route.HasGlobalKeys && Query.Has("global");
+
+    /// <summary>Set if a read of global keys is to be served from this secondary datacenter's copies.</summary>
+    public bool ReadsCopies { get; set; }
+
+    /// <summary>Replaces a JSON response before it is sent; null for most requests.</summary>
+    public Func<ReadOnlyMemory<byte>, Task<ReadOnlyMemory<byte>>>? Extend { get; set; }
+
     /// <summary>Once it was read.</summary>
     public ReadOnlyMemory<byte>? Body { get; private set; }
 
@@ -98,7 +106,10 @@ internal sealed class ApiContext(HttpContext http, ApiRoute route, string parame
     {
         Http.Response.Headers.Vary = "Accept-Encoding";
         SetFilteredHeader();
-        return BodyCompression.SendAsync(Http, status, JsonType, json);
+        return Extend is null ? BodyCompression.SendAsync(Http, status, JsonType, json) : ExtendAsync();
+
+        async Task ExtendAsync() =>
+            await BodyCompression.SendAsync(Http, status, JsonType, await Extend(json).ConfigureAwait(false)).ConfigureAwait(false);
     }
 
     /// <summary>JSON as this request wants it: indented for <c>?pretty</c>.</summary>
@@ -115,6 +126,9 @@ internal sealed class ApiContext(HttpContext http, ApiRoute route, string parame
             buffer.Write("\n"u8);
         return buffer.WrittenMemory;
     }
+
+    /// <summary>Adds a line of printable ASCII that konsulctl shows to its user.</summary>
+    public void Warn(string text) => Http.Response.Headers.Append("X-Konsul-Warning", text);
 
     public Task BoolAsync(bool value) => JsonAsync(w => w.WriteBooleanValue(value));
 

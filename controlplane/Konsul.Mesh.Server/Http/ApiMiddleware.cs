@@ -117,6 +117,22 @@ internal sealed class ApiMiddleware
         var token = !isChecked ? null : PresentedToken.Of(context) ?? _settings.Tokens.Default;
         if (!_entered.IsCompleted && (!HttpMethods.IsGet(method) || (_acl.Enabled && token is not null)))
             await HoldAsync(context.Aborted).ConfigureAwait(false);
+
+        // While a write was held, a returning primary may have learned that it has been replaced.
+        if (_settings.Remote is { } remote && (context.Route.IsShared || context.IsGlobal) && remote.PrimaryName is { } primary)
+        {
+            if (!HttpMethods.IsGet(method))
+            {
+                await remote.ForwardAsync(context, primary).ConfigureAwait(false);
+                return;
+            }
+
+            if (context.IsGlobal && await remote.TryReadGlobalAsync(context, primary).ConfigureAwait(false))
+                return;
+        }
+
+        if (context.Route.SpansDatacenters && context.Query.Has("datacenters"))
+            _settings.Remote?.Span(context);
         if (isChecked)
             context.Access = RequestAccess.Of(_acl, token);
         rule.Ask(context);
@@ -185,7 +201,8 @@ internal sealed class ApiMiddleware
     private string? Elsewhere(ApiRoute route, string method, QueryParameters query)
     {
         var asked = query.Value("datacenter") is { Length: > 0 } full ? full : query.Value("dc");
-        return _settings.IsElsewhere(asked) ? asked
+        return route.HasGlobalKeys && query.Has("global") ? null
+            : _settings.IsElsewhere(asked) ? asked
             : route.IsShared && !HttpMethods.IsGet(method) && !HttpMethods.IsOptions(method) ? _settings.Primary
             : null;
     }
@@ -201,7 +218,7 @@ internal sealed class ApiMiddleware
         if (!route.Namespaced)
             throw ApiException.BadRequest(
                 "Invalid query parameter: \"ns\" - Namespaces other than \"default\" are not supported by this endpoint");
-        return Names.CheckName(name) is { } wrong
+        return NamespacedKey.CheckNamespace(name) is { } wrong
             ? throw ApiException.BadRequest($"Invalid namespace: \"{JsonValues.Shown(name)}\" {wrong}")
             : name;
     }

@@ -33,6 +33,12 @@ internal sealed record ApiRoute(string Pattern, string? Missing = null)
     /// <summary>What is written here holds in all datacenters: the primary one writes it, and the others follow.</summary>
     public bool IsShared { get; init; }
 
+    /// <summary>Accepts <c>?global</c>: the request is about the primary datacenter's keys, and a write marks them for replication.</summary>
+    public bool HasGlobalKeys { get; init; }
+
+    /// <summary>A list that <c>?datacenters=</c> can extend with those of other datacenters.</summary>
+    public bool SpansDatacenters { get; init; }
+
     /// <summary>Is never asked in the name of another datacenter: who asks must come himself.</summary>
     public bool StaysHere { get; init; }
 

@@ -75,11 +75,14 @@ internal sealed class ConnectionDrain(TimeProvider time) : IDisposable
         }
     }
 
+    /// <summary>Ends the blocking queries and streams.</summary>
+    public Task CloseAsync() => _closing.CancelAsync();
+
     /// <summary>To be called when no connection is taken any more: returns when all clients that were at work have their answers and are gone.</summary>
     /// <exception cref="OperationCanceledException">Time is up; some are still there.</exception>
     public async Task EmptyAsync(CancellationToken forced)
     {
-        await _closing.CancelAsync().ConfigureAwait(false);
+        await CloseAsync().ConfigureAwait(false);
         while (_open.Keys.Any(c => c.IsInUse(IdleAfter)))
             await Task.Delay(LookEvery, time, forced).ConfigureAwait(false);
     }

@@ -14,6 +14,15 @@ internal interface IRemoteDatacenters
     /// <summary>Forwards the request to a server of <paramref name="datacenter"/> and streams its response back.</summary>
     Task ForwardAsync(ApiContext context, string datacenter);
 
+    /// <summary>The last known servers of the other datacenters. None is alive while its datacenter is unreachable.</summary>
+    IEnumerable<(string Datacenter, WanMember Member)> Members { get; }
+
+    /// <summary>Forwards a read of global keys to the primary. False if the local copies are to serve it; nothing was sent then.</summary>
+    Task<bool> TryReadGlobalAsync(ApiContext context, string primary);
+
+    /// <summary>Sets <see cref="ApiContext.Extend"/> as the <c>datacenters</c> parameter asks.</summary>
+    void Span(ApiContext context);
+
     /// <summary>The datacenter of the calling server, by its client certificate; null for any other caller.</summary>
     string? ServerOf(HttpContext http);
 }

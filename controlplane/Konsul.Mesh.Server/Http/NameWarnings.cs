@@ -11,8 +11,6 @@ namespace Konsul.Mesh.Server.Http;
 /// </summary>
 internal static class NameWarnings
 {
-    public const string Header = "X-Konsul-Warning";
-
     /// <summary>Each unknown name is compared with the whole catalog.</summary>
     private const int MaxNames = 10;
 
@@ -20,12 +18,12 @@ internal static class NameWarnings
     {
         var unknown = names.OfType<string>().Distinct()
             .Where(name => name.Length > 0 && !Intention.IsWildcard(name) && IsVisible(name) && !KnownServices.Contains(view, name));
-        context.Http.Response.Headers[Header] = unknown.Take(MaxNames)
-            .Select(name => KnownServices.Nearest(view, name, IsVisible) is { } meant
-                ? $"{name} is not a registered service; did you mean {meant}?"
-                : null)
-            .Where(warning => warning is not null && System.Text.Ascii.IsValid(warning) && !warning.Any(char.IsControl))
-            .ToArray();
+        foreach (var name in unknown.Take(MaxNames))
+        {
+            // A registered name may have characters that a header cannot.
+            if (KnownServices.Nearest(view, name, IsVisible) is { } meant && $"{name}{meant}".All(c => c is >= ' ' and <= '~'))
+                context.Warn($"{name} is not a registered service; did you mean {meant}?");
+        }
 
         bool IsVisible(string service) => context.Access.Allows(AclResource.Service, AclAccess.Read, service);
     }

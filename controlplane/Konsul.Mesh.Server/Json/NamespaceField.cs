@@ -12,7 +12,7 @@ internal static class NamespaceField
     {
         if (string.IsNullOrEmpty(field))
             return enclosing;
-        if (Names.CheckName(field) is { } reason)
+        if (NamespacedKey.CheckNamespace(field) is { } reason)
             throw ApiException.BadRequest($"Invalid namespace: \"{JsonValues.Shown(field)}\" {reason}");
         if (enclosing.Length > 0 && enclosing != field)
             throw ApiException.BadRequest($"Invalid namespace: \"{field}\" conflicts with \"{enclosing}\" in the same request");

@@ -64,6 +64,14 @@ internal sealed class ReplicatedState(StateStore store, string nodeName, LogMetr
         return result.Success ? result : throw Refused(result);
     }
 
+    /// <summary>Like <see cref="ProposeAsync"/>, but a batch that loses a CAS is no more of an error than a single command is.</summary>
+    /// <returns>Whether every CAS held.</returns>
+    public async Task<bool> CheckAndSetAsync(Command command, CancellationToken cancellationToken)
+    {
+        var result = await TryProposeAsync(command, cancellationToken).ConfigureAwait(false);
+        return result is { Success: false, CasHeld: true } ? throw Refused(result) : result.CasHeld;
+    }
+
     /// <summary>Proposes and waits; a refusal by the state's rules is a result, one by the log an exception.</summary>
     public async Task<ApplyResult> TryProposeAsync(Command command, CancellationToken cancellationToken)
     {

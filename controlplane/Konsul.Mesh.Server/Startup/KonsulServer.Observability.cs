@@ -26,7 +26,7 @@ internal sealed partial class KonsulServer
         _misdirected = new MisdirectedClients(parts.Time);
         _statuses = new StatusCollector(state, discovery, certificate, _misdirected, () => _peers, parts.Time);
         Traffic = new TrafficStore(_settings.Traffic, _settings.Datacenter, () => state.View, parts.Time);
-        Own(Traffic.Observe(parts.Metrics));
+        Own(new TrafficMetrics(parts.Metrics) { Store = Traffic });
         _reportHub = new ReportHub(parts.Time);
         _replicator = new TrafficReplicator(Traffic, state, parts.Time, parts.Logging.Factory.CreateLogger<TrafficReplicator>());
     }

@@ -40,11 +40,11 @@ internal sealed partial class KonsulServer
     private ApiMiddleware BuildApi(
         ServerParts parts, ServerIdentity identity, ReplicatedState state, IAclResolver acl, LeafIssuer issuer, TtlRouter ttl, ClusterHost host,
         DiscoveryService discovery,
-        DeadlineService ends, DatacenterLinks links, CaManager authority, CaEndpoints ca)
+        DeadlineService ends, DatacenterLinks links, CaManager authority, BundlePropagation spread, CaEndpoints ca)
     {
         _leave = new GracefulLeave(state, parts.Drain, _settings.DrainTimeout, parts.Time, parts.Logging.Factory.CreateLogger<GracefulLeave>());
         var settings = new ApiSettings(identity.Datacenter) { Tokens = _tokens, Remote = links };
-        var (members, answers, scripts) = (new MemberList(state, identity), new ResponseCache(), _settings.EnableScriptChecks);
+        var (members, answers, scripts) = (new MemberList(state, identity, links), new ResponseCache(), _settings.EnableScriptChecks);
         var metrics = new HttpApiMetrics(parts.Metrics);
         var deadlines = new SharedDeadlines(parts.Time);
         var queries = new BlockingQueries(state, metrics, deadlines, parts.Random, _clients.Closing);
@@ -57,6 +57,7 @@ internal sealed partial class KonsulServer
             (parts.Reload() ?? ReloadTls()) is { } refused ? throw ApiException.Failed(refused) : Declared.EnsureAsync(c);
         var scope = new AgentScope(state, _workloads);
         var workloads = new WorkloadRegistry(state, _heartbeats, identity.Datacenter, parts.Time);
+        var federationLog = parts.Logging.Factory.CreateLogger<FederationEndpoints>();
         IEndpoints[] endpoints =
         [
             new AgentEndpoints(state, identity, members, new AgentPorts(() => _listeners?.GrpcPort ?? 0, scripts), ReloadAsync, parts.Time),
@@ -65,7 +66,7 @@ internal sealed partial class KonsulServer
             new AgentCheckEndpoints(state, scope, workloads, ttl, scripts),
             new AgentHealthEndpoints(state, scope, identity),
             new AgentTokenEndpoints(settings, acl, state.NodeName),
-            new AclEndpoints(aclApi, state, settings, links.Records, _settings.DataDirectory, parts.Time),
+            new AclEndpoints(aclApi, state, settings, links.Replication.Records, _settings.DataDirectory, parts.Time),
             new AclTokenEndpoints(aclApi, acl, settings, state.NodeName, parts.Time),
             new AclPolicyEndpoints(aclApi),
             new AclRoleEndpoints(aclApi),
@@ -92,11 +93,12 @@ internal sealed partial class KonsulServer
             new RehearsalEndpoints(state, queries, Traffic, settings, _settings.DefaultIntention),
             new ConfigEndpoints(state, queries, parts.Time),
             new DiscoveryChainEndpoints(queries, settings),
-            new PreparedQueryEndpoints(state, queries, acl, settings, parts.Random),
+            new PreparedQueryEndpoints(state, queries, acl, settings, new RemoteQueries(links, parts.Time), parts.Random),
             new ConnectEndpoints(state, queries, leaves, _settings.DefaultIntention),
             ca,
-            new FederationEndpoints(
-                state, queries, authority, links.Greeter, links.Proof, () => _dns, identity, parts.Time, parts.Logging.Factory.CreateLogger<FederationEndpoints>()),
+            new FederationEndpoints(state, queries, links.Greeter, () => _dns, identity.Datacenter),
+            new TrustEndpoints(state, links, authority, spread, members.ForOtherDatacenters, parts.Time, federationLog),
+            new OperatorEndpoints(state, links, new Promotion(state, links, acl.Enabled, parts.Time), federationLog),
             new StatusEndpoints(state, identity, HealthAsync),
             new MeshEndpoints(discovery, (id, c) => CallPeersAsync(PeerCallKind.ListProxies, id, c)),
             .. ObservabilityRoutes(parts, state, discovery, links),

@@ -24,6 +24,7 @@ using Konsul.Mesh.Server.Features.Proxies;
 using Konsul.Mesh.Server.Features.Queries;
 using Konsul.Mesh.Server.Features.Registration;
 using Konsul.Mesh.Server.Features.Sessions;
+using Konsul.Mesh.Server.Features.Snapshots;
 using Konsul.Mesh.Server.Http;
 using Konsul.Mesh.Server.Http.Protection;
 using Konsul.Mesh.Server.Replication;
@@ -78,6 +79,9 @@ internal sealed partial class KonsulServer : IAsyncDisposable
 
     public int GrpcPort => _listeners!.GrpcPort;
 
+    /// <summary>0 without --wan-addr.</summary>
+    public int WanPort => _listeners!.WanPort;
+
     /// <summary>0 when etcd's gRPC API is off.</summary>
     public int EtcdPort => _etcdListener?.Port ?? 0;
 
@@ -88,7 +92,9 @@ internal sealed partial class KonsulServer : IAsyncDisposable
     public int RaftPort => _serverLog?.Node?.Port ?? 0;
 
     /// <summary>The last applied index.</summary>
-    public ulong StateIndex => _store.View.Index;
+    public ulong StateIndex => State.Index;
+
+    public StateView State => _store.View;
 
     /// <summary>The state itself, past the log; for tests that harm it.</summary>
     internal StateStore Store => _store;
@@ -189,7 +195,7 @@ internal sealed partial class KonsulServer : IAsyncDisposable
             issuer, AdvertisedAddress.SubjectNames(_settings), parts.Random, parts.Time, loggers.CreateLogger<ServerCertificate>()));
         var peers = Own(new ServerPeerIdentity(issuer, authority, parts.Random, parts.Time, loggers.CreateLogger<ServerPeerIdentity>()));
         var links = Own(new DatacenterLinks(
-            _settings, state, certificate, _tokens, parts.Metrics, parts.Time, loggers.CreateLogger<DatacenterLinks>(), _clients.Closing));
+            _settings, state, certificate, _tokens, parts.Mesh.Datacenters, parts.Time, loggers.CreateLogger<DatacenterLinks>(), _clients.Closing));
         Own(parts.Mesh.Ca.ObserveRootExpiry(() => authority.IsOpen ? issuer.RootNotAfter - parts.Time.GetUtcNow() : null));
 
         var discovery = new DiscoveryService(
@@ -203,7 +209,7 @@ internal sealed partial class KonsulServer : IAsyncDisposable
             parts.Time, loggers, links.Services);
         var spread = new BundlePropagation(state, authority, discovery, c => CallPeersAsync(PeerCallKind.GetTrustReport, default, c));
         var roots = new RootPublisher(
-            state, authority, spread, _settings.KekFile, links.Primary, parts.Time, loggers.CreateLogger<RootPublisher>());
+            state, authority, spread, _settings.KekFile, links.PrimaryCa, parts.Time, loggers.CreateLogger<RootPublisher>());
         Own(new CaStateMetrics(state, certificate, parts.Mesh.Ca, parts.Time));
         var deadlines = _deadlines = new DeadlineService(state, parts.Time, loggers.CreateLogger<DeadlineService>());
         var ttl = new TtlRouter(
@@ -217,12 +223,12 @@ internal sealed partial class KonsulServer : IAsyncDisposable
             check.Type != CheckKind.Script || _settings.EnableScriptChecks || parts.Declared().Checks.Any(c => c.CheckId == check.CheckId);
         parts.Metrics.IncludeMeters(DiscoveryMeter.Name);
 
-        var aclSettings = new AclSettings { Enabled = _settings.AclEnabled, AllowsByDefault = _settings.AclAllowsByDefault, InitialToken = links.Primary is null ? _settings.ManagementToken : null };
+        var aclSettings = new AclSettings { Enabled = _settings.AclEnabled, AllowsByDefault = _settings.AclAllowsByDefault, InitialToken = identity.PrimaryDatacenter == identity.Datacenter ? _settings.ManagementToken : null };
         var acl = new AclResolver(state, aclSettings, identity.Datacenter, parts.Time, loggers.CreateLogger<AclResolver>());
-        Own(new DatacenterStateMetrics(parts.Metrics)).Watch(state, acl, identity, links.Records?.Lag);
+        Own(new DatacenterStateMetrics(parts.Metrics)).Watch(state, acl, identity, () => (links.Role.Source, links.Replication.Lag));
         var callers = new CallerIdentity(state, acl);
         var api = Api = BuildApi(
-            parts, identity, state, acl, issuer, ttl, host, discovery, deadlines, links, authority,
+            parts, identity, state, acl, issuer, ttl, host, discovery, deadlines, links, authority, spread,
             new CaEndpoints(state, roots, spread, _settings.Ca, parts.Time));
         Wire.V1.Discovery.DiscoveryBase streams = acl.Enabled ? new AuthorizedDiscovery(discovery, callers) : discovery;
         var reports = BuildReports(parts, state, callers);
@@ -246,6 +252,7 @@ internal sealed partial class KonsulServer : IAsyncDisposable
 
         await log.ListenAsync(AddressesOf(identity), peers).ConfigureAwait(false);
         (identity.RaftPort, identity.HttpPort, identity.GrpcText) = (log.Node?.Port ?? 0, HttpPort, AddressesOf(identity).Grpc);
+        identity.WanPort = _listeners.WanPort;
         bound(this);
 
         var listening = parts.Time.GetTimestamp();
@@ -273,7 +280,7 @@ internal sealed partial class KonsulServer : IAsyncDisposable
             node => new HealthCheckService(state, node, RemoteCheckPolicy.CanRun, parts.Time, parts.Random, loggers),
             AutopilotPlan.DeadAfter, parts.Time, loggers.CreateLogger<OrphanCheckRunner>()));
         var rotation = Own(new RootRotation(
-            state, authority, roots, spread, Certificates, () => links.Directory.Others.Any(), parts.Time,
+            state, authority, roots, spread, Certificates, links.IsTrustedElsewhereAsync, parts.Time,
             loggers.CreateLogger<RootRotation>()));
         var connected = new ConnectedSidecars(discovery, _heartbeats, others, parts.Time, loggers.CreateLogger<ConnectedSidecars>());
         var liveness = Own(new LivenessMonitor(
@@ -281,18 +288,22 @@ internal sealed partial class KonsulServer : IAsyncDisposable
             LivenessMonitor.DeadAfter, new CheckReporter(state, loggers.CreateLogger<CheckReporter>()), parts.Time,
             loggers.CreateLogger<LivenessMonitor>()));
         var bootstrap = new CaBootstrap(
-            state, _settings.KekFile, Certificates, links.Primary, membership.IsAlone, membership.AskForKeyAsync, parts.Time, loggers.CreateLogger<CaBootstrap>());
+            state, _settings.KekFile, Certificates, links.PrimaryCa, membership.IsAlone, membership.AskForKeyAsync, parts.Time, loggers.CreateLogger<CaBootstrap>());
         var token = new InitialToken(state, aclSettings, parts.Time, loggers.CreateLogger<InitialToken>());
         await log.WhileItWorksAsync(
             async stop =>
             {
                 await membership.EnterAsync(identity, token, Declared, stop).ConfigureAwait(false);
+                await links.RecallAsync(stop).ConfigureAwait(false);
                 _entered.TrySetResult();
                 await bootstrap.OpenAsync(authority, stop).ConfigureAwait(false);
             },
             cancellationToken).ConfigureAwait(false);
         certificate.Start();
-        links.Start();
+        links.Start(roots, Certificates);
+        Own(new BackupSchedule(
+            _settings.Backup, identity.Datacenter, state, Own(new BackupMetrics(parts.Metrics)), parts.Time,
+            loggers.CreateLogger<BackupSchedule>())).Start();
         if (log.Node is not null)
             peers.Start(log.Node.NodeId);
         checks.Start();
@@ -316,7 +327,7 @@ internal sealed partial class KonsulServer : IAsyncDisposable
         try
         {
             return Own(DnsServer.Start(
-                options, () => _caughtUp ? _store.View : null, new DnsQuerySources(identity, acl, _tokens, links, parts.Random), parts.Mesh.Dns, parts.Random, parts.Time,
+                options, () => _caughtUp ? _store.View : null, new DnsQuerySources(identity, acl, _tokens, links, new RemoteQueries(links, parts.Time), parts.Random), parts.Mesh.Dns, parts.Random, parts.Time,
                 parts.Logging.Factory.CreateLogger<DnsServer>()));
         }
         catch (System.Net.Sockets.SocketException e)

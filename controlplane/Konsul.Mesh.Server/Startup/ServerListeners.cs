@@ -6,6 +6,7 @@ using System.Security.Authentication;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Features.Ca;
+using Konsul.Mesh.Server.Features.Federation;
 using Konsul.Mesh.Server.Http;
 using Konsul.Mesh.Server.Http.Protection;
 using Microsoft.AspNetCore.Builder;
@@ -44,6 +45,8 @@ internal sealed class ServerListeners : IAsyncDisposable
 
     public int GrpcPort { get; private init; }
 
+    public int WanPort { get; private init; }
+
     public static async Task<ServerListeners> StartAsync(
         ServerSettings settings, ServerParts parts, ServerCertificate certificate, HttpsCredentials? credentials,
         ProtectionMetrics protection, RequestGate gate, ApiMiddleware api, Wire.V1.Certificates.CertificatesBase certificates,
@@ -57,7 +60,7 @@ internal sealed class ServerListeners : IAsyncDisposable
         builder.Services.AddSingleton(parts.Time);
         builder.Services.AddSingleton(clients);
         builder.Services.AddGrpc();
-        ListenOptions? plain = null, secure = null, grpc = null;
+        ListenOptions? plain = null, secure = null, grpc = null, wan = null;
         builder.WebHost.ConfigureKestrel(kestrel =>
         {
             Limit(kestrel);
@@ -95,9 +98,13 @@ internal sealed class ServerListeners : IAsyncDisposable
                 });
             }
 
-            kestrel.Listen(settings.Grpc.ToEndPoint(), listen =>
+            kestrel.Listen(settings.Grpc.ToEndPoint(), listen => Secure(grpc = listen));
+            if (settings.Wan is { } address)
+                kestrel.Listen(address.ToEndPoint(), listen => WanGuard.Mark(Secure(wan = listen)));
+
+            ListenOptions Secure(ListenOptions listen)
             {
-                clients.Watch(grpc = listen);
+                clients.Watch(listen);
                 listen.Protocols = HttpProtocols.Http1AndHttp2;
                 var handshakes = new HandshakeLimiter(HandshakesPerCore * Environment.ProcessorCount, parts.Time);
                 listen.UseHttps(Tls(settings, certificate.Handshake, handshakes));
@@ -106,12 +113,14 @@ internal sealed class ServerListeners : IAsyncDisposable
                     handshakes.Leave(connection);
                     return next(connection);
                 });
-            });
+                return listen;
+            }
         });
 
         var app = builder.Build();
         misdirected.Watch(app.Services.GetRequiredService<DiagnosticListener>());
         app.Use(ConnectionDrain.InvokeAsync);
+        app.Use((http, next) => WanGuard.InvokeAsync(http, next, certificate));
         app.UseRouting();
         app.Use((http, next) => http.GetEndpoint() is null || !http.Request.IsHttps ? gate.InvokeAsync(http, api.InvokeAsync) : next(http));
         app.MapGrpcService(Wire.V1.Certificates.BindService(certificates));
@@ -128,7 +137,7 @@ internal sealed class ServerListeners : IAsyncDisposable
         catch (Exception e) when (e is IOException or SocketException)
         {
             await app.DisposeAsync().ConfigureAwait(false);
-            var addresses = string.Join(", ", new[] { plain?.EndPoint, secure?.EndPoint }.OfType<EndPoint>().Concat(settings.HttpAlso));
+            var addresses = string.Join(", ", new[] { plain?.EndPoint, secure?.EndPoint, wan?.EndPoint }.OfType<EndPoint>().Concat(settings.HttpAlso));
             throw new StartupException(
                 ExitCode.Unavailable, $"cannot listen on {addresses} and {settings.Grpc}: {e.Message.TrimEnd('.')}", e);
         }
@@ -138,6 +147,7 @@ internal sealed class ServerListeners : IAsyncDisposable
             HttpPort = (plain ?? secure)!.IPEndPoint!.Port,
             HttpsPort = secure?.IPEndPoint!.Port ?? 0,
             GrpcPort = grpc!.IPEndPoint!.Port,
+            WanPort = wan?.IPEndPoint!.Port ?? 0,
         };
     }
 
@@ -157,6 +167,7 @@ internal sealed class ServerListeners : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
+        await _clients.CloseAsync().ConfigureAwait(false);
         await _app.StopAsync(_forced).ConfigureAwait(false);
         await _app.DisposeAsync().ConfigureAwait(false);
     }

@@ -83,6 +83,8 @@ internal static class ServerProgram
             if (settings.Https is not null)
                 context.Ports.Add("https", server.HttpsPort);
             context.Ports.Add("grpc", server.GrpcPort);
+            if (server.WanPort > 0)
+                context.Ports.Add("wan", server.WanPort);
             if (server.EtcdPort != 0)
                 context.Ports.Add("etcd", server.EtcdPort);
             if (server.Dns is not null)

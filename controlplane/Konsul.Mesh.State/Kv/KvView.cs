@@ -26,6 +26,9 @@ public sealed class KvView
 
     public IEnumerable<KvEntry> List(string prefix) => Under(_tables.Entries, prefix).Select(e => ToEntry(e.Key, e.Value));
 
+    /// <summary>The entries of every namespace whose name has this non-empty start.</summary>
+    public IEnumerable<KvEntry> ListNamespaces(string start) => List(NamespacedKey.Of(start, "")[..^1]);
+
     /// <param name="prefix">"" for all of the default namespace.</param>
     /// <param name="separator">Set: keys are cut after the first separator behind the prefix, and each result comes once.</param>
     /// <param name="sees">Keys, with their namespaces, that count; null for all.</param>

@@ -10,8 +10,7 @@ namespace Konsul.Mesh.State.Queries;
 public static class PreparedQueries
 {
     /// <summary>
-    /// Finds the query of an id or a name, fills its template and answers it from the catalog. Other datacenters, which nothing connects with
-    /// this one, answer with nothing.
+    /// Finds the query of an id or a name, fills its template and answers it from this datacenter's catalog.
     /// </summary>
     /// <param name="view">What to answer from.</param>
     /// <param name="idOrName">As asked, in any case.</param>
@@ -19,14 +18,12 @@ public static class PreparedQueries
     /// <param name="random">Shuffles, so that askers spread over the instances.</param>
     /// <returns>Null when no query answers for the name.</returns>
     /// <exception cref="FormatException">The template cannot be filled for this name.</exception>
-    public static QueryResult? Resolve(StateView view, string idOrName, QueryRequest asked, IRandom random)
-    {
-        if (view.Queries.ByIdOrName(idOrName) is not { } stored)
-        {
-            return null;
-        }
+    public static QueryResult? Resolve(StateView view, string idOrName, QueryRequest asked, IRandom random) =>
+        view.Queries.ByIdOrName(idOrName) is { } stored ? Execute(view, Fill(stored, idOrName), asked, random) : null;
 
-        var query = Fill(stored, idOrName);
+    /// <summary>Answers a query whose template is filled.</summary>
+    public static QueryResult Execute(StateView view, PreparedQuery query, QueryRequest asked, IRandom random)
+    {
         var service = query.Service!;
         var found = service.Failover is { SkipLocalDatacenter: true } ? [] : Find(view.Catalog, service, asked);
         Shuffle(found, random);
@@ -36,16 +33,11 @@ public static class PreparedQueries
             found = [.. found.OrderBy(f => string.Equals(f.Node.Name, near, StringComparison.OrdinalIgnoreCase) ? -1 : view.Network.Distance(near, f.Node.Name))];
         }
 
-        // Asked in vain: what failover names is never this cluster, whose answer is known.
-        var failover = service.Failover;
-        var elsewhere = failover is null || found.Count > 0 ? 0
-            : failover.Targets.Length > 0 ? failover.Targets.Length
-            : failover.Datacenters.Distinct(StringComparer.OrdinalIgnoreCase).Count(dc => !string.Equals(dc, asked.Datacenter, StringComparison.OrdinalIgnoreCase));
         return new QueryResult
         {
             Query = query,
             Instances = [.. asked.Limit > 0 ? found.Take(asked.Limit) : found],
-            Failovers = elsewhere,
+            Datacenter = asked.Datacenter,
         };
     }
 

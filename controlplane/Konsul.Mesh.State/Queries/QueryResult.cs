@@ -12,6 +12,9 @@ public sealed record QueryResult
     /// <summary>Healthy as the query wants it, shuffled, near ones first where that was asked.</summary>
     public required ImmutableArray<QueryInstance> Instances { get; init; }
 
-    /// <summary>How many other places were asked in vain.</summary>
+    /// <summary>Where the instances are.</summary>
+    public required string Datacenter { get; init; }
+
+    /// <summary>How many other datacenters were asked.</summary>
     public int Failovers { get; init; }
 }

@@ -36,7 +36,7 @@ public sealed class KvVerbTests : IAsyncLifetime
 
         await RunAsync("kv set k v --global");
 
-        Assert.Equal(["GET /v1/agent/self", "PUT /v1/kv/k?dc=us"], _server.Requests);
+        Assert.Equal(["GET /v1/agent/self", "PUT /v1/kv/k?dc=us&global"], _server.Requests);
     }
 
     [Theory]

@@ -1,9 +1,31 @@
 using System.CommandLine;
+using Konsul.Mesh.Cli.Api;
+using Konsul.Mesh.Cli.Output;
 
 namespace Konsul.Mesh.Cli.Commands.Datacenter;
 
 internal static class DatacenterCommands
 {
-    public static Command Create(CliEnvironment environment) =>
-        new("datacenter", "Inspect federated datacenters") { DatacenterListCommand.Create(environment) };
+    private static readonly Argument<string> Name = new("name") { Description = "The datacenter that is gone" };
+
+    public static Command Create(CliEnvironment environment) => new("datacenter", "Inspect federated datacenters and fail over")
+    {
+        DatacenterListCommand.Create(environment),
+        DatacenterFailoverCommand.Create(environment),
+        new Command("remove", "Make this datacenter forget one that is gone for good") { Name }.Runs(environment, RemoveAsync),
+    };
+
+    /// <exception cref="CliException">The server has no such route or datacenter.</exception>
+    public static ApiResponse Found(ApiResponse response) => response.IsFound ? response : throw new CliException(
+        CliExit.Failed,
+        response.Text.Contains("datacenter", StringComparison.Ordinal)
+            ? TableView.Printable(response.Text)
+            : "this server runs an older version, or is not konsul-server");
+
+    private static async Task<CommandResult> RemoveAsync(Invocation run)
+    {
+        var name = run.Required(Name);
+        Found(await run.Api.DeleteAsync($"/v1/operator/datacenter/{ApiPath.Segment(name)}", run.Cancellation));
+        return new CommandResult { Names = [name], Message = $"Removed {name}. Repeat this in every other datacenter." };
+    }
 }

@@ -11,25 +11,45 @@ internal static class ServiceGetCommand
 {
     private static readonly Argument<string> Name = new("name") { Description = "Name of the service" };
     private static readonly Option<bool> All = new("--all") { Description = "Include unhealthy instances" };
+    private static readonly Option<bool> AllDatacenters = new("--all-datacenters")
+    {
+        Description = "List the instances of every datacenter: the local one first, then the nearest",
+    };
+    private static readonly Option<bool> PreferLocal = new("--prefer-local")
+    {
+        Description = "If there is no local instance, list those of the nearest datacenter that has one",
+    };
 
     public static Command Create(CliEnvironment environment) =>
-        new Command("get", "Show the healthy instances of a service; exit 1 if there are none") { Name, All }.Runs(environment, RunAsync);
+        new Command("get", "Show the healthy instances of a service; exit 1 if there are none") { Name, All, AllDatacenters, PreferLocal }
+            .Runs(environment, RunAsync);
 
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
         var name = run.Required(Name);
-        var query = run.Value(All) ? "" : "?passing";
-        var entries = (await run.Api.GetAsync($"/v1/health/service/{ApiPath.Segment(name)}{query}", run.Cancellation)).Array()
-            .SortedBy(e => e.Member("Service").Text("ID"));
+        var span = run.Value(PreferLocal) ? "datacenters=nearest" : run.Value(AllDatacenters) ? "datacenters=all" : null;
+        var query = string.Join('&', new[] { run.Value(All) ? null : "passing", span }.OfType<string>());
+        var path = $"/v1/health/service/{ApiPath.Segment(name)}{(query.Length > 0 ? "?" : "")}{query}";
+        var found = (await run.Api.GetAsync(path, run.Cancellation)).Array();
+        JsonArray entries =
+        [
+            .. found.GroupBy(DatacenterOf).SelectMany(g => g.OrderBy(e => e.Member("Service").Text("ID"), StringComparer.Ordinal))
+                .Select(e => e?.DeepClone()),
+        ];
+        string[] columns = ["ID", "ADDRESS", "PORT", "STATUS", "TAGS", "NODE+"];
         return new CommandResult
         {
             Code = entries.Count > 0 ? CliExit.Ok : CliExit.Failed,
             Data = new JsonArray([.. entries.OfType<JsonObject>().Select(WithAddress)]),
-            Table = TableView.Of(["ID", "ADDRESS", "PORT", "STATUS", "TAGS", "NODE+"], entries.Select(Row)),
+            Table = span is null
+                ? TableView.Of(columns, entries.Select(Row))
+                : TableView.Of(["DATACENTER", .. columns], entries.Select(string[] (e) => [DatacenterOf(e), .. Row(e)])),
             Names = [.. entries.Select(e => e.Member("Service").Text("ID"))],
             Message = entries.Count > 0 ? null : $"konsulctl: {(run.Value(All) ? "no" : "no healthy")} instances of {name}",
         };
     }
+
+    private static string DatacenterOf(JsonNode? entry) => entry.Member("Node").Text("Datacenter");
 
     private static string[] Row(JsonNode? entry)
     {

@@ -12,7 +12,7 @@ namespace Konsul.Mesh.Server.Features.Acl;
 
 /// <summary><c>/v1/acl/bootstrap</c>, <c>/v1/acl/replication</c>, and what a token may do: <c>/v1/internal/acl/authorize</c>.</summary>
 internal sealed class AclEndpoints(
-    AclApi api, ReplicatedState state, ApiSettings settings, PrimaryReplicator? records, string dataDirectory, TimeProvider time)
+    AclApi api, ReplicatedState state, ApiSettings settings, PrimaryReplicator replicator, string dataDirectory, TimeProvider time)
     : IEndpoints
 {
     /// <summary>Whoever lost all tokens writes the reset index into this file of the data directory, and may bootstrap once more.</summary>
@@ -63,6 +63,7 @@ internal sealed class AclEndpoints(
     private async Task ReplicationAsync(ApiContext context)
     {
         api.RequireEnabled();
+        var records = settings.Primary is null ? null : replicator;
         await context.JsonAsync(w =>
         {
             w.WriteStartObject();

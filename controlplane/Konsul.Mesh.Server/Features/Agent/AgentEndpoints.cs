@@ -54,7 +54,7 @@ internal sealed class AgentEndpoints(
     {
         w.WriteStartObject("Config");
         w.WriteString("Datacenter", identity.Datacenter);
-        w.WriteString("PrimaryDatacenter", identity.PrimaryDatacenter);
+        w.WriteString("PrimaryDatacenter", members.PrimaryDatacenter);
         w.WriteString("NodeName", identity.NodeName);
         w.WriteString("NodeID", identity.NodeId.ToString("D"));
         w.WriteString("Revision", "");
@@ -75,7 +75,7 @@ internal sealed class AgentEndpoints(
         // Clients join by it; here servers meet on the port between them.
         w.WriteString("SerfAdvertiseAddrLAN", $"tcp://{identity.RaftText}");
         w.WriteString("Datacenter", identity.Datacenter);
-        w.WriteString("PrimaryDatacenter", identity.PrimaryDatacenter);
+        w.WriteString("PrimaryDatacenter", members.PrimaryDatacenter);
         w.WriteString("NodeName", identity.NodeName);
         w.WriteString("NodeID", identity.NodeId.ToString("D"));
         w.WriteMap("NodeMeta", identity.Meta);
@@ -110,8 +110,9 @@ internal sealed class AgentEndpoints(
     /// <summary><c>?wan</c> names them as the pool between datacenters does.</summary>
     private Task MembersAsync(ApiContext context)
     {
-        var wan = context.Query.Value("wan").Length > 0;
-        var all = members.All().Where(m => context.Sees.Node(m.Name)).Select(m => wan ? m with { Name = $"{m.Name}.{m.Datacenter}" } : m);
+        var wan = context.Query.Has("wan");
+        var all = (wan ? members.Wan() : members.All()).Where(m => context.Sees.Node(m.Name))
+            .Select(m => wan ? m with { Name = $"{m.Name}.{m.Datacenter}" } : m);
         return FilteredResponse.ListAsync(context, all, MemberResponse.Write, MemberSchema);
     }
 

@@ -18,7 +18,7 @@ namespace Konsul.Mesh.Server.Features.Ca;
 /// it from its peers. The root of a secondary datacenter joins the primary's trust domain and is cross-signed by it.
 /// </summary>
 internal sealed class CaBootstrap(
-    ReplicatedState state, string kekFile, Func<CaSettings> settings, IPrimaryCa? primary, Func<bool> isAlone,
+    ReplicatedState state, string kekFile, Func<CaSettings> settings, Func<IPrimaryCa?> primaryCa, Func<bool> isAlone,
     Func<CancellationToken, Task<byte[]?>> askOthers, TimeProvider time, ILogger log)
 {
     private static readonly TimeSpan AskEvery = TimeSpan.FromMilliseconds(200);
@@ -113,7 +113,7 @@ internal sealed class CaBootstrap(
         catch (ApiException e)
         {
             // The leadership went to another server, which makes it; or the primary datacenter does not answer yet.
-            if (primary is not null && _told != e.Message)
+            if (primaryCa() is not null && _told != e.Message)
                 log.LogWarning("Cannot initialize the CA yet: {Reason}", e.Message);
             _told = e.Message;
             return false;
@@ -122,6 +122,7 @@ internal sealed class CaBootstrap(
 
     private async Task CreateAsync(CancellationToken cancellationToken)
     {
+        var primary = primaryCa();
         var trust = primary is null ? null : await primary.GetTrustAsync(cancellationToken).ConfigureAwait(false);
         var kek = KeyEncryptionKey.LoadOrCreate(kekFile);
         var now = time.GetUtcNow();

@@ -16,7 +16,11 @@ internal sealed class PrimaryTrust
             : throw new DecodeException($"field \"{p}\" must be a UUID"))
         .Add("Roots", static (ref r, d, p) => d.Roots = JsonValues.List(ref r, p, JsonValues.Bytes))
         .Add("CrossSigned", static (ref r, d, p) => d.CrossSigned = JsonValues.Bytes(ref r, p))
+        .Add("Datacenter", static (ref r, d, p) => d.Datacenter = JsonValues.String(ref r, p))
         .Open();
+
+    /// <summary>The one that responds; empty from release 0.1.0.</summary>
+    public string Datacenter { get; set; } = "";
 
     /// <summary>Names the trust domain.</summary>
     public Guid ClusterId { get; set; }
@@ -40,6 +44,7 @@ internal sealed class PrimaryTrust
     {
         writer.WriteStartObject();
         writer.WriteString("ClusterID", ClusterId.ToString("D"));
+        writer.WriteString(nameof(Datacenter), Datacenter);
         writer.WriteStartArray(nameof(Roots));
         foreach (var root in Roots)
             writer.WriteBase64StringValue(root);

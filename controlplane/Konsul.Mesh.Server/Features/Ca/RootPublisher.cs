@@ -20,7 +20,7 @@ internal sealed class RootPublisher(
     CaManager authority,
     BundlePropagation propagation,
     string kekFile,
-    IPrimaryCa? primary,
+    Func<IPrimaryCa?> primaryCa,
     TimeProvider time,
     ILogger<RootPublisher> log)
 {
@@ -30,7 +30,7 @@ internal sealed class RootPublisher(
     {
         var root = WithKek(kek =>
             CaImport.Read(ca.ClusterId, request.RootCert, request.PrivateKey, request.PrivateKeyPassword, kek, time.GetUtcNow()));
-        return primary is null || root.Chain.IsEmpty
+        return primaryCa() is not { } primary || root.Chain.IsEmpty
             ? root
             : throw ApiException.BadRequest($"An intermediate CA can only be imported in the primary datacenter, {primary.Primary}");
     }
@@ -48,7 +48,7 @@ internal sealed class RootPublisher(
         var ca = state.View.Ca ?? throw ApiException.Failed("The CA is not ready yet");
         if (ca.Rotation is { } other)
             throw new ApiException(409, $"A rotation is in progress: root {other.RootId} is waiting for activation");
-        var now = time.GetUtcNow();
+        var (now, primary) = (time.GetUtcNow(), primaryCa());
         var next = imported
             ?? WithKek(kek => CertificateAuthority.CreateRoot(ca.ClusterId, kek, now, settings.RootTtl, settings.Key, primary?.Datacenter));
         var description = RootDescription.FromDer(next.Certificate.Span);
@@ -63,7 +63,7 @@ internal sealed class RootPublisher(
             Certificate = next.Certificate,
             SealedKey = next.Key,
             Active = false,
-            CrossSigned = await CrossSignAsync(ca, next, force, now, cancellationToken).ConfigureAwait(false),
+            CrossSigned = await CrossSignAsync(ca, primary, next, force, now, cancellationToken).ConfigureAwait(false),
 
             // Read again: generating an RSA key can take longer than the minimum publication time, which counts from here.
             CreatedAt = time.GetUtcNow(),
@@ -122,7 +122,7 @@ internal sealed class RootPublisher(
     }
 
     private async Task<CrossSignature?> CrossSignAsync(
-        CaTable ca, SealedRoot next, bool force, DateTimeOffset now, CancellationToken cancellationToken)
+        CaTable ca, IPrimaryCa? primary, SealedRoot next, bool force, DateTimeOffset now, CancellationToken cancellationToken)
     {
         try
         {

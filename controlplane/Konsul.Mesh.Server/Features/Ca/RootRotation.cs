@@ -27,20 +27,20 @@ internal sealed class RootRotation : IAsyncDisposable
     private readonly RootPublisher _roots;
     private readonly BundlePropagation _propagation;
     private readonly Func<CaSettings> _settings;
-    private readonly Func<bool> _isFederated;
+    private readonly Func<string, bool, CancellationToken, Task<bool>> _isTrustedElsewhere;
     private readonly TimeProvider _time;
     private readonly ILogger _log;
     private DateTimeOffset _nextWarning;
     private Task _loop = Task.CompletedTask;
     private TaskCompletionSource _woken = NewSignal();
 
-    /// <param name="isFederated">Whether other datacenters are known.</param>
+    /// <param name="isTrustedElsewhere">Whether other datacenters have a root, given its ID and whether it is an intermediate.</param>
     public RootRotation(
         ReplicatedState state, CaManager authority, RootPublisher roots, BundlePropagation propagation, Func<CaSettings> settings,
-        Func<bool> isFederated, TimeProvider time, ILogger<RootRotation> log)
+        Func<string, bool, CancellationToken, Task<bool>> isTrustedElsewhere, TimeProvider time, ILogger<RootRotation> log)
     {
         (_state, _authority, _roots, _propagation) = (state, authority, roots, propagation);
-        (_settings, _isFederated, _time, _log) = (settings, isFederated, time, log);
+        (_settings, _isTrustedElsewhere, _time, _log) = (settings, isTrustedElsewhere, time, log);
     }
 
     public void Start()
@@ -122,14 +122,10 @@ internal sealed class RootRotation : IAsyncDisposable
         }
     }
 
-    /// <summary>
-    /// Other datacenters poll for roots and do not acknowledge them. The leaves of an imported intermediate carry no cross-signed
-    /// certificate to bridge that delay, so in a federation it waits for the whole publication period.
-    /// </summary>
     private async Task<bool> IsAcknowledgedAsync(CaTable ca) =>
-        ca.Rotation is { } rotation
-        && !(_isFederated() && ca.Roots.Any(r => r.Id == rotation.RootId && !SealedRoot.ChainOf(r.SealedKey).IsEmpty))
-        && await _propagation.MissingAsync(ca.Index, _stopping.Token).ConfigureAwait(false) is (0, 0);
+        ca.Roots.FirstOrDefault(r => r.Id == ca.Rotation?.RootId) is { } root
+        && await _propagation.MissingAsync(ca.Index, _stopping.Token).ConfigureAwait(false) is (0, 0)
+        && await _isTrustedElsewhere(root.Id, !SealedRoot.ChainOf(root.SealedKey).IsEmpty, _stopping.Token).ConfigureAwait(false);
 
     private void WarnOfExpiry(RotationStatus status, RotationPolicy policy)
     {

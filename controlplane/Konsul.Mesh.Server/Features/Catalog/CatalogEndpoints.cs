@@ -24,9 +24,9 @@ internal sealed class CatalogEndpoints(ReplicatedState state, BlockingQueries qu
         new ApiRoute("/v1/catalog/node/", "Missing node name") { AllNamespaces = true }.Get(RouteRule.Filtered, NodeAsync),
         new ApiRoute("/v1/catalog/node-services/", "Missing node name") { AllNamespaces = true }.Get(RouteRule.Filtered, NodeServicesAsync),
         new ApiRoute("/v1/catalog/services") { Cacheable = true, AllNamespaces = true }.Get(RouteRule.Filtered, ServicesAsync),
-        new ApiRoute("/v1/catalog/service/", "Missing service name") { Cacheable = true, AllNamespaces = true }
+        new ApiRoute("/v1/catalog/service/", "Missing service name") { Cacheable = true, AllNamespaces = true, SpansDatacenters = true }
             .Get(RouteRule.Filtered, c => InstancesAsync(c, InstanceSource.Named)),
-        new ApiRoute("/v1/catalog/connect/", "Missing service name") { Cacheable = true, AllNamespaces = true }
+        new ApiRoute("/v1/catalog/connect/", "Missing service name") { Cacheable = true, AllNamespaces = true, SpansDatacenters = true }
             .Get(RouteRule.Filtered, c => InstancesAsync(c, InstanceSource.Connect)),
         new ApiRoute("/v1/catalog/register") { AllNamespaces = true }.Put(RouteRule.Handler, RegisterAsync),
         new ApiRoute("/v1/catalog/deregister") { AllNamespaces = true }.Put(RouteRule.Handler, DeregisterAsync),

@@ -13,9 +13,9 @@ internal sealed class HealthEndpoints(BlockingQueries queries, ResponseCache ans
 {
     public IEnumerable<ApiRoute> Routes =>
     [
-        new ApiRoute("/v1/health/service/", "Missing service name") { Cacheable = true, AllNamespaces = true }
+        new ApiRoute("/v1/health/service/", "Missing service name") { Cacheable = true, AllNamespaces = true, SpansDatacenters = true }
             .Get(RouteRule.Filtered, c => ServiceAsync(c, InstanceSource.Named)),
-        new ApiRoute("/v1/health/connect/", "Missing service name") { Cacheable = true, AllNamespaces = true }
+        new ApiRoute("/v1/health/connect/", "Missing service name") { Cacheable = true, AllNamespaces = true, SpansDatacenters = true }
             .Get(RouteRule.Filtered, c => ServiceAsync(c, InstanceSource.Connect)),
         new ApiRoute("/v1/health/ingress/", "Missing service name") { Cacheable = true, AllNamespaces = true }
             .Get(RouteRule.Filtered, c => ServiceAsync(c, InstanceSource.Ingress)),

@@ -2,14 +2,18 @@ using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Features.Registration;
+using Konsul.Mesh.Server.Http;
 using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.State.Cluster;
 
 namespace Konsul.Mesh.Server.Features.Cluster;
 
 /// <summary>The servers as members, the same at whichever is asked: who they are is in the state, and whether they live is their node's check.</summary>
-internal sealed class MemberList(ReplicatedState state, ServerIdentity identity)
+internal sealed class MemberList(ReplicatedState state, ServerIdentity identity, IRemoteDatacenters remote)
 {
+    /// <summary>The present one, which a failover changes.</summary>
+    public string PrimaryDatacenter => remote.PrimaryName ?? identity.Datacenter;
+
     /// <summary>This server first of all, also before it has entered the state.</summary>
     public ClusterMember Own => new(
         identity.NodeName, identity.NodeId.ToString("D"), identity.Address, identity.RaftPort, identity.Datacenter, identity.Version,
@@ -21,6 +25,14 @@ internal sealed class MemberList(ReplicatedState state, ServerIdentity identity)
         var others = servers.Where(s => s.Name != identity.NodeName).DistinctBy(s => s.Name).Select(Describe);
         return [.. others.Append(Own).OrderBy(m => m.Name, StringComparer.Ordinal)];
     }
+
+    /// <summary>The servers of every datacenter, this one's first.</summary>
+    public IEnumerable<ClusterMember> Wan() => All().Concat(remote.Members.Select(found => new ClusterMember(
+        found.Member.Name, found.Member.NodeId, found.Member.Address, found.Member.Port, found.Datacenter, found.Member.Version,
+        found.Member.IsAlive ? MemberStatusCode.Alive : MemberStatusCode.Failed, IsAlone: false)));
+
+    public IEnumerable<WanMember> ForOtherDatacenters() =>
+        All().Select(m => new WanMember(m.Name, m.NodeId, m.Address, m.Port, m.Version, m.Status == MemberStatusCode.Alive));
 
     private ClusterMember Describe(ServerMember server)
     {

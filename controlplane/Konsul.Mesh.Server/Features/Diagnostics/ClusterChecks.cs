@@ -8,8 +8,6 @@ namespace Konsul.Mesh.Server.Features.Diagnostics;
 /// <summary>The checks of the control plane. They need operator:read.</summary>
 internal sealed class ClusterChecks(MeshFacts facts)
 {
-    private static readonly TimeSpan MaxReplicationLag = TimeSpan.FromSeconds(30);
-
     /// <summary>Null below 5 s. Certificates are backdated by at most 30 s, so more skew makes new ones invalid for a while.</summary>
     public static Finding? Skew(string who, TimeSpan skew, string reference) => skew.Duration() < TimeSpan.FromSeconds(5) ? null : new(
         skew.Duration() >= Mesh.Ca.CertificateAuthority.MaxBackdate ? Outcome.Error : Outcome.Warning,
@@ -95,16 +93,16 @@ internal sealed class ClusterChecks(MeshFacts facts)
         {
             yield return Finding.Error(
                 $"No server responds at {Finding.List(datacenter.Servers)}.",
-                "Start its servers, and open their gRPC port to this datacenter.").About(datacenter.Name);
+                $"Start its servers and mesh gateways, or run `konsulctl datacenter remove {datacenter.Name}`.").About(datacenter.Name);
         }
 
         if (links.PrimaryName is { } primary && links.Directory.Find(primary) is null)
             yield return Finding.Error("The primary datacenter has not been found.", "Correct `--retry-join-wan`.").About(primary);
-        if (links.Records?.Lag.Value is { } lag && lag > MaxReplicationLag)
+        if (links.Replication.Lag is { } lag && lag > links.Replication.Config.LagLimit)
         {
             yield return Finding.Warning(
-                $"Intentions, config entries and ACLs have not been replicated for {Finding.Round(lag)}.", "The leader's log says why.")
-                .About(links.PrimaryName!);
+                $"Replication from the primary is {Finding.Round(lag)} behind.",
+                "The leader's log says why. If the primary is lost, run `konsulctl datacenter failover`.").About(links.Role.Own);
         }
     }
 }

@@ -40,9 +40,9 @@ internal sealed record Finding(Outcome Status, string Message, string Fix = "")
 
     public void Write(Utf8JsonWriter w)
     {
-        w.WriteString("Status", Status.ToString().ToLowerInvariant());
-        w.WriteString("Message", Message);
+        w.WriteString(nameof(Status), Status.ToString().ToLowerInvariant());
+        w.WriteString(nameof(Message), Message);
         w.WriteStrings("Details", Details);
-        w.WriteString("Fix", Fix);
+        w.WriteString(nameof(Fix), Fix);
     }
 }

@@ -11,7 +11,8 @@ internal static class DatacenterAnnouncement
     private const int MaxAddress = 300;
 
     public static byte[] Write(string own, IEnumerable<string> servers, IEnumerable<KnownDatacenter> others) => Encoding.UTF8.GetBytes(string.Join(
-        '\n', others.Select(d => d.Servers.Prepend(d.Name)).Prepend(servers.Prepend(own)).Select(words => string.Join(' ', words))));
+        '\n', others.Select(d => d.Servers.Prepend(d.Name)).Prepend(servers.Where(IsAddress).Prepend(own))
+            .Select(words => string.Join(' ', words.Take(MostServers + 1)))));
 
     /// <exception cref="InvalidDataException">It is none.</exception>
     public static IReadOnlyList<(string Datacenter, ImmutableArray<string> Servers)> Read(ReadOnlySpan<byte> text)

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Net;
 using System.Net.Security;
 using System.Security.Authentication;
+using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Net;
 using Konsul.Mesh.Server.Errors;
 using Konsul.Mesh.Server.Features.Ca;
@@ -69,6 +70,9 @@ internal sealed class DatacenterClient(DatacenterDirectory directory, ServerCert
     public Task<HttpResponseMessage> SendToAsync(string datacenter, HttpRequestMessage request, CancellationToken cancellationToken)
     {
         (request.Version, request.VersionPolicy) = (HttpVersion.Version20, HttpVersionPolicy.RequestVersionOrLower);
+
+        // It becomes the SNI, in case the address is a mesh gateway's.
+        request.Headers.Host = ServiceSni.Servers;
         return InvokerFor(datacenter).SendAsync(request, cancellationToken);
     }
 

@@ -3,8 +3,8 @@ using System.Collections.Immutable;
 namespace Konsul.Mesh.Server.Features.Federation;
 
 /// <summary>
-/// The other datacenters and where their servers are, as they say it themselves. Kept in memory only: they say it again every few seconds. Any number of
-/// threads.
+/// The other datacenters and where their servers are, as they say it themselves every few seconds. <see cref="DirectoryStore"/>
+/// keeps that across restarts. Any number of threads.
 /// </summary>
 internal sealed class DatacenterDirectory(string own, TimeProvider time)
 {
@@ -33,11 +33,24 @@ internal sealed class DatacenterDirectory(string own, TimeProvider time)
     /// <summary>What a datacenter says of itself counts; what others say of it is good for a try while it does not answer.</summary>
     public void Heard(string name, ImmutableArray<string> servers, bool fromItself) => Change(name, known =>
         known is null ? new KnownDatacenter(name, servers, time.GetUtcNow())
-        : fromItself || !known.Answers ? known with { Servers = servers, HeardAt = time.GetUtcNow(), Silent = known.Silent.Intersect(servers) }
+
+        // A datacenter whose gateways are all unhealthy has no address to announce, but may come back at the old ones.
+        : !servers.IsEmpty && (fromItself || !known.Answers) ? known with { Servers = servers, HeardAt = time.GetUtcNow(), Silent = known.Silent.Intersect(servers) }
         : known);
 
-    public void Answered(string name, string server, TimeSpan roundTrip) =>
-        Change(name, known => known is null ? null : known with { Silent = known.Silent.Remove(server), RoundTrip = roundTrip });
+    /// <summary>Adds stored addresses to try. This does not count as hearing from the datacenter.</summary>
+    public void Recall(string name, ImmutableArray<string> servers) => Change(name, known => known is null
+        ? new KnownDatacenter(name, servers, time.GetUtcNow())
+        : known.Answers ? known : known with { Servers = [.. known.Servers.Union(servers)] });
+
+    public void Forget(string name) => Change(name, known => known is { Answers: true } ? known : null);
+
+    /// <summary>The estimate rises slowly, because some samples include a handshake and would change which datacenter is nearest.</summary>
+    public void Answered(string name, string server, TimeSpan roundTrip) => Change(name, known => known is null ? null : known with
+    {
+        Silent = known.Silent.Remove(server),
+        RoundTrip = roundTrip / 1.2 > known.RoundTrip ? known.RoundTrip * 1.2 : roundTrip,
+    });
 
     public void WasSilent(string name, string server) => Change(name, known =>
         known is null || (!known.Answers && time.GetUtcNow() - known.HeardAt > Remembered) ? null : known with { Silent = known.Silent.Add(server) });

@@ -1,3 +1,4 @@
+using System.Globalization;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Errors;
 using Konsul.Mesh.Server.Features.Ca;
@@ -5,7 +6,7 @@ using Konsul.Mesh.Server.Http;
 using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.Server.Scheduling;
 using Konsul.Mesh.State.Events;
-using Konsul.Mesh.Telemetry.Metrics;
+using Konsul.Mesh.Telemetry.Families;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 
@@ -15,43 +16,65 @@ namespace Konsul.Mesh.Server.Features.Federation;
 internal sealed class DatacenterLinks : IRemoteDatacenters, IAsyncDisposable
 {
     public const string NamesPath = "/v1/internal/federation/dns";
-    private static readonly TimeSpan GreetEvery = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan ProbeEvery = TimeSpan.FromSeconds(1);
 
     /// <summary>Well within the time for which a root is trusted after its last leaf.</summary>
-    private static readonly TimeSpan FollowEvery = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan RootsEvery = TimeSpan.FromSeconds(2);
 
-    /// <summary>Between two questions, each of which waits for news.</summary>
-    private static readonly TimeSpan FollowRecordsEvery = TimeSpan.FromMilliseconds(50);
+    /// <summary>Between two blocking queries, so that a burst of changes shares a round trip.</summary>
+    private static readonly TimeSpan ReplicateEvery = TimeSpan.FromMilliseconds(50);
 
-    private readonly IDisposable _observed;
+    private readonly IDisposable[] _observed;
     private readonly ServerCertificate _certificate;
     private readonly RequestForwarder _forwarder;
-    private readonly List<PeriodicTask> _tasks = [];
+    private readonly DatacenterSpan _span;
+    private readonly SignedClient _signed;
+    private readonly DirectoryStore _store;
+    private readonly ReplicatedState _state;
+    private readonly ServerSettings _settings;
+    private readonly Func<string, Func<CancellationToken, Task>, TimeSpan, PeriodicTask> _every;
+    private readonly List<PeriodicTask> _tasks;
 
     public DatacenterLinks(
-        ServerSettings settings, ReplicatedState state, ServerCertificate certificate, AgentTokens tokens, MetricRegistry metrics,
+        ServerSettings settings, ReplicatedState state, ServerCertificate certificate, AgentTokens tokens, DatacenterMetrics metrics,
         TimeProvider time, ILogger<DatacenterLinks> log, CancellationToken closing)
     {
-        _certificate = certificate;
+        (_settings, _state, _certificate) = (settings, state, certificate);
         Directory = new DatacenterDirectory(settings.Datacenter, time);
         Directory.NamesChanged += () => state.Store.Touch(Topic.Remote("", ""));
         Client = new DatacenterClient(Directory, certificate);
         _forwarder = new RequestForwarder(Directory, Client, tokens, closing);
+        _span = new DatacenterSpan(Directory, _forwarder, time);
         Services = new RemoteServices(Directory, Client, state.Store, time, log);
         Proof = new TrustProof(settings.JoinToken, settings.AclEnabled);
-        Greeter = new DatacenterProber(state, Directory, Client, settings.RetryJoinWan, time, log);
-        _tasks.Add(new PeriodicTask("Failed to probe other datacenters", Greeter.GreetAllAsync, GreetEvery, time, log));
-        _observed = metrics.ObservableGauge(
-            "konsul.datacenter.up", "", "1 if a server of the remote datacenter is reachable.", ["datacenter"],
-            sink => Directory.Others.ToList().ForEach(d => sink.Observe(d.Answers ? 1 : 0, d.Name)));
-        if (settings.PrimaryDatacenter == settings.Datacenter)
-            return;
-        Primary = new PrimaryCaClient(settings, Directory, Proof, time);
-        var roots = new PrimaryRootsReplicator(state, Primary, time, log);
-        _tasks.Add(new PeriodicTask("Failed to replicate CA roots from the primary datacenter", roots.FollowAsync, FollowEvery, time, log));
-        Records = new PrimaryReplicator(state, Directory, Client, settings.PrimaryDatacenter, time);
-        _tasks.Add(new PeriodicTask(
-            "Failed to replicate config entries and ACLs from the primary datacenter", Records.FollowAsync, FollowRecordsEvery, time, log));
+        _signed = new SignedClient(settings.Datacenter, Proof, time);
+        Role = new PrimaryRole(state, settings.Datacenter, settings.PrimaryDatacenter);
+        Statuses = new StatusClient(state, Directory, _signed, Role);
+        _store = new DirectoryStore(state, Directory, Services, Statuses);
+        Greeter = new DatacenterProber(state, Directory, Client, settings.RetryJoinWan, settings.Wan is not null, time, log);
+        Replication = new ReplicationControl(state, Directory, Client, Role, time, log);
+        _every = (what, round, pause) => new PeriodicTask($"Failed to {what}", round, pause, time, log);
+        _tasks =
+        [
+            _every("probe other datacenters", Greeter.GreetAllAsync, ProbeEvery),
+            _every("store the routes to other datacenters", StoreRoutesAsync, ProbeEvery),
+            _every("ask other datacenters for their status", c => Statuses.AskAllAsync("", c), ProbeEvery),
+            _every("follow a failover", new PrimaryFence(state, Role, settings.DataDirectory, log).ReconcileAsync, ProbeEvery),
+            _every("replicate CA roots from the primary datacenter", new PrimaryRootsReplicator(state, PrimaryCa, time, log)
+                .FollowAsync, RootsEvery),
+            _every("replicate config entries and ACLs from the primary datacenter", Replication.ReplicateRecordsAsync, ReplicateEvery),
+            _every("replicate global keys from the primary datacenter", Replication.ReplicateKeysAsync, ReplicateEvery),
+            _every("record the progress of replication", Replication.SaveProgressAsync, ProbeEvery / 2),
+        ];
+        _observed =
+        [
+            metrics.ObserveUp(sink => Directory.Others.ToList().ForEach(d => sink.Observe(d.Answers ? 1 : 0, d.Name))),
+            metrics.ObserveLagLimit(sink =>
+            {
+                if (Role.Source is not null)
+                    sink.Observe(Replication.Config.LagLimit.TotalSeconds, settings.Datacenter);
+            }),
+        ];
     }
 
     public DatacenterDirectory Directory { get; }
@@ -64,17 +87,64 @@ internal sealed class DatacenterLinks : IRemoteDatacenters, IAsyncDisposable
 
     public DatacenterProber Greeter { get; }
 
-    /// <summary>Null in the primary datacenter, which is any that names no other.</summary>
-    public PrimaryCaClient? Primary { get; }
+    public PrimaryRole Role { get; }
 
-    /// <summary>Null in the primary datacenter.</summary>
-    public PrimaryReplicator? Records { get; }
+    public StatusClient Statuses { get; }
 
-    public string? PrimaryName => Primary?.Primary;
+    public ReplicationControl Replication { get; }
+
+    public string? PrimaryName => Role.Latest.Name is var name && name != Role.Own ? name : null;
 
     public IEnumerable<string> Names => Directory.Names;
 
+    public IEnumerable<(string Datacenter, WanMember Member)> Members =>
+        from datacenter in Directory.Others
+        from member in Statuses.Last(datacenter.Name)?.Members
+            ?? FederationJson.Datacenters.Read(_state.View, datacenter.Name)?.Members ?? []
+        select (datacenter.Name, member with { IsAlive = member.IsAlive && datacenter.Answers });
+
+    /// <summary>Null in the primary datacenter.</summary>
+    public IPrimaryCa? PrimaryCa() =>
+        Role.Source is { } primary ? new PrimaryCaClient(primary, Directory, _settings.RetryJoinWan, _signed) : null;
+
     public Task ForwardAsync(ApiContext context, string datacenter) => _forwarder.SendAsync(context, datacenter);
+
+    public void Span(ApiContext context) => _span.Apply(context);
+
+    public async Task<bool> TryReadGlobalAsync(ApiContext context, string primary)
+    {
+        var wantsCopy = context.Query.Has("stale");
+        if (!wantsCopy && Directory.Find(primary) is { MayAnswer: true } && await _forwarder.TrySendAsync(context, primary)
+            .ConfigureAwait(false))
+            return true;
+        var (lag, config) = (Replication.Lag ?? default, Replication.Config);
+        if (Replication.Progress is not { HasSynced: true })
+            throw ApiException.Failed($"{ApiSettings.NoPath}: global keys have not been replicated from {primary} yet");
+        if (config.RefuseStaleReads && lag > config.LagLimit)
+            throw new ApiException(503, $"The copies of global keys are {lag.TotalSeconds:0} s behind {primary}, more than the lag limit");
+        context.ReadsCopies = true;
+        context.Http.Response.Headers["X-Konsul-Replication-Lag"] = lag.TotalSeconds.ToString("0.###", CultureInfo.InvariantCulture);
+        if (!wantsCopy)
+            context.Warn($"{primary} is unavailable; this is {Role.Own}'s copy of the keys that were written with --global");
+        return false;
+    }
+
+    /// <summary>
+    /// Whether the primary may activate a root. Every secondary is signed again by it at once, so all of them must trust it before. A
+    /// secondary's own root needs no such wait, because it is cross-signed. An older secondary cannot tell: it is waited for only if the
+    /// root is an imported intermediate, whose leaves carry no cross-signed certificate.
+    /// </summary>
+    public async Task<bool> IsTrustedElsewhereAsync(string rootId, bool isIntermediate, CancellationToken cancellation) =>
+        Role.Source is not null || (await Statuses.AskAllAsync(rootId, cancellation).ConfigureAwait(false)).All(other =>
+            other.Status?.TrustsRoot ?? (other.Responds ? !isIntermediate : other.Name == Role.Recorded.Replaced));
+
+    /// <summary>Before this server takes writes: recalls the other datacenters and, in the primary, asks whether it still is.</summary>
+    public async Task RecallAsync(CancellationToken cancellation)
+    {
+        _store.Load();
+        if (Role.Source is null)
+            await Statuses.AskAllAsync("", cancellation).ConfigureAwait(false);
+    }
 
     /// <summary>Passes a DNS message on.</summary>
     /// <returns>The answer; null when there is none in time.</returns>
@@ -83,7 +153,8 @@ internal sealed class DatacenterLinks : IRemoteDatacenters, IAsyncDisposable
         try
         {
             using var answer = await Client.SendAsync(
-                datacenter, server => new HttpRequestMessage(HttpMethod.Post, $"https://{server}{NamesPath}") { Content = new ReadOnlyMemoryContent(query) },
+                datacenter, server =>
+                    new HttpRequestMessage(HttpMethod.Post, $"https://{server}{NamesPath}") { Content = new ReadOnlyMemoryContent(query) },
                 cancellationToken).ConfigureAwait(false);
             return await DatacenterClient.ReadAsync(answer, cancellationToken).ConfigureAwait(false);
         }
@@ -97,15 +168,26 @@ internal sealed class DatacenterLinks : IRemoteDatacenters, IAsyncDisposable
     public string? ServerOf(HttpContext http) => _certificate.ServerOf(http.Connection.ClientCertificate);
 
     /// <summary>This server has a certificate.</summary>
-    public void Start() => _tasks.ForEach(r => r.Start());
+    public void Start(RootPublisher roots, Func<CaSettings> settings)
+    {
+        _tasks.Add(_every("change the CA root after a failover", new RootRole(_state, Role, roots, settings).AlignAsync, ProbeEvery));
+        _tasks.ForEach(r => r.Start());
+    }
 
     public async ValueTask DisposeAsync()
     {
         foreach (var task in _tasks)
             await task.DisposeAsync().ConfigureAwait(false);
+        _store.Dispose();
         await Services.DisposeAsync().ConfigureAwait(false);
-        _observed.Dispose();
-        Primary?.Dispose();
+        Array.ForEach(_observed, o => o.Dispose());
+        _signed.Dispose();
         Client.Dispose();
+    }
+
+    private Task StoreRoutesAsync(CancellationToken cancellation)
+    {
+        _store.Load();
+        return _store.SaveAsync(cancellation);
     }
 }

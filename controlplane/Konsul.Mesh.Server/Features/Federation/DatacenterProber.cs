@@ -1,3 +1,4 @@
+using Konsul.Mesh.Discovery.Translation;
 using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Server.Errors;
 using Konsul.Mesh.Server.Replication;
@@ -10,17 +11,22 @@ namespace Konsul.Mesh.Server.Features.Federation;
 /// <param name="directory">Gets what is heard.</param>
 /// <param name="client">The way to them.</param>
 /// <param name="seeds">Where to begin.</param>
+/// <param name="viaGateways">Whether other datacenters are to dial the mesh gateways instead of the servers.</param>
 /// <param name="time">The clock.</param>
 /// <param name="log">Told when a datacenter comes or goes.</param>
 internal sealed class DatacenterProber(
-    ReplicatedState state, DatacenterDirectory directory, DatacenterClient client, IReadOnlyList<HostPort> seeds, TimeProvider time, ILogger log)
+    ReplicatedState state, DatacenterDirectory directory, DatacenterClient client, IReadOnlyList<HostPort> seeds, bool viaGateways,
+    TimeProvider time, ILogger log)
 {
     public const string Path = "/v1/internal/federation/greet";
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
     private readonly HashSet<string> _answering = new(StringComparer.Ordinal);
 
     /// <summary>What this server says, and answers with. Who does not answer is not told of: servers would remind each other of it for ever.</summary>
-    public byte[] Write() => DatacenterAnnouncement.Write(directory.Own, state.View.Cluster.Servers.Select(s => s.GrpcAddress).Where(a => a.Length > 0), directory.Others.Where(d => d.Answers));
+    public byte[] Write() => DatacenterAnnouncement.Write(
+        directory.Own,
+        viaGateways ? ServiceExporter.GatewayAddresses(state.View) : state.View.Cluster.Servers.Select(s => s.GrpcAddress).Where(a => a.Length > 0),
+        directory.Others.Where(d => d.Answers));
 
     /// <param name="from">Whose server says it, as its certificate has it; empty while that was not looked at.</param>
     /// <param name="greeting">What it says.</param>

@@ -4,7 +4,7 @@ namespace Konsul.Mesh.Server.Features.Federation;
 
 /// <summary>Another datacenter.</summary>
 /// <param name="Name">Its name.</param>
-/// <param name="Servers">Where its servers speak TLS, host:port.</param>
+/// <param name="Servers">HOST:PORT of its servers, or of the mesh gateways that lead to them.</param>
 /// <param name="HeardAt">When one of them last said something.</param>
 internal sealed record KnownDatacenter(string Name, ImmutableArray<string> Servers, DateTimeOffset HeardAt)
 {
@@ -14,7 +14,10 @@ internal sealed record KnownDatacenter(string Name, ImmutableArray<string> Serve
     /// <summary>Of the last answer; endless before the first.</summary>
     public TimeSpan RoundTrip { get; init; } = TimeSpan.MaxValue;
 
-    public bool Answers => RoundTrip < TimeSpan.MaxValue && Servers.Any(s => !Silent.Contains(s));
+    public bool Answers => RoundTrip < TimeSpan.MaxValue && MayAnswer;
+
+    /// <summary>Also true before its first probe has ended.</summary>
+    public bool MayAnswer => Servers.Any(s => !Silent.Contains(s));
 
     /// <summary>Who did not answer is asked last.</summary>
     public IEnumerable<string> InTurn => Servers.OrderBy(Silent.Contains);

@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text.Json;
-using Konsul.Mesh.Raft.Host;
 using Konsul.Mesh.Server.Errors;
 using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.State;
@@ -9,65 +8,36 @@ using Konsul.Mesh.State.Federation;
 
 namespace Konsul.Mesh.Server.Features.Federation;
 
-/// <summary>While this server leads a secondary datacenter: what the primary one decides for all holds here, too, soon after it does there.</summary>
-internal sealed class PrimaryReplicator(ReplicatedState state, DatacenterDirectory directory, DatacenterClient client, string primary, TimeProvider time)
+/// <summary>Copies config entries, intentions and ACLs from the primary. One call of <see cref="ReplicateAsync"/> at a time.</summary>
+internal sealed class PrimaryReplicator(ReplicatedState state, DatacenterClient client, PrimaryRole role, TimeProvider time) : IReplicator
 {
     public const string Path = "/v1/internal/federation/records";
 
-    /// <summary>How long to wait for news before looking again whether this server leads.</summary>
-    private const string Wait = "10s";
+    /// <summary>Changes that are proposed at once, so that they share a write to the log.</summary>
+    private const int Concurrency = 32;
 
-    /// <summary>Of the primary's state, up to which all is here; 0 while this server does not know that.</summary>
     public ulong Index { get; private set; }
 
-    /// <summary>When that was last so.</summary>
+    /// <summary>When everything up to <see cref="Index"/> was last here.</summary>
     public DateTimeOffset LastSuccess { get; private set; }
 
-    /// <summary>A response is overdue after <see cref="Wait"/>, its jitter and a generous round trip.</summary>
-    public ReplicationLag Lag { get; } = new(time, overdue: TimeSpan.FromSeconds(13));
+    public void Reset() => Index = 0;
 
-    public async Task FollowAsync(CancellationToken cancellationToken)
+    public async Task ReplicateAsync(string primary, ReplicationLag lag, CancellationToken cancellation)
     {
-        if (state.Log.Status.Role != LogRole.Leader)
-        {
-            Index = 0;
-            Lag.Stop();
-            return;
-        }
-
-        Lag.Start();
-        try
-        {
-            if (directory.Find(primary) is not null)
-                await ReplicateAsync(cancellationToken).ConfigureAwait(false);
-        }
-        catch
-        {
-            Lag.Failed();
-            throw;
-        }
-    }
-
-    private async Task ReplicateAsync(CancellationToken cancellationToken)
-    {
+        var target = string.Create(CultureInfo.InvariantCulture, $"{Path}?index={Index}&wait={IReplicator.Wait}");
         using var answer = await client.SendAsync(
-            primary, server => new HttpRequestMessage(HttpMethod.Get, string.Create(CultureInfo.InvariantCulture, $"https://{server}{Path}?index={Index}&wait={Wait}")),
-            cancellationToken).ConfigureAwait(false);
-        var there = Read(await DatacenterClient.ReadAsync(answer, cancellationToken).ConfigureAwait(false));
-        Lag.Received();
+            primary, server => new HttpRequestMessage(HttpMethod.Get, $"https://{server}{target}"), cancellation).ConfigureAwait(false);
+        var there = Read(await DatacenterClient.ReadAsync(answer, cancellation).ConfigureAwait(false));
+        if (role.Latest.Name != primary)
+            return;
+        lag.Received();
         var changes = ReplicatedRecords.Difference(state.View, there, time.GetUtcNow());
         while (changes.Count > 0)
         {
-            var refused = new List<(Command Change, string Reason)>();
-            foreach (var change in changes)
-            {
-                // The gate would throw and so hold back the remaining changes too, such as the deletion of a token.
-                if (change.UsesNamespaces() && !state.Namespaces.IsOpen)
-                    refused.Add((change, "not every server of this datacenter supports namespaces yet"));
-                else if (await state.TryProposeAsync(change, cancellationToken).ConfigureAwait(false) is { Success: false } result)
-                    refused.Add((change, result.Reason));
-            }
-
+            var refused = new List<(Command Change, string? Reason)>();
+            foreach (var chunk in changes.Chunk(Concurrency))
+                refused.AddRange((await Task.WhenAll(chunk.Select(ApplyAsync)).ConfigureAwait(false)).Where(r => r.Reason is not null));
             if (refused.Count == changes.Count)
                 throw ApiException.Failed($"{refused.Count} records from datacenter {primary} could not be applied: {refused[0].Reason}");
             changes = [.. refused.Select(r => r.Change)];
@@ -75,7 +45,12 @@ internal sealed class PrimaryReplicator(ReplicatedState state, DatacenterDirecto
 
         Index = DatacenterClient.IndexOf(answer);
         LastSuccess = time.GetUtcNow();
-        Lag.Applied();
+        lag.Applied();
+
+        // The gate would throw and so hold back the remaining changes too, such as the deletion of a token.
+        async Task<(Command Change, string? Reason)> ApplyAsync(Command change) => change.UsesNamespaces() && !state.Namespaces.IsOpen
+            ? (change, "not every server of this datacenter supports namespaces yet")
+            : (change, await state.TryProposeAsync(change, cancellation).ConfigureAwait(false) is { Success: false } r ? r.Reason : null);
     }
 
     /// <summary>As <see cref="Read"/> takes them.</summary>

@@ -69,6 +69,8 @@ internal sealed class RemoteServices(DatacenterDirectory directory, DatacenterCl
     private async Task RunAsync(RemoteService service, Following following)
     {
         var index = 0UL;
+        if (service.Service.Length == 0 && FederationJson.Datacenters.Read(store.View, service.Datacenter)?.Gateways is { } stored)
+            Publish(service, [.. stored.Select(g => new Endpoint(g, Endpoint.Split(g).Address, Endpoint.Split(g).Port, 1))]);
         while (IsWanted(service, following))
         {
             try
@@ -105,7 +107,12 @@ internal sealed class RemoteServices(DatacenterDirectory directory, DatacenterCl
             CultureInfo.InvariantCulture, $"?index={index}&wait={Wait}{(service.Subset.OnlyPassing ? "&passing" : "")}&filter={Uri.EscapeDataString(service.Subset.Filter)}");
         using var answer = await client.SendAsync(
             service.Datacenter, server => new HttpRequestMessage(HttpMethod.Get, $"https://{server}{Path}{Uri.EscapeDataString(service.Service)}{query}"), _stopping.Token).ConfigureAwait(false);
-        var endpoints = ServiceExporter.Decode(service, await DatacenterClient.ReadAsync(answer, _stopping.Token).ConfigureAwait(false));
+        Publish(service, ServiceExporter.Decode(service, await DatacenterClient.ReadAsync(answer, _stopping.Token).ConfigureAwait(false)));
+        return DatacenterClient.IndexOf(answer);
+    }
+
+    private void Publish(RemoteService service, ImmutableArray<Endpoint> endpoints)
+    {
         bool isNews;
         lock (_lock)
         {
@@ -116,7 +123,6 @@ internal sealed class RemoteServices(DatacenterDirectory directory, DatacenterCl
 
         if (isNews)
             store.Touch(Topic.Remote(service.Datacenter, service.Service));
-        return DatacenterClient.IndexOf(answer);
     }
 
     private void Release(IReadOnlySet<RemoteService> services)

@@ -13,6 +13,9 @@ internal sealed class ReplicationLag(TimeProvider time, TimeSpan overdue)
     private long _receivedAt;
     private bool _isWatching;
 
+    /// <summary>Whether everything has been applied at least once since <see cref="Start"/>.</summary>
+    public bool HasApplied { get; private set; }
+
     /// <summary>Zero while everything is applied and a blocking query watches for more; null unless replicating.</summary>
     public TimeSpan? Value
     {
@@ -36,7 +39,7 @@ internal sealed class ReplicationLag(TimeProvider time, TimeSpan overdue)
     public void Stop()
     {
         lock (_gate)
-            (_currentAt, _isWatching) = (null, false);
+            (_currentAt, _isWatching, HasApplied) = (null, false, false);
     }
 
     /// <summary>The primary's records have arrived and are not applied yet.</summary>
@@ -54,7 +57,7 @@ internal sealed class ReplicationLag(TimeProvider time, TimeSpan overdue)
     public void Applied()
     {
         lock (_gate)
-            (_currentAt, _isWatching) = (_receivedAt, true);
+            (_currentAt, _isWatching, HasApplied) = (_receivedAt, true, true);
     }
 
     public void Failed()

@@ -25,8 +25,42 @@ internal sealed class RequestForwarder(DatacenterDirectory directory, Datacenter
     private static readonly FrozenSet<string> OfOneHop = FrozenSet.Create(
         StringComparer.OrdinalIgnoreCase, "Connection", "Keep-Alive", "Proxy-Connection", "TE", "Trailer", "Transfer-Encoding", "Upgrade", "Host", "Expect", "Date", "Server", Via);
 
-    /// <exception cref="ApiException">No server there can be reached.</exception>
-    public async Task SendAsync(ApiContext context, string datacenter)
+    /// <summary>Like <see cref="SendAsync"/> for a GET, but false, with nothing sent to the client, if that datacenter cannot serve it.</summary>
+    public async Task<bool> TrySendAsync(ApiContext context, string datacenter)
+    {
+        try
+        {
+            await SendAsync(context, datacenter, passesFaults: false).ConfigureAwait(false);
+            return true;
+        }
+        catch (ApiException) when (!context.Http.Response.HasStarted)
+        {
+            context.Http.Response.Clear();
+            return false;
+        }
+    }
+
+    /// <summary>The same GET in another datacenter, for this server to read.</summary>
+    /// <exception cref="ApiException">It cannot be reached, or refuses.</exception>
+    public async Task<byte[]> FetchAsync(ApiContext context, string datacenter, CancellationToken cancellation)
+    {
+        using var answer = await client.SendAsync(datacenter, Make, cancellation).ConfigureAwait(false);
+        return await DatacenterClient.ReadAsync(answer, cancellation).ConfigureAwait(false);
+
+        HttpRequestMessage Make(string server)
+        {
+            // Several datacenters are asked at once, and an HttpContext is not thread-safe.
+            lock (context)
+            {
+                var request = Copy(context, server, "", without: "datacenters");
+                request.Headers.AcceptEncoding.Clear();
+                return request;
+            }
+        }
+    }
+
+    /// <exception cref="ApiException">No server there can be reached, or it responds with 5xx and those are not passed on.</exception>
+    public async Task SendAsync(ApiContext context, string datacenter, bool passesFaults = true)
     {
         var passed = context.Http.Request.Headers[Via].ToString();
         if (passed.Split(',').Contains(directory.Own))
@@ -37,6 +71,8 @@ internal sealed class RequestForwarder(DatacenterDirectory directory, Datacenter
         try
         {
             using var answer = await client.SendAsync(datacenter, server => Copy(context, server, passed), ended.Token).ConfigureAwait(false);
+            if (!passesFaults && (int)answer.StatusCode >= 500)
+                throw ApiException.Failed(DatacenterClient.NoPath);
             await ReturnAsync(answer, context.Http.Response, ended.Token).ConfigureAwait(false);
         }
         catch (Exception e) when (!context.Aborted.IsCancellationRequested && e is HttpRequestException or IOException or OperationCanceledException)
@@ -59,11 +95,11 @@ internal sealed class RequestForwarder(DatacenterDirectory directory, Datacenter
         await body.CopyToAsync(response.Body, cancellationToken).ConfigureAwait(false);
     }
 
-    private HttpRequestMessage Copy(ApiContext context, string server, string passed)
+    private HttpRequestMessage Copy(ApiContext context, string server, string passed, string without = "dc")
     {
         var (http, request) = (context.Http, context.Http.Request);
         var target = RequestTarget.Parse(http.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget);
-        var query = string.Join('&', target.Query.Split('&').Where(p => !p.StartsWith("dc=", StringComparison.Ordinal) && !p.StartsWith("datacenter=", StringComparison.Ordinal)));
+        var query = string.Join('&', target.Query.Split('&').Where(p => p.Split('=')[0] is not ("dc" or "datacenter") and var name && name != without));
         var copy = new HttpRequestMessage(new HttpMethod(request.Method), new Uri($"https://{server}{target.Path}{(query.Length > 0 ? "?" : "")}{query}", AsSent));
         if (context.Body is { } read)
             copy.Content = new ReadOnlyMemoryContent(read);

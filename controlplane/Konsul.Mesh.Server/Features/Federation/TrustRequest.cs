@@ -3,7 +3,7 @@ using Konsul.Mesh.Server.Json;
 
 namespace Konsul.Mesh.Server.Features.Federation;
 
-/// <summary>What a secondary datacenter asks its primary one.</summary>
+/// <summary>The body of a request that the join token authenticates.</summary>
 internal sealed class TrustRequest
 {
     public static JsonShape<TrustRequest> Shape { get; } = new JsonShape<TrustRequest>(() => new TrustRequest())
@@ -11,6 +11,7 @@ internal sealed class TrustRequest
         .Add("Nonce", static (ref r, d, p) => d.Nonce = JsonValues.String(ref r, p))
         .Add("AskedAt", static (ref r, d, p) => d.AskedAt = JsonValues.UInt64(ref r, p))
         .Add("Root", static (ref r, d, p) => d.Root = JsonValues.Bytes(ref r, p))
+        .Add("RootID", static (ref r, d, p) => d.RootId = JsonValues.String(ref r, p))
         .Open();
 
     /// <summary>Who asks.</summary>
@@ -25,6 +26,9 @@ internal sealed class TrustRequest
     /// <summary>DER of a root of the asker's, to be vouched for; empty to hear of the primary's only.</summary>
     public ReadOnlyMemory<byte> Root { get; set; }
 
+    /// <summary>In a status request: the root for <see cref="DatacenterStatus.TrustsRoot"/>; empty for none.</summary>
+    public string RootId { get; set; } = "";
+
     public void Write(Utf8JsonWriter writer)
     {
         writer.WriteStartObject();
@@ -32,6 +36,7 @@ internal sealed class TrustRequest
         writer.WriteString(nameof(Nonce), Nonce);
         writer.WriteNumber(nameof(AskedAt), AskedAt);
         writer.WriteBase64String(nameof(Root), Root.Span);
+        writer.WriteString("RootID", RootId);
         writer.WriteEndObject();
     }
 }

@@ -28,7 +28,7 @@ internal sealed class KvEndpoints(ReplicatedState state, BlockingQueries queries
 
     public IEnumerable<ApiRoute> Routes =>
     [
-        new ApiRoute("/v1/kv/") { MaxBody = MaxValue, Namespaced = true }
+        new ApiRoute("/v1/kv/") { MaxBody = MaxValue, Namespaced = true, HasGlobalKeys = true }
             .Get(RouteRule.Handler, GetAsync).Put(RouteRule.Handler, PutAsync).Delete(RouteRule.Handler, DeleteAsync),
     ];
 
@@ -37,15 +37,18 @@ internal sealed class KvEndpoints(ReplicatedState state, BlockingQueries queries
         var (key, query) = (KeyOf(context), context.Query);
         if ((query.Has("keys") || query.Has("recurse")) && listPolicy)
             context.Access.Require(AclResource.Key, AclAccess.List, key);
+        var stored = context.ReadsCopies ? GlobalKeys.CopyOf(key) : key;
         if (query.Has("keys"))
-            return KeysAsync(context, key);
+            return KeysAsync(context, stored);
         if (query.Has("recurse"))
-            return ListAsync(context, key);
+            return ListAsync(context, stored);
         RequireKey(context);
         context.Access.Require(AclResource.Key, AclAccess.Read, key);
+        if (context.ReadsCopies && (query.Has("versions") || query.Has("version")))
+            throw ApiException.Failed($"{ApiSettings.NoPath}: only the primary datacenter has the versions of a global key");
         if (query.Has("versions"))
             return VersionsAsync(context, key);
-        return query.Has("version") ? VersionAsync(context, key, Number(query, "version")!.Value) : OneAsync(context, key);
+        return query.Has("version") ? VersionAsync(context, key, Number(query, "version")!.Value) : OneAsync(context, stored);
     }
 
     private async Task OneAsync(ApiContext context, string key)
@@ -61,14 +64,14 @@ internal sealed class KvEndpoints(ReplicatedState state, BlockingQueries queries
         else if (context.Query.Has("raw"))
             await RawAsync(context, entry.Value).ConfigureAwait(false);
         else
-            await context.JsonAsync(w => w.WriteList([entry], KvResponse.Write)).ConfigureAwait(false);
+            await context.JsonAsync(w => w.WriteList([GlobalKeys.Original(entry)], KvResponse.Write)).ConfigureAwait(false);
     }
 
     private async Task ListAsync(ApiContext context, string prefix)
     {
         var entries = await queries.ReadAsync(context, [Topic.KvPrefix(prefix)], view =>
         {
-            var found = view.Kv.List(prefix).Where(context.Sees.Key).ToList();
+            var found = view.Kv.List(prefix).Select(GlobalKeys.Original).Where(context.Sees.Key).ToList();
             return new BlockingResult<List<KvEntry>>(view.Kv.PrefixIndex(prefix), found, Missing: found.Count == 0);
         }).ConfigureAwait(false);
 
@@ -84,7 +87,7 @@ internal sealed class KvEndpoints(ReplicatedState state, BlockingQueries queries
         var separator = context.Query.Value("separator") is { Length: > 0 } given ? given : context.Query.Value("seperator");
         var keys = await queries.ReadAsync(context, [Topic.KvPrefix(prefix)], view =>
         {
-            var found = view.Kv.Keys(prefix, separator, context.Sees.Key).ToList();
+            var found = view.Kv.Keys(prefix, separator, key => context.Sees.Key(GlobalKeys.Original(key))).ToList();
             return new BlockingResult<List<string>>(view.Kv.PrefixIndex(prefix), found, Missing: found.Count == 0);
         }).ConfigureAwait(false);
 
@@ -152,17 +155,21 @@ internal sealed class KvEndpoints(ReplicatedState state, BlockingQueries queries
             await WriteAsync(context, new KvSet { Key = key, Value = value, Flags = flags, Cas = Number(query, "cas"), Ttl = ttl }).ConfigureAwait(false);
     }
 
+    /// <summary>A mark outlives its key only until the leader's next sweep.</summary>
+    private static Command Marking(ApiContext context, Command command) =>
+        context.IsGlobal && command is not KvDelete ? new Batch { Commands = [command, GlobalKeys.Mark(KeyOf(context))] } : command;
+
     private async Task WriteAsync(ApiContext context, Command command)
     {
-        var result = await state.ProposeAsync(command, context.Aborted).ConfigureAwait(false);
-        await context.BoolAsync(result.CasHeld).ConfigureAwait(false);
+        var isWritten = await state.CheckAndSetAsync(Marking(context, command), context.Aborted).ConfigureAwait(false);
+        await context.BoolAsync(isWritten).ConfigureAwait(false);
     }
 
     /// <summary>An unknown session is a 500 in Consul; Patroni tells it by how the text begins.</summary>
     private async Task LockAsync(ApiContext context, Command command)
     {
-        var result = await state.TryProposeAsync(command, context.Aborted).ConfigureAwait(false);
-        if (!result.Success)
+        var result = await state.TryProposeAsync(Marking(context, command), context.Aborted).ConfigureAwait(false);
+        if (result is { Success: false, CasHeld: true })
             throw ApiException.Failed(result.Reason);
         await context.BoolAsync(result.CasHeld).ConfigureAwait(false);
     }

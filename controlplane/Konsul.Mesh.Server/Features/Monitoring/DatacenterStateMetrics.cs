@@ -3,7 +3,6 @@ using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Raft.Host;
 using Konsul.Mesh.Server.Authorization;
 using Konsul.Mesh.Server.Configuration;
-using Konsul.Mesh.Server.Features.Federation;
 using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.Transactions;
@@ -40,7 +39,7 @@ internal sealed class DatacenterStateMetrics : IDisposable
         ];
     }
 
-    public void Watch(ReplicatedState state, IAclResolver acl, ServerIdentity identity, ReplicationLag? lag)
+    public void Watch(ReplicatedState state, IAclResolver acl, ServerIdentity identity, Func<(string? Primary, TimeSpan? Lag)> replication)
     {
         state.Committed += command =>
         {
@@ -54,8 +53,8 @@ internal sealed class DatacenterStateMetrics : IDisposable
         };
         _lag = sink =>
         {
-            if (state.Log.Status.Role == LogRole.Leader && lag?.Value is { } behind)
-                sink.Observe(behind.TotalSeconds, identity.Datacenter, identity.PrimaryDatacenter);
+            if (state.Log.Status.Role == LogRole.Leader && replication() is ({ } primary, { } behind))
+                sink.Observe(behind.TotalSeconds, identity.Datacenter, primary);
         };
     }
 

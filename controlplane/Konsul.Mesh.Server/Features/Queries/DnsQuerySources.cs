@@ -12,7 +12,8 @@ using Konsul.Mesh.State.Queries;
 namespace Konsul.Mesh.Server.Features.Queries;
 
 /// <summary>What DNS answers from the catalog, and prepared queries by their names and ids.</summary>
-internal sealed class DnsQuerySources(ServerIdentity identity, IAclResolver acl, AgentTokens tokens, DatacenterLinks links, IRandom random) : CatalogSources
+internal sealed class DnsQuerySources(
+    ServerIdentity identity, IAclResolver acl, AgentTokens tokens, DatacenterLinks links, RemoteQueries remote, IRandom random) : CatalogSources
 {
     /// <summary>That of the server's token for DNS; without one, or when it is no more, what everybody may read.</summary>
     public override IAclAuthorizer Authorizer => (acl.Find(tokens.Dns) ?? acl.Find(null))?.Authorizer ?? FixedAuthorizer.DenyAll;
@@ -27,7 +28,9 @@ internal sealed class DnsQuerySources(ServerIdentity identity, IAclResolver acl,
                 OwnNode = identity.NodeName,
                 Sees = new AclFilter(AskerOf(view, name)).Instance,
             };
-            return PreparedQueries.Resolve(view, name, asked, random) is { } answer ? Of(answer) : null;
+            return PreparedQueries.Resolve(view, name, asked, random) is not { } answer ? null
+                : !RemoteQueries.FailsOver(answer) || !links.Directory.Others.Any() ? Of(answer)
+                : Of(answer) with { Failover = async c => Of(await remote.FailOverAsync(answer, asked, tokens.Dns, c).ConfigureAwait(false)) };
         }
         catch (FormatException)
         {
@@ -45,9 +48,9 @@ internal sealed class DnsQuerySources(ServerIdentity identity, IAclResolver acl,
         ? acl.Find(query.Token)?.Authorizer ?? FixedAuthorizer.DenyAll
         : Authorizer;
 
-    private DnsQueryResult Of(QueryResult answer) => new(
+    private static DnsQueryResult Of(QueryResult answer) => new(
         [.. answer.Instances.Select(i => new DnsEndpoint(i.Node, i.Service, WeightOf(i)))],
-        identity.Datacenter,
+        answer.Datacenter,
         answer.Query.Dns is { Ttl: var ttl } && ttl > TimeSpan.Zero ? ttl : null,
         KeepOrder: answer.Query.Service?.Near.Length > 0);
 

@@ -15,7 +15,8 @@ using Konsul.Mesh.State.Queries;
 namespace Konsul.Mesh.Server.Features.Queries;
 
 /// <summary><c>/v1/query*</c>: prepared queries, and asking them.</summary>
-internal sealed class PreparedQueryEndpoints(ReplicatedState state, BlockingQueries queries, IAclResolver acl, ApiSettings settings, IRandom random) : IEndpoints
+internal sealed class PreparedQueryEndpoints(
+    ReplicatedState state, BlockingQueries queries, IAclResolver acl, ApiSettings settings, RemoteQueries remote, IRandom random) : IEndpoints
 {
     private const string NotFound = "Query not found";
     private const string Execute = "/execute";
@@ -26,6 +27,7 @@ internal sealed class PreparedQueryEndpoints(ReplicatedState state, BlockingQuer
         new ApiRoute("/v1/query") { AllNamespaces = true }.Get(RouteRule.Filtered, ListAsync).Post(RouteRule.Handler, CreateAsync),
         new ApiRoute("/v1/query/", "Missing query ID") { AllNamespaces = true }
             .Get(RouteRule.Handler, GetAsync).Put(RouteRule.Handler, UpdateAsync).Delete(RouteRule.Handler, DeleteAsync),
+        new ApiRoute(RemoteQueries.Path) { StaysHere = true, MaxBody = 1 << 20 }.Post(RouteRule.Server, ExecuteForPeerAsync),
     ];
 
     private async Task ListAsync(ApiContext context)
@@ -115,7 +117,18 @@ internal sealed class PreparedQueryEndpoints(ReplicatedState state, BlockingQuer
             context.Sees.Note(!sees.LeftOut);
             return found;
         }).ConfigureAwait(false);
-        await context.JsonAsync(w => PreparedQueryResponse.WriteAnswer(w, answer, settings.Datacenter)).ConfigureAwait(false);
+        answer = await remote.FailOverAsync(answer, asked, PresentedToken.Of(context) ?? settings.Tokens.Default, context.Aborted)
+            .ConfigureAwait(false);
+        await context.JsonAsync(w => PreparedQueryResponse.WriteAnswer(w, answer, answer.Datacenter)).ConfigureAwait(false);
+    }
+
+    private async Task ExecuteForPeerAsync(ApiContext context)
+    {
+        var query = RemoteQueries.ReadQuery((await context.BodyAsync().ConfigureAwait(false)).Span);
+        var view = await queries.ViewAsync(context).ConfigureAwait(false);
+        var sees = RequestAccess.Of(acl, query.Token.Length > 0 ? query.Token : null).Sees;
+        var found = PreparedQueries.Execute(view, query, new QueryRequest { Datacenter = settings.Datacenter, Sees = sees.Instance }, random);
+        await context.JsonAsync(w => RemoteQueries.WriteInstances(w, found)).ConfigureAwait(false);
     }
 
     private async Task ExplainAsync(ApiContext context, string idOrName)

@@ -74,5 +74,6 @@ internal static class OwnRegistration
         [
             new KeyValuePair<string, string>("raft_version", "3"), new("serf_protocol_current", "2"), new("serf_protocol_max", "5"), new("serf_protocol_min", "1"),
             new("version", identity.Version), new(NamespaceGate.MetaKey, "1"),
+            .. identity.WanPort > 0 ? [new(Names.WanPortKey, $"{identity.WanPort}")] : (KeyValuePair<string, string>[])[],
         ]);
 }

@@ -132,7 +132,8 @@ internal sealed class RehearsalEndpoints(
     private TrafficWindow WithGaps(TrafficWindow window, ApiContext context, bool isFiltered, IEnumerable<Gap> gaps)
     {
         if (isFiltered)
-            gaps = gaps.Append(new Gap(TrafficGap.Hidden, "", "Calls to services whose intentions this token may not read are left out"));
+            gaps = gaps.Append(
+                new Gap(TrafficGap.Forbidden, "", "Calls to services whose intentions this token may not read are left out"));
         var remote = (settings.Remote?.Names ?? []).Where(settings.IsElsewhere).Order(StringComparer.Ordinal).Select(dc => new Gap(
             "other-datacenter", dc, $"Intentions also apply in the datacenter {dc}, whose servers keep its traffic"));
         var visible = window.VisibleTo(context.Sees);

@@ -24,5 +24,5 @@ internal sealed record TrafficGap(string Kind, string Subject, DateTimeOffset Fr
     public const string ServerUnreachable = "server-unreachable";
 
     /// <summary>Stands for the gaps of services that the token may not read.</summary>
-    public const string Hidden = "hidden";
+    public const string Forbidden = "forbidden";
 }

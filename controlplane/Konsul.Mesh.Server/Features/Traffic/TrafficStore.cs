@@ -1,7 +1,6 @@
 using Google.Protobuf;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.State;
-using Konsul.Mesh.Telemetry.Metrics;
 using Konsul.Mesh.Wire.Mapping;
 using Konsul.Mesh.Wire.V1;
 
@@ -35,10 +34,6 @@ internal sealed class TrafficStore(TrafficSettings settings, string datacenter, 
             p.Id, p.Node, p.Service, p.Status ?? new ProxyStatus(), TimeSpan.FromMilliseconds(p.SkewMs), At(p.LastReportMs),
             _state.Ledger.IsReporting(p, Now))),
     ]);
-
-    public IDisposable Observe(MetricRegistry registry) => registry.ObservableGauge(
-        "konsul.traffic.window", "By", "Memory held by traffic statistics and observed calls; --traffic-memory-mib limits it.",
-        () => UsedBytes);
 
     /// <summary>Validates and stores a report of an authorized proxy. It may change <paramref name="report"/>.</summary>
     /// <returns><see cref="LastEntry"/> after it.</returns>

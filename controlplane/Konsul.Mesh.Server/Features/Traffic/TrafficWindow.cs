@@ -19,7 +19,7 @@ internal sealed record TrafficWindow(DateTimeOffset From, DateTimeOffset To, IRe
     {
         var gaps = Gaps.ToLookup(g => g.Kind == TrafficGap.ServerUnreachable ? sees.Node(g.Subject) : sees.Service(g.Subject));
         const string Message = "There are gaps in the traffic of services or servers that this token may not read";
-        return gaps.Contains(false) ? this with { Gaps = [.. gaps[true], Summary(TrafficGap.Hidden, gaps[false], Message)] } : this;
+        return gaps.Contains(false) ? this with { Gaps = [.. gaps[true], Summary(TrafficGap.Forbidden, gaps[false], Message)] } : this;
     }
 
     public void Write(Utf8JsonWriter w)

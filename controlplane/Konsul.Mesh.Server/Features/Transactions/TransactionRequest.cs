@@ -98,7 +98,7 @@ internal sealed class TransactionRequest
     private static string NamespaceOf(ref Utf8JsonReader reader, string path)
     {
         var name = JsonValues.String(ref reader, path);
-        return name.Length == 0 || Names.CheckName(name) is null ? name : throw new DecodeException($"field \"{path}\" {Names.CheckName(name)}");
+        return name.Length > 0 && NamespacedKey.CheckNamespace(name) is { } reason ? throw new DecodeException($"field \"{path}\" {reason}") : name;
     }
 
     /// <summary>The index that comes inside of the thing itself, which elsewhere means nothing.</summary>

@@ -6,6 +6,7 @@ using Konsul.Mesh.Server.Http.Blocking;
 using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.Transactions;
 using Microsoft.AspNetCore.Http;
 
 namespace Konsul.Mesh.Server.Features.Transactions;
@@ -17,7 +18,7 @@ internal sealed class TxnEndpoints(ReplicatedState state, BlockingQueries querie
 
     public IEnumerable<ApiRoute> Routes =>
     [
-        new ApiRoute("/v1/txn") { MaxBody = MaxBody, Namespaced = true }.Put(RouteRule.Handler, RunAsync),
+        new ApiRoute("/v1/txn") { MaxBody = MaxBody, Namespaced = true, HasGlobalKeys = true }.Put(RouteRule.Handler, RunAsync),
     ];
 
     private async Task RunAsync(ApiContext context)
@@ -33,11 +34,14 @@ internal sealed class TxnEndpoints(ReplicatedState state, BlockingQueries querie
             return;
         }
 
+        var written = transaction.Operations.Where(o => context.IsGlobal && o is { Subject: TxnSubject.Key, IsRead: false, Key.Length: > 0 });
+        var marks = written.Select(o => GlobalKeys.Mark(o.Key)).ToList();
         var result = transaction.Operations.All(o => o.IsRead)
             ? await ReadAsync(context, transaction).ConfigureAwait(false)
             : await state.TryProposeAsync(Tombstones.Add(view.Catalog, transaction), context.Aborted).ConfigureAwait(false);
         if (!result.Success && result.Errors.IsEmpty)
             throw ApiException.Failed(result.Reason);
+        await GlobalKeys.ApplyAsync(state, result.Success ? marks : [], context.Aborted).ConfigureAwait(false);
         var seen = result.Results.Where(r => TransactionPermissions.Sees(context.Sees, r)).ToList();
         await context.JsonAsync(
             w => TransactionResponse.Write(w, seen, result.Errors), result.Success ? StatusCodes.Status200OK : StatusCodes.Status409Conflict).ConfigureAwait(false);

@@ -106,6 +106,12 @@ public sealed class AgentCommandTests
             .Where(o => o.StartsWith("--retry-join-wan", StringComparison.Ordinal)));
 
     [Fact]
+    public void Translate_FederationThroughGateways_JoinsTheGatewaysAndListensForThem() => Assert.Equal(
+        ["--retry-join-wan=east.example:8443", "--wan-addr=127.0.0.1:8302"],
+        Translate("-dev", "-hcl", "primary_gateways = [\"east.example\"]\nconnect { enable_mesh_gateway_wan_federation = true }")
+            .Where(o => o.Contains("wan", StringComparison.Ordinal)).Order(StringComparer.Ordinal));
+
+    [Fact]
     public void Translate_GoTestServersConfig_IsUnderstoodWhole()
     {
         using var folder = new TemporaryFolder();

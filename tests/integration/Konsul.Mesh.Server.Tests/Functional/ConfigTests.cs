@@ -47,7 +47,8 @@ public sealed class ConfigTests
     [InlineData("""{"Kind":"nope"}""", "Request decoding failed: invalid config entry kind: nope")]
     [InlineData("""{"Kind":"mesh","Name":"mesh","Foo":1}""", "Request decoding failed: unknown field \"Foo\"")]
     [InlineData("""{"Kind":"service-splitter","Name":"web","Splits":[{"Weight":50}]}""", "the sum of all split weights must be 100, not 50")]
-    [InlineData("""{"Kind":"service-splitter","Name":"web","Splits":[{"Weight":100}]}""", "discovery chain \"web\" uses a protocol \"tcp\" that does not permit advanced routing or splitting behavior")]
+    [InlineData("""{"Kind":"service-splitter","Name":"web","Splits":[{"Weight":100}]}""", "discovery chain \"web\" uses a protocol \"tcp\" that does not permit advanced routing or splitting behavior"
+        + "; it needs a service-defaults entry named \"web\" with Protocol = \"http\"")]
     public async Task Put_Wrong_IsRefusedWithASentence(string body, string text)
     {
         await using var server = await TestServer.StartAsync();

@@ -34,11 +34,13 @@ public sealed class RouteRuleTests(AclServer acl) : IClassFixture<AclServer>
         Assert.Equal(
             [
                 "GET /", "GET /health", "GET /health/live", "GET /health/ready", "GET /metrics", "GET /ui/", "GET /v1/agent/connect/ca/roots", "GET /v1/catalog/datacenters",
-                "GET /v1/connect/ca/roots", "GET /v1/status/leader", "GET /v1/status/peers", "POST /v1/acl/login", "POST /v1/internal/federation/trust", "PUT /v1/acl/bootstrap",
+                "GET /v1/connect/ca/roots", "GET /v1/status/leader", "GET /v1/status/peers", "POST /v1/acl/login", "POST /v1/internal/federation/status",
+                "POST /v1/internal/federation/trust", "PUT /v1/acl/bootstrap",
             ],
             Methods.Where(m => m.Rule.Kind == RouteRuleKind.Open).Select(m => m.Name).Order(StringComparer.Ordinal));
         Assert.Equal(
-            ["GET /v1/internal/federation/endpoints/", "GET /v1/internal/federation/records", "GET /v1/internal/peer/", "POST /v1/internal/federation/dns", "POST /v1/internal/federation/greet"],
+            ["GET /v1/internal/federation/endpoints/", "GET /v1/internal/federation/keys", "GET /v1/internal/federation/records", "GET /v1/internal/peer/", "POST /v1/internal/federation/dns", "POST /v1/internal/federation/greet",
+             "POST /v1/internal/federation/query"],
             Methods.Where(m => m.Rule.Kind == RouteRuleKind.Server).Select(m => m.Name).Order(StringComparer.Ordinal));
         Assert.Equal(
             ["GET /v1/acl/token/self", "POST /v1/acl/logout", "POST /v1/internal/acl/authorize"],

@@ -71,17 +71,6 @@ public sealed class PreparedQueriesTests
         }
     }
 
-    [Fact]
-    public void Resolve_NoInstances_AsksElsewhereInVain()
-    {
-        Store("q", new QueryService { Service = "none", Failover = new QueryFailover { Datacenters = ["dc1", "dc2", "dc3"] } });
-
-        var answer = Resolve("q", Plainly)!;
-
-        Assert.Empty(answer.Instances);
-        Assert.Equal(2, answer.Failovers);
-    }
-
     /// <summary>Clients send this member with every query; one that they did not know kept all of them out.</summary>
     [Fact]
     public void Resolve_LocalDatacenterSkipped_AsksElsewhereOnly()

@@ -97,21 +97,20 @@ public sealed class CaImportTests
     }
 
     [Fact]
-    public async Task Import_InAFederation_WaitsForThePublicationPeriodAndOnlyWorksInThePrimary()
+    public async Task Import_InAFederation_WaitsUntilSecondariesTrustItAndOnlyWorksInThePrimary()
     {
-        var wait = TimeSpan.FromSeconds(7);
-        await using var one = await TestServer.StartAsync(change: s => s with { Ca = s.Ca with { PublishWait = wait } });
+        await using var one = await TestServer.StartAsync();
         await using var two = await TestServer.StartAsync(change: s => TwoDatacenters.SecondaryOf(one, s));
         await one.UntilAsync("/v1/catalog/datacenters", r => r.Json.GetArrayLength() == 2);
         var mesh = _root.Issue("Mesh");
 
         Assert.Contains(
             "only be imported in the primary", (await two.PutAsync(Configuration, Import(mesh))).Text, StringComparison.Ordinal);
-        var started = DateTimeOffset.UtcNow;
         await one.MustPutAsync(Configuration, Import(mesh));
 
-        var retired = await one.UntilAsync(Rotation, r => r.Json.GetProperty("Retiring").GetArrayLength() == 1);
-        Assert.True(retired.Json.GetProperty("Retiring")[0].GetProperty("RotatedOutAt").GetDateTimeOffset() >= started + wait);
+        await one.UntilAsync(Rotation, r => r.Json.GetProperty("Retiring").GetArrayLength() == 1);
+        var trusted = (await two.GetAsync(Roots)).Text;
+        Assert.Contains((await one.GetAsync(Roots)).Json.GetProperty("ActiveRootID").GetString()!, trusted, StringComparison.Ordinal);
         await two.UntilAsync(Roots, r => r.Json.GetProperty("Roots")[0].GetProperty("IntermediateCerts").EnumerateArray()
             .Any(pem => X509Certificate2.CreateFromPem(pem.GetString()).Issuer == mesh.Certificate.Subject));
     }

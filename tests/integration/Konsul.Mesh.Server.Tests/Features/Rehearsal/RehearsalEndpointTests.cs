@@ -78,7 +78,7 @@ public sealed class RehearsalEndpointTests : IClassFixture<AclServer>
 
         Assert.Equal("undetermined", l7.Json.GetProperty("Changes")[0].GetProperty("After").GetString());
         Assert.Equal("api", Assert.Single(all.Json.GetProperty("Changes").EnumerateArray()).GetProperty("Destination").GetString());
-        Assert.All([all, suggestion], reply => Assert.Contains("hidden:", Gaps(reply)));
+        Assert.All([all, suggestion], reply => Assert.Contains("forbidden:", Gaps(reply)));
         Assert.All([l7, all, suggestion], reply => Assert.DoesNotMatch("/secret|\"db\"", reply.Text));
         Assert.Equal("true", all.Headers["X-Consul-Results-Filtered-By-ACLs"]);
         Assert.Equal(HttpStatusCode.Forbidden, (await RehearseAsync("{'Delete':['db']}", token)).Status);

@@ -42,7 +42,7 @@ public sealed class TrafficEndpointTests : IClassFixture<AclServer>
 
         Assert.Equal((HttpStatusCode.OK, HttpStatusCode.NotFound), (all.Status, hidden.Status));
         Assert.DoesNotMatch("job|db|shop|marked", all.Text);
-        Assert.Matches("\"Kind\": ?\"hidden\"", all.Text);
+        Assert.Matches("\"Kind\": ?\"forbidden\"", all.Text);
         Assert.Equal("true", all.Headers["X-Consul-Results-Filtered-By-ACLs"]);
         if (endpoint != "series")
             Assert.Matches("\"Requests\": ?3,", all.Text);

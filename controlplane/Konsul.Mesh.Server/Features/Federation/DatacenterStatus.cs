@@ -1,0 +1,17 @@
+using Konsul.Mesh.Server.Http;
+
+namespace Konsul.Mesh.Server.Features.Federation;
+
+/// <summary>What a server tells other datacenters about its own. Nothing in it is secret.</summary>
+/// <param name="Datacenter">Its own.</param>
+/// <param name="ClusterId">Names its trust domain.</param>
+/// <param name="Primary">The latest claim that it knows.</param>
+/// <param name="Reaches">The datacenters that respond to it.</param>
+/// <param name="Members">Its datacenter's servers.</param>
+/// <param name="TrustsRoot">Whether all of its servers and proxies have the CA root that the request named.</param>
+/// <param name="Progress">Null in the primary.</param>
+/// <param name="Lag">Null in the primary.</param>
+/// <param name="Config">Of its replication.</param>
+internal sealed record DatacenterStatus(
+    string Datacenter, Guid ClusterId, PrimaryClaim Primary, string[] Reaches, WanMember[] Members, bool TrustsRoot,
+    ReplicationProgress? Progress, TimeSpan? Lag, ReplicationConfig Config);

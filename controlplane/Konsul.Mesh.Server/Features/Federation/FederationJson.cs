@@ -1,0 +1,23 @@
+using System.Text.Json.Serialization;
+using Konsul.Mesh.Server.Replication;
+
+namespace Konsul.Mesh.Server.Features.Federation;
+
+/// <summary>The records that federation stores, and its messages. Property names are part of the stored and wire formats.</summary>
+[JsonSerializable(typeof(PrimaryClaim))]
+[JsonSerializable(typeof(StoredDatacenter))]
+[JsonSerializable(typeof(ReplicationProgress))]
+[JsonSerializable(typeof(ReplicationConfig))]
+[JsonSerializable(typeof(DatacenterStatus))]
+[JsonSerializable(typeof(KeyChanges))]
+[JsonSourceGenerationOptions(RespectNullableAnnotations = true)]
+internal sealed partial class FederationJson : JsonSerializerContext
+{
+    public static SystemRecord<PrimaryClaim> Primary => field ??= new("primary", Default.PrimaryClaim);
+
+    public static SystemRecord<StoredDatacenter> Datacenters => field ??= new("datacenters/", Default.StoredDatacenter);
+
+    public static SystemRecord<ReplicationProgress> Progress => field ??= new("replication/progress", Default.ReplicationProgress);
+
+    public static SystemRecord<ReplicationConfig> Config => field ??= new("replication/config", Default.ReplicationConfig);
+}

@@ -1,0 +1,70 @@
+using System.Globalization;
+using System.Net;
+using System.Text.Json;
+using Konsul.Mesh.Server.Replication;
+using Konsul.Mesh.State.Commands;
+
+namespace Konsul.Mesh.Server.Features.Federation;
+
+/// <summary>
+/// Copies the global keys from the primary. Only changed values cross the network, and the list of names after a deletion.
+/// </summary>
+internal sealed class KeyReplicator(ReplicatedState state, DatacenterClient client, PrimaryRole role, TimeProvider time) : IReplicator
+{
+    public const string Path = "/v1/internal/federation/keys";
+
+    private static readonly TimeSpan RetryOldPrimary = TimeSpan.FromSeconds(5);
+
+    private Dictionary<string, ulong> _versions = [];
+    private bool _needsVersions = true;
+
+    public ulong Index { get; private set; }
+
+    public void Reset() => (Index, _versions, _needsVersions) = (0, [], true);
+
+    public async Task ReplicateAsync(string primary, ReplicationLag lag, CancellationToken cancellation)
+    {
+        var known = _needsVersions ? "versions" : $"digest={KeyChanges.DigestOf(_versions)}&wait={IReplicator.Wait}";
+        var target = string.Create(CultureInfo.InvariantCulture, $"{Path}?after={Index}&{known}");
+        using var response = await client.SendAsync(
+            primary, server => new HttpRequestMessage(HttpMethod.Get, $"https://{server}{target}"), cancellation).ConfigureAwait(false);
+        if (response.StatusCode == HttpStatusCode.NotFound)
+        {
+            // Release 0.1.0 has no global keys to replicate.
+            lag.Received();
+            lag.Applied();
+            await Task.Delay(RetryOldPrimary, time, cancellation).ConfigureAwait(false);
+            return;
+        }
+
+        var body = await DatacenterClient.ReadAsync(response, cancellation).ConfigureAwait(false);
+        var changes = JsonSerializer.Deserialize(body, FederationJson.Default.KeyChanges) ?? throw new InvalidDataException("No changes.");
+        if (role.Latest.Name != primary)
+            return;
+        lag.Received();
+        await GlobalKeys.ApplyAsync(state, Commands(changes), cancellation).ConfigureAwait(false);
+        foreach (var change in changes.Changed)
+            (_versions[change.Key], Index) = (change.Index, change.Index);
+        if (changes.Versions is { } all)
+            _versions = _versions.Where(v => all.ContainsKey(v.Key)).ToDictionary();
+
+        _needsVersions = changes.More || changes.Digest != KeyChanges.DigestOf(_versions);
+        if (!_needsVersions)
+            lag.Applied();
+        else if (changes.Versions is not null)
+            Reset(); // The primary has restored a snapshot, whose keys have older indexes.
+    }
+
+    private IEnumerable<Command> Commands(KeyChanges changes)
+    {
+        var view = state.View;
+        foreach (var (key, value, flags, _) in changes.Changed)
+        {
+            if (view.Kv.Get(GlobalKeys.CopyOf(key)) is not { } copy || copy.Flags != flags || !copy.Value.Span.SequenceEqual(value.Span))
+                yield return new KvSet { Key = GlobalKeys.CopyOf(key), Value = value, Flags = flags };
+        }
+
+        foreach (var (key, _) in changes.Versions is { } all ? GlobalKeys.AllCopies(view).Where(c => !all.ContainsKey(c.Key)) : [])
+            yield return new KvDelete { Key = GlobalKeys.CopyOf(key) };
+    }
+}

@@ -1,0 +1,62 @@
+using System.Buffers;
+using System.Net;
+using System.Net.Security;
+using System.Security.Cryptography;
+using System.Text.Json;
+using Konsul.Mesh.Hosting.Options;
+using Konsul.Mesh.Model.Identity;
+using Konsul.Mesh.Server.Errors;
+
+namespace Konsul.Mesh.Server.Features.Federation;
+
+/// <summary>
+/// Requests to other datacenters that the join token authenticates instead of certificates. They work before two datacenters share a
+/// root, and after a long outage when they no longer do.
+/// </summary>
+internal sealed class SignedClient(string datacenter, TrustProof proof, TimeProvider time) : IDisposable
+{
+    private const int NonceBytes = 16;
+
+    private readonly HttpMessageInvoker _invoker = new(DatacenterClient.NewHandler(new SslClientAuthenticationOptions
+    {
+        RemoteCertificateValidationCallback = static (_, certificate, _, _) => certificate is not null,
+    }));
+
+    /// <summary>Whether a call failed because of the other end or the network.</summary>
+    public static bool IsFailure(Exception e) => e is HttpRequestException or IOException or OperationCanceledException or ApiException
+        or DecodeException or JsonException or CryptographicException;
+
+    /// <summary>Fills in who asks and when.</summary>
+    /// <returns>The verified body; null if the server does not have the route.</returns>
+    public async Task<byte[]?> AskAsync(string server, string path, TrustRequest question, TimeSpan timeout, CancellationToken cancellation)
+    {
+        if (!HostPort.TryParse(server, out var address) || !proof.CanAsk(address))
+            throw ApiException.Failed("both datacenters need --join-token, unless they connect over loopback");
+        (question.Datacenter, question.AskedAt) = (datacenter, (ulong)time.GetUtcNow().ToUnixTimeSeconds());
+        question.Nonce = Convert.ToHexString(RandomNumberGenerator.GetBytes(NonceBytes));
+        var bytes = new ArrayBufferWriter<byte>();
+        using (var writer = new Utf8JsonWriter(bytes))
+            question.Write(writer);
+
+        using var deadline = new CancellationTokenSource(timeout, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellation);
+        var asked = proof.OfQuestion(bytes.WrittenSpan);
+        using var request = new HttpRequestMessage(HttpMethod.Post, $"https://{server}{path}")
+        {
+            Version = HttpVersion.Version20,
+            VersionPolicy = HttpVersionPolicy.RequestVersionOrLower,
+            Content = new ReadOnlyMemoryContent(bytes.WrittenMemory),
+            Headers = { { TrustProof.Header, asked }, { "Host", ServiceSni.Servers } },
+        };
+        using var response = await _invoker.SendAsync(request, either.Token).ConfigureAwait(false);
+        if (response.StatusCode == HttpStatusCode.NotFound)
+            return null;
+        var body = await DatacenterClient.ReadAsync(response, either.Token).ConfigureAwait(false);
+        var proven = response.Headers.TryGetValues(TrustProof.Header, out var values) ? values.First() : "";
+        return TrustProof.AreSame(proven, proof.OfAnswer(asked, body))
+            ? body
+            : throw ApiException.Failed("the response was not signed with this server's join token");
+    }
+
+    public void Dispose() => _invoker.Dispose();
+}

@@ -1,0 +1,58 @@
+using System.Collections.Concurrent;
+using System.Text.Json;
+using Konsul.Mesh.Server.Replication;
+
+namespace Konsul.Mesh.Server.Features.Federation;
+
+/// <summary>Asks other datacenters for their <see cref="DatacenterStatus"/>. That is how word of a failover spreads.</summary>
+internal sealed class StatusClient(ReplicatedState state, DatacenterDirectory directory, SignedClient client, PrimaryRole role)
+{
+    public const string Path = "/v1/internal/federation/status";
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
+
+    private readonly ConcurrentDictionary<string, DatacenterStatus> _last = new(StringComparer.Ordinal);
+
+    /// <summary>The last status of a datacenter; null if it has sent none to this process.</summary>
+    public DatacenterStatus? Last(string datacenter) => _last.GetValueOrDefault(datacenter);
+
+    /// <summary>Asks all at once, and takes no longer than one timeout.</summary>
+    /// <param name="rootId">For <see cref="DatacenterStatus.TrustsRoot"/>.</param>
+    /// <param name="cancellation">Gives up.</param>
+    /// <returns>The status is null for a datacenter that is unreachable or too old to have one.</returns>
+    public Task<(string Name, bool Responds, DatacenterStatus? Status)[]> AskAllAsync(string rootId, CancellationToken cancellation) =>
+        Task.WhenAll(directory.Others.Select(async datacenter =>
+        {
+            // One server of a datacenter that responds, and every server of one that does not.
+            var calls = datacenter.InTurn.Take(datacenter.Answers ? 1 : int.MaxValue)
+                .Select(s => AskAsync(datacenter.Name, s, rootId, cancellation));
+            await foreach (var call in Task.WhenEach(calls).ConfigureAwait(false))
+            {
+                if (await call.ConfigureAwait(false) is (true, var status))
+                    return (datacenter.Name, true, status);
+            }
+
+            return (datacenter.Name, false, (DatacenterStatus?)null);
+        }));
+
+    private async Task<(bool Responds, DatacenterStatus? Status)> AskAsync(
+        string datacenter, string server, string rootId, CancellationToken cancellation)
+    {
+        try
+        {
+            var question = new TrustRequest { RootId = rootId };
+            if (await client.AskAsync(server, Path, question, Timeout, cancellation).ConfigureAwait(false) is not { } body)
+                return (true, null);
+
+            // A datacenter that was set up again from nothing has another trust domain.
+            var status = JsonSerializer.Deserialize(body, FederationJson.Default.DatacenterStatus);
+            if (status?.Datacenter != datacenter || status.ClusterId != state.View.Ca?.ClusterId)
+                return default;
+            role.Hear(status.Primary);
+            return (true, _last[datacenter] = status);
+        }
+        catch (Exception e) when (SignedClient.IsFailure(e))
+        {
+            return default;
+        }
+    }
+}

@@ -1,0 +1,34 @@
+using Konsul.Mesh.Server.Features.Ca;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
+
+namespace Konsul.Mesh.Server.Features.Federation;
+
+/// <summary>
+/// Guards the port of --wan-addr, which anyone who reaches a mesh gateway reaches too. It serves servers of the mesh, and the two routes
+/// that the join token authenticates.
+/// </summary>
+internal sealed class WanGuard
+{
+    private static readonly WanGuard Marker = new();
+
+    public static void Mark(ListenOptions listen) => listen.Use(next => connection =>
+    {
+        connection.Features.Set(Marker);
+        return next(connection);
+    });
+
+    public static Task InvokeAsync(HttpContext http, RequestDelegate next, ServerCertificate certificate)
+    {
+        if (http.Features.Get<WanGuard>() is null
+            || http.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget is PrimaryCaClient.Path or StatusClient.Path
+            || certificate.ServerOf(http.Connection.ClientCertificate) is not null)
+        {
+            return next(http);
+        }
+
+        http.Response.StatusCode = StatusCodes.Status403Forbidden;
+        return http.Response.WriteAsync("Only mesh servers may use this port", http.RequestAborted);
+    }
+}

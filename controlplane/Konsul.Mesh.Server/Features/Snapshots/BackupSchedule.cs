@@ -1,0 +1,90 @@
+using System.Globalization;
+using Konsul.Mesh.Server.Configuration;
+using Konsul.Mesh.Server.Replication;
+using Konsul.Mesh.Server.Scheduling;
+using Microsoft.Extensions.Logging;
+
+namespace Konsul.Mesh.Server.Features.Snapshots;
+
+/// <summary>
+/// Saves snapshots at an interval and deletes the oldest. The schedule follows the newest file, so restarts neither skip nor add one. Each
+/// server has its own file names and may share a folder with others.
+/// </summary>
+internal sealed class BackupSchedule : IAsyncDisposable
+{
+    private const string TimeFormat = "yyyyMMdd'T'HHmmss'Z'";
+
+    private readonly BackupSettings _settings;
+    private readonly ReplicatedState _state;
+    private readonly TimeProvider _time;
+    private readonly ILogger _log;
+    private readonly PeriodicTask _task;
+    private readonly BackupMetrics _metrics;
+    private readonly string _prefix;
+
+    public BackupSchedule(
+        BackupSettings settings, string datacenter, ReplicatedState state,
+        BackupMetrics metrics, TimeProvider time, ILogger<BackupSchedule> log)
+    {
+        (_settings, _state, _time, _log, _prefix) = (settings, state, time, log, $"{datacenter}-{state.NodeName}-");
+        _task = new PeriodicTask("Failed to save a scheduled snapshot", SaveWhenDueAsync, TimeSpan.FromSeconds(1), time, log);
+        _metrics = metrics;
+    }
+
+    public void Start()
+    {
+        if (_settings.Directory is not null)
+            _task.Start();
+    }
+
+    public ValueTask DisposeAsync() => _task.DisposeAsync();
+
+    private async Task SaveWhenDueAsync(CancellationToken cancellation)
+    {
+        var (saved, now) = (Saved(), _time.GetUtcNow());
+
+        // A file from the future, after the clock was set back, must not suspend the schedule.
+        var newest = saved.Select(s => s.At).Where(at => at <= now).DefaultIfEmpty(DateTimeOffset.UnixEpoch).Max();
+        _metrics.LastSuccess = newest.ToUnixTimeSeconds();
+        if (newest + _settings.Interval - now is { Ticks: > 0 } wait)
+        {
+            await Task.Delay(wait < TimeSpan.FromHours(1) ? wait : TimeSpan.FromHours(1), _time, cancellation).ConfigureAwait(false);
+            return;
+        }
+
+        // Without a quorum, copies of one stale state would replace the good snapshots.
+        await _state.BarrierAsync(cancellation).ConfigureAwait(false);
+        var path = Path.Combine(_settings.Directory!, $"{_prefix}{now.ToString(TimeFormat, CultureInfo.InvariantCulture)}.snap");
+        try
+        {
+            await SnapshotFiles.SaveAsync(_state, path, cancellation).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // The message names a new file each time, and a full disk is not worth filling every second.
+            _log.LogError("Failed to save the snapshot {Path}: {Reason}", path, e.Message);
+            await Task.Delay(TimeSpan.FromMinutes(1), _time, cancellation).ConfigureAwait(false);
+            return;
+        }
+
+        _log.LogInformation("Saved the snapshot {Path}", path);
+        foreach (var (old, _) in saved.OrderByDescending(s => s.At).Skip(_settings.Retain - 1))
+            File.Delete(old);
+    }
+
+    private List<(string Path, DateTimeOffset At)> Saved()
+    {
+        Directory.CreateDirectory(_settings.Directory!);
+        return
+        [
+            .. from path in Directory.EnumerateFiles(_settings.Directory!, $"{_prefix}*.snap")
+               let at = DateTimeOffset.TryParseExact(
+                   Path.GetFileNameWithoutExtension(path)[_prefix.Length..],
+                   TimeFormat, null, DateTimeStyles.AssumeUniversal, out var parsed)
+                   ? parsed
+                   : default
+               where at != default
+               select (path, at),
+        ];
+    }
+}
