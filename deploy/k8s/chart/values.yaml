@@ -18,14 +18,17 @@ global:
   # The datacenter that holds the root CA, intentions and ACLs. Default: this one.
   primaryDatacenter: ""
   federation:
-    # Servers of all datacenters must be able to reach each other's pod IPs on port 8503.
     enabled: false
+    # Other datacenters' servers reach these through the mesh gateway (meshGateway.wanAddress). If false, they dial pod IPs on port 8503.
+    throughMeshGateways: false
     # In the primary: write the join and management tokens to the Secret below, for copying to the secondaries.
     createFederationSecret: false
     # A secondary reads its tokens from this Secret (keys: joinToken, managementToken).
     secretName: konsul-federation
     # In a secondary: HOST:PORT of the primary's servers (their gRPC port).
     primaryServers: []
+    # In a secondary, instead: HOST:PORT of the primary's mesh gateways.
+    primaryGateways: []
 
 cluster:
   # If false, run one server regardless of `replicas`.
@@ -134,6 +137,8 @@ meshGateway:
   replicas: 3
   # The address that sidecars and other gateways dial on port 8443, such as a load balancer's. Default: each pod's IP.
   advertiseAddress: ""
+  # HOST[:PORT] that only other datacenters dial, such as a load balancer's. Default: as above.
+  wanAddress: ""
   service:
     type: ClusterIP
     annotations: {}

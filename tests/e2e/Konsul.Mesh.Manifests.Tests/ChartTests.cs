@@ -42,6 +42,7 @@ public sealed partial class ChartTests
     [InlineData("cluster.replica=5", "replica")]
     [InlineData("global.primaryDatacentre=east", "global.primaryDatacentre is not a value")]
     [InlineData("global.primaryDatacenter=east,global.federation.enabled=true", "requires global.federation.primaryServers")]
+    [InlineData("global.federation.enabled=true,global.federation.throughMeshGateways=true", "requires meshGateway.enabled")]
     [InlineData("tls.enabled=false", "controller.enabled requires tls.enabled")]
     [InlineData("server.extraConfig.acl_enabled=false", "acl_enabled is set by the chart")]
     public async Task Value_UnknownOrContradictory_IsRefused(string set, string expected)

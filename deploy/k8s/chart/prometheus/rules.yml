@@ -182,14 +182,16 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: Datacenter {{ $labels.datacenter }} is unreachable; proxies use its last known instances.
-          fix: Check its servers and the network path to their gRPC port.
+          fix: Check its servers and mesh gateways, and the network path to them.
       - alert: KonsulReplicationLag
-        expr: max by (dc, primary) (konsul_cluster_replication_lag_seconds) > 5
+        expr: >-
+          max by (dc, primary) (konsul_cluster_replication_lag_seconds)
+          > on (dc) group_left max by (dc) (konsul_cluster_replication_lag_limit_seconds)
         for: 2m
         labels: {severity: warning}
         annotations:
           summary: Datacenter {{ $labels.dc }} is {{ $value | humanizeDuration }} behind {{ $labels.primary }}.
-          fix: Changes to intentions, config entries and ACLs are not reaching it. The log of its leader says why.
+          fix: Changes to intentions, config entries, ACLs and global keys are not reaching it. The log of its leader says why.
 
   - name: konsul-fleet
     rules:

@@ -3,6 +3,7 @@
 {{- $v := .Values }}
 {{- $federation := $v.global.federation }}
 {{- $secondary := include "konsul.isSecondary" . }}
+{{- $join := or $federation.primaryServers $federation.primaryGateways }}
 {{- $redis := include "konsul.redisAddress" . }}
 {{- /* A parent chart passes its own globals down, so the schema cannot refuse unknown ones. */}}
 {{- if .Chart.IsRoot }}
@@ -24,12 +25,16 @@
   {{- fail "acl.existingSecret requires acl.enabled" }}
 {{- else if and $v.tls.existingSecret (not $v.tls.enabled) }}
   {{- fail "tls.existingSecret requires tls.enabled" }}
-{{- else if and (or $secondary $federation.createFederationSecret $federation.primaryServers) (not $federation.enabled) }}
-  {{- fail "another global.primaryDatacenter, createFederationSecret and primaryServers require global.federation.enabled" }}
-{{- else if and $secondary (not $federation.primaryServers) }}
-  {{- fail (printf "a secondary datacenter requires global.federation.primaryServers: HOST:8503 of servers in %s" $v.global.primaryDatacenter) }}
-{{- else if and $federation.primaryServers (not $secondary) }}
-  {{- fail "global.federation.primaryServers requires a global.primaryDatacenter other than datacenter" }}
+{{- else if and (or $secondary $federation.createFederationSecret $join $federation.throughMeshGateways) (not $federation.enabled) }}
+  {{- fail "another global.primaryDatacenter and the other federation values require global.federation.enabled" }}
+{{- else if and $federation.throughMeshGateways (not $v.meshGateway.enabled) }}
+  {{- fail "global.federation.throughMeshGateways requires meshGateway.enabled" }}
+{{- else if and $v.meshGateway.wanAddress (not $v.meshGateway.enabled) }}
+  {{- fail "meshGateway.wanAddress requires meshGateway.enabled" }}
+{{- else if and $secondary (not $join) }}
+  {{- fail (printf "a secondary datacenter requires global.federation.primaryServers: HOST:8503 of servers in %s, or primaryGateways: HOST:8443 of its mesh gateways" $v.global.primaryDatacenter) }}
+{{- else if and $join (not $secondary) }}
+  {{- fail "global.federation.primaryServers or primaryGateways requires a global.primaryDatacenter other than datacenter" }}
 {{- else if and $secondary $federation.createFederationSecret }}
   {{- fail "global.federation.createFederationSecret is for the primary datacenter; copy its Secret to this one" }}
 {{- else if and (omit $v.etcd "endpoints" | values | compact) (not $v.etcd.endpoints) }}

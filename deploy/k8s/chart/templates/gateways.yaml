@@ -55,6 +55,9 @@ spec:
             {{- if $gateway.advertiseAddress }}
             - --service-id=$(POD_NAME)
             {{- end }}
+            {{- with $gateway.wanAddress }}
+            - {{ print "--wan-address=" . | quote }}
+            {{- end }}
             - --server={{ include "konsul.serverHost" $ }}:8503
             - --ca-cert=/var/run/konsul/roots/ca.crt
             {{- if $v.acl.enabled }}

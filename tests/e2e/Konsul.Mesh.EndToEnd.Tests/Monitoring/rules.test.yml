@@ -71,6 +71,7 @@ tests:
       - {series: 'konsul_ca_leaf_expiry_seconds{instance="s1"}', values: 2600-60x60}
       - {series: 'konsul_datacenter_up{datacenter="dc2", instance="s1"}', values: 1x30 0x29}
       - {series: 'konsul_cluster_replication_lag_seconds{dc="dc2", primary="dc1"}', values: 4x30 60+60x29}
+      - {series: 'konsul_cluster_replication_lag_limit_seconds{dc="dc2"}', values: 30x60}
 
       - {series: 'up{instance="p1"}', values: 1x30 0x29}
       - {series: 'konsul_build_info{instance="p1", version="0.2.0"}', values: 1x30 stale}

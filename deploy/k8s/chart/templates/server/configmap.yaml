@@ -14,7 +14,10 @@
 {{- end }}
 {{- if $v.global.federation.enabled }}
   {{- $_ := set $config "primary_datacenter" ($v.global.primaryDatacenter | default $v.datacenter) }}
-  {{- with $v.global.federation.primaryServers }}{{ $_ := set $config "retry_join_wan" . }}{{ end }}
+  {{- with concat $v.global.federation.primaryServers ($v.global.federation.primaryGateways | default list) }}
+    {{- $_ := set $config "retry_join_wan" . }}
+  {{- end }}
+  {{- if $v.global.federation.throughMeshGateways }}{{ $_ := set $config "wan_addr" "0.0.0.0:8302" }}{{ end }}
 {{- end }}
 {{- if $v.etcd.endpoints }}
   {{- $config = merge $config (dict "log" "etcd" "etcd_endpoints" $v.etcd.endpoints) }}

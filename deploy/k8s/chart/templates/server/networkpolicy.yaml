@@ -17,7 +17,10 @@ spec:
         - port: {{ $api }}
         - port: grpc
         - port: raft
-    {{- if or .Values.acl.enabled .Values.global.federation.enabled }}
+        {{- if .Values.global.federation.throughMeshGateways }}
+        - port: wan
+        {{- end }}
+    {{- if or .Values.acl.enabled (and .Values.global.federation.enabled (not .Values.global.federation.throughMeshGateways)) }}
     # For pods of any namespace, VMs and other datacenters.
     - ports:
         - port: grpc

@@ -88,6 +88,10 @@ spec:
               containerPort: {{ $apiPort }}
             - name: grpc
               containerPort: 8503
+            {{- if $v.global.federation.throughMeshGateways }}
+            - name: wan
+              containerPort: 8302
+            {{- end }}
             - name: dns-udp
               containerPort: 8600
               protocol: UDP
