@@ -58,6 +58,9 @@ test-manifests: ## the Kubernetes manifests, with kustomize and a real API serve
 e2e-transparent: ## transparent proxying in network namespaces (root)
 	@eng/test.sh e2e -- -class '*.TransparentTests'
 
+e2e-wan: ## three datacenters joined only by mesh gateways, and the disaster recovery runbook (root)
+	@eng/test.sh wan
+
 e2e-k8s: ## the Helm chart and the kustomize manifests on real pods (root; CLUSTER=kubeconfig: the current context)
 	@eng/k8s/e2e.sh
 
@@ -87,6 +90,9 @@ bench-control: ## benchmark the control plane: catalog, blocking queries, DNS, m
 
 bench-sidecar: ## benchmark sidecars: added latency, faults, many endpoints and connections
 	@eng/bench.sh sidecar
+
+bench-wan: ## benchmark three datacenters: gateway faults, failover, replication, promotion (root)
+	@eng/bench.sh wan
 
 bench-k8s: ## benchmark Kubernetes: install, pod start, enforcement, controller scale (root)
 	@bench/k8s/run

@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
-# Builds what is measured, installs missing peers (Debian, as root), runs the benchmark.   bench.sh [pairs|figures|all|cluster|control|restore|sidecar]
+# Builds what is measured, installs missing peers (Debian, as root), runs the benchmark.   bench.sh [pairs|figures|all|cluster|control|restore|sidecar|wan]
 #   pairs (default): ROUNDS=5 DURATION=2 WARMUP=1 (seconds) PAIRS="konsul haproxy-tuned ..." LOADS="mix ..." PROFILE=folder (bench/README.md)
 #   figures: CHANGES=10; all: pairs and figures
 #   cluster: KILLS=50 SIGNALS="KILL TERM" KEYS=1000000 VALUE_BYTES=1000 PARTS="comparison failover followers transfer state"
-#   control: INSTANCES=10000 WATCHERS=10000 CHANGES=10 FEW_SIDECARS=200 SIDECARS=2000 REACHABLE=20 PARTS="catalog watchers dns sidecars"
+#   control: INSTANCES=10000 WATCHERS=10000 CHANGES=10 FEW_SIDECARS=200 SIDECARS=2000 REACHABLE=20 PARTS="catalog watchers dns traffic sidecars"
 #   sidecar: INSTANCES=10000 CONNECTIONS=10000 CHANGES=10 PARTS="latency stream fairness footprint tcp storm faults restarts attacks idle limits leases redis endpoints upstreams"
+#   wan: ROUNDS=3 PARTS="gateways failover replication trust"
 #   restore: KEYS=1000000 VALUE_BYTES=1000 BEFORE=folder (another build, run alternately with this one)
 #   KONSUL_BIN=folder   measures programs built elsewhere instead of building dist/bin
 set -euo pipefail
@@ -18,6 +19,7 @@ ulimit -n "$(ulimit -Hn)"
 [ "${1:-}" = cluster ] && package=([etcd]=etcd-server [h2load]=nghttp2-client)
 [ "${1:-}" = control ] && package=([dnsperf]=dnsperf [taskset]=util-linux)
 [ "${1:-}" = sidecar ] && package=([haproxy]=haproxy [nginx]=nginx-light [openssl]=openssl [curl]=curl [wrk]=wrk [redis-server]=redis-server [redis-cli]=redis-tools)
+[ "${1:-}" = wan ] && package=([nginx]=nginx-light [ip]=iproute2 [nft]=nftables)
 [ "${1:-}" = restore ] && package=()
 missing=()
 for tool in "${!package[@]}"; do
@@ -42,7 +44,7 @@ if [ ${#missing[@]} -gt 0 ]; then
   fi
 fi
 
-if [ -z "${KONSUL_BIN:-}" ] && { [ -z "${PAIRS:-}" ] || [[ "$PAIRS" == *konsul* ]] || [[ "${1:-}" =~ ^(figures|cluster|control|restore|sidecar)$ ]]; }; then
+if [ -z "${KONSUL_BIN:-}" ] && { [ -z "${PAIRS:-}" ] || [[ "$PAIRS" == *konsul* ]] || [[ "${1:-}" =~ ^(figures|cluster|control|restore|sidecar|wan)$ ]]; }; then
   eng/dist.sh
 fi
 dotnet build bench/Konsul.Mesh.Bench -c Release -v q -nologo -clp:"NoSummary;ErrorsOnly"

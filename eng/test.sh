@@ -10,7 +10,7 @@ e2e=Konsul.Mesh.EndToEnd.Tests
 results=$PWD/artifacts/test-results
 
 # The namespaces of the end-to-end suites. The suite e2e has all other tests; eng/soak.sh runs the suite soak.
-declare -A namespaces=([smoke]=Smoke [cluster]=Cluster [clients]="Clients Dns" [upgrade]=Upgrades [soak]=Soak)
+declare -A namespaces=([smoke]=Smoke [cluster]=Cluster [clients]="Clients Dns" [upgrade]=Upgrades [wan]=Wan [soak]=Soak)
 
 # SUITE: prints the xunit options that select it.
 filter() {
@@ -45,7 +45,7 @@ check_partition() {
       esac
     done
     for suite in manifests package e2e "${!namespaces[@]}"; do
-      case $suite in soak) target=soak ;; smoke) target="test" ;; *) target=test-$suite ;; esac
+      case $suite in soak) target=soak ;; wan) target="e2e-wan" ;; smoke) target="test" ;; *) target=test-$suite ;; esac
       [ "$(grep -cE "^[^#]*\bsuite $target( |;|$)" .ci/run)" = 1 ] || echo ".ci/run must run $target once"
     done
   )
@@ -90,12 +90,12 @@ suites=()
 while [ $# -gt 0 ] && [ "$1" != -- ]; do suites+=("$1"); shift; done
 extra=("${@:2}")
 for suite in "${suites[@]:-}"; do
-  [[ $suite =~ ^(unit|integration|smoke|e2e|cluster|clients|upgrade|partition)$ ]] ||
-    { echo "test: unknown suite \"$suite\"; use unit, integration, smoke, e2e, cluster, clients, upgrade or partition" >&2; exit 64; }
+  [[ $suite =~ ^(unit|integration|smoke|e2e|cluster|clients|upgrade|wan|partition)$ ]] ||
+    { echo "test: unknown suite \"$suite\"; use unit, integration, smoke, e2e, cluster, clients, upgrade, wan or partition" >&2; exit 64; }
 done
 
 if [ -z "${NO_BUILD:-}" ]; then
-  if wants 'integration|smoke|e2e|cluster|clients|upgrade'; then eng/install-test-tools.sh & fi
+  if wants 'integration|smoke|e2e|cluster|clients|upgrade|wan'; then eng/install-test-tools.sh & fi
   echo "Building"
   solution=Konsul.Mesh.sln
   if [ "${suites[*]}" = unit ]; then
@@ -108,7 +108,7 @@ if [ -z "${NO_BUILD:-}" ]; then
   wait
 fi
 if [ -z "${KONSUL_BIN:-}" ]; then
-  if wants 'e2e|cluster|clients|upgrade'; then
+  if wants 'e2e|cluster|clients|upgrade|wan'; then
     [ -n "${NO_BUILD:-}" ] || eng/dist.sh || abort dist
   elif wants smoke; then
     NO_BUILD=1 eng/build.sh || abort programs

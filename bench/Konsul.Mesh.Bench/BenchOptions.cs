@@ -77,6 +77,9 @@ public sealed record BenchOptions
     /// <summary>Only a pair of sidecars: latency, faults, size.</summary>
     public bool RunSidecar { get; init; }
 
+    /// <summary>Only three datacenters behind mesh gateways.</summary>
+    public bool RunWan { get; init; }
+
     /// <summary>What is measured of one server or of sidecars; empty: everything.</summary>
     public IReadOnlyList<string> NamedParts { get; init; } = [];
 
@@ -100,9 +103,9 @@ public sealed record BenchOptions
     public static BenchOptions Read(IReadOnlyList<string> arguments, Func<string, string?> environment)
     {
         var what = arguments.Count == 0 ? "pairs" : arguments[0];
-        if (arguments.Count > 1 || what is not ("all" or "pairs" or "figures" or "cluster" or "control" or "restore" or "sidecar"))
+        if (arguments.Count > 1 || what is not ("all" or "pairs" or "figures" or "cluster" or "control" or "restore" or "sidecar" or "wan"))
         {
-            throw new BenchException("usage: bench [all|pairs|figures|cluster|control|restore|sidecar]", 64);
+            throw new BenchException("usage: bench [all|pairs|figures|cluster|control|restore|sidecar|wan]", 64);
         }
 
         // Pairs are compared in many short rounds, because a ratio is only as good as its two samples are close in time.
@@ -152,6 +155,7 @@ public sealed record BenchOptions
             RunCluster = what == "cluster",
             RunControl = what == "control",
             RunSidecar = what == "sidecar",
+            RunWan = what == "wan",
             NamedParts = environment("PARTS")?.Split([',', ' '], StringSplitOptions.RemoveEmptyEntries) ?? [],
             Pairs = pairs,
             HasNamedPairs = Names("PAIRS") is not null,

@@ -8,6 +8,7 @@ using Konsul.Mesh.Bench.Relay;
 using Konsul.Mesh.Bench.Restore;
 using Konsul.Mesh.Bench.Sidecar;
 using Konsul.Mesh.Bench.Traffic;
+using Konsul.Mesh.Bench.Wan;
 
 if (args is [StockYarp.Command, .. var rest])
 {
@@ -50,6 +51,8 @@ try
             new PartRunner("Control plane benchmarks", ControlParts.All, options, TimeProvider.System, Console.Out).RunAsync(stop.Token),
         { RunSidecar: true } =>
             new PartRunner("Sidecar benchmarks", SidecarParts.All, options, TimeProvider.System, Console.Out).RunAsync(stop.Token),
+        { RunWan: true } =>
+            new PartRunner("Datacenter benchmarks", WanFigures.Parts, options, TimeProvider.System, Console.Out).RunAsync(stop.Token),
         { RunCluster: true } => new ClusterRunner(options, TimeProvider.System, Console.Out).RunAsync(stop.Token),
         _ => new BenchRunner(options, TimeProvider.System, Console.Out).RunAsync(stop.Token),
     });

@@ -27,7 +27,7 @@ internal sealed class Deployment(Hosts hosts) : IAsyncDisposable
 
     public ProgramProcess this[string unit] => _units[unit].Process;
 
-    public static async Task<Deployment> CreateAsync() => new(await Hosts.CreateAsync([.. Servers, .. Workloads]));
+    public static async Task<Deployment> CreateAsync() => new(await TestHosts.CreateAsync([.. Servers, .. Workloads]));
 
     /// <param name="engine">raft or etcd.</param>
     /// <param name="leafTtl">Of workload certificates.</param>

@@ -13,7 +13,7 @@ public sealed partial class ReadmeTests
     [InlineData("docs/guides/cluster.md", 4)]
     public async Task Commands_RunInOrder_AllSucceedAndKeepRunning(string page, int atLeast)
     {
-        await using var hosts = await Hosts.CreateAsync("laptop");
+        await using var hosts = await TestHosts.CreateAsync("laptop");
         var commands = Command().Matches(await File.ReadAllTextAsync(Path.Combine(Programs.Root, page)));
         var environment = new Dictionary<string, string>
         {

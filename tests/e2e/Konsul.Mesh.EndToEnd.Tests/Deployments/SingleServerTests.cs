@@ -16,7 +16,7 @@ public sealed class SingleServerTests
     [Fact]
     public async Task Names_LateChangingAndWithDeadRecords_AreFollowed_AndTheFirstRequestSucceeds()
     {
-        await using var hosts = await Hosts.CreateAsync("s0", "api", "web", "dead", "moved");
+        await using var hosts = await TestHosts.CreateAsync("s0", "api", "web", "dead", "moved");
         await hosts.Network.CutAsync(Link.Around(3, 5));
         var server = hosts.Start("s0", $"{Server} --node-id one --http-addr s0.test:8500");
         hosts.StartApp("api", "return 200 api");
@@ -47,7 +47,7 @@ public sealed class SingleServerTests
     [Fact]
     public async Task Leaf_ExpiresWhileTheServerIsDown_NotReadyButLive_ThenServesAgain()
     {
-        await using var hosts = await Hosts.CreateAsync("control", "api", "web");
+        await using var hosts = await TestHosts.CreateAsync("control", "api", "web");
         var server = hosts.Start("control", $"{Server} --leaf-ttl 10s");
         hosts.StartApp("api", "return 200 api");
         hosts.StartApp("web", "proxy_pass http://127.0.0.1:9001");
@@ -72,7 +72,7 @@ public sealed class SingleServerTests
     [Fact]
     public async Task Listeners_FloodedBeyondTheDescriptorLimit_RejectTheExcessAndRecover()
     {
-        await using var hosts = await Hosts.CreateAsync("control", "web");
+        await using var hosts = await TestHosts.CreateAsync("control", "web");
         var server = hosts.Start("control", $"prlimit --nofile=1024 {Server} --etcd-addr 0.0.0.0:2379 --http-max-conns-per-client 0");
         await UntilAsync(hosts, "control", 8500, "/health/ready", "ready");
         foreach (var port in new[] { 8503, 8600, 7000, 2379 })

@@ -223,7 +223,11 @@ public sealed class PlantedMistakeTests(DiagnosedMesh mesh) : IClassFixture<Diag
     [Fact]
     public async Task AppRespondsWithErrors()
     {
-        var app = mesh.Keep(await FakeApp.StartAsync(context => Task.FromResult(context.Response.StatusCode = 500)));
+        var app = mesh.Keep(await FakeApp.StartAsync(context =>
+        {
+            context.Response.StatusCode = 500;
+            return Task.CompletedTask;
+        }));
         await mesh.SidecarAsync("ledger", "--service-port", $"{app.Port}");
         var port = await mesh.CallerAsync("auditor", "ledger");
         await mesh.ExplainsAsync("auditor", "ledger", "^none\n");

@@ -61,13 +61,13 @@ public sealed class SoakTests(ITestOutputHelper output)
         if (faults.Count == 0 || random.Next(2) == 0)
         {
             var names = mesh.Hosts.Names;
-            var host = random.Next(names.Length);
+            var host = random.Next(names.Count);
             var (name, links) = random.Next(4) switch
             {
-                0 => ($"isolate {names[host]}", Link.Around(host, names.Length)),
-                1 => ($"drop packets to {names[host]}", Link.Into(host, names.Length)),
+                0 => ($"isolate {names[host]}", Link.Around(host, names.Count)),
+                1 => ($"drop packets to {names[host]}", Link.Into(host, names.Count)),
                 2 => ($"cut {names[host % 3]} from the other servers", Link.Around(host % 3, 3)),
-                _ => ("cut the servers from the workloads", [.. Link.All(names.Length).Where(l => l.From < 3 != l.To < 3)]),
+                _ => ("cut the servers from the workloads", [.. Link.All(names.Count).Where(l => l.From < 3 != l.To < 3)]),
             };
             faults.Add((name, () => PartitionAsync(mesh.Hosts.Network, links, duration)));
         }

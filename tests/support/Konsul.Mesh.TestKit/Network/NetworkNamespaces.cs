@@ -102,7 +102,7 @@ public sealed class NetworkNamespaces : IAsyncDisposable
 
     private string Bridge => $"kmb{_word}";
 
-    private string Namespace(int site) => $"konsul-{_word}-{site}";
+    internal string Namespace(int site) => $"konsul-{_word}-{site}";
 
     private async Task SetUpAsync()
     {
@@ -197,9 +197,9 @@ public sealed class NetworkNamespaces : IAsyncDisposable
         return new IPAddress(bytes);
     }
 
-    private static string Tool(string name) => Programs.Find(name) ?? name;
+    internal static string Tool(string name) => Programs.Find(name) ?? name;
 
-    private static async Task<string> OutputAsync(string tool, string[] arguments, string? input = null)
+    internal static async Task<string> OutputAsync(string tool, string[] arguments, string? input = null)
     {
         var run = ProgramProcess.Start(tool, Tool(tool), arguments, input: input);
         await using (run.ConfigureAwait(false))

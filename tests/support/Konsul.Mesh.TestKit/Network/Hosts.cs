@@ -1,11 +1,9 @@
-using Konsul.Mesh.TestKit;
-using Konsul.Mesh.TestKit.Network;
 using Konsul.Mesh.TestKit.Processes;
 
-namespace Konsul.Mesh.EndToEnd.Tests.Deployments;
+namespace Konsul.Mesh.TestKit.Network;
 
 /// <summary>Machines as users have them: each with its own network, a host name that the others resolve, and no root privileges.</summary>
-internal sealed class Hosts : IAsyncDisposable
+public sealed class Hosts : IAsyncDisposable
 {
     private const string Enter = """
         mount --bind "$HOME/hosts" /etc/hosts && mount --bind "$HOME/nsswitch.conf" /etc/nsswitch.conf && mount --bind "$1" "$HOME/bin" &&
@@ -20,7 +18,10 @@ internal sealed class Hosts : IAsyncDisposable
 
     public NetworkNamespaces Network { get; }
 
-    public string[] Names { get; }
+    public IReadOnlyList<string> Names { get; }
+
+    /// <summary>Receives the last lines of each program at disposal.</summary>
+    public Action<string>? Log { get; set; }
 
     /// <summary>Where programs started from now on come from.</summary>
     public string Dist { get; set; } = Path.GetDirectoryName(Programs.Server)!;
@@ -28,19 +29,16 @@ internal sealed class Hosts : IAsyncDisposable
     /// <summary>Each is known as NAME.test.</summary>
     public static async Task<Hosts> CreateAsync(params string[] names)
     {
-        if (await NetworkNamespaces.WhyNotAsync() is { } reason)
-            Assert.Skip(reason);
-        var hosts = new Hosts(await NetworkNamespaces.CreateAsync(names.Length), names);
+        var hosts = new Hosts(await NetworkNamespaces.CreateAsync(names.Length).ConfigureAwait(false), names);
         Directory.CreateDirectory(hosts.PathOf("bin"));
-        await File.WriteAllTextAsync(hosts.PathOf("nsswitch.conf"), "hosts: files\n");
-        await using var chown = ProgramProcess.Start("chown", "chown", ["65534", hosts._folder.Path]);
-        Assert.Equal(0, await chown.WaitForExitAsync());
+        await File.WriteAllTextAsync(hosts.PathOf("nsswitch.conf"), "hosts: files\n").ConfigureAwait(false);
+        await NetworkNamespaces.OutputAsync("chown", ["65534", hosts._folder.Path]).ConfigureAwait(false);
         foreach (var name in names)
             hosts.SetRecords($"{name}.test", hosts[name].Address);
         return hosts;
     }
 
-    public Site this[string name] => Network.Sites[Array.IndexOf(Names, name)];
+    public Site this[string name] => Network.Sites[Names.ToList().IndexOf(name)];
 
     public string PathOf(string file) => _folder.File(file);
 
@@ -52,25 +50,26 @@ internal sealed class Hosts : IAsyncDisposable
 
     /// <param name="host">Where to run it.</param>
     /// <param name="command">Words separated by spaces; ~ is a writable folder that all hosts share.</param>
-    public ProgramProcess Start(string host, string command)
+    /// <param name="name">For messages, if the host runs the program more than once.</param>
+    public ProgramProcess Start(string host, string command, string? name = null)
     {
         var words = command.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(w => w.Replace("~", _folder.Path, StringComparison.Ordinal));
         var process = this[host].Start(
-            $"{command.Split(' ')[0]} on {host}", "unshare", ["--mount", "--uts", "sh", "-c", Enter, "sh", Dist, host, .. words],
+            $"{name ?? command.Split(' ')[0]} on {host}", "unshare", ["--mount", "--uts", "sh", "-c", Enter, "sh", Dist, host, .. words],
             new Dictionary<string, string> { ["HOME"] = _folder.Path, ["PATH"] = $"{PathOf("bin")}:/usr/sbin:/usr/bin:/sbin:/bin" });
         lock (_started)
             _started.Add(process);
         return process;
     }
 
-    /// <summary>An nginx on port 8080 with the given directive for every path.</summary>
-    public void StartApp(string host, string directive)
+    /// <summary>An nginx with one directive for every path of each port.</summary>
+    public void StartNginx(string host, IEnumerable<(int Port, string Directive)> servers)
     {
-        Assert.SkipWhen(Programs.Find("nginx") is null, "nginx is not installed");
         var temporary = string.Concat("client_body proxy fastcgi uwsgi scgi".Split(' ').Select(k => $"{k}_temp_path {_folder.Path}; "));
+        var blocks = string.Concat(servers.Select(s => $"server {{ listen {s.Port}; location / {{ {s.Directive}; }} }} "));
         File.WriteAllText(PathOf($"{host}.conf"), $$"""
             daemon off; master_process off; pid {{PathOf(host)}}.pid; events {}
-            http { access_log off; {{temporary}} server { listen 8080; location / { {{directive}}; } } }
+            http { access_log off; {{temporary}} {{blocks}} }
             """);
         Start(host, $"nginx -e stderr -c ~/{host}.conf");
     }
@@ -81,14 +80,14 @@ internal sealed class Hosts : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         foreach (var process in _started.GroupBy(p => p.Name).Select(g => g.Last()).Where(p => !p.Name.StartsWith("nginx", StringComparison.Ordinal)))
-            TestContext.Current.TestOutputHelper?.WriteLine($"--- {process.Name}\n{string.Join('\n', process.Lines.TakeLast(40))}");
+            Log?.Invoke($"--- {process.Name}\n{string.Join('\n', process.Lines.TakeLast(40))}");
         foreach (var process in _started)
         {
             process.Send(Signal.Kill);
-            await process.DisposeAsync();
+            await process.DisposeAsync().ConfigureAwait(false);
         }
 
-        await Network.DisposeAsync();
+        await Network.DisposeAsync().ConfigureAwait(false);
         _folder.Dispose();
     }
 }
