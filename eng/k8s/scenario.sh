@@ -65,8 +65,18 @@ install() {
   kubectl -n konsul-e2e wait --for condition=Ready --timeout 120s pod/load
 }
 
+# UIDS: one per line
+pods_gone() {
+  local uids
+  uids=$(system get pods -o jsonpath='{.items[*].metadata.uid}') && ! grep -qF "$1" <<<"$uids"
+}
+
+# kubectl's own wait can hang when a StatefulSet recreates a pod under the same name.
 delete_servers() {
-  system delete pod "${@/#/konsul-server-}"
+  local old
+  old=$(system get pod "${@/#/konsul-server-}" --no-headers -o custom-columns=:.metadata.uid)
+  system delete pod "${@/#/konsul-server-}" --wait=false
+  within 180 pods_gone "$old"
   within 180 servers_ready
 }
 

@@ -186,11 +186,11 @@ groups:
       - alert: KonsulReplicationLag
         expr: >-
           max by (dc, primary) (konsul_cluster_replication_lag_seconds)
-          > on (dc) group_left max by (dc) (konsul_cluster_replication_lag_limit_seconds)
+          - on (dc) group_left max by (dc) (konsul_cluster_replication_lag_limit_seconds) > 0
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: Datacenter {{ $labels.dc }} is {{ $value | humanizeDuration }} behind {{ $labels.primary }}.
+          summary: Datacenter {{ $labels.dc }} is behind {{ $labels.primary }} by {{ $value | humanizeDuration }} more than its lag limit.
           fix: Changes to intentions, config entries, ACLs and global keys are not reaching it. The log of its leader says why.
 
   - name: konsul-fleet
