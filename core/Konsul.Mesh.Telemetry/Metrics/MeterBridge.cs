@@ -67,6 +67,8 @@ internal sealed class MeterBridge : IDisposable
     {
         var kind = instrument.GetType().Name switch
         {
+            // Released as counters, as the runtime declared them then. Later patches of .NET 10 declare up-down counters.
+            _ when instrument.Name is "dotnet.thread_pool.thread.count" or "dotnet.thread_pool.queue.length" => MetricKind.Counter,
             "Counter`1" or "ObservableCounter`1" => MetricKind.Counter,
             "Histogram`1" => MetricKind.Histogram,
             _ => MetricKind.Gauge,

@@ -56,6 +56,19 @@ public sealed class MeterBridgeTests : IDisposable
     }
 
     [Fact]
+    public void IncludeMeters_ThreadPoolInstrumentsOfALaterRuntime_KeepTheirReleasedNames()
+    {
+        _meter.CreateObservableUpDownCounter("dotnet.thread_pool.thread.count", () => 3L, "{thread}");
+        _meter.CreateObservableUpDownCounter("dotnet.thread_pool.queue.length", () => 2L, "{work_item}");
+        _registry.IncludeMeters(_meter.Name);
+
+        var page = Page.Of(_registry);
+
+        Assert.Contains("dotnet_thread_pool_thread_count_total 3\n", page, StringComparison.Ordinal);
+        Assert.Contains("dotnet_thread_pool_queue_length_total 2\n", page, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void IncludeMeters_ObservableCounter_ExportsItsTotal()
     {
         var total = 5L;
