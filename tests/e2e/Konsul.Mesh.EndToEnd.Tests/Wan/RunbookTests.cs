@@ -27,7 +27,6 @@ public sealed partial class RunbookTests(WanFixture fixture) : IClassFixture<Wan
         await dc1.PutAsync("/v1/kv/drill/unreplicated?global", "only in dc1");
         await dc1.PutAsync("/v1/connect/intentions/exact?source=late&destination=api", """{"Action":"allow"}""");
         await dc1.KillAsync(dc1.ServerUnits());
-        mesh.Heal();
         await FollowAsync(dc2, "Fail over");
 
         await dc3.UntilReplicatingAsync(lost: "dc1");
@@ -37,6 +36,8 @@ public sealed partial class RunbookTests(WanFixture fixture) : IClassFixture<Wan
             Assert.Equal(HttpStatusCode.Forbidden, bootstrap.StatusCode);
         await WanMesh.UntilSignedByAsync(dc2, dc3);
 
+        // Healed any earlier, dc1's gateway could still deliver the last changes.
+        mesh.Heal();
         dc1.Restart();
         await FollowAsync(dc1, "When the old primary returns");
         await UntilPrintsAsync(dc1, "konsulctl intention list", "(?s)^(?!.*late).*new");
