@@ -120,7 +120,7 @@ public sealed class WanDatacenter(Hosts hosts, string name) : IDisposable
                 + $"--ca-kek-file ~/{name}.kek --advertise-addr s{i}.internal --http-addr 0.0.0.0:{8500 + (10 * i)} "
                 + $"--grpc-addr {address}:8503 --raft-addr {address}:7000 --dns-addr {address}:8600 --wan-addr {address}:8302 "
                 + $"--bootstrap-expect {Servers} {(Servers > 1 ? "--retry-join servers.internal:7000" : "")} --join-token 0123456789abcdef "
-                + $"--acl-enabled --backup-dir ~/backups --backup-interval 5s --backup-retain 2 "
+                + $"--acl-enabled --dns-token {RootToken} --backup-dir ~/backups --backup-interval 5s --backup-retain 2 "
                 + (name == "dc1" ? $"--initial-management-token {RootToken}" : "--retry-join-wan dc1.wan.test:8443"));
         }
     }
