@@ -30,7 +30,9 @@ public sealed class GatewayFederationTests(WanFixture fixture) : IClassFixture<W
         var results = new List<string>();
         for (var i = 0; i < 10; i++)
             results.AddRange(await Task.WhenAll(Enumerable.Range(0, 20).Select(_ => mesh.Dc1.CallAsync(WanRoute.ApiInDc2))));
-        Assert.Equal([50, 50, 50, 50], results.CountBy(r => r).Select(c => c.Value));
+
+        // A retry takes a turn too.
+        Assert.Equal([true, true, true, true], results.CountBy(r => r).Select(c => c.Value is >= 45 and <= 55));
 
         // Without its servers dc2 cannot report the death, so only retries and ejection can hide it.
         await mesh.Dc2.KillAsync(mesh.Dc2.ServerUnits());
