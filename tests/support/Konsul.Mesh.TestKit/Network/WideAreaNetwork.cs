@@ -102,6 +102,7 @@ public sealed class WideAreaNetwork : IAsyncDisposable
                 {
                     foreach (var (sent, packet) in packets.GetConsumingEnumerable())
                     {
+                        // This is the link's latency. A thread of its own keeps packets in order and off the thread pool.
                         if (delay - Stopwatch.GetElapsedTime(sent) is { Ticks: > 0 } wait)
                             Thread.Sleep((int)Math.Ceiling(wait.TotalMilliseconds));
                         receiver.Send(packet);
