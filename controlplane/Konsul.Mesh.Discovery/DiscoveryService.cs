@@ -18,6 +18,7 @@ namespace Konsul.Mesh.Discovery;
 public sealed class DiscoveryService : Wire.V1.Discovery.DiscoveryBase, IAsyncDisposable
 {
     private readonly ConcurrentDictionary<ProxyStream, Task> _streams = new();
+    private readonly ConcurrentDictionary<(string Node, string ProxyId), long> _closed = new();
     private readonly CancellationTokenSource _stopping = new();
     private readonly StreamContext _context;
 
@@ -57,6 +58,18 @@ public sealed class DiscoveryService : Wire.V1.Discovery.DiscoveryBase, IAsyncDi
 
     /// <summary>The same by node and proxy id only, in no order, for who asks often.</summary>
     public IEnumerable<(string Node, string ProxyId)> ConnectedNames => _streams.Keys.Select(s => s.Name);
+
+    /// <summary>The streams that closed within a period. Older ones are forgotten.</summary>
+    public IEnumerable<(string Node, string ProxyId)> ClosedWithin(TimeSpan period)
+    {
+        foreach (var closed in _closed)
+        {
+            if (_context.Time.GetElapsedTime(closed.Value) <= period)
+                yield return closed.Key;
+            else
+                _closed.TryRemove(closed);
+        }
+    }
 
     public override Task StreamDeltas(
         IAsyncStreamReader<DeltaRequest> requestStream, IServerStreamWriter<DeltaResponse> responseStream, ServerCallContext context) =>
@@ -101,6 +114,8 @@ public sealed class DiscoveryService : Wire.V1.Discovery.DiscoveryBase, IAsyncDi
         finally
         {
             _context.Meter.StreamClosed();
+            if (_context.Store.View.Catalog.Instance(stream.Name.Node, stream.Name.ProxyId) is not null)
+                _closed[stream.Name] = _context.Time.GetTimestamp();
             _streams.TryRemove(stream, out _);
             ended.SetResult();
         }

@@ -282,7 +282,8 @@ internal sealed partial class KonsulServer : IAsyncDisposable
         var rotation = Own(new RootRotation(
             state, authority, roots, spread, Certificates, links.IsTrustedElsewhereAsync, parts.Time,
             loggers.CreateLogger<RootRotation>()));
-        var connected = new ConnectedSidecars(discovery, _heartbeats, others, parts.Time, loggers.CreateLogger<ConnectedSidecars>());
+        var connected = new ConnectedSidecars(
+            state, discovery, _heartbeats, others, parts.Time, loggers.CreateLogger<ConnectedSidecars>());
         var liveness = Own(new LivenessMonitor(
             state, new ServerNodes(identity.IsServers), _workloads, () => others.Alive(LivenessMonitor.DeadAfter), connected.AskAsync,
             LivenessMonitor.DeadAfter, new CheckReporter(state, loggers.CreateLogger<CheckReporter>()), parts.Time,

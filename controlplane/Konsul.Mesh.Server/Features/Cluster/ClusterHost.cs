@@ -70,7 +70,7 @@ internal sealed class ClusterHost(
     {
         PeerCallKind.ListProxies => ConnectedProxyResponse.ToJson(discovery, Encoding.UTF8.GetString(body.Span)).ToArray(),
         PeerCallKind.GetTrustReport => trust().ToJson(),
-        PeerCallKind.ListConnected => ConnectedSidecars.Encode(discovery, heartbeats),
+        PeerCallKind.ListConnected => ConnectedSidecars.Encode(state.View.Catalog, discovery, heartbeats),
         PeerCallKind.UpdateTtl => ttl.OnCall(body),
         _ => observability(kind, body),
     };

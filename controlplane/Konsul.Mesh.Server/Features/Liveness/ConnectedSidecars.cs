@@ -2,6 +2,7 @@ using System.Text;
 using Konsul.Mesh.Discovery;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Server.Replication;
+using Konsul.Mesh.State.Catalog;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Server.Features.Liveness;
@@ -11,7 +12,8 @@ namespace Konsul.Mesh.Server.Features.Liveness;
 /// A server that does not answer is believed to have what it had, until it has been gone for so long that its
 /// sidecars must have noticed and gone to another one: they must not be lost because it is. Asked by one loop.
 /// </summary>
-internal sealed class ConnectedSidecars(DiscoveryService discovery, Heartbeats heartbeats, IServerPeers peers, TimeProvider time, ILogger log)
+internal sealed class ConnectedSidecars(
+    ReplicatedState state, DiscoveryService discovery, Heartbeats heartbeats, IServerPeers peers, TimeProvider time, ILogger log)
 {
     /// <summary>Stands in no name and no id.</summary>
     private const char Separator = '\t';
@@ -45,14 +47,14 @@ internal sealed class ConnectedSidecars(DiscoveryService discovery, Heartbeats h
         var remote = _known.Values.SelectMany(k => time.GetElapsedTime(k.At) <= RememberFor
             ? k.Sidecars
             : k.Sidecars.Where(s => !s.Id.StartsWith(LivenessChecks.AppCheckPrefix, StringComparison.Ordinal)));
-        return Own(discovery, heartbeats).Concat(remote).ToHashSet();
+        return Own(state.View.Catalog, discovery, heartbeats).Concat(remote).ToHashSet();
     }
 
     /// <summary>A line per sidecar, behind an empty one: an answer without sidecars is still an answer.</summary>
-    public static byte[] Encode(DiscoveryService discovery, Heartbeats heartbeats)
+    public static byte[] Encode(CatalogView catalog, DiscoveryService discovery, Heartbeats heartbeats)
     {
         var text = new StringBuilder("\n");
-        foreach (var (node, id) in Own(discovery, heartbeats))
+        foreach (var (node, id) in Own(catalog, discovery, heartbeats))
             text.Append(node).Append(Separator).Append(id).Append('\n');
         return Encoding.UTF8.GetBytes(text.ToString());
     }
@@ -63,6 +65,12 @@ internal sealed class ConnectedSidecars(DiscoveryService discovery, Heartbeats h
             .Where(parts => parts.Length == 2).Select(parts => new ProxyKey(parts[0], parts[1])),
     ];
 
-    private static IEnumerable<ProxyKey> Own(DiscoveryService discovery, Heartbeats heartbeats) =>
-        discovery.ConnectedNames.Select(n => new ProxyKey(n.Node, n.ProxyId)).Concat(heartbeats.Recent());
+    /// <summary>
+    /// A closed stream counts until its sidecar has a liveness check. A sidecar that died between two polls would otherwise never get one.
+    /// </summary>
+    private static IEnumerable<ProxyKey> Own(CatalogView catalog, DiscoveryService discovery, Heartbeats heartbeats) =>
+        discovery.ClosedWithin(SidecarLiveness.UnseenFor)
+            .Where(n => catalog.Instance(n.Node, n.ProxyId) is { } proxy
+                && catalog.Check(n.Node, SidecarLiveness.CheckIdOf(proxy.Id, proxy.Namespace)) is null)
+            .Concat(discovery.ConnectedNames).Select(n => new ProxyKey(n.Node, n.ProxyId)).Concat(heartbeats.Recent());
 }
