@@ -17,9 +17,19 @@ namespace Konsul.Mesh.Identity;
 public sealed class GrpcCertificateSigner(Certificates.CertificatesClient client, string proxyId, string node, Metadata? headers = null, string service = "")
     : ICertificateSigner
 {
+    /// <summary>The node name of this machine, for a proxy that names no node.</summary>
+    public string Host { get; init; } = "";
+
     public async Task<SignedChain> SignAsync(ReadOnlyMemory<byte> csr, CancellationToken cancellationToken)
     {
-        var request = new SignRequest { Csr = ByteString.CopyFrom(csr.Span), ProxyId = proxyId, Node = node, Service = service };
+        var request = new SignRequest
+        {
+            Csr = ByteString.CopyFrom(csr.Span),
+            ProxyId = proxyId,
+            Node = node,
+            Service = service,
+            Host = Host,
+        };
         using var call = client.SignAsync(request, new CallOptions(headers, cancellationToken: cancellationToken));
         var response = await call.ResponseAsync.ConfigureAwait(false);
         return TrustDomain.TryParse(response.TrustDomain, out var domain)

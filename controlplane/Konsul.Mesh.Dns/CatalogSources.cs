@@ -17,6 +17,8 @@ public class CatalogSources : IDnsSources
 
     public virtual IAclAuthorizer Authorizer => FixedAuthorizer.AllowAll;
 
+    public virtual IDnsForwarder? Forwarder => null;
+
     public virtual DnsQueryResult? Query(StateView view, string name) => null;
 
     public virtual bool IsDatacenter(string name) => false;

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Net;
 using System.Net.Sockets;
 using Konsul.Mesh.Dns.Answers;
@@ -69,6 +70,24 @@ public sealed class DnsServer : IAsyncDisposable
         if (length == DnsHandler.Elsewhere && _handler.FailsOver(query))
             length = await _handler.ResolveAsync(query, udp: false, null, output).ConfigureAwait(false);
         return length > 0 ? output[..length] : null;
+    }
+
+    /// <summary>Responds to a query that a node agent forwarded, as if it had come to this port.</summary>
+    /// <returns>Null if it is not a query.</returns>
+    public async Task<byte[]?> ResolveAsync(byte[] query, bool udp)
+    {
+        var output = ArrayPool<byte>.Shared.Rent(ushort.MaxValue);
+        try
+        {
+            var length = _handler.Handle(query, udp, _handler.NewWriter(), output);
+            if (length == DnsHandler.Elsewhere)
+                length = await _handler.ResolveAsync(query, udp, null, output).ConfigureAwait(false);
+            return length > 0 ? output[..length] : null;
+        }
+        finally
+        {
+            ArrayPool<byte>.Shared.Return(output);
+        }
     }
 
     public async ValueTask DisposeAsync()

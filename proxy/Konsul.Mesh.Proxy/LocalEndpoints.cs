@@ -1,5 +1,6 @@
 using Konsul.Mesh.Hosting;
 using Konsul.Mesh.Hosting.Admin;
+using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Proxy.Agent;
 using Konsul.Mesh.Proxy.Control;
 using Konsul.Mesh.Proxy.Health;
@@ -22,8 +23,12 @@ internal sealed class LocalEndpoints : IAsyncDisposable
         Admin = new AdminEndpoint(
             context.Admin(options.AdminAddress, options.DrainTimeout) with { WriteFrom = options.AdminWriteFrom, Browsers = browsers });
         Admin.MapGet("/healthz", LivenessAsync);
-        var relay = new AgentRelay(servers, lendsToken: options.Login is null, () => state.Discovery.Connected, browsers, log);
-        _agent = new AgentEndpoint(options.AgentAddress, relay, context.Logging);
+        var relay = new AgentRelay(servers, lendsToken: options.Login is null, log)
+        {
+            NodeHeader = options.IsPod ? null : (RegistrationVersion.NodeHeader, options.HostNode),
+        };
+        var frontend = new AgentFrontend(servers, () => state.Discovery.Connected, browsers, relay.HandleAsync);
+        _agent = new AgentEndpoint(options.AgentAddress, frontend.HandleAsync, context.Logging);
         _health = new HealthEndpoint(context, options, LivenessAsync, state.Serving);
 
         Task LivenessAsync(HttpContext http) => state.LivenessFailure is { } reason

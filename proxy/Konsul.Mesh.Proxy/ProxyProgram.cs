@@ -2,6 +2,7 @@ using Konsul.Mesh.Hosting;
 using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Proxy.Health;
+using Konsul.Mesh.Proxy.NodeAgent;
 using Konsul.Mesh.Proxy.Options;
 using Konsul.Mesh.Proxy.Registration;
 
@@ -11,6 +12,9 @@ namespace Konsul.Mesh.Proxy;
 internal static class ProxyProgram
 {
     public static Task<int> RunAsync(ProcessEnvironment environment) =>
+        AgentProgram.IsWanted(environment) ? AgentProgram.RunAsync(environment) : RunProxyAsync(environment);
+
+    private static Task<int> RunProxyAsync(ProcessEnvironment environment) =>
         ProgramRunner.RunAsync(
             ProxySchema.Create(),
             environment,

@@ -91,7 +91,12 @@ internal sealed partial class Sidecar : IAsyncDisposable
         }
 
         var draining = _context.WhenDrainingAsync();
-        var node = new ProxyNode { Node = _options.RegistrationNode ?? _options.Node, Version = typeof(Sidecar).Assembly.GetName().Version?.ToString(3) ?? "" };
+        var node = new ProxyNode
+        {
+            Node = _options.RegistrationNode ?? _options.Node,
+            Host = Names.OfHost(Environment.MachineName),
+            Version = typeof(Sidecar).Assembly.GetName().Version?.ToString(3) ?? "",
+        };
         var identity = CreateIdentity(node);
         _outside = new ExternalServiceIdentities(service => CreateIdentity(node, service), _stop.Token);
         await using var engine = new ProxyEngine(

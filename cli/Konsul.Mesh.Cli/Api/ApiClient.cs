@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using Konsul.Mesh.Cli.Output;
+using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Cli.Api;
@@ -40,6 +41,9 @@ internal sealed class ApiClient : IDisposable
             MaxResponseContentBufferSize = MaxResponseBytes,
         };
     }
+
+    /// <summary>The node that IDs in the agent API refer to; null for any.</summary>
+    public string? Node { get; set; }
 
     /// <summary>From now on the primary datacenter is asked.</summary>
     public async Task UsePrimaryAsync(CancellationToken cancellation)
@@ -119,6 +123,11 @@ internal sealed class ApiClient : IDisposable
         if (_settings.Namespace is { } ns)
         {
             request.Headers.Add("X-Consul-Namespace", ns);
+        }
+
+        if (Node is not null)
+        {
+            request.Headers.Add(RegistrationVersion.NodeHeader, Node);
         }
 
         // The handler takes the name for SNI and for certificate verification from the Host header.

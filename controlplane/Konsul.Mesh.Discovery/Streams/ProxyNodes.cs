@@ -1,3 +1,4 @@
+using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.State;
 
 namespace Konsul.Mesh.Discovery.Streams;
@@ -5,12 +6,18 @@ namespace Konsul.Mesh.Discovery.Streams;
 /// <summary>Finds the catalog node of a proxy that names none, so that any server can serve it.</summary>
 public static class ProxyNodes
 {
-    /// <summary>The named node; else this server's if the id is registered there; else the only server's node that has it.</summary>
-    public static string Resolve(StateView view, string named, string proxyId, string ownNode)
+    /// <summary>
+    /// The named node; else the first that has the id of the proxy's host and this server; else the only server that has it; else the
+    /// only node.
+    /// </summary>
+    public static string Resolve(StateView view, string named, string proxyId, string ownNode, string host = "")
     {
         if (named.Length > 0)
             return named;
-        var nodes = view.Cluster.Servers.Select(s => s.Name).Distinct().Where(n => view.Catalog.Instance(n, proxyId) is not null);
-        return view.Catalog.Instance(ownNode, proxyId) is null && nodes.ToList() is [var only] ? only : ownNode;
+        var others = view.Catalog.Nodes.Where(n => !KubernetesCatalog.IsPod(n)).Select(n => n.Name);
+        return Only([host]) ?? Only([ownNode]) ?? Only(view.Cluster.Servers.Select(s => s.Name).Distinct()) ?? Only(others) ?? ownNode;
+
+        string? Only(IEnumerable<string> nodes) =>
+            nodes.Where(n => view.Catalog.Instance(n, proxyId) is not null).Take(2).ToList() is [var only] ? only : null;
     }
 }

@@ -24,7 +24,7 @@ internal sealed class ProxyStream(
 
     private readonly SubscriberSession _session = new();
     private readonly DateTimeOffset _since = context.Time.GetUtcNow();
-    private readonly string _node = ProxyNodes.Resolve(context.Store.View, proxy.Node, proxy.ProxyId, context.Options.NodeName);
+    private readonly string _node = ProxyNodes.Resolve(context.Store.View, proxy.Node, proxy.ProxyId, context.Options.NodeName, proxy.Host);
     private readonly Channel<DeltaRequest> _requests = Channel.CreateBounded<DeltaRequest>(QueuedRequests);
     private ProxyTranslation? _translation;
     private IReadOnlySet<RemoteService> _remote = ImmutableHashSet<RemoteService>.Empty;

@@ -14,6 +14,9 @@ public interface IDnsSources
     /// <summary>What may be told. Asked for every question; the same object for as long as it allows the same.</summary>
     IAclAuthorizer Authorizer { get; }
 
+    /// <summary>Takes every query that is not for a recursor; null on a server.</summary>
+    IDnsForwarder? Forwarder => null;
+
     /// <summary>Executes a prepared query for whom <see cref="Authorizer"/> stands; null when there is none of that name or id. Asked again after every
     /// change of the state.</summary>
     DnsQueryResult? Query(StateView view, string name);

@@ -90,9 +90,32 @@ internal sealed class DnsHandler
     public async Task<int> ResolveAsync(byte[] packet, bool udp, IPAddress? source, Memory<byte> output)
     {
         var (question, chased, remote) = Wanted(packet);
+        if (_sources.Forwarder is { } forwarder && (question is null || chased is not null || remote is not null || !_recursor.IsAvailable))
+            return Relay(packet, await forwarder.ForwardAsync(packet, udp, () => Local(packet, udp)).ConfigureAwait(false), output.Span);
         var ask = remote?.Elsewhere is null ? (Func<Task<CachedReply?>>?)null : () => AskAsync(remote, question!);
         var reply = question is null ? null : _recursor.Kept(question) ?? await _recursor.AskAsync(question, source, ask).ConfigureAwait(false);
         return Finish(packet, udp, reply, chased, output.Span);
+    }
+
+    private byte[]? Local(byte[] packet, bool udp)
+    {
+        Span<byte> name = stackalloc byte[DomainName.MaxLength];
+        QueryReader.Read(packet, name, out var query);
+        if (_view() is not { } view || Prepare(view, query.Name, query.Type) is not { Answer.Records.Length: > 0 } prepared)
+            return null;
+        var output = new byte[ushort.MaxValue];
+        return output[..NewWriter().Write(query, prepared.Answer, (uint)view.Index, udp, output)];
+    }
+
+    private int Relay(byte[] packet, byte[]? response, Span<byte> output)
+    {
+        Span<byte> name = stackalloc byte[DomainName.MaxLength];
+        QueryReader.Read(packet, name, out var query);
+        var length = response is null ? NewWriter().WriteEmpty(query, ResponseCode.ServerFailure, truncated: false, output)
+            : response.AsSpan().TryCopyTo(output) ? response.Length
+            : NewWriter().WriteEmpty(query, ResponseCode.NoError, truncated: true, output);
+        Count(query, output);
+        return length;
     }
 
     private static ResponseCode? Refusal(in DnsQuery query, QueryFault fault) => fault switch
@@ -110,6 +133,8 @@ internal sealed class DnsHandler
     {
         if (_view() is not { } view)
             return writer.WriteEmpty(query, ResponseCode.ServerFailure, truncated: false, output);
+        if (_sources.Forwarder is not null)
+            return Elsewhere;
         if (Prepare(view, query.Name, query.Type) is { } prepared)
         {
             if (prepared.Elsewhere is not null)

@@ -23,6 +23,27 @@ public static class PrivateFiles
     /// <exception cref="IOException">Another process holds it.</exception>
     public static FileStream Lock(string path) => Open(path, FileMode.OpenOrCreate, FileShare.None, bufferSize: 0);
 
+    /// <summary>Replaces a file atomically and durably.</summary>
+    public static void Replace(string path, Action<Stream> write)
+    {
+        var temporary = path + ".new";
+        using (var file = Create(temporary))
+        {
+            write(file);
+            file.Flush(flushToDisk: true);
+        }
+
+        File.Move(temporary, path, overwrite: true);
+        SyncDirectoryOf(path);
+    }
+
+    /// <summary>Deletes a file durably.</summary>
+    public static void Delete(string path)
+    {
+        File.Delete(path);
+        SyncDirectoryOf(path);
+    }
+
     public static void WriteLines(string path, IEnumerable<string> lines)
     {
         using var writer = new StreamWriter(Create(path));
@@ -31,6 +52,8 @@ public static class PrivateFiles
             writer.WriteLine(line);
         }
     }
+
+    private static void SyncDirectoryOf(string path) => Posix.SyncDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);
 
     private static FileStream Open(string path, FileMode mode, FileShare share, int bufferSize)
     {

@@ -1,9 +1,10 @@
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
+using Konsul.Mesh.Api.Authorization;
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Server.Configuration;
-using Konsul.Mesh.Server.Replication;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Server.Authorization;

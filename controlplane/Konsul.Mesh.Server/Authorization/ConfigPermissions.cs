@@ -1,3 +1,4 @@
+using Konsul.Mesh.Api.Authorization;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.ConfigEntries;
 

@@ -1,6 +1,7 @@
+using Konsul.Mesh.Api.Authorization;
+using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Queries;
-using Konsul.Mesh.Server.Errors;
 
 namespace Konsul.Mesh.Server.Authorization;
 

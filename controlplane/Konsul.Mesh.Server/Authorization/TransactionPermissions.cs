@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
+using Konsul.Mesh.Api.Authorization;
+using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Catalog;
-using Konsul.Mesh.Server.Errors;
 using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.Transactions;

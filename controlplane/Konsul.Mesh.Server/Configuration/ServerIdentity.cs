@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Security.Cryptography;
 using System.Text;
+using Konsul.Mesh.Api.Features.Agent;
 using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Model.Catalog;
 
@@ -16,9 +17,6 @@ namespace Konsul.Mesh.Server.Configuration;
 internal sealed record ServerIdentity(
     string NodeName, Guid NodeId, string Datacenter, string PrimaryDatacenter, string Address, string Version)
 {
-    /// <summary>The release of Consul whose API is answered. Clients ask for it before they use what a release came with.</summary>
-    public const string ConsulVersion = "1.21.4";
-
     /// <summary>Said of every node of Consul's in its metadata.</summary>
     private const string VersionKey = "consul-version";
 
@@ -60,7 +58,7 @@ internal sealed record ServerIdentity(
         return new ServerIdentity(
             settings.NodeName, NodeIdOf(settings.Datacenter, settings.NodeName), settings.Datacenter, settings.PrimaryDatacenter,
             settings.Advertise ?? AdvertisedAddress.Of(settings.Http), ServerOptions.ProgramVersion)
-        { RaftPort = settings.Raft.Port, Meta = settings.NodeMeta.ContainsKey(VersionKey) ? settings.NodeMeta : settings.NodeMeta.Add(VersionKey, ConsulVersion) };
+        { RaftPort = settings.Raft.Port, Meta = settings.NodeMeta.ContainsKey(VersionKey) ? settings.NodeMeta : settings.NodeMeta.Add(VersionKey, ConsulRelease.Version) };
     }
 
     private static Guid NodeIdOf(string datacenter, string name) =>

@@ -1,6 +1,6 @@
+using Konsul.Mesh.Api.Features.Registration;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Hosting.Options;
-using Konsul.Mesh.Server.Features.Registration;
 using Konsul.Mesh.Server.Startup;
 
 namespace Konsul.Mesh.Server.ConsulAgent;

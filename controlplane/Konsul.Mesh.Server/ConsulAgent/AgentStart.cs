@@ -1,6 +1,7 @@
+using Konsul.Mesh.Api.ConsulAgent;
+using Konsul.Mesh.Api.Features.Registration;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Model.Text;
-using Konsul.Mesh.Server.Features.Registration;
 
 namespace Konsul.Mesh.Server.ConsulAgent;
 

@@ -1,5 +1,7 @@
 using System.Globalization;
 using System.Net;
+using Konsul.Mesh.Api.ConsulAgent;
+using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Hosting.Options;
 
@@ -37,7 +39,7 @@ internal sealed class AgentTranslator
         var dev = _config.Flag("dev") ?? false;
         var server = (_config.Flag("server") ?? false) || dev;
         if (!server)
-            throw Usage("client agent mode is not supported: pass -server or -dev");
+            throw Usage("client agent mode is not supported: pass -server or -dev, or run konsul-proxy agent");
         Set("dev", dev);
         Set("node-id", _config.Text("node_name"));
         Set("data-dir", _config.Text("data_dir"));
@@ -146,7 +148,7 @@ internal sealed class AgentTranslator
         var host = address.Trim('[', ']');
         return Uri.CheckHostName(host) != UriHostNameType.Unknown
             ? new HostPort(host, server).ToString()
-            : throw Usage($"retry_join: \"{Json.JsonValues.Shown(address)}\" is neither a host nor host:port");
+            : throw Usage($"retry_join: \"{JsonValues.Shown(address)}\" is neither a host nor host:port");
     }
 
     /// <summary>A rate below one whole request is one; -1 and 0 are none.</summary>
@@ -221,7 +223,7 @@ internal sealed class AgentTranslator
         var first = AddressTemplate.Fill(text).Split(' ', StringSplitOptions.RemoveEmptyEntries)[0];
         return IPAddress.TryParse(first, out _) ? first
             : first == "localhost" ? "127.0.0.1"
-            : throw Usage($"{key}: \"{Json.JsonValues.Shown(text)}\" is not an IP address");
+            : throw Usage($"{key}: \"{JsonValues.Shown(text)}\" is not an IP address");
     }
 
     private static string? LogLevel(string? level) => level?.ToLowerInvariant() switch

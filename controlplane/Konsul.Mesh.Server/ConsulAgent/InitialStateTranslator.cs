@@ -1,7 +1,8 @@
+using Konsul.Mesh.Api.ConsulAgent;
+using Konsul.Mesh.Api.Features.Registration;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.ConfigFiles;
-using Konsul.Mesh.Server.Features.Registration;
 using Konsul.Mesh.State.Cluster;
 
 namespace Konsul.Mesh.Server.ConsulAgent;

@@ -1,4 +1,5 @@
 using System.Net;
+using Konsul.Mesh.Api.ConsulAgent;
 
 namespace Konsul.Mesh.Server.ConsulAgent;
 

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Konsul.Mesh.Api.Features.Agent;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Server.Configuration;
@@ -24,7 +25,7 @@ internal static class VersionCommand
         using (var w = new Utf8JsonWriter(text, new JsonWriterOptions { Indented = true }))
         {
             w.WriteStartObject();
-            w.WriteString("Version", ServerIdentity.ConsulVersion);
+            w.WriteString("Version", ConsulRelease.Version);
             w.WriteString("Revision", "");
             w.WriteString("Prerelease", "");
             w.WriteString("FIPS", "");

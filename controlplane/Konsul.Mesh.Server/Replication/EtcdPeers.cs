@@ -1,6 +1,7 @@
 using System.Globalization;
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Etcd;
-using Konsul.Mesh.Server.Errors;
 using Konsul.Mesh.State.Cluster;
 
 namespace Konsul.Mesh.Server.Replication;

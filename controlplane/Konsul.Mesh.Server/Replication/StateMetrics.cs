@@ -1,3 +1,4 @@
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Raft.Host;
 using Konsul.Mesh.Telemetry.Families;
 

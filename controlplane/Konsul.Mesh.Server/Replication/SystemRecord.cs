@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Commands;

@@ -1,4 +1,4 @@
-using Konsul.Mesh.Server.Errors;
+using Konsul.Mesh.Api.Errors;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Server.Scheduling;

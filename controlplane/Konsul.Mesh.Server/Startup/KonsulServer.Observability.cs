@@ -1,3 +1,5 @@
+using Konsul.Mesh.Api.Http;
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Discovery;
 using Konsul.Mesh.Server.Features.Autopilot;
 using Konsul.Mesh.Server.Features.Ca;

@@ -1,7 +1,17 @@
+using Konsul.Mesh.Api.Authorization;
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Features.Agent;
+using Konsul.Mesh.Api.Features.Catalog;
+using Konsul.Mesh.Api.Features.HealthChecks;
+using Konsul.Mesh.Api.Features.Kv;
+using Konsul.Mesh.Api.Features.Monitoring;
+using Konsul.Mesh.Api.Features.Workloads;
+using Konsul.Mesh.Api.Http;
+using Konsul.Mesh.Api.Http.Blocking;
+using Konsul.Mesh.Api.Replication;
+using Konsul.Mesh.Api.Scheduling;
 using Konsul.Mesh.Discovery;
-using Konsul.Mesh.Server.Authorization;
 using Konsul.Mesh.Server.Configuration;
-using Konsul.Mesh.Server.Errors;
 using Konsul.Mesh.Server.Features.Acl;
 using Konsul.Mesh.Server.Features.Agent;
 using Konsul.Mesh.Server.Features.Autopilot;
@@ -13,11 +23,9 @@ using Konsul.Mesh.Server.Features.Coordinates;
 using Konsul.Mesh.Server.Features.EtcdGateway;
 using Konsul.Mesh.Server.Features.Events;
 using Konsul.Mesh.Server.Features.Federation;
-using Konsul.Mesh.Server.Features.HealthChecks;
 using Konsul.Mesh.Server.Features.Intentions;
-using Konsul.Mesh.Server.Features.Kv;
 using Konsul.Mesh.Server.Features.Login;
-using Konsul.Mesh.Server.Features.Monitoring;
+using Konsul.Mesh.Server.Features.NodeAgents;
 using Konsul.Mesh.Server.Features.Proxies;
 using Konsul.Mesh.Server.Features.Queries;
 using Konsul.Mesh.Server.Features.Rehearsal;
@@ -25,11 +33,7 @@ using Konsul.Mesh.Server.Features.Sessions;
 using Konsul.Mesh.Server.Features.Snapshots;
 using Konsul.Mesh.Server.Features.Transactions;
 using Konsul.Mesh.Server.Features.WebUi;
-using Konsul.Mesh.Server.Features.Workloads;
-using Konsul.Mesh.Server.Http;
-using Konsul.Mesh.Server.Http.Blocking;
 using Konsul.Mesh.Server.Replication;
-using Konsul.Mesh.Server.Scheduling;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Server.Startup;
@@ -60,11 +64,13 @@ internal sealed partial class KonsulServer
         var federationLog = parts.Logging.Factory.CreateLogger<FederationEndpoints>();
         IEndpoints[] endpoints =
         [
-            new AgentEndpoints(state, identity, members, new AgentPorts(() => _listeners?.GrpcPort ?? 0, scripts), ReloadAsync, parts.Time),
+            new AgentEndpoints(
+                state, identity, members, new AgentPorts(() => _listeners?.GrpcPort ?? 0, () => Dns, scripts), ReloadAsync, parts.Time),
+            new NodeAgentEndpoints(new AgentRegistry(state, _heartbeats, identity, parts.Time), queries, acl, settings, () => _dns),
             new AgentLeaveEndpoints(_leave, state.NodeName),
-            new AgentServiceEndpoints(state, scope, workloads, queries, identity, scripts),
+            new AgentServiceEndpoints(state, scope, workloads, queries, identity.Datacenter, scripts),
             new AgentCheckEndpoints(state, scope, workloads, ttl, scripts),
-            new AgentHealthEndpoints(state, scope, identity),
+            new AgentHealthEndpoints(state, scope, identity.Datacenter),
             new AgentTokenEndpoints(settings, acl, state.NodeName),
             new AclEndpoints(aclApi, state, settings, links.Replication.Records, _settings.DataDirectory, parts.Time),
             new AclTokenEndpoints(aclApi, acl, settings, state.NodeName, parts.Time),

@@ -1,4 +1,10 @@
 using System.Net;
+using Konsul.Mesh.Api.Authorization;
+using Konsul.Mesh.Api.Features.HealthChecks;
+using Konsul.Mesh.Api.Features.Registration;
+using Konsul.Mesh.Api.Features.Workloads;
+using Konsul.Mesh.Api.Http;
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Discovery;
 using Konsul.Mesh.Discovery.Configuration;
 using Konsul.Mesh.Discovery.Streams;
@@ -22,7 +28,6 @@ using Konsul.Mesh.Server.Features.Liveness;
 using Konsul.Mesh.Server.Features.Monitoring;
 using Konsul.Mesh.Server.Features.Proxies;
 using Konsul.Mesh.Server.Features.Queries;
-using Konsul.Mesh.Server.Features.Registration;
 using Konsul.Mesh.Server.Features.Sessions;
 using Konsul.Mesh.Server.Features.Snapshots;
 using Konsul.Mesh.Server.Http;

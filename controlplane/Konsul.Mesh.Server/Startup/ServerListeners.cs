@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
+using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Features.Ca;

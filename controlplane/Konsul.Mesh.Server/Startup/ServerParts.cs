@@ -1,8 +1,8 @@
+using Konsul.Mesh.Api.Features.Registration;
 using Konsul.Mesh.Hosting;
 using Konsul.Mesh.Hosting.Admin;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Model;
-using Konsul.Mesh.Server.Features.Registration;
 using Konsul.Mesh.Telemetry.Families;
 using Konsul.Mesh.Telemetry.Logging;
 using Konsul.Mesh.Telemetry.Metrics;

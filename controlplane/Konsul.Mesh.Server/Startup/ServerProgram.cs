@@ -1,8 +1,8 @@
+using Konsul.Mesh.Api.Features.Registration;
 using Konsul.Mesh.Hosting;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Server.Configuration;
-using Konsul.Mesh.Server.Features.Registration;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Server.Startup;

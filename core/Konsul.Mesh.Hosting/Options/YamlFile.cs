@@ -5,7 +5,7 @@ using YamlDotNet.RepresentationModel;
 
 namespace Konsul.Mesh.Hosting.Options;
 
-/// <summary>The configuration file: one flat mapping of keys to scalars or lists of scalars.</summary>
+/// <summary>The configuration file: keys with scalars or lists of scalars. A block "a: {b: 1}" stands for "a_b: 1".</summary>
 internal static class YamlFile
 {
     private const int MaxBytes = 1 << 20;
@@ -32,7 +32,7 @@ internal static class YamlFile
         // A file does not name another file.
         byKey.Remove(CommonOptions.Config);
         var values = new Dictionary<string, string>(StringComparer.Ordinal);
-        foreach (var (key, node) in Root(path))
+        foreach (var (key, node) in Root(path).SelectMany(entry => Flatten(entry, byKey)))
         {
             var where = $"{path} line {key.Start.Line}";
             var name = (key as YamlScalarNode)?.Value ?? throw new StartupException(ExitCode.BadFile, $"{where}: keys must be strings");
@@ -65,6 +65,23 @@ internal static class YamlFile
         }
 
         return values;
+    }
+
+    private static IEnumerable<KeyValuePair<YamlNode, YamlNode>> Flatten(
+        KeyValuePair<YamlNode, YamlNode> entry, Dictionary<string, OptionSpec> options)
+    {
+        if (entry is not { Key: YamlScalarNode { Value: { } name }, Value: YamlMappingNode block } || options.ContainsKey(name)
+            || !options.Keys.Any(key => key.StartsWith(name + "_", StringComparison.Ordinal)))
+        {
+            return [entry];
+        }
+
+        foreach (var key in block.Children.Keys.OfType<YamlScalarNode>().ToList())
+        {
+            key.Value = $"{name}_{key.Value}";
+        }
+
+        return block.Children;
     }
 
     private static string ValueOf(YamlNode node, OptionSpec option, string where) => node switch

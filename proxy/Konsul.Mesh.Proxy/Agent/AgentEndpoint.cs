@@ -6,18 +6,21 @@ using Konsul.Mesh.Telemetry.Logging;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Hosting.Server.Features;
+using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Proxy.Agent;
 
-/// <summary>The local agent API: loopback, HTTP/1.1, for the workload beside this proxy.</summary>
-internal sealed class AgentEndpoint(HostPort address, AgentRelay relay, LoggingSetup logging) : IAsyncDisposable
+/// <summary>The local agent API: HTTP/1.1, for the workload beside a sidecar or the programs on a node.</summary>
+internal sealed class AgentEndpoint(HostPort address, RequestDelegate handler, LoggingSetup logging) : IAsyncDisposable
 {
     private WebApplication? _app;
 
     /// <summary>The bound port, after <see cref="StartAsync"/>.</summary>
     public int Port { get; private set; }
+
+    public int MaxConnections { get; init; } = 1024;
 
     /// <param name="port">Stands behind the address.</param>
     /// <exception cref="StartupException">Cannot listen (69).</exception>
@@ -26,13 +29,13 @@ internal sealed class AgentEndpoint(HostPort address, AgentRelay relay, LoggingS
         var builder = BareHost.CreateBuilder(logging, port);
         builder.WebHost.ConfigureKestrel(kestrel =>
         {
-            kestrel.Limits.MaxConcurrentConnections = 1024;
+            kestrel.Limits.MaxConcurrentConnections = MaxConnections;
             kestrel.Limits.MaxRequestBodySize = Math.Max(ShortRegistration.MaxLength, 1 << 20);
             kestrel.Limits.RequestHeadersTimeout = TimeSpan.FromSeconds(10);
             kestrel.Listen(address.ToEndPoint(), listen => listen.Protocols = HttpProtocols.Http1);
         });
         _app = builder.Build();
-        _app.Run(relay.HandleAsync);
+        _app.Run(handler);
         try
         {
             await _app.StartAsync();
@@ -46,6 +49,9 @@ internal sealed class AgentEndpoint(HostPort address, AgentRelay relay, LoggingS
         Port = int.Parse(bound.AsSpan(bound.LastIndexOf(':') + 1), NumberStyles.None, CultureInfo.InvariantCulture);
         logging.Factory.CreateLogger<AgentEndpoint>().LogInformation("Agent API listening on {Address}.", bound);
     }
+
+    /// <summary>Stops accepting, and waits for the requests in flight.</summary>
+    public Task StopAsync(CancellationToken cancellation) => _app?.StopAsync(cancellation) ?? Task.CompletedTask;
 
     public async ValueTask DisposeAsync()
     {

@@ -9,9 +9,9 @@ namespace Konsul.Mesh.Proxy.Agent;
 internal readonly record struct AgentRoute(string Method, string RawTarget, bool IsShortRegistration = false)
 {
     private static readonly string[] Relayed =
-        ["/v1/agent/", "/v1/catalog/", "/v1/health/", "/v1/kv/", "/v1/connect/", "/v1/status/"];
+        ["/v1/agent/", "/v1/catalog/", "/v1/health/", "/v1/kv/", "/v1/connect/", "/v1/status/", "/v1/session/", "/v1/query/", "/v1/event/"];
 
-    /// <summary>False for what the agent does not offer.</summary>
+    /// <summary>False for what a sidecar does not offer; a node agent forwards that unchanged.</summary>
     public static bool TryMatch(string method, string rawTarget, [NotNullWhen(true)] out AgentRoute? route)
     {
         route = null;
@@ -24,7 +24,7 @@ internal readonly record struct AgentRoute(string Method, string RawTarget, bool
         }
 
         const string deregister = "/deregister/";
-        if (Relayed.Any(prefix => path.StartsWith(prefix, StringComparison.Ordinal)) || path == "/v1/kv")
+        if (Relayed.Any(prefix => path.StartsWith(prefix, StringComparison.Ordinal)) || path is "/v1/kv" or "/v1/txn" or "/v1/query")
         {
             route = new AgentRoute(method, rawTarget);
         }
@@ -40,7 +40,7 @@ internal readonly record struct AgentRoute(string Method, string RawTarget, bool
         {
             route = new AgentRoute("GET", "/v1/agent/services" + query);
         }
-        else if (path.StartsWith("/kv/", StringComparison.Ordinal))
+        else if (path.StartsWith("/kv/", StringComparison.Ordinal) || path.StartsWith("/agent/", StringComparison.Ordinal))
         {
             route = new AgentRoute(method, "/v1" + rawTarget);
         }

@@ -15,7 +15,7 @@ internal sealed class GatedSigner(ServerPool servers, Task registered, ProxyNode
         var client = new Certificates.CertificatesClient(link.Invoker);
         try
         {
-            return await new GrpcCertificateSigner(client, node.ProxyId, node.Node, credential.Headers, service)
+            return await new GrpcCertificateSigner(client, node.ProxyId, node.Node, credential.Headers, service) { Host = node.Host }
                 .SignAsync(csr, cancellationToken);
         }
         catch (RpcException e) when (e.StatusCode == StatusCode.PermissionDenied)

@@ -7,7 +7,7 @@ namespace Konsul.Mesh.Proxy.Options;
 /// <summary>The options of konsul-proxy, as users, the environment and the file name them.</summary>
 internal static class ProxySchema
 {
-    public static OptionSchema Create() => new OptionSchema("konsul-proxy", "Runs a Konsul Mesh sidecar proxy or gateway.", Version)
+    public static OptionSchema Create() => new OptionSchema("konsul-proxy", "Runs a Konsul Mesh sidecar proxy, gateway or node agent.", Version)
         .AddCommon()
         .Add(
             OptionSpec.List("server", "Control plane server addresses", "127.0.0.1:8503") with
@@ -143,14 +143,16 @@ internal static class ProxySchema
             HealthAddress,
             TrustedHops("Ingress: number of trusted proxies in front that append to X-Forwarded-For"),
             ForwardClientCertificate)
+        .Verb(AgentVerb, "Run a node agent, which has options of its own")
         .Verb(WaitOptions.Verb, "Wait until a running proxy is ready",
             OptionSpec.Listen("health-addr", "The proxy's --health-addr", "127.0.0.1:20200"),
             OptionSpec.Duration("timeout", "Maximum time to wait", "2m"))
         .RequireValue("ca-cert", "redis-tls", "redis-ca-cert", "cert-file", "key-file", "inbound-addr", "admin-allow-write-from");
 
+    public const string AgentVerb = "agent";
     public const string DefaultOutbound = "127.0.0.1:15001";
 
-    private static string Version { get; } =
+    public static string Version { get; } =
         typeof(ProxySchema).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion ?? "0";
 
     private static OptionSpec ForwardClientCertificate { get; } =

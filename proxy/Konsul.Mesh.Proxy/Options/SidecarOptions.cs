@@ -92,7 +92,10 @@ internal sealed record SidecarOptions
     public string Node { get; private init; } = "";
 
     /// <summary>The node that this proxy registers its service on; null with --sidecar-for.</summary>
-    public string? RegistrationNode => Service is null ? null : Node.Length > 0 ? Node : Names.OfHost(Environment.MachineName);
+    public string? RegistrationNode => Service is null ? null : HostNode;
+
+    /// <summary>The node that registrations through the agent API go to.</summary>
+    public string HostNode => Node.Length > 0 ? Node : Names.OfHost(Environment.MachineName);
 
     public string? CacheDirectory { get; private init; }
 
@@ -256,12 +259,12 @@ internal sealed record SidecarOptions
             ({ } method, { } file) => new LoginOptions(method, file),
         };
 
-    private static string ReadToken(string path) =>
+    internal static string ReadToken(string path) =>
         TokenReader.TryRead(path, out var token, out var reason)
             ? token
             : throw new StartupException(ExitCode.BadFile, $"--token-file {path}: {reason}");
 
-    private static TrustBundle ReadRoots(string path)
+    internal static TrustBundle ReadRoots(string path)
     {
         try
         {

@@ -15,10 +15,12 @@ internal static class ServiceDeregisterCommand
     private static readonly Option<bool> All = new("--all") { Description = "With --name, deregister every instance" };
 
     public static Command Create(CliEnvironment environment) =>
-        new Command("deregister", "Deregister a service instance") { IdArgument, Id, Name, All }.Runs(environment, RunAsync);
+        new Command("deregister", "Deregister a service instance") { IdArgument, Id, Name, All, NodeOption.Option }
+            .Runs(environment, RunAsync);
 
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
+        NodeOption.Apply(run);
         var id = run.Either(Id, IdArgument);
         var name = run.Value(Name);
         if (id is null == name is null)
@@ -33,7 +35,7 @@ internal static class ServiceDeregisterCommand
                 $"/v1/agent/service/deregister/{ApiPath.Segment(one)}", Array.Empty<byte>(), run.Cancellation);
             if (!response.IsFound)
             {
-                throw new CliException(CliExit.Failed, $"service instance \"{one}\" not found");
+                throw new CliException(CliExit.Failed, $"service instance \"{one}\" not found on node {run.Api.Node}; see --node");
             }
         }
 
@@ -51,7 +53,7 @@ internal static class ServiceDeregisterCommand
         var ids = services.Where(s => s.Value.Text("Service") == name).Select(s => s.Key).Order(StringComparer.Ordinal).ToArray();
         return ids.Length switch
         {
-            0 => throw new CliException(CliExit.Failed, $"service \"{name}\" has no instances"),
+            0 => throw new CliException(CliExit.Failed, $"service \"{name}\" has no instances on node {run.Api.Node}; see --node"),
             > 1 when !run.Value(All) => throw new CliException(
                 CliExit.Usage,
                 $"{name} has {ids.Length} instances ({string.Join(", ", ids)}); specify --id, or --all to deregister all of them"),

@@ -13,10 +13,11 @@ internal static class ServiceHeartbeatCommand
     };
 
     public static Command Create(CliEnvironment environment) =>
-        new Command("heartbeat", "Mark the TTL check of a service instance as passing") { Id }.Runs(environment, RunAsync);
+        new Command("heartbeat", "Mark the TTL check of a service instance as passing") { Id, NodeOption.Option }.Runs(environment, RunAsync);
 
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
+        NodeOption.Apply(run);
         var id = run.Required(Id);
         var response = await run.Api.PutAsync($"/v1/agent/check/pass/{ApiPath.Segment($"service:{id}")}", run.Cancellation);
         return response.IsFound

@@ -73,13 +73,14 @@ internal static class ServiceRegisterCommand
         var command = new Command("register", "Register a service instance")
         {
             NameArgument, AddressArgument, PortArgument,
-            Name, Address, Port, Id, Tags, CheckHttp, CheckTcp, CheckTtl, CheckInterval, Sidecar, Upstream,
+            Name, Address, Port, Id, Tags, CheckHttp, CheckTcp, CheckTtl, CheckInterval, Sidecar, Upstream, NodeOption.Option,
         };
         return command.Runs(environment, RunAsync);
     }
 
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
+        NodeOption.Apply(run);
         var name = run.EitherRequired(Name, NameArgument);
         var id = run.Value(Id) ?? name;
         var body = new JsonObject

@@ -1,10 +1,10 @@
+using Konsul.Mesh.Api.Authorization;
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Http;
+using Konsul.Mesh.Api.Http.Blocking;
+using Konsul.Mesh.Api.Json;
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Model.Acl;
-using Konsul.Mesh.Server.Authorization;
-using Konsul.Mesh.Server.Errors;
-using Konsul.Mesh.Server.Http;
-using Konsul.Mesh.Server.Http.Blocking;
-using Konsul.Mesh.Server.Json;
-using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.State.Acl;
 using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.Events;

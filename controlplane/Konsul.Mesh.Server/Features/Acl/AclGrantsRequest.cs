@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using System.Text.Json;
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Acl;
-using Konsul.Mesh.Server.Errors;
-using Konsul.Mesh.Server.Json;
 using Konsul.Mesh.State.Acl;
 
 namespace Konsul.Mesh.Server.Features.Acl;

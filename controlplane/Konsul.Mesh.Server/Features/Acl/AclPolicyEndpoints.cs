@@ -1,6 +1,6 @@
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Model.Acl;
-using Konsul.Mesh.Server.Errors;
-using Konsul.Mesh.Server.Http;
 using Konsul.Mesh.State.Acl;
 using Konsul.Mesh.State.Commands;
 

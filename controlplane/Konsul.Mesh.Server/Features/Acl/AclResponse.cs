@@ -2,9 +2,9 @@ using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
+using Konsul.Mesh.Api.Authorization;
+using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Model.Acl;
-using Konsul.Mesh.Server.Authorization;
-using Konsul.Mesh.Server.Json;
 using Konsul.Mesh.State.Acl;
 
 namespace Konsul.Mesh.Server.Features.Acl;

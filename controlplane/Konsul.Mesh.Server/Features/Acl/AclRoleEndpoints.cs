@@ -1,5 +1,5 @@
+using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Model.Acl;
-using Konsul.Mesh.Server.Http;
 using Konsul.Mesh.State.Acl;
 using Konsul.Mesh.State.Commands;
 

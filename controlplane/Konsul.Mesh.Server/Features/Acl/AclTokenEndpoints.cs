@@ -1,8 +1,8 @@
+using Konsul.Mesh.Api.Authorization;
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Text;
-using Konsul.Mesh.Server.Authorization;
-using Konsul.Mesh.Server.Errors;
-using Konsul.Mesh.Server.Http;
 using Konsul.Mesh.State.Acl;
 using Konsul.Mesh.State.Commands;
 

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using Konsul.Mesh.Server.Errors;
-using Konsul.Mesh.Server.Json;
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Json;
 
 namespace Konsul.Mesh.Server.Features.Acl;
 

@@ -1,5 +1,9 @@
 using System.Globalization;
 using System.Text.Json;
+using Konsul.Mesh.Api.Features.Agent;
+using Konsul.Mesh.Api.Http;
+using Konsul.Mesh.Api.Json;
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Filtering;
 using Konsul.Mesh.Raft.Host;
@@ -7,9 +11,6 @@ using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Features.Cluster;
 using Konsul.Mesh.Server.Features.Coordinates;
 using Konsul.Mesh.Server.Features.Sessions;
-using Konsul.Mesh.Server.Http;
-using Konsul.Mesh.Server.Json;
-using Konsul.Mesh.Server.Replication;
 
 namespace Konsul.Mesh.Server.Features.Agent;
 
@@ -23,7 +24,7 @@ internal sealed class AgentEndpoints(
     public IEnumerable<ApiRoute> Routes =>
     [
         new ApiRoute("/v1/agent/self").Get(RouteRule.Read(AclResource.Agent, identity.NodeName), SelfAsync),
-        new ApiRoute("/v1/agent/version").Get(RouteRule.Read(AclResource.Agent, identity.NodeName), VersionAsync),
+        new ApiRoute("/v1/agent/version").Get(RouteRule.Read(AclResource.Agent, identity.NodeName), ConsulRelease.RespondAsync),
         new ApiRoute("/v1/agent/host").Get(RouteRule.Read(AclResource.Operator), HostAsync),
         new ApiRoute("/v1/agent/members").Get(RouteRule.Filtered, MembersAsync),
         new ApiRoute("/v1/agent/reload").Put(RouteRule.Write(AclResource.Agent, identity.NodeName), ReloadAsync),
@@ -40,27 +41,15 @@ internal sealed class AgentEndpoints(
         MemberResponse.Write(w, members.Own);
         WriteStats(w);
         w.WriteMap("Meta", identity.Meta);
-        w.WriteStartObject("xDS");
-        w.WriteNumber("Port", ports.Grpc());
-        w.WriteStartObject("Ports");
-        w.WriteNumber("Plaintext", -1);
-        w.WriteNumber("TLS", ports.Grpc());
-        w.WriteEndObject();
-        w.WriteEndObject();
+        SelfResponse.WriteXds(w, ports.Grpc());
         w.WriteEndObject();
     });
 
     private void WriteConfig(Utf8JsonWriter w)
     {
         w.WriteStartObject("Config");
-        w.WriteString("Datacenter", identity.Datacenter);
-        w.WriteString("PrimaryDatacenter", members.PrimaryDatacenter);
-        w.WriteString("NodeName", identity.NodeName);
-        w.WriteString("NodeID", identity.NodeId.ToString("D"));
-        w.WriteString("Revision", "");
+        SelfResponse.WriteIdentity(w, members.Own, members.PrimaryDatacenter);
         w.WriteBoolean("Server", true);
-        w.WriteString("Version", ServerIdentity.ConsulVersion);
-        w.WriteString("BuildDate", "0001-01-01T00:00:00Z");
 
         // Patroni reads it when a TTL was refused: nanoseconds.
         w.WriteNumber("SessionTTLMin", SessionTranslator.MinTtl.Ticks * 100);
@@ -74,32 +63,14 @@ internal sealed class AgentEndpoints(
 
         // Clients join by it; here servers meet on the port between them.
         w.WriteString("SerfAdvertiseAddrLAN", $"tcp://{identity.RaftText}");
-        w.WriteString("Datacenter", identity.Datacenter);
-        w.WriteString("PrimaryDatacenter", members.PrimaryDatacenter);
-        w.WriteString("NodeName", identity.NodeName);
-        w.WriteString("NodeID", identity.NodeId.ToString("D"));
+        SelfResponse.WriteIdentity(w, members.Own, members.PrimaryDatacenter);
+        SelfResponse.WriteListeners(w, identity.HttpPort, ports.Grpc(), ports.Dns());
         w.WriteMap("NodeMeta", identity.Meta);
-        w.WriteNumber("HTTPPort", identity.HttpPort);
         w.WriteNumber("ServerPort", identity.RaftPort);
-        w.WriteNumber("GRPCTLSPort", ports.Grpc());
         w.WriteBoolean("EnableRemoteScriptChecks", ports.RunsScripts);
         w.WriteBoolean("ServerMode", true);
-
-        // "consul debug" requires this key, and skips pprof when it is false.
-        w.WriteBoolean("EnableDebug", false);
-        w.WriteString("Version", ServerIdentity.ConsulVersion);
         w.WriteEndObject();
     }
-
-    private Task VersionAsync(ApiContext context) => context.JsonAsync(w =>
-    {
-        w.WriteStartObject();
-        w.WriteString("SHA", "");
-        w.WriteString("BuildDate", "0001-01-01T00:00:00Z");
-        w.WriteString("HumanVersion", ServerIdentity.ConsulVersion);
-        w.WriteString("FIPS", "");
-        w.WriteEndObject();
-    });
 
     private Task HostAsync(ApiContext context)
     {
@@ -111,7 +82,7 @@ internal sealed class AgentEndpoints(
     private Task MembersAsync(ApiContext context)
     {
         var wan = context.Query.Has("wan");
-        var all = (wan ? members.Wan() : members.All()).Where(m => context.Sees.Node(m.Name))
+        var all = (wan ? members.Wan() : members.All().Concat(members.Agents())).Where(m => context.Sees.Node(m.Name))
             .Select(m => wan ? m with { Name = $"{m.Name}.{m.Datacenter}" } : m);
         return FilteredResponse.ListAsync(context, all, MemberResponse.Write, MemberSchema);
     }

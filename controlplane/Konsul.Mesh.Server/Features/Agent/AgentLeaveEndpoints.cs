@@ -1,6 +1,6 @@
+using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Server.Features.Cluster;
-using Konsul.Mesh.Server.Http;
 
 namespace Konsul.Mesh.Server.Features.Agent;
 

@@ -1,4 +1,4 @@
-using Konsul.Mesh.Server.Json;
+using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.State.Cluster;
 
 namespace Konsul.Mesh.Server.Features.Autopilot;

@@ -1,4 +1,4 @@
-using Konsul.Mesh.Server.Json;
+using Konsul.Mesh.Api.Json;
 
 namespace Konsul.Mesh.Server.Features.Ca;
 

@@ -1,4 +1,4 @@
-using Konsul.Mesh.Server.Authorization;
+using Konsul.Mesh.Api.Authorization;
 
 namespace Konsul.Mesh.Server.Features.Ca;
 

@@ -1,5 +1,5 @@
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Discovery;
-using Konsul.Mesh.Server.Replication;
 
 namespace Konsul.Mesh.Server.Features.Ca;
 

@@ -1,10 +1,10 @@
 using System.Security.Cryptography;
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Ca;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Raft.Host;
 using Konsul.Mesh.Server.Configuration;
-using Konsul.Mesh.Server.Errors;
-using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Authority;
 using Konsul.Mesh.State.Commands;

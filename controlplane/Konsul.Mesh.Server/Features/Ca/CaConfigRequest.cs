@@ -1,6 +1,6 @@
 using System.Text.Json;
-using Konsul.Mesh.Server.Errors;
-using Konsul.Mesh.Server.Json;
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.State.Authority;
 
 namespace Konsul.Mesh.Server.Features.Ca;

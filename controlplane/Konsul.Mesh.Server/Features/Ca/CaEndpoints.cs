@@ -1,10 +1,10 @@
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Http;
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Ca;
 using Konsul.Mesh.Ca.Import;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Server.Configuration;
-using Konsul.Mesh.Server.Errors;
-using Konsul.Mesh.Server.Http;
-using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.State.Authority;
 using Konsul.Mesh.State.Commands;
 

@@ -1,9 +1,9 @@
 using System.Security.Cryptography;
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Ca;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Model.Identity;
-using Konsul.Mesh.Server.Errors;
-using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.State.Authority;
 using Konsul.Mesh.State.Events;
 using Microsoft.Extensions.Logging;

@@ -1,9 +1,9 @@
 using System.Globalization;
 using System.Text.Json;
+using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Ca;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Identity;
-using Konsul.Mesh.Server.Json;
 using Konsul.Mesh.State.Authority;
 
 namespace Konsul.Mesh.Server.Features.Ca;

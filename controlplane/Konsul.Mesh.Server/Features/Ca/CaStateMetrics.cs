@@ -1,4 +1,4 @@
-using Konsul.Mesh.Server.Replication;
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Telemetry.Families;
 
 namespace Konsul.Mesh.Server.Features.Ca;

@@ -1,12 +1,12 @@
 using Grpc.Core;
+using Konsul.Mesh.Api.Authorization;
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Discovery.Streams;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.ConfigEntries;
-using Konsul.Mesh.Server.Authorization;
-using Konsul.Mesh.Server.Errors;
-using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.State.Queries;
 
 namespace Konsul.Mesh.Server.Features.Ca;
@@ -60,7 +60,7 @@ internal sealed class CallerIdentity(ReplicatedState state, IAclResolver acl)
             : null;
 
     /// <summary>The node to pass to the other methods. Resolve it once per call: what is authorized must be what is served.</summary>
-    public string NodeOf(string proxyId, string named) => ProxyNodes.Resolve(state.View, named, proxyId, state.NodeName);
+    public string NodeOf(string proxyId, string named, string host) => ProxyNodes.Resolve(state.View, named, proxyId, state.NodeName, host);
 
     private string ServiceOf(string proxyId, string node)
     {

@@ -1,7 +1,7 @@
 using Google.Protobuf;
 using Grpc.Core;
+using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Ca;
-using Konsul.Mesh.Server.Json;
 using Konsul.Mesh.Wire.V1;
 
 namespace Konsul.Mesh.Server.Features.Ca;
@@ -12,7 +12,7 @@ internal sealed class CertificatesService(LeafIssuer issuer, CallerIdentity call
     public override Task<SignResponse> Sign(SignRequest request, ServerCallContext context)
     {
         var requester = $"{JsonValues.Shown(request.ProxyId)} at {context.Peer}";
-        var node = callers.NodeOf(request.ProxyId, request.Node);
+        var node = callers.NodeOf(request.ProxyId, request.Node, request.Host);
         string service;
         try
         {

@@ -1,4 +1,4 @@
-using Konsul.Mesh.Server.Errors;
+using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.State.Authority;
 
 namespace Konsul.Mesh.Server.Features.Ca;

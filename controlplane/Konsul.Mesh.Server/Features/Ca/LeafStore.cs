@@ -1,10 +1,10 @@
 using System.Security.Cryptography;
+using Konsul.Mesh.Api.Authorization;
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Http;
+using Konsul.Mesh.Api.Scheduling;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Identity;
-using Konsul.Mesh.Server.Authorization;
-using Konsul.Mesh.Server.Errors;
-using Konsul.Mesh.Server.Http;
-using Konsul.Mesh.Server.Scheduling;
 using Konsul.Mesh.State.Events;
 
 namespace Konsul.Mesh.Server.Features.Ca;

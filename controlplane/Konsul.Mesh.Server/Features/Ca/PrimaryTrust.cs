@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using System.Text.Json;
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Ca;
-using Konsul.Mesh.Server.Errors;
-using Konsul.Mesh.Server.Json;
 using Konsul.Mesh.State.Authority;
 
 namespace Konsul.Mesh.Server.Features.Ca;

@@ -1,9 +1,9 @@
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Ca;
 using Konsul.Mesh.Ca.Rotation;
 using Konsul.Mesh.Raft.Host;
 using Konsul.Mesh.Server.Configuration;
-using Konsul.Mesh.Server.Errors;
-using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.State.Authority;
 using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.Events;

@@ -1,7 +1,7 @@
 using System.Text.Json;
+using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Ca.Rotation;
 using Konsul.Mesh.Server.Configuration;
-using Konsul.Mesh.Server.Json;
 using Konsul.Mesh.State.Authority;
 
 namespace Konsul.Mesh.Server.Features.Ca;

@@ -1,10 +1,10 @@
 using System.Text.Json;
+using Konsul.Mesh.Api.Http;
+using Konsul.Mesh.Api.Http.Blocking;
+using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.ConfigEntries;
-using Konsul.Mesh.Server.Http;
-using Konsul.Mesh.Server.Http.Blocking;
-using Konsul.Mesh.Server.Json;
 using Konsul.Mesh.State.Events;
 using Konsul.Mesh.State.Queries;
 

@@ -1,7 +1,8 @@
 using System.Text.Json;
+using Konsul.Mesh.Api.Features.Catalog;
+using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
-using Konsul.Mesh.Server.Json;
 
 namespace Konsul.Mesh.Server.Features.Catalog;
 

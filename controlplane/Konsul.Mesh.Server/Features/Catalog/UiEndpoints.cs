@@ -1,10 +1,11 @@
 using System.Text.Json;
+using Konsul.Mesh.Api.Features.Catalog;
+using Konsul.Mesh.Api.Http;
+using Konsul.Mesh.Api.Http.Blocking;
+using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Filtering;
-using Konsul.Mesh.Server.Http;
-using Konsul.Mesh.Server.Http.Blocking;
-using Konsul.Mesh.Server.Json;
 using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Events;
 

@@ -1,8 +1,9 @@
 using System.Text.Json;
+using Konsul.Mesh.Api.Features.Catalog;
+using Konsul.Mesh.Api.Http;
+using Konsul.Mesh.Api.Http.Blocking;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Catalog;
-using Konsul.Mesh.Server.Http;
-using Konsul.Mesh.Server.Http.Blocking;
 using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Events;
 

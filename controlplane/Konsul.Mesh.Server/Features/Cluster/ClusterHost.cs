@@ -1,12 +1,14 @@
 using System.Text;
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Features.HealthChecks;
+using Konsul.Mesh.Api.Features.Workloads;
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Discovery;
 using Konsul.Mesh.Raft.Host;
 using Konsul.Mesh.Raft.Host.Cluster;
 using Konsul.Mesh.Raft.Host.Peers;
 using Konsul.Mesh.Raft.Host.Peers.Calls;
-using Konsul.Mesh.Server.Errors;
 using Konsul.Mesh.Server.Features.Ca;
-using Konsul.Mesh.Server.Features.HealthChecks;
 using Konsul.Mesh.Server.Features.Liveness;
 using Konsul.Mesh.Server.Features.Proxies;
 using Konsul.Mesh.Server.Features.Sessions;

@@ -1,8 +1,8 @@
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Raft.Host;
 using Konsul.Mesh.Raft.Host.Cluster;
-using Konsul.Mesh.Server.Errors;
-using Konsul.Mesh.Server.Replication;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Server.Features.Cluster;

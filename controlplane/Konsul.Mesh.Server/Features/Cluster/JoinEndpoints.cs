@@ -1,11 +1,11 @@
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Http;
+using Konsul.Mesh.Api.Json;
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Raft.Host;
-using Konsul.Mesh.Server.Errors;
 using Konsul.Mesh.Server.Features.Registration;
-using Konsul.Mesh.Server.Http;
-using Konsul.Mesh.Server.Json;
-using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.State.Commands;
 
 namespace Konsul.Mesh.Server.Features.Cluster;

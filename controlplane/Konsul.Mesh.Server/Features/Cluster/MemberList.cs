@@ -1,9 +1,11 @@
+using Konsul.Mesh.Api.Features.Agent;
+using Konsul.Mesh.Api.Features.Registration;
+using Konsul.Mesh.Api.Http;
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Features.Registration;
-using Konsul.Mesh.Server.Http;
-using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.State.Cluster;
 
 namespace Konsul.Mesh.Server.Features.Cluster;
@@ -25,6 +27,15 @@ internal sealed class MemberList(ReplicatedState state, ServerIdentity identity,
         var others = servers.Where(s => s.Name != identity.NodeName).DistinctBy(s => s.Name).Select(Describe);
         return [.. others.Append(Own).OrderBy(m => m.Name, StringComparer.Ordinal)];
     }
+
+    public IEnumerable<ClusterMember> Agents() =>
+        from node in state.View.Catalog.Nodes
+        where AgentNodes.Is(node)
+        let isFailed = state.View.Catalog.Check(node.Name, OwnRegistration.SerfHealth) is { Status: CheckStatus.Critical }
+        select new ClusterMember(
+            node.Name, node.Id, node.Address, 0, identity.Datacenter, node.Meta.GetValueOrDefault(AgentNodes.VersionKey, ""),
+            isFailed ? MemberStatusCode.Failed : MemberStatusCode.Alive, IsAlone: false)
+        { IsServer = false };
 
     /// <summary>The servers of every datacenter, this one's first.</summary>
     public IEnumerable<ClusterMember> Wan() => All().Concat(remote.Members.Select(found => new ClusterMember(

@@ -1,6 +1,6 @@
 using System.Globalization;
-using Konsul.Mesh.Server.Errors;
-using Konsul.Mesh.Server.Http;
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Server.Replication;
 
 namespace Konsul.Mesh.Server.Features.Cluster;

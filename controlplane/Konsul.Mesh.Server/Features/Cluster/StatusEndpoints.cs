@@ -1,9 +1,9 @@
+using Konsul.Mesh.Api.Http;
+using Konsul.Mesh.Api.Json;
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Raft.Host;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Features.Autopilot;
-using Konsul.Mesh.Server.Http;
-using Konsul.Mesh.Server.Json;
-using Konsul.Mesh.Server.Replication;
 
 namespace Konsul.Mesh.Server.Features.Cluster;
 

@@ -1,11 +1,13 @@
+using Konsul.Mesh.Api.Authorization;
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Http;
+using Konsul.Mesh.Api.Http.Blocking;
+using Konsul.Mesh.Api.Json;
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.Server.Authorization;
-using Konsul.Mesh.Server.Errors;
-using Konsul.Mesh.Server.Http;
-using Konsul.Mesh.Server.Http.Blocking;
-using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.Events;
 
@@ -65,7 +67,7 @@ internal sealed class ConfigEndpoints(ReplicatedState state, BlockingQueries que
             return new BlockingResult<ConfigEntry?>(found?.ModifyIndex ?? view.Config.IndexOf(kind), found, Missing: found is null);
         }).ConfigureAwait(false);
         if (entry is null)
-            throw ApiException.NotFound($"Config entry not found for \"{kind}\" / \"{Json.JsonValues.Shown(name)}\"");
+            throw ApiException.NotFound($"Config entry not found for \"{kind}\" / \"{JsonValues.Shown(name)}\"");
         await context.JsonAsync(w => ConfigEntryWriter.Write(w, entry)).ConfigureAwait(false);
     }
 
@@ -98,7 +100,7 @@ internal sealed class ConfigEndpoints(ReplicatedState state, BlockingQueries que
         if (kind.Length == 0)
             throw ApiException.BadRequest(missing);
         if (!ConfigEntryReader.IsKind(kind))
-            throw ApiException.BadRequest($"invalid config entry kind: {Json.JsonValues.Shown(kind)}");
+            throw ApiException.BadRequest($"invalid config entry kind: {JsonValues.Shown(kind)}");
         var name = slash < 0 ? "" : context.Parameter[(slash + 1)..];
         return name.Length == 0 || !ConfigEntryReader.IsNamespaced(kind) ? (kind, name)
             : name == Intention.Wildcard && context.Query.Value("ns") == Intention.Wildcard ? (kind, Intention.Everything)

@@ -1,14 +1,15 @@
 using System.Collections.Immutable;
 using System.Net;
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Features.Registration;
+using Konsul.Mesh.Api.Http;
+using Konsul.Mesh.Api.Http.Blocking;
+using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.Identity;
-using Konsul.Mesh.Server.Errors;
-using Konsul.Mesh.Server.Http;
-using Konsul.Mesh.Server.Http.Blocking;
-using Konsul.Mesh.Server.Json;
 using Konsul.Mesh.State.Events;
 using Konsul.Mesh.State.Queries;
 

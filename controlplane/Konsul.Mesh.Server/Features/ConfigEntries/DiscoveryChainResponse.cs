@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using System.Net;
 using System.Text.Json;
+using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Model.ConfigEntries;
-using Konsul.Mesh.Server.Json;
 
 namespace Konsul.Mesh.Server.Features.ConfigEntries;
 

@@ -1,11 +1,11 @@
+using Konsul.Mesh.Api.Http;
+using Konsul.Mesh.Api.Http.Blocking;
+using Konsul.Mesh.Api.Json;
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Filtering;
 using Konsul.Mesh.Server.Features.Cluster;
-using Konsul.Mesh.Server.Http;
-using Konsul.Mesh.Server.Http.Blocking;
-using Konsul.Mesh.Server.Json;
-using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.Events;

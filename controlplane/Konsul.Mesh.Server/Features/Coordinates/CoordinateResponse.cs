@@ -1,6 +1,6 @@
 using System.Text.Json;
+using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Model.Catalog;
-using Konsul.Mesh.Server.Json;
 using Konsul.Mesh.State;
 
 namespace Konsul.Mesh.Server.Features.Coordinates;

@@ -1,15 +1,15 @@
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Http;
+using Konsul.Mesh.Api.Json;
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Discovery.Configuration;
 using Konsul.Mesh.Discovery.Diagnosis;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Server.Configuration;
-using Konsul.Mesh.Server.Errors;
 using Konsul.Mesh.Server.Features.Autopilot;
 using Konsul.Mesh.Server.Features.Federation;
 using Konsul.Mesh.Server.Features.Traffic;
-using Konsul.Mesh.Server.Http;
-using Konsul.Mesh.Server.Json;
-using Konsul.Mesh.Server.Replication;
 
 namespace Konsul.Mesh.Server.Features.Diagnostics;
 

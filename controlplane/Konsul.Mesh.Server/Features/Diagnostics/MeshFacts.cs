@@ -1,8 +1,8 @@
+using Konsul.Mesh.Api.Authorization;
 using Konsul.Mesh.Discovery.Diagnosis;
 using Konsul.Mesh.Discovery.Remote;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
-using Konsul.Mesh.Server.Authorization;
 using Konsul.Mesh.Server.Features.Traffic;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Queries;

@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Discovery;
 using Konsul.Mesh.Discovery.Translation;
 using Konsul.Mesh.Server.Features.Ca;

@@ -1,5 +1,5 @@
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Server.Features.Sessions;
-using Konsul.Mesh.Server.Replication;
 
 namespace Konsul.Mesh.Server.Features.EtcdGateway;
 

@@ -1,7 +1,7 @@
 using Grpc.Core;
+using Konsul.Mesh.Api.Authorization;
+using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Model;
-using Konsul.Mesh.Server.Authorization;
-using Konsul.Mesh.Server.Errors;
 
 namespace Konsul.Mesh.Server.Features.EtcdGateway;
 

@@ -1,7 +1,7 @@
 using Grpc.Core;
-using Konsul.Mesh.Server.Authorization;
-using Konsul.Mesh.Server.Errors;
-using Konsul.Mesh.Server.Replication;
+using Konsul.Mesh.Api.Authorization;
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Replication;
 
 namespace Konsul.Mesh.Server.Features.EtcdGateway;
 

@@ -1,6 +1,6 @@
 using System.Threading.Channels;
-using Konsul.Mesh.Server.Authorization;
-using Konsul.Mesh.Server.Replication;
+using Konsul.Mesh.Api.Authorization;
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.State.Events;
 
 namespace Konsul.Mesh.Server.Features.EtcdGateway;

@@ -1,9 +1,9 @@
 using System.Text;
 using Google.Protobuf;
 using Grpc.Core;
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Etcd.Protocol;
-using Konsul.Mesh.Server.Errors;
-using Konsul.Mesh.Server.Http;
 
 namespace Konsul.Mesh.Server.Features.EtcdGateway;
 

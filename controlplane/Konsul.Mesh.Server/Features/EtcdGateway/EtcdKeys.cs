@@ -1,7 +1,7 @@
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Etcd.Protocol;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Acl;
-using Konsul.Mesh.Server.Replication;
 
 namespace Konsul.Mesh.Server.Features.EtcdGateway;
 

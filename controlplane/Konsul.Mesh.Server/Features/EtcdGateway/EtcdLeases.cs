@@ -2,13 +2,13 @@ using System.Buffers.Binary;
 using System.Security.Cryptography;
 using Google.Protobuf;
 using Grpc.Core;
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Etcd.Protocol;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Sessions;
-using Konsul.Mesh.Server.Errors;
 using Konsul.Mesh.Server.Features.Sessions;
-using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Commands;
 

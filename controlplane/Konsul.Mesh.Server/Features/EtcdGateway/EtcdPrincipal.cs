@@ -1,8 +1,8 @@
+using Konsul.Mesh.Api.Authorization;
+using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Etcd.Protocol;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Acl;
-using Konsul.Mesh.Server.Authorization;
-using Konsul.Mesh.Server.Errors;
 
 namespace Konsul.Mesh.Server.Features.EtcdGateway;
 

@@ -1,8 +1,8 @@
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Etcd.Protocol;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Kv;
 using Konsul.Mesh.Raft.Host.Cluster;
-using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.Kv;

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using Grpc.Core;
+using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Etcd.Protocol;
-using Konsul.Mesh.Server.Errors;
 
 namespace Konsul.Mesh.Server.Features.EtcdGateway;
 

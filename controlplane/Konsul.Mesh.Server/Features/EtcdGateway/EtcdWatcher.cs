@@ -1,8 +1,8 @@
 using Google.Protobuf;
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Etcd.Protocol;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Kv;
-using Konsul.Mesh.Server.Replication;
 using static Konsul.Mesh.Etcd.Protocol.WatchCreateRequest.Types;
 
 namespace Konsul.Mesh.Server.Features.EtcdGateway;

@@ -1,14 +1,14 @@
 using System.Buffers.Binary;
 using System.Text.Json;
 using System.Text.RegularExpressions;
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Http;
+using Konsul.Mesh.Api.Http.Blocking;
+using Konsul.Mesh.Api.Json;
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Text.Patterns;
-using Konsul.Mesh.Server.Errors;
-using Konsul.Mesh.Server.Http;
-using Konsul.Mesh.Server.Http.Blocking;
-using Konsul.Mesh.Server.Json;
-using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.Events;
@@ -55,7 +55,8 @@ internal sealed class EventEndpoints(ReplicatedState state, BlockingQueries quer
         context.SetReadHeaders(IndexOf(events));
         await context.JsonAsync(w => w.WriteList(events, Write)).ConfigureAwait(false);
 
-        List<UserEvent> Read(StateView from) => [.. from.Network.Events.Where(e => context.Sees.Event(e.Name) && (name.Length == 0 || e.Name == name) && IsForThisNode(e, from))];
+        List<UserEvent> Read(StateView from) => [.. from.Network.Events.Where(e => context.Sees.Event(e.Name) && (name.Length == 0 || e.Name == name)
+            && IsFor(context.AgentNode ?? state.NodeName, e, from))];
     }
 
     /// <summary>The newest event's id, its halves folded into one: clients find by it, in the list, what they have seen. It says nothing about order.</summary>
@@ -69,17 +70,17 @@ internal sealed class EventEndpoints(ReplicatedState state, BlockingQueries quer
     }
 
     /// <summary>An event whose filters cannot be evaluated within one match's step limit is for nobody.</summary>
-    private bool IsForThisNode(UserEvent fired, StateView view)
+    private static bool IsFor(string node, UserEvent fired, StateView view)
     {
         var steps = NfaRegex.DefaultSteps;
         try
         {
-            if (fired.NodeFilter.Length > 0 && !Matches(new NfaRegex(fired.NodeFilter), state.NodeName))
+            if (fired.NodeFilter.Length > 0 && !Matches(new NfaRegex(fired.NodeFilter), node))
                 return false;
             if (fired.ServiceFilter.Length == 0)
                 return true;
             var (service, tag) = (new NfaRegex(fired.ServiceFilter), new NfaRegex(fired.TagFilter));
-            return view.Catalog.InstancesOn(state.NodeName).Any(
+            return view.Catalog.InstancesOn(node).Any(
                 s => Matches(service, s.Name) && (fired.TagFilter.Length == 0 || s.Tags.Any(t => Matches(tag, t))));
         }
         catch (Exception e) when (e is FormatException or RegexMatchTimeoutException)

@@ -3,11 +3,12 @@ using System.Globalization;
 using System.Net;
 using System.Net.Security;
 using System.Security.Authentication;
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Http;
+using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Net;
-using Konsul.Mesh.Server.Errors;
 using Konsul.Mesh.Server.Features.Ca;
-using Konsul.Mesh.Server.Http;
 
 namespace Konsul.Mesh.Server.Features.Federation;
 
@@ -83,7 +84,7 @@ internal sealed class DatacenterClient(DatacenterDirectory directory, ServerCert
         await answer.Content.LoadIntoBufferAsync(MaxAnswer, cancellationToken).ConfigureAwait(false);
         return answer.IsSuccessStatusCode
             ? await answer.Content.ReadAsByteArrayAsync(cancellationToken).ConfigureAwait(false)
-            : throw ApiException.Failed($"{(int)answer.StatusCode} {Json.JsonValues.Shown(await answer.Content.ReadAsStringAsync(cancellationToken).ConfigureAwait(false))}");
+            : throw ApiException.Failed($"{(int)answer.StatusCode} {JsonValues.Shown(await answer.Content.ReadAsStringAsync(cancellationToken).ConfigureAwait(false))}");
     }
 
     /// <returns>What the answer's state is numbered with; 0 without.</returns>

@@ -1,9 +1,9 @@
 using System.Globalization;
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Http;
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Server.Configuration;
-using Konsul.Mesh.Server.Errors;
 using Konsul.Mesh.Server.Features.Ca;
-using Konsul.Mesh.Server.Http;
-using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.Server.Scheduling;
 using Konsul.Mesh.State.Events;
 using Konsul.Mesh.Telemetry.Families;

@@ -1,7 +1,7 @@
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Discovery.Translation;
 using Konsul.Mesh.Hosting.Options;
-using Konsul.Mesh.Server.Errors;
-using Konsul.Mesh.Server.Replication;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Server.Features.Federation;

@@ -1,7 +1,7 @@
 using System.Text.Json;
-using Konsul.Mesh.Server.Errors;
-using Konsul.Mesh.Server.Http;
-using Konsul.Mesh.Server.Json;
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Http;
+using Konsul.Mesh.Api.Json;
 
 namespace Konsul.Mesh.Server.Features.Federation;
 

@@ -1,13 +1,13 @@
 using System.Globalization;
 using System.Text.Json;
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Http;
+using Konsul.Mesh.Api.Http.Blocking;
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Discovery.Remote;
 using Konsul.Mesh.Discovery.Translation;
 using Konsul.Mesh.Dns;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
-using Konsul.Mesh.Server.Errors;
-using Konsul.Mesh.Server.Http;
-using Konsul.Mesh.Server.Http.Blocking;
-using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Events;
 using Konsul.Mesh.State.Federation;

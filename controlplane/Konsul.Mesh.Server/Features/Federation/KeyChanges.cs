@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
 using System.Text;
-using Konsul.Mesh.Server.Replication;
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.State;
 
 namespace Konsul.Mesh.Server.Features.Federation;

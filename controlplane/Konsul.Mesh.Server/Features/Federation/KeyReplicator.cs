@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Net;
 using System.Text.Json;
-using Konsul.Mesh.Server.Replication;
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.State.Commands;
 
 namespace Konsul.Mesh.Server.Features.Federation;

@@ -1,5 +1,5 @@
+using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Hosting.Options;
-using Konsul.Mesh.Server.Errors;
 using Konsul.Mesh.Server.Features.Ca;
 using Konsul.Mesh.State.Authority;
 

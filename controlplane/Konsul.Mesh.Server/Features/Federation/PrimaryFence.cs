@@ -1,6 +1,6 @@
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Raft.Host;
 using Konsul.Mesh.Server.Features.Snapshots;
-using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.State.Commands;
 using Microsoft.Extensions.Logging;
 

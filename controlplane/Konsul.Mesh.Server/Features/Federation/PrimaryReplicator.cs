@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text.Json;
-using Konsul.Mesh.Server.Errors;
-using Konsul.Mesh.Server.Replication;
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.Federation;

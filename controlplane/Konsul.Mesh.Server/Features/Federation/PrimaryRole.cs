@@ -1,4 +1,4 @@
-using Konsul.Mesh.Server.Replication;
+using Konsul.Mesh.Api.Replication;
 
 namespace Konsul.Mesh.Server.Features.Federation;
 

@@ -1,7 +1,7 @@
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Raft.Host;
-using Konsul.Mesh.Server.Errors;
 using Konsul.Mesh.Server.Features.Ca;
-using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.State.Authority;
 using Konsul.Mesh.State.Commands;
 using Microsoft.Extensions.Logging;

@@ -1,7 +1,7 @@
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Acl;
-using Konsul.Mesh.Server.Errors;
-using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Acl;
 using Konsul.Mesh.State.Commands;

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Discovery.Remote;
 using Konsul.Mesh.Discovery.Translation;
 using Konsul.Mesh.Model.Snapshots;
-using Konsul.Mesh.Server.Errors;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Events;
 using Microsoft.Extensions.Logging;

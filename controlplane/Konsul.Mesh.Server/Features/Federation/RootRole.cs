@@ -1,9 +1,9 @@
 using System.Security.Cryptography.X509Certificates;
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Raft.Host;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Features.Ca;
-using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.State.Authority;
 using Konsul.Mesh.State.Commands;
 

@@ -3,9 +3,9 @@ using System.Net;
 using System.Net.Security;
 using System.Security.Cryptography;
 using System.Text.Json;
+using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Model.Identity;
-using Konsul.Mesh.Server.Errors;
 
 namespace Konsul.Mesh.Server.Features.Federation;
 

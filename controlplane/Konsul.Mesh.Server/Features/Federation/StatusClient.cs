@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using System.Text.Json;
-using Konsul.Mesh.Server.Replication;
+using Konsul.Mesh.Api.Replication;
 
 namespace Konsul.Mesh.Server.Features.Federation;
 

@@ -1,12 +1,12 @@
 using System.Security.Cryptography;
 using System.Text.Json;
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Http;
+using Konsul.Mesh.Api.Json;
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Ca;
 using Konsul.Mesh.Model;
-using Konsul.Mesh.Server.Errors;
 using Konsul.Mesh.Server.Features.Ca;
-using Konsul.Mesh.Server.Http;
-using Konsul.Mesh.Server.Json;
-using Konsul.Mesh.Server.Replication;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Server.Features.Federation;

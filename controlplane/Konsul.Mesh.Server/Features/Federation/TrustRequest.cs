@@ -1,5 +1,5 @@
 using System.Text.Json;
-using Konsul.Mesh.Server.Json;
+using Konsul.Mesh.Api.Json;
 
 namespace Konsul.Mesh.Server.Features.Federation;
 

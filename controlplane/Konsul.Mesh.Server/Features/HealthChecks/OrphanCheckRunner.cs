@@ -1,6 +1,8 @@
 using System.Collections.Concurrent;
+using Konsul.Mesh.Api.Features.HealthChecks;
+using Konsul.Mesh.Api.Features.Registration;
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Raft.Host;
-using Konsul.Mesh.Server.Features.Registration;
 using Konsul.Mesh.Server.Replication;
 using Microsoft.Extensions.Logging;
 

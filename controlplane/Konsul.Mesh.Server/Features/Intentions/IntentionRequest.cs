@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using System.Runtime.InteropServices;
 using System.Text.Json;
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Intentions;
-using Konsul.Mesh.Server.Errors;
-using Konsul.Mesh.Server.Json;
 
 namespace Konsul.Mesh.Server.Features.Intentions;
 

@@ -1,8 +1,8 @@
 using System.Text.Json;
+using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.Intentions;
-using Konsul.Mesh.Server.Json;
 
 namespace Konsul.Mesh.Server.Features.Intentions;
 

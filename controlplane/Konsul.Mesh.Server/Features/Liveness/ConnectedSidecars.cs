@@ -1,4 +1,6 @@
 using System.Text;
+using Konsul.Mesh.Api.Features.Workloads;
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Discovery;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Server.Replication;

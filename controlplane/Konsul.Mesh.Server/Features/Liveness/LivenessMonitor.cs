@@ -1,13 +1,15 @@
+using Konsul.Mesh.Api.Features.HealthChecks;
+using Konsul.Mesh.Api.Features.Registration;
+using Konsul.Mesh.Api.Features.Workloads;
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Model.Catalog;
-using Konsul.Mesh.Server.Features.HealthChecks;
-using Konsul.Mesh.Server.Features.Registration;
 using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.State.Commands;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Server.Features.Liveness;
 
-/// <summary>While this server leads, it keeps the liveness checks of servers and sidecars true, by commands.</summary>
+/// <summary>While this server leads, it keeps the liveness checks of servers, agents and sidecars true, by commands.</summary>
 internal sealed class LivenessMonitor : IAsyncDisposable
 {
     /// <summary>A server that was not heard of for so long is shown as gone. It is not taken out for that, so less will do than there.</summary>
@@ -25,6 +27,7 @@ internal sealed class LivenessMonitor : IAsyncDisposable
     private readonly SidecarLiveness _sidecars;
     private readonly Func<IReadOnlySet<string>> _alive;
     private readonly WorkloadLiveness _workloads;
+    private readonly AgentLiveness _agents;
     private readonly Func<CancellationToken, Task<IReadOnlySet<ProxyKey>?>> _connected;
     private readonly TimeSpan _grace;
     private readonly CheckReporter _reporter;
@@ -50,7 +53,7 @@ internal sealed class LivenessMonitor : IAsyncDisposable
     {
         (_state, _servers, _alive, _connected, _grace, _reporter, _time, _log) = (state, servers, alive, connected, grace, reporter, time, log);
         (_tenure, _sidecars) = (new LeaderTenure(state, time), new SidecarLiveness(time));
-        _workloads = new WorkloadLiveness(workloads, time);
+        (_workloads, _agents) = (new WorkloadLiveness(workloads, time), new AgentLiveness(time));
     }
 
     public void Start() => _loop = Task.Run(RunAsync);
@@ -113,13 +116,15 @@ internal sealed class LivenessMonitor : IAsyncDisposable
             _observingSince = _time.GetTimestamp();
             _sidecars.Forget();
             _workloads.Reset();
+            _agents.Reset();
         }
 
         _lastObserved = _time.GetTimestamp();
         var (critical, reaped) = _workloads.Evaluate(before, connected);
         foreach (var dead in reaped)
             _log.LogInformation("Reaping {ServiceId} on node {Node}: no heartbeat", dead.ServiceIds[0], dead.Node);
-        foreach (var some in reaped.Concat(_workloads.EmptyNodes(_state.View.Catalog)).Chunk(MostAtOnce))
+        var (failed, gone) = _agents.Evaluate(before, connected);
+        foreach (var some in reaped.Concat(gone).Concat(_workloads.EmptyNodes(_state.View.Catalog)).Chunk(MostAtOnce))
             await _reporter.ProposeAsync(new Batch { Commands = [.. some] }, _stopping.Token).ConfigureAwait(false);
 
         var (missing, stale) = _sidecars.Look(_state.View.Catalog, connected, _time.GetElapsedTime(_observingSince));
@@ -128,7 +133,7 @@ internal sealed class LivenessMonitor : IAsyncDisposable
         foreach (var some in registrations.Chunk(MostAtOnce))
             await Task.WhenAll(some.Select(r => _reporter.ProposeAsync(r, _stopping.Token))).ConfigureAwait(false);
 
-        foreach (var some in stale.Concat(critical).Chunk(MostAtOnce))
+        foreach (var some in stale.Concat(critical).Concat(failed).Chunk(MostAtOnce))
             await _reporter.ReportAsync(some, _stopping.Token).ConfigureAwait(false);
     }
 

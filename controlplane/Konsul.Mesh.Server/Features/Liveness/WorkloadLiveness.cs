@@ -1,5 +1,6 @@
+using Konsul.Mesh.Api.Features.Registration;
+using Konsul.Mesh.Api.Features.Workloads;
 using Konsul.Mesh.Model.Catalog;
-using Konsul.Mesh.Server.Features.Registration;
 using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Commands;

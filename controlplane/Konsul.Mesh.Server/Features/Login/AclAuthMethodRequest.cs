@@ -1,5 +1,5 @@
+using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Model.Acl;
-using Konsul.Mesh.Server.Json;
 
 namespace Konsul.Mesh.Server.Features.Login;
 

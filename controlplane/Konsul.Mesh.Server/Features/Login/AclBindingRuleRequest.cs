@@ -1,6 +1,6 @@
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Model.Acl;
-using Konsul.Mesh.Server.Errors;
-using Konsul.Mesh.Server.Json;
 
 namespace Konsul.Mesh.Server.Features.Login;
 

@@ -1,7 +1,8 @@
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Http;
+using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Model.Acl;
-using Konsul.Mesh.Server.Errors;
 using Konsul.Mesh.Server.Features.Acl;
-using Konsul.Mesh.Server.Http;
 using Konsul.Mesh.State.Acl;
 using Konsul.Mesh.State.Commands;
 
@@ -76,7 +77,7 @@ internal sealed class AuthMethodEndpoints(AclApi api) : IEndpoints
         var id = AclApi.IdOf(context, written.Id, "BindingRule");
         var rule = written with { Id = id.Length > 0 ? id : SecretIds.New() };
         var method = (await api.LookAsync(context).ConfigureAwait(false)).AuthMethod(rule.AuthMethod) ??
-            throw ApiException.BadRequest($"cannot find auth method with name \"{Json.JsonValues.Shown(rule.AuthMethod)}\"");
+            throw ApiException.BadRequest($"cannot find auth method with name \"{JsonValues.Shown(rule.AuthMethod)}\"");
         Checked("Binding Rule", () => Bindings.Check(rule, AuthMethodTypes.Sample(method)));
         var acl = await api.WriteAsync(context, new SetAcl<AclBindingRule> { Record = rule, IsNew = id.Length == 0 }).ConfigureAwait(false);
         await context.JsonAsync(w => AuthMethodResponse.WriteRule(w, acl.BindingRule(rule.Id) ?? rule)).ConfigureAwait(false);

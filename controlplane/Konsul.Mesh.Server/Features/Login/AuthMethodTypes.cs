@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Model.Acl;
 
 namespace Konsul.Mesh.Server.Features.Login;
@@ -15,7 +16,7 @@ internal static class AuthMethodTypes
     {
         Jwt => JwtVerifier.Sample(JwtConfig.Parse(method.Config)),
         Kubernetes => KubernetesReview.Sample(KubernetesConfig.Parse(method.Config)),
-        _ => throw new FormatException($"unknown auth method type \"{Json.JsonValues.Shown(method.Type)}\": expected jwt or kubernetes"),
+        _ => throw new FormatException($"unknown auth method type \"{JsonValues.Shown(method.Type)}\": expected jwt or kubernetes"),
     };
 
     /// <summary>Who the bearer is.</summary>

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Filtering;
@@ -48,7 +49,7 @@ internal sealed record Bindings(AclGrants Grants, ImmutableArray<string> Roles)
         if (rule.BindType == AclBindType.TemplatedPolicy)
         {
             var template = AclTemplate.All.GetValueOrDefault(name) ?? throw new FormatException(
-                $"unknown templated policy \"{Json.JsonValues.Shown(name)}\"");
+                $"unknown templated policy \"{JsonValues.Shown(name)}\"");
             if (template.TakesName && Fill(rule.TemplateVariable, sample).Length == 0)
                 throw new FormatException("BindVars.Name is required for this templated policy");
         }
@@ -79,7 +80,7 @@ internal sealed record Bindings(AclGrants Grants, ImmutableArray<string> Roles)
         foreach (var step in path.Split('.'))
             node = (node as JsonObject)?[step];
         return node is JsonValue value ? value.ToString() : throw new FormatException(
-            $"unknown variable \"{Json.JsonValues.Shown(path)}\"");
+            $"unknown variable \"{JsonValues.Shown(path)}\"");
     }
 
     private static JsonElement ElementOf(JsonObject identity)

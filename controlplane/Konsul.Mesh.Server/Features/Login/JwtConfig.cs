@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using System.Text;
 using System.Text.Json;
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Jwt;
-using Konsul.Mesh.Server.Errors;
-using Konsul.Mesh.Server.Json;
 
 namespace Konsul.Mesh.Server.Features.Login;
 

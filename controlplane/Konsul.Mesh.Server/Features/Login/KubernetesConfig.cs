@@ -2,8 +2,8 @@ using System.Collections.Immutable;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
-using Konsul.Mesh.Server.Errors;
-using Konsul.Mesh.Server.Json;
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Json;
 
 namespace Konsul.Mesh.Server.Features.Login;
 

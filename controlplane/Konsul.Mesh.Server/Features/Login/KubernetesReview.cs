@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
+using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Model;
-using Konsul.Mesh.Server.Json;
 
 namespace Konsul.Mesh.Server.Features.Login;
 

@@ -1,9 +1,9 @@
+using Konsul.Mesh.Api.Authorization;
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Raft.Host;
-using Konsul.Mesh.Server.Authorization;
 using Konsul.Mesh.Server.Configuration;
-using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.Transactions;
 using Konsul.Mesh.Telemetry.Metrics;

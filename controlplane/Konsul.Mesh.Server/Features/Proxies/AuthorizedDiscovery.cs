@@ -1,8 +1,8 @@
 using Grpc.Core;
+using Konsul.Mesh.Api.Authorization;
 using Konsul.Mesh.Discovery;
 using Konsul.Mesh.Discovery.Configuration;
 using Konsul.Mesh.Discovery.Streams;
-using Konsul.Mesh.Server.Authorization;
 using Konsul.Mesh.Server.Features.Ca;
 using Konsul.Mesh.Wire.V1;
 
@@ -22,7 +22,7 @@ internal sealed class AuthorizedDiscovery(DiscoveryService inner, CallerIdentity
         var first = requestStream.Current;
         first.Node ??= new ProxyNode();
         var proxy = first.Node.ProxyId;
-        var node = first.Node.Node = callers.NodeOf(proxy, first.Node.Node);
+        var node = first.Node.Node = callers.NodeOf(proxy, first.Node.Node, first.Node.Host);
         var caller = callers.Authorize(context, proxy, node);
         (AclCaller Token, ReadAccess? Reads)? known = null;
         await inner.ServeAsync(new Replayed(first, requestStream), responseStream, context, new EndpointVisibility(AclTopics.All, Look))

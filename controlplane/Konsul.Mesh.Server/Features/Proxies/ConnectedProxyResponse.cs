@@ -1,7 +1,7 @@
 using System.Text.Json;
+using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Discovery;
 using Konsul.Mesh.Discovery.Streams;
-using Konsul.Mesh.Server.Json;
 
 namespace Konsul.Mesh.Server.Features.Proxies;
 

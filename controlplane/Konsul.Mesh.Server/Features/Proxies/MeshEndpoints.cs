@@ -1,10 +1,10 @@
 using System.Text;
 using System.Text.Json;
+using Konsul.Mesh.Api.Http;
+using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Discovery;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Acl;
-using Konsul.Mesh.Server.Http;
-using Konsul.Mesh.Server.Json;
 
 namespace Konsul.Mesh.Server.Features.Proxies;
 

@@ -1,9 +1,10 @@
+using Konsul.Mesh.Api.Authorization;
+using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Dns;
 using Konsul.Mesh.Dns.Answers;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Catalog;
-using Konsul.Mesh.Server.Authorization;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Features.Federation;
 using Konsul.Mesh.State;

@@ -1,13 +1,14 @@
 using System.Globalization;
+using Konsul.Mesh.Api.Authorization;
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Http;
+using Konsul.Mesh.Api.Http.Blocking;
+using Konsul.Mesh.Api.Json;
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.Queries;
 using Konsul.Mesh.Server.Authorization;
-using Konsul.Mesh.Server.Errors;
-using Konsul.Mesh.Server.Http;
-using Konsul.Mesh.Server.Http.Blocking;
-using Konsul.Mesh.Server.Json;
-using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.Events;
 using Konsul.Mesh.State.Queries;
@@ -105,7 +106,7 @@ internal sealed class PreparedQueryEndpoints(
         var asked = new QueryRequest
         {
             Datacenter = settings.Datacenter,
-            OwnNode = state.NodeName,
+            OwnNode = context.AgentNode ?? state.NodeName,
             Near = context.Query.Value("near"),
             Limit = count,
             Connect = context.Query.Has("connect") && context.Query.Value("connect") != "false",

@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using System.Text.Json;
+using Konsul.Mesh.Api.Features.Catalog;
+using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.Queries;
-using Konsul.Mesh.Server.Features.Catalog;
-using Konsul.Mesh.Server.Json;
 using Konsul.Mesh.State.Queries;
 
 namespace Konsul.Mesh.Server.Features.Queries;

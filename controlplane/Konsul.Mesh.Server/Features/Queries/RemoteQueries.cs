@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using System.Text.Json;
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Model.Queries;
-using Konsul.Mesh.Server.Errors;
 using Konsul.Mesh.Server.Features.Federation;
-using Konsul.Mesh.Server.Json;
 using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.Queries;
 

@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using System.Net;
 using System.Net.Sockets;
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Server.Configuration;
-using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.State.Cluster;
 using Konsul.Mesh.State.Commands;
 
@@ -49,20 +49,21 @@ internal static class OwnRegistration
             Meta = identity.Meta,
             TaggedAddresses = AddressesOf(identity.Address),
         };
-        var check = new HealthCheck
-        {
-            Node = identity.NodeName,
-            CheckId = SerfHealth,
-            Name = "Serf Health Status",
-            Status = CheckStatus.Passing,
-            Output = Alive,
-        };
         var service = new ServiceInstance { Node = identity.NodeName, Id = ServiceName, Name = ServiceName, Port = identity.RaftPort, Meta = Meta(identity) };
-        return new Register { Node = node, Services = [service], Checks = [check] };
+        return new Register { Node = node, Services = [service], Checks = [Liveness(node.Name)] };
     }
 
+    public static HealthCheck Liveness(string node) => new()
+    {
+        Node = node,
+        CheckId = SerfHealth,
+        Name = "Serf Health Status",
+        Status = CheckStatus.Passing,
+        Output = Alive,
+    };
+
     /// <summary>Consul's four tags; there is one network here.</summary>
-    private static ImmutableSortedDictionary<string, string> AddressesOf(string host)
+    public static ImmutableSortedDictionary<string, string> AddressesOf(string host)
     {
         var family = !IPAddress.TryParse(host, out var ip) ? null : ip.AddressFamily == AddressFamily.InterNetwork ? "ipv4" : "ipv6";
         string[] tags = family is null ? ["lan", "wan"] : ["lan", $"lan_{family}", "wan", $"wan_{family}"];

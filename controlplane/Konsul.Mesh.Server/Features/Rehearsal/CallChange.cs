@@ -1,6 +1,6 @@
 using System.Text.Json;
+using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Server.Features.Traffic;
-using Konsul.Mesh.Server.Json;
 
 namespace Konsul.Mesh.Server.Features.Rehearsal;
 

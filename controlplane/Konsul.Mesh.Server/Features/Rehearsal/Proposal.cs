@@ -1,13 +1,13 @@
 using System.Text.Json;
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Http;
+using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.ConfigFiles;
 using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.Server.Authorization;
-using Konsul.Mesh.Server.Errors;
 using Konsul.Mesh.Server.Features.ConfigEntries;
-using Konsul.Mesh.Server.Http;
-using Konsul.Mesh.Server.Json;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Commands;
 

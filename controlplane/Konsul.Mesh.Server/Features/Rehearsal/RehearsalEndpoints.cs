@@ -1,3 +1,7 @@
+using Konsul.Mesh.Api.Http;
+using Konsul.Mesh.Api.Http.Blocking;
+using Konsul.Mesh.Api.Json;
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Discovery.Translation;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Acl;
@@ -5,10 +9,6 @@ using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.Server.Features.Traffic;
-using Konsul.Mesh.Server.Http;
-using Konsul.Mesh.Server.Http.Blocking;
-using Konsul.Mesh.Server.Json;
-using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.State;
 
 namespace Konsul.Mesh.Server.Features.Rehearsal;

@@ -1,8 +1,8 @@
 using System.Threading.Channels;
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Replication;
+using Konsul.Mesh.Api.Scheduling;
 using Konsul.Mesh.Raft.Host;
-using Konsul.Mesh.Server.Errors;
-using Konsul.Mesh.Server.Replication;
-using Konsul.Mesh.Server.Scheduling;
 using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.Deadlines;
 using Konsul.Mesh.State.Events;

@@ -1,11 +1,11 @@
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Http;
+using Konsul.Mesh.Api.Http.Blocking;
+using Konsul.Mesh.Api.Json;
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Sessions;
-using Konsul.Mesh.Server.Errors;
-using Konsul.Mesh.Server.Http;
-using Konsul.Mesh.Server.Http.Blocking;
-using Konsul.Mesh.Server.Json;
-using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.Events;
@@ -37,7 +37,8 @@ internal sealed class SessionEndpoints(ReplicatedState state, BlockingQueries qu
             return;
         }
 
-        var session = SessionTranslator.Translate(body, Guid.NewGuid().ToString("D"), context.Namespace, state.NodeName, state.View.Catalog);
+        var session = SessionTranslator.Translate(
+            body, Guid.NewGuid().ToString("D"), context.Namespace, context.AgentNode ?? state.NodeName, state.View.Catalog);
         context.Access.Require(AclResource.Session, AclAccess.Write, NamespacedKey.Of(session.Namespace, session.Node));
         var result = await state.TryProposeAsync(new CreateSession { Session = session }, context.Aborted).ConfigureAwait(false);
         if (!result.Success)

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using System.Text.Json;
+using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Model.Sessions;
-using Konsul.Mesh.Server.Json;
 
 namespace Konsul.Mesh.Server.Features.Sessions;
 

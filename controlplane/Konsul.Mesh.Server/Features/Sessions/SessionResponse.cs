@@ -1,7 +1,7 @@
 using System.Text.Json;
+using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Sessions;
-using Konsul.Mesh.Server.Json;
 
 namespace Konsul.Mesh.Server.Features.Sessions;
 

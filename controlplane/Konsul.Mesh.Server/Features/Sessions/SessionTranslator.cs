@@ -1,9 +1,9 @@
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Sessions;
-using Konsul.Mesh.Server.Errors;
 using Konsul.Mesh.Server.Features.Registration;
-using Konsul.Mesh.Server.Json;
 using Konsul.Mesh.State.Catalog;
 
 namespace Konsul.Mesh.Server.Features.Sessions;

@@ -1,6 +1,6 @@
 using System.Globalization;
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Server.Configuration;
-using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.Server.Scheduling;
 using Microsoft.Extensions.Logging;
 

@@ -4,6 +4,7 @@ using System.IO.Compression;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
+using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.State;
 
 namespace Konsul.Mesh.Server.Features.Snapshots;
@@ -92,7 +93,7 @@ internal static class SnapshotArchive
 
                         break;
                     default:
-                        throw new SnapshotRefusedException($"unexpected file in the archive: {Json.JsonValues.Shown(entry.Name)}");
+                        throw new SnapshotRefusedException($"unexpected file in the archive: {JsonValues.Shown(entry.Name)}");
                 }
 
                 bounded.Budget = MaxSmallEntry;

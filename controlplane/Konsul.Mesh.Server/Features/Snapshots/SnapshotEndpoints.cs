@@ -1,7 +1,7 @@
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Http;
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Model.Acl;
-using Konsul.Mesh.Server.Errors;
-using Konsul.Mesh.Server.Http;
-using Konsul.Mesh.Server.Replication;
 using Microsoft.AspNetCore.Http.Features;
 
 namespace Konsul.Mesh.Server.Features.Snapshots;

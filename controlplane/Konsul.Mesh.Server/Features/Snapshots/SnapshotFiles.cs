@@ -1,5 +1,5 @@
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Server.Configuration;
-using Konsul.Mesh.Server.Replication;
 
 namespace Konsul.Mesh.Server.Features.Snapshots;
 

@@ -1,5 +1,5 @@
 using System.Security.Cryptography;
-using Konsul.Mesh.Server.Replication;
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.Federation;
 using Konsul.Mesh.State.Snapshots;

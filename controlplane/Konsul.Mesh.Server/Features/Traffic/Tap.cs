@@ -1,5 +1,5 @@
 using System.Threading.Channels;
-using Konsul.Mesh.Server.Http.Protection;
+using Konsul.Mesh.Api.Scheduling;
 using Konsul.Mesh.Wire.V1;
 
 namespace Konsul.Mesh.Server.Features.Traffic;

@@ -3,10 +3,11 @@ using System.Collections.Concurrent;
 using System.IO.Pipelines;
 using System.Security.Cryptography;
 using System.Text.Json;
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Http;
+using Konsul.Mesh.Api.Json;
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Model.Acl;
-using Konsul.Mesh.Server.Errors;
-using Konsul.Mesh.Server.Http;
-using Konsul.Mesh.Server.Json;
 using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.State.Cluster;
 using Konsul.Mesh.Wire.V1;
@@ -27,7 +28,7 @@ internal sealed class TapEndpoints(
     private static readonly TimeSpan UnservedFor = TimeSpan.FromSeconds(15);
 
     public IEnumerable<ApiRoute> Routes =>
-        [new ApiRoute("/v1/mesh/tap") { Namespaced = true }.Get(Http.RouteRule.Handler, TapAsync)];
+        [new ApiRoute("/v1/mesh/tap") { Namespaced = true }.Get(Api.Http.RouteRule.Handler, TapAsync)];
 
     private static TapRequest Parse(ApiContext context)
     {

@@ -1,8 +1,8 @@
 using System.Text.Json;
+using Konsul.Mesh.Api.Http;
+using Konsul.Mesh.Api.Json;
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Model.Acl;
-using Konsul.Mesh.Server.Http;
-using Konsul.Mesh.Server.Json;
-using Konsul.Mesh.Server.Replication;
 
 namespace Konsul.Mesh.Server.Features.Traffic;
 

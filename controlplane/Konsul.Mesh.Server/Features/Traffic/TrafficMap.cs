@@ -1,7 +1,7 @@
 using System.Text.Json;
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Model;
-using Konsul.Mesh.Server.Errors;
-using Konsul.Mesh.Server.Json;
 
 namespace Konsul.Mesh.Server.Features.Traffic;
 

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Security.Cryptography;
 using Google.Protobuf;
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.Server.Scheduling;
 using Konsul.Mesh.State.Cluster;

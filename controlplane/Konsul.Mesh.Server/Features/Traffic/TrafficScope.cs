@@ -1,5 +1,5 @@
+using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Model;
-using Konsul.Mesh.Server.Http;
 
 namespace Konsul.Mesh.Server.Features.Traffic;
 

@@ -1,8 +1,8 @@
 using Grpc.Core;
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Server.Features.Ca;
-using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.Server.Scheduling;
 using Konsul.Mesh.State.Queries;
 using Konsul.Mesh.Wire.V1;
@@ -72,7 +72,7 @@ internal sealed class TrafficService : Wire.V1.Traffic.TrafficBase, IAsyncDispos
         CancellationTokenSource ended)
     {
         var id = reports.Current.Node?.ProxyId ?? "";
-        var node = _callers.NodeOf(id, reports.Current.Node?.Node ?? "");
+        var node = _callers.NodeOf(id, reports.Current.Node?.Node ?? "", reports.Current.Node?.Host ?? "");
         var caller = _callers.Authorize(context, id, node);
         var stream = new ReportStream(node, id, caller.Service, () => _callers.Renew(caller, id, node));
         if (!_hub.TryAdd(stream))

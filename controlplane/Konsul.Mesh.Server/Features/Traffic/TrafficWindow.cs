@@ -1,6 +1,6 @@
 using System.Text.Json;
-using Konsul.Mesh.Server.Authorization;
-using Konsul.Mesh.Server.Json;
+using Konsul.Mesh.Api.Authorization;
+using Konsul.Mesh.Api.Json;
 
 namespace Konsul.Mesh.Server.Features.Traffic;
 

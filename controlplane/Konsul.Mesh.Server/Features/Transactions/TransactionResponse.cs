@@ -1,7 +1,7 @@
 using System.Text.Json;
-using Konsul.Mesh.Server.Features.Catalog;
-using Konsul.Mesh.Server.Features.Kv;
-using Konsul.Mesh.Server.Json;
+using Konsul.Mesh.Api.Features.Catalog;
+using Konsul.Mesh.Api.Features.Kv;
+using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.State.Transactions;
 
 namespace Konsul.Mesh.Server.Features.Transactions;

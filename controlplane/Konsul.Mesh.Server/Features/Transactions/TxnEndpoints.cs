@@ -1,9 +1,9 @@
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Features.Registration;
+using Konsul.Mesh.Api.Http;
+using Konsul.Mesh.Api.Http.Blocking;
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Server.Authorization;
-using Konsul.Mesh.Server.Errors;
-using Konsul.Mesh.Server.Features.Registration;
-using Konsul.Mesh.Server.Http;
-using Konsul.Mesh.Server.Http.Blocking;
-using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.Transactions;

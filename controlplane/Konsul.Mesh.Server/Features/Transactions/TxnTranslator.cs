@@ -1,8 +1,8 @@
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Features.Registration;
+using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
-using Konsul.Mesh.Server.Errors;
-using Konsul.Mesh.Server.Features.Registration;
-using Konsul.Mesh.Server.Json;
 using Konsul.Mesh.State.Transactions;
 
 namespace Konsul.Mesh.Server.Features.Transactions;

@@ -1,6 +1,6 @@
 using System.Collections.Frozen;
-using Konsul.Mesh.Server.Errors;
-using Konsul.Mesh.Server.Http;
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Http;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.StaticFiles;
 

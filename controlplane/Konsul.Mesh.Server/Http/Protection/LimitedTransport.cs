@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Konsul.Mesh.Api.Scheduling;
 using Konsul.Mesh.Net;
 using Konsul.Mesh.Server.Configuration;
 using Microsoft.AspNetCore.Connections;

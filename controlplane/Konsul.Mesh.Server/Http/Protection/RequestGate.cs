@@ -1,5 +1,7 @@
 using System.Net;
 using System.Text;
+using Konsul.Mesh.Api.Http;
+using Konsul.Mesh.Api.Scheduling;
 using Konsul.Mesh.Hosting.Admin;
 using Konsul.Mesh.Server.Configuration;
 using Microsoft.AspNetCore.Http;

@@ -1,6 +1,6 @@
+using Konsul.Mesh.Api.Features.Registration;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Server.ConsulAgent;
-using Konsul.Mesh.Server.Features.Registration;
 using Konsul.Mesh.TestKit;
 
 namespace Konsul.Mesh.Server.Tests.ConsulAgent;

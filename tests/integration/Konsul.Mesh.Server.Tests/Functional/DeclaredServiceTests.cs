@@ -1,7 +1,7 @@
 using System.Net;
+using Konsul.Mesh.Api.Features.Registration;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Server.ConsulAgent;
-using Konsul.Mesh.Server.Features.Registration;
 
 namespace Konsul.Mesh.Server.Tests.Functional;
 

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text.Json;
+using Konsul.Mesh.Api.Features.Workloads;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Server.ConsulAgent;
 using Konsul.Mesh.Server.Features.Liveness;

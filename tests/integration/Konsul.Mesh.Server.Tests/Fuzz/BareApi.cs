@@ -1,5 +1,5 @@
 using System.Text;
-using Konsul.Mesh.Server.Http;
+using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Server.Tests.Functional;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;

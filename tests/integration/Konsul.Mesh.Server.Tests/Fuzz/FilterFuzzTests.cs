@@ -1,8 +1,8 @@
 using System.Text.Json;
 using FsCheck;
 using FsCheck.Fluent;
+using Konsul.Mesh.Api.Features.Catalog;
 using Konsul.Mesh.Model.Filtering;
-using Konsul.Mesh.Server.Features.Catalog;
 
 namespace Konsul.Mesh.Server.Tests.Fuzz;
 

@@ -1,7 +1,7 @@
 using System.Text;
 using FsCheck;
 using FsCheck.Fluent;
-using Konsul.Mesh.Server.Errors;
+using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Server.Features.Transactions;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Commands;

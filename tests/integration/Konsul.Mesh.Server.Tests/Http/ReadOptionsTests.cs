@@ -1,5 +1,5 @@
-using Konsul.Mesh.Server.Errors;
-using Konsul.Mesh.Server.Http;
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Http;
 
 namespace Konsul.Mesh.Server.Tests.Http;
 

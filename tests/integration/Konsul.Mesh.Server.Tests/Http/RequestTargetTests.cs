@@ -1,4 +1,4 @@
-using Konsul.Mesh.Server.Http;
+using Konsul.Mesh.Api.Http;
 
 namespace Konsul.Mesh.Server.Tests.Http;
 

@@ -1,5 +1,5 @@
 using System.Net;
-using Konsul.Mesh.Server.Http;
+using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Server.Tests.Features.Acl;
 
 namespace Konsul.Mesh.Server.Tests.Http;

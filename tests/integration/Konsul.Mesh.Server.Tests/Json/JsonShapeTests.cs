@@ -1,7 +1,7 @@
 using System.Text;
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Features.Registration;
 using Konsul.Mesh.Model.Catalog;
-using Konsul.Mesh.Server.Errors;
-using Konsul.Mesh.Server.Features.Registration;
 
 namespace Konsul.Mesh.Server.Tests.Json;
 

@@ -1,9 +1,9 @@
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Server.Configuration;
-using Konsul.Mesh.Server.Errors;
 using Konsul.Mesh.Server.Features.Registration;
 using Konsul.Mesh.Server.Features.Snapshots;
-using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Cluster;
 using Konsul.Mesh.State.Commands;

@@ -1,4 +1,4 @@
-using Konsul.Mesh.Server.Scheduling;
+using Konsul.Mesh.Api.Scheduling;
 using Konsul.Mesh.TestKit;
 
 namespace Konsul.Mesh.Server.Tests.Scheduling;

@@ -1,5 +1,5 @@
-using Konsul.Mesh.Server.Authorization;
-using Konsul.Mesh.Server.Http;
+using Konsul.Mesh.Api.Authorization;
+using Konsul.Mesh.Api.Http;
 
 namespace Konsul.Mesh.Server.Tests.Features.Acl;
 

@@ -1,8 +1,8 @@
 using System.Security.Cryptography;
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Ca;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Server.Features.Ca;
-using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.Server.Tests.Functional;
 using Konsul.Mesh.State;
 using Konsul.Mesh.Telemetry.Families;

@@ -1,8 +1,8 @@
 using System.Net;
+using Konsul.Mesh.Api.Authorization;
 using Konsul.Mesh.Discovery.Configuration;
 using Konsul.Mesh.Discovery.Diagnosis;
 using Konsul.Mesh.Model.Acl;
-using Konsul.Mesh.Server.Authorization;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Features.Diagnostics;
 using Konsul.Mesh.Server.Features.Traffic;

@@ -1,5 +1,5 @@
+using Konsul.Mesh.Api.Features.HealthChecks;
 using Konsul.Mesh.Model.Catalog;
-using Konsul.Mesh.Server.Features.HealthChecks;
 
 namespace Konsul.Mesh.Server.Tests.Features.HealthChecks;
 

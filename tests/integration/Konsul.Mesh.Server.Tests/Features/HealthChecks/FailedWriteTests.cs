@@ -1,9 +1,9 @@
 using System.Collections.Concurrent;
+using Konsul.Mesh.Api.Features.HealthChecks;
+using Konsul.Mesh.Api.Features.Registration;
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
-using Konsul.Mesh.Server.Features.HealthChecks;
-using Konsul.Mesh.Server.Features.Registration;
-using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.Telemetry.Families;

@@ -1,6 +1,8 @@
-using Konsul.Mesh.Server.Features.HealthChecks;
+using Konsul.Mesh.Api.Features.HealthChecks;
+using Konsul.Mesh.Api.Features.Registration;
+using Konsul.Mesh.Api.Features.Workloads;
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Server.Features.Liveness;
-using Konsul.Mesh.Server.Features.Registration;
 using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.State;
 using Konsul.Mesh.Telemetry.Families;

@@ -1,3 +1,4 @@
+using Konsul.Mesh.Api.Features.Workloads;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Server.Features.Liveness;
 using Konsul.Mesh.State;

@@ -1,8 +1,8 @@
+using Konsul.Mesh.Api.Features.HealthChecks;
+using Konsul.Mesh.Api.Features.Registration;
+using Konsul.Mesh.Api.Features.Workloads;
 using Konsul.Mesh.Model.Catalog;
-using Konsul.Mesh.Server.Features.HealthChecks;
 using Konsul.Mesh.Server.Features.Liveness;
-using Konsul.Mesh.Server.Features.Registration;
-using Konsul.Mesh.Server.Features.Workloads;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.TestKit;

@@ -1,7 +1,7 @@
 using System.Text;
+using Konsul.Mesh.Api.Authorization;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.ConfigEntries;
-using Konsul.Mesh.Server.Authorization;
 using Konsul.Mesh.Server.Features.Rehearsal;
 using Konsul.Mesh.Server.Features.Traffic;
 using Konsul.Mesh.State;

@@ -1,8 +1,8 @@
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Sessions;
 using Konsul.Mesh.Raft.Host;
 using Konsul.Mesh.Server.Features.Sessions;
-using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.Telemetry.Families;

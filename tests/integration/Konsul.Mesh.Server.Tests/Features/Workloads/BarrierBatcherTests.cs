@@ -1,5 +1,5 @@
 using System.Threading.Channels;
-using Konsul.Mesh.Server.Features.Workloads;
+using Konsul.Mesh.Api.Features.Workloads;
 using Konsul.Mesh.TestKit;
 
 namespace Konsul.Mesh.Server.Tests.Features.Workloads;

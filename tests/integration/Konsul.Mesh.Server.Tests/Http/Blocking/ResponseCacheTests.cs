@@ -1,7 +1,7 @@
 using System.Text;
-using Konsul.Mesh.Server.Errors;
-using Konsul.Mesh.Server.Http;
-using Konsul.Mesh.Server.Http.Blocking;
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Http;
+using Konsul.Mesh.Api.Http.Blocking;
 using Microsoft.AspNetCore.Http;
 
 namespace Konsul.Mesh.Server.Tests.Http.Blocking;

@@ -1,0 +1,23 @@
+using Konsul.Mesh.Api.Authorization;
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Http;
+using Konsul.Mesh.Api.Json;
+using Konsul.Mesh.Model.Acl;
+
+namespace Konsul.Mesh.Api.Features.Agent;
+
+/// <summary><c>/v1/agent/token/*</c>: gives this server a token for its own use.</summary>
+internal sealed class AgentTokenEndpoints(ApiSettings settings, IAclResolver acl, string ownNode) : IEndpoints
+{
+    public IEnumerable<ApiRoute> Routes => [new ApiRoute("/v1/agent/token/", "Missing token name").Put(RouteRule.Write(AclResource.Agent, ownNode), SetAsync)];
+
+    private async Task SetAsync(ApiContext context)
+    {
+        if (!acl.Enabled)
+            throw new ApiException(401, "ACL support disabled");
+        var body = await context.DecodeAsync(TokenRequest.Shape).ConfigureAwait(false);
+        if (!settings.Tokens.TrySet(context.Parameter, body.Token))
+            throw ApiException.NotFound($"Token \"{JsonValues.Shown(context.Parameter)}\" is unknown");
+        await context.EmptyAsync().ConfigureAwait(false);
+    }
+}

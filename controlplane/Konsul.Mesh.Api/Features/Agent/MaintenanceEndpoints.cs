@@ -1,0 +1,45 @@
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Features.HealthChecks;
+using Konsul.Mesh.Api.Features.Workloads;
+using Konsul.Mesh.Api.Http;
+using Konsul.Mesh.Api.Json;
+using Konsul.Mesh.Api.Replication;
+using Konsul.Mesh.Model.Acl;
+using Konsul.Mesh.State.Commands;
+
+namespace Konsul.Mesh.Api.Features.Agent;
+
+/// <summary><c>/v1/agent/maintenance</c> and <c>service/maintenance</c>: takes the own node, or one of its services, out and in again.</summary>
+internal sealed class MaintenanceEndpoints(ReplicatedState state, AgentScope scope) : IEndpoints
+{
+    public IEnumerable<ApiRoute> Routes =>
+    [
+        new ApiRoute("/v1/agent/maintenance").Put(RouteRule.Write(AclResource.Node, state.NodeName), c => SetAsync(c, state.NodeName, "")),
+        new ApiRoute("/v1/agent/service/maintenance/", "Missing service ID") { AllNamespaces = true }.Put(RouteRule.Handler, ServiceAsync),
+    ];
+
+    private Task ServiceAsync(ApiContext context)
+    {
+        var id = context.Parameter;
+        var service = scope.Service(context, id) ??
+            throw ApiException.NotFound($"Unknown service ID \"{JsonValues.Shown(id)}\". Ensure that the service ID is passed, not the service name.");
+        context.Access.Require(AclResource.Service, AclAccess.Write, service.QualifiedName);
+        return SetAsync(context, service.Node, id, service.Namespace);
+    }
+
+    private async Task SetAsync(ApiContext context, string node, string serviceId, string? ns = null)
+    {
+        if (!context.Query.Has("enable"))
+            throw ApiException.BadRequest("Missing value for enable");
+        var enable = GoBool.TryParse(context.Query.Value("enable"), out var value)
+            ? value
+            : throw ApiException.BadRequest($"Invalid value for enable: \"{JsonValues.Shown(context.Query.Value("enable"))}\"");
+        var reason = CheckOutput.Cut(context.Query.Value("reason"), 0);
+        var check = MaintenanceCheck.Of(node, serviceId, reason).InNamespace(ns);
+        Command command = enable
+            ? new Register { Node = new() { Name = node, Address = "" }, SkipNodeUpdate = true, Checks = [check] }
+            : new Deregister { Node = node, CheckIds = [check.CheckId] };
+        await state.ProposeAsync(command, context.Aborted).ConfigureAwait(false);
+        await context.EmptyAsync().ConfigureAwait(false);
+    }
+}

@@ -1,0 +1,232 @@
+using Konsul.Mesh.Api.Authorization;
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Features.Registration;
+using Konsul.Mesh.Api.Http;
+using Konsul.Mesh.Api.Http.Blocking;
+using Konsul.Mesh.Api.Json;
+using Konsul.Mesh.Api.Replication;
+using Konsul.Mesh.Model;
+using Konsul.Mesh.Model.Acl;
+using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.State.Catalog;
+using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.Events;
+
+namespace Konsul.Mesh.Api.Features.Catalog;
+
+/// <summary><c>/v1/catalog/*</c>: all nodes and services, as the state machine holds them.</summary>
+internal sealed class CatalogEndpoints(ReplicatedState state, BlockingQueries queries, ResponseCache answers, ApiSettings settings) : IEndpoints
+{
+    public IEnumerable<ApiRoute> Routes =>
+    [
+        new ApiRoute("/v1/catalog/datacenters") { Cacheable = true, AllNamespaces = true }.Get(RouteRule.Open, DatacentersAsync),
+        new ApiRoute("/v1/catalog/nodes") { AllNamespaces = true }.Get(RouteRule.Filtered, NodesAsync),
+        new ApiRoute("/v1/catalog/node/", "Missing node name") { AllNamespaces = true }.Get(RouteRule.Filtered, NodeAsync),
+        new ApiRoute("/v1/catalog/node-services/", "Missing node name") { AllNamespaces = true }.Get(RouteRule.Filtered, NodeServicesAsync),
+        new ApiRoute("/v1/catalog/services") { Cacheable = true, AllNamespaces = true }.Get(RouteRule.Filtered, ServicesAsync),
+        new ApiRoute("/v1/catalog/service/", "Missing service name") { Cacheable = true, AllNamespaces = true, SpansDatacenters = true }
+            .Get(RouteRule.Filtered, c => InstancesAsync(c, InstanceSource.Named)),
+        new ApiRoute("/v1/catalog/connect/", "Missing service name") { Cacheable = true, AllNamespaces = true, SpansDatacenters = true }
+            .Get(RouteRule.Filtered, c => InstancesAsync(c, InstanceSource.Connect)),
+        new ApiRoute("/v1/catalog/register") { MaxBody = 512 * 1024, AllNamespaces = true }.Put(RouteRule.Handler, RegisterAsync),
+        new ApiRoute("/v1/catalog/deregister") { AllNamespaces = true }.Put(RouteRule.Handler, DeregisterAsync),
+    ];
+
+    private async Task DatacentersAsync(ApiContext context)
+    {
+        // Needs no state; whoever asks the cache looks for its headers.
+        if (context.Read.Cached)
+            _ = await queries.ViewAsync(context).ConfigureAwait(false);
+        await context.JsonAsync(w => w.WriteList(settings.Remote?.Names ?? [settings.Datacenter], static (writer, name) => writer.WriteStringValue(name))).ConfigureAwait(false);
+    }
+
+    private async Task NodesAsync(ApiContext context)
+    {
+        var filter = InstanceFilter.Parse(context.Query);
+        var nodes = await queries.ReadAsync(
+            context, [Topic.Nodes],
+            view => new BlockingResult<List<Node>>(
+                view.Catalog.NodesIndex, [.. NearSort.Sort(context, view, state.NodeName, view.Catalog.Nodes.Where(n => context.Sees.Node(n.Name) && filter.Takes(n)), static n => n.Name)])).ConfigureAwait(false);
+        await FilteredResponse.ListAsync(context, nodes, NodeResponse.Write, FilterSchemas.Node).ConfigureAwait(false);
+    }
+
+    private async Task NodeAsync(ApiContext context)
+    {
+        var (node, services) = await ReadNodeAsync(context).ConfigureAwait(false);
+        await context.JsonAsync(w =>
+        {
+            if (node is null)
+            {
+                w.WriteNullValue();
+                return;
+            }
+
+            w.WriteStartObject();
+            w.WritePropertyName("Node");
+            NodeResponse.Write(w, node);
+            w.WriteStartObject("Services");
+            foreach (var service in services)
+            {
+                w.WritePropertyName(context.KeyOf(service.Namespace, service.Id));
+                ServiceResponse.WriteOfNode(w, service);
+            }
+
+            w.WriteEndObject();
+            w.WriteEndObject();
+        }).ConfigureAwait(false);
+    }
+
+    private async Task NodeServicesAsync(ApiContext context)
+    {
+        var (node, services) = await ReadNodeAsync(context).ConfigureAwait(false);
+        await context.JsonAsync(w =>
+        {
+            w.WriteStartObject();
+            w.WritePropertyName("Node");
+            if (node is null)
+                w.WriteNullValue();
+            else
+                NodeResponse.Write(w, node);
+            w.WritePropertyName("Services");
+            w.WriteList(services, ServiceResponse.WriteOfNode);
+            w.WriteEndObject();
+        }).ConfigureAwait(false);
+    }
+
+    private Task<(Node? Node, List<ServiceInstance> Services)> ReadNodeAsync(ApiContext context)
+    {
+        var (name, merges) = (context.Parameter, CentralConfig.IsWanted(context.Query));
+        return queries.ReadAsync(context, merges ? [Topic.Node(name), .. CentralConfig.Topics] : [Topic.Node(name)], view =>
+        {
+            var node = view.Catalog.Node(name) is { } found && context.Sees.Node(name) ? found : null;
+            var services = node is null ? [] : view.Catalog.InstancesOn(name).Where(context.Lists);
+            if (merges)
+                services = services.Select(s => CentralConfig.Merge(view.Config, s));
+            return new BlockingResult<(Node?, List<ServiceInstance>)>(
+                merges ? Math.Max(view.Catalog.NodeIndex(name), CentralConfig.Index(view)) : view.Catalog.NodeIndex(name), (node, [.. FilteredResponse.Filter(context, services, ServiceResponse.WriteOfNode, FilterSchemas.OfNode)]), Missing: node is null);
+        });
+    }
+
+    private async Task ServicesAsync(ApiContext context)
+    {
+        var (filter, narrowed) = (InstanceFilter.Parse(context.Query), context.Query.Has("filter") || context.Query.Has("node-meta"));
+        var place = narrowed ? null : answers.PlaceOf(context, isOneNamespace: true);
+        var (index, catalog, _) = await queries.RunAsync(
+            context, [Topic.Services], view => new BlockingResult<CatalogView>(view.Catalog.ServicesIndex, view.Catalog)).ConfigureAwait(false);
+        context.SetReadHeaders(index);
+        ReadOnlyMemory<byte> Write() => context.Render(w =>
+        {
+            w.WriteStartObject();
+            var services = narrowed
+                ? Narrowed(context, catalog, filter)
+                : catalog.Services().Where(s => context.Includes(QualifiedName.NamespaceOf(s.Name)) && context.Sees.Service(s.Name));
+            foreach (var service in services)
+                w.WriteStrings(context.AllNamespaces ? service.Name : QualifiedName.NameOf(service.Name), service.Tags);
+            w.WriteEndObject();
+        });
+
+        // What nodes say of themselves does not move the services' index.
+        await context.JsonAsync(answers.Get(context, place, index, Write)).ConfigureAwait(false);
+    }
+
+    /// <summary>Only what the instances that are taken have; the filter sees them joined with their nodes.</summary>
+    private static IEnumerable<ServiceSummary> Narrowed(ApiContext context, CatalogView catalog, InstanceFilter filter) => FilteredResponse
+        .Filter(context, filter.Apply(catalog, catalog.AllInstances.Where(context.Lists)), static (w, e) => ServiceResponse.WriteJoined(w, e.Node, e.Service), FilterSchemas.Joined)
+        .GroupBy(e => e.Service.QualifiedName, StringComparer.Ordinal).OrderBy(g => g.Key, StringComparer.Ordinal)
+        .Select(g => new ServiceSummary(g.Key, [.. g.SelectMany(e => e.Service.Tags).Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal)], g.Count()));
+
+    private async Task InstancesAsync(ApiContext context, InstanceSource asked)
+    {
+        var ((source, name), filter) = (asked.For(context), InstanceFilter.Parse(context.Query));
+        var place = answers.PlaceOf(context, isOneNamespace: asked == InstanceSource.Named);
+        var (index, view, _) = await queries.RunAsync(
+            context, source.Topics(name), view => new BlockingResult<State.StateView>(source.Index(view, name), view)).ConfigureAwait(false);
+        context.SetReadHeaders(index);
+        await context.JsonAsync(answers.Get(context, place, index, () => FilteredResponse.Render(
+            context, NearSort.Sort(context, view, state.NodeName, filter.Apply(view.Catalog, source.SeenBy(context.Sees, view, name)), static i => i.Node.Name),
+            static (w, e) => ServiceResponse.WriteJoined(w, e.Node, e.Service), FilterSchemas.Joined))).ConfigureAwait(false);
+    }
+
+    private async Task RegisterAsync(ApiContext context)
+    {
+        var body = await context.DecodeAsync(CatalogRequest.Register).ConfigureAwait(false);
+        if (settings.IsElsewhere(body.Datacenter))
+        {
+            await settings.PassOnAsync(context, body.Datacenter).ConfigureAwait(false);
+            return;
+        }
+
+        if (body.Node.Length == 0 || (body.Address.Length == 0 && !body.SkipNodeUpdate))
+            throw ApiException.BadRequest("Must provide node and address");
+        if (Names.CheckName(body.Node) is { } wrong)
+            throw ApiException.BadRequest($"Invalid node name: Node \"{JsonValues.Shown(body.Node)}\" {wrong}");
+        if (body.Id.Length > 0 && !Guid.TryParse(body.Id, out _))
+            throw ApiException.BadRequest("Invalid node ID: ID is not a UUID");
+        ServiceTranslator.CheckAddress("Address", body.Address);
+        ServiceTranslator.CheckMeta("Invalid Node Meta", body.Meta);
+        var ns = NamespaceField.Resolve(body.Service?.Namespace, context.NamespaceOr(body.Namespace));
+
+        // A node that is unknown has nothing that an update could spoil: its first service or check brings it.
+        if (body.SkipNodeUpdate)
+            await state.BarrierAsync(context.Aborted).ConfigureAwait(false);
+        var register = new Register
+        {
+            Node = new Node
+            {
+                Id = body.Id,
+                Name = body.Node,
+                Address = body.Address,
+                Datacenter = settings.Datacenter,
+                TaggedAddresses = body.TaggedAddresses,
+                Meta = body.Meta,
+            },
+            SkipNodeUpdate = body.SkipNodeUpdate && state.View.Catalog.Node(body.Node) is not null,
+            Services = body.Service is null ? [] : [ServiceTranslator.Translate(body.Service, body.Node, ns).InNamespace(ns)],
+            Checks = [.. body.Checks.Select(c => CheckTranslator.Reported(c, body.Node).InNamespace(CheckTranslator.NamespaceOf(c, ns)))],
+        };
+        var view = await context.Access.LookAsync(state, context.Aborted).ConfigureAwait(false);
+        CatalogPermissions.Require(context.Access, view.Catalog, register);
+        await state.ProposeAsync(register, context.Aborted).ConfigureAwait(false);
+        await context.BoolAsync(true).ConfigureAwait(false);
+    }
+
+    private async Task DeregisterAsync(ApiContext context)
+    {
+        var body = await context.DecodeAsync(CatalogRequest.Deregister).ConfigureAwait(false);
+        if (settings.IsElsewhere(body.Datacenter))
+        {
+            await settings.PassOnAsync(context, body.Datacenter).ConfigureAwait(false);
+            return;
+        }
+
+        if (body.Node.Length == 0)
+            throw ApiException.BadRequest("Must provide node");
+        var ns = context.NamespaceOr(body.Namespace);
+
+        // A follower may not have seen the instance yet, and would miss it and its tombstone.
+        await state.BarrierAsync(context.Aborted).ConfigureAwait(false);
+        var catalog = state.View.Catalog;
+        if (Removal(catalog, body, ns) is { } deregister)
+        {
+            CatalogPermissions.Require(context.Access, catalog, deregister);
+            await state.ProposeAsync(Tombstones.Add(catalog, deregister), context.Aborted).ConfigureAwait(false);
+        }
+        else
+        {
+            context.Access.Require(AclResource.Node, AclAccess.Write, body.Node);
+        }
+
+        await context.BoolAsync(true).ConfigureAwait(false);
+    }
+
+    /// <summary>Null if the namespace has no such service or check.</summary>
+    private static Deregister? Removal(CatalogView catalog, CatalogRequest body, string ns)
+    {
+        var removal = new Deregister { Node = body.Node };
+        if (body.ServiceId.Length > 0)
+            return catalog.Instance(body.Node, ns, body.ServiceId) is { } instance ? removal with { ServiceIds = [instance.Id] } : null;
+        if (body.CheckId.Length > 0)
+            return catalog.Check(body.Node, ns, body.CheckId) is { } check ? removal with { CheckIds = [check.CheckId] } : null;
+        return removal;
+    }
+}

@@ -1,0 +1,92 @@
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Features.Registration;
+using Konsul.Mesh.Api.Http;
+using Konsul.Mesh.Api.Http.Blocking;
+using Konsul.Mesh.Api.Json;
+using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.State.Events;
+
+namespace Konsul.Mesh.Api.Features.Catalog;
+
+/// <summary><c>/v1/health/*</c>: instances with the checks that decide about them.</summary>
+internal sealed class HealthEndpoints(BlockingQueries queries, ResponseCache answers, string ownNode) : IEndpoints
+{
+    public IEnumerable<ApiRoute> Routes =>
+    [
+        new ApiRoute("/v1/health/service/", "Missing service name") { Cacheable = true, AllNamespaces = true, SpansDatacenters = true }
+            .Get(RouteRule.Filtered, c => ServiceAsync(c, InstanceSource.Named)),
+        new ApiRoute("/v1/health/connect/", "Missing service name") { Cacheable = true, AllNamespaces = true, SpansDatacenters = true }
+            .Get(RouteRule.Filtered, c => ServiceAsync(c, InstanceSource.Connect)),
+        new ApiRoute("/v1/health/ingress/", "Missing service name") { Cacheable = true, AllNamespaces = true }
+            .Get(RouteRule.Filtered, c => ServiceAsync(c, InstanceSource.Ingress)),
+        new ApiRoute("/v1/health/node/", "Missing node name") { AllNamespaces = true }.Get(RouteRule.Filtered, NodeAsync),
+        new ApiRoute("/v1/health/checks/", "Missing service name") { AllNamespaces = true }.Get(RouteRule.Filtered, ChecksAsync),
+        new ApiRoute("/v1/health/state/", "Missing check state") { AllNamespaces = true }.Get(RouteRule.Filtered, StateAsync),
+    ];
+
+    private async Task ServiceAsync(ApiContext context, InstanceSource asked)
+    {
+        var (source, name) = asked.For(context);
+        var (filter, passing) = (InstanceFilter.Parse(context.Query), Passing(context.Query));
+        var place = answers.PlaceOf(context, isOneNamespace: asked == InstanceSource.Named);
+        var (index, view, _) = await queries.RunAsync(
+            context, source.Topics(name), view => new BlockingResult<State.StateView>(source.Index(view, name), view)).ConfigureAwait(false);
+        context.SetReadHeaders(index);
+        context.Http.Response.Headers["X-Consul-Query-Backend"] = "blocking-query";
+        await context.JsonAsync(answers.Get(context, place, index, () => FilteredResponse.Render(context, Entries(), HealthEntryResponse.Write, FilterSchemas.Entry))).ConfigureAwait(false);
+
+        IEnumerable<HealthEntry> Entries()
+        {
+            var catalog = view.Catalog;
+            return NearSort.Sort(context, view, ownNode, filter.Apply(catalog, source.SeenBy(context.Sees, view, name)), static i => i.Node.Name)
+                .Select(i => new HealthEntry(i, catalog.ChecksOf(i.Service.Node, i.Service.Id)))
+                .Where(e => !passing || e.Checks.All(c => c.Status == CheckStatus.Passing));
+        }
+    }
+
+    private Task NodeAsync(ApiContext context)
+    {
+        var name = context.Parameter;
+        return ChecksAsync(
+            context, [Topic.Node(name)],
+            view => new BlockingResult<List<HealthCheck>>(view.Catalog.NodeIndex(name), [.. view.Catalog.Checks(name).Where(context.Lists).OrderBy(c => c.CheckId != LivenessChecks.NodeCheckId)]));
+    }
+
+    private Task ChecksAsync(ApiContext context)
+    {
+        var ((source, name), filter) = (InstanceSource.Named.For(context), InstanceFilter.Parse(context.Query));
+        return ChecksAsync(context, source.Topics(name), view =>
+        {
+            var checks = source.Instances(view, name).SelectMany(i => view.Catalog.ChecksOnly(i.Node, i.Id)).Where(context.Sees.Check);
+            return new BlockingResult<List<HealthCheck>>(source.Index(view, name), [.. Wanted(context, view, filter, checks)]);
+        });
+    }
+
+    private Task StateAsync(ApiContext context)
+    {
+        var (word, filter) = (context.Parameter, InstanceFilter.Parse(context.Query));
+        var status = CheckRequest.ParseStatus(word);
+        if (status is null && word != "any")
+            throw ApiException.BadRequest($"Invalid check state \"{JsonValues.Shown(word)}\": expected any, passing, warning or critical");
+        return ChecksAsync(context, [Topic.Checks], view => new BlockingResult<List<HealthCheck>>(
+            view.Catalog.ChecksIndex, [.. Wanted(context, view, filter, view.Catalog.AllChecks.Where(c => context.Lists(c) && (status is null || c.Status == status)))]));
+    }
+
+    private IEnumerable<HealthCheck> Wanted(ApiContext context, State.StateView view, InstanceFilter filter, IEnumerable<HealthCheck> checks) => NearSort.Sort(
+        context, view, ownNode, filter.NodeMeta.IsEmpty ? checks : checks.Where(c => view.Catalog.Node(c.Node) is { } node && filter.Takes(node)), static c => c.Node);
+
+    private async Task ChecksAsync(ApiContext context, IReadOnlyList<Topic> topics, Func<State.StateView, BlockingResult<List<HealthCheck>>> read)
+    {
+        var checks = await queries.ReadAsync(context, topics, read).ConfigureAwait(false);
+        await FilteredResponse.ListAsync(context, checks, CheckResponse.Write, FilterSchemas.Check).ConfigureAwait(false);
+    }
+
+    /// <summary>Present without a value means yes; with one, it is a truth value as Go parses it.</summary>
+    private static bool Passing(QueryParameters query)
+    {
+        if (!query.Has("passing"))
+            return false;
+        var text = query.Value("passing");
+        return text.Length == 0 || (GoBool.TryParse(text, out var passing) ? passing : throw ApiException.BadRequest("Invalid value for ?passing"));
+    }
+}

@@ -1,0 +1,136 @@
+using System.Collections.Concurrent;
+using Konsul.Mesh.Api.Features.Registration;
+using Konsul.Mesh.Api.Scheduling;
+using Konsul.Mesh.Model;
+using Konsul.Mesh.Model.Catalog;
+
+namespace Konsul.Mesh.Api.Features.HealthChecks;
+
+/// <summary>
+/// Runs the checks of the own node that look at something: staggered, at most <see cref="MaxConcurrent"/> at once, the next look an interval after the
+/// last one began. A change of status is reported, and why a check fails.
+/// </summary>
+internal sealed class ProbeRunner(
+    DeadlineScheduler scheduler, IReadOnlyDictionary<string, IProbe> probes, CheckReporter reporter, IRandom random, TimeProvider time, CancellationToken stopping)
+    : IDisposable
+{
+    public const int MaxConcurrent = 64;
+    public static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(10);
+    public static readonly TimeSpan DefaultScriptTimeout = TimeSpan.FromSeconds(30);
+
+    /// <summary>The longest pause between two looks at a check that has not passed since it was registered...</summary>
+    public static readonly TimeSpan EagerInterval = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>... for so long; an instance that never comes up is not worth more.</summary>
+    public static readonly TimeSpan EagerPeriod = TimeSpan.FromMinutes(5);
+
+    /// <summary>Another reason for the same failure waits so long, as in Consul: some differ at every look.</summary>
+    public static readonly TimeSpan ReasonInterval = TimeSpan.FromMinutes(5);
+
+    private readonly ConcurrentDictionary<string, ProbeState> _states = new(StringComparer.Ordinal);
+    private readonly SemaphoreSlim _slots = new(MaxConcurrent);
+
+    /// <param name="check">New, or changed in the catalog.</param>
+    /// <param name="recovered">It was there before the server started: spread the first looks.</param>
+    public void Updated(HealthCheck check, bool recovered)
+    {
+        if (!probes.ContainsKey(check.Type))
+            return;
+        if (_states.TryGetValue(check.CheckId, out var known) && known.Check.Definition == check.Definition)
+        {
+            known.Check = check;
+            return;
+        }
+
+        var state = new ProbeState(check, time.GetTimestamp());
+        _states[check.CheckId] = state;
+        Schedule(state, recovered ? Interval(state) * random.NextDouble() : TimeSpan.Zero);
+    }
+
+    public void Removed(HealthCheck check)
+    {
+        if (_states.TryRemove(check.CheckId, out _))
+            scheduler.Cancel(Key(check));
+    }
+
+    public void Dispose() => _slots.Dispose();
+
+    private void Schedule(ProbeState state, TimeSpan after) => scheduler.Set(Key(state.Check), after, () => _ = RunAsync(state));
+
+    private async Task RunAsync(ProbeState state)
+    {
+        var began = time.GetTimestamp();
+        try
+        {
+            await _slots.WaitAsync(stopping).ConfigureAwait(false);
+            ProbeResult result;
+            try
+            {
+                began = time.GetTimestamp();
+                result = await LookAsync(state.Check).ConfigureAwait(false);
+            }
+            finally
+            {
+                _slots.Release();
+            }
+
+            if (IsCurrent(state))
+                await RecordAsync(state, result).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (stopping.IsCancellationRequested)
+        {
+            return;
+        }
+
+        if (IsCurrent(state))
+        {
+            var next = Interval(state) - time.GetElapsedTime(began);
+            Schedule(state, next > TimeSpan.Zero ? next : TimeSpan.Zero);
+        }
+    }
+
+    private async Task<ProbeResult> LookAsync(HealthCheck check)
+    {
+        var timeout = check.Definition.Timeout > TimeSpan.Zero ? check.Definition.Timeout : check.Type == CheckKind.Script ? DefaultScriptTimeout : DefaultTimeout;
+        using var overdue = new CancellationTokenSource(timeout, time);
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(overdue.Token, stopping);
+        try
+        {
+            return await probes[check.Type].RunAsync(check, stop.Token).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (!stopping.IsCancellationRequested)
+        {
+            return new ProbeResult(CheckStatus.Critical, $"Timed out after {DurationText.Format(timeout)}");
+        }
+        catch (Exception e) when (e is not OperationCanceledException)
+        {
+            // Whatever a target provokes is its own failure; the check goes on.
+            return new ProbeResult(CheckStatus.Critical, $"The check failed: {e.Message}");
+        }
+    }
+
+    private Task RecordAsync(ProbeState state, ProbeResult result)
+    {
+        state.HasPassed |= result.Status != CheckStatus.Critical;
+        if (state.Thresholds.Next(result.Status) is not { } status || (status == state.Check.Status && !IsNews(state, result)))
+            return Task.CompletedTask;
+        state.Told = time.GetTimestamp();
+        return reporter.ReportAsync(state.Check, status, result.Output, stopping);
+    }
+
+    private bool IsNews(ProbeState state, ProbeResult result) => state.Check.Output.Length == 0
+        ? result.Output.Length > 0
+        : result.Status != CheckStatus.Passing && time.GetElapsedTime(state.Told) >= ReasonInterval
+            && CheckOutput.Cut(result.Output, state.Check.Definition.OutputMaxSize) != state.Check.Output;
+
+    private TimeSpan Interval(ProbeState state)
+    {
+        var interval = state.Check.Definition.Interval;
+        var eager = !state.HasPassed && time.GetElapsedTime(state.Since) < EagerPeriod;
+        return eager && interval > EagerInterval ? EagerInterval : interval;
+    }
+
+    private bool IsCurrent(ProbeState state) => _states.TryGetValue(state.Check.CheckId, out var current) && ReferenceEquals(current, state);
+
+    private static string Key(HealthCheck check) => $"probe {check.CheckId}";
+}

@@ -1,0 +1,21 @@
+using Konsul.Mesh.Model.Catalog;
+
+namespace Konsul.Mesh.Api.Features.HealthChecks;
+
+/// <summary>What one check that is probed keeps between two looks; all that it costs while idle.</summary>
+internal sealed class ProbeState(HealthCheck check, long since)
+{
+    /// <summary>The newest version from the catalog.</summary>
+    public HealthCheck Check { get; set; } = check;
+
+    /// <summary>When this definition was first seen, a timestamp.</summary>
+    public long Since { get; } = since;
+
+    /// <summary>When something was reported last, a timestamp.</summary>
+    public long Told { get; set; } = since;
+
+    public CheckThresholds Thresholds { get; } = new(check.Definition);
+
+    /// <summary>False until the first success: the check is looked at more often then, so that a new instance is used as soon as it is up.</summary>
+    public bool HasPassed { get; set; } = check.Status != CheckStatus.Critical;
+}

@@ -1,0 +1,15 @@
+using System.Diagnostics.CodeAnalysis;
+using Konsul.Mesh.Model.Catalog;
+
+namespace Konsul.Mesh.Api.Features.Registration;
+
+/// <summary>Recognizes the catalog nodes of node agents.</summary>
+internal static class AgentNodes
+{
+    /// <summary>Node metadata with the agent's mode.</summary>
+    public const string MetaKey = "konsul-agent";
+
+    public const string VersionKey = "konsul-agent-version";
+
+    public static bool Is([NotNullWhen(true)] Node? node) => node?.Meta.ContainsKey(MetaKey) == true;
+}

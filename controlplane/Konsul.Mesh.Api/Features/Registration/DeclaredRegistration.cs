@@ -1,0 +1,78 @@
+using System.Collections.Immutable;
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Replication;
+using Konsul.Mesh.Raft.Host.Files;
+using Konsul.Mesh.State.Commands;
+using Microsoft.Extensions.Logging;
+
+namespace Konsul.Mesh.Api.Features.Registration;
+
+/// <summary>
+/// Keeps in the catalog what the configuration files register. The ids are remembered in the data directory: what has gone from the files goes from the catalog,
+/// also over a restart, and what was registered otherwise is left alone.
+/// </summary>
+internal sealed class DeclaredRegistration(
+    ReplicatedState state, Func<StaticDefinitions> declared, string dataDirectory, ILogger<DeclaredRegistration> log) : IDisposable
+{
+    private const string Service = "service ";
+    private const string Check = "check ";
+    private readonly string _path = Path.Combine(dataDirectory, "declared");
+    private readonly SemaphoreSlim _turn = new(1, 1);
+
+    /// <exception cref="ApiException">The state's rules or the log refuse it; what was there stays.</exception>
+    public async Task EnsureAsync(CancellationToken cancellationToken)
+    {
+        await _turn.WaitAsync(cancellationToken).ConfigureAwait(false);
+        try
+        {
+            await declared().Initial.EnsureAsync(state, cancellationToken).ConfigureAwait(false);
+            var register = declared().On(state.OwnNode);
+            ImmutableHashSet<string> now = [.. register.Services.Select(s => Service + s.Id), .. register.Checks.Select(c => Check + c.CheckId)];
+            ImmutableHashSet<string> before = File.Exists(_path) ? [.. File.ReadLines(_path)] : [];
+            if (before.IsEmpty && now.IsEmpty)
+                return;
+
+            // Both, until it is done: whoever dies in between finds them all at the next start.
+            Remember(before.Union(now));
+            if (!now.IsEmpty)
+                await state.ProposeAsync(register, cancellationToken).ConfigureAwait(false);
+            var gone = before.Except(now);
+            var (services, checks) = (Ids(gone, Service), Ids(gone, Check));
+
+            // With neither it would be the whole node.
+            if (!services.IsEmpty || !checks.IsEmpty)
+                await state.ProposeAsync(new Deregister { Node = state.NodeName, ServiceIds = services, CheckIds = checks }, cancellationToken).ConfigureAwait(false);
+
+            Remember(now);
+        }
+        finally
+        {
+            _turn.Release();
+        }
+    }
+
+    /// <summary>The same without anybody who waits for it: what is refused is logged.</summary>
+    public async Task FollowAsync()
+    {
+        try
+        {
+            await EnsureAsync(CancellationToken.None).ConfigureAwait(false);
+        }
+        catch (ApiException e)
+        {
+            log.LogError("Failed to apply the configuration files: {Reason}", e.Message);
+        }
+    }
+
+    public void Dispose() => _turn.Dispose();
+
+    private static ImmutableArray<string> Ids(IEnumerable<string> lines, string kind) =>
+        [.. lines.Where(l => l.StartsWith(kind, StringComparison.Ordinal)).Select(l => l[kind.Length..]).Order(StringComparer.Ordinal)];
+
+    private void Remember(IEnumerable<string> lines)
+    {
+        var temporary = _path + ".new";
+        PrivateFiles.WriteLines(temporary, lines);
+        File.Move(temporary, _path, overwrite: true);
+    }
+}

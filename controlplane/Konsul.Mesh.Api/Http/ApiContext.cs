@@ -1,0 +1,197 @@
+using System.Buffers;
+using System.Globalization;
+using System.Text;
+using System.Text.Json;
+using Konsul.Mesh.Api.Authorization;
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Json;
+using Konsul.Mesh.Model.Catalog;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+
+namespace Konsul.Mesh.Api.Http;
+
+/// <summary>One request on its way through a handler: what was asked, and the few ways in which Consul's API answers.</summary>
+internal sealed class ApiContext(HttpContext http, ApiRoute route, string parameter, QueryParameters query)
+{
+    public const string AgentHeader = "X-Konsul-Agent";
+
+    private const string JsonType = "application/json";
+    private const string TextType = "text/plain; charset=utf-8";
+
+    // Bodies are one segment up to here; beyond, the buffer grows only as bytes really come.
+    private const int FirstChunk = 16 * 1024;
+
+    private ReadOptions? _read;
+
+    public HttpContext Http { get; } = http;
+
+    public ApiRoute Route { get; } = route;
+
+    /// <summary>What followed a prefix route, decoded.</summary>
+    public string Parameter { get; } = parameter;
+
+    public QueryParameters Query { get; } = query;
+
+    /// <summary>The other datacenter that is to answer; null for this one.</summary>
+    public string? Elsewhere { get; init; }
+
+    /// <summary>The datacenter whose server asks; empty where that is not asked for.</summary>
+    public string Peer { get; set; } = "";
+
+    /// <summary>The node of the agent that forwarded the request. It replaces the server's as the default node, and grants nothing.</summary>
+    public string? AgentNode => Http.Request.Headers[AgentHeader].ToString() is { Length: > 0 } node ? node : null;
+
+    public bool IsGlobal => Route.HasGlobalKeys && Query.Has("global");
+
+    /// <summary>Set if a read of global keys is to be served from this secondary datacenter's copies.</summary>
+    public bool ReadsCopies { get; set; }
+
+    /// <summary>Replaces a JSON response before it is sent; null for most requests.</summary>
+    public Func<ReadOnlyMemory<byte>, Task<ReadOnlyMemory<byte>>>? Extend { get; set; }
+
+    /// <summary>Once it was read.</summary>
+    public ReadOnlyMemory<byte>? Body { get; private set; }
+
+    /// <summary>Empty for the default one; "*" for all, on routes that allow it.</summary>
+    public string Namespace { get; init; } = "";
+
+    public bool AllNamespaces => Namespace == "*";
+
+    /// <summary>The namespace of a request about one object: "*" means the default one there.</summary>
+    public string SingleNamespace => AllNamespaces ? "" : Namespace;
+
+    /// <summary>What the request's token allows; on open routes none is looked at.</summary>
+    public RequestAccess Access { get; set; } = RequestAccess.Unchecked;
+
+    /// <summary>Who asks.</summary>
+    public AclCaller Caller => Access.Caller;
+
+    /// <summary>What of a list they may see.</summary>
+    public AclFilter Sees => Access.Sees;
+
+    public CancellationToken Aborted => Http.RequestAborted;
+
+    public ReadOptions Read => _read ??= ReadOptions.Parse(Query);
+
+    /// <summary>How old what this server knows may be: zero after asking the leader, null where nobody leads.</summary>
+    public TimeSpan? LeaderAge { get; set; } = TimeSpan.Zero;
+
+    /// <summary>True once the request waited for a change.</summary>
+    public bool Blocked { get; set; }
+
+    /// <summary>Whether the request lists a namespace; null and empty mean the default one.</summary>
+    public bool Includes(string? ns) => AllNamespaces || CatalogName.Marker(ns) == CatalogName.Marker(Namespace);
+
+    /// <summary>The qualified form of a bare service name in the request's namespace.</summary>
+    public string Qualify(string name) => CatalogName.Qualify(SingleNamespace, name);
+
+    /// <summary>The key of a stored name or ID in a JSON object: bare, but qualified in a listing of all namespaces.</summary>
+    public string KeyOf(string? ns, string stored) =>
+        AllNamespaces ? CatalogName.Qualify(ns, CatalogName.Bare(ns, stored)) : CatalogName.Bare(ns, stored);
+
+    /// <summary>The namespace that the body names, else the request's; empty for the default one.</summary>
+    /// <exception cref="ApiException">400: it is invalid, or the two differ.</exception>
+    public string NamespaceOr(string? inBody) => NamespaceField.Resolve(inBody, SingleNamespace);
+
+    /// <summary>The headers of a read. An index is never below 1: clients take 0 for "do not block" and would spin.</summary>
+    public void SetReadHeaders(ulong index)
+    {
+        var headers = Http.Response.Headers;
+        headers["X-Consul-Index"] = Math.Max(index, 1).ToString(CultureInfo.InvariantCulture);
+        headers["X-Consul-KnownLeader"] = LeaderAge is null ? "false" : "true";
+        headers["X-Consul-LastContact"] = ((long)(LeaderAge?.TotalMilliseconds ?? 0)).ToString(CultureInfo.InvariantCulture);
+        headers["X-Consul-Effective-Consistency"] = Read.Consistency;
+    }
+
+    public Task JsonAsync(Action<Utf8JsonWriter> write, int status = StatusCodes.Status200OK) => JsonAsync(Render(write), status);
+
+    /// <summary>Answers with JSON that is written already, see <see cref="Render"/>.</summary>
+    public Task JsonAsync(ReadOnlyMemory<byte> json, int status = StatusCodes.Status200OK)
+    {
+        Http.Response.Headers.Vary = "Accept-Encoding";
+        SetFilteredHeader();
+        return Extend is null ? BodyCompression.SendAsync(Http, status, JsonType, json) : ExtendAsync();
+
+        async Task ExtendAsync() =>
+            await BodyCompression.SendAsync(Http, status, JsonType, await Extend(json).ConfigureAwait(false)).ConfigureAwait(false);
+    }
+
+    /// <summary>JSON as this request wants it: indented for <c>?pretty</c>.</summary>
+    public ReadOnlyMemory<byte> Render(Action<Utf8JsonWriter> write)
+    {
+        var pretty = Query.Has("pretty");
+        var buffer = new ArrayBufferWriter<byte>(512);
+        using (var writer = new Utf8JsonWriter(buffer, pretty ? JsonOutput.Pretty : JsonOutput.Compact))
+        {
+            write(writer);
+        }
+
+        if (pretty)
+            buffer.Write("\n"u8);
+        return buffer.WrittenMemory;
+    }
+
+    /// <summary>Adds a line of printable ASCII that konsulctl shows to its user.</summary>
+    public void Warn(string text) => Http.Response.Headers.Append("X-Konsul-Warning", text);
+
+    public Task BoolAsync(bool value) => JsonAsync(w => w.WriteBooleanValue(value));
+
+    public Task TextAsync(int status, string text) => BytesAsync(status, TextType, Encoding.UTF8.GetBytes(text));
+
+    /// <summary>A 200 without a body. Go clients insist on exactly that, so it never becomes a 204.</summary>
+    public Task EmptyAsync(int status = StatusCodes.Status200OK) => BytesAsync(status, null, ReadOnlyMemory<byte>.Empty);
+
+    public async Task BytesAsync(int status, string? contentType, ReadOnlyMemory<byte> body)
+    {
+        var response = Http.Response;
+        response.StatusCode = status;
+        response.ContentType = contentType;
+        response.ContentLength = body.Length;
+        SetFilteredHeader();
+        if (!body.IsEmpty)
+            await response.Body.WriteAsync(body, Aborted).ConfigureAwait(false);
+    }
+
+    /// <summary>Who brought a token learns that it sees a part only; others are not told that there is more.</summary>
+    private void SetFilteredHeader()
+    {
+        if (Sees.LeftOut && !Caller.IsAnonymous)
+            Http.Response.Headers["X-Consul-Results-Filtered-By-ACLs"] = "true";
+    }
+
+    public async Task<T> DecodeAsync<T>(JsonShape<T> shape)
+        where T : class
+    {
+        var body = await BodyAsync().ConfigureAwait(false);
+        return shape.Decode(body.Span);
+    }
+
+    /// <summary>The whole body, at most the route's limit. Refused by its announced length before a byte is read where there is one.</summary>
+    public async Task<ReadOnlyMemory<byte>> BodyAsync()
+    {
+        if (Body is { } known)
+            return known;
+        if (Http.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } limit)
+            limit.MaxRequestBodySize = null;
+        var length = Http.Request.ContentLength;
+        if (length > Route.MaxBody)
+            throw TooLarge(length.Value);
+
+        var body = new ArrayBufferWriter<byte>(length is > 0 and < FirstChunk ? (int)length.Value + 1 : FirstChunk);
+        var stream = Http.Request.Body;
+        while (true)
+        {
+            var read = await stream.ReadAsync(body.GetMemory(1), Aborted).ConfigureAwait(false);
+            if (read == 0)
+                return (Body = body.WrittenMemory).Value;
+            body.Advance(read);
+            if (body.WrittenCount > Route.MaxBody)
+                throw TooLarge(body.WrittenCount);
+        }
+    }
+
+    private ApiException TooLarge(long bytes) => new(
+        StatusCodes.Status413PayloadTooLarge,
+        $"Request body({bytes} bytes) too large, max size: {Route.MaxBody} bytes. See the documentation of the limits of the HTTP API.");
+}

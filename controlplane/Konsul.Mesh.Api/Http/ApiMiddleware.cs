@@ -1,0 +1,244 @@
+using Konsul.Mesh.Api.Authorization;
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Json;
+using Konsul.Mesh.Model;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+using Microsoft.Extensions.Logging;
+
+namespace Konsul.Mesh.Api.Http;
+
+/// <summary>
+/// The request discipline of Consul's API, once for every endpoint:
+/// <list type="number">
+/// <item>the raw target: printable, clean (else 301), a known path (else 404)</item>
+/// <item>the method: known to the path (else 405 with Allow; HEAD is not GET), OPTIONS answered here</item>
+/// <item>the parameter decoded, the query parsed</item>
+/// <item>the datacenter, which answers itself if it is another one, and the tenancy parameters</item>
+/// <item>the token, looked up once, and the rule of the method</item>
+/// <item>the handler; its refusals become status and bare text</item>
+/// </list>
+/// </summary>
+internal sealed class ApiMiddleware
+{
+    /// <summary>As long as Consul holds a request while there is no leader.</summary>
+    private static readonly TimeSpan LongestHold = TimeSpan.FromSeconds(7);
+
+    private const string UnknownPath = "Invalid URL path: not a recognized HTTP API endpoint\n";
+    private readonly ApiRouter _router;
+    private readonly ApiSettings _settings;
+    private readonly IAclResolver _acl;
+    private readonly HttpApiMetrics _metrics;
+    private readonly TimeProvider _time;
+    private readonly ILogger _log;
+    private readonly Task _entered;
+
+    /// <param name="router">The paths there are.</param>
+    /// <param name="settings">The datacenter and the server's own tokens.</param>
+    /// <param name="acl">What a request's token allows.</param>
+    /// <param name="metrics">Counts the answers.</param>
+    /// <param name="entered">Ends when this server's own node is in the catalog, and its first token there.</param>
+    /// <param name="time">The clock.</param>
+    /// <param name="log">Gets what should not happen.</param>
+    public ApiMiddleware(
+        ApiRouter router, ApiSettings settings, IAclResolver acl, HttpApiMetrics metrics, Task entered, TimeProvider time, ILogger<ApiMiddleware> log)
+    {
+        _entered = entered;
+        _router = router;
+        _settings = settings;
+        _acl = acl;
+        _metrics = metrics;
+        _time = time;
+        _log = log;
+    }
+
+    public IEnumerable<ApiRoute> Routes => _router.Routes;
+
+    public async Task InvokeAsync(HttpContext http)
+    {
+        var started = _time.GetTimestamp();
+        var route = Unrouted;
+        ApiContext? context = null;
+        try
+        {
+            var target = RequestTarget.Parse(http.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget);
+            context = Admit(http, target, ref route);
+            if (context is not null)
+                await HandleAsync(context).ConfigureAwait(false);
+        }
+        catch (ApiException e)
+        {
+            await RefuseAsync(http, e.Status, e.Message).ConfigureAwait(false);
+        }
+        catch (DecodeException e)
+        {
+            await RefuseAsync(http, StatusCodes.Status400BadRequest, $"Request decode failed: {e.Message}").ConfigureAwait(false);
+        }
+        catch (BadHttpRequestException e)
+        {
+            await RefuseAsync(http, e.StatusCode, e.Message).ConfigureAwait(false);
+        }
+        catch (Exception) when (http.RequestAborted.IsCancellationRequested)
+        {
+            // The client has gone; there is nobody to answer.
+        }
+        catch (Exception e)
+        {
+            _log.LogError(e, "Request to {Path} failed", route.Pattern);
+            await RefuseAsync(http, StatusCodes.Status500InternalServerError, "Internal error; see the server log").ConfigureAwait(false);
+        }
+        finally
+        {
+            var took = context is { Blocked: true } ? (TimeSpan?)null : _time.GetElapsedTime(started);
+            _metrics.Record(route.Pattern, http.Request.Method, http.Response.StatusCode, took);
+        }
+    }
+
+    private static readonly ApiRoute Unrouted = new("other");
+
+    private Task HandleAsync(ApiContext context) => context.Elsewhere is { } datacenter ? _settings.PassOnAsync(context, datacenter) : context.Route.Around is { } around ? around(AnswerAsync)(context) : AnswerAsync(context);
+
+    /// <summary>Steps 5 and 6.</summary>
+    private async Task AnswerAsync(ApiContext context)
+    {
+        var method = context.Http.Request.Method;
+        if (HttpMethods.IsOptions(method))
+        {
+            context.Http.Response.Headers.Allow = context.Route.Allow;
+            await context.EmptyAsync().ConfigureAwait(false);
+            return;
+        }
+
+        var (rule, handler) = context.Route.Methods[method];
+        if (rule.Kind == RouteRuleKind.Server)
+            context.Peer = _settings.Remote?.ServerOf(context.Http) ?? throw new ApiException(StatusCodes.Status403Forbidden,
+                "Only mesh servers may call this endpoint");
+        var isChecked = rule.Kind is not (RouteRuleKind.Open or RouteRuleKind.Server);
+        var token = !isChecked ? null : PresentedToken.Of(context) ?? _settings.Tokens.Default;
+        if (!_entered.IsCompleted && (!HttpMethods.IsGet(method) || (_acl.Enabled && token is not null)))
+            await HoldAsync(context.Aborted).ConfigureAwait(false);
+
+        // While a write was held, a returning primary may have learned that it has been replaced.
+        if (_settings.Remote is { } remote && (context.Route.IsShared || context.IsGlobal) && remote.PrimaryName is { } primary)
+        {
+            if (!HttpMethods.IsGet(method))
+            {
+                await remote.ForwardAsync(context, primary).ConfigureAwait(false);
+                return;
+            }
+
+            if (context.IsGlobal && await remote.TryReadGlobalAsync(context, primary).ConfigureAwait(false))
+                return;
+        }
+
+        if (context.Route.SpansDatacenters && context.Query.Has("datacenters"))
+            _settings.Remote?.Span(context);
+        if (isChecked)
+            context.Access = RequestAccess.Of(_acl, token);
+        rule.Ask(context);
+        await handler(context).ConfigureAwait(false);
+    }
+
+    /// <summary>A service, a check or a session belongs to this server's node, which a new server has a moment after it has a leader; the token that it was
+    /// started with comes with that node. Who writes in between, or brings a token, waits.</summary>
+    private async Task HoldAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            await _entered.WaitAsync(LongestHold, _time, cancellationToken).ConfigureAwait(false);
+        }
+        catch (TimeoutException)
+        {
+            // The handler says what is missing.
+        }
+    }
+
+    /// <summary>Steps 1 to 4. Null when the answer was given here.</summary>
+    private ApiContext? Admit(HttpContext http, RequestTarget target, ref ApiRoute route)
+    {
+        http.Response.Headers["X-Consul-Default-ACL-Policy"] = _acl.AllowsByDefault ? "allow" : "deny";
+        if (RequestTarget.Decode(target.Path, plusIsSpace: false, printable: true) is null)
+            throw ApiException.BadRequest("Invalid URL path: malformed percent-encoding or non-printable character");
+
+        var clean = target.CleanPath();
+        if (!_router.TryMatch(clean, out var found, out var rest))
+        {
+            if (!_router.WantsSlash(clean))
+                throw ApiException.NotFound(UnknownPath);
+            clean += "/";
+        }
+
+        if (clean != target.Path)
+        {
+            http.Response.StatusCode = StatusCodes.Status301MovedPermanently;
+            http.Response.Headers.Location = target.Query.Length > 0 ? $"{clean}?{target.Query}" : clean;
+            return null;
+        }
+
+        route = found!;
+        var method = http.Request.Method;
+        if (!route.Methods.ContainsKey(method) && !HttpMethods.IsOptions(method))
+        {
+            http.Response.Headers.Allow = route.Allow;
+            throw new ApiException(StatusCodes.Status405MethodNotAllowed, $"method {JsonValues.Shown(method)} not allowed");
+        }
+
+        var parameter = RequestTarget.Decode(rest, plusIsSpace: false, printable: true)!;
+        var query = QueryParameters.Parse(target.Query);
+        if (!route.StaysHere && Elsewhere(route, method, query) is { } datacenter)
+            return new ApiContext(http, route, parameter, query) { Elsewhere = datacenter };
+        RefuseOther(query, "partition", "Partitions");
+        RefuseOther(query, "peer", "Peers");
+        RefuseOther(query, "sg", "Sameness groups");
+        RefuseOther(query, "sameness-group", "Sameness groups");
+        var ns = NamespaceOf(http, route, query);
+        if (route.IsPrefix && route.Missing is not null && parameter.Length == 0 && !HttpMethods.IsOptions(method))
+            throw ApiException.BadRequest(route.Missing);
+        return new ApiContext(http, route, parameter, query) { Namespace = ns };
+    }
+
+    /// <summary>The other datacenter that is asked for, or has to be; null for this one.</summary>
+    private string? Elsewhere(ApiRoute route, string method, QueryParameters query)
+    {
+        var asked = query.Value("datacenter") is { Length: > 0 } full ? full : query.Value("dc");
+        return route.HasGlobalKeys && query.Has("global") ? null
+            : _settings.IsElsewhere(asked) ? asked
+            : route.IsShared && !HttpMethods.IsGet(method) && !HttpMethods.IsOptions(method) ? _settings.Primary
+            : null;
+    }
+
+    /// <summary>The query's namespace, else the header's; empty for the default one.</summary>
+    private static string NamespaceOf(HttpContext http, ApiRoute route, QueryParameters query)
+    {
+        var name = query.Value("ns") is { Length: > 0 } asked ? asked : http.Request.Headers["X-Consul-Namespace"].ToString();
+        if (name == "*" && route.AllNamespaces)
+            return HttpMethods.IsGet(http.Request.Method) ? name : "";
+        if (name.Length == 0 || NamespacedKey.IsDefault(name) || (name == "*" && !route.Namespaced))
+            return "";
+        if (!route.Namespaced)
+            throw ApiException.BadRequest(
+                "Invalid query parameter: \"ns\" - Namespaces other than \"default\" are not supported by this endpoint");
+        return NamespacedKey.CheckNamespace(name) is { } wrong
+            ? throw ApiException.BadRequest($"Invalid namespace: \"{JsonValues.Shown(name)}\" {wrong}")
+            : name;
+    }
+
+    private static void RefuseOther(QueryParameters query, string name, string what)
+    {
+        if (query.Value(name) is not ("" or "default" or "*"))
+            throw ApiException.BadRequest($"Invalid query parameter: \"{name}\" - {what} other than \"default\" are not supported");
+    }
+
+    private static async Task RefuseAsync(HttpContext http, int status, string text)
+    {
+        if (http.Response.HasStarted)
+        {
+            http.Abort();
+            return;
+        }
+
+        var context = new ApiContext(http, Unrouted, "", QueryParameters.Empty);
+        http.Response.Headers.Remove("Vary");
+        await context.TextAsync(status, text).ConfigureAwait(false);
+    }
+}

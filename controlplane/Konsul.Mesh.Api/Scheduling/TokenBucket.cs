@@ -1,0 +1,28 @@
+namespace Konsul.Mesh.Api.Scheduling;
+
+/// <summary>So many a second, of which one second's worth may come at once.</summary>
+/// <param name="perSecond">0: no limit.</param>
+/// <param name="time">Fills it.</param>
+internal sealed class TokenBucket(double perSecond, TimeProvider time)
+{
+    private readonly double _size = Math.Max(perSecond, 1);
+    private readonly Lock _lock = new();
+    private double _tokens = Math.Max(perSecond, 1);
+    private long _filled = time.GetTimestamp();
+
+    public bool TryTake()
+    {
+        if (perSecond <= 0)
+            return true;
+        lock (_lock)
+        {
+            var now = time.GetTimestamp();
+            _tokens = Math.Min(_size, _tokens + (time.GetElapsedTime(_filled, now).TotalSeconds * perSecond));
+            _filled = now;
+            if (_tokens < 1)
+                return false;
+            _tokens--;
+            return true;
+        }
+    }
+}

@@ -1,4 +1,0 @@
-namespace Konsul.Mesh.Server.Errors;
-
-/// <summary>A body that cannot be taken; the message names the field and reads on after "Request decode failed: ".</summary>
-internal sealed class DecodeException(string message) : Exception(message);

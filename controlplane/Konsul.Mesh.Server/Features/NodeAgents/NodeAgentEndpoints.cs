@@ -1,0 +1,73 @@
+using System.Text.Json;
+using Konsul.Mesh.Api.Authorization;
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Features.NodeAgents;
+using Konsul.Mesh.Api.Http;
+using Konsul.Mesh.Api.Http.Blocking;
+using Konsul.Mesh.Dns;
+using Konsul.Mesh.Model.Acl;
+using Konsul.Mesh.State;
+using Konsul.Mesh.State.Events;
+
+namespace Konsul.Mesh.Server.Features.NodeAgents;
+
+/// <summary><c>/v1/internal/agent/*</c>: what node agents ask of servers (docs/internals/node-agent.md).</summary>
+internal sealed class NodeAgentEndpoints(
+    AgentRegistry registry, BlockingQueries queries, IAclResolver acl, ApiSettings settings, Func<DnsServer?> dns) : IEndpoints
+{
+    public IEnumerable<ApiRoute> Routes =>
+    [
+        new ApiRoute(AgentProtocol.ClusterPath) { StaysHere = true }.Get(RouteRule.Open, ClusterAsync),
+        new ApiRoute(AgentProtocol.TokenPath) { StaysHere = true }.Get(RouteRule.Own, TokenAsync),
+        new ApiRoute(AgentProtocol.SyncPath) { StaysHere = true, MaxBody = 1 << 20 }.Put(RouteRule.Handler, SyncAsync),
+        new ApiRoute(AgentProtocol.DnsPath) { StaysHere = true }.Post(RouteRule.Handler, DnsAsync),
+    ];
+
+    private async Task ClusterAsync(ApiContext context)
+    {
+        await queries.ReadAsync(context, [Topic.Servers], _ => new BlockingResult<bool>(1, true)).ConfigureAwait(false);
+        var info = new ClusterInfo(settings.Datacenter, settings.Primary ?? settings.Datacenter, acl.Enabled, acl.AllowsByDefault);
+        await context.JsonAsync(JsonSerializer.SerializeToUtf8Bytes(info, AgentProtocol.Default.ClusterInfo)).ConfigureAwait(false);
+    }
+
+    private async Task TokenAsync(ApiContext context)
+    {
+        var grants = await queries.ReadAsync(context, AclTopics.All, Read).ConfigureAwait(false);
+        await context.JsonAsync(JsonSerializer.SerializeToUtf8Bytes(grants, AgentProtocol.Default.TokenGrants)).ConfigureAwait(false);
+
+        BlockingResult<TokenGrants> Read(StateView view)
+        {
+            var token = view.Acl.Token(context.Caller.AccessorId) ?? throw new ApiException(403, AclCaller.NotFound);
+            var policies = view.Acl.PoliciesOf(token, settings.Datacenter).Select(policy => new PolicyRules(policy.Id, policy.Rules));
+            return new(Math.Max(token.ModifyIndex, view.Acl.GrantsIndex), new TokenGrants(token.Id, token.ExpirationTime, [.. policies]));
+        }
+    }
+
+    private async Task SyncAsync(ApiContext context)
+    {
+        var body = await context.BodyAsync().ConfigureAwait(false);
+        SyncRequest request;
+        try
+        {
+            request = JsonSerializer.Deserialize(body.Span, AgentProtocol.Default.SyncRequest) ?? throw new JsonException("body is null");
+        }
+        catch (JsonException e)
+        {
+            throw new DecodeException(e.Message);
+        }
+
+        context.Access.Require(AclResource.Node, AclAccess.Write, request.Node);
+        var response = await registry.SyncAsync(request, context.Aborted).ConfigureAwait(false);
+        await context.JsonAsync(JsonSerializer.SerializeToUtf8Bytes(response, AgentProtocol.Default.SyncResponse)).ConfigureAwait(false);
+    }
+
+    private async Task DnsAsync(ApiContext context)
+    {
+        context.Access.Require(AclResource.Node, AclAccess.Write, context.AgentNode ?? "");
+        var query = await context.BodyAsync().ConfigureAwait(false);
+        var server = dns() ?? throw new ApiException(503, "DNS is disabled on this server");
+        var response = await server.ResolveAsync(query.ToArray(), context.Query.Has("udp")).ConfigureAwait(false)
+            ?? throw ApiException.BadRequest("The body is not a DNS query");
+        await context.BytesAsync(200, "application/dns-message", response).ConfigureAwait(false);
+    }
+}

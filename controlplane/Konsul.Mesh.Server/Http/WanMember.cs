@@ -1,4 +1,0 @@
-namespace Konsul.Mesh.Server.Http;
-
-/// <summary>A server as other datacenters list it.</summary>
-internal sealed record WanMember(string Name, string NodeId, string Address, int Port, string Version, bool IsAlive);

@@ -1,0 +1,208 @@
+using System.Security.Cryptography;
+using System.Text;
+using Konsul.Mesh.Model;
+using Konsul.Mesh.Proxy.NodeAgent.Servers;
+using Konsul.Mesh.Wire.Streaming;
+
+namespace Konsul.Mesh.Proxy.NodeAgent.Cache;
+
+/// <summary>
+/// An LRU cache of server responses by token and target, each kept current by a blocking query. A server ends that query when the token
+/// or its policies change, so an entry never outlives the permission while servers are reachable. Thread-safe.
+/// </summary>
+internal sealed class WatchCache(
+    ServerClient servers, int capacity, long maxBytes, AgentMetrics metrics, TimeProvider time, CancellationToken stopping)
+{
+    /// <summary>After a write, reads bypass an entry for this long, by when its watch has delivered the change.</summary>
+    private static readonly TimeSpan WriteWindow = TimeSpan.FromSeconds(1);
+
+    private static readonly TimeSpan MinWatchInterval = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan WatchTimeout = TimeSpan.FromMinutes(11);
+
+    private readonly Lock _lock = new();
+    private readonly Dictionary<(string Owner, string Target), CacheEntry> _entries = [];
+    private readonly LinkedList<CacheEntry> _recent = [];
+    private long _bytes;
+
+    /// <summary>Counts the changes of content, and separately those that revoke access.</summary>
+    public (long All, long Revocations) Changes { get; private set; }
+
+    public Signal Changed { get; } = new();
+
+    public static string OwnerOf(string? token) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(token ?? "")));
+
+    /// <summary>Finds or adds an entry, and watches it.</summary>
+    /// <param name="pin">Exempts it from eviction and from the capacity.</param>
+    public CacheEntry Open(string target, string? token, bool pin = false)
+    {
+        var key = (OwnerOf(token), target);
+        lock (_lock)
+        {
+            if (!_entries.TryGetValue(key, out var entry))
+                _bytes += (entry = _entries[key] = new CacheEntry(key.Item1, target)).Size;
+            entry.IsPinned |= pin;
+            Touch(entry);
+            if (entry.Watch is null)
+            {
+                var cancellation = (entry.Watch = new CancellationTokenSource()).Token;
+                _ = Task.Run(() => WatchAsync(entry, token, cancellation), CancellationToken.None);
+            }
+
+            Trim();
+            return entry;
+        }
+    }
+
+    public CacheEntry? Find(string target, string? token)
+    {
+        var key = (OwnerOf(token), target);
+        lock (_lock)
+            return _entries.GetValueOrDefault(key);
+    }
+
+    /// <summary>The entry's response if it is current; else the server's; else the stale one; else the error.</summary>
+    public async ValueTask<CacheResult> ReadAsync(CacheEntry entry, string? token, CancellationToken cancellation)
+    {
+        if (IsCurrent(entry))
+            return new CacheResult(entry.Response!, CacheOutcome.Hit);
+        var response = BufferedResponse.Unreachable(servers.LastError);
+        if (entry.Response is null && !entry.First.Task.IsCompleted && entry.WrittenAt == 0 && !servers.IsUnreachable)
+            response = await entry.First.Task.WaitAsync(cancellation);
+        else if (servers.IsOnline || (entry.Response is null && !servers.IsUnreachable))
+            Store(entry, response = await servers.GetAsync(entry.Target, token, cancellation), isWatched: false);
+        return response.IsTransient ? Fallback(entry, response) : new CacheResult(response, CacheOutcome.Miss);
+    }
+
+    public CacheResult Fallback(CacheEntry? entry, BufferedResponse error) => entry?.Response is { } stale
+        ? new CacheResult(stale, CacheOutcome.Stale, time.GetUtcNow() - ValidAt(entry))
+        : new CacheResult(error, CacheOutcome.Error);
+
+    public bool IsCurrent(CacheEntry entry) =>
+        entry.IsLive && servers.IsOnline && (entry.WrittenAt == 0 || time.GetElapsedTime(entry.WrittenAt) > WriteWindow);
+
+    /// <summary>Lets this agent's clients read their own writes.</summary>
+    public void Invalidate(Func<string, bool> matchesTarget)
+    {
+        lock (_lock)
+        {
+            foreach (var entry in _entries.Values.Where(entry => matchesTarget(entry.Target)))
+                entry.WrittenAt = time.GetTimestamp();
+        }
+    }
+
+    /// <summary>The entries that have a response, least recently used first.</summary>
+    public List<SavedEntry> Snapshot(Func<CacheEntry, bool> includes)
+    {
+        lock (_lock)
+        {
+            return [.. _entries.Values.Where(e => e.IsPinned).Concat(_recent).Where(e => e.Response is not null && includes(e))
+                .Select(e => new SavedEntry(e.Owner, e.Target, e.Response!, ValidAt(e), e.IsPinned))];
+        }
+    }
+
+    public void Restore(IEnumerable<SavedEntry> saved)
+    {
+        lock (_lock)
+        {
+            foreach (var (owner, target, response, validAt, isPinned) in saved.DistinctBy(entry => (entry.Owner, entry.Target)))
+            {
+                var entry = _entries[(owner, target)] = new(owner, target) { Response = response, ValidAt = validAt, IsPinned = isPinned };
+                _bytes += entry.Size;
+                Touch(entry);
+            }
+
+            Trim();
+        }
+    }
+
+    private DateTimeOffset ValidAt(CacheEntry entry) => entry.IsLive && servers.LastContact > entry.ValidAt ? servers.LastContact : entry.ValidAt;
+
+    private async Task WatchAsync(CacheEntry entry, string? token, CancellationToken evicted)
+    {
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(evicted, stopping);
+        var separator = entry.Target.Contains('?', StringComparison.Ordinal) ? '&' : '?';
+        try
+        {
+            for (var (index, failures) = (0UL, 0); ;)
+            {
+                var (started, online) = (time.GetTimestamp(), servers.Changed.Next);
+                var target = index == 0 ? entry.Target : $"{entry.Target}{separator}index={index}&wait=10m";
+                var response = servers.IsUnreachable
+                    ? BufferedResponse.Unreachable(servers.LastError)
+                    : await servers.SendAsync(HttpMethod.Get, target, token, null, index == 0 ? ServerClient.Timeout : WatchTimeout, either.Token);
+                Store(entry, response, isWatched: true);
+                (index, failures) = response.IsTransient ? (0, failures + 1) : (response.Index, 0);
+                if (failures > 0 && !servers.IsOnline)
+                    await online.WaitAsync(either.Token);
+
+                // The jitter also spreads the watches of a whole cache after a reconnect.
+                var pause = failures == 0
+                    ? MinWatchInterval - time.GetElapsedTime(started)
+                    : entry.IsPinned ? MinWatchInterval * failures : BackoffPolicy.Delay(failures + 3, SystemRandom.Instance);
+                await Task.Delay(pause > TimeSpan.Zero ? pause : TimeSpan.Zero, time, either.Token);
+            }
+        }
+        catch (OperationCanceledException) when (either.IsCancellationRequested)
+        {
+            // A reader may still wait for an entry that was evicted before its first response.
+            if (!entry.First.Task.IsCompleted)
+                entry.First.TrySetResult(await servers.GetAsync(entry.Target, token, CancellationToken.None));
+        }
+    }
+
+    private void Store(CacheEntry entry, BufferedResponse response, bool isWatched)
+    {
+        lock (_lock)
+        {
+            var before = entry.Response;
+            var isCacheable = response is { Status: 200 or 404, Index: > 0 };
+            if (response.IsTransient || (entry.IsPinned && !isCacheable))
+            {
+                (entry.ValidAt, entry.IsLive) = (ValidAt(entry), entry.IsLive && !isWatched);
+                if (before is null && !entry.IsPinned && isWatched)
+                    Evict(entry);
+            }
+            else if (isWatched || !entry.IsLive || !isCacheable || response.Index >= before?.Index)
+            {
+                _bytes += entry.IsEvicted ? 0 : response.Body.Length - (before?.Body.Length ?? 0);
+                (entry.Response, entry.ValidAt, entry.IsLive) = (response, time.GetUtcNow(), (entry.IsLive || isWatched) && !entry.IsEvicted);
+                Changes = (Changes.All + 1, Changes.Revocations + (before is not null && response.Status == 403 ? 1 : 0));
+                if (!isCacheable || entry.Size > maxBytes / 4)
+                    Evict(entry);
+                Trim();
+            }
+        }
+
+        if (isWatched)
+            entry.First.TrySetResult(response);
+        entry.Changed.Set();
+        Changed.Set();
+    }
+
+    private void Touch(CacheEntry entry)
+    {
+        if (entry.Position?.List is not null)
+            _recent.Remove(entry.Position);
+        if (!entry.IsPinned)
+            _recent.AddLast(entry.Position ??= new(entry));
+    }
+
+    private void Trim()
+    {
+        while (_recent.First is { } oldest && (_recent.Count > capacity || _bytes > maxBytes))
+            Evict(oldest.Value);
+        metrics.CacheEntries.With().Set(_recent.Count);
+    }
+
+    private void Evict(CacheEntry entry)
+    {
+        if (entry.IsEvicted || entry.IsPinned)
+            return;
+        (entry.IsEvicted, entry.IsLive) = (true, false);
+        _entries.Remove((entry.Owner, entry.Target));
+        _recent.Remove(entry.Position!);
+        _bytes -= entry.Size;
+        _ = entry.Watch?.CancelAsync();
+        entry.Changed.Set();
+    }
+}

@@ -1,0 +1,83 @@
+using System.Buffers;
+using Konsul.Mesh.Model;
+using Konsul.Mesh.Proxy.NodeAgent.Configuration;
+using Konsul.Mesh.Proxy.NodeAgent.Servers;
+using Konsul.Mesh.Wire.Streaming;
+using Microsoft.Extensions.Logging;
+using MQTTnet;
+using MQTTnet.Formatter;
+using MQTTnet.Protocol;
+
+namespace Konsul.Mesh.Proxy.NodeAgent.Edge;
+
+/// <summary>
+/// Subscribes to the device topics with a persistent session. A message is acknowledged after it has been saved, so the broker
+/// redelivers what a crash interrupts.
+/// </summary>
+internal sealed class MqttBridge(MqttOptions options, string node, DeviceRegistry devices, AgentMetrics metrics, TimeProvider time, ILogger log)
+{
+    private const int MaxPayload = 64 * 1024;
+
+    public async Task RunAsync(CancellationToken cancellation)
+    {
+        for (var failures = 1; ; failures++)
+        {
+            using var client = new MqttClientFactory().CreateMqttClient();
+            var lost = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
+            client.DisconnectedAsync += e => Task.FromResult(lost.TrySetResult(e.Exception?.Message ?? e.Reason.ToString()));
+            client.ApplicationMessageReceivedAsync += e => HandleAsync(client, e.ApplicationMessage, cancellation);
+            string reason;
+            try
+            {
+                await ConnectAsync(client, cancellation);
+                log.LogInformation("Subscribed to {Topic} at the MQTT broker {Broker}.", options.Topic, options.Broker);
+                (failures, reason) = (1, await lost.Task.WaitAsync(cancellation));
+            }
+            catch (Exception e) when (!cancellation.IsCancellationRequested)
+            {
+                reason = e.Message;
+            }
+
+            log.Log(BackoffPolicy.LevelOf(failures), "No connection to the MQTT broker {Broker}: {Reason}", options.Broker, reason);
+            await Task.Delay(BackoffPolicy.Delay(Math.Min(failures, 6), SystemRandom.Instance), time, cancellation);
+        }
+    }
+
+    private async Task ConnectAsync(IMqttClient client, CancellationToken cancellation)
+    {
+        var connect = new MqttClientOptionsBuilder().WithTcpServer(options.Broker.Host, options.Broker.Port)
+            .WithTlsOptions(tls => tls.UseTls(options.UsesTls)).WithProtocolVersion(MqttProtocolVersion.V311)
+            .WithClientId($"konsul-agent-{node}").WithCleanSession(false).WithTimeout(ServerClient.Timeout);
+        if (options.Username is not null)
+            connect.WithCredentials(options.Username, options.Password);
+        using var timeout = new CancellationTokenSource(ServerClient.Timeout, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellation);
+        if (await client.ConnectAsync(connect.Build(), either.Token) is { ResultCode: not MqttClientConnectResultCode.Success } refused)
+            throw new IOException($"it refused the connection: {refused.ResultCode}");
+        var subscribe = new MqttClientSubscribeOptionsBuilder();
+        foreach (var action in DeviceRegistry.Actions)
+            subscribe.WithTopicFilter($"{options.Topic}/+/{action}", (MqttQualityOfServiceLevel)options.Qos);
+        var result = await client.SubscribeAsync(subscribe.Build(), either.Token);
+        if (result.Items.Any(item => item.ResultCode > MqttClientSubscribeResultCode.GrantedQoS2))
+            throw new IOException("it refused the subscription");
+    }
+
+    private async Task HandleAsync(IMqttClient client, MqttApplicationMessage message, CancellationToken cancellation)
+    {
+        // The session may still hold the subscriptions of an earlier --mqtt-topic.
+        if (!message.Topic.StartsWith($"{options.Topic}/", StringComparison.Ordinal)
+            || message.Topic[(options.Topic.Length + 1)..].Split('/') is not [var device, var action])
+        {
+            return;
+        }
+
+        var reason = message.Payload.Length > MaxPayload
+            ? $"The payload is larger than {MaxPayload} bytes"
+            : await devices.HandleAsync(device, action, message.Payload.ToArray(), message.Retain);
+        metrics.MqttMessages.With(reason is null ? "accepted" : "rejected").Inc();
+        if (reason is null)
+            return;
+        log.LogWarning("Rejected the {Action} of device {Device}: {Reason}", action, Model.Text.DisplayText.Of(device), reason);
+        await client.PublishStringAsync($"{options.Topic}/{device}/error", reason, cancellationToken: cancellation);
+    }
+}

@@ -1,0 +1,144 @@
+using Konsul.Mesh.Api.Features.Kv;
+using Konsul.Mesh.Proxy.NodeAgent.Cache;
+using Konsul.Mesh.Proxy.NodeAgent.Local;
+using Konsul.Mesh.Proxy.NodeAgent.Servers;
+using Konsul.Mesh.State;
+using Konsul.Mesh.State.Commands;
+using Microsoft.AspNetCore.Http;
+
+namespace Konsul.Mesh.Proxy.NodeAgent.Edge;
+
+/// <summary>
+/// KV without servers. The servers' own endpoint runs against a scratch store that holds the caller's cached keys and the queued writes,
+/// so parameters, CAS and ACLs work as they do online.
+/// </summary>
+internal sealed class OfflineKv(WriteQueue queue, WatchCache cache, TokenCache tokens, ServerClient servers, LocalApi api, TimeProvider time)
+    : IOfflineSource, IDisposable
+{
+    private const int MaxValue = 512 * 1024;
+
+    private readonly SemaphoreSlim _writing = new(1);
+
+    public Task Changed => queue.Changed.Next;
+
+    /// <summary>Requests must not overtake queued writes.</summary>
+    public bool IsActive => !servers.IsOnline || !queue.Pending.IsEmpty;
+
+    /// <summary>Locks, rollbacks and recursive deletes need the servers' state.</summary>
+    public bool CanQueue(HttpContext http, ClientRequest request) => request.IsKv && http.Request.Method is "PUT" or "DELETE"
+        && request.IsForDatacenter(tokens.Cluster?.Datacenter) && http.Request.ContentLength is null or <= MaxValue
+        && !Array.Exists(["acquire", "release", "rollback", "recurse"], request.Query.Has);
+
+    /// <summary>Gives a queue that is draining a moment to finish.</summary>
+    public async Task WaitForDrainAsync(CancellationToken cancellation)
+    {
+        var (started, limit) = (time.GetTimestamp(), TimeSpan.FromSeconds(2));
+        while (Changed is var changed && servers.IsOnline && IsActive && limit - time.GetElapsedTime(started) is { Ticks: > 0 } left)
+            await Signal.WaitAsync([changed], left, time, cancellation);
+    }
+
+    public async Task WriteAsync(HttpContext http, ClientRequest request)
+    {
+        using var body = new MemoryStream();
+        await http.Request.Body.CopyToAsync(body, http.RequestAborted);
+        var (method, value, target) = (http.Request.Method, body.ToArray(), KvTarget.Parse(request.Target));
+        var response = IsActive
+            ? null
+            : await servers.SendAsync(new HttpMethod(method), request.Target, request.Token, value, ServerClient.Timeout, http.RequestAborted);
+        if (response is null or { Status: >= 500 })
+        {
+            // If the server took it after all, the replay finds the same value.
+            await _writing.WaitAsync(http.RequestAborted);
+            try
+            {
+                response = await InvokeAsync(request, method, value, target, Known(target, request.Token));
+                if (response.Status == 200 && response.Text.Trim() == "true")
+                    http.Response.Headers["X-Konsul-Queued"] = "true";
+            }
+            finally
+            {
+                _writing.Release();
+            }
+        }
+        else if (response.Status == 200)
+        {
+            // What a client has written, it expects to read and write during an outage.
+            cache.Open(KvTarget.Of(target.Key), request.Token);
+            tokens.Prefetch(request.Token);
+        }
+
+        await response.WriteToAsync(http.Response);
+    }
+
+    public async Task<BufferedResponse?> ReadAsync(ClientRequest request, BufferedResponse? cached)
+    {
+        if (!request.IsKv || !IsPlain(request.Target))
+            return null;
+        var target = KvTarget.Parse(request.Target);
+        var (known, isQueued) = (Known(target, request.Token), queue.Pending.Exists(write => target.Covers(write.Key)));
+        if (!isQueued && (cached is not null || !known.IsComplete))
+            return null;
+        var response = await InvokeAsync(request, "GET", [], target, known);
+        return response.IsTransient ? null : response;
+    }
+
+    public void Dispose() => _writing.Dispose();
+
+    private bool IsPlain(string target) => KvTarget.Parse(target).Query is var query && !query.Has("versions") && !query.Has("version")
+        && new ClientRequest("", target, query, null).IsForDatacenter(tokens.Cluster?.Datacenter);
+
+    /// <summary>The token's cached keys within a target, and whether a cached response covers all of it.</summary>
+    private (Dictionary<string, KnownKey> Keys, bool IsComplete) Known(KvTarget wanted, string? token)
+    {
+        var (owner, keys, isComplete) = (WatchCache.OwnerOf(token), new Dictionary<string, KnownKey>(), false);
+        var entries = cache.Snapshot(entry => entry.Owner == owner && entry.Target.StartsWith(KvTarget.Route, StringComparison.Ordinal));
+        foreach (var entry in entries.Where(entry => IsPlain(entry.Target)).OrderBy(entry => (entry.ValidAt, entry.Response.Index)))
+        {
+            var source = KvTarget.Parse(entry.Target);
+            var isNamesOnly = source.Query.Has("keys");
+            if (!source.Overlaps(wanted) || (isNamesOnly && (!wanted.Query.Has("keys") || source.Key != wanted.Key)))
+                continue;
+            foreach (var key in keys.Keys.Where(key => !isNamesOnly && source.Covers(key)).ToList())
+                keys.Remove(key);
+            foreach (var key in source.EntriesIn(entry.Response).Where(key => wanted.Covers(key.Key)))
+                keys[key.Key] = key;
+            isComplete |= !isNamesOnly && source.Covers(wanted.Key) && (source.IsPrefix || !wanted.IsPrefix);
+        }
+
+        return (keys, isComplete);
+    }
+
+    private Task<BufferedResponse> InvokeAsync(
+        ClientRequest request, string method, byte[] body, KvTarget target, (Dictionary<string, KnownKey> Keys, bool IsComplete) known)
+    {
+        var store = new StateStore();
+        foreach (var key in known.Keys.Values.OrderBy(key => key.ModifyIndex))
+            store.Apply(key.ModifyIndex, CommandCodec.Encode(new KvSet { Key = key.Key, Value = key.Value, Flags = key.Flags }));
+        var pending = queue.Pending.FindAll(write => target.Covers(write.Key));
+        foreach (var write in pending)
+        {
+            Command command = write.Value is null
+                ? new KvDelete { Key = write.Key }
+                : new KvSet { Key = write.Key, Value = write.Value, Flags = write.Flags };
+            store.Apply(IOfflineSource.IndexBase + (ulong)write.Sequence, CommandCodec.Encode(command));
+        }
+
+        var handler = api.Handler(api.StateOf(store, Enqueue), scope => [new KvEndpoints(scope.State, scope.Queries, listPolicy: false)]);
+        return BufferedResponse.FromAsync(handler, method, request.Target, request.Token, body);
+
+        Task<ApplyResult> Enqueue(Command command)
+        {
+            // The CAS on a key that the agent does not know is checked by the servers, and is a conflict if it fails.
+            var (set, delete) = (command as KvSet, command as KvDelete);
+            var (cas, isKnown) = (set?.Cas ?? delete?.Cas, known.IsComplete || !pending.IsEmpty);
+            var result = store.Apply(store.View.Index + 1, CommandCodec.Encode(command));
+            if (!result.Success || (isKnown && !result.CasHeld))
+                return Task.FromResult(result);
+            var expected = known.IsComplete ? known.Keys.GetValueOrDefault(target.Key)?.ModifyIndex ?? 0 : cas;
+            queue.Add(new QueuedWrite(
+                QueuedWrite.Format, 0, target.Key, set?.Value.ToArray(), set?.Flags ?? 0, set?.Ttl ?? default, request.Token, expected,
+                servers.Index, time.GetUtcNow()));
+            return Task.FromResult(result with { CasHeld = true });
+        }
+    }
+}

@@ -1,0 +1,61 @@
+using System.Globalization;
+using System.Text;
+using System.Text.Json.Serialization;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+
+namespace Konsul.Mesh.Proxy.NodeAgent.Servers;
+
+/// <summary>A whole response, with the headers that are passed on.</summary>
+/// <param name="Index">X-Consul-Index; 0 without one.</param>
+internal sealed record BufferedResponse(int Status, byte[] Body, ulong Index, Dictionary<string, string> Headers)
+{
+    private const string IndexHeader = "X-Consul-Index";
+
+    private static readonly string[] Kept =
+    [
+        "Content-Type", "Content-Security-Policy", "X-Content-Type-Options", "X-Consul-Results-Filtered-By-ACLs",
+        "X-Consul-Default-ACL-Policy",
+    ];
+
+    /// <summary>No server responded.</summary>
+    [JsonIgnore]
+    public bool IsUnreachable { get; private init; }
+
+    /// <summary>The same request may succeed later.</summary>
+    [JsonIgnore]
+    public bool IsTransient => Status is >= 500 or 429;
+
+    [JsonIgnore]
+    public string Text => Encoding.UTF8.GetString(Body);
+
+    public static BufferedResponse Of(int status, byte[] body, Func<string, string?> header) => new(
+        status, body, ulong.TryParse(header(IndexHeader), CultureInfo.InvariantCulture, out var index) ? index : 0,
+        Kept.Where(name => header(name) is not null).ToDictionary(name => name, name => header(name)!));
+
+    public static BufferedResponse Error(int status, string text) =>
+        Of(status, Encoding.UTF8.GetBytes(text), name => name == "Content-Type" ? "text/plain; charset=utf-8" : null);
+
+    public static BufferedResponse Unreachable(string reason) => Error(503, $"No server is reachable: {reason}") with { IsUnreachable = true };
+
+    /// <summary>Calls a handler in this process.</summary>
+    public static async Task<BufferedResponse> FromAsync(RequestDelegate handler, string method, string target, string? token, byte[] body)
+    {
+        using var output = new MemoryStream();
+        var http = new DefaultHttpContext { Request = { Method = method, Body = new MemoryStream(body) }, Response = { Body = output } };
+        http.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget = target;
+        http.Request.Headers["X-Consul-Token"] = token;
+        await handler(http);
+        return Of(http.Response.StatusCode, output.ToArray(), name => http.Response.Headers[name]);
+    }
+
+    public async Task WriteToAsync(HttpResponse response)
+    {
+        (response.StatusCode, response.ContentLength) = (Status, Body.Length);
+        foreach (var (name, value) in Headers)
+            response.Headers[name] = value;
+        if (Index > 0)
+            response.Headers[IndexHeader] = Index.ToString(CultureInfo.InvariantCulture);
+        await response.Body.WriteAsync(Body);
+    }
+}

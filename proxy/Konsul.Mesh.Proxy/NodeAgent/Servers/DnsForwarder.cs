@@ -1,0 +1,55 @@
+using Konsul.Mesh.Api.Features.NodeAgents;
+using Konsul.Mesh.Dns.Answers;
+
+namespace Konsul.Mesh.Proxy.NodeAgent.Servers;
+
+/// <summary>Forwards DNS queries over the servers' TLS port. Without a server it uses the last response or the local services.</summary>
+/// <param name="prefersLocal">For an edge site, which cannot reach the other instances either.</param>
+internal sealed class DnsForwarder(ServerClient servers, int capacity, bool prefersLocal) : IDnsForwarder
+{
+    private const int HeaderLength = 12;
+    private const int MaxKeptLength = 4096;
+
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(3);
+
+    private readonly OrderedDictionary<string, byte[]> _last = [];
+
+    public async Task<byte[]?> ForwardAsync(byte[] query, bool udp, Func<byte[]?> local)
+    {
+        // A name ends at the first zero byte; its type and class follow. Byte 11 counts the EDNS record.
+        var question = query[HeaderLength..Math.Min(query.Length, Array.IndexOf(query, (byte)0, HeaderLength) + 5)];
+        var folded = question.Select((b, i) => i < question.Length - 4 && b is >= (byte)'A' and <= (byte)'Z' ? (byte)(b | 0x20) : b);
+        var key = $"{udp}{query[11]}{Convert.ToBase64String([.. folded])}";
+        if (!servers.IsOnline && Fallback() is { } known)
+            return known;
+        if (servers.IsUnreachable)
+            return null;
+
+        var target = AgentProtocol.DnsPath + (udp ? "?udp" : "");
+        var response = await servers.SendAsync(HttpMethod.Post, target, servers.OwnToken, query, Timeout, CancellationToken.None);
+        if (response.Status != 200)
+            return response.IsTransient ? Fallback() : null;
+        lock (_last)
+        {
+            _last.Remove(key);
+            if (response.Body.Length <= MaxKeptLength && response.Body.Length >= HeaderLength + question.Length)
+                _last.Add(key, response.Body);
+            if (_last.Count > capacity)
+                _last.RemoveAt(0);
+        }
+
+        return response.Body;
+
+        byte[]? Fallback() => prefersLocal ? local() ?? Stale() : Stale() ?? local();
+
+        byte[]? Stale()
+        {
+            lock (_last)
+            {
+                return _last.TryGetValue(key, out var kept)
+                    ? [query[0], query[1], .. kept.AsSpan(2..HeaderLength), .. question, .. kept.AsSpan(HeaderLength + question.Length)]
+                    : null;
+            }
+        }
+    }
+}
