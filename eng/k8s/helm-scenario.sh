@@ -9,6 +9,7 @@ apps=eng/k8s/apps passed=0 current=start work=$(mktemp -d) vm=''
 
 # The node has two CPUs for all pods.
 values=(--set 'redis.enabled=true,injector.resources.requests.cpu=10m,crds.keep=false'
+  --set 'agent.enabled=true,agent.resources.requests.cpu=10m,agent.httpPort=18500'
   --set 'ingressGateway.enabled=true,ingressGateway.replicas=1,meshGateway.enabled=true,meshGateway.replicas=1')
 
 web() { shop exec web -c web -- "$@"; }
@@ -276,6 +277,16 @@ still_reconciles() {
   within 30 prints '^green$' web etcdctl --endpoints kv:2379 get color
 }
 
+node_agent() {
+  local node call
+  node=$(system get pod -l app.kubernetes.io/component=agent -o 'jsonpath={.items[0].status.hostIP}')
+  call=(web curl -sS -m 10 -H "X-Consul-Token: $(system get secret konsul-management-token -o 'jsonpath={.data.token}' | base64 -d)")
+  "${call[@]}" -X PUT -d '{"Name": "legacy", "Port": 80}' "http://$node:18500/v1/agent/service/register"
+  within 30 prints "$node" konsulctl service get legacy
+  prints '"Service":"api"' "${call[@]}" "http://$node:18500/v1/health/service/api?ns=shop"
+  prints 'Permission denied' web curl -sS -m 10 -X PUT "http://$node:18500/v1/agent/service/deregister/legacy"
+}
+
 restart_api_server() {
   eng/k8s/cluster.sh restart-api "$HOME"
   within 60 web true
@@ -305,7 +316,7 @@ uninstall() {
 }
 
 steps=(install default_deny allow_by_crd deny_by_crd invalid_resource_is_refused second_port plaintext_is_refused permissive_mode
-  grpc_app stateful_set job restricted_namespace tenant_isolation vm_workload ingress canary shared_rate_limit
+  grpc_app stateful_set job restricted_namespace tenant_isolation vm_workload node_agent ingress canary shared_rate_limit
   'under_load restart_api_server' 'under_load upgrade' uninstall)
 [ $# = 0 ] || steps=("$@")
 trap finish EXIT

@@ -6,7 +6,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Kubernetes.Trust;
 
-/// <summary>Keeps the auth method, binding rules and roles with which sidecars and gateways log in.</summary>
+/// <summary>Keeps the auth method, binding rules and roles with which sidecars, gateways and agents log in.</summary>
 /// <param name="server">The servers.</param>
 /// <param name="ns">The namespace of the release, where the gateways run.</param>
 /// <param name="time">The clock.</param>
@@ -63,6 +63,9 @@ internal sealed class LoginSetup(ServerClient server, string ns, TimeProvider ti
             await PutNamedAsync("role", name, "Policies", new JsonArray(new JsonObject { ["Name"] = name }));
             await BindAsync(gateway, $"serviceaccount.namespace == \"{ns}\" and serviceaccount.name == \"{name}\"", "role", name);
         }
+
+        var isAgent = $"serviceaccount.namespace == \"{ns}\" and serviceaccount.name == \"konsul-agent\"";
+        await BindAsync("agents", isAgent, "node", "${pod.node}");
 
         async Task PutNamedAsync(string kind, string name, string field, JsonNode value) => await PutAsync(
             kind, new JsonObject { ["Name"] = name, ["Description"] = Managed, [field] = value },

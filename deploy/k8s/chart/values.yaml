@@ -132,6 +132,23 @@ injector:
     requests: {cpu: 100m, memory: 64Mi}
     limits: {memory: 64Mi}
 
+# A node agent on every node, for tools that expect Consul's. Pods reach it at status.hostIP. Needs the host network.
+agent:
+  enabled: false
+  httpPort: 8500
+  # 0 turns DNS off.
+  dnsPort: 8600
+  cacheSize: 1000
+  # A directory on each node that keeps registrations when the pod is replaced. The agent then runs as root, without capabilities.
+  hostPath: ""
+  resources:
+    requests: {cpu: 50m, memory: 64Mi}
+    limits: {memory: 128Mi}
+  nodeSelector: {}
+  tolerations: []
+  affinity: {}
+  priorityClassName: ""
+
 meshGateway:
   enabled: false
   replicas: 3

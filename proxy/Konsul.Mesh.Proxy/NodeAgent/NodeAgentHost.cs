@@ -37,6 +37,7 @@ internal sealed class NodeAgentHost : IAsyncDisposable
     private readonly ServerTrust _trust;
     private readonly ServerPool _pool;
     private readonly ServerClient _servers;
+    private readonly AclLogin? _login;
     private readonly WatchCache _cache;
     private readonly CacheFile _cacheFile;
     private readonly TokenCache _tokens;
@@ -63,6 +64,8 @@ internal sealed class NodeAgentHost : IAsyncDisposable
         _ownTokens.Changed += OnToken;
         _ownTokens.TrySet("default", options.DefaultToken ?? "");
         _servers = new ServerClient(_pool, options.Node, time);
+        if (options.Login is { } login)
+            _login = new AclLogin(login, _pool, new ServerApi(_pool, "", time), time, SystemRandom.Instance, _log);
         _cache = new WatchCache(_servers, options.CacheSize, options.ByteBudget, _metrics, time, _stop.Token);
         _cacheFile = new CacheFile(directory, _cache, _servers, time, _log);
         _cacheFile.Load();
@@ -107,6 +110,8 @@ internal sealed class NodeAgentHost : IAsyncDisposable
             await joining;
         if (_leaves && _sync.Problem is null)
             await ((Task)_sync.LeaveAsync(_context.Drain.Forced)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (_servers.IsOnline && _login is not null)
+            await _login.LogoutAsync(_context.Drain.Forced);
         _cacheFile.Save();
 
         // Relayed blocking queries are not waited for.
@@ -131,8 +136,7 @@ internal sealed class NodeAgentHost : IAsyncDisposable
         var (stop, time) = (_stop.Token, _context.Time);
         await _node.StartAsync(_log, stop);
         loops.AddRange(_sync.RunAsync(stop), RootsWatch.RunAsync(_cache, _trust, stop), _cacheFile.RunAsync(_options.SyncInterval, stop));
-        if (grpc is not null)
-            loops.Add(grpc.RunAsync(stop));
+        loops.AddRange(new[] { grpc?.RunAsync(stop), _login?.RunAsync(stop) }.OfType<Task>());
         while (_tokens.ClusterChanged is var changed && _tokens.Cluster is null)
         {
             ready.NotMet(_sync.Problem ?? "reading the cluster's settings");
@@ -227,7 +231,7 @@ internal sealed class NodeAgentHost : IAsyncDisposable
     private void Reload(OptionValues values)
     {
         var next = _read(values);
-        if (next.Token is { } token)
+        if (next is { Token: { } token, Login: null })
             _pool.UseToken(token);
         if (next.DefaultToken is not null || _options.DefaultToken is not null)
             _ownTokens.TrySet("default", next.DefaultToken ?? "");

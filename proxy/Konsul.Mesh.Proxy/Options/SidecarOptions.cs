@@ -249,7 +249,7 @@ internal sealed record SidecarOptions
             : throw Usage($"option --service-address must be a host name or an IP address, not \"{address}\"");
     }
 
-    private static LoginOptions? ReadLogin(OptionValues values) =>
+    internal static LoginOptions? ReadLogin(OptionValues values) =>
         (values.TextOrNull("login-method"), values.TextOrNull("login-bearer-token-file")) switch
         {
             (null, null) => null,

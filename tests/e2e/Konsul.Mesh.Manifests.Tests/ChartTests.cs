@@ -42,6 +42,7 @@ public sealed partial class ChartTests
     [InlineData("cluster.replica=5", "replica")]
     [InlineData("global.primaryDatacentre=east", "global.primaryDatacentre is not a value")]
     [InlineData("global.primaryDatacenter=east,global.federation.enabled=true", "requires global.federation.primaryServers")]
+    [InlineData("agent.enabled=true,acl.enabled=false", "agent.enabled requires acl.enabled")]
     [InlineData("global.federation.enabled=true,global.federation.throughMeshGateways=true", "requires meshGateway.enabled")]
     [InlineData("tls.enabled=false", "controller.enabled requires tls.enabled")]
     [InlineData("server.extraConfig.acl_enabled=false", "acl_enabled is set by the chart")]

@@ -9,6 +9,7 @@ internal static class ChartValues
     private const string Servers = "StatefulSet/konsul-server";
     private const string Config = "ConfigMap/konsul-server";
     private const string Injector = "ConfigMap/konsul-injector";
+    private const string Agent = "DaemonSet/konsul-agent";
     private const string Mesh = "Deployment/konsul-mesh-gateway";
     private const string Ingress = "Deployment/konsul-ingress-gateway";
 
@@ -79,6 +80,15 @@ internal static class ChartValues
             ("crds.enabled=true", "CustomResourceDefinition/konsulclusters.konsul.io", "group:konsul.io"),
             ("crds.keep=false", "CustomResourceDefinition/konsulclusters.konsul.io", "metadata:{labels:"),
             .. Gateway("meshGateway", "konsul-mesh-gateway"), .. Gateway("ingressGateway", "konsul-ingress-gateway"),
+        ],
+        ["agent"] =
+        [
+            ("agent.enabled=true", Agent, "hostNetwork:true"),
+            ("agent.httpPort=8502", Agent, "--agent-addr=0.0.0.0:8502"),
+            ("agent.dnsPort=0", Agent, "--dns-addr=off"),
+            ("agent.cacheSize=1000000", Agent, "--cache-size=1000000"),
+            ("agent.hostPath=/var/lib/konsul", Agent, "hostPath:{path:/var/lib/konsul"),
+            .. Pod("agent", Agent),
         ],
         ["own secrets"] =
         [

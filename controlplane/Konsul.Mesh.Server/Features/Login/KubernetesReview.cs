@@ -12,7 +12,7 @@ internal sealed class KubernetesReview(KubernetesConfig config, KubernetesApi ap
     private const string DefaultAccount = "default";
 
     /// <summary>Every field that binding rules can use.</summary>
-    public static JsonObject Sample(KubernetesConfig config) => Identity("x", "x", "x", config.VerifyPod ? Pod("x", "x", "x") : null);
+    public static JsonObject Sample(KubernetesConfig config) => Identity("x", "x", "x", config.VerifyPod ? Pod("x", "x", "x", "x") : null);
 
     /// <exception cref="LoginRefusedException">The token or the pod's claim is invalid.</exception>
     /// <exception cref="KubernetesApiException">The API server gave no verdict.</exception>
@@ -40,8 +40,8 @@ internal sealed class KubernetesReview(KubernetesConfig config, KubernetesApi ap
         return identity;
     }
 
-    private static JsonObject Pod(string name, string uid, string service) =>
-        new() { ["name"] = name, ["uid"] = uid, ["service"] = service };
+    private static JsonObject Pod(string name, string uid, string node, string service) =>
+        new() { ["name"] = name, ["uid"] = uid, ["node"] = node, ["service"] = service };
 
     private static string Text(JsonNode? node) => (string?)node ?? "";
 
@@ -81,12 +81,12 @@ internal sealed class KubernetesReview(KubernetesConfig config, KubernetesApi ap
         var pod = await GetAsync(ns, $"pods/{Uri.EscapeDataString(name)}", cancellationToken).ConfigureAwait(false);
         if (Text(pod?["metadata"]?["uid"]) != uid || Text(pod?["status"]?["phase"]) is "Succeeded" or "Failed")
             throw new LoginRefusedException($"pod {ns}/{name} was deleted or has finished");
-        var service = AnnotatedName(pod);
+        var (service, node) = (AnnotatedName(pod), Text(pod?["spec"]?["nodeName"]));
         if (service.Length == 0)
-            return Pod(name, uid, "");
+            return Pod(name, uid, node, "");
         if (await RefusalAsync(ns, account, service, cancellationToken).ConfigureAwait(false) is { } reason)
             throw new LoginRefusedException($"pod {ns}/{name} cannot claim the service \"{JsonValues.Shown(service)}\": {reason}");
-        return Pod(name, uid, QualifiedName.Of(ns, service));
+        return Pod(name, uid, node, QualifiedName.Of(ns, service));
     }
 
     /// <summary>An account owns its name and the one in its annotation. The default account may use any unowned name.</summary>

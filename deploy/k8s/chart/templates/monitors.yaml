@@ -56,4 +56,17 @@ spec:
   podMetricsEndpoints:
     - {port: konsul-health, interval: {{ $monitor.interval }}, relabelings: {{ $relabelings }}}
 {{- end }}
+{{- if .Values.agent.enabled }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PodMonitor
+metadata:
+  {{- set $metadata "name" "konsul-agents" | toYaml | nindent 2 }}
+spec:
+  selector:
+    matchLabels:
+      {{- include "konsul.selector" (list . "agent") | nindent 6 }}
+  podMetricsEndpoints:
+    - {port: http, interval: {{ $monitor.interval }}, relabelings: {{ $relabelings }}}
+{{- end }}
 {{- end }}

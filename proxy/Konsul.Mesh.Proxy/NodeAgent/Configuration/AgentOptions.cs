@@ -7,6 +7,7 @@ using Konsul.Mesh.Api.Features.Registration;
 using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Identity;
+using Konsul.Mesh.Proxy.Control;
 using Konsul.Mesh.Proxy.Options;
 
 namespace Konsul.Mesh.Proxy.NodeAgent.Configuration;
@@ -60,6 +61,7 @@ internal sealed class AgentOptions
         DefaultToken = Either("default-token", "acl.tokens.default");
         Token = new[] { fromFile, Either("token", "acl.tokens.agent"), keys.NonEmpty("acl_agent_token"), DefaultToken }
             .FirstOrDefault(token => token is not null);
+        Login = SidecarOptions.ReadLogin(values);
         ServerRoots = values.TextOrNull("ca-cert") is { } path ? SidecarOptions.ReadRoots(path) : null;
 
         Directory = keys.NonEmpty("data_dir") is { } data && !values.IsSet("cache-dir")
@@ -115,6 +117,8 @@ internal sealed class AgentOptions
     public string? Token { get; }
 
     public string? TokenFile { get; }
+
+    public LoginOptions? Login { get; }
 
     public string? DefaultToken { get; }
 

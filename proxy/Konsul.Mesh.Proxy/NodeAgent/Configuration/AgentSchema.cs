@@ -38,6 +38,8 @@ internal static class AgentSchema
             },
             OptionSpec.Secret("token", "The agent's own ACL token, which needs node:write on its node; never used for callers"),
             OptionSpec.Text("token-file", "File containing --token; reread when it changes") with { Placeholder = "FILE" },
+            OptionSpec.Text("login-method", "ACL auth method to log in with, instead of --token") with { Placeholder = "NAME" },
+            OptionSpec.Text("login-bearer-token-file", "File containing the bearer token for --login-method") with { Placeholder = "FILE" },
             OptionSpec.Secret("default-token", "ACL token for requests and MQTT devices that present none"),
             OptionSpec.Text("ca-cert", "CA certificates that verify the servers; default: trust on first use") with
             {

@@ -9,6 +9,8 @@ internal sealed class ServerClient(ServerPool pool, string node, TimeProvider ti
 {
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
+    private static readonly TimeSpan HeartbeatTimeout = TimeSpan.FromSeconds(3);
+
     private volatile int _failures = 1;
     private volatile int _silences;
     private ulong _index;
@@ -38,10 +40,12 @@ internal sealed class ServerClient(ServerPool pool, string node, TimeProvider ti
     public async Task<BufferedResponse> HeartbeatAsync(string target, byte[] body, CancellationToken cancellation)
     {
         var reason = await pool.EnsureTrustAsync(cancellation);
-        var link = pool.Link(pool.Preferred);
+        var (link, credential) = (pool.Link(pool.Preferred), pool.Credential);
         var response = reason is not null
             ? BufferedResponse.Unreachable(reason)
-            : await SendAsync(HttpMethod.Put, target, OwnToken, body, IsOnline ? TimeSpan.FromSeconds(3) : Timeout, cancellation);
+            : await SendAsync(HttpMethod.Put, target, credential.Secret, body, IsOnline ? HeartbeatTimeout : Timeout, cancellation);
+        if (response.Status == 403)
+            credential.Reject();
         var wasOnline = IsOnline;
         (_failures, _silences) = (response.Status >= 500 ? _failures + 1 : 0, response.IsUnreachable ? _silences + 1 : 0);
         if (IsOnline)

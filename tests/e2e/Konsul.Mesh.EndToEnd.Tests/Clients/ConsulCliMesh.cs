@@ -7,7 +7,7 @@ public sealed class ConsulCliMesh : IAsyncLifetime
 {
     public const string Token = "7a26e700-0000-4000-8000-000000000001";
 
-    private static readonly string? Binary = Programs.Find("consul") ?? Cached();
+    private static readonly string? Binary = Programs.FindInstalled("consul");
     private MeshHarness? _mesh;
 
     /// <summary>Skips the test where Consul is not installed.</summary>
@@ -55,14 +55,5 @@ public sealed class ConsulCliMesh : IAsyncLifetime
             Assert.True(await process.WaitForExitAsync() == code, $"{process.Name} exited with {process.ExitCode}: {process.Output}");
             return process.Output;
         }
-    }
-
-    private static string? Cached()
-    {
-        var cache = Environment.GetEnvironmentVariable("XDG_CACHE_HOME") is { Length: > 0 } folder
-            ? folder
-            : Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".cache");
-        var path = Path.Combine(cache, "konsul-mesh", "consul", "bin", "consul");
-        return File.Exists(path) ? path : null;
     }
 }

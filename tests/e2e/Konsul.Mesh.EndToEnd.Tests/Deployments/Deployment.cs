@@ -14,7 +14,7 @@ internal sealed class Deployment(Hosts hosts) : IAsyncDisposable
     public static readonly string[] Servers = ["s0", "s1", "s2"];
     public static readonly string[] Workloads = ["api0", "api1", "web0"];
 
-    private const string RootToken = "8d2c1f0a-6c43-4d0e-9b7e-6f6a7f7e8d11";
+    public const string RootToken = "8d2c1f0a-6c43-4d0e-9b7e-6f6a7f7e8d11";
 
     private readonly ConcurrentDictionary<string, (string Host, string Command, ProgramProcess Process)> _units = new();
 

@@ -166,7 +166,7 @@ public sealed class CatalogSyncTests : IAsyncLifetime
     [Fact]
     public async Task Run_LoginSetup_RestoresOnlyWhatIsMissing()
     {
-        string[] rules = ["role konsul-ingress-gateway", "role konsul-mesh-gateway", "service ${pod.service}"];
+        string[] rules = ["node ${pod.node}", "role konsul-ingress-gateway", "role konsul-mesh-gateway", "service ${pod.service}"];
         _running.Add(new LoginSetup(_client, "konsul-system", _time, NullLogger.Instance).RunAsync(_stop.Token));
         await UntilAsync(RulesAsync, rules);
         _writes.Bodies.Clear();

@@ -15,6 +15,16 @@ public static class Programs
 
     public static string Ctl => In(Folder, "konsulctl");
 
+    /// <summary>A tool that eng/install-test-tools.sh installs from conda-forge, or null.</summary>
+    public static string? FindInstalled(string tool)
+    {
+        var cache = Environment.GetEnvironmentVariable("XDG_CACHE_HOME") is { Length: > 0 } folder
+            ? folder
+            : Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".cache");
+        var path = Path.Combine(cache, "konsul-mesh", tool, "bin", tool);
+        return Find(tool) ?? (File.Exists(path) ? path : null);
+    }
+
     /// <summary>A tool of the machine, or null where it is not installed.</summary>
     public static string? Find(string tool) =>
         (Environment.GetEnvironmentVariable("PATH") ?? "")
