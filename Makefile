@@ -85,7 +85,7 @@ bench: ## benchmark the proxy against HAProxy and list the performance goals
 bench-cluster: ## benchmark three servers: against etcd, failover, large state
 	@eng/bench.sh cluster
 
-bench-control: ## benchmark the control plane: catalog, blocking queries, DNS, many sidecars
+bench-control: ## benchmark the control plane: catalog, blocking queries, DNS, agents, many sidecars
 	@eng/bench.sh control
 
 bench-sidecar: ## benchmark sidecars: added latency, faults, many endpoints and connections

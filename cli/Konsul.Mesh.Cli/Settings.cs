@@ -18,7 +18,8 @@ internal sealed record Settings(
         AddressOf(
             parse.GetValue(GlobalOptions.Address)
                 ?? CommandAddressOption.Server(parse)
-                ?? environment.Variable("KONSUL_ADDRESS", "CONSUL_HTTP_ADDR") ?? "http://127.0.0.1:8500",
+                ?? environment.Variable("KONSUL_ADDRESS", "CONSUL_HTTP_ADDR", "KONSUL_AGENT_ADDRESS")
+                ?? "http://127.0.0.1:8500",
             environment.Switch("CONSUL_HTTP_SSL") == true ? "https" : "http"),
         TokenOf(parse, environment),
         NamespaceOf(parse.GetValue(GlobalOptions.Namespace) ?? environment.Variable("KONSUL_NAMESPACE", "CONSUL_NAMESPACE")),

@@ -12,6 +12,7 @@ internal static class ControlParts
         new("watchers", [], (run, cancel) => WatcherFigures.RunAsync(run.Server, run.Options, run.Time, cancel)),
         new("dns", ["dnsperf", "taskset"], (run, cancel) => new DnsFigures(run.Options, run.Server, run.Folder, run.Time, run.Output).RunAsync(cancel)),
         new("traffic", [], TrafficFigures.RunAsync),
+        new("agents", [], AgentFigures.RunAsync),
         new("sidecars", [], FleetFigures.RunAsync),
     ];
 }

@@ -16,7 +16,8 @@ namespace Konsul.Mesh.Proxy.NodeAgent;
 /// <param name="local">The agent's own routes.</param>
 /// <param name="offline">Null unless writes are queued.</param>
 internal sealed class AgentRouter(
-    ProgramContext context, AgentTokens tokens, RequestDelegate local, CachedReads reads, WatchCache cache, OfflineKv? offline, AgentRelay relay)
+    ProgramContext context, AgentTokens tokens, RequestDelegate local,
+    CachedReads reads, WatchCache cache, OfflineKv? offline, AgentRelay relay)
 {
     private readonly MetricsHandler _metrics = new(context.Metrics);
     private readonly ReadinessHandler _ready = new(context.Readiness, () => context.Drain.IsDraining);

@@ -78,7 +78,7 @@ internal sealed class NodeAgentHost : IAsyncDisposable
         if (options.IsEdge || Directory.Exists(Path.Combine(directory, "queue")))
             _queue = new WriteQueue(directory, options.QueueSize, options.ByteBudget, _metrics);
         if (options.QueueSize > 0)
-            _offline = new OfflineKv(_queue!, _cache, _tokens, _servers, _api, time);
+            _offline = new OfflineKv(_queue!, _cache, _cacheFile, _tokens, _servers, _api, time);
     }
 
     public async Task<int> RunAsync()
@@ -148,10 +148,12 @@ internal sealed class NodeAgentHost : IAsyncDisposable
         {
             _leaves = true;
             await _sync.FlushAsync();
-            throw new StartupException(ExitCode.Usage, $"the servers are in datacenter {datacenter}, but the configuration says {expected}");
+            throw new StartupException(
+                ExitCode.Usage, $"the servers are in datacenter {datacenter}, but the configuration says {expected}");
         }
 
         _node.SetDatacenter(datacenter);
+        _tokens.Prefetch(_ownTokens.Default);
         _cacheFile.Save();
         if (_options.Dns is { } dns)
         {

@@ -25,7 +25,9 @@ internal static class DeclaredMetrics
             Call(group, method => method.IsPublic && method.Name.StartsWith("Observe", StringComparison.Ordinal));
         }
 
-        foreach (var type in Assembly.Load("konsul-server").GetTypes().Where(t => t.Name.EndsWith("Metrics", StringComparison.Ordinal)))
+        string[] assemblies = ["konsul-server", "konsul-proxy", "Konsul.Mesh.Api"];
+        foreach (var type in assemblies.SelectMany(a => Assembly.Load(a).GetTypes())
+            .Where(t => t.Name.EndsWith("Metrics", StringComparison.Ordinal)))
         {
             type.GetConstructor([typeof(MetricRegistry)])?.Invoke([registry]);
         }

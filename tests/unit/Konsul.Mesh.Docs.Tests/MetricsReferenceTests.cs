@@ -7,6 +7,7 @@ namespace Konsul.Mesh.Docs.Tests;
 public sealed partial class MetricsReferenceTests
 {
     private const string Proxy = "konsul-proxy";
+    private const string Agent = "konsul-proxy agent";
     private const string Server = "konsul-server";
     private const string Both = "Both programs";
 
@@ -16,8 +17,8 @@ public sealed partial class MetricsReferenceTests
     private static readonly string Introduction = $"""
         # Metrics
 
-        `konsul-proxy` serves `/metrics` on `--admin-addr`, and `konsul-server` on its HTTP API. The format is Prometheus text, or
-        OpenMetrics if the `Accept` header prefers it. A metric appears once it has a series, so unused features export little or nothing.
+        `konsul-proxy` serves `/metrics` on `--admin-addr`, and servers and node agents on their HTTP API. The format is Prometheus text,
+        or OpenMetrics if `Accept` prefers it. A metric appears once it has a series, so unused features export little or nothing.
 
         - **Series cap.** A metric holds at most {Limits.MaxSeries:N0} label sets. Further ones are not exported and are counted in
           `konsul_metrics_series_dropped_total`.
@@ -28,7 +29,7 @@ public sealed partial class MetricsReferenceTests
 
     [Fact]
     public void MetricsPage_MatchesTheFamilies() =>
-        AssertCurrent("metrics.md", [Introduction, .. Section(Proxy), .. Section(Server), .. Section(Both)]);
+        AssertCurrent("metrics.md", [Introduction, .. Section(Proxy), .. Section(Agent), .. Section(Server), .. Section(Both)]);
 
     [Fact]
     public void MetricsPage_CoversEveryMetricInTheSource()
@@ -57,6 +58,7 @@ public sealed partial class MetricsReferenceTests
     private static string ProgramOf(string name) => name.Split('.') switch
     {
         ["konsul", "proxy" or "mesh", ..] => Proxy,
+        ["konsul", "agent", ..] => Agent,
         ["konsul", "build" or "log" or "metrics", ..] or ["process", ..] => Both,
         _ => Server,
     };

@@ -28,14 +28,17 @@ public sealed class OptionsReferenceTests
     {
         var server = SchemaOf("konsul-server", "ServerOptions");
         var proxy = SchemaOf("konsul-proxy", "ProxySchema");
+        var agent = SchemaOf("konsul-proxy", "AgentSchema");
         var controller = SchemaOf("konsul-controller", "ControllerOptions");
 
         AssertCurrent("options.md",
         [
             Introduction,
             .. Section(server.Program, server.Summary, server.Common),
-            .. Section(proxy.Program, "These options apply to every command.", proxy.Common),
-            .. proxy.Verbs.SelectMany(verb => Section($"{proxy.Program} {verb.Name}", verb.Help, verb.Options)),
+            .. Section(proxy.Program, "These options apply to every command but agent.", proxy.Common),
+            .. proxy.Verbs.Where(verb => verb.Name != "agent")
+                .SelectMany(verb => Section($"{proxy.Program} {verb.Name}", verb.Help, verb.Options)),
+            .. Section(agent.Program, agent.Summary, agent.Common),
             .. Section(controller.Program, controller.Summary, controller.Common),
         ]);
     }

@@ -13,13 +13,14 @@ internal sealed partial class CacheFile(string directory, WatchCache cache, Serv
 
     private readonly string _path = Path.Combine(directory, "cache.json");
     private readonly Lock _saving = new();
-    private (long All, long Revocations) _saved;
+    private (long All, long OfAccess) _saved;
 
     public void Load()
     {
         try
         {
-            if (File.Exists(_path) && JsonSerializer.Deserialize(File.ReadAllBytes(_path), CacheJson.Default.Content) is { Version: Format } file)
+            if (File.Exists(_path)
+                && JsonSerializer.Deserialize(File.ReadAllBytes(_path), CacheJson.Default.Content) is { Version: Format } file)
             {
                 servers.Index = file.Index;
                 cache.Restore(file.Entries.OfType<SavedEntry>());
@@ -31,14 +32,14 @@ internal sealed partial class CacheFile(string directory, WatchCache cache, Serv
         }
     }
 
-    /// <summary>Saves at every interval, and at once when the servers go away or a token is revoked.</summary>
+    /// <summary>Saves at every interval, and sooner when the servers go away or permissions change.</summary>
     public async Task RunAsync(TimeSpan interval, CancellationToken cancellation)
     {
         for (long? last = null; ;)
         {
-            await Task.Delay(TimeSpan.FromSeconds(1), time, cancellation);
+            await Signal.WaitAsync([servers.Changed.Next], TimeSpan.FromSeconds(1), time, cancellation);
             var isDue = last is null || time.GetElapsedTime(last.Value) >= interval;
-            if ((isDue || !servers.IsOnline || cache.Changes.Revocations != _saved.Revocations) && Save())
+            if ((isDue || !servers.IsOnline || cache.Changes.OfAccess != _saved.OfAccess) && Save())
                 last = time.GetTimestamp();
         }
     }

@@ -19,7 +19,8 @@ internal sealed class CachedReads(
 
     /// <summary>A list over several datacenters has only the local index, so it cannot be watched.</summary>
     public static bool IsCacheable(HttpContext http, ClientRequest request) => HttpMethods.IsGet(http.Request.Method)
-        && (request.IsKv || request.IsUnder("/v1/health/") || (request.IsUnder("/v1/catalog/") && request.Path != "/v1/catalog/datacenters"))
+        && (request.IsKv || request.IsUnder("/v1/health/")
+            || (request.IsUnder("/v1/catalog/") && request.Path != "/v1/catalog/datacenters"))
         && !request.Query.Has("consistent") && !request.Query.Has("max_stale") && !request.Query.Has("datacenters")
         && CacheDirectives.Parse(http.Request.Headers.CacheControl.ToString()) is { NoCache: false, MaxAge: null or { Ticks: > 0 } };
 
@@ -49,7 +50,8 @@ internal sealed class CachedReads(
         await result.Response.WriteToAsync(http.Response);
     }
 
-    private async Task<CacheResult> BlockAsync(ClientRequest request, ReadOptions options, CancellationToken aborted, CancellationToken closing)
+    private async Task<CacheResult> BlockAsync(
+        ClientRequest request, ReadOptions options, CancellationToken aborted, CancellationToken closing)
     {
         using var either = CancellationTokenSource.CreateLinkedTokenSource(aborted, closing);
         var started = time.GetTimestamp();
@@ -103,7 +105,8 @@ internal sealed class CachedReads(
         else
         {
             result = await cache.ReadAsync(entry, request.Token, cancellation);
-            if (entry.IsEvicted && result.Outcome == CacheOutcome.Miss && result.Response.Index is > 0 and var index && index <= options.MinIndex)
+            if (entry.IsEvicted && result.Outcome == CacheOutcome.Miss
+                && result.Response.Index is > 0 and var index && index <= options.MinIndex)
                 return (result with { Response = await ForwardAsync(request, options.MinIndex, wait, cancellation) }, null);
         }
 

@@ -14,7 +14,8 @@ internal sealed record ClientRequest(string Path, string Target, QueryParameters
         var target = RequestTarget.Parse(http.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget);
         var query = QueryParameters.Parse(target.Query);
         var kept = target.Query.Split('&', StringSplitOptions.RemoveEmptyEntries)
-            .Where(pair => Uri.UnescapeDataString(pair.Split('=')[0]) is not ("index" or "wait" or "token" or "stale" or "cached")).ToList();
+            .Where(pair => Uri.UnescapeDataString(pair.Split('=')[0]) is not ("index" or "wait" or "token" or "stale" or "cached"))
+                .ToList();
         if (query.Value("ns").Length == 0 && http.Request.Headers["X-Consul-Namespace"].ToString() is { Length: > 0 } ns)
             kept.Insert(0, $"ns={Uri.EscapeDataString(ns)}");
         var canonical = kept.Count == 0 ? target.Path : $"{target.Path}?{string.Join('&', kept)}";

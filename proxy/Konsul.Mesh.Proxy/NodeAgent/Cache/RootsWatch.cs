@@ -26,6 +26,7 @@ internal static class RootsWatch
         if (!TrustDomain.TryParse(json.RootElement.GetProperty("TrustDomain").GetString(), out var domain))
             return null;
         var roots = json.RootElement.GetProperty("Roots").EnumerateArray().Select(root => root.GetProperty("RootCert").GetString()!);
-        return new TrustBundle(domain, [.. roots.Select(pem => (ReadOnlyMemory<byte>)Convert.FromBase64String(pem[PemEncoding.Find(pem).Base64Data]))]);
+        return new TrustBundle(
+            domain, [.. roots.Select(pem => (ReadOnlyMemory<byte>)Convert.FromBase64String(pem[PemEncoding.Find(pem).Base64Data]))]);
     }
 }

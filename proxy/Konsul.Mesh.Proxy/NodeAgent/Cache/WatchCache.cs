@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
+using Konsul.Mesh.Api.Features.NodeAgents;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Proxy.NodeAgent.Servers;
 using Konsul.Mesh.Wire.Streaming;
@@ -24,10 +25,8 @@ internal sealed class WatchCache(
     private readonly LinkedList<CacheEntry> _recent = [];
     private long _bytes;
 
-    /// <summary>Counts the changes of content, and separately those that revoke access.</summary>
-    public (long All, long Revocations) Changes { get; private set; }
-
-    public Signal Changed { get; } = new();
+    /// <summary>Counts the changes of content, and separately those of a token's permissions.</summary>
+    public (long All, long OfAccess) Changes { get; private set; }
 
     public static string OwnerOf(string? token) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(token ?? "")));
 
@@ -115,7 +114,8 @@ internal sealed class WatchCache(
         }
     }
 
-    private DateTimeOffset ValidAt(CacheEntry entry) => entry.IsLive && servers.LastContact > entry.ValidAt ? servers.LastContact : entry.ValidAt;
+    private DateTimeOffset ValidAt(CacheEntry entry) =>
+        entry.IsLive && servers.LastContact > entry.ValidAt ? servers.LastContact : entry.ValidAt;
 
     private async Task WatchAsync(CacheEntry entry, string? token, CancellationToken evicted)
     {
@@ -129,9 +129,10 @@ internal sealed class WatchCache(
                 var target = index == 0 ? entry.Target : $"{entry.Target}{separator}index={index}&wait=10m";
                 var response = servers.IsUnreachable
                     ? BufferedResponse.Unreachable(servers.LastError)
-                    : await servers.SendAsync(HttpMethod.Get, target, token, null, index == 0 ? ServerClient.Timeout : WatchTimeout, either.Token);
+                    : await servers.SendAsync(
+                        HttpMethod.Get, target, token, null, index == 0 ? ServerClient.Timeout : WatchTimeout, either.Token);
                 Store(entry, response, isWatched: true);
-                (index, failures) = response.IsTransient ? (0, failures + 1) : (response.Index, 0);
+                (index, failures) = response.Index == 0 ? (0, Math.Min(failures + 1, 100)) : (response.Index, 0);
                 if (failures > 0 && !servers.IsOnline)
                     await online.WaitAsync(either.Token);
 
@@ -152,6 +153,7 @@ internal sealed class WatchCache(
 
     private void Store(CacheEntry entry, BufferedResponse response, bool isWatched)
     {
+        var isChanged = false;
         lock (_lock)
         {
             var before = entry.Response;
@@ -165,8 +167,12 @@ internal sealed class WatchCache(
             else if (isWatched || !entry.IsLive || !isCacheable || response.Index >= before?.Index)
             {
                 _bytes += entry.IsEvicted ? 0 : response.Body.Length - (before?.Body.Length ?? 0);
-                (entry.Response, entry.ValidAt, entry.IsLive) = (response, time.GetUtcNow(), (entry.IsLive || isWatched) && !entry.IsEvicted);
-                Changes = (Changes.All + 1, Changes.Revocations + (before is not null && response.Status == 403 ? 1 : 0));
+                (entry.Response, entry.ValidAt, entry.IsLive) =
+                    (response, time.GetUtcNow(), (entry.IsLive || isWatched) && !entry.IsEvicted);
+                var isOfAccess = response.Status == 403 ? before is not null : entry.Target == AgentProtocol.TokenPath;
+                isChanged = before is null || before.Index != response.Index || !before.Body.AsSpan().SequenceEqual(response.Body);
+                if (isChanged)
+                    Changes = (Changes.All + 1, Changes.OfAccess + (isOfAccess ? 1 : 0));
                 if (!isCacheable || entry.Size > maxBytes / 4)
                     Evict(entry);
                 Trim();
@@ -175,8 +181,8 @@ internal sealed class WatchCache(
 
         if (isWatched)
             entry.First.TrySetResult(response);
-        entry.Changed.Set();
-        Changed.Set();
+        if (isWatched || isChanged)
+            entry.Changed.Set();
     }
 
     private void Touch(CacheEntry entry)

@@ -16,7 +16,7 @@ internal sealed class ConsulClientConfig
         acl.enabled acl.default_policy acl.enable_key_list_policy auto_encrypt connect dns_config limits.http_max_conns_per_client
         ports.serf_lan ports.serf_wan ports.server primary_datacenter ui ui_config.enabled pid_file log_file
         tls.defaults.ca_file tls.defaults.ca_path tls.defaults.cert_file tls.defaults.key_file tls.defaults.tls_min_version
-        tls.defaults.verify_incoming tls.grpc.verify_incoming tls.https
+        tls.defaults.verify_incoming tls.grpc.verify_incoming tls.https acl.tokens.dns
         """;
 
     private readonly AgentConfigFiles _files;

@@ -22,6 +22,7 @@ internal sealed record MqttOptions(HostPort Broker, bool UsesTls, string Topic, 
         if (values.IsSet("mqtt-password") && !values.IsSet("mqtt-username"))
             throw SidecarOptions.Usage("option --mqtt-password requires --mqtt-username");
         var broker = new HostPort(url.IdnHost, url.Port > 0 ? url.Port : usesTls ? 8883 : 1883);
-        return new(broker, usesTls, topic, values.Integer("mqtt-qos"), values.TextOrNull("mqtt-username"), values.TextOrNull("mqtt-password"));
+        return new(
+            broker, usesTls, topic, values.Integer("mqtt-qos"), values.TextOrNull("mqtt-username"), values.TextOrNull("mqtt-password"));
     }
 }

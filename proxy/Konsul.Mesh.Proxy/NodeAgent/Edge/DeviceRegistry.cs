@@ -40,7 +40,6 @@ internal sealed class DeviceRegistry(RequestDelegate agent)
 
     private async Task<string?> RegisterAsync(string id, byte[] payload)
     {
-        JsonObject body;
         try
         {
             var json = payload.AsSpan(payload.AsSpan().StartsWith(Encoding.UTF8.Preamble) ? 3 : 0);
@@ -49,8 +48,8 @@ internal sealed class DeviceRegistry(RequestDelegate agent)
             if (given.Select(field => field.Key).Except(Fields, StringComparer.OrdinalIgnoreCase).FirstOrDefault() is { } unknown)
                 return $"Unknown field \"{Model.Text.DisplayText.Of(unknown)}\"; use {string.Join(", ", Fields)}";
             given.Remove("ttl", out var ttl);
-            (body, given["ID"], given["Check"]) = (given, id, new JsonObject { ["TTL"] = ttl ?? "90s" });
-            payload = Encoding.UTF8.GetBytes(body.ToJsonString());
+            (given["ID"], given["Check"]) = (id, new JsonObject { ["TTL"] = ttl ?? "90s" });
+            payload = Encoding.UTF8.GetBytes(given.ToJsonString());
         }
         catch (Exception e) when (e is JsonException or ArgumentException or InvalidOperationException)
         {

@@ -14,7 +14,8 @@ namespace Konsul.Mesh.Proxy.NodeAgent.Edge;
 /// Subscribes to the device topics with a persistent session. A message is acknowledged after it has been saved, so the broker
 /// redelivers what a crash interrupts.
 /// </summary>
-internal sealed class MqttBridge(MqttOptions options, string node, DeviceRegistry devices, AgentMetrics metrics, TimeProvider time, ILogger log)
+internal sealed class MqttBridge(
+    MqttOptions options, string node, DeviceRegistry devices, AgentMetrics metrics, TimeProvider time, ILogger log)
 {
     private const int MaxPayload = 64 * 1024;
 

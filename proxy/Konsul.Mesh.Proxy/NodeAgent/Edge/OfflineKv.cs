@@ -12,7 +12,8 @@ namespace Konsul.Mesh.Proxy.NodeAgent.Edge;
 /// KV without servers. The servers' own endpoint runs against a scratch store that holds the caller's cached keys and the queued writes,
 /// so parameters, CAS and ACLs work as they do online.
 /// </summary>
-internal sealed class OfflineKv(WriteQueue queue, WatchCache cache, TokenCache tokens, ServerClient servers, LocalApi api, TimeProvider time)
+internal sealed class OfflineKv(
+    WriteQueue queue, WatchCache cache, CacheFile file, TokenCache tokens, ServerClient servers, LocalApi api, TimeProvider time)
     : IOfflineSource, IDisposable
 {
     private const int MaxValue = 512 * 1024;
@@ -44,13 +45,16 @@ internal sealed class OfflineKv(WriteQueue queue, WatchCache cache, TokenCache t
         var (method, value, target) = (http.Request.Method, body.ToArray(), KvTarget.Parse(request.Target));
         var response = IsActive
             ? null
-            : await servers.SendAsync(new HttpMethod(method), request.Target, request.Token, value, ServerClient.Timeout, http.RequestAborted);
+            : await servers.SendAsync(
+                new HttpMethod(method), request.Target, request.Token, value, ServerClient.Timeout, http.RequestAborted);
         if (response is null or { Status: >= 500 })
         {
             // If the server took it after all, the replay finds the same value.
             await _writing.WaitAsync(http.RequestAborted);
             try
             {
+                // After a crash, reading the write back needs the token's permissions.
+                file.Save();
                 response = await InvokeAsync(request, method, value, target, Known(target, request.Token));
                 if (response.Status == 200 && response.Text.Trim() == "true")
                     http.Response.Headers["X-Konsul-Queued"] = "true";

@@ -6,8 +6,11 @@ using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Proxy.NodeAgent.Edge;
 
-/// <summary>Replays queued writes in order, each with its writer's token and a CAS. Where a key changed meanwhile, the servers' value wins.</summary>
-internal sealed class QueueDrainer(WriteQueue queue, ServerClient servers, WatchCache cache, AgentMetrics metrics, TimeProvider time, ILogger log)
+/// <summary>
+/// Replays queued writes in order, each with its writer's token and a CAS. Where a key changed meanwhile, the servers' value wins.
+/// </summary>
+internal sealed class QueueDrainer(
+    WriteQueue queue, ServerClient servers, WatchCache cache, AgentMetrics metrics, TimeProvider time, ILogger log)
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
 

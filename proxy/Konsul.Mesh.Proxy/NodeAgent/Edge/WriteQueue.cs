@@ -130,12 +130,14 @@ internal sealed class WriteQueue
     {
         try
         {
-            return JsonSerializer.Deserialize(File.ReadAllBytes(path), QueueJson.Default.QueuedWrite) is { Version: QueuedWrite.Format } write
+            return JsonSerializer.Deserialize(
+                File.ReadAllBytes(path), QueueJson.Default.QueuedWrite) is { Version: QueuedWrite.Format } write
                 && path == PathOf(Path.GetDirectoryName(path)!, write) ? write : throw new JsonException("unknown format or file name");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or JsonException)
         {
-            throw new StartupException(ExitCode.BadFile, $"cannot read {path}: {e.Message.TrimEnd('.')}; move it away to skip this write", e);
+            throw new StartupException(
+                ExitCode.BadFile, $"cannot read {path}: {e.Message.TrimEnd('.')}; move it away to skip this write", e);
         }
     }
 

@@ -36,6 +36,7 @@ internal sealed class LocalApi(ProgramContext context, string node, TokenCache t
     /// <param name="endpoints">Made for this request.</param>
     public RequestDelegate Handler(ReplicatedState state, Func<LocalScope, IEndpoints[]> endpoints) => async http =>
     {
+        // BlockingQueries keeps a registration on its token, so each request gets its own.
         using var closing = CancellationTokenSource.CreateLinkedTokenSource(context.Drain.Draining);
         IAclResolver acl;
         try

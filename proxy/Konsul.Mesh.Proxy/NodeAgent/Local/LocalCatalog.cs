@@ -94,7 +94,10 @@ internal sealed partial class LocalCatalog
     /// <summary>The output of a check alone is not worth a disk write.</summary>
     private bool IsDurable(Command command, CatalogView next) => command is UpdateChecks { Updates: var updates }
         ? updates.Any(update => Catalog.Check(NodeName, update.CheckId)?.Status != update.Status)
-        : next.NodeIndex(NodeName) != Catalog.NodeIndex(NodeName);
+        : Node is null || IndexesOf(next) != IndexesOf(Catalog);
+
+    private (ulong, ulong, ulong, ulong) IndexesOf(CatalogView catalog) =>
+        (catalog.NodeIndex(NodeName), catalog.NodesIndex, catalog.ServicesIndex, catalog.ChecksIndex);
 
     private void Save(CatalogView catalog, ImmutableDictionary<string, string?> tokens)
     {

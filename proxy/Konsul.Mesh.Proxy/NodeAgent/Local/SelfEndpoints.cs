@@ -22,7 +22,8 @@ internal sealed class SelfEndpoints(LocalCatalog local, ClusterInfo cluster, Age
         new ApiRoute("/v1/agent/leave").Put(RouteRule.Write(AclResource.Agent, local.NodeName), LeaveAsync),
     ];
 
-    private Task ReloadAsync(ApiContext context) => process.Reload() is { } reason ? throw ApiException.Failed(reason) : context.EmptyAsync();
+    private Task ReloadAsync(ApiContext context) =>
+        process.Reload() is { } reason ? throw ApiException.Failed(reason) : context.EmptyAsync();
 
     private Task LeaveAsync(ApiContext context)
     {

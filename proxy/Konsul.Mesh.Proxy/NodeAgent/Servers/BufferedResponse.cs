@@ -36,7 +36,8 @@ internal sealed record BufferedResponse(int Status, byte[] Body, ulong Index, Di
     public static BufferedResponse Error(int status, string text) =>
         Of(status, Encoding.UTF8.GetBytes(text), name => name == "Content-Type" ? "text/plain; charset=utf-8" : null);
 
-    public static BufferedResponse Unreachable(string reason) => Error(503, $"No server is reachable: {reason}") with { IsUnreachable = true };
+    public static BufferedResponse Unreachable(string reason) =>
+        Error(503, $"No server is reachable: {reason}") with { IsUnreachable = true };
 
     /// <summary>Calls a handler in this process.</summary>
     public static async Task<BufferedResponse> FromAsync(RequestDelegate handler, string method, string target, string? token, byte[] body)

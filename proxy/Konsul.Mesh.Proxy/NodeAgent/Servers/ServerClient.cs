@@ -102,7 +102,8 @@ internal sealed class ServerClient(ServerPool pool, string node, TimeProvider ti
         }
 
         var read = BufferedResponse.Of((int)response.StatusCode, body, name =>
-            response.Headers.NonValidated.TryGetValues(name, out var value) || response.Content.Headers.NonValidated.TryGetValues(name, out value)
+            response.Headers.NonValidated.TryGetValues(name, out var value)
+                || response.Content.Headers.NonValidated.TryGetValues(name, out value)
                 ? value.ToString()
                 : null);
         Index = Math.Max(Index, read.Index);

@@ -16,7 +16,9 @@ internal sealed record CatalogRegistration(ServiceInstance? Service, List<Health
     public bool Defines(CatalogRegistration other) => ReferenceEquals(Service, other.Service)
         && Checks.Select(Definition).SequenceEqual(other.Checks.Select(Definition));
 
-    /// <summary>The body of <c>/v1/catalog/register</c>. A check's headers, body and arguments may hold credentials, and stay here.</summary>
+    /// <summary>
+    /// The body of <c>/v1/catalog/register</c>. A check's headers, body and arguments may hold credentials, and stay here.
+    /// </summary>
     public byte[] ToJson(Node node)
     {
         var buffer = new ArrayBufferWriter<byte>();

@@ -14,7 +14,8 @@ namespace Konsul.Mesh.Proxy.NodeAgent.Sync;
 /// registered with its own token, so an agent's token cannot impersonate a service.
 /// </summary>
 internal sealed class NodeSync(
-    LocalCatalog local, ServerClient servers, WatchCache cache, TimeSpan retryInterval, AgentMetrics metrics, TimeProvider time, ILogger log)
+    LocalCatalog local, ServerClient servers, WatchCache cache,
+    TimeSpan retryInterval, AgentMetrics metrics, TimeProvider time, ILogger log)
 {
     private const int MaxChanges = 100;
 
@@ -70,7 +71,9 @@ internal sealed class NodeSync(
 
             Volatile.Write(ref _settledIndex, index);
             _settled.Set();
-            var pause = failures == 0 ? HeartbeatInterval - time.GetElapsedTime(heartbeatAt) : TimeSpan.FromSeconds(failures < 4 ? 0.05 : 1);
+            var pause = failures == 0
+                ? HeartbeatInterval - time.GetElapsedTime(heartbeatAt)
+                : TimeSpan.FromSeconds(failures < 4 ? 0.05 : 1);
             await Signal.WaitAsync([changed], pause > TimeSpan.Zero ? pause : TimeSpan.Zero, time, cancellation);
         }
     }

@@ -14,7 +14,9 @@ public sealed class AgentToolTests(AgentMesh mesh)
     {
         mesh.Install("consul");
 
-        Assert.Matches(@"api0 .* alive +client(.|\n)*s0 .* alive +server", await mesh.RunAsync("api0", "~/consul members"));
+        var members = await mesh.RunAsync("api0", "~/consul members");
+        Assert.Matches("api1 .* alive +client", members);
+        Assert.Matches("s0 .* alive +server", members);
         await mesh.RunAsync("api0", "~/consul kv put cli/key value");
         Assert.Equal("value", await mesh.RunAsync("api1", "~/consul kv get cli/key"));
         Assert.Contains("\"Node\":\"api1\"", await mesh.RunAsync(
@@ -44,13 +46,16 @@ public sealed class AgentToolTests(AgentMesh mesh)
                 Assert.Equal(2, nodes.Count(node => (string?)node!["Status"] == "ready"));
             });
             var attributes = (await nomad.GetFromJsonAsync<JsonNode>($"/v1/node/{nodes[0]!["ID"]}"))!["Attributes"]!;
-            Assert.Equal(["false", "true", "8503", "8600"], "server connect grpc dns.port".Split(' ').Select(a => (string?)attributes[$"consul.{a}"]));
+            Assert.Equal(["false", "true", "8503", "8600"], "server connect grpc dns.port".Split(' ')
+                .Select(a => (string?)attributes[$"consul.{a}"]));
 
             await File.WriteAllTextAsync(mesh.Hosts.PathOf("job.hcl"), $$"""
                 job "hello" {
                   type = "system"
                   group "web" {
-                    network { port "http" {} }
+                    network {
+                      port "http" {}
+                    }
                     service {
                       name = "hello"
                       port = "http"

@@ -44,7 +44,8 @@ public sealed class EdgeTests(AgentMesh mesh)
         await PublishAsync("t3/register", """{"name":"bank"}""");
         await mesh.Agent(Edge).WaitForLineAsync("device t3: Permission denied");
         Assert.Contains("device t2: Unknown field", mesh.Agent(Edge).Output, StringComparison.Ordinal);
-        Assert.Equal(index, (await mesh.MustAsync("s0", "GET /v1/health/service/sensor")).Json.AsArray().Single()!["Service"]!["ModifyIndex"]!.ToString());
+        Assert.Equal(index, (await mesh.MustAsync("s0", "GET /v1/health/service/sensor"))
+            .Json.AsArray().Single()!["Service"]!["ModifyIndex"]!.ToString());
 
         await PublishAsync("hello", "hello", "-r");
         var device = mesh.Start(Edge, "mosquitto_sub -t konsul/devices/hello --will-topic konsul/devices/t1/will --will-qos 1");
@@ -59,7 +60,8 @@ public sealed class EdgeTests(AgentMesh mesh)
     {
         foreach (var key in new[] { "mine", "shared", "old" })
             await mesh.MustAsync(Edge, $"PUT /v1/kv/site/{key}", "0", token);
-        await mesh.UntilAsync(Edge, "GET /v1/kv/site/?recurse&stale", r => r.Header("X-Cache") == "HIT" && r.Json.AsArray().Count == 3, token);
+        await mesh.UntilAsync(Edge, "GET /v1/kv/site/?recurse&stale", r => r.Header("X-Cache") == "HIT" && r.Json.AsArray()
+            .Count == 3, token);
         var index = (await mesh.MustAsync(Edge, "GET /v1/kv/site/mine", null, token)).Json[0]!["ModifyIndex"];
 
         await mesh.CutAsync(Edge);
@@ -73,14 +75,16 @@ public sealed class EdgeTests(AgentMesh mesh)
         await mesh.MustAsync(Edge, "PUT /v1/kv/site/new%20key", "3", token);
         await mesh.MustAsync(Edge, "PUT /v1/kv/site/last?flags=9", "4", token);
         var full = await mesh.SendAsync(Edge, "PUT /v1/kv/site/more", "5", token);
-        Assert.True(full.Status == HttpStatusCode.InsufficientStorage && full.Text.Contains("queue is full", StringComparison.Ordinal), full.Text);
+        Assert.True(
+            full.Status == HttpStatusCode.InsufficientStorage && full.Text.Contains("queue is full", StringComparison.Ordinal), full.Text);
 
         // The broker keeps what a device sends while the agent is down.
         await mesh.KillAsync(Edge);
         await PublishAsync("t4/register", """{"name":"sensor","address":"10.1.1.4"}""");
         await mesh.StartAgainAsync(Edge);
         await mesh.UntilPassingAsync(Edge, "sensor", Edge, Edge);
-        Assert.Contains("10.1.1.4", await mesh.RunAsync(Edge, "dig +short @127.0.0.1 -p 8600 sensor.service.consul"), StringComparison.Ordinal);
+        Assert.Contains(
+            "10.1.1.4", await mesh.RunAsync(Edge, "dig +short @127.0.0.1 -p 8600 sensor.service.consul"), StringComparison.Ordinal);
         Assert.True(await mesh.MustAsync(Edge, "GET /v1/kv/site/mine?raw", null, token) is { Text: "2", IsStale: true });
         Assert.Equal("last=4 mine=2 new key=3 shared=edge", Listed(await mesh.MustAsync(Edge, "GET /v1/kv/site/?recurse", null, token)));
 

@@ -19,10 +19,12 @@ public sealed class NodeAgentTests(AgentMesh mesh)
         Assert.Equal(HttpStatusCode.Forbidden, (await mesh.SendAsync("api0", Register, new { Name = "bank" }, token)).Status);
         await mesh.UntilPassingAsync("s1", "shop", "api0", "api1");
         Assert.DoesNotContain("hunter2", (await mesh.MustAsync("s1", "GET /v1/health/service/shop")).Text, StringComparison.Ordinal);
-        Assert.Equal(80, (int)(await mesh.MustAsync("api0", "GET /v1/agent/services", null, token)).Json.AsObject().Single().Value!["Port"]!);
+        Assert.Equal(80, (int)(await mesh.MustAsync("api0", "GET /v1/agent/services", null, token))
+            .Json.AsObject().Single().Value!["Port"]!);
 
         await mesh.MustAsync("s0", "PUT /v1/catalog/deregister", new { Node = "api0" });
-        await mesh.MustAsync("s0", "PUT /v1/catalog/register", Entry(new { Service = "shop", Port = 81, Tags = new[] { "leader" }, EnableTagOverride = true }));
+        await mesh.MustAsync("s0", "PUT /v1/catalog/register", Entry(
+            new { Service = "shop", Port = 81, Tags = new[] { "leader" }, EnableTagOverride = true }));
         await mesh.MustAsync("s0", "PUT /v1/catalog/register", Entry(new { Service = "stray" }));
         await mesh.UntilPassingAsync("s1", "shop", "api0", "api1");
         await mesh.UntilPassingAsync("s1", "stray");
@@ -96,10 +98,12 @@ public sealed class NodeAgentTests(AgentMesh mesh)
             await mesh.StartAgainAsync("api0");
 
             var stale = await mesh.MustAsync("api0", Lookup);
-            Assert.Equal((true, "false", "api0 api1"), (stale.IsStale, stale.Header("X-Consul-KnownLeader"), string.Join(' ', stale.Nodes)));
+            Assert.Equal(
+                (true, "false", "api0 api1"), (stale.IsStale, stale.Header("X-Consul-KnownLeader"), string.Join(' ', stale.Nodes)));
             Assert.True(await mesh.MustAsync("api0", "GET /v1/kv/stock/level?raw") is { Text: "7", IsStale: true });
             Assert.Equal(HttpStatusCode.ServiceUnavailable, (await mesh.SendAsync("api0", Lookup, null, "unknown")).Status);
-            Assert.DoesNotContain(AgentMesh.Root, await File.ReadAllTextAsync(mesh.Hosts.PathOf("agent-api0/cache.json")), StringComparison.Ordinal);
+            Assert.DoesNotContain(
+                AgentMesh.Root, await File.ReadAllTextAsync(mesh.Hosts.PathOf("agent-api0/cache.json")), StringComparison.Ordinal);
         }
         finally
         {
@@ -125,7 +129,7 @@ public sealed class NodeAgentTests(AgentMesh mesh)
     [Fact]
     public async Task Konsulctl_WithoutAnAgent_RegistersOneInstancePerHost()
     {
-        const string Ctl = "env CONSUL_HTTP_ADDR=http://s1.test:8500 konsulctl service";
+        const string Ctl = "env KONSUL_ADDRESS=http://s1.test:8500 konsulctl service";
         await mesh.RunAsync("web0", $"{Ctl} register --name mail --port 25 --check-ttl 1h --node host-a");
         await mesh.RunAsync("web0", $"{Ctl} register --name mail --port 8500 --check-tcp s2.test:8500 --node host-b");
         await mesh.RunAsync("web0", $"{Ctl} heartbeat mail --node host-a");
@@ -134,6 +138,7 @@ public sealed class NodeAgentTests(AgentMesh mesh)
         await mesh.RunAsync("web0", $"{Ctl} deregister --name mail --node host-a");
         Assert.Contains("--node", await mesh.RunAsync("web0", $"{Ctl} deregister --name mail", code: 1), StringComparison.Ordinal);
         await mesh.UntilPassingAsync("s0", "mail", "host-b");
-        Assert.Contains("has an agent", await mesh.RunAsync("api0", $"{Ctl} register --name mail --port 1", code: 1), StringComparison.Ordinal);
+        Assert.Contains(
+            "has an agent", await mesh.RunAsync("api0", $"{Ctl} register --name mail --port 1", code: 1), StringComparison.Ordinal);
     }
 }

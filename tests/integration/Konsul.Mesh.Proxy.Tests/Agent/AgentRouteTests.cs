@@ -14,6 +14,8 @@ public sealed class AgentRouteTests
     [InlineData("PUT", "/register?x=1", "PUT /v1/agent/service/register?x=1")]
     [InlineData("DELETE", "/deregister/a%2Fb", "PUT /v1/agent/service/deregister/a%2Fb")]
     [InlineData("PUT", "/deregister/a", "PUT /v1/agent/service/deregister/a")]
+    [InlineData("PUT", "/v1/session/create", "PUT /v1/session/create")]
+    [InlineData("GET", "/agent/services", "GET /v1/agent/services")]
     [InlineData("GET", "/services", "GET /v1/agent/services")]
     [InlineData("DELETE", "/kv/a/b", "DELETE /v1/kv/a/b")]
     public void TryMatch_Offered_GivesTheServersRequest(string method, string target, string expected)

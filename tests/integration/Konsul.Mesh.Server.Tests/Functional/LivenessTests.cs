@@ -56,6 +56,21 @@ public sealed class LivenessTests
         await server.UntilAsync("/v1/health/connect/web?passing", r => r.Text != "[]");
     }
 
+    [Fact]
+    public async Task Sidecar_StreamClosedBetweenTwoPolls_StillTurnsCritical()
+    {
+        await using var server = await TestServer.StartAsync();
+        await server.MustPutAsync("/v1/agent/service/register", """{"Name":"web","Connect":{"SidecarService":{"Checks":[]}}}""");
+
+        using (var channel = Dial(server))
+        {
+            using var call = await OpenAsync(channel);
+            Assert.True(await call.ResponseStream.MoveNext(CancellationToken.None));
+        }
+
+        await server.UntilAsync("/v1/health/connect/web", r => Sidecar(r) == "critical");
+    }
+
     private static async Task<Grpc.Core.AsyncDuplexStreamingCall<DeltaRequest, DeltaResponse>> OpenAsync(GrpcChannel channel)
     {
         var call = new Wire.V1.Discovery.DiscoveryClient(channel).StreamDeltas();

@@ -34,7 +34,8 @@ public sealed class RouteRuleTests(AclServer acl) : IClassFixture<AclServer>
         Assert.Equal(
             [
                 "GET /", "GET /health", "GET /health/live", "GET /health/ready", "GET /metrics", "GET /ui/", "GET /v1/agent/connect/ca/roots", "GET /v1/catalog/datacenters",
-                "GET /v1/connect/ca/roots", "GET /v1/status/leader", "GET /v1/status/peers", "POST /v1/acl/login", "POST /v1/internal/federation/status",
+                "GET /v1/connect/ca/roots", "GET /v1/internal/agent/cluster",
+                "GET /v1/status/leader", "GET /v1/status/peers", "POST /v1/acl/login", "POST /v1/internal/federation/status",
                 "POST /v1/internal/federation/trust", "PUT /v1/acl/bootstrap",
             ],
             Methods.Where(m => m.Rule.Kind == RouteRuleKind.Open).Select(m => m.Name).Order(StringComparer.Ordinal));
@@ -43,7 +44,7 @@ public sealed class RouteRuleTests(AclServer acl) : IClassFixture<AclServer>
              "POST /v1/internal/federation/query"],
             Methods.Where(m => m.Rule.Kind == RouteRuleKind.Server).Select(m => m.Name).Order(StringComparer.Ordinal));
         Assert.Equal(
-            ["GET /v1/acl/token/self", "POST /v1/acl/logout", "POST /v1/internal/acl/authorize"],
+            ["GET /v1/acl/token/self", "GET /v1/internal/agent/token", "POST /v1/acl/logout", "POST /v1/internal/acl/authorize"],
             Methods.Where(m => m.Rule.Kind == RouteRuleKind.Own).Select(m => m.Name).Order(StringComparer.Ordinal));
     }
 

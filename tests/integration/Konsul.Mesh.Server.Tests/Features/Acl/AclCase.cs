@@ -39,6 +39,9 @@ internal sealed record AclCase(string Path, string Rules, string? Body = null, i
         ["PUT /v1/agent/check/update/"] = new("service:marked", WritesService, """{"Status":"passing"}"""),
         ["POST /v1/agent/connect/authorize"] = new("", WritesService, """{"Target":"marked"}"""),
         ["PUT /v1/coordinate/update"] = new("", """node "marked" { policy = "write" }""", """{"Node":"marked","Coord":{"Vec":[0,0,0,0,0,0,0,0],"Error":1.5,"Height":0.00001}}"""),
+        ["PUT /v1/internal/agent/sync"] = new(
+            "", """node "marked" { policy = "write" }""", """{"Node":"marked","NodeId":"","Address":"","Meta":{},"Version":""}"""),
+        ["POST /v1/internal/agent/dns"] = new("", """node_prefix "" { policy = "write" }""", "x"),
         ["PUT /v1/session/create"] = new("", WritesSession),
         ["PUT /v1/session/destroy/"] = new("{session}", WritesSession),
         ["PUT /v1/session/renew/"] = new("{session}", WritesSession),
