@@ -9,6 +9,7 @@ using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Forwarding.Kestrel;
 using Konsul.Mesh.Proxy.Core.Forwarding.Tcp;
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
+using Konsul.Mesh.Proxy.Core.Gateways.Caching;
 using Konsul.Mesh.Proxy.Core.Gateways.Ingress;
 using Konsul.Mesh.Proxy.Core.Gateways.Mesh;
 using Konsul.Mesh.Proxy.Core.Identity;
@@ -112,6 +113,9 @@ public sealed partial class ProxyEngine : IAsyncDisposable
         _accessLog = new AccessLog(metrics.Registry);
         _reporter = new RequestReporter(_accessLog, metrics, options, clock);
         _sessions = HasSessions ? new SessionCounter(_redis!, metrics.Sessions, clock) : null;
+        _responseCache = options.ResponseCacheBytes > 0
+            ? new ResponseCache(options.ResponseCacheBytes, metrics.ResponseCache, clock)
+            : null;
         _tracer = options.Tracing is { } tracing ? new Tracer(tracing, metrics.Traces, clock, loggers.CreateLogger<Tracer>()) : null;
         _memory = new MemoryLimiter(options.MaxMemoryBytes, ProcessMemory.Instance, BlockPool.Instance);
         var loops = new EventLoopOptions { Count = options.EventLoops, ArePinned = options.PinEventLoops, Time = clock };
@@ -130,7 +134,7 @@ public sealed partial class ProxyEngine : IAsyncDisposable
 
         var passthrough = new OriginalDestinationProxy(options.PassthroughConnectTimeout, clock, log);
         var fastPath = new OutboundFastPath(router, _identity, _tokens, _tracer, clock);
-        var ingressFastPath = new IngressFastPath(fastPath, ingress, HasSessions);
+        var ingressFastPath = new IngressFastPath(fastPath, ingress, HasSessions, hasCache: _responseCache is not null);
         _outbound = new OutboundHandler(_http, fastPath, ingressFastPath, tcp, passthrough, _relays, options, metrics.Bounds, clock, log);
         _inboundTls = new InboundTls(_identity, outside, options, metrics.Bounds, clock, log);
         _inbound = new InboundHandler(
@@ -250,6 +254,7 @@ public sealed partial class ProxyEngine : IAsyncDisposable
         _tokens.Dispose();
         _accessLog.Dispose();
         _sessions?.Dispose();
+        _responseCache?.Dispose();
         if (_redis is not null)
         {
             await _redis.DisposeAsync().ConfigureAwait(false);
@@ -276,7 +281,7 @@ public sealed partial class ProxyEngine : IAsyncDisposable
             features => new RequestContext(features, _options, _tokens, drain, _metrics.Retries, _time, random),
             new InboundForwarder(forwarder, config, _app, outbound, _rateLimiter, _options, _metrics.Authorization, _time),
             outbound,
-            new IngressForwarder(outbound, ingress, sessions),
+            new IngressForwarder(outbound, ingress, sessions, _responseCache),
             new ExposedPathForwarder(forwarder, _exposed, config),
             reporter, _tracer, _options.TrustedHops, _time);
     }

@@ -16,6 +16,7 @@ public sealed class MeshMetrics(MetricRegistry registry)
     private readonly Lazy<RateLimitMetrics> _rateLimits = new(() => new RateLimitMetrics(registry));
     private readonly Lazy<RedisMetrics> _redis = new(() => new RedisMetrics(registry));
     private readonly Lazy<SessionMetrics> _sessions = new(() => new SessionMetrics(registry));
+    private readonly Lazy<ResponseCacheMetrics> _responseCache = new(() => new ResponseCacheMetrics(registry));
     private readonly Lazy<BoundMetrics> _bounds = new(() => new BoundMetrics(registry));
     private readonly Lazy<LaneMetrics> _lanes = new(() => new LaneMetrics(registry));
     private readonly Lazy<TraceMetrics> _traces = new(() => new TraceMetrics(registry));
@@ -46,6 +47,8 @@ public sealed class MeshMetrics(MetricRegistry registry)
     public RedisMetrics Redis => _redis.Value;
 
     public SessionMetrics Sessions => _sessions.Value;
+
+    public ResponseCacheMetrics ResponseCache => _responseCache.Value;
 
     public BoundMetrics Bounds => _bounds.Value;
 

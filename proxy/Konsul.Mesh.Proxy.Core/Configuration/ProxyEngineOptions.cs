@@ -143,6 +143,9 @@ public sealed record ProxyEngineOptions
     /// <summary>How long an ingress gateway keeps the session of a caller after its last request; needs <see cref="Redis"/>. Zero for no sessions, the default.</summary>
     public TimeSpan SessionLifetime { get; init; }
 
+    /// <summary>The size limit of an ingress gateway's response cache. Zero for no cache, the default.</summary>
+    public long ResponseCacheBytes { get; init; }
+
     /// <summary>Whether traffic is counted for <c>ProxyEngine.CollectTraffic</c> and can be tapped. Default true.</summary>
     public bool ReportTraffic { get; init; } = true;
 

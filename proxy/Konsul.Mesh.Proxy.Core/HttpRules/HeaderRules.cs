@@ -15,6 +15,9 @@ internal static class HeaderRules
     /// <summary>Carries the response flags of a local reply.</summary>
     public const string ResponseFlags = "x-konsul-response-flags";
 
+    /// <summary>Carries session data between an ingress gateway and the app.</summary>
+    public const string Session = "x-konsul-session";
+
     /// <summary>Under this name Kestrel keeps a Content-Length that a Transfer-Encoding overrules.</summary>
     private const string DroppedLength = "X-Content-Length";
 

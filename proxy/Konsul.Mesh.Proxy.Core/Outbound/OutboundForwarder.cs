@@ -15,14 +15,14 @@ internal sealed class OutboundForwarder(
     public Task ForwardAsync(RequestContext context)
     {
         return (context.FastPath?.Plan ?? router.Plan(context)) is { } plan
-            ? ForwardAsync(context, plan)
+            ? ForwardAsync(context, plan, filter: null)
             : context.Connection.Destination is not null ? RejectStaleAsync(context)
             : LocalReply.WriteAsync(context, StatusCodes.Status404NotFound, ResponseFlag.NR, "no route for this host");
     }
 
     /// <summary>For a request whose destination is known.</summary>
-    public Task ForwardAsync(RequestContext context, RoutedCluster cluster) =>
-        ForwardAsync(context, context.FastPath?.Plan ?? router.Plan(context, cluster));
+    public Task ForwardAsync(RequestContext context, RoutedCluster cluster, SendFilter? filter = null) =>
+        ForwardAsync(context, context.FastPath?.Plan ?? router.Plan(context, cluster), filter);
 
     /// <summary>The captured address has left the mesh. Closing the connection lets the client's next one pass through.</summary>
     private static Task RejectStaleAsync(RequestContext context)
@@ -31,13 +31,13 @@ internal sealed class OutboundForwarder(
         return LocalReply.WriteAsync(context, StatusCodes.Status503ServiceUnavailable, ResponseFlag.UH, "no healthy upstream");
     }
 
-    private Task ForwardAsync(RequestContext context, RequestPlan plan)
+    private Task ForwardAsync(RequestContext context, RequestPlan plan, SendFilter? filter)
     {
         context.Cluster = plan.Cluster;
-        return plan.Steps is { } steps ? ForwardAsync(context, plan, steps) : SendAsync(context, plan);
+        return plan.Steps is { } steps ? ForwardAsync(context, plan, steps, filter) : SendAsync(context, plan, filter);
     }
 
-    private async Task ForwardAsync(RequestContext context, RequestPlan plan, RouteSteps steps)
+    private async Task ForwardAsync(RequestContext context, RequestPlan plan, RouteSteps steps, SendFilter? filter)
     {
         if (steps.Fault is { } fault && await InjectFaultAsync(context, fault).ConfigureAwait(false))
         {
@@ -60,13 +60,19 @@ internal sealed class OutboundForwarder(
         steps.RequestHeaders?.Apply(context.EditHeaders());
         steps.ResponseHeaders?.ApplyAtStart(http.Response);
         using var copy = steps.Mirror is { } mirror ? mirrors.Begin(context, mirror) : null;
-        await SendAsync(context, plan).ConfigureAwait(false);
+        await SendAsync(context, plan, filter).ConfigureAwait(false);
         if (copy is not null)
         {
             context.Trace?.Inject(context.EditHeaders());
             await copy.SendAsync(http, context.TraceId).ConfigureAwait(false);
         }
     }
+
+    private Task SendAsync(RequestContext context, RequestPlan plan, SendFilter? filter) =>
+        filter is null ? SendAsync(context, plan) : FilterAsync(context, plan, filter);
+
+    /// <summary>A method of its own, so that other requests do not allocate the closure.</summary>
+    private Task FilterAsync(RequestContext context, RequestPlan plan, SendFilter filter) => filter(plan, () => SendAsync(context, plan));
 
     private Task SendAsync(RequestContext context, RequestPlan plan) =>
         context.FastPath?.Rejection is { } reject ? reject(context)

@@ -40,6 +40,10 @@ internal sealed class HeaderStep
     /// <summary>Whether the edited lines can go to the next hop as they are, as the fast path needs.</summary>
     public bool IsVerbatim { get; }
 
+    /// <summary>Equal for steps that make the same edits.</summary>
+    public string Fingerprint => field ??=
+        string.Join('\n', [.. _remove, .. _set.Select(e => $"{e.Key}={e.Value}"), .. _add.Select(e => $"{e.Key}:{e.Value}")]);
+
     /// <summary>Null for edits that change nothing.</summary>
     public static HeaderStep? Of(HeaderModifiers? edits) =>
         edits is not null && new HeaderStep(edits) is var step && step._remove.Length + step._set.Length + step._add.Length > 0 ? step : null;

@@ -18,6 +18,7 @@ internal static class AdminPages
         admin.MapGet("/config_dump", context => context.Response.WriteAsJsonAsync(ConfigDump.Create(engine.Current, discovery()), AdminJson.Pages.JsonObject));
         admin.MapGet("/ratelimits", context => context.Response.WriteAsJsonAsync(engine.DescribeLimits(), AdminJson.Pages.LimitsDescription));
         admin.MapPost("/ratelimits/reset", context => ResetLimitsAsync(engine, context));
+        admin.MapPost("/cache/purge", context => PurgeCacheAsync(engine, context));
         admin.MapGet("/certs", context => context.Response.WriteAsJsonAsync(CertsPage.Create(identity.Current, engine.ServedCertificates.Concat(outside.Served), time.GetUtcNow()), AdminJson.Pages.JsonObject));
         admin.MapGet("/clusters", context =>
         {
@@ -32,6 +33,22 @@ internal static class AdminPages
             context.Response.ContentType = "text/plain; charset=utf-8";
             return context.Response.WriteAsync(ClustersPage.Text(description));
         });
+    }
+
+    private static Task PurgeCacheAsync(ProxyEngine engine, HttpContext context)
+    {
+        // A mistyped or empty parameter must not purge everything.
+        var query = context.Request.Query;
+        if (!query.All(p => p is { Key: "host", Value: [{ Length: > 0 }] }
+            || (p is { Key: "path" or "prefix", Value: [['/', ..] path] } && !path.Contains('?'))))
+        {
+            return PlainResponse.WriteAsync(
+                context, StatusCodes.Status400BadRequest, "expected host=NAME, path=/PATH or prefix=/PATH, once each, without a query\n");
+        }
+
+        return engine.PurgeResponseCache(query["host"], query["path"], query["prefix"]) is { } count
+            ? context.Response.WriteAsJsonAsync(new JsonObject { ["purged"] = count }, AdminJson.Pages.JsonObject)
+            : PlainResponse.WriteAsync(context, StatusCodes.Status404NotFound, "the response cache is off; see --response-cache-mib\n");
     }
 
     private static async Task ResetLimitsAsync(ProxyEngine engine, HttpContext context)

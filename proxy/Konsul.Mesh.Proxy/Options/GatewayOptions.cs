@@ -15,7 +15,8 @@ internal sealed record GatewayOptions(string KindWord, HostPort Listen)
     private const int DefaultPort = 8443;
 
     /// <summary>Only for ingress gateways, like what follows.</summary>
-    private static readonly string[] OfIngress = ["cert-file", "key-file", "trusted-hops", "forward-client-cert", "session-ttl"];
+    private static readonly string[] OfIngress =
+        ["cert-file", "key-file", "trusted-hops", "forward-client-cert", "session-ttl", "response-cache-mib"];
 
     /// <summary>Empty: none.</summary>
     public string CertificateFile { get; private init; } = "";
@@ -24,6 +25,9 @@ internal sealed record GatewayOptions(string KindWord, HostPort Listen)
 
     /// <summary>After the last request; zero: there are no sessions.</summary>
     public TimeSpan SessionLifetime { get; private init; }
+
+    /// <summary>Zero: there is no response cache.</summary>
+    public long ResponseCacheBytes { get; private init; }
 
     /// <summary>Where other datacenters reach a mesh gateway; null for its own address. Port 0 means its own port.</summary>
     public HostPort? Wan { get; private init; }
@@ -82,6 +86,7 @@ internal sealed record GatewayOptions(string KindWord, HostPort Listen)
             CertificateFile = values.Text("cert-file"),
             KeyFile = values.Text("key-file"),
             SessionLifetime = values.Duration("session-ttl"),
+            ResponseCacheBytes = (long)values.Integer("response-cache-mib") << 20,
             Wan = values.TextOrNull("wan-address") is { } wan ? ReadWan(wan, kind) : null,
         };
         var (name, id, address) = SidecarOptions.ReadNames(values);

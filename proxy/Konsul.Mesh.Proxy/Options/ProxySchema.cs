@@ -140,6 +140,7 @@ internal static class ProxySchema
             },
             OptionSpec.Text("key-file", "Ingress: PEM private key for --cert-file") with { Placeholder = "FILE" },
             OptionSpec.Duration("session-ttl", "Ingress: idle lifetime of client sessions stored in --redis; 0s disables sessions", "0s"),
+            OptionSpec.Integer("response-cache-mib", "Ingress: size of the in-memory response cache, in MiB; 0 disables it", 0),
             HealthAddress,
             TrustedHops("Ingress: number of trusted proxies in front that append to X-Forwarded-For"),
             ForwardClientCertificate)

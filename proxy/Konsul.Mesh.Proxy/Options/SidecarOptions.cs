@@ -40,6 +40,7 @@ internal sealed record SidecarOptions
         Redis = Redis,
         Tracing = Tracing,
         SessionLifetime = Service?.Gateway?.SessionLifetime ?? TimeSpan.Zero,
+        ResponseCacheBytes = Service?.Gateway?.ResponseCacheBytes ?? 0,
         CertificateHops = ForwardClientCertificate ? TrustedHops : 0,
         UseKmux = UseKmux,
         FastestLane = FastestLane,

@@ -58,7 +58,7 @@ public sealed class LocalAccessTests : IDisposable
             BaseAddress = new Uri($"http://127.0.0.1:{proxy.Port("admin")}"),
         };
 
-        foreach (var path in (string[])["/log-level?level=debug", "/ratelimits/reset", "/drain"])
+        foreach (var path in (string[])["/log-level?level=debug", "/ratelimits/reset", "/cache/purge", "/drain"])
         {
             using var response = await outside.PostAsync(path, null);
             Assert.Equal(HttpStatusCode.Forbidden, response.StatusCode);

@@ -27,10 +27,12 @@ internal sealed class RunningProxy : IAsyncDisposable
     public string Log => Encoding.UTF8.GetString(_error.ToArray());
 
     /// <summary>A sidecar with every listener on a free port.</summary>
-    public static async Task<RunningProxy> StartAsync(params string[] arguments)
+    public static Task<RunningProxy> StartAsync(params string[] arguments) =>
+        StartVerbAsync("sidecar", ["--outbound-addr", "127.0.0.1:0", .. arguments]);
+
+    public static async Task<RunningProxy> StartVerbAsync(string verb, params string[] arguments)
     {
-        var proxy = new RunningProxy(
-            ["sidecar", "--admin-addr", "127.0.0.1:0", "--agent-addr", "127.0.0.1:0", "--outbound-addr", "127.0.0.1:0", .. arguments]);
+        var proxy = new RunningProxy([verb, "--admin-addr", "127.0.0.1:0", "--agent-addr", "127.0.0.1:0", .. arguments]);
         await Eventually.TrueAsync(() => proxy.Exit.IsCompleted || File.Exists(proxy._portsFile), () => proxy.Log);
         return proxy;
     }

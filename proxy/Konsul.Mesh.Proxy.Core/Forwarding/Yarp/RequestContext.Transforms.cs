@@ -178,6 +178,7 @@ internal sealed partial class RequestContext
             WrapStreamedBody(response, fields);
         }
 
+        OnResponseHeaders?.Invoke();
         return true;
     }
 

@@ -96,6 +96,9 @@ internal sealed partial class RequestContext : HttpTransformer, IActiveRequest, 
     /// <summary>When the head of the upstream's response came, timestamp; 0 before.</summary>
     public long ResponseStarted { get; private set; }
 
+    /// <summary>Called when the upstream's status and headers are in the response, before it starts; again after a retry.</summary>
+    public Action? OnResponseHeaders { get; set; }
+
     /// <summary>Whether the upstream's response came to its end, body and trailers.</summary>
     public bool IsResponseComplete { get; private set; }
 

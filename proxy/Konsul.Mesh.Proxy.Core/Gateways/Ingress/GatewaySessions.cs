@@ -16,7 +16,7 @@ namespace Konsul.Mesh.Proxy.Core.Gateways.Ingress;
 /// <param name="metrics">What is counted.</param>
 internal sealed class GatewaySessions(RedisLink redis, TimeSpan life, SessionMetrics metrics)
 {
-    public const string Header = "x-konsul-session";
+    public const string Header = HeaderRules.Session;
     public const string Cookie = "konsul_session";
     public const string Kind = "session";
     private const int IdBytes = 32;

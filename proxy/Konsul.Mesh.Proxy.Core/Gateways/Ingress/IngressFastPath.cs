@@ -1,12 +1,13 @@
 using Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
+using Konsul.Mesh.Proxy.Core.Gateways.Caching;
 using Konsul.Mesh.Proxy.Core.Outbound;
 using Konsul.Mesh.Proxy.Core.Requests;
 
 namespace Konsul.Mesh.Proxy.Core.Gateways.Ingress;
 
 /// <summary>The fast path for HTTP/1.1 ingress requests: applies the policy, then sends them like outbound requests.</summary>
-internal sealed class IngressFastPath(OutboundFastPath peers, IngressPolicy policy, bool hasSessions)
+internal sealed class IngressFastPath(OutboundFastPath peers, IngressPolicy policy, bool hasSessions, bool hasCache)
     : FastPathUpstream(peers.Tokens, peers.Tracer)
 {
     public override async ValueTask BeginAsync(FastPathRequestView request, FastPathProgress progress, CancellationToken aborted)
@@ -19,7 +20,8 @@ internal sealed class IngressFastPath(OutboundFastPath peers, IngressPolicy poli
 
         (var service, progress.Rejection) = await policy.AdmitAsync(request, ingress, isCounted: false).ConfigureAwait(false);
         progress.IsAdmitted = true;
-        if (service is null || service.RequestHeaders is { IsVerbatim: false } || service.ResponseHeaders is { IsVerbatim: false })
+        if (service is null || service.RequestHeaders is { IsVerbatim: false } || service.ResponseHeaders is { IsVerbatim: false }
+            || (hasCache && CacheRules.IsCacheable(request, service)))
         {
             return;
         }

@@ -1,0 +1,45 @@
+using System.Security.Cryptography;
+using System.Text;
+using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
+using Konsul.Mesh.Proxy.Core.HttpRules;
+using Konsul.Mesh.Proxy.Core.Routing;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+
+namespace Konsul.Mesh.Proxy.Core.Gateways.Caching;
+
+/// <summary>Cache keys are SHA-256 hashes, so that a client cannot choose their size.</summary>
+internal static class CacheKey
+{
+    public const int Length = SHA256.HashSizeInBytes * 2;
+
+    /// <summary>Apps build links and redirects from these without naming them in Vary.</summary>
+    private static readonly string[] OriginHeaders = ["Host", ForwardedHeaders.Proto, "X-Forwarded-Host", "X-Forwarded-Port", "Forwarded"];
+
+    /// <summary>The key that all variants share. Call after the route's edits.</summary>
+    /// <param name="context">The request.</param>
+    /// <param name="authority">The Host header as the client sent it.</param>
+    /// <param name="plan">Where the request was routed.</param>
+    public static string OfResource(RequestContext context, string authority, RequestPlan plan)
+    {
+        var rewritten = context.Http.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget;
+        string?[] parts =
+        [
+            context.Connection.Listener.Model.Name, authority, context.Target.Text,
+            plan.Cluster.Model.Config.Name, rewritten, plan.Steps?.RequestHeaders?.Fingerprint,
+        ];
+        return OfVariant(string.Join('\n', parts), OriginHeaders, context.RequestHeaders);
+    }
+
+    public static string OfVariant(string resource, string[] vary, IHeaderDictionary request)
+    {
+        var text = new StringBuilder(resource);
+        foreach (var name in vary)
+        {
+            var values = request[name];
+            text.Append('\n').Append(name).Append(':').Append(values.Count).Append(':').Append(values.ToString());
+        }
+
+        return Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(text.ToString())));
+    }
+}

@@ -1,0 +1,336 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using System.Net;
+using System.Text;
+using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.ConfigEntries;
+using Konsul.Mesh.Model.ConfigEntries.Parts;
+using Konsul.Mesh.Model.Intentions;
+using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Proxy.Core.Configuration;
+using Konsul.Mesh.TestKit;
+using Konsul.Mesh.TestKit.Apps;
+using Microsoft.AspNetCore.Http;
+
+namespace Konsul.Mesh.Proxy.Core.Tests.Gateways;
+
+/// <summary>The origins number their responses, and send the request's <c>re-NAME</c> headers back as <c>NAME</c>.</summary>
+public sealed class ResponseCacheTests : IAsyncLifetime
+{
+    private const string Api = "api.default.dc1";
+    private const string Shop = "shop.default.dc1";
+    private const int CacheBytes = 1 << 20;
+    private static readonly IngressHost AnyHost = new("*", Api);
+
+    private readonly CertFactory _certs = new();
+    private readonly ManualTimeProvider _time = new(TimeProvider.System.GetUtcNow());
+    private readonly List<IAsyncDisposable> _running = [];
+    private readonly TaskCompletionSource _gate = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly int[] _ports = [FreePorts.Next(), FreePorts.Next()];
+    private Sidecar _gateway = null!;
+    private HttpClient _client = null!;
+    private int _calls;
+
+    public async ValueTask InitializeAsync()
+    {
+        var options = Sidecar.Patient with { ResponseCacheBytes = CacheBytes, TrustedHops = 1, CertificateHops = 1 };
+        _running.Add(_gateway = await Sidecar.StartAsync(_certs, "edge", options, time: _time));
+        foreach (var service in (string[])["api", "shop"])
+        {
+            var app = await FakeApp.StartAsync(http => RespondAsync(service, http));
+            var sidecar = await Sidecar.ForAppAsync(_certs, service, app.Port);
+            _running.AddRange([sidecar, app]);
+            await _gateway.AddUpstreamAsync(service, ServiceProtocol.Http, ("a", sidecar.InboundPort));
+        }
+
+        await OpenAsync(AnyHost);
+        _client = Sidecar.Client(_ports[0], handler => handler.UseCookies = false);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        _gate.TrySetResult();
+        _client.Dispose();
+        foreach (var running in _running)
+        {
+            await running.DisposeAsync();
+        }
+
+        _certs.Dispose();
+    }
+
+    [Fact]
+    public async Task Hit_KeepsHeadersAndAge_UntilTheResponseIsStale()
+    {
+        await OpenAsync(AnyHost with { ResponseHeaders = new() { Add = Map("x-edit", "once") } });
+        using var miss = await SendAsync("/", "re-cache-control: max-age=1, s-maxage=60", "re-age: 57", "re-etag: \"v1\"");
+        Assert.Equal(("api 1", "konsul; fwd=miss"), (await miss.Content.ReadAsStringAsync(), Header(miss, "cache-status")));
+        await StoredAsync(1);
+        _time.Advance(TimeSpan.FromSeconds(2));
+
+        using var hit = await SendAsync("/");
+        using var unchanged = await SendAsync("/", "if-none-match: \"v1\"");
+        using var http2 = new HttpRequestMessage(HttpMethod.Get, "/") { Version = HttpVersion.Version20 };
+        http2.VersionPolicy = HttpVersionPolicy.RequestVersionExact;
+        using var overHttp2 = await _client.SendAsync(http2);
+
+        Assert.Equal(("api 1", "api 1"), (await hit.Content.ReadAsStringAsync(), await overHttp2.Content.ReadAsStringAsync()));
+        Assert.Equal(("konsul; hit", "59", "once"), (Header(hit, "cache-status"), Header(hit, "age"), Header(hit, "x-edit")));
+        Assert.Equal(HttpStatusCode.NotModified, unchanged.StatusCode);
+        await Eventually.TrueAsync(() => _gateway.RequestsIn(Lane.Reject) == 3, () => "hits are not recorded");
+        Assert.Equal(3, _gateway.Metrics.ResponseCache.Hits.Value);
+        await Eventually.TrueAsync(() => Sum("konsul_mesh_requests_total") == 4, () => "hits are missing from the request metrics");
+        _time.Advance(TimeSpan.FromSeconds(1));
+        Assert.Equal("api 2", await GetAsync("/"));
+    }
+
+    [Fact]
+    public async Task Response_PrivateOrNotFresh_IsNotStored()
+    {
+        string[] headers =
+        [
+            "cache-control: max-age=60, Private", "cache-control: max-age=60, private=\"x\"", "cache-control: max-age=60, no-store",
+            "cache-control: max-age=60, no-cache", "cache-control: max-age=60, s-maxage=0", "cache-control: public", "set-cookie: a=b",
+            "x-konsul-session: data", "vary: a, *", "age: 600", "age: old", "content-type: text/event-stream", "status: 500",
+        ];
+        foreach (var header in headers)
+        {
+            Assert.True(await GetAsync("/", $"re-{header}") != await GetAsync("/", $"re-{header}"), header);
+        }
+    }
+
+    [Fact]
+    public async Task Request_WithCredentials_NeitherFillsNorReadsTheCache()
+    {
+        await OpenAsync(AnyHost with { RequestHeaders = new() { Remove = ["authorization", "cookie"] } });
+        string[] headers =
+            ["authorization: Basic YTpi", "cookie: a=b", "x-forwarded-client-cert: URI=a", "range: bytes=0-", "cache-control: no-store"];
+        foreach (var (index, header) in headers.Index())
+        {
+            string[] bodies = [await GetAsync($"/{index}", header), await GetAsync($"/{index}"), await GetAsync($"/{index}", header)];
+            Assert.Distinct(bodies);
+            Assert.Equal(bodies[1], await GetAsync($"/{index}"));
+        }
+    }
+
+    [Fact]
+    public async Task Key_SeparatesListenersHostsTargetsRoutesAndVariants()
+    {
+        await RouteAsync(
+            new() { Match = new() { Header = [new() { Name = "x-to", Exact = "shop" }] }, Shares = [new(Shop, RouteShare.Whole)] },
+            new()
+            {
+                Match = new() { Header = [new() { Name = "x-to", Exact = "beta" }] },
+                Shares = [new(Api, RouteShare.Whole) { RequestHeaders = new() { Set = Map("x-beta", "1") } }],
+            },
+            new() { Shares = [new(Api, RouteShare.Whole)] });
+        string[][] requests =
+        [
+            ["/a"], ["/A"], ["/a?x=1&y=2"], ["/a?y=2&x=1"], ["/a?X=1&y=2"], ["/a", "host: one"], ["/a", "host: two"],
+            [$"http://127.0.0.1:{_ports[1]}/a", "host: one"], ["/a", "x-to: shop"], ["/a", "x-to: beta"], ["/a", "x-forwarded-host: b"],
+            ["/v", "re-vary: X-Lang", "x-lang: de"], ["/v", "re-vary: X-Lang", "x-lang: fr"], ["/v", "re-vary: X-Lang"],
+        ];
+
+        var first = await Task.WhenAll(requests.Select(r => GetAsync(r[0], r[1..])));
+
+        Assert.Distinct(first);
+        await StoredAsync(requests.Length);
+        Assert.Equal(first, await Task.WhenAll(requests.Select(r => GetAsync(r[0], r[1..]))));
+    }
+
+    [Fact]
+    public async Task Split_EachServiceKeepsItsShareAndItsResponse()
+    {
+        await RouteAsync(new RouteRule { Shares = [new(Api, RouteShare.Whole / 2), new(Shop, RouteShare.Whole / 2)] });
+
+        var bodies = await Task.WhenAll(Enumerable.Range(0, 10).Select(_ => GetAsync("/")));
+
+        Assert.Equal(["api", "shop"], bodies.Distinct().Select(body => body.Split(' ')[0]).Order());
+    }
+
+    [Fact]
+    public async Task StoredResponse_StaysBehindRateLimitsAndJwtChecks()
+    {
+        var limit = new RateLimitRule { Name = "all", Limit = 2, Window = TimeSpan.FromDays(1), Mode = "local" };
+        await _gateway.MustApplyAsync(s => s with { RateLimits = s.RateLimits.SetItem("edge", new RateLimitPolicy { Limits = [limit] }) });
+        Assert.Equal(("api 1", "api 1"), (await GetAsync("/"), await GetAsync("/")));
+        using var limited = await SendAsync("/");
+        Assert.Equal(HttpStatusCode.TooManyRequests, limited.StatusCode);
+
+        using var jwt = new TestJwt();
+        var keys = new JsonWebKeySetConfig { Local = new() { Jwks = Convert.ToBase64String(Encoding.UTF8.GetBytes(jwt.KeySet)) } };
+        var provider = new JwtProvider { Name = "idp", JsonWebKeySet = keys, Locations = [new() { Header = new() { Name = "x-token" } }] };
+        var permission = new IntentionPermission { Action = "allow", Jwt = new() { Providers = [new() { Name = "idp" }] } };
+        await _gateway.MustApplyAsync(s => s with { RateLimits = s.RateLimits.Clear() });
+        await OpenAsync(AnyHost with { Permission = permission }, provider);
+        var token = $"x-token: {jwt.Sign("ES256", """{"exp":99999999999}""")}";
+        using var anonymous = await SendAsync("/");
+
+        Assert.Equal(HttpStatusCode.Unauthorized, anonymous.StatusCode);
+        Assert.Equal(("api 2", "api 3"), (await GetAsync("/", token), await GetAsync("/", token)));
+    }
+
+    [Fact]
+    public async Task DenyIntention_AppliesToMissesAndAfterAPurge()
+    {
+        Assert.Equal("api 1", await GetAsync("/"));
+        await StoredAsync(1);
+        var api = _running.OfType<Sidecar>().Single(sidecar => sidecar.Service == "api");
+        await api.MustApplyAsync(s => s with { Intentions = Sidecar.Policy("api", IntentionAction.Deny) });
+
+        Assert.Equal("api 1", await GetAsync("/"));
+        _gateway.Engine.PurgeResponseCache(null, null, null);
+        using var denied = await SendAsync("/");
+        Assert.False(denied.IsSuccessStatusCode);
+    }
+
+    [Theory]
+    [InlineData("re-vary: x-other", 1)]
+    [InlineData("re-vary: x-lang", 2)]
+    [InlineData("re-set-cookie: a=b", 8)]
+    public async Task ConcurrentMisses_ShareOnlyWhatMayBeStored(string header, int calls)
+    {
+        var limit = new RateLimitRule { Name = "all", Limit = 100, Window = TimeSpan.FromDays(1), Mode = "local" };
+        await _gateway.MustApplyAsync(s => s with { RateLimits = s.RateLimits.SetItem("edge", new RateLimitPolicy { Limits = [limit] }) });
+        var requests = Enumerable.Range(0, 8).Select(i => GetAsync("/slow", header, $"x-lang: {i % 2}")).ToList();
+        await Eventually.TrueAsync(() => _gateway.Metrics.RateLimits.For("edge", "all").Allowed.Value == 8, () => "not all have arrived");
+        _gate.SetResult();
+
+        Assert.Equal((calls, calls), ((await Task.WhenAll(requests)).Distinct().Count(), _calls));
+    }
+
+    [Fact]
+    public async Task Stream_PassesThroughAndHoldsUpNoOtherRequest()
+    {
+        using var first = await SendAsync("/stream", "re-cache-control: no-cache");
+        using var second = await SendAsync("/stream", "re-cache-control: no-cache");
+        using var reader = new StreamReader(await second.Content.ReadAsStreamAsync());
+
+        Assert.Equal("api 2", await reader.ReadLineAsync());
+    }
+
+    [Fact]
+    public async Task Response_FramedForTrailers_ReachesNoOtherClient()
+    {
+        Assert.Equal(("api 1", "api 2"), (await GetAsync("/", "te: trailers"), await GetAsync("/")));
+        Assert.Equal("api 2", await GetAsync("/", "te: trailers"));
+    }
+
+    [Fact]
+    public async Task Response_TruncatedOrTooLarge_IsNotStored()
+    {
+        using var broken = await SendAsync("/stream", "x-abort: 1");
+        _gate.SetResult();
+        await Assert.ThrowsAsync<HttpRequestException>(() => broken.Content.ReadAsStringAsync());
+        Assert.Equal("api 2\nend", await GetAsync("/stream"));
+
+        foreach (var framing in (string[])["x-chunked: 1", "re-content-length: 200000"])
+        {
+            string[] bodies = [await GetAsync("/large", "x-size: 200000", framing), await GetAsync("/large", "x-size: 200000", framing)];
+            Assert.Equal([200_000, 200_000], bodies.Distinct().Select(body => body.Length));
+        }
+    }
+
+    [Fact]
+    public async Task Size_StaysWithinTheLimit()
+    {
+        for (var i = 0; i < 30; i++)
+        {
+            await GetAsync($"/{i}", "x-size: 100000");
+            await StoredAsync(i + 1);
+            Assert.InRange(Sum("konsul_proxy_response_cache_size_bytes"), 100_000, CacheBytes);
+        }
+
+        await Eventually.HoldsAsync("new responses displace old ones", async () =>
+            await GetAsync("/new", "x-size: 100000") == await GetAsync("/new", "x-size: 100000"));
+    }
+
+    [Fact]
+    public async Task Purge_RemovesWhatMatches_EvenInFlight()
+    {
+        foreach (var path in (string[])["/a", "/a?x", "/ab", "/b"])
+        {
+            await GetAsync(path, "host: one");
+            await GetAsync(path, "host: two:80");
+        }
+
+        await StoredAsync(8);
+        Assert.Equal(2, _gateway.Engine.PurgeResponseCache("ONE", "/a", null));
+        Assert.Equal(3, _gateway.Engine.PurgeResponseCache("two", null, "/a"));
+        Assert.Equal(("api 5", "api 9"), (await GetAsync("/ab", "host: one"), await GetAsync("/a", "host: one")));
+        await StoredAsync(9);
+
+        using var inFlight = await SendAsync("/stream");
+        Assert.Equal(4, _gateway.Engine.PurgeResponseCache(null, null, null));
+        _gate.SetResult();
+        Assert.Equal(("api 10\nend", "api 11\nend"), (await inFlight.Content.ReadAsStringAsync(), await GetAsync("/stream")));
+    }
+
+    private static ImmutableSortedDictionary<string, string> Map(string name, string value) =>
+        ImmutableSortedDictionary<string, string>.Empty.Add(name, value);
+
+    private static string Header(HttpResponseMessage response, string name) => response.Headers.GetValues(name).Single();
+
+    private async Task RespondAsync(string service, HttpContext http)
+    {
+        var (request, response, body) = (http.Request, http.Response, $"{service} {Interlocked.Increment(ref _calls)}");
+        response.Headers.CacheControl = "max-age=600";
+        foreach (var (name, value) in request.Headers.Where(h => h.Key.StartsWith("re-", StringComparison.Ordinal)))
+        {
+            response.Headers[name[3..]] = value;
+        }
+
+        response.StatusCode = int.Parse(request.Headers["re-status"].FirstOrDefault() ?? "200", CultureInfo.InvariantCulture);
+        if (request.Path == "/stream")
+        {
+            await response.WriteAsync($"{body}\n");
+            body = "end";
+        }
+
+        await (request.Path.Value is "/stream" or "/slow" ? _gate.Task : Task.CompletedTask);
+        if (request.Headers.ContainsKey("x-abort"))
+        {
+            http.Abort();
+        }
+
+        var size = int.Parse(request.Headers["x-size"].FirstOrDefault() ?? "0", CultureInfo.InvariantCulture);
+        await response.WriteAsync(body.PadRight(size));
+    }
+
+    private Task OpenAsync(IngressHost host, params JwtProvider[] providers) => _gateway.MustApplyAsync(s => s with
+    {
+        Gateway = new()
+        {
+            Address = "127.0.0.1",
+            Ingress = [.. _ports.Select(port => new IngressPort(port, ServiceProtocol.Http, null, [host]))],
+            TokenProviders = [.. providers],
+        },
+    });
+
+    private Task RouteAsync(params ImmutableArray<RouteRule> rules) =>
+        _gateway.MustApplyAsync(s => s with { RouteTables = s.RouteTables.SetItem(Api, new RouteTable(Api, rules)) });
+
+    /// <summary>A miss is counted once its response has been stored.</summary>
+    private Task StoredAsync(int misses) =>
+        Eventually.TrueAsync(() => _gateway.Metrics.ResponseCache.Misses.Value == misses, () => $"not {misses} misses");
+
+    private double Sum(string metric) =>
+        _gateway.MetricLines(metric).Sum(line => double.Parse(line.Split(' ')[^1], CultureInfo.InvariantCulture));
+
+    private async Task<HttpResponseMessage> SendAsync(string target, params string[] headers)
+    {
+        using var request = new HttpRequestMessage(HttpMethod.Get, target);
+        foreach (var header in headers.Select(h => h.Split(": ", 2)))
+        {
+            Assert.True(request.Headers.TryAddWithoutValidation(header[0], header[1]));
+        }
+
+        return await _client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
+    }
+
+    private async Task<string> GetAsync(string target, params string[] headers)
+    {
+        using var response = await SendAsync(target, headers);
+        return await response.Content.ReadAsStringAsync();
+    }
+}
