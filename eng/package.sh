@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# make package: writes dist/konsul-mesh-VERSION-OS-ARCH.tar.gz and dist/SHA256SUMS. NO_BUILD=1 packs dist/bin as it is.
+# make package: writes dist/konsul-mesh-VERSION-OS-ARCH.tar.gz, dist/Konsul.Mesh.Client.VERSION.nupkg and dist/SHA256SUMS.
+# NO_BUILD=1 packs dist/bin as it is.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 [ -n "${NO_BUILD:-}" ] || eng/dist.sh
@@ -16,8 +17,11 @@ rm -f "$stage/$name/bin/konsul-controller" # ships in the server's image
 echo 'KONSUL_PROGRAMS=../bin' >"$stage/$name/compose/.env"
 chmod -R u=rwX,go=rX "$stage/$name"
 
-rm -f dist/konsul-mesh-*.tar.gz dist/SHA256SUMS
+rm -f dist/konsul-mesh-*.tar.gz dist/Konsul.Mesh.Client.*.nupkg dist/SHA256SUMS
 tar -C "$stage" --owner 0 --group 0 --numeric-owner -czf "dist/$name.tar.gz" "$name"
+# Its own artifacts folder keeps this apart from builds and tests that run at the same time.
+dotnet pack client/Konsul.Mesh.Client -v q -nologo --artifacts-path artifacts/pack -p:RunAnalyzers=false -o dist
 cd dist
-if command -v sha256sum >/dev/null; then sha256sum "$name.tar.gz"; else shasum -a 256 "$name.tar.gz"; fi >SHA256SUMS
-echo "Wrote dist/$name.tar.gz and dist/SHA256SUMS"
+files=("$name.tar.gz" Konsul.Mesh.Client.*.nupkg)
+if command -v sha256sum >/dev/null; then sha256sum "${files[@]}"; else shasum -a 256 "${files[@]}"; fi >SHA256SUMS
+echo "Wrote dist/${files[0]}, dist/${files[1]} and dist/SHA256SUMS"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# make test-package: uses the release tarball and make install as a user would. NO_BUILD=1 uses dist/bin as it is.
+# make test-package: uses the tarball, the NuGet package and make install as a user would. NO_BUILD=1 uses dist/bin as it is.
 #   eng/test-package.sh [CHECK...]   runs only the named checks
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit
@@ -89,6 +89,43 @@ app.serve_forever()' >"$work/app" &
   for pid in "${pids[@]}"; do kill "$pid"; wait "$pid"; done
 }
 
+sample_says() { contains "$2" "$(curl -s --noproxy '*' -m 5 "$sample/$1")"; }
+
+dotnet_client() {
+  need jq curl
+  trap 'jobs -p | xargs -r kill -KILL 2>/dev/null' EXIT
+  mkdir -p "$work/sample/feed"
+  cp samples/Konsul.Samples.Client/{*.cs,*.csproj,nuget.config} "$work/sample/"
+  cp dist/Konsul.Mesh.Client.*.nupkg "$work/sample/feed/"
+  cd "$work/sample"
+  # An empty package folder, or an earlier build of the same version would be used.
+  NUGET_PACKAGES=$work/packages dotnet build -v q -nologo -p:RunAnalyzers=false -p:NuGetAudit=false -o out
+  cmp feed/*.nupkg "$work"/packages/konsul.mesh.client/*/*.nupkg
+
+  token=7a26e700-0000-4000-8000-000000000001
+  "${user[@]}" KONSUL_{HTTP,GRPC,DNS,RAFT}_ADDR=127.0.0.1:0 "$release/bin/konsul-server" --dev --ports-file "$work/home/dev.json" \
+    --acl-enabled --initial-management-token $token &
+  server=$!
+  eventually test -s "$work/home/dev.json"
+  address=127.0.0.1:$(port dev http)
+  ctl=("${user[@]}" KONSUL_ADDRESS="$address" KONSUL_TOKEN="$token" "$release/bin/konsulctl")
+  eventually "${ctl[@]}" kv set sample/Greeting hello
+  echo $token >token
+  env -i DOTNET_ROOT="${DOTNET_ROOT:-}" KONSUL_AGENT_ADDRESS="$address" KONSUL_TOKEN_FILE=token \
+    "$(command -v dotnet)" out/Konsul.Samples.Client.dll --urls http://127.0.0.1:0 >log 2>&1 &
+  app=$!
+  eventually grep -q 'Now listening' log || { cat log; return 1; }
+  sample=$(sed -n 's/.*Now listening on: //p' log)
+  sample_says greeting hello
+  "${ctl[@]}" service register greeter 127.0.0.1 "${sample##*:}"
+  "${ctl[@]}" kv set sample/Greeting changed
+  eventually sample_says call/greeter changed
+  eventually grep -q 'Running the schedule' log
+  kill "$app"; wait "$app"
+  curl -sf --noproxy '*' -H "X-Consul-Token: $token" "http://$address/v1/session/list" | jq -e 'length == 0'
+  kill "$server"; wait "$server"
+}
+
 make_install() {
   make install NO_BUILD=1 PREFIX=/opt/konsul DESTDIR="$work/staged"
   grep '^ExecStart=/opt/konsul/bin/konsul-server ' "$work/staged/opt/konsul/lib/systemd/system/konsul-server.service"
@@ -122,7 +159,7 @@ compose() {
 }
 
 passed=0 failed=0 skipped=0
-[ $# -gt 0 ] || set -- checksums each_program_alone main_job make_install systemd_units compose
+[ $# -gt 0 ] || set -- checksums each_program_alone main_job dotnet_client make_install systemd_units compose
 for check; do
   began=$SECONDS
   (set -e; "$check") >"$work/log" 2>&1
