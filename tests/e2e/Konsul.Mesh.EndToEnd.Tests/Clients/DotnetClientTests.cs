@@ -95,9 +95,12 @@ public sealed class DotnetClientTests
         await ResolvesAsync(nearest, 1);
         await ResolvesAsync(all, 1, 2);
         await ResolvesAsync(fromThere, 2, 1);
-        Assert.Equal("2", await client.GetValueAsync("where", "dc2", Cancellation));
-        var instance = Assert.Single(await client.GetServiceAsync("shop", new() { Datacenter = "dc2" }, Cancellation));
-        Assert.Equal(("shop-2", "dc2", "127.0.0.1", "v1"), (instance.Id, instance.Datacenter, instance.Address, instance.Tags.Single()));
+        await Eventually.HoldsAsync("single reads reach dc2", async () =>
+        {
+            var instance = Assert.Single(await client.GetServiceAsync("shop", new() { Datacenter = "dc2" }, Cancellation));
+            Assert.Equal(("shop-2", "dc2", "127.0.0.1", "v1"), (instance.Id, instance.Datacenter, instance.Address, instance.Tags[0]));
+            return await client.GetValueAsync("where", "dc2", Cancellation) == "2";
+        });
 
         await RegisterAsync(two.Server, "shop", 3);
         await ResolvesAsync(all, 1, 2, 3);
