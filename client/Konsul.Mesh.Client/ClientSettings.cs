@@ -6,7 +6,7 @@ internal sealed class ClientSettings
     public ClientSettings(KonsulClientOptions options)
     {
         Address = ParseAddress(
-            options.Address ?? Variable("KONSUL_AGENT_ADDRESS") ?? Variable("KONSUL_ADDRESS") ?? Variable("KONSUL_ADDR")
+            options.Address ?? Variable("KONSUL_AGENT_ADDRESS") ?? Variable("KONSUL_ADDRESS")
             ?? Variable("CONSUL_HTTP_ADDR") ?? "http://127.0.0.1:8500");
         Token = options.Token ?? TokenFrom("KONSUL_TOKEN") ?? TokenFrom("CONSUL_HTTP_TOKEN") ?? "";
         if (Token.Any(c => c is <= ' ' or > '~'))
