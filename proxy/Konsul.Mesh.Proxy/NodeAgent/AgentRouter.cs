@@ -51,7 +51,7 @@ internal sealed class AgentRouter(
         // A server redirects a path that is not clean.
         var isClean = new RequestTarget(request.Path, "").CleanPath() == request.Path;
         if (offline is not null && request.IsKv)
-            await offline.WaitForDrainAsync(http.RequestAborted);
+            await offline.WaitForDrainAsync(request, isWrite: !HttpMethods.IsGet(http.Request.Method), http.RequestAborted);
         if (isClean && CachedReads.IsCacheable(http, request))
         {
             await reads.HandleAsync(http, request, context.Drain.Draining);

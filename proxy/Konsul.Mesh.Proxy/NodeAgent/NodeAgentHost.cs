@@ -187,7 +187,7 @@ internal sealed class NodeAgentHost : IAsyncDisposable
         IOfflineSource[] sources = [new OfflineDiscovery(_local, _api, _tokens), .. new[] { _offline }.OfType<IOfflineSource>()];
         var reads = new CachedReads(_cache, _tokens, _servers, sources, _metrics, _context.Time)
         {
-            PrefersOffline = () => _offline?.IsActive == true,
+            PrefersOffline = request => _offline?.Intercepts(request, isWrite: false) == true,
         };
         var relay = new AgentRelay(_pool, lendsToken: false, _log) { NodeHeader = (ApiContext.AgentHeader, _options.Node) };
         var router = new AgentRouter(_context, _ownTokens, ServeLocalAsync, reads, _cache, _offline, relay);

@@ -11,6 +11,8 @@ internal sealed partial class CacheFile(string directory, WatchCache cache, Serv
 {
     private const int Format = 1;
 
+    private static readonly TimeSpan RestoredLifetime = TimeSpan.FromMinutes(5);
+
     private readonly string _path = Path.Combine(directory, "cache.json");
     private readonly Lock _saving = new();
     private (long All, long OfAccess) _saved;
@@ -35,9 +37,12 @@ internal sealed partial class CacheFile(string directory, WatchCache cache, Serv
     /// <summary>Saves at every interval, and sooner when the servers go away or permissions change.</summary>
     public async Task RunAsync(TimeSpan interval, CancellationToken cancellation)
     {
-        for (long? last = null; ;)
+        for (long? last = null, onlineSince = null; ;)
         {
             await Signal.WaitAsync([servers.Changed.Next], TimeSpan.FromSeconds(1), time, cancellation);
+            onlineSince = servers.IsOnline ? onlineSince ?? time.GetTimestamp() : null;
+            if (onlineSince is { } since && time.GetElapsedTime(since) >= RestoredLifetime)
+                cache.DropUnwatched();
             var isDue = last is null || time.GetElapsedTime(last.Value) >= interval;
             if ((isDue || !servers.IsOnline || cache.Changes.OfAccess != _saved.OfAccess) && Save())
                 last = time.GetTimestamp();

@@ -15,7 +15,7 @@ internal sealed class CachedReads(
     private static readonly string[] Outcomes = ["hit", "miss", "stale", "error"];
 
     /// <summary>At an edge site a KV read does not wait for a link that is known to be failing, or overtake queued writes.</summary>
-    public Func<bool> PrefersOffline { get; init; } = () => false;
+    public Func<ClientRequest, bool> PrefersOffline { get; init; } = _ => false;
 
     /// <summary>A list over several datacenters has only the local index, so it cannot be watched.</summary>
     public static bool IsCacheable(HttpContext http, ClientRequest request) => HttpMethods.IsGet(http.Request.Method)
@@ -85,12 +85,11 @@ internal sealed class CachedReads(
     {
         var entry = cache.Open(request.Target, request.Token);
         var changed = entry.Changed.Next;
-        if (entry.Response is null)
-            tokens.Prefetch(request.Token);
+        tokens.Prefetch(request.Token);
 
         // Locks rely on Consul's default for KV, a read from the leader. The entry is only their fallback.
         CacheResult result;
-        if (request.IsKv && PrefersOffline())
+        if (request.IsKv && PrefersOffline(request))
         {
             result = cache.Fallback(entry, BufferedResponse.Unreachable(servers.LastError));
         }

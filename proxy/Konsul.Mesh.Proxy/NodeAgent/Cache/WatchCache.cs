@@ -89,6 +89,17 @@ internal sealed class WatchCache(
         }
     }
 
+    /// <summary>Drops the restored entries that no request has claimed. Without their tokens, a revocation would go unnoticed.</summary>
+    public void DropUnwatched()
+    {
+        lock (_lock)
+        {
+            var unwatched = _recent.Where(entry => entry.Watch is null).ToList();
+            unwatched.ForEach(Evict);
+            Changes = (Changes.All + unwatched.Count, Changes.OfAccess + unwatched.Count);
+        }
+    }
+
     /// <summary>The entries that have a response, least recently used first.</summary>
     public List<SavedEntry> Snapshot(Func<CacheEntry, bool> includes)
     {

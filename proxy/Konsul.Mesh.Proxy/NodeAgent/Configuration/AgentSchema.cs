@@ -49,7 +49,7 @@ internal static class AgentSchema
             {
                 Placeholder = "DIR",
             },
-            OptionSpec.Integer("cache-size", "Maximum number of cached responses", 1000, 1, 1_000_000),
+            OptionSpec.Integer("cache-size", "Maximum number of cached responses", 1000, 10, 1_000_000),
             OptionSpec.Text("memory-limit", "Memory budget; the cache and the write queue may each fill an eighth", "50Mi") with
             {
                 Placeholder = "SIZE",

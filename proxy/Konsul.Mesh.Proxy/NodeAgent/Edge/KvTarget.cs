@@ -46,7 +46,7 @@ internal readonly record struct KvTarget(string Key, QueryParameters Query)
             .. json.RootElement.EnumerateArray().Select(entry => entry.ValueKind == JsonValueKind.String
                 ? new KnownKey(NamespacedKey.Of(ns, entry.GetString()!), [], 0, response.Index)
                 : new KnownKey(
-                    NamespacedKey.Of(ns, entry.GetProperty("Key").GetString()!),
+                    NamespacedKey.Of(ns, entry.GetProperty(nameof(Key)).GetString()!),
                     entry.GetProperty("Value") is { ValueKind: JsonValueKind.String } value ? value.GetBytesFromBase64() : [],
                     entry.GetProperty("Flags").GetUInt64(),
                     entry.GetProperty("ModifyIndex").GetUInt64())),

@@ -22,8 +22,9 @@ internal sealed class OfflineKv(
 
     public Task Changed => queue.Changed.Next;
 
-    /// <summary>Requests must not overtake queued writes.</summary>
-    public bool IsActive => !servers.IsOnline || !queue.Pending.IsEmpty;
+    /// <summary>Whether a request must be served here: a write never overtakes the queue, nor a read the writes to its keys.</summary>
+    public bool Intercepts(ClientRequest request, bool isWrite) => !servers.IsOnline
+        || (isWrite ? !queue.Pending.IsEmpty : KvTarget.Parse(request.Target) is var key && queue.Pending.Exists(w => key.Covers(w.Key)));
 
     /// <summary>Locks, rollbacks and recursive deletes need the servers' state.</summary>
     public bool CanQueue(HttpContext http, ClientRequest request) => request.IsKv && http.Request.Method is "PUT" or "DELETE"
@@ -31,10 +32,11 @@ internal sealed class OfflineKv(
         && !Array.Exists(["acquire", "release", "rollback", "recurse"], request.Query.Has);
 
     /// <summary>Gives a queue that is draining a moment to finish.</summary>
-    public async Task WaitForDrainAsync(CancellationToken cancellation)
+    public async Task WaitForDrainAsync(ClientRequest request, bool isWrite, CancellationToken cancellation)
     {
         var (started, limit) = (time.GetTimestamp(), TimeSpan.FromSeconds(2));
-        while (Changed is var changed && servers.IsOnline && IsActive && limit - time.GetElapsedTime(started) is { Ticks: > 0 } left)
+        while (Changed is var changed && servers.IsOnline && Intercepts(request, isWrite)
+            && limit - time.GetElapsedTime(started) is { Ticks: > 0 } left)
             await Signal.WaitAsync([changed], left, time, cancellation);
     }
 
@@ -43,7 +45,7 @@ internal sealed class OfflineKv(
         using var body = new MemoryStream();
         await http.Request.Body.CopyToAsync(body, http.RequestAborted);
         var (method, value, target) = (http.Request.Method, body.ToArray(), KvTarget.Parse(request.Target));
-        var response = IsActive
+        var response = Intercepts(request, isWrite: true)
             ? null
             : await servers.SendAsync(
                 new HttpMethod(method), request.Target, request.Token, value, ServerClient.Timeout, http.RequestAborted);

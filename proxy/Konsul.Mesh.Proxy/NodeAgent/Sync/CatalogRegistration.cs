@@ -30,11 +30,11 @@ internal sealed record CatalogRegistration(ServiceInstance? Service, List<Health
             writer.WriteBoolean("SkipNodeUpdate", true);
             if (Service is not null)
             {
-                writer.WritePropertyName("Service");
+                writer.WritePropertyName(nameof(Service));
                 ServiceResponse.WriteAgent(writer, Service, node.Datacenter);
             }
 
-            writer.WritePropertyName("Checks");
+            writer.WritePropertyName(nameof(Checks));
             writer.WriteList(Checks.Select(check => check with { Definition = Public(check.Definition) }), CheckResponse.Write);
             writer.WriteEndObject();
         }

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Features.NodeAgents;
 using Konsul.Mesh.Proxy.NodeAgent.Cache;
 using Konsul.Mesh.Proxy.NodeAgent.Local;
@@ -140,7 +141,15 @@ internal sealed class NodeSync(
             _outputsSentAt = time.GetTimestamp();
         foreach (var (id, sent) in _sent.Where(entry => entry.Value.Index is null).ToList())
             _sent[id] = sent with { Index = _manifest.Content!.Services.GetValueOrDefault(id)?.ModifyIndex ?? 0 };
-        AdoptTags();
+        try
+        {
+            AdoptTags();
+        }
+        catch (ApiException e)
+        {
+            log.LogWarning("Cannot take over tags from the catalog: {Reason}", e.Message);
+        }
+
         return true;
     }
 

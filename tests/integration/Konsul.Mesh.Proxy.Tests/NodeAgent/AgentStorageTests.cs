@@ -104,6 +104,8 @@ public sealed class AgentStorageTests : IDisposable
         cache.Restore(Enumerable.Range(1, 5).Select(i => new SavedEntry("", $"/{i}", new(200, new byte[1000], 1, []), default, false)));
 
         Assert.Equal(kept, string.Join(' ', cache.Snapshot(_ => true).Select(entry => entry.Target)));
+        cache.DropUnwatched();
+        Assert.Empty(cache.Snapshot(_ => true));
     }
 
     private static QueuedWrite Write(string key, ulong expected = 0, int bytes = 1) =>

@@ -65,7 +65,7 @@ public sealed class LivenessTests
         using (var channel = Dial(server))
         {
             using var call = await OpenAsync(channel);
-            Assert.True(await call.ResponseStream.MoveNext(CancellationToken.None));
+            await server.UntilAsync("/v1/mesh/proxies", r => r.Text.Contains("web-sidecar-proxy", StringComparison.Ordinal));
         }
 
         await server.UntilAsync("/v1/health/connect/web", r => Sidecar(r) == "critical");
