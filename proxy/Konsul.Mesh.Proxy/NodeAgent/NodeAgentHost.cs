@@ -136,7 +136,7 @@ internal sealed class NodeAgentHost : IAsyncDisposable
         var (stop, time) = (_stop.Token, _context.Time);
         await _node.StartAsync(_log, stop);
         loops.AddRange(_sync.RunAsync(stop), RootsWatch.RunAsync(_cache, _trust, stop), _cacheFile.RunAsync(_options.SyncInterval, stop));
-        loops.AddRange(new[] { grpc?.RunAsync(stop), _login?.RunAsync(stop) }.OfType<Task>());
+        loops.AddRange(new[] { MemoryTrimmer.RunAsync(time, stop), grpc?.RunAsync(stop), _login?.RunAsync(stop) }.OfType<Task>());
         while (_tokens.ClusterChanged is var changed && _tokens.Cluster is null)
         {
             ready.NotMet(_sync.Problem ?? "reading the cluster's settings");

@@ -144,10 +144,10 @@ public sealed class VerbTests : IAsyncLifetime
     [Fact]
     public async Task Deregister_Unknown_Exits1()
     {
-        var run = await RunAsync("service deregister nobody");
+        var run = await RunAsync("service deregister nobody --node web-7");
 
         Assert.Equal(1, run.Code);
-        Assert.Equal("konsulctl: service instance \"nobody\" not found\n", run.Error);
+        Assert.Equal("konsulctl: service instance \"nobody\" not found on node web-7; see --node\n", run.Error);
     }
 
     [Fact]
