@@ -56,7 +56,7 @@ public sealed record OptionSpec
 
     public static OptionSpec Secret(string name, string help) => new(name, OptionKind.Secret, help, null);
 
-    public static OptionSpec Flag(string name, string help) => new(name, OptionKind.Flag, help, "false");
+    public static OptionSpec Flag(string name, string help, bool isOn = false) => new(name, OptionKind.Flag, help, isOn ? "true" : "false");
 
     public static OptionSpec Integer(string name, string help, int? defaultValue, int minimum = 0, int maximum = int.MaxValue) =>
         new(name, OptionKind.Integer, help, defaultValue?.ToString(CultureInfo.InvariantCulture)) { Minimum = minimum, Maximum = maximum };

@@ -77,6 +77,10 @@ internal sealed class AgentRelay(ServerPool servers, bool lendsToken, ILogger lo
 
             await body.CopyToAsync(context.Response.Body, context.RequestAborted);
         }
+        catch (HttpRequestException e) when (e.GetBaseException() is BadHttpRequestException bad)
+        {
+            await PlainResponse.WriteAsync(context, bad.StatusCode, bad.Message);
+        }
         catch (HttpRequestException e) when (!context.Response.HasStarted)
         {
             log.LogDebug("Request to {Target} failed: {Reason}", rawTarget, e.Message);

@@ -40,6 +40,10 @@ internal sealed class AgentRouter(
         {
             await BufferedResponse.Error(e.Status, e.Message).WriteToAsync(http.Response);
         }
+        catch (BadHttpRequestException e)
+        {
+            await BufferedResponse.Error(e.StatusCode, e.Message).WriteToAsync(http.Response);
+        }
         catch (OperationCanceledException) when (http.RequestAborted.IsCancellationRequested)
         {
             // The client has gone.

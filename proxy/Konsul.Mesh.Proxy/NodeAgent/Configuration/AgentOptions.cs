@@ -80,7 +80,7 @@ internal sealed class AgentOptions
             throw Usage($"option --{stray} requires --mode edge");
         if (IsEdge && Directory is null)
             throw Usage("--mode edge requires --cache-dir");
-        QueueSize = IsEdge && values.Text("offline-mode") == "true" ? values.Integer("queue-size") : 0;
+        QueueSize = IsEdge && values.Flag("offline-mode") ? values.Integer("queue-size") : 0;
         Mqtt = MqttOptions.From(values);
 
         AddOwnService(consul, service, values.IntegerOrNull("service-port"));

@@ -66,9 +66,9 @@ internal static class AgentSchema
             },
             OptionSpec.Integer("service-port", "Port of --service, which gets a TCP check", null, 1, ushort.MaxValue),
             OptionSpec.Choice("mode", "edge adds offline KV writes and MQTT", "node", "node", "edge"),
-            OptionSpec.Choice("offline-mode", "Edge: queue KV writes while no server is reachable", "true", "true", "false"),
+            OptionSpec.Flag("offline-mode", "Edge: queue KV writes while no server is reachable", isOn: true),
             OptionSpec.Integer("queue-size", "Edge: maximum number of queued writes", 10_000, 1, 1_000_000),
-            OptionSpec.Choice("mqtt-enabled", "Edge: connect to the MQTT broker; default: if one is set", null, "true", "false"),
+            OptionSpec.Flag("mqtt-enabled", "Edge: connect to the MQTT broker; implied by --mqtt-broker"),
             OptionSpec.Text("mqtt-broker", "Edge: tcp://HOST[:PORT], or ssl:// for TLS", "tcp://localhost:1883") with
             {
                 Placeholder = "URL",

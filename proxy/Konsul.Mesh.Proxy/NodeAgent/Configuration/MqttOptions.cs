@@ -8,7 +8,7 @@ internal sealed record MqttOptions(HostPort Broker, bool UsesTls, string Topic, 
     /// <summary>Null if MQTT is off.</summary>
     public static MqttOptions? From(OptionValues values)
     {
-        if (values.Text("mqtt-enabled") == "false" || !(values.IsSet("mqtt-enabled") || values.IsSet("mqtt-broker")))
+        if (!(values.IsSet("mqtt-enabled") ? values.Flag("mqtt-enabled") : values.IsSet("mqtt-broker")))
             return null;
         if (!Uri.TryCreate(values.Text("mqtt-broker"), UriKind.Absolute, out var url)
             || url is not { Scheme: "tcp" or "mqtt" or "ssl" or "mqtts", Host.Length: > 0, UserInfo: "", PathAndQuery: "/" or "" })

@@ -115,6 +115,49 @@ public sealed class NodeAgentTests(AgentMesh mesh)
     }
 
     [Fact]
+    public async Task RootRotation_IsFollowed_SoARestartedAgentStillTrustsTheServers()
+    {
+        var roots = mesh.Hosts.PathOf("agent-api0/server-roots.pem");
+        var before = await File.ReadAllTextAsync(roots);
+
+        await mesh.RunAsync("s0", "konsulctl ca rotate");
+
+        await Deployment.UntilAsync("the new root is saved", async () => Assert.NotEqual(before, await File.ReadAllTextAsync(roots)));
+        await mesh.KillAsync("api0");
+        await mesh.StartAgainAsync("api0");
+        await mesh.UntilAsync("api0", "GET /health", reply => reply.Status == HttpStatusCode.OK);
+    }
+
+    [Fact]
+    public async Task OversizedBody_Gets413()
+    {
+        await File.WriteAllBytesAsync(mesh.Hosts.PathOf("large"), new byte[2 << 20]);
+
+        Assert.Equal("413", await mesh.RunAsync("api0", "curl -s -o /dev/null -w %{http_code} -T ~/large localhost:8500/v1/txn"));
+    }
+
+    [Fact]
+    public async Task SidecarsAgentApi_KeepsHostsApart_AndServesLocks()
+    {
+        mesh.Install("consul");
+        var sidecars = new[] { "pod-a", "pod-b" }.Select((node, i) => mesh.Start(
+            "web0",
+            $"konsul-proxy sidecar --service {node} --service-port 1 --node {node} --server s0.test:8503 --token {AgentMesh.Root} "
+            + $"--agent-addr 127.0.0.1:860{i + 1} --admin-addr 127.0.0.1:0 --drain-timeout 1s")).ToList();
+        foreach (var port in new[] { 8601, 8602 })
+        {
+            await Deployment.UntilAsync(
+                "the sidecar relays", () => mesh.RunAsync("web0", $"~/consul services register -http-addr localhost:{port} -name twin"));
+        }
+
+        await mesh.UntilPassingAsync("s0", "twin", "pod-a", "pod-b");
+        await mesh.RunAsync("web0", "~/consul services deregister -http-addr localhost:8601 -id twin");
+        await mesh.UntilPassingAsync("s0", "twin", "pod-b");
+        Assert.Equal("held", await mesh.RunAsync("web0", "~/consul lock -http-addr localhost:8601 -shell=false twin/lock echo held"));
+        sidecars.ForEach(sidecar => sidecar.Send(Signal.Kill));
+    }
+
+    [Fact]
     public async Task Sidecar_FindsItsRegistration_ThroughTheAgentsGrpcPort()
     {
         await mesh.RunAsync("api0", "konsulctl service register --name cart --port 8500 --sidecar");

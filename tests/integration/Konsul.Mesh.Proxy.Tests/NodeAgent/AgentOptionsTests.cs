@@ -71,6 +71,7 @@ public sealed class AgentOptionsTests : IDisposable
             server_address: cloud.example
             cache_dir: /var/lib/konsul
             memory_limit: 64Mi
+            offline_mode: True
             mqtt:
               broker: ssl://broker
               qos: 2
