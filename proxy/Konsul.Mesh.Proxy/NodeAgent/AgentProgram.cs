@@ -18,10 +18,10 @@ internal static class AgentProgram
 
     public static Task<int> RunAsync(ProcessEnvironment environment)
     {
-        var (native, consul) = ConsulClientConfig.Split(
-            environment.Arguments.Skip(environment.Arguments is [ProxySchema.AgentVerb, ..] ? 1 : 0));
-        var own = environment with { Arguments = native, Variables = environment.Variables.Where(v => v.Key != ModeVariable)
-            .ToDictionary() };
+        var arguments = environment.Arguments.Skip(environment.Arguments is [ProxySchema.AgentVerb, ..] ? 1 : 0);
+        var (native, consul) = ConsulClientConfig.Split(arguments);
+        var variables = environment.Variables.Where(variable => variable.Key != ModeVariable).ToDictionary();
+        var own = environment with { Arguments = native, Variables = variables };
         return ProgramRunner.RunAsync(
             AgentSchema.Create(),
             own with { Arguments = WithLogOptions(own, consul), ReadArguments = () => WithLogOptions(own, consul) },
