@@ -66,14 +66,21 @@ internal sealed class AgentScope(ReplicatedState state, WorkloadChecks workloads
 
     private T? Find<T>(ApiContext context, string id, Func<string, T?> onNode, Func<IEnumerable<T>> anywhere)
         where T : class =>
-        (AgentNodes.Is(state.View.Catalog.Node(NamedNode(context))) ? null : onNode(NamedNode(context)))
-        ?? onNode(state.NodeName) ?? anywhere().Take(2).ToList() switch
+        OnNamedNode(context, onNode, anywhere) ?? onNode(state.NodeName) ?? anywhere().Take(2).ToList() switch
         {
             [] => null,
             [var only] => only,
             _ => throw new ApiException(
                 409, $"ID \"{JsonValues.Shown(id)}\" is registered on several nodes; name one in the {RegistrationVersion.NodeHeader} header"),
         };
+
+    /// <summary>On an agent's node only the self-registered entries are in scope; the agent would undo a change to its own.</summary>
+    private T? OnNamedNode<T>(ApiContext context, Func<string, T?> onNode, Func<IEnumerable<T>> inScope)
+        where T : class =>
+        onNode(NamedNode(context)) is { } found
+        && (!AgentNodes.Is(state.View.Catalog.Node(NamedNode(context))) || inScope().Contains(found))
+            ? found
+            : null;
 
     private IEnumerable<ServiceInstance> Remote(CatalogView catalog, string named)
     {

@@ -43,6 +43,23 @@ public sealed class NodeOwnershipTests(SharedServer shared) : IClassFixture<Shar
     }
 
     [Fact]
+    public async Task SelfRegisteredId_OnTwoAgentsNodes_IsSelectedByTheHeader()
+    {
+        foreach (var node in new[] { "left", "right" })
+        {
+            await SyncAsync(node);
+            await Server.SendAsync(
+                "PUT", Register, """{"Name":"both","Address":"10.0.0.1","Check":{"CheckID":"konsul-app:both","TTL":"9s"}}""",
+                ("X-Konsul-Node", node), ("X-Konsul-Registration", "0:0"));
+        }
+
+        var reply = await Server.SendAsync("PUT", "/v1/agent/service/deregister/both", null, ("X-Konsul-Node", "left"));
+
+        Assert.Equal(HttpStatusCode.OK, reply.Status);
+        Assert.Equal("right", Assert.Single(Server.Server.State.Catalog.Instances("both")).Node);
+    }
+
+    [Fact]
     public async Task SilentAgent_TurnsCritical_AndIsReapedAfterThreeDays()
     {
         await SyncAsync("silent");
