@@ -89,7 +89,6 @@ internal sealed class AgentRouter(
     {
         if (!write.IsKv)
             return write.Path.Split('/') is ["", "v1", "catalog" or "txn" or "acl" or "snapshot", ..] ? _ => true : null;
-        var key = KvTarget.Parse(write.Target);
-        return target => target.StartsWith(KvTarget.Route, StringComparison.Ordinal) && KvTarget.Parse(target).Overlaps(key);
+        return KvTarget.Parse(write.Target).Affects;
     }
 }

@@ -32,6 +32,9 @@ internal readonly record struct KvTarget(string Key, QueryParameters Query)
 
     public bool Overlaps(KvTarget other) => Covers(other.Key) || other.Covers(Key);
 
+    /// <summary>Whether a write to this key or prefix may change the response to a cached target.</summary>
+    public bool Affects(string target) => target.StartsWith(Route, StringComparison.Ordinal) && Parse(target).Overlaps(this);
+
     /// <summary>The entries in a response to this target. Those of a key listing have no value.</summary>
     public List<KnownKey> EntriesIn(BufferedResponse response)
     {

@@ -63,9 +63,9 @@ internal sealed class QueueDrainer(
 
     private bool Finish(QueuedWrite write, string? conflict, ulong? index)
     {
-        var written = KvTarget.Parse(KvTarget.Of(write.Key));
-        cache.Invalidate(target => target.StartsWith(KvTarget.Route, StringComparison.Ordinal) && KvTarget.Parse(target).Overlaps(written));
-        cache.Open(KvTarget.Of(write.Key), write.Token);
+        var target = KvTarget.Of(write.Key);
+        cache.Invalidate(KvTarget.Parse(target).Affects);
+        cache.Open(target, write.Token);
         try
         {
             if (conflict is null)

@@ -67,7 +67,8 @@ internal sealed class NodeSync(
             {
                 heartbeatAt = time.GetTimestamp();
                 failures = await SyncAsync(cancellation) ? 0 : failures + 1;
-                cache.Invalidate(target => names.Length > 0 && Concerns(target, names));
+                if (names.Length > 0)
+                    cache.Invalidate(target => Concerns(target, names));
             }
 
             Volatile.Write(ref _settledIndex, index);
