@@ -131,8 +131,7 @@ public sealed class RootRotationTests
         await using var ctl = ProgramProcess.Start(
             "konsulctl", Programs.Ctl, ["ca", "rotate", "-o", "json", "--timeout", "100s", "--address", server.ToString()]);
         Assert.True(await ctl.WaitForExitAsync() == 0, ctl.Output);
-        var start = ctl.Output.IndexOf('{', StringComparison.Ordinal);
-        return JsonDocument.Parse(ctl.Output[start..(ctl.Output.IndexOf('}', StringComparison.Ordinal) + 1)]).RootElement.GetProperty("RootID").GetString()!;
+        return JsonDocument.Parse(ctl.StandardOutput).RootElement.GetProperty("RootID").GetString()!;
     }
 
     private static Task UntilStageAsync(HttpClient http, string stage) => Eventually.HoldsAsync($"the rotation is {stage}", async () =>

@@ -56,7 +56,7 @@ public sealed class AgentClientTests
         await using var process = ProgramProcess.Start("version", Programs.Server, ["version", "-format=json"]);
 
         Assert.Equal(0, await process.WaitForExitAsync());
-        using var json = System.Text.Json.JsonDocument.Parse(process.Output);
+        using var json = System.Text.Json.JsonDocument.Parse(process.StandardOutput);
         Assert.True(Version.TryParse(json.RootElement.GetProperty("Version").GetString(), out _));
     }
 

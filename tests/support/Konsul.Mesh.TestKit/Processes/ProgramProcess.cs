@@ -15,6 +15,7 @@ public sealed partial class ProgramProcess : IAsyncDisposable
     private static readonly ConcurrentDictionary<ProgramProcess, bool> Undisposed = new();
     private readonly Process _process;
     private readonly ConcurrentQueue<string> _lines = new();
+    private readonly ConcurrentQueue<string> _standardOutput = new();
     private bool _disposed;
 
     // xunit does not dispose a fixture whose initialization failed.
@@ -30,8 +31,9 @@ public sealed partial class ProgramProcess : IAsyncDisposable
     {
         _process = process;
         Name = name;
-        process.OutputDataReceived += (_, e) => Keep(e.Data);
-        process.ErrorDataReceived += (_, e) => Keep(e.Data);
+        process.OutputDataReceived += (_, e) => Keep(_lines, e.Data);
+        process.OutputDataReceived += (_, e) => Keep(_standardOutput, e.Data);
+        process.ErrorDataReceived += (_, e) => Keep(_lines, e.Data);
     }
 
     public string Name { get; }
@@ -46,6 +48,9 @@ public sealed partial class ProgramProcess : IAsyncDisposable
     public IReadOnlyCollection<string> Lines => _lines;
 
     public string Output => string.Join('\n', _lines);
+
+    /// <summary>For parsing: in <see cref="Output"/>, a line of stderr can land between any two of these.</summary>
+    public string StandardOutput => string.Join('\n', _standardOutput);
 
     /// <param name="name">For messages.</param>
     /// <param name="file">The program.</param>
@@ -196,17 +201,17 @@ public sealed partial class ProgramProcess : IAsyncDisposable
     [LibraryImport("libc", EntryPoint = "kill", SetLastError = true)]
     private static partial int Kill(int pid, int signal);
 
-    private void Keep(string? line)
+    private static void Keep(ConcurrentQueue<string> lines, string? line)
     {
         if (line is null)
         {
             return;
         }
 
-        _lines.Enqueue(line);
-        while (_lines.Count > KeptLines)
+        lines.Enqueue(line);
+        while (lines.Count > KeptLines)
         {
-            _lines.TryDequeue(out _);
+            lines.TryDequeue(out _);
         }
     }
 }
