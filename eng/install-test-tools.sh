@@ -3,12 +3,13 @@
 set -uo pipefail
 PATH=$PATH:/usr/sbin
 
-# Debian has no Consul, Nomad or Traefik.
+# Debian has no Consul, Nomad, Traefik or Vault.
 # shellcheck source=eng/k8s/tools.sh
 . "$(dirname "$0")/k8s/tools.sh"
 conda_tool consul consul consul=1.7.3 || echo "Tests that need Consul will be skipped."
 conda_tool nomad nomad nomad=1.11 || echo "Tests that need Nomad will be skipped."
 conda_tool traefik traefik traefik=3 || echo "Tests that need Traefik will be skipped."
+conda_tool vault vault vault || echo "Tests that need Vault will be skipped."
 
 declare -A package=(
   [redis-server]=redis-server [redis-cli]=redis-tools [openssl]=openssl [curl]=curl [promtool]=prometheus
@@ -17,7 +18,7 @@ declare -A package=(
   [dig]=bind9-dnsutils [delv]=bind9-dnsutils [haproxy]=haproxy [nginx]=nginx-light [unbound]=unbound
   [patroni]=patroni [psql]=postgresql [slowhttptest]=slowhttptest [shellcheck]=shellcheck
   [jq]=jq [systemd-analyze]=systemd [python3]=python3 [javac]=default-jdk-headless [chromium]=chromium
-  [mosquitto]=mosquitto [mosquitto_pub]=mosquitto-clients
+  [mosquitto]=mosquitto [mosquitto_pub]=mosquitto-clients [slapd]=slapd [ldapadd]=ldap-utils
 )
 missing=()
 for tool in "${!package[@]}"; do
@@ -33,7 +34,7 @@ if [ "$(id -u)" -eq 0 ] && command -v apt-get >/dev/null 2>&1; then
   export DEBIAN_FRONTEND=noninteractive
   if apt-get update -qq >/dev/null && apt-get install -y -qq --no-install-recommends "${missing[@]}" >/dev/null; then
     # These packages start services on installation; the tests start their own.
-    for service in etcd haproxy mosquitto nginx postgresql unbound; do
+    for service in etcd haproxy mosquitto nginx postgresql slapd unbound; do
       [[ " ${missing[*]} " == *" $service"* ]] && service "$service" stop >/dev/null 2>&1
     done
     exit 0

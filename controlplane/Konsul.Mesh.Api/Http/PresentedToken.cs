@@ -7,7 +7,7 @@ internal static class PresentedToken
 {
     private const string BearerScheme = "Bearer ";
 
-    /// <summary>In Consul's order: the (deprecated) parameter, its header, a bearer authorisation; null when there is none.</summary>
+    /// <summary>In Consul's order: the (deprecated) parameter, its header, Vault's, a bearer token; null when there is none.</summary>
     public static string? Of(ApiContext context) => Of(context.Http.Request, context.Query, context.Route.BareToken);
 
     public static string? Of(HttpRequest request, QueryParameters query, bool takesBareToken = false)
@@ -16,6 +16,8 @@ internal static class PresentedToken
             return parameter;
         if (request.Headers["X-Consul-Token"].ToString() is { Length: > 0 } header)
             return header;
+        if (request.Headers["X-Vault-Token"].ToString() is { Length: > 0 } vault)
+            return vault;
         var authorization = request.Headers.Authorization.ToString();
         if (authorization.StartsWith(BearerScheme, StringComparison.OrdinalIgnoreCase))
             return authorization[BearerScheme.Length..].Trim();

@@ -119,6 +119,7 @@ internal static class ServerOptions
         .Add(DnsSettings.Options)
         .Add(TrafficSettings.Options)
         .Add(BackupSettings.Options)
+        .Add(AuditSettings.Options)
 
         // An empty value, such as an unset shell variable, must not silently turn a protection off.
         .RequireValue(

@@ -54,6 +54,8 @@ internal sealed record ServerSettings
 
     public BackupSettings Backup { get; init; } = new();
 
+    public AuditSettings Audit { get; init; } = new();
+
     /// <summary>Where mesh gateways relay other datacenters' servers to; null if those dial this server directly.</summary>
     public HostPort? Wan { get; init; }
 
@@ -180,6 +182,7 @@ internal sealed record ServerSettings
             Dns = dns,
             Traffic = traffic,
             Backup = backup,
+            Audit = AuditSettings.From(values),
             Wan = values.HostPortOrNull("wan-addr"),
             Raft = values.HostPortOrNull("raft-addr") ?? new HostPort(host, 7000),
             RaftPortIsFree = dev && values.HostPortOrNull("raft-addr") is null,

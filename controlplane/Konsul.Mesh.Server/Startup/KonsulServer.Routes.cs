@@ -3,7 +3,6 @@ using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Features.Agent;
 using Konsul.Mesh.Api.Features.Catalog;
 using Konsul.Mesh.Api.Features.HealthChecks;
-using Konsul.Mesh.Api.Features.Kv;
 using Konsul.Mesh.Api.Features.Monitoring;
 using Konsul.Mesh.Api.Features.Workloads;
 using Konsul.Mesh.Api.Http;
@@ -24,7 +23,6 @@ using Konsul.Mesh.Server.Features.EtcdGateway;
 using Konsul.Mesh.Server.Features.Events;
 using Konsul.Mesh.Server.Features.Federation;
 using Konsul.Mesh.Server.Features.Intentions;
-using Konsul.Mesh.Server.Features.Login;
 using Konsul.Mesh.Server.Features.NodeAgents;
 using Konsul.Mesh.Server.Features.Proxies;
 using Konsul.Mesh.Server.Features.Queries;
@@ -76,10 +74,9 @@ internal sealed partial class KonsulServer
             new AclTokenEndpoints(aclApi, acl, settings, state.NodeName, parts.Time),
             new AclPolicyEndpoints(aclApi),
             new AclRoleEndpoints(aclApi),
-            new AuthMethodEndpoints(aclApi),
-            new LoginEndpoints(
-                aclApi, Own(new KubernetesApi(parts.Variables)), identity.Datacenter, parts.Time,
-                parts.Logging.Factory.CreateLogger<LoginEndpoints>()),
+            .. LoginRoutes(parts, identity, state, aclApi),
+            .. KeyRoutes(parts, state, authority),
+            .. SecretRoutes(parts, state, queries, acl),
             new MaintenanceEndpoints(state, scope),
             new JoinEndpoints(state, members),
             new TelemetryEndpoints(parts.Metrics, parts.Logging, state.NodeName, parts.Time, _clients.Closing),
@@ -91,7 +88,7 @@ internal sealed partial class KonsulServer
             new UiEndpoints(queries, settings),
             new ManualAddressEndpoints(state, queries, identity.Version),
             new UsageEndpoints(queries, settings),
-            new KvEndpoints(state, queries, _settings.KeyListPolicy),
+            KvRoutes(state, queries),
             new SessionEndpoints(state, queries, renewal, settings),
             new TxnEndpoints(state, queries, settings),
             new EtcdJsonEndpoints(_etcd, parts.Drain.Draining),

@@ -191,8 +191,9 @@ internal sealed partial class KonsulServer : IAsyncDisposable
         var state = new ReplicatedState(_store, identity.NodeName, parts.Mesh.Log, parts.Time);
         Own(new StateMetrics(state, parts.Mesh.Log));
 
+        BuildKeys(parts, state);
         CaSettings Certificates() => _settings.Ca.With(state.View.Ca?.Config);
-        var authority = Own(new CaManager(state, _settings.KekFile, loggers.CreateLogger<CaManager>()));
+        var authority = Own(new CaManager(state, Kek, loggers.CreateLogger<CaManager>()));
         var limiter = new IssueLimiter(_settings.Ca.CsrMaxPerSecond, Environment.ProcessorCount * 2, parts.Time);
         var issuer = new LeafIssuer(
             authority, identity.Datacenter, Certificates, limiter, parts.Mesh.Ca, parts.Time, loggers.CreateLogger<LeafIssuer>());
@@ -214,13 +215,13 @@ internal sealed partial class KonsulServer : IAsyncDisposable
             parts.Time, loggers, links.Services);
         var spread = new BundlePropagation(state, authority, discovery, c => CallPeersAsync(PeerCallKind.GetTrustReport, default, c));
         var roots = new RootPublisher(
-            state, authority, spread, _settings.KekFile, links.PrimaryCa, parts.Time, loggers.CreateLogger<RootPublisher>());
+            state, authority, spread, Kek, links.PrimaryCa, parts.Time, loggers.CreateLogger<RootPublisher>());
         Own(new CaStateMetrics(state, certificate, parts.Mesh.Ca, parts.Time));
         var deadlines = _deadlines = new DeadlineService(state, parts.Time, loggers.CreateLogger<DeadlineService>());
         var ttl = new TtlRouter(
             state, node => node == state.NodeName ? _checks?.Ttl : _orphans?.TtlOf(node), (body, c) => CallPeersAsync(PeerCallKind.UpdateTtl, body, c));
         BuildObservability(parts, state, discovery, certificate);
-        var host = new ClusterHost(state, _settings.KekFile, discovery, deadlines, spread.Own, _heartbeats, ttl, OnObservabilityCall);
+        var host = new ClusterHost(state, Kek, discovery, deadlines, spread.Own, _heartbeats, ttl, OnObservabilityCall);
         var log = _serverLog = Own(new ServerLog(_settings, parts, host));
         Declared = Own(new DeclaredRegistration(state, parts.Declared, _settings.DataDirectory, loggers.CreateLogger<DeclaredRegistration>()));
         var checks = _checks = Own(new HealthCheckService(state, state.NodeName, MayRun, parts.Time, parts.Random, loggers, runScripts: true));
@@ -294,7 +295,7 @@ internal sealed partial class KonsulServer : IAsyncDisposable
             LivenessMonitor.DeadAfter, new CheckReporter(state, loggers.CreateLogger<CheckReporter>()), parts.Time,
             loggers.CreateLogger<LivenessMonitor>()));
         var bootstrap = new CaBootstrap(
-            state, _settings.KekFile, Certificates, links.PrimaryCa, membership.IsAlone, membership.AskForKeyAsync, parts.Time, loggers.CreateLogger<CaBootstrap>());
+            state, Kek, Certificates, links.PrimaryCa, membership.IsAlone, membership.AskForKeyAsync, parts.Time, loggers.CreateLogger<CaBootstrap>());
         var token = new InitialToken(state, aclSettings, parts.Time, loggers.CreateLogger<InitialToken>());
         await log.WhileItWorksAsync(
             async stop =>
@@ -318,6 +319,8 @@ internal sealed partial class KonsulServer : IAsyncDisposable
         care.Start();
         liveness.Start();
         rotation.Start();
+        StartKeys(parts, state);
+        StartSecrets();
         _caughtUp = true;
         reports.Start();
         await Own(_replicator).StartAsync(others, cancellationToken).ConfigureAwait(false);
