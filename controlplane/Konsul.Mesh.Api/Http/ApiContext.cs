@@ -23,6 +23,7 @@ internal sealed class ApiContext(HttpContext http, ApiRoute route, string parame
     private const int FirstChunk = 16 * 1024;
 
     private ReadOptions? _read;
+    private List<string>? _audited;
 
     public HttpContext Http { get; } = http;
 
@@ -79,6 +80,11 @@ internal sealed class ApiContext(HttpContext http, ApiRoute route, string parame
 
     /// <summary>True once the request waited for a change.</summary>
     public bool Blocked { get; set; }
+
+    public IReadOnlyList<string> AuditedResources => _audited ?? [];
+
+    /// <summary>Names a resource, as <c>kind:name</c>, for the audit log, and makes this request sensitive. Call it before responding.</summary>
+    public void AuditResource(string resource) => (_audited ??= []).Add(resource);
 
     /// <summary>Whether the request lists a namespace; null and empty mean the default one.</summary>
     public bool Includes(string? ns) => AllNamespaces || CatalogName.Marker(ns) == CatalogName.Marker(Namespace);

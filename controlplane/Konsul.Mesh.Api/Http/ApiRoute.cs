@@ -42,6 +42,9 @@ internal sealed record ApiRoute(string Pattern, string? Missing = null)
     /// <summary>Is never asked in the name of another datacenter: who asks must come himself.</summary>
     public bool StaysHere { get; init; }
 
+    /// <summary>Reads are audited too, and every request is refused while the audit log cannot be written.</summary>
+    public bool Sensitive { get; init; }
+
     public bool IsPrefix => Pattern.EndsWith('/');
 
     /// <summary>As the Allow header lists them.</summary>
