@@ -1,0 +1,114 @@
+using System.Buffers.Binary;
+using System.Collections.Concurrent;
+using System.Security.Cryptography;
+using System.Text;
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Replication;
+using Konsul.Mesh.Hosting.Lifecycle;
+using Konsul.Mesh.Server.Features.Ca;
+
+namespace Konsul.Mesh.Server.Features.Keys;
+
+/// <summary>
+/// AES-256-GCM under the replicated data keys. Layout, version 1: the version (1 byte), the data key's ID (8), a random salt (16), a random
+/// nonce (12), the tag (16), the ciphertext. Each value has its own key, expanded from the data key and the salt with HKDF (RFC 5869), so
+/// GCM's limit of 2^32 random nonces per key (NIST SP 800-38D, section 8.3) does not apply to a data key.
+/// </summary>
+internal sealed class DataCipher(ReplicatedState state, string kekFile) : IDataCipher
+{
+    private const byte Version = 1;
+    private const int SaltOffset = 1 + WrappedDataKey.IdSize;
+    private const int NonceOffset = SaltOffset + 16;
+    private const int TagOffset = NonceOffset + 12;
+    private const int TagSize = 16;
+    private const int HeaderSize = TagOffset + TagSize;
+
+    private readonly ConcurrentDictionary<ulong, byte[]> _unwrapped = new();
+
+    public async ValueTask<byte[]> EncryptAsync(ReadOnlyMemory<byte> plaintext, string context, CancellationToken cancellation)
+    {
+        var keys = await GetOrCreateKeysAsync(cancellation).ConfigureAwait(false);
+        var result = new byte[HeaderSize + plaintext.Length];
+        result[0] = Version;
+        Convert.FromHexString(keys.Keys[^1].Id).CopyTo(result, 1);
+        RandomNumberGenerator.Fill(result.AsSpan(SaltOffset..TagOffset));
+        using var aes = CreateAes(result);
+        aes.Encrypt(
+            result.AsSpan(NonceOffset..TagOffset), plaintext.Span, result.AsSpan(HeaderSize), result.AsSpan(TagOffset, TagSize),
+            Encoding.UTF8.GetBytes(context));
+        return result;
+    }
+
+    public byte[] Decrypt(ReadOnlySpan<byte> ciphertext, string context)
+    {
+        if (ciphertext.Length < HeaderSize || ciphertext[0] != Version)
+            throw ApiException.Failed("The encrypted value is damaged, or has an unknown format version");
+        using var aes = CreateAes(ciphertext);
+        var plaintext = new byte[ciphertext.Length - HeaderSize];
+        try
+        {
+            aes.Decrypt(
+                ciphertext[NonceOffset..TagOffset], ciphertext[HeaderSize..], ciphertext[TagOffset..HeaderSize], plaintext,
+                Encoding.UTF8.GetBytes(context));
+            return plaintext;
+        }
+        catch (CryptographicException)
+        {
+            throw ApiException.Failed("The encrypted value is damaged");
+        }
+    }
+
+    private async ValueTask<DataKeys> GetOrCreateKeysAsync(CancellationToken cancellation)
+    {
+        while (true)
+        {
+            var view = state.View;
+            if (DataKeys.Read(view) is { } keys)
+                return keys;
+
+            // A server that loses the compare-and-set has applied the winner's record by the time it gets the result.
+            var kek = LoadKek();
+            var first = new DataKeys(Convert.ToHexStringLower(SHA256.HashData(kek), 0, 8), [WrappedDataKey.Generate(kek)]);
+            await state.CheckAndSetAsync(first.Replace(view), cancellation).ConfigureAwait(false);
+        }
+    }
+
+    private AesGcm CreateAes(ReadOnlySpan<byte> header)
+    {
+        var id = header[1..SaltOffset];
+        var number = BinaryPrimitives.ReadUInt64BigEndian(id);
+        if (!_unwrapped.TryGetValue(number, out var dataKey))
+            _unwrapped[number] = dataKey = Unwrap(Convert.ToHexStringLower(id));
+        Span<byte> key = stackalloc byte[WrappedDataKey.Size];
+        HKDF.Expand(HashAlgorithmName.SHA256, dataKey, key, header[..NonceOffset]);
+        var aes = new AesGcm(key, TagSize);
+        CryptographicOperations.ZeroMemory(key);
+        return aes;
+    }
+
+    private byte[] Unwrap(string id)
+    {
+        if (DataKeys.Read(state.View)?.Keys.FirstOrDefault(k => k.Id == id) is not { } wrapped)
+            throw new ApiException(503, $"This server does not have data key {id}");
+        try
+        {
+            return wrapped.Unwrap(LoadKek());
+        }
+        catch (CryptographicException e)
+        {
+            throw new ApiException(503, $"Cannot decrypt data key {id}: {e.Message}");
+        }
+    }
+
+    private byte[] LoadKek()
+    {
+        try
+        {
+            return state.View.Ca is null ? throw new ApiException(503, "The CA is not ready yet") : KeyEncryptionKey.Load(kekFile);
+        }
+        catch (StartupException e)
+        {
+            throw new ApiException(503, e.Message);
+        }
+    }
+}

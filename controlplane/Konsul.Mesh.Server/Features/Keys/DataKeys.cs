@@ -1,0 +1,23 @@
+using System.Collections.Immutable;
+using Konsul.Mesh.Server.Replication;
+using Konsul.Mesh.State;
+using Konsul.Mesh.State.Commands;
+
+namespace Konsul.Mesh.Server.Features.Keys;
+
+/// <summary>The replicated record of a datacenter's data keys. Property names are part of the stored format.</summary>
+/// <param name="KekId">The key-encryption key that wraps them, and the CA's keys too.</param>
+/// <param name="Keys">Oldest first; the last one encrypts new values.</param>
+internal sealed record DataKeys(string KekId, ImmutableArray<WrappedDataKey> Keys)
+{
+    private static readonly SystemRecord<DataKeys> Record = new("data-keys", KeysJson.Default.DataKeys);
+
+    public static DataKeys? Read(StateView view) => Record.Read(view);
+
+    /// <summary>A write that succeeds only if the record is still as it is in <paramref name="view"/>.</summary>
+    public KvSet Replace(StateView view)
+    {
+        var write = Record.Write(this);
+        return write with { Cas = view.Kv.Get(write.Key)?.ModifyIndex ?? 0 };
+    }
+}
