@@ -10,8 +10,10 @@ namespace Konsul.Mesh.Proxy.Reporting;
 /// </summary>
 internal sealed class IntervalBuffer(TimeProvider time)
 {
-    public const int MaxIntervals = 120;
     public const int MaxBytes = 1 << 20;
+
+    /// <summary>A time and not a count, so that a short report interval does not shorten the outage that loses nothing.</summary>
+    private static readonly TimeSpan MaxAge = TimeSpan.FromMinutes(10);
 
     private readonly Queue<(ulong Sequence, long Ended, byte[] Body)> _intervals = new();
     private readonly ulong _run = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong)));
@@ -34,7 +36,7 @@ internal sealed class IntervalBuffer(TimeProvider time)
             var body = interval.ToByteArray();
             _intervals.Enqueue((_sequence, now, body));
             _bytes += body.Length;
-            while (_intervals.Count > MaxIntervals || (_bytes > MaxBytes && _intervals.Count > 1))
+            while (_intervals.Count > 1 && (_bytes > MaxBytes || time.GetElapsedTime(_intervals.Peek().Ended, now) >= MaxAge))
             {
                 _bytes -= _intervals.Dequeue().Body.Length;
             }

@@ -146,6 +146,19 @@ public sealed class TrafficReporterTests : IDisposable
         Assert.Null(buffer.After(0));
     }
 
+    [Fact]
+    public void Buffer_ShortReportInterval_LosesNothingInAnOutageOfMinutes()
+    {
+        var buffer = new IntervalBuffer(_time);
+        for (var i = 0; i < 3000; i++)
+        {
+            _time.Advance(TimeSpan.FromMilliseconds(100));
+            buffer.Add(new TrafficInterval());
+        }
+
+        Assert.Equal(1UL, buffer.After(0)!.Sequence);
+    }
+
     private static IReadOnlyList<DeltaResponse> Resources(FakeServer server) =>
         server.WebResources(FreePorts.Next(), FreePorts.Next(), FreePorts.Next());
 
