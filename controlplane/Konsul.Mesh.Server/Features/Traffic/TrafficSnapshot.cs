@@ -65,7 +65,7 @@ internal sealed class TrafficSnapshot(
                     var overlap = record.Overlap(start, end);
                     if (overlap == 0)
                         continue;
-                    var (share, target) = (overlap / (record.End - record.Start), part.Weight == 1 ? sums[i] : new TrafficStats());
+                    var (share, target) = (overlap / (record.End - record.Start), part.IsWhole ? sums[i] : new TrafficStats());
                     record.AddTo(target, share, overlap / (end - start), share * 1000 / (end - start));
                     if (target != sums[i])
                         part.AddTo(sums[i], target);
@@ -110,8 +110,8 @@ internal sealed class TrafficSnapshot(
                     : 0;
                 if (weight > 0)
                     yield return (key.Datacenter.Length > 0 ? key : key with { Inbound = false }, part with { Weight = weight });
-                else if (part.Total.Denied > 0 && sent.TrueForAll(p => p.Total.Denied == 0))
-                    yield return (sent.MaxBy(p => Calls(p.Total)).Series.Key, part with { Weight = 0 });
+                if (weight < 1 && part.Total.Denied > 0 && sent.TrueForAll(p => p.Total.Denied == 0))
+                    yield return (sent.MaxBy(p => Calls(p.Total)).Series.Key, part with { Weight = 1 - weight, OnlyDenials = true });
             }
         }
     }
@@ -149,15 +149,17 @@ internal sealed class TrafficSnapshot(
         public SeriesRecords Read() => new(Records.Span, BaseMs);
     }
 
-    /// <summary>A series and how much of it counts. With weight 0 only its denials do, which the source took for errors.</summary>
-    private readonly record struct Part(Series Series, TrafficStats Total, double Weight)
+    /// <summary>A series and how much of it counts. Of calls that the source counted, only denials do, which it cannot see.</summary>
+    private readonly record struct Part(Series Series, TrafficStats Total, double Weight, bool OnlyDenials = false)
     {
+        public bool IsWhole => Weight == 1 && !OnlyDenials;
+
         public void AddTo(TrafficStats sum, TrafficStats stats)
         {
-            if (Weight > 0)
-                sum.Add(stats, Weight);
+            if (OnlyDenials)
+                sum.Values[TrafficStats.DeniedIndex] += stats.Values[TrafficStats.DeniedIndex] * Weight;
             else
-                sum.Values[TrafficStats.DeniedIndex] += stats.Values[TrafficStats.DeniedIndex];
+                sum.Add(stats, Weight);
         }
     }
 }

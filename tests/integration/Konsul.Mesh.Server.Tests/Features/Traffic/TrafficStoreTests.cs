@@ -61,6 +61,19 @@ public sealed class TrafficStoreTests
     }
 
     [Fact]
+    public void Edges_SourceOfDeniedConnectionsMissedAReport_CountsEveryDenial()
+    {
+        var sent = new EdgeReport { Source = "job", Destination = "db", Protocol = Protocol.Tcp, Connections = 7 };
+        _store.Report("job", 1, sent);
+        _time.Advance(2 * Interval);
+        _store.Report("job", 3);
+        _store.Report("db", 1, new EdgeReport(sent) { Inbound = true, Connections = 8, Denied = 8 });
+
+        var stats = Assert.Single(_store.Edges(Hour).Edges).Stats;
+        Assert.Equal((8, 8), (stats.Connections, stats.Denied));
+    }
+
+    [Fact]
     public void Calls_RequestSpansIntervals_ShowsWhileOpenAndCountsOnce()
     {
         var (open, ended) = (Received("web", "api", 0), Received("web", "api", 1));
