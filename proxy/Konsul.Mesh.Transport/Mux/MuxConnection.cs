@@ -80,6 +80,17 @@ public sealed partial class MuxConnection : IDisposable, IThreadPoolWorkItem
         }
     }
 
+    /// <returns>A stream that has failed with the link; null unless the link was lost without notice from either end.</returns>
+    public MuxStream? TryOpenLost()
+    {
+        lock (_lock)
+        {
+            return _state is { Failure: MuxCode.Lost, IsLeaving: false }
+                ? new MuxStream(this, new MuxStreamState(0, 0) { Fault = MuxCode.Lost, IsOver = true })
+                : null;
+        }
+    }
+
     /// <summary>Lets what is open come to its end, and then the link.</summary>
     public void Leave()
     {

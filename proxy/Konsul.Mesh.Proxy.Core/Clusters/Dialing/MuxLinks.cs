@@ -72,12 +72,18 @@ internal sealed class MuxLinks : IDisposable
     public async ValueTask<Stream> OpenAsync(CancellationToken cancellation)
     {
         var slot = Own;
-        while (true)
+        for (var hasDialed = false; ; hasDialed = true)
         {
             var link = slot.Link;
             if (slot.TryOpen() is { } stream)
             {
                 return stream;
+            }
+
+            // A peer denies TCP by closing the new link, which can happen before a stream opens. Another dial would be denied too.
+            if (hasDialed && !_isForeign && _protocol == TlsRules.KmuxTcp && link?.TryOpenLost() is { } lost)
+            {
+                return lost;
             }
 
             if (_isOpaque && TakeForeign() is { } whole)

@@ -16,7 +16,7 @@ public sealed class CountTests(TrafficMesh mesh)
         var stat = await mesh.CtlAsync(1, ["stat", "--to", "api", "--window", "1h", "-o", "wide", "--quiet"]);
 
         Assert.Equal((0, 0), (edges.Code, stat.Code));
-        Assert.Equal(mesh.Expected(), Rows(edges.Output), (sent, reported) => sent.Matches(reported));
+        Assert.Equal(mesh.Expected(), Rows(edges.Output));
         Assert.Equal(mesh.Expected().Where(e => e.Destination == "api"), Rows(stat.Output).Select(e => e with { Destination = "api" }));
     }
 
@@ -53,15 +53,19 @@ public sealed class CountTests(TrafficMesh mesh)
 
     /// <summary>A health check or the autopilot may write during one round; if reports did, every round would fail.</summary>
     [Fact]
-    public Task Report_Traffic_LeavesTheRaftIndexAlone() => Eventually.HoldsAsync("traffic writes nothing", async () =>
+    public async Task Report_Traffic_LeavesTheRaftIndexAlone()
     {
-        var leader = await mesh.Cluster.LeaderAsync();
-        var before = await LastIndexAsync(leader);
-        await mesh.SendAsync(TrafficMesh.Usual.Keys);
         await mesh.CountedAsync();
-        var after = await LastIndexAsync(leader);
-        return before > 0 && after == before ? null : $"the index went from {before} to {after}";
-    });
+        await Eventually.HoldsAsync("traffic writes nothing", async () =>
+        {
+            var leader = await mesh.Cluster.LeaderAsync();
+            var before = await LastIndexAsync(leader);
+            await mesh.SendAsync(TrafficMesh.Usual.Keys);
+            await mesh.CountedAsync();
+            var after = await LastIndexAsync(leader);
+            return before > 0 && after == before ? null : $"the index went from {before} to {after}";
+        });
+    }
 
     private static IEnumerable<EdgeCounts> Rows(string table)
     {

@@ -11,11 +11,4 @@ public sealed record EdgeCounts(string Source, string Destination, int Requests,
         int Count(string name) => int.Parse(field(name), CultureInfo.InvariantCulture);
         return new(field("Source"), field("Destination"), Count("Requests"), Count("Connections"), Count("Errors"), Count("Denied"));
     }
-
-    /// <summary>
-    /// Equality, except for the denials of a TCP edge that also has allowed connections. Only the destination knows of those denials, and
-    /// the source's sidecar may dial twice for one connection.
-    /// </summary>
-    public bool Matches(EdgeCounts reported) =>
-        this == (Denied > 0 && Denied < Connections && reported.Denied > Denied ? reported with { Denied = Denied } : reported);
 }

@@ -54,13 +54,13 @@ public sealed class RehearsalTests(TrafficMesh mesh) : IAsyncLifetime
               - {Name: web, Action: deny}
             """;
 
-        var (code, output) = await mesh.CtlAsync(2, ["intention", "rehearse", "-f", "-", "--allow-gaps", "-o", "json"], input: Change);
+        await using var rehearsal = mesh.StartCtl(2, ["intention", "rehearse", "-f", "-", "--allow-gaps", "-o", "json"], input: Change);
+        var code = await rehearsal.WaitForExitAsync();
         await WriteAsync(Change);
         await mesh.EnforcedAsync("marker-change");
         var enforced = await mesh.SendAsync(TrafficMesh.Usual.Keys);
 
-        // The summary on standard error is mixed in, and none of its lines start like those of JSON.
-        var changes = JsonNode.Parse(string.Concat(output.Split('\n').Where(line => line is ['{' or '}' or ' ', ..])))!["Changes"]!;
+        var changes = JsonNode.Parse(rehearsal.StandardOutput)!["Changes"]!;
         string Predicted(Call call) => changes.AsArray().SingleOrDefault(c => IsAbout(c!, call))?["Effect"]!.ToString() ?? "unchanged";
         string Actual(Call call) => (TrafficMesh.Usual[call] == Outcome.Denied, enforced[call] == Outcome.Denied) switch
         {

@@ -27,6 +27,7 @@ public sealed class TrafficMesh : IAsyncLifetime
 
     private readonly List<(Call Call, Outcome Outcome)> _sent = [];
     private FakeApp? _app;
+    private bool _isMiscounted;
 
     /// <summary>One call of each kind on each edge of web and job, with its outcome under the intentions that tests start from.</summary>
     public static IReadOnlyDictionary<Call, Outcome> Usual { get; } = new Dictionary<Call, Outcome>
@@ -173,18 +174,26 @@ public sealed class TrafficMesh : IAsyncLifetime
     /// <summary>Waits until these servers, by default all, have the calls that were sent and no others.</summary>
     public async Task CountedAsync(params int[] servers)
     {
+        // Counts are cumulative, so after one mismatch every later test would wait for the whole timeout.
+        Assert.False(_isMiscounted, "An earlier test left wrong counts in the shared mesh.");
+        _isMiscounted = true;
         var expected = Expected();
         foreach (var server in servers.Length > 0 ? servers : [0, 1, 2])
         {
-            await Eventually.HoldsAsync($"server {server} has the edges {string.Join(", ", expected)}", async () =>
+            await Eventually.HoldsAsync($"server {server} has the edges that were sent", async () =>
             {
-                var edges = (await ApiAsync(server, "/v1/mesh/traffic/edges?window=1h"))["Edges"]!.AsArray()
-                    .Select(e => EdgeCounts.Read(name => $"{e![name] ?? e["Stats"]![name]}")).ToList();
-                return edges.Count == expected.Count && expected.Zip(edges).All(pair => pair.First.Matches(pair.Second))
+                var traffic = await ApiAsync(server, "/v1/mesh/traffic/edges?window=1h");
+                var edges = traffic["Edges"]!.AsArray().Select(e => EdgeCounts.Read(name => $"{e![name] ?? e["Stats"]![name]}")).ToList();
+                var gaps = traffic["Window"]!["Gaps"]!.AsArray().Select(g => $"{g!["Kind"]} {g["Subject"]}");
+                return edges.SequenceEqual(expected)
                     ? null
-                    : string.Join(", ", edges);
+                    : $"lacks {List(expected.Except(edges))}; has {List(edges.Except(expected))}; gaps: {List(gaps)}";
             });
         }
+
+        _isMiscounted = false;
+
+        static string List(IEnumerable<object> items) => string.Join(", ", items);
     }
 
     private static async Task<Outcome> ConnectAsync(int port)

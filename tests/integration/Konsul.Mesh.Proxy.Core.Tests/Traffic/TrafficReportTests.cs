@@ -135,6 +135,26 @@ public sealed class TrafficReportTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Tcp_Denied_BothEndsCountEachConnectionOnce()
+    {
+        const int Connections = 20;
+        await StartAsync(FreePorts.Closed, ServiceProtocol.Tcp);
+        await _api.MustApplyAsync(s => s with { Intentions = Sidecar.Policy("api", IntentionAction.Deny) });
+
+        for (var i = 0; i < Connections; i++)
+        {
+            using var client = new TcpClient("127.0.0.1", _port);
+            Task closed = client.GetStream().ReadAsync(new byte[1]).AsTask();
+            await closed.WaitAsync(Eventually.DefaultTimeout).ConfigureAwait(
+                ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        }
+
+        var (_, sent) = await _web.EdgeAsync(s => s.Connections >= Connections);
+        var (_, received) = await _api.EdgeAsync(s => s.Denied >= Connections);
+        Assert.Equal((Connections, Connections, Connections), (sent.Connections, received.Connections, received.Denied));
+    }
+
+    [Fact]
     public async Task Tcp_ToAStoppedApp_IsAnErrorWithItsReason()
     {
         await StartAsync(FreePorts.Next(), ServiceProtocol.Tcp);
