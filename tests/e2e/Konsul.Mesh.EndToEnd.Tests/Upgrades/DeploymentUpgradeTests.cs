@@ -17,8 +17,12 @@ public sealed class DeploymentUpgradeTests
         await using var mesh = await Deployment.CreateAsync();
         (var current, mesh.Hosts.Dist) = (mesh.Hosts.Dist, previous);
         await mesh.StartServersAsync(engine, useNames: false);
-        if (engine == "etcd")
-            await ElectS1Async(mesh);
+        foreach (var server in engine == "etcd" ? Deployment.Servers : [])
+        {
+            await Deployment.UntilAsync($"{server} has no liveness check", () =>
+                mesh.CallAsync(server, HttpMethod.Put, "/v1/catalog/deregister", PreviousRelease.LivenessCheckOf(server)));
+        }
+
         await mesh.StartWorkloadsAsync(useNames: false);
         await mesh.UntilServingAsync(onOwnNodes: false);
 
@@ -29,17 +33,5 @@ public sealed class DeploymentUpgradeTests
             mesh.StartAgain(unit);
             await mesh.UntilServingAsync(onOwnNodes: unit == "web0");
         }
-    }
-
-    /// <summary>On etcd, a 0.1.0 server that leads for 30 s marks its own node critical, and the 0.1.0 proxies register on s0's.</summary>
-    private static async Task ElectS1Async(Deployment mesh)
-    {
-        await Task.WhenAll(mesh.StopAsync("s0", Signal.Terminate), mesh.StopAsync("s2", Signal.Terminate));
-        await Deployment.UntilAsync("s1 leads", async () => Assert.Contains(
-            $"{mesh.Hosts["s1"].Address}:", await mesh.CallAsync("s1", HttpMethod.Get, "/v1/status/leader"), StringComparison.Ordinal));
-        mesh.StartAgain("s0");
-        mesh.StartAgain("s2");
-        foreach (var server in Deployment.Servers)
-            await Deployment.UntilAsync($"{server} is ready", () => mesh.CallAsync(server, HttpMethod.Get, "/health/ready"));
     }
 }

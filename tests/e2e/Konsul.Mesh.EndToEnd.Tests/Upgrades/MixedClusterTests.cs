@@ -17,6 +17,8 @@ public sealed partial class MixedClusterTests
         await using var cluster = await PreviousRelease.StartServersAsync(3, engine);
         using AdminClient first = new(cluster, 0), second = new(cluster, 1), third = new(cluster, 2);
         AdminClient[] servers = [first, second, third];
+        for (var server = 0; engine == LogEngine.Etcd && server < cluster.Size; server++)
+            await first.PutAsync("/v1/catalog/deregister", $"{PreviousRelease.LivenessCheckOf($"node-{server}")}");
         using var state = new SampleState();
         await state.WriteAsync(first, "before");
         await NamespaceUpgrade.WriteNamesWithSlashesAsync(first);

@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.EndToEnd.Tests.Upgrades;
@@ -16,6 +17,12 @@ internal static class PreviousRelease
             return Path.GetFullPath(folder, Programs.Root);
         }
     }
+
+    /// <summary>
+    /// The body for <c>/v1/catalog/deregister</c> that removes a server's liveness check until its next start. On etcd, a 0.1.0 server
+    /// that leads for 30 s turns its own check critical, and with it the instances on its node. It leaves a missing check alone.
+    /// </summary>
+    public static JsonObject LivenessCheckOf(string node) => new() { ["Node"] = node, ["CheckID"] = "serfHealth" };
 
     /// <summary>Starts servers of the previous release with ACLs on. A server that is restarted later runs the current build.</summary>
     public static async Task<ClusterProcesses> StartServersAsync(int size, LogEngine engine = LogEngine.Raft)
