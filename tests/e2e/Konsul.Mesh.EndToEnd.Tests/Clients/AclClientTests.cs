@@ -52,7 +52,7 @@ public sealed class AclClientTests
             "konsulctl", Programs.Ctl, [.. arguments, "--timeout", "60s", "--address", server.Http.BaseAddress!.ToString()], new Dictionary<string, string> { ["KONSUL_TOKEN"] = token });
         var code = await process.WaitForExitAsync(Patience);
         Assert.True(code != 0 == refused, $"{string.Join(' ', arguments)}: {code} {process.Output}");
-        return process.Output;
+        return refused ? process.Output : process.StandardOutput;
     }
 
     private static string Script(string name, [CallerFilePath] string file = "") => Path.Combine(Path.GetDirectoryName(file)!, name);

@@ -105,11 +105,16 @@ public sealed class DiagnosedMesh : IAsyncLifetime
         return path;
     }
 
-    public async Task<(int Code, string Output)> CtlAsync(params string[] arguments)
+    public ProgramProcess StartCtl(params string[] arguments)
     {
         string[] token = arguments.Contains("--token") ? [] : ["--token", Root];
-        await using var process = ProgramProcess.Start(
+        return ProgramProcess.Start(
             "konsulctl", Programs.Ctl, [.. arguments, .. token, "--timeout", "100s", "--address", Cluster.HttpAddress(2).ToString()]);
+    }
+
+    public async Task<(int Code, string Output)> CtlAsync(params string[] arguments)
+    {
+        await using var process = StartCtl(arguments);
         return (await process.WaitForExitAsync(), process.Output);
     }
 

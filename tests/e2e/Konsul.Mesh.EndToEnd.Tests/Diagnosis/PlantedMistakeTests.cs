@@ -33,10 +33,11 @@ public sealed class PlantedMistakeTests(DiagnosedMesh mesh) : IClassFixture<Diag
         await mesh.ExplainsAsync("cart", "apii", "^upstream\n(.|\n)*did you mean api\\?");
         await mesh.FindsAsync("upstreams", "cart => apii error apii is not registered in dc1; did you mean api\\?");
 
-        var (text, json) = (await mesh.CtlAsync("check"), await mesh.CtlAsync("check", "-o", "json"));
-        Assert.Equal((1, 1, 1), (text.Code, json.Code, (await mesh.CtlAsync("explain", "cart", "api", "-o", "json")).Code));
+        await using var json = mesh.StartCtl("check", "-o", "json");
+        var (text, explained) = (await mesh.CtlAsync("check"), await mesh.CtlAsync("explain", "cart", "api", "-o", "json"));
+        Assert.Equal((1, 1, 1), (text.Code, await json.WaitForExitAsync(), explained.Code));
         Assert.Matches("error +upstreams (.|\n)*cart => apii: .*\n +Fix: Correct the name", text.Output);
-        Assert.False((bool)JsonNode.Parse(string.Join('\n', json.Output.Split('\n').Where(l => !l.StartsWith('C'))))!["Success"]!);
+        Assert.False((bool)JsonNode.Parse(json.StandardOutput)!["Success"]!);
     }
 
     [Fact]
