@@ -146,6 +146,9 @@ for name in "${started[@]}"; do
   passed=$((passed + p)) failed=$((failed + f)) skipped=$((skipped + s))
   grep -soE '<test [^>]*result="Fail"' "$results/$name.xml" | sed -E 's/.* name="([^"]*)".*/failed: \1/'
 done
-[ "$failed" -eq 0 ] || echo "Full logs are in ${results#"$PWD"/}"
+if [ "$failed" -gt 0 ]; then
+  for name in "${started[@]}"; do cat "$results/$name.log"; done | eng/failures.sh
+  echo "Full logs are in ${results#"$PWD"/}"
+fi
 echo "$passed passed, $failed failed$([ "$skipped" -eq 0 ] || echo ", $skipped skipped")"
 [ "$failed" -eq 0 ] && [ $((passed + skipped)) -gt 0 ]
