@@ -32,6 +32,39 @@ public sealed record SealedRoot(Guid ClusterId, ReadOnlyMemory<byte> Certificate
     /// <exception cref="CryptographicException">The stored key is damaged.</exception>
     public static ImmutableArray<ReadOnlyMemory<byte>> ChainOf(ReadOnlyMemory<byte> key) => Split(key).Chain;
 
+    /// <summary>Whether a stored <see cref="Key"/> opens with this key-encryption key.</summary>
+    public static bool IsSealedWith(ReadOnlyMemory<byte> certificate, ReadOnlyMemory<byte> key, ReadOnlySpan<byte> keyEncryptionKey)
+    {
+        try
+        {
+            var header = key.Span[..Split(key).HeaderSize];
+            CryptographicOperations.ZeroMemory(
+                SealedKey.Open(key.Span[header.Length..], keyEncryptionKey, Context(certificate.Span, header)));
+            return true;
+        }
+        catch (CryptographicException)
+        {
+            return false;
+        }
+    }
+
+    /// <summary>A stored <see cref="Key"/> under another key-encryption key, in the same format version.</summary>
+    /// <exception cref="CryptographicException">It is damaged, or not sealed with <paramref name="from"/>.</exception>
+    public static byte[] Reseal(ReadOnlyMemory<byte> certificate, ReadOnlyMemory<byte> key, ReadOnlySpan<byte> from, ReadOnlySpan<byte> to)
+    {
+        var header = key.Span[..Split(key).HeaderSize];
+        var context = Context(certificate.Span, header);
+        var secret = SealedKey.Open(key.Span[header.Length..], from, context);
+        try
+        {
+            return [.. header, .. SealedKey.Seal(secret, to, context)];
+        }
+        finally
+        {
+            CryptographicOperations.ZeroMemory(secret);
+        }
+    }
+
     internal static SealedRoot Seal(
         Guid clusterId, byte[] certificate, SigningKey key, IReadOnlyList<byte[]> chain, ReadOnlySpan<byte> keyEncryptionKey)
     {

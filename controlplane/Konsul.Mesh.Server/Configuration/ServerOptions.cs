@@ -114,6 +114,7 @@ internal static class ServerOptions
                 "File containing the key-encryption key for the CA's private key (default: the data directory's path plus .kek)"),
             OptionSpec.Integer("csr-max-per-second", "Maximum certificates signed per second; 0: no limit", 50),
             OptionSpec.Duration("drain-timeout", "How long to wait for in-flight requests after SIGTERM", "10s"))
+        .Add(KekCommandSettings.Options)
         .Add(HttpsSettings.Options)
         .Add(ProtectionSettings.Options)
         .Add(DnsSettings.Options)
@@ -126,7 +127,7 @@ internal static class ServerOptions
             "acl-enabled", "acl-key-list-policy", "initial-management-token", "default-intention-policy", "http-addr", "grpc-addr",
             "raft-addr", "dns-addr", "allow-write-http-from", "block-endpoints", "request-limits", "read-rate", "write-rate",
             "http-max-conns-per-client", "dns-responses-per-second", "ca-kek-file", "etcd-ca-cert", "https-only", "tls-verify-incoming",
-            "tls-ca-file", "tls-min-version");
+            "tls-ca-file", "tls-min-version", "ca-kek-command");
 
     private static string? WanRefusal(string text) =>
         HostPort.TryParse(text, out var address) && address is { Host.Length: > 0, Port: > 0 }

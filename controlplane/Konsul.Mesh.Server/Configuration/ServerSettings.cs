@@ -20,6 +20,9 @@ internal sealed record ServerSettings
 
     public required string KekFile { get; init; }
 
+    /// <summary>Replaces <see cref="KekFile"/> unless it is null.</summary>
+    public KekCommandSettings? KekCommand { get; init; }
+
     public string Datacenter { get; init; } = "dc1";
 
     public string PrimaryDatacenter { get; init; } = "dc1";
@@ -158,6 +161,7 @@ internal sealed record ServerSettings
             throw Usage("--data-dir is required (or use --dev for a temporary data directory)");
 
         var backup = BackupSettings.From(values);
+        var kekCommand = KekCommandSettings.From(values);
 
         // Made last, when nothing can be refused any more.
         var temporary = values.TextOrNull("data-dir") is null ? Directory.CreateTempSubdirectory("konsul-server-").FullName : null;
@@ -167,6 +171,7 @@ internal sealed record ServerSettings
             NodeName = node,
             DataDirectory = data,
             KekFile = Path.GetFullPath(values.TextOrNull("ca-kek-file") ?? data.TrimEnd(Path.DirectorySeparatorChar) + ".kek"),
+            KekCommand = kekCommand,
             Datacenter = datacenter,
             PrimaryDatacenter = primary,
             Http = httpsOnly ? https!.Address : values.HostPortOrNull("http-addr") ?? new HostPort(host, 8500),

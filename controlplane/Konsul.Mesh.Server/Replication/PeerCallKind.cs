@@ -34,4 +34,13 @@ internal static class PeerCallKind
 
     /// <summary>Fetches a server's clock, certificate expiry and discovery streams.</summary>
     public const ushort GetStatus = ClusterNode.FirstHostKind + 9;
+
+    /// <summary>Fetches all key-encryption keys in a server's files, 32 bytes each.</summary>
+    public const ushort GetKeyring = ClusterNode.FirstHostKind + 10;
+
+    /// <summary>Reports the IDs of a server's key-encryption keys.</summary>
+    public const ushort GetKeyReport = ClusterNode.FirstHostKind + 11;
+
+    /// <summary>Has a server start to acquire the key-encryption key whose ID is the body; responds as <see cref="GetKeyReport"/>.</summary>
+    public const ushort PrepareKey = ClusterNode.FirstHostKind + 12;
 }

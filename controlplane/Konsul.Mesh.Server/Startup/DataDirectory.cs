@@ -1,4 +1,5 @@
 using Konsul.Mesh.Raft.Host.Files;
+using Konsul.Mesh.Server.Features.Keys;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Server.Startup;
@@ -26,7 +27,7 @@ internal static class DataDirectory
         if ((root.UnixFileMode & GroupAndOthers) == 0)
             return;
         var isShared = root.UnixFileMode.HasFlag(UnixFileMode.StickyBit)
-            || entries[false].Any(e => e.Name != LostAndFound && e.FullName != kekFile);
+            || entries[false].Any(e => e.Name != LostAndFound && e.FullName != kekFile && e.FullName != kekFile + KeyFile.KeyringSuffix);
         if ((isShared ? "it is shared with other files" : Restrict(root)) is { } reason)
             log.LogInformation("Leaving the mode of {Path} unchanged ({Reason}); the server's files in it are private", path, reason);
     }

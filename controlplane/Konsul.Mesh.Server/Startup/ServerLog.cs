@@ -89,6 +89,8 @@ internal sealed class ServerLog : IAsyncDisposable
     /// <summary>Gets into a cluster and recovers what is durable.</summary>
     public async Task<IReplicatedLog> OpenAsync(StateMachine machine, CancellationToken cancellationToken)
     {
+        // First, so that a server with a broken key source does not become a member.
+        await _host.Keys.ReloadAsync(cancellationToken).ConfigureAwait(false);
         IReplicatedLog? log = null;
         await GuardAsync(async () => log = await OpenEitherAsync(machine, cancellationToken).ConfigureAwait(false)).ConfigureAwait(false);
         return log!;

@@ -41,6 +41,25 @@ public sealed class CaVerbTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task KekRotate_UnreachableServer_NamesItAndTheKeyToKeep()
+    {
+        _server.On("PUT /v1/connect/ca/kek/rotate", """{"KeyID":"b2","PreviousKeyID":"a1","UnreachableServers":["s3"]}""");
+
+        var run = await RunAsync("kek", "rotate");
+
+        Assert.Equal(0, run.Code);
+        Assert.Matches("to b2.*keep a1.*unreachable.*s3", run.Error);
+    }
+
+    [Fact]
+    public async Task KekStatus_Table_HasARowPerServer()
+    {
+        _server.On("GET /v1/connect/ca/kek", """{"KeyID":"b2","Servers":[{"Name":"s1","Status":"ok","Source":"file","KeyIDs":["b2","a1"]}]}""");
+
+        Assert.Matches("s1 +ok +file +b2 +a1", (await RunAsync("kek", "status")).Out);
+    }
+
+    [Fact]
     public async Task Import_OneFileAndAVariable_TakesKeyAndPasswordFromThem()
     {
         var run = await RunAsync("import", "--cert", Write(Key + Certificate));

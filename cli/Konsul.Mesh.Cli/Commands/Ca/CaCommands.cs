@@ -10,5 +10,6 @@ internal static class CaCommands
         CaRootsCommand.Create(environment),
         CaRotateCommand.Create(environment),
         CaImportCommand.Create(environment),
+        CaKekCommands.Create(environment),
     };
 }

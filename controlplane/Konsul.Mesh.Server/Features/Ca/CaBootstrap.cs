@@ -5,6 +5,7 @@ using Konsul.Mesh.Ca;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Raft.Host;
 using Konsul.Mesh.Server.Configuration;
+using Konsul.Mesh.Server.Features.Keys;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Authority;
 using Konsul.Mesh.State.Commands;
@@ -18,50 +19,26 @@ namespace Konsul.Mesh.Server.Features.Ca;
 /// it from its peers. The root of a secondary datacenter joins the primary's trust domain and is cross-signed by it.
 /// </summary>
 internal sealed class CaBootstrap(
-    ReplicatedState state, string kekFile, Func<CaSettings> settings, Func<IPrimaryCa?> primaryCa, Func<bool> isAlone,
-    Func<CancellationToken, Task<byte[]?>> askOthers, TimeProvider time, ILogger log)
+    ReplicatedState state, Keyring keys, Func<CaSettings> settings, Func<IPrimaryCa?> primaryCa, Func<bool> isAlone,
+    PeerKeyLookup askOthers, TimeProvider time, ILogger log)
 {
     private static readonly TimeSpan AskEvery = TimeSpan.FromMilliseconds(200);
     private string _told = "";
+    private KeyEncryptionKey? _firstKey;
 
     /// <exception cref="StartupException">The CA's key cannot be opened with the given key-encryption key (65).</exception>
     public async Task OpenAsync(CaManager holder, CancellationToken cancellationToken)
     {
+        keys.Peers = askOthers;
         await WaitForCaAsync(cancellationToken).ConfigureAwait(false);
-        var ca = state.View.Ca!;
-        var kek = File.Exists(kekFile) ? KeyEncryptionKey.Load(kekFile) : await FetchAsync(cancellationToken).ConfigureAwait(false);
+        var (ca, kek) = await FetchAsync(cancellationToken).ConfigureAwait(false);
         try
         {
-            holder.Open(CertificateAuthority.Open(CaManager.Sealed(ca), kek), ca);
+            holder.Open(CertificateAuthority.Open(CaManager.Sealed(ca), kek.Bytes), ca);
         }
         catch (CryptographicException e)
         {
-            // A leader that lost its place while it made the CA has kept a key that opens nothing.
-            if (await askOthers(cancellationToken).ConfigureAwait(false) is { } other && TryOpen(ca, other) is { } opened)
-            {
-                KeyEncryptionKey.Replace(kekFile, other);
-                holder.Open(opened, ca);
-                return;
-            }
-
-            throw new StartupException(
-                ExitCode.BadFile, $"cannot decrypt the CA key with the key-encryption key in {kekFile}: {e.Message}", e);
-        }
-        finally
-        {
-            CryptographicOperations.ZeroMemory(kek);
-        }
-    }
-
-    private static CertificateAuthority? TryOpen(CaTable ca, byte[] kek)
-    {
-        try
-        {
-            return CertificateAuthority.Open(CaManager.Sealed(ca), kek);
-        }
-        catch (CryptographicException)
-        {
-            return null;
+            throw new StartupException(ExitCode.BadFile, $"cannot load the CA key: {e.Message.TrimEnd('.')}", e);
         }
     }
 
@@ -77,22 +54,24 @@ internal sealed class CaBootstrap(
         }
     }
 
-    /// <summary>Without a key there is no use in going on: it is asked for until somebody gives it.</summary>
-    private async Task<byte[]> FetchAsync(CancellationToken cancellationToken)
+    /// <summary>
+    /// A server that is new, or that missed a rotation, asks until a peer gives it the key. One with an unrelated key asks once: it may be
+    /// a leader that lost its place while it made the CA.
+    /// </summary>
+    private async Task<(CaTable Ca, KeyEncryptionKey Kek)> FetchAsync(CancellationToken cancellationToken)
     {
         var said = false;
         while (true)
         {
-            if (await askOthers(cancellationToken).ConfigureAwait(false) is { } kek)
-            {
-                KeyEncryptionKey.Replace(kekFile, kek);
-                return kek;
-            }
-
-            if (isAlone())
-                throw NoKey();
+            var view = state.View;
+            var (ca, record) = (view.Ca!, DataKeys.Read(view));
+            if ((keys.Find(ca) ?? await keys.AcquireAsync(k => k.Opens(ca), cancellationToken).ConfigureAwait(false)) is { } kek)
+                return (ca, kek);
+            var missedRotation = keys.Stored.Any(k => record?.RetiredKekIds.Contains(k.Id) == true);
+            if (!keys.UsesFile || isAlone() || !(keys.Stored.IsEmpty || missedRotation))
+                throw keys.Stored.IsEmpty ? NoKey() : WrongKey(record);
             if (!said)
-                log.LogWarning("CA key-encryption key {File} not found; requesting it from the other servers", kekFile);
+                log.LogWarning("CA key-encryption key {File} not found; requesting it from the other servers", keys.SourceName);
             said = true;
             await Task.Delay(AskEvery, time, cancellationToken).ConfigureAwait(false);
         }
@@ -101,7 +80,12 @@ internal sealed class CaBootstrap(
     /// <summary>Nobody can be asked: alone, or on an etcd, where servers need the CA to authenticate each other.</summary>
     private StartupException NoKey() => new(
         ExitCode.BadFile,
-        $"CA key-encryption key {kekFile} not found: copy it from the server that created the CA, or set --ca-kek-file");
+        $"CA key-encryption key {keys.SourceName} not found: copy it from the server that created the CA, or set --ca-kek-file");
+
+    private StartupException WrongKey(DataKeys? record) => new(
+        ExitCode.BadFile,
+        $"cannot decrypt the CA key with the key-encryption key in {keys.SourceName}: it has {string.Join(", ", keys.Stored.Select(k => k.Id))}"
+        + $", but the cluster uses {record?.KekId ?? "a different key"}");
 
     private async Task<bool> TryCreateAsync(CancellationToken cancellationToken)
     {
@@ -124,11 +108,10 @@ internal sealed class CaBootstrap(
     {
         var primary = primaryCa();
         var trust = primary is null ? null : await primary.GetTrustAsync(cancellationToken).ConfigureAwait(false);
-        var kek = KeyEncryptionKey.LoadOrCreate(kekFile);
+        _firstKey ??= await keys.GetOrCreateAsync(cancellationToken).ConfigureAwait(false);
         var now = time.GetUtcNow();
         var made = CertificateAuthority.CreateRoot(
-            trust?.ClusterId ?? Guid.NewGuid(), kek, now, settings().RootTtl, datacenter: primary?.Datacenter);
-        CryptographicOperations.ZeroMemory(kek);
+            trust?.ClusterId ?? Guid.NewGuid(), _firstKey.Bytes, now, settings().RootTtl, datacenter: primary?.Datacenter);
         var description = RootDescription.FromDer(made.Certificate.Span);
         var root = new CaRoot
         {

@@ -2,8 +2,8 @@ using System.Security.Cryptography;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Ca;
-using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Model.Identity;
+using Konsul.Mesh.Server.Features.Keys;
 using Konsul.Mesh.State.Authority;
 using Konsul.Mesh.State.Events;
 using Microsoft.Extensions.Logging;
@@ -14,7 +14,7 @@ namespace Konsul.Mesh.Server.Features.Ca;
 /// Holds the active signing CA and the trust bundle. Both come from the replicated state, so neither exists before <see cref="Open"/>;
 /// afterwards they follow every change of the roots.
 /// </summary>
-internal sealed class CaManager(ReplicatedState state, string kekFile, ILogger<CaManager> log) : IDisposable
+internal sealed class CaManager(ReplicatedState state, Keyring keys, ILogger<CaManager> log) : IDisposable
 {
     private readonly Lock _following = new();
     private volatile Opened? _opened;
@@ -51,11 +51,16 @@ internal sealed class CaManager(ReplicatedState state, string kekFile, ILogger<C
     {
         _opened = new Opened(authority, BundleOf(ca), ca.Index);
         state.Changed += OnChanged;
+        keys.Added += QueueFollow;
         Follow();
     }
 
     /// <summary>The signer is left to the GC: a renewal on a timer or pool thread may still be using it.</summary>
-    public void Dispose() => state.Changed -= OnChanged;
+    public void Dispose()
+    {
+        state.Changed -= OnChanged;
+        keys.Added -= QueueFollow;
+    }
 
     private static TrustBundle BundleOf(CaTable ca) => new(TrustDomain.ForCluster(ca.ClusterId), [.. ca.Roots.Select(r => r.Certificate)]);
 
@@ -63,15 +68,16 @@ internal sealed class CaManager(ReplicatedState state, string kekFile, ILogger<C
     private void OnChanged(StateChange change)
     {
         if (change.Restored || change.Topics.Contains(Topic.CaRoots))
-            ThreadPool.UnsafeQueueUserWorkItem(static holder => holder.Follow(), this, preferLocal: false);
+            QueueFollow();
     }
+
+    private void QueueFollow() => ThreadPool.UnsafeQueueUserWorkItem(static holder => holder.Follow(), this, preferLocal: false);
 
     private void Follow()
     {
         lock (_following)
         {
-            if (_opened is not { } before || state.View.Ca is not { } ca
-                || (ca.Index == before.Index && TrustDomain.ForCluster(ca.ClusterId) == before.Bundle.TrustDomain))
+            if (_opened is not { } before || state.View.Ca is not { } ca || (ca.Index == before.Index && SignsLike(before.Signer.Root, ca)))
                 return;
 
             // The replaced CA is left to the GC, because it may still be signing.
@@ -91,21 +97,15 @@ internal sealed class CaManager(ReplicatedState state, string kekFile, ILogger<C
 
     private CertificateAuthority? TryOpen(CaTable ca)
     {
-        var kek = Array.Empty<byte>();
         try
         {
-            kek = KeyEncryptionKey.Load(kekFile);
-            return CertificateAuthority.Open(Sealed(ca), kek);
+            return CertificateAuthority.Open(Sealed(ca), keys.InUse(ca).Bytes);
         }
-        catch (Exception e) when (e is CryptographicException or StartupException)
+        catch (Exception e) when (e is CryptographicException or ApiException)
         {
             log.LogCritical(
                 "Cannot decrypt the key of CA root {RootId}; still signing with the previous root: {Reason}", ca.Active.Id, e.Message);
             return null;
-        }
-        finally
-        {
-            CryptographicOperations.ZeroMemory(kek);
         }
     }
 }

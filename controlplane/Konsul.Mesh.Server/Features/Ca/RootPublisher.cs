@@ -3,8 +3,8 @@ using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Ca;
 using Konsul.Mesh.Ca.Import;
-using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Server.Configuration;
+using Konsul.Mesh.Server.Features.Keys;
 using Konsul.Mesh.State.Authority;
 using Konsul.Mesh.State.Commands;
 using Microsoft.Extensions.Logging;
@@ -19,7 +19,7 @@ internal sealed class RootPublisher(
     ReplicatedState state,
     CaManager authority,
     BundlePropagation propagation,
-    string kekFile,
+    Keyring keys,
     Func<IPrimaryCa?> primaryCa,
     TimeProvider time,
     ILogger<RootPublisher> log)
@@ -28,8 +28,8 @@ internal sealed class RootPublisher(
     /// <exception cref="ApiException">400 if it is unusable.</exception>
     public SealedRoot Import(CaTable ca, CaConfigRequest request)
     {
-        var root = WithKek(kek =>
-            CaImport.Read(ca.ClusterId, request.RootCert, request.PrivateKey, request.PrivateKeyPassword, kek, time.GetUtcNow()));
+        var root = WithKek(ca, kek =>
+            CaImport.Read(ca.ClusterId, request.RootCert, request.PrivateKey, request.PrivateKeyPassword, kek.Bytes, time.GetUtcNow()));
         return primaryCa() is not { } primary || root.Chain.IsEmpty
             ? root
             : throw ApiException.BadRequest($"An intermediate CA can only be imported in the primary datacenter, {primary.Primary}");
@@ -49,8 +49,10 @@ internal sealed class RootPublisher(
         if (ca.Rotation is { } other)
             throw new ApiException(409, $"A rotation is in progress: root {other.RootId} is waiting for activation");
         var (now, primary) = (time.GetUtcNow(), primaryCa());
-        var next = imported
-            ?? WithKek(kek => CertificateAuthority.CreateRoot(ca.ClusterId, kek, now, settings.RootTtl, settings.Key, primary?.Datacenter));
+        var next = imported ?? WithKek(
+            ca, kek => CertificateAuthority.CreateRoot(ca.ClusterId, kek.Bytes, now, settings.RootTtl, settings.Key, primary?.Datacenter));
+        if (!SealedRoot.IsSealedWith(next.Certificate, next.Key, keys.InUse(ca).Bytes))
+            throw new ApiException(409, "The key-encryption key was rotated during the import; retry");
         var description = RootDescription.FromDer(next.Certificate.Span);
         if (ca.Roots.Any(r => r.Id == description.Id))
             throw new ApiException(409, $"Root {description.Id} is already trusted");
@@ -99,25 +101,15 @@ internal sealed class RootPublisher(
         }
     }
 
-    private SealedRoot WithKek(Func<byte[], SealedRoot> seal)
+    private SealedRoot WithKek(CaTable ca, Func<KeyEncryptionKey, SealedRoot> seal)
     {
-        var kek = Array.Empty<byte>();
         try
         {
-            kek = KeyEncryptionKey.Load(kekFile);
-            return seal(kek);
+            return seal(keys.InUse(ca));
         }
         catch (FormatException e)
         {
             throw ApiException.BadRequest(e.Message);
-        }
-        catch (StartupException e)
-        {
-            throw ApiException.Failed(e.Message);
-        }
-        finally
-        {
-            CryptographicOperations.ZeroMemory(kek);
         }
     }
 

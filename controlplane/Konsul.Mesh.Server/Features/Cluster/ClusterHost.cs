@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.Json;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Features.HealthChecks;
 using Konsul.Mesh.Api.Features.Workloads;
@@ -9,6 +10,7 @@ using Konsul.Mesh.Raft.Host.Cluster;
 using Konsul.Mesh.Raft.Host.Peers;
 using Konsul.Mesh.Raft.Host.Peers.Calls;
 using Konsul.Mesh.Server.Features.Ca;
+using Konsul.Mesh.Server.Features.Keys;
 using Konsul.Mesh.Server.Features.Liveness;
 using Konsul.Mesh.Server.Features.Proxies;
 using Konsul.Mesh.Server.Features.Sessions;
@@ -20,9 +22,11 @@ namespace Konsul.Mesh.Server.Features.Cluster;
 
 /// <summary>What the cluster's servers ask of each other beyond consensus.</summary>
 internal sealed class ClusterHost(
-    ReplicatedState state, string kekFile, DiscoveryService discovery, DeadlineService deadlines, Func<TrustReport> trust,
+    ReplicatedState state, Keyring keys, DiscoveryService discovery, DeadlineService deadlines, Func<TrustReport> trust,
     Heartbeats heartbeats, TtlRouter ttl, Func<ushort, ReadOnlyMemory<byte>, byte[]?> observability) : IClusterHost
 {
+    public Keyring Keys => keys;
+
     public bool IsRemoved(ulong node) => state.View.Cluster.IsRemoved(ServerId.Format(node));
 
     /// <summary>It registers with its version only when it has its log.</summary>
@@ -57,9 +61,12 @@ internal sealed class ClusterHost(
     {
         ReadOnlyMemory<byte> answer = kind switch
         {
-            PeerCallKind.GetKeyEncryptionKey when state.View.Ca is null || !File.Exists(kekFile) =>
-                throw new PeerCallException(PeerCallError.Unavailable, "This server has no key-encryption key yet."),
-            PeerCallKind.GetKeyEncryptionKey => KeyEncryptionKey.Load(kekFile),
+            PeerCallKind.GetKeyEncryptionKey or PeerCallKind.GetKeyring when !keys.UsesFile =>
+                throw new PeerCallException(PeerCallError.Unavailable, "This server does not share keys that come from a command."),
+            PeerCallKind.GetKeyEncryptionKey => state.View.Ca is { } ca && keys.Find(ca) is { } key
+                ? key.Bytes.ToArray()
+                : throw new PeerCallException(PeerCallError.Unavailable, "This server has no key-encryption key yet."),
+            PeerCallKind.GetKeyring => keys.Stored.SelectMany(k => k.Bytes.ToArray()).ToArray(),
             PeerCallKind.RenewSession => SessionRenewal.OnCall(deadlines, body),
             _ => Report(kind, body) ?? throw new PeerCallException(PeerCallError.UnknownKind,
                 "This server does not support the requested RPC."),
@@ -74,6 +81,9 @@ internal sealed class ClusterHost(
         PeerCallKind.GetTrustReport => trust().ToJson(),
         PeerCallKind.ListConnected => ConnectedSidecars.Encode(state.View.Catalog, discovery, heartbeats),
         PeerCallKind.UpdateTtl => ttl.OnCall(body),
+        PeerCallKind.GetKeyReport => JsonSerializer.SerializeToUtf8Bytes(keys.Report(), KeysJson.Default.KeyReport),
+        PeerCallKind.PrepareKey =>
+            JsonSerializer.SerializeToUtf8Bytes(keys.Prepare(Encoding.ASCII.GetString(body.Span)), KeysJson.Default.KeyReport),
         _ => observability(kind, body),
     };
 

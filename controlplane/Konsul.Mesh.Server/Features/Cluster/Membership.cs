@@ -10,6 +10,7 @@ using Konsul.Mesh.Raft.Host.Cluster;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Features.Acl;
 using Konsul.Mesh.Server.Features.Autopilot;
+using Konsul.Mesh.Server.Features.Keys;
 using Konsul.Mesh.Server.Features.Registration;
 using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.State.Cluster;
@@ -106,18 +107,24 @@ internal sealed class Membership : IAsyncDisposable
             Version = identity.Version,
         };
 
-    /// <summary>Asks the other servers for the key that the CA is sealed under; null if none gives it.</summary>
-    public async Task<byte[]?> AskForKeyAsync(CancellationToken cancellationToken)
+    /// <summary>A <see cref="PeerKeyLookup"/>. A server of an earlier release only gives the key in use.</summary>
+    public async Task<ImmutableArray<KeyEncryptionKey>> AskForKeyAsync(Func<KeyEncryptionKey, bool> wanted, CancellationToken cancellation)
     {
         if (_node is null)
-            return null;
+            return [];
         foreach (var member in _node.Consensus.Members.Where(m => m.Id != _node.NodeId).OrderByDescending(m => m.IsLeader))
         {
-            if (await RaftPeers.CallAsync(_node, member.Id, PeerCallKind.GetKeyEncryptionKey, default, cancellationToken).ConfigureAwait(false) is { IsEmpty: false } key)
-                return key.ToArray();
+            foreach (var kind in (ushort[])[PeerCallKind.GetKeyring, PeerCallKind.GetKeyEncryptionKey])
+            {
+                var response = await RaftPeers.CallAsync(_node, member.Id, kind, default, cancellation).ConfigureAwait(false);
+                var keys = response.ToArray().Chunk(KeyEncryptionKey.Size).Where(k => k.Length == KeyEncryptionKey.Size)
+                    .Select(k => new KeyEncryptionKey(k)).ToImmutableArray();
+                if (keys.Any(wanted))
+                    return keys;
+            }
         }
 
-        return null;
+        return [];
     }
 
     /// <summary>How the servers are, as the leader hears of them.</summary>

@@ -4,8 +4,6 @@ using System.Security.Cryptography;
 using System.Text;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Replication;
-using Konsul.Mesh.Hosting.Lifecycle;
-using Konsul.Mesh.Server.Features.Ca;
 
 namespace Konsul.Mesh.Server.Features.Keys;
 
@@ -14,7 +12,7 @@ namespace Konsul.Mesh.Server.Features.Keys;
 /// nonce (12), the tag (16), the ciphertext. Each value has its own key, expanded from the data key and the salt with HKDF (RFC 5869), so
 /// GCM's limit of 2^32 random nonces per key (NIST SP 800-38D, section 8.3) does not apply to a data key.
 /// </summary>
-internal sealed class DataCipher(ReplicatedState state, string kekFile) : IDataCipher
+internal sealed class DataCipher(ReplicatedState state, Keyring keyring) : IDataCipher
 {
     private const byte Version = 1;
     private const int SaltOffset = 1 + WrappedDataKey.IdSize;
@@ -67,8 +65,8 @@ internal sealed class DataCipher(ReplicatedState state, string kekFile) : IDataC
                 return keys;
 
             // A server that loses the compare-and-set has applied the winner's record by the time it gets the result.
-            var kek = LoadKek();
-            var first = new DataKeys(Convert.ToHexStringLower(SHA256.HashData(kek), 0, 8), [WrappedDataKey.Generate(kek)]);
+            var kek = keyring.InUse(view.Ca);
+            var first = new DataKeys(kek.Id, [WrappedDataKey.Generate(kek.Bytes)]);
             await state.CheckAndSetAsync(first.Replace(view), cancellation).ConfigureAwait(false);
         }
     }
@@ -88,27 +86,17 @@ internal sealed class DataCipher(ReplicatedState state, string kekFile) : IDataC
 
     private byte[] Unwrap(string id)
     {
-        if (DataKeys.Read(state.View)?.Keys.FirstOrDefault(k => k.Id == id) is not { } wrapped)
+        if (DataKeys.Read(state.View) is not { } record || record.Keys.FirstOrDefault(k => k.Id == id) is not { } wrapped)
             throw new ApiException(503, $"This server does not have data key {id}");
+        if (keyring.Find(record.KekId) is not { } kek)
+            throw new ApiException(503, $"This server does not have key-encryption key {record.KekId}");
         try
         {
-            return wrapped.Unwrap(LoadKek());
+            return wrapped.Unwrap(kek.Bytes);
         }
-        catch (CryptographicException e)
+        catch (CryptographicException)
         {
-            throw new ApiException(503, $"Cannot decrypt data key {id}: {e.Message}");
-        }
-    }
-
-    private byte[] LoadKek()
-    {
-        try
-        {
-            return state.View.Ca is null ? throw new ApiException(503, "The CA is not ready yet") : KeyEncryptionKey.Load(kekFile);
-        }
-        catch (StartupException e)
-        {
-            throw new ApiException(503, e.Message);
+            throw ApiException.Failed($"Data key {id} is damaged");
         }
     }
 }

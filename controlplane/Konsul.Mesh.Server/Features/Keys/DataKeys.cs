@@ -12,6 +12,11 @@ internal sealed record DataKeys(string KekId, ImmutableArray<WrappedDataKey> Key
 {
     private static readonly SystemRecord<DataKeys> Record = new("data-keys", KeysJson.Default.DataKeys);
 
+    /// <summary>The key-encryption keys that were in use before, oldest first. A rotation never returns to one.</summary>
+    public ImmutableArray<string> RetiredKekIds { get => field.IsDefault ? [] : field; init; }
+
+    public DateTimeOffset? RotatedAt { get; init; }
+
     public static DataKeys? Read(StateView view) => Record.Read(view);
 
     /// <summary>A write that succeeds only if the record is still as it is in <paramref name="view"/>.</summary>

@@ -18,6 +18,8 @@ internal sealed record WrappedDataKey(string Id, byte[] Wrapped)
     /// <exception cref="CryptographicException">It is damaged, or was wrapped with another key.</exception>
     public byte[] Unwrap(ReadOnlySpan<byte> kek) => SealedKey.Open(Wrapped, kek, Context(Id));
 
+    public WrappedDataKey Rewrap(ReadOnlySpan<byte> from, ReadOnlySpan<byte> to) => Wrap(Id, Unwrap(from), to);
+
     private static WrappedDataKey Wrap(string id, byte[] key, ReadOnlySpan<byte> kek)
     {
         var wrapped = SealedKey.Seal(key, kek, Context(id));

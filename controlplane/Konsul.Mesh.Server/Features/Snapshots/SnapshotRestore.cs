@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using Konsul.Mesh.Api.Replication;
+using Konsul.Mesh.State;
 using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.Federation;
 using Konsul.Mesh.State.Snapshots;
@@ -16,6 +17,7 @@ internal sealed class SnapshotRestore(ReplicatedState state)
     {
         if (!state.Namespaces.IsOpen && UsesNamespaces(snapshot))
             await state.Namespaces.RequireAsync(cancellation).ConfigureAwait(false);
+        await PrepareAsync(snapshot, cancellation).ConfigureAwait(false);
         var upload = Guid.NewGuid().ToString("N");
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         var buffer = new byte[PieceBytes];
@@ -32,6 +34,31 @@ internal sealed class SnapshotRestore(ReplicatedState state)
 
         var sum = Convert.ToHexStringLower(hash.GetHashAndReset());
         await state.ProposeAsync(new RestoreStaged { Upload = upload, Pieces = pieces, Sha256 = sum }, cancellation).ConfigureAwait(false);
+    }
+
+    /// <summary>Overwrites the stream, a scratch file, if the state to restore differs from the snapshot's.</summary>
+    private async Task PrepareAsync(Stream snapshot, CancellationToken cancellation)
+    {
+        if (state.PrepareRestore is not { } prepare)
+            return;
+        var store = new StateStore();
+        try
+        {
+            store.Restore(snapshot);
+        }
+        catch (SnapshotDamagedException e)
+        {
+            throw new SnapshotRefusedException(e.Message);
+        }
+
+        var prepared = await prepare(store.View, cancellation).ConfigureAwait(false);
+        if (!ReferenceEquals(prepared, store.View))
+        {
+            snapshot.SetLength(0);
+            StateStore.WriteSnapshot(prepared, snapshot);
+        }
+
+        snapshot.Position = 0;
     }
 
     private static bool UsesNamespaces(Stream snapshot)

@@ -3,6 +3,7 @@ using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Ca;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Server.Features.Ca;
+using Konsul.Mesh.Server.Features.Keys;
 using Konsul.Mesh.Server.Tests.Functional;
 using Konsul.Mesh.State;
 using Konsul.Mesh.Telemetry.Families;
@@ -20,7 +21,8 @@ public sealed class CaManagerTests
         await using var server = await TestServer.StartAsync();
         var (time, table, kek) = (TimeProvider.System, server.Server.Store.View.Ca!, RandomNumberGenerator.GetBytes(32));
         var state = new ReplicatedState(new StateStore(), "n1", new MeshMetrics(new MetricRegistry(time)).Log, time);
-        var manager = new CaManager(state, "unused", NullLogger<CaManager>.Instance);
+        await using var keys = new Keyring(new KeyFile("unused"));
+        var manager = new CaManager(state, keys, NullLogger<CaManager>.Instance);
         manager.Open(CertificateAuthority.Open(CertificateAuthority.CreateRoot(table.ClusterId, kek, time.GetUtcNow()), kek), table);
         var signer = manager.Authority;
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
