@@ -19,6 +19,7 @@ using Konsul.Mesh.Cli.Commands.Raft;
 using Konsul.Mesh.Cli.Commands.RateLimit;
 using Konsul.Mesh.Cli.Commands.Rbac;
 using Konsul.Mesh.Cli.Commands.Route;
+using Konsul.Mesh.Cli.Commands.Secret;
 using Konsul.Mesh.Cli.Commands.Service;
 using Konsul.Mesh.Cli.Commands.Session;
 using Konsul.Mesh.Cli.Commands.Snapshot;
@@ -71,6 +72,7 @@ internal static class KonsulCtl
             EdgesCommand.Create(environment),
             TapCommand.Create(environment),
             KvCommands.Create(environment),
+            SecretCommands.Create(environment),
             SessionCommands.Create(environment),
             LockCommand.Create(environment),
             ProxyCommands.Create(environment),

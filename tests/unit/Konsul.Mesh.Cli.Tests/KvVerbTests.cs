@@ -18,6 +18,8 @@ public sealed class KvVerbTests : IAsyncLifetime
     [InlineData("session list --node n/1", "GET /v1/session/node/n%2F1")]
     [InlineData("session destroy a/b", "PUT /v1/session/destroy/a%2Fb")]
     [InlineData("kv get k --version 7", "GET /v1/kv/k?version=7")]
+    [InlineData("kv get k --resolve", "GET /v1/kv/k?resolve")]
+    [InlineData("kv get k --version 7 --resolve", "GET /v1/kv/k?version=7&resolve")]
     [InlineData("kv get k --datacenter eu-central", "GET /v1/kv/k?dc=eu-central")]
     [InlineData("kv get k --version 7 --datacenter eu", "GET /v1/kv/k?version=7&dc=eu")]
     [InlineData("kv get k --datacenter local", "GET /v1/kv/k")]
@@ -47,6 +49,8 @@ public sealed class KvVerbTests : IAsyncLifetime
     [InlineData("config/api/db_url", "postgres://db/app", false)]
     [InlineData("tls/web", "-----BEGIN EC PRIVATE KEY-----", true)]
     [InlineData("aws", "AKIAIOSFODNN7EXAMPLE", true)]
+    [InlineData("config/db/password", "secret://teams/a:b#ops@example", false)]
+    [InlineData("config/aws", "secret://aws/AKIA0000000000000000#key", false)]
     [InlineData("feature_flags/new_ui", "true", false)]
     public async Task KvSet_ValueThatLooksLikeASecret_IsStoredWithAWarning(string key, string value, bool warns)
     {

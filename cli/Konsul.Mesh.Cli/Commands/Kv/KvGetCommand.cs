@@ -15,14 +15,20 @@ internal static class KvGetCommand
         HelpName = "N",
     };
 
+    private static readonly Option<bool> Resolve = new("--resolve")
+    {
+        Description = "If the value is a secret://PATH#FIELD reference, print that field of the secret",
+    };
+
     public static Command Create(CliEnvironment environment) =>
-        new Command("get", "Print the raw value of a key; exit 1 if it does not exist") { KvCommands.Key, Version }
+        new Command("get", "Print the raw value of a key; exit 1 if it does not exist") { KvCommands.Key, Version, Resolve }
             .Runs(environment, RunAsync);
 
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
         var key = KvCommands.KeyOf(run);
         var query = run.Number(Version) is { } version ? string.Create(CultureInfo.InvariantCulture, $"?version={version}") : "";
+        query += !run.Value(Resolve) ? "" : query.Length > 0 ? "&resolve" : "?resolve";
         var response = await run.Api.GetAsync($"/v1/kv/{ApiPath.Key(key)}{query}", run.Cancellation);
         if (!response.IsFound || response.Array() is not [JsonObject pair])
         {

@@ -16,7 +16,7 @@ internal static partial class SecretValues
         return found.Count == 0
             ? ""
             : $"\nkonsulctl: warning: {string.Join(", ", found)} looks like a secret; anyone with read access to the key can see it."
-                + " Store a reference instead, such as vault:secret/db or /run/secrets/db.";
+                + " Store it with konsulctl secret put, and set the key to a reference such as secret://PATH#FIELD.";
     }
 
     private static bool LooksSecret(string key, byte[] value)
@@ -27,7 +27,8 @@ internal static partial class SecretValues
         }
 
         var text = Encoding.UTF8.GetString(value);
-        return Known().IsMatch(text) || (SecretName().IsMatch(key) && !Reference().IsMatch(text));
+        return !text.StartsWith("secret://", StringComparison.Ordinal)
+            && (Known().IsMatch(text) || (SecretName().IsMatch(key) && !Reference().IsMatch(text)));
     }
 
     /// <summary>A private key, an access key of a cloud, a URL with a password.</summary>
