@@ -78,6 +78,7 @@ internal sealed partial class Sidecar : IAsyncDisposable
         using var token = Watch(_options.TokenFile, reload);
         using var roots = Watch(_options.ServerRootsFile, reload);
         await _hotRestart.StartAsync(_stop.Token);
+        using var secrets = CreateSecretDelivery();
         if (!_hotRestart.HasParent)
         {
             await OpenEndpointsAsync();
@@ -155,6 +156,11 @@ internal sealed partial class Sidecar : IAsyncDisposable
             loops.Add(_login.RunAsync(_stop.Token));
         }
 
+        if (_secrets is not null && !OperatingSystem.IsWindows())
+        {
+            loops.Add(DeliverSecretsAsync(_secrets, identity, discovery));
+        }
+
         if (_options.HotRestart is not null)
         {
             loops.Add(RunHotRestartAsync(engine));
@@ -206,6 +212,7 @@ internal sealed partial class Sidecar : IAsyncDisposable
         await identity.WaitAsync(_stop.Token);
         await LoggedInAsync();
         _servers.UseIdentity(identity);
+        _identified.TrySetResult();
         while (!_stop.IsCancellationRequested)
         {
             // A stream ends with the token that opened it, so a new token resumes it at once. The configuration stays in force.

@@ -73,6 +73,7 @@ internal static class ProxySchema
         .Add(TracingOptionsReader.Options)
         .Add(LimitOptions.Options)
         .Verb("sidecar", "Run a sidecar proxy for a service",
+        [
             OptionSpec.Text("sidecar-for", "ID of a registered service instance to proxy for") with
             {
                 Placeholder = "[NAMESPACE/]SERVICE_ID",
@@ -113,7 +114,9 @@ internal static class ProxySchema
                     : null,
             },
             TrustedHops("Number of trailing X-Forwarded-For entries to trust in the app's requests"),
-            ForwardClientCertificate)
+            ForwardClientCertificate,
+            .. SecretOptions.Options,
+        ])
         .Verb("gateway", "Run an ingress, terminating or mesh gateway",
             OptionSpec.Choice("kind", "Gateway kind", null, "mesh", "ingress", "terminating"),
             OptionSpec.Text("service", "Name of the gateway service and its config entry") with { Placeholder = "NAME" },

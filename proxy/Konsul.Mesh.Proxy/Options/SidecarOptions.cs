@@ -106,6 +106,9 @@ internal sealed record SidecarOptions
     /// <summary>Where budgets are shared; null: nowhere.</summary>
     public RedisOptions? Redis { get; private init; }
 
+    /// <summary>Null while secret delivery is off.</summary>
+    public SecretOptions? Secrets { get; private init; }
+
     /// <summary>Null while tracing is off.</summary>
     public TracingOptions? Tracing { get; private init; }
 
@@ -165,6 +168,7 @@ internal sealed record SidecarOptions
             Node = pod is null ? values.Text("node") : KubernetesCatalog.NodeName(pod[0], pod[1]),
             IsPod = pod is not null,
             AppProbes = ProbeOptions.Read(values),
+            Secrets = SecretOptions.Read(values),
             Service = sidecarFor is null ? ReadService(values) : null,
             InboundAddress = values.HostPortOrNull("inbound-addr"),
             OutboundAddress = values.HostPort("outbound-addr"),
