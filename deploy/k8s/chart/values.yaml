@@ -49,6 +49,9 @@ server:
   leafTTL: 72h
   # Further keys of konsul-server's configuration file, such as `dns_only_passing: true`.
   extraConfig: {}
+  # Further volumes of the server pods and their mounts, as in a pod spec; for example, for `audit_file`.
+  extraVolumes: []
+  extraVolumeMounts: []
   resources:
     requests: {cpu: 100m, memory: 256Mi}
     limits: {memory: 512Mi}

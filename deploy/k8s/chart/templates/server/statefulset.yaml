@@ -121,6 +121,9 @@ spec:
             {{- end }}
             - name: tmp
               mountPath: /tmp
+            {{- with $v.server.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
       volumes:
         - name: config
           configMap:
@@ -135,6 +138,9 @@ spec:
         {{- end }}
         {{- end }}
         {{- include "konsul.tmpVolume" . | nindent 8 }}
+        {{- with $v.server.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
   {{- if $v.persistence.enabled }}
   volumeClaimTemplates:
     - metadata:
