@@ -48,6 +48,18 @@ public static class Annotations
     /// <summary>How long serving containers keep running after the pod is deleted; "0" adds no preStop hook.</summary>
     public const string PreStopSeconds = "konsul.io/pre-stop-seconds";
 
+    /// <summary>"true" or "false": whether the sidecar delivers secrets to the app containers as files.</summary>
+    public const string Secrets = "konsul.io/secrets";
+
+    /// <summary>Where the app containers see the secrets.</summary>
+    public const string SecretsDirectory = "konsul.io/secrets-dir";
+
+    /// <summary>Comma-separated path prefixes that narrow the delivered secrets.</summary>
+    public const string SecretsPrefixes = "konsul.io/secrets-prefixes";
+
+    /// <summary>Comma-separated database roles whose credentials are delivered too.</summary>
+    public const string SecretsDatabases = "konsul.io/secrets-databases";
+
     public const string ProxyLogLevel = "konsul.io/proxy-log-level";
     public const string ProxyCpuRequest = "konsul.io/proxy-cpu-request";
     public const string ProxyCpuLimit = "konsul.io/proxy-cpu-limit";

@@ -48,14 +48,18 @@ public static class PodInjector
             ProbeRewriter.Undo(pod, sidecar);
         (pod.At("spec", "initContainers") as JsonArray)?.RemoveAll(PodSpec.IsMeshContainer);
         (pod.At("spec", "volumes") as JsonArray)?.RemoveAll(SidecarContainers.IsOwnVolume);
+        SecretVolume.Unmount(pod);
     }
 
     /// <summary>The catalog follows the annotations, so a sidecar that was made for others would never become ready.</summary>
     private static void CheckSidecar(JsonObject pod, PodSettings settings)
     {
         var arguments = (PodSpec.Sidecar(pod).At("args") as JsonArray ?? []).Select(argument => argument.TextAt());
+        var secrets = arguments.Where(argument => argument?.StartsWith(SecretVolume.ArgumentPrefix, StringComparison.Ordinal) == true);
         var changed = !arguments.Contains(SidecarContainers.ServiceArgument(settings)) ? Annotations.ServiceName
             : PodSpec.HasContainer(pod, SidecarDefaults.InitContainerName) != (settings.Redirect is not null) ? Annotations.TransparentProxy
+            : !secrets.SequenceEqual(settings.Secrets?.Arguments ?? []) || settings.Secrets?.IsMountedIn(pod) == false
+                ? $"{Annotations.Secrets} or one of its settings"
             : null;
         if (changed is not null)
             throw new InjectionException($"{changed} was changed after injection; run konsulctl inject again");
@@ -76,6 +80,7 @@ public static class PodInjector
             initContainers.Insert(0, SidecarContainers.Init(rules, resources, config));
         foreach (JsonNode volume in SidecarContainers.Volumes(config))
             spec.EnsureArray("volumes").Add(volume);
+        settings.Secrets?.Mount(pod);
         foreach (var secret in config.ImagePullSecrets.Except(spec.ObjectsAt("imagePullSecrets").Select(s => s.TextAt("name"))).ToList())
             spec.EnsureArray("imagePullSecrets").Add((JsonNode)new JsonObject { ["name"] = secret });
     }

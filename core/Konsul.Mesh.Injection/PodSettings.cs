@@ -7,7 +7,7 @@ namespace Konsul.Mesh.Injection;
 
 /// <summary>The validated annotations of a pod, with the defaults of its namespace and the injector.</summary>
 /// <param name="Redirect">Null when the pod uses explicit upstreams only.</param>
-internal sealed record PodSettings(string ServiceName, RedirectRules? Redirect, string LogLevel, int PreStopSeconds)
+internal sealed record PodSettings(string ServiceName, RedirectRules? Redirect, string LogLevel, int PreStopSeconds, SecretVolume? Secrets)
 {
     private static readonly int[] SidecarPorts =
     [
@@ -23,7 +23,8 @@ internal sealed record PodSettings(string ServiceName, RedirectRules? Redirect, 
         .. CaptureAnnotations, Annotations.Inject, Annotations.InjectAgent, Annotations.MeshEnabled, Annotations.Status,
         Annotations.ServiceName, Annotations.ServicePort, Annotations.ServiceTags, Annotations.Upstreams, Annotations.TransparentProxy,
         Annotations.MutualTlsMode, Annotations.PreStopSeconds, Annotations.ProxyLogLevel, Annotations.ProxyCpuRequest,
-        Annotations.ProxyCpuLimit, Annotations.ProxyMemoryRequest, Annotations.ProxyMemoryLimit,
+        Annotations.ProxyCpuLimit, Annotations.ProxyMemoryRequest, Annotations.ProxyMemoryLimit, Annotations.Secrets,
+        .. SecretVolume.Settings,
     ];
 
     public static PodSettings Read(JsonObject pod, InjectionContext context, InjectorConfig config, List<string> warnings)
@@ -46,7 +47,8 @@ internal sealed record PodSettings(string ServiceName, RedirectRules? Redirect, 
             pod.Annotation(Annotations.PreStopSeconds) is not { } text ? config.PreStopSeconds
             : Unsigned(text) is <= InjectorConfig.MaxPreStopSeconds and var seconds ? (int)seconds
             : throw AnnotationValues.Invalid(
-                Annotations.PreStopSeconds, text, $"must be between 0 and {InjectorConfig.MaxPreStopSeconds}"));
+                Annotations.PreStopSeconds, text, $"must be between 0 and {InjectorConfig.MaxPreStopSeconds}"),
+            SecretVolume.Read(pod, warnings));
     }
 
     private static bool IsTransparent(JsonObject pod, InjectionContext context, InjectorConfig config, List<string> warnings)

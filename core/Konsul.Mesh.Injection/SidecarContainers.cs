@@ -41,6 +41,7 @@ internal static class SidecarContainers
             $"--cache-dir={DataPath}",
             $"--log-level={settings.LogLevel}",
             $"--log-format={config.LogFormat}",
+            .. settings.Secrets?.Arguments ?? [],
         ]);
         container["env"] = Environment(resources, config);
         container["ports"] = new JsonArray(
@@ -77,7 +78,8 @@ internal static class SidecarContainers
         ];
     }
 
-    public static bool IsOwnVolume(JsonNode? volume) => volume.TextAt("name") is IdentityVolume or DataVolume or TempVolume;
+    public static bool IsOwnVolume(JsonNode? volume) =>
+        volume.TextAt("name") is IdentityVolume or DataVolume or TempVolume or SecretVolume.Name;
 
     /// <summary>The namespace is left to the kubelet, because a template may be applied to any.</summary>
     public static string ServiceArgument(PodSettings settings) => $"--sidecar-for=$(POD_NAMESPACE)/{settings.ServiceName}";

@@ -138,6 +138,23 @@ restricted_namespace() {
   within 30 prints '^api api-v1.*/ns/staging/dc/dc1/svc/api' "${call[@]}"
 }
 
+# The init container reads the file, so it must be there before the app starts.
+secret_delivery() {
+  local path=services/shop/billing/db app=(shop exec billing -c app --)
+  local dir=/var/run/secrets/konsul/$path
+  konsulctl secret put $path password=first
+  konsulctl secret put services/shop/other/db password=other
+  shop apply -f $apps/secrets.yaml
+  ready -n shop pod/billing
+  prints '^first$' shop logs billing -c migrate
+  prints '^first$' "${app[@]}" cat $dir/password
+  prints 'No such file' "${app[@]}" cat /var/run/secrets/konsul/services/shop/other/db/password
+  prints 'Read-only file system' "${app[@]}" touch $dir/new
+  konsulctl secret put $path password=second
+  within 30 prints '^second$' "${app[@]}" cat $dir/password
+  shop delete -f $apps/secrets.yaml
+}
+
 # METHOD PATH TOKEN [BODY]: the servers' HTTPS API, verified with the chart's CA.
 api() {
   [ -s "$work/ca.crt" ] || system get secret konsul-server-tls -o 'jsonpath={.data.ca\.crt}' | base64 -d >"$work/ca.crt"
@@ -316,8 +333,8 @@ uninstall() {
 }
 
 steps=(install default_deny allow_by_crd deny_by_crd invalid_resource_is_refused second_port plaintext_is_refused permissive_mode
-  grpc_app stateful_set job restricted_namespace tenant_isolation vm_workload node_agent ingress canary shared_rate_limit
-  'under_load restart_api_server' 'under_load upgrade' uninstall)
+  grpc_app stateful_set job secret_delivery restricted_namespace tenant_isolation vm_workload node_agent ingress canary
+  shared_rate_limit 'under_load restart_api_server' 'under_load upgrade' uninstall)
 [ $# = 0 ] || steps=("$@")
 trap finish EXIT
 for current in "${steps[@]}"; do
