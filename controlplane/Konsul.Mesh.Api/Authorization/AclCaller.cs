@@ -16,6 +16,9 @@ internal sealed record AclCaller(string AccessorId, IAclAuthorizer Authorizer)
     /// <summary>Everybody while ACLs are off.</summary>
     public static AclCaller Unchecked { get; } = new(AnonymousId, FixedAuthorizer.AllowAll);
 
+    /// <summary>The auth method that issued the token; empty for other tokens.</summary>
+    public string AuthMethod { get; init; } = "";
+
     public bool IsAnonymous => AccessorId == AnonymousId;
 
     /// <exception cref="ApiException">403: the token does not allow it.</exception>

@@ -14,19 +14,20 @@ internal sealed class RequestAccess
 {
     private readonly IAclResolver? _acl;
     private readonly string? _secret;
+    private readonly AuditScope? _audit;
     private List<Question>? _asked;
 
     private readonly record struct Question(AclResource Resource, AclAccess Access, string Name, bool Below);
 
-    private RequestAccess(IAclResolver? acl, string? secret)
+    private RequestAccess(IAclResolver? acl, string? secret, AuditScope? audit)
     {
-        (_acl, _secret) = (acl, secret);
+        (_acl, _secret, _audit) = (acl, secret, audit);
         Caller = Find();
         Sees = new AclFilter(Caller.Authorizer, _acl);
     }
 
     /// <summary>Where no token is looked at. It keeps nothing, so all may share it.</summary>
-    public static RequestAccess Unchecked { get; } = new(null, null);
+    public static RequestAccess Unchecked { get; } = new(null, null, null);
 
     public AclCaller Caller { get; private set; }
 
@@ -39,7 +40,8 @@ internal sealed class RequestAccess
     /// <exception cref="ApiException">403: no token has that secret.</exception>
     /// <param name="acl">Where tokens are looked up.</param>
     /// <param name="secret">As presented; null for the anonymous token.</param>
-    public static RequestAccess Of(IAclResolver acl, string? secret) => acl.Enabled ? new(acl, secret) : Unchecked;
+    public static RequestAccess Of(IAclResolver acl, string? secret) =>
+        acl.Enabled ? new(acl, secret, AuditScope.Current) : AuditScope.Current is { } audit ? new(null, null, audit) : Unchecked;
 
     /// <exception cref="ApiException">403: the token does not allow it.</exception>
     /// <param name="resource">What it is about.</param>
@@ -82,12 +84,18 @@ internal sealed class RequestAccess
         return true;
     }
 
-    private AclCaller Find() => _acl is null ? AclCaller.Unchecked : _acl.Find(_secret) ?? throw new ApiException(
+    private AclCaller Find() => _acl is null ? AclCaller.Unchecked : Identify(_acl.Find(_secret)) ?? throw new ApiException(
         403, _acl.IsBootstrapped ? AclCaller.NotFound : $"ACL system must be bootstrapped before making any requests that require authorization: {AclCaller.NotFound}");
+
+    private AclCaller? Identify(AclCaller? caller)
+    {
+        _audit?.Identify(caller);
+        return caller;
+    }
 
     private void Ask(Question question)
     {
-        if (_acl is null)
+        if (_acl is null && _audit is null)
             return;
         Check(question);
         (_asked ??= []).Add(question);
@@ -98,6 +106,7 @@ internal sealed class RequestAccess
         var allowed = asked.Below
             ? Caller.Authorizer.AllowsPrefix(asked.Resource, asked.Access, asked.Name)
             : Caller.Authorizer.Allows(asked.Resource, asked.Access, asked.Name);
+        _audit?.AddCheck(asked.Resource, asked.Access, asked.Name, asked.Below, allowed);
         if (!allowed)
             throw new ApiException(403, Caller.Refusal(asked.Resource, asked.Access, AclNames.Shown(asked.Resource, asked.Name)));
     }

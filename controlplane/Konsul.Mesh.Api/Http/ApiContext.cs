@@ -16,6 +16,9 @@ internal sealed class ApiContext(HttpContext http, ApiRoute route, string parame
 {
     public const string AgentHeader = "X-Konsul-Agent";
 
+    /// <summary>The datacenters that forwarded the request.</summary>
+    public const string ViaHeader = "X-Konsul-Via";
+
     private const string JsonType = "application/json";
     private const string TextType = "text/plain; charset=utf-8";
 
@@ -23,7 +26,6 @@ internal sealed class ApiContext(HttpContext http, ApiRoute route, string parame
     private const int FirstChunk = 16 * 1024;
 
     private ReadOptions? _read;
-    private List<string>? _audited;
 
     public HttpContext Http { get; } = http;
 
@@ -81,10 +83,11 @@ internal sealed class ApiContext(HttpContext http, ApiRoute route, string parame
     /// <summary>True once the request waited for a change.</summary>
     public bool Blocked { get; set; }
 
-    public IReadOnlyList<string> AuditedResources => _audited ?? [];
+    /// <summary>Null when auditing is off.</summary>
+    public IRequestAudit? Audit { get; set; }
 
-    /// <summary>Names a resource, as <c>kind:name</c>, for the audit log, and makes this request sensitive. Call it before responding.</summary>
-    public void AuditResource(string resource) => (_audited ??= []).Add(resource);
+    /// <summary>Names a resource (<c>kind:name</c>) for the audit log and makes this request sensitive. Call before responding.</summary>
+    public void AuditResource(string resource) => Audit?.AddResource(resource, sensitive: true);
 
     /// <summary>Whether the request lists a namespace; null and empty mean the default one.</summary>
     public bool Includes(string? ns) => AllNamespaces || CatalogName.Marker(ns) == CatalogName.Marker(Namespace);
@@ -117,10 +120,15 @@ internal sealed class ApiContext(HttpContext http, ApiRoute route, string parame
     {
         Http.Response.Headers.Vary = "Accept-Encoding";
         SetFilteredHeader();
-        return Extend is null ? BodyCompression.SendAsync(Http, status, JsonType, json) : ExtendAsync();
+        return Extend is null && Audit is not { IsSensitive: true } ? BodyCompression.SendAsync(Http, status, JsonType, json) : SendAsync();
 
-        async Task ExtendAsync() =>
-            await BodyCompression.SendAsync(Http, status, JsonType, await Extend(json).ConfigureAwait(false)).ConfigureAwait(false);
+        async Task SendAsync()
+        {
+            var body = Extend is null ? json : await Extend(json).ConfigureAwait(false);
+            if (Audit is { IsSensitive: true })
+                await Audit.BeforeResponseAsync(status).ConfigureAwait(false);
+            await BodyCompression.SendAsync(Http, status, JsonType, body).ConfigureAwait(false);
+        }
     }
 
     /// <summary>JSON as this request wants it: indented for <c>?pretty</c>.</summary>
@@ -150,6 +158,8 @@ internal sealed class ApiContext(HttpContext http, ApiRoute route, string parame
 
     public async Task BytesAsync(int status, string? contentType, ReadOnlyMemory<byte> body)
     {
+        if (Audit is { IsSensitive: true })
+            await Audit.BeforeResponseAsync(status).ConfigureAwait(false);
         var response = Http.Response;
         response.StatusCode = status;
         response.ContentType = contentType;

@@ -64,7 +64,11 @@ internal sealed class ApiMiddleware
             var target = RequestTarget.Parse(http.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget);
             context = Admit(http, target, ref route);
             if (context is not null)
+            {
+                context.Audit = http.Features.Get<IRequestAudit>();
+                context.Audit?.Routed(context);
                 await HandleAsync(context).ConfigureAwait(false);
+            }
         }
         catch (ApiException e)
         {
@@ -81,6 +85,7 @@ internal sealed class ApiMiddleware
         catch (Exception) when (http.RequestAborted.IsCancellationRequested)
         {
             // The client has gone; there is nobody to answer.
+            context?.Audit?.Interrupted();
         }
         catch (Exception e)
         {
@@ -96,7 +101,13 @@ internal sealed class ApiMiddleware
 
     private static readonly ApiRoute Unrouted = new("other");
 
-    private Task HandleAsync(ApiContext context) => context.Elsewhere is { } datacenter ? _settings.PassOnAsync(context, datacenter) : context.Route.Around is { } around ? around(AnswerAsync)(context) : AnswerAsync(context);
+    private Task HandleAsync(ApiContext context) => (context.Elsewhere, context.Route) switch
+    {
+        (null, { Around: { } around }) => around(AnswerAsync)(context),
+        (null, _) => AnswerAsync(context),
+        (_, { Sensitive: true, Around: { } around }) => around(c => _settings.PassOnAsync(c, c.Elsewhere!))(context),
+        var (datacenter, _) => _settings.PassOnAsync(context, datacenter),
+    };
 
     /// <summary>Steps 5 and 6.</summary>
     private async Task AnswerAsync(ApiContext context)
@@ -136,6 +147,8 @@ internal sealed class ApiMiddleware
         if (isChecked)
             context.Access = RequestAccess.Of(_acl, token);
         rule.Ask(context);
+        if (context.Audit is { } audit)
+            await audit.BeforeHandlerAsync().ConfigureAwait(false);
         await handler(context).ConfigureAwait(false);
     }
 
@@ -233,6 +246,7 @@ internal sealed class ApiMiddleware
     {
         if (http.Response.HasStarted)
         {
+            http.Features.Get<IRequestAudit>()?.Interrupted();
             http.Abort();
             return;
         }

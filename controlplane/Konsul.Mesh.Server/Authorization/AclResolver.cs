@@ -36,7 +36,7 @@ internal sealed class AclResolver(ReplicatedState state, AclSettings settings, s
             return null;
         if (_callers.TryGetValue(token, out var known) && known.GrantsIndex == acl.GrantsIndex)
             return known.Caller;
-        var caller = new AclCaller(token.Id, Compile([.. acl.PoliciesOf(token, datacenter)]));
+        var caller = new AclCaller(token.Id, Compile([.. acl.PoliciesOf(token, datacenter)])) { AuthMethod = token.AuthMethod };
         _callers.AddOrUpdate(token, new Compiled(acl.GrantsIndex, caller));
         return caller;
     }

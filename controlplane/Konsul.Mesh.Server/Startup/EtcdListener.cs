@@ -3,6 +3,7 @@ using Konsul.Mesh.Etcd.Protocol;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Server.Configuration;
+using Konsul.Mesh.Server.Features.Audit;
 using Konsul.Mesh.Server.Features.EtcdGateway;
 using Konsul.Mesh.Server.Http.Protection;
 using Microsoft.AspNetCore.Builder;
@@ -29,12 +30,13 @@ internal sealed class EtcdListener : IAsyncDisposable
 
     public static async Task<EtcdListener> StartAsync(
         HostPort address, ServerParts parts, EtcdApi api, EtcdCaller caller, ProtectionOptions limits, ProtectionMetrics protection,
-        CancellationToken cancellationToken)
+        AuditLog? audit, CancellationToken cancellationToken)
     {
         var builder = BareHost.CreateBuilder(parts.Logging);
         builder.Services.AddSingleton(parts.Time);
         builder.Services.AddSingleton(limits).AddSingleton(protection).AddSingleton<IConnectionListenerFactory, LimitedTransport>();
         builder.Services.AddGrpc(options => options.MaxReceiveMessageSize = MaxMessage);
+        var calls = GrpcAudit.Register(builder.Services, audit);
         builder.WebHost.ConfigureKestrel(kestrel =>
         {
             ServerListeners.Limit(kestrel);
@@ -45,7 +47,7 @@ internal sealed class EtcdListener : IAsyncDisposable
         app.UseRouting();
         app.MapGrpcService(KV.BindService(new EtcdKvService(api, caller)));
         app.MapGrpcService(Lease.BindService(new EtcdLeaseService(api, caller, parts.Drain.Draining)));
-        app.MapGrpcService(Watch.BindService(new EtcdWatchService(api, caller, parts.Drain.Draining)));
+        app.MapGrpcService(Watch.BindService(new EtcdWatchService(api, caller, calls, parts.Drain.Draining)));
         app.MapGrpcReflection(KV.Descriptor, Lease.Descriptor, Watch.Descriptor);
         try
         {

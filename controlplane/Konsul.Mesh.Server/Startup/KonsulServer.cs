@@ -232,6 +232,7 @@ internal sealed partial class KonsulServer : IAsyncDisposable
         var aclSettings = new AclSettings { Enabled = _settings.AclEnabled, AllowsByDefault = _settings.AclAllowsByDefault, InitialToken = identity.PrimaryDatacenter == identity.Datacenter ? _settings.ManagementToken : null };
         var acl = new AclResolver(state, aclSettings, identity.Datacenter, parts.Time, loggers.CreateLogger<AclResolver>());
         Own(new DatacenterStateMetrics(parts.Metrics)).Watch(state, acl, identity, () => (links.Role.Source, links.Replication.Lag));
+        var auditLog = BuildAuditLog(parts, state, acl, authority, certificate);
         var callers = new CallerIdentity(state, acl);
         var api = Api = BuildApi(
             parts, identity, state, acl, issuer, ttl, host, discovery, deadlines, links, authority, spread,
@@ -242,12 +243,13 @@ internal sealed partial class KonsulServer : IAsyncDisposable
         var gate = new RequestGate(_settings.Protection, () => state.Log.Status.Role == LogRole.Leader, protection, parts.Time, loggers.CreateLogger<RequestGate>());
         _listeners = Own(await ServerListeners.StartAsync(
             _settings, parts, certificate, _https, protection, gate, api, new CertificatesService(issuer, callers), streams, reports,
-            _clients, _misdirected, cancellationToken).ConfigureAwait(false));
+            _clients, _misdirected, auditLog, cancellationToken).ConfigureAwait(false));
 
         if (_settings.EtcdAddress is { } etcdAddress)
         {
             _etcdListener = Own(await EtcdListener.StartAsync(
-                etcdAddress, parts, _etcd!, new EtcdCaller(acl), _settings.Protection, protection, cancellationToken).ConfigureAwait(false));
+                etcdAddress, parts, _etcd!, new EtcdCaller(acl), _settings.Protection, protection, auditLog, cancellationToken)
+                .ConfigureAwait(false));
         }
 
         _dns = StartDns(parts, identity, acl, links);

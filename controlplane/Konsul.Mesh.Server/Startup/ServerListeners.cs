@@ -6,6 +6,7 @@ using System.Security.Authentication;
 using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Server.Configuration;
+using Konsul.Mesh.Server.Features.Audit;
 using Konsul.Mesh.Server.Features.Ca;
 using Konsul.Mesh.Server.Features.Federation;
 using Konsul.Mesh.Server.Http;
@@ -52,7 +53,7 @@ internal sealed class ServerListeners : IAsyncDisposable
         ServerSettings settings, ServerParts parts, ServerCertificate certificate, HttpsCredentials? credentials,
         ProtectionMetrics protection, RequestGate gate, ApiMiddleware api, Wire.V1.Certificates.CertificatesBase certificates,
         Wire.V1.Discovery.DiscoveryBase discovery, Wire.V1.Traffic.TrafficBase traffic, ConnectionDrain clients,
-        MisdirectedClients misdirected, CancellationToken cancellationToken)
+        MisdirectedClients misdirected, AuditLog? audit, CancellationToken cancellationToken)
     {
         var builder = BareHost.CreateBuilder(parts.Logging);
         var connections = new ConnectionLimit(settings.Protection.MaxConnectionsPerClient, protection, parts.Time);
@@ -61,6 +62,7 @@ internal sealed class ServerListeners : IAsyncDisposable
         builder.Services.AddSingleton(parts.Time);
         builder.Services.AddSingleton(clients);
         builder.Services.AddGrpc();
+        GrpcAudit.Register(builder.Services, audit);
         ListenOptions? plain = null, secure = null, grpc = null, wan = null;
         builder.WebHost.ConfigureKestrel(kestrel =>
         {
@@ -121,6 +123,8 @@ internal sealed class ServerListeners : IAsyncDisposable
         var app = builder.Build();
         misdirected.Watch(app.Services.GetRequiredService<DiagnosticListener>());
         app.Use(ConnectionDrain.InvokeAsync);
+        if (audit is not null)
+            app.Use((http, next) => RequestAudit.InvokeAsync(audit, http, next));
         app.Use((http, next) => WanGuard.InvokeAsync(http, next, certificate));
         app.UseRouting();
         app.Use((http, next) => http.GetEndpoint() is null || !http.Request.IsHttps ? gate.InvokeAsync(http, api.InvokeAsync) : next(http));

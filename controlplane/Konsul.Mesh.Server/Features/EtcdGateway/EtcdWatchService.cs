@@ -1,15 +1,16 @@
 using Grpc.Core;
 using Konsul.Mesh.Etcd.Protocol;
+using Konsul.Mesh.Server.Features.Audit;
 
 namespace Konsul.Mesh.Server.Features.EtcdGateway;
 
 /// <summary><c>etcdserverpb.Watch</c>: many watches on one stream.</summary>
-internal sealed class EtcdWatchService(EtcdApi face, EtcdCaller caller, CancellationToken draining) : Watch.WatchBase
+internal sealed class EtcdWatchService(EtcdApi face, EtcdCaller caller, GrpcAudit? audit, CancellationToken draining) : Watch.WatchBase
 {
     public override async Task Watch(IAsyncStreamReader<WatchRequest> requestStream, IServerStreamWriter<WatchResponse> responseStream, ServerCallContext context)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken, draining);
-        var stream = new EtcdWatchStream(face.Watcher, () => caller.Admit(context), responseStream, stop.Token);
+        var stream = new EtcdWatchStream(AuditedAsync, responseStream, stop.Token);
         await using (stream.ConfigureAwait(false))
         {
             try
@@ -21,6 +22,13 @@ internal sealed class EtcdWatchService(EtcdApi face, EtcdCaller caller, Cancella
             {
                 throw EtcdErrors.Stopping();
             }
+        }
+
+        // Watches run side by side, so each looks the token up itself. A denied one does not end the stream.
+        Task AuditedAsync(WatchCreateRequest request, Func<WatchResponse, Task> send, CancellationToken cancelled)
+        {
+            Task RunAsync() => face.Watcher.RunAsync(request, caller.Admit(context), send, cancelled);
+            return audit is null ? RunAsync() : audit.RecordDenialAsync(context, RunAsync);
         }
     }
 }

@@ -6,11 +6,12 @@ using Konsul.Mesh.Etcd.Protocol;
 namespace Konsul.Mesh.Server.Features.EtcdGateway;
 
 /// <summary>The watches of one client, told apart by their ids.</summary>
-/// <param name="watcher">Runs each of them.</param>
-/// <param name="ask">Who the client is: asked anew for each watch, since they run side by side.</param>
+/// <param name="run">Runs each of them.</param>
 /// <param name="answers">Where all answers go.</param>
 /// <param name="stop">Ends them all.</param>
-internal sealed class EtcdWatchStream(EtcdWatcher watcher, Func<EtcdPrincipal> ask, IServerStreamWriter<WatchResponse> answers, CancellationToken stop) : IAsyncDisposable
+internal sealed class EtcdWatchStream(
+    Func<WatchCreateRequest, Func<WatchResponse, Task>, CancellationToken, Task> run, IServerStreamWriter<WatchResponse> answers,
+    CancellationToken stop) : IAsyncDisposable
 {
     private const int MaxWatches = 4096;
     private readonly ConcurrentDictionary<long, OpenWatch> _open = new();
@@ -87,7 +88,7 @@ internal sealed class EtcdWatchStream(EtcdWatcher watcher, Func<EtcdPrincipal> a
         await Task.Yield();
         try
         {
-            await watcher.RunAsync(request, ask(), SendAsync, cancelled).ConfigureAwait(false);
+            await run(request, SendAsync, cancelled).ConfigureAwait(false);
         }
         catch (Exception) when (cancelled.IsCancellationRequested)
         {

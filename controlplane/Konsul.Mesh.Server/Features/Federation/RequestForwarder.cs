@@ -17,7 +17,7 @@ namespace Konsul.Mesh.Server.Features.Federation;
 internal sealed class RequestForwarder(DatacenterDirectory directory, DatacenterClient client, AgentTokens tokens, CancellationToken closing)
 {
     /// <summary>The datacenters that passed a request on: it does not go in circles.</summary>
-    private const string Via = "X-Konsul-Via";
+    private const string Via = ApiContext.ViaHeader;
 
     private static readonly UriCreationOptions AsSent = new() { DangerousDisablePathAndQueryCanonicalization = true };
 
@@ -64,6 +64,8 @@ internal sealed class RequestForwarder(DatacenterDirectory directory, Datacenter
         var passed = context.Http.Request.Headers[Via].ToString();
         if (passed.Split(',').Contains(directory.Own))
             throw ApiException.Failed($"{DatacenterClient.NoPath}: forwarding loop detected");
+        if (context.Audit is { } audit)
+            await audit.BeforeForwardingAsync(datacenter).ConfigureAwait(false);
         if (context.Http.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } limit)
             limit.MaxRequestBodySize = null;
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(context.Aborted, closing);

@@ -41,6 +41,8 @@ internal sealed class TrustEndpoints(
         var isPromoting = links.Role.Recorded.Epoch > 0 && RootRole.IsSecondarys(ca.Active);
         if (isPromoting && !asker.Root.IsEmpty)
             throw ApiException.Failed($"datacenter {own} has been promoted and has not activated its new CA root yet");
+        if (!asker.Root.IsEmpty)
+            context.Audit?.AddResource($"datacenter_root:{asker.Datacenter}", sensitive: false);
         await RespondAsync(context, context.Render(new PrimaryTrust
         {
             Datacenter = own,

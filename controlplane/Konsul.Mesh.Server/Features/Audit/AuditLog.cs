@@ -1,0 +1,62 @@
+using Konsul.Mesh.Api.Authorization;
+using Konsul.Mesh.Api.Replication;
+using Konsul.Mesh.State.Commands;
+
+namespace Konsul.Mesh.Server.Features.Audit;
+
+/// <summary>This server's audit log, shared by all of its APIs.</summary>
+internal sealed class AuditLog
+{
+    private readonly ReplicatedState _state;
+    private long _lastId;
+
+    public AuditLog(AuditWriter writer, AuditFormatter formatter, ReplicatedState state, IAclResolver acl, TimeProvider time)
+    {
+        (Writer, Formatter, _state, Acl, Reads) = (writer, formatter, state, acl, new RecordedReads(time));
+        state.Committed += OnCommitted;
+    }
+
+    public AuditWriter Writer { get; }
+
+    public AuditFormatter Formatter { get; }
+
+    public IAclResolver Acl { get; }
+
+    public RecordedReads Reads { get; }
+
+    public long NextId() => Interlocked.Increment(ref _lastId);
+
+    public void Enqueue(in AuditRecord record) => Writer.Enqueue(Formatter.Format(record));
+
+    public Task<bool> TryWriteAsync(in AuditRecord record) => Writer.TryWriteAsync(Formatter.Format(record));
+
+    /// <summary>Hides what may be a token's secret: users mistake it for the accessor ID, and legacy routes had it in the path.</summary>
+    public string Redact(string path)
+    {
+        if (!AuditPolicy.IsAboutTokens(path))
+            return path;
+        var (acl, segments) = (_state.View.Acl, path.Split('/'));
+        var expectsToken = segments is [_, _, "acl", "token" or "info" or "clone" or "destroy", ..];
+        for (var i = 4; i < segments.Length; i++)
+        {
+            if (expectsToken
+                ? segments[i] is not ("" or "self" or "clone") && acl.Token(segments[i]) is null
+                : acl.TokenBySecret(segments[i]) is not null)
+            {
+                segments[i] = "<redacted>";
+            }
+        }
+
+        return string.Join('/', segments);
+    }
+
+    /// <summary>Runs in the flow of the request that proposed the command.</summary>
+    private static void OnCommitted(Command command)
+    {
+        if (AuditScope.Current is not { } scope || command is RenewSession or UpdateCoordinates)
+            return;
+        scope.Changed = true;
+        foreach (var resource in CommandResources.Of(command))
+            scope.Add(resource);
+    }
+}

@@ -1,0 +1,43 @@
+using Konsul.Mesh.Model;
+using Konsul.Mesh.Model.Acl;
+using Konsul.Mesh.State.Acl;
+using Konsul.Mesh.State.Commands;
+
+namespace Konsul.Mesh.Server.Features.Audit;
+
+/// <summary>Names what a command changed, where its permission checks do not. Keys are named by their checks.</summary>
+internal static class CommandResources
+{
+    public static IEnumerable<string> Of(Command command) => command switch
+    {
+        Batch c => c.Commands.SelectMany(Of),
+        BootstrapAcl c => [$"token:{c.Token.Id}"],
+        SetAcl<AclToken> { Record.AuthMethod.Length: > 0 } c => [$"token:{c.Record.Id}", $"auth_method:{c.Record.AuthMethod}"],
+        SetAcl<AclToken> c => [$"token:{c.Record.Id}"],
+        SetAcl<AclPolicy> c => [$"policy:{c.Record.Id}", $"policy_name:{c.Record.Name}"],
+        SetAcl<AclRole> c => [$"role:{c.Record.Id}", $"role_name:{c.Record.Name}"],
+        SetAcl<AclAuthMethod> c => [$"auth_method:{c.Record.Id}"],
+        SetAcl<AclBindingRule> c => [$"binding_rule:{c.Record.Id}", $"auth_method:{c.Record.AuthMethod}"],
+        DeleteAcl c => [$"{KindOf(c.Kind)}:{c.Id}"],
+        SetConfigEntry c => [$"config:{c.Entry.Kind}/{c.Entry.Name}"],
+        DeleteConfigEntry c => [$"config:{c.Kind}/{c.Name}"],
+        UpsertIntention c => [$"intention:{c.Intention.SourceName} => {c.Intention.DestinationName}"],
+        DeleteIntention { Id.Length: 0 } c => [$"intention:{c.SourceName} => {c.DestinationName}"],
+        Register c => Entries(c.Node.Name, c.Services.Select(s => s.Id), c.Checks.Select(k => k.CheckId)),
+        Deregister c => Entries(c.Node, c.ServiceIds, c.CheckIds),
+        UpdateChecks c => c.Updates.Select(u => $"check:{u.CheckId}"),
+        CreateSession c => [$"session_id:{c.Session.Id}"],
+        DestroySession c => [$"session_id:{NamespacedKey.Split(c.Key).Name}"],
+        _ => [],
+    };
+
+    private static IEnumerable<string> Entries(string node, IEnumerable<string> services, IEnumerable<string> checks) =>
+        [$"node:{node}", .. services.Select(id => $"instance:{id}"), .. checks.Select(id => $"check:{id}")];
+
+    private static string KindOf(AclKind kind) => kind switch
+    {
+        AclKind.AuthMethod => "auth_method",
+        AclKind.BindingRule => "binding_rule",
+        _ => kind.ToString().ToLowerInvariant(),
+    };
+}
