@@ -9,6 +9,9 @@ public static class NamespacedKey
     /// <summary>Starts the namespaces in which servers keep records of their own.</summary>
     public const string ReservedPrefix = "konsul.reserved.";
 
+    /// <summary>Holds encrypted secrets. Its keys have no history, so that a destroyed value leaves the state.</summary>
+    public const string Secrets = "\0" + ReservedPrefix + "secrets\0";
+
     private const char Mark = '\0';
 
     /// <summary>The first key that belongs to the default namespace, in ordinal order.</summary>
@@ -21,6 +24,8 @@ public static class NamespacedKey
     /// <summary>Why a client may not name this namespace; null if it may.</summary>
     public static string? CheckNamespace(string ns) =>
         Names.CheckName(ns) ?? (ns.StartsWith(ReservedPrefix, StringComparison.Ordinal) ? "is reserved" : null);
+
+    public static bool IsSecret(string? key) => key?.StartsWith(Secrets, StringComparison.Ordinal) == true;
 
     public static bool IsDefault(string ns) => ns.Length == 0 || ns == Names.DefaultNamespace;
 

@@ -27,8 +27,8 @@ internal sealed class NamespaceGate(ReplicatedState state)
         {
             throw new ApiException(
                 503,
-                "Namespaces and Kubernetes features are not available until all servers support them: upgrade and restart, or remove, "
-                + string.Join(", ", servers));
+                "Namespaces, secrets and Kubernetes features are not available until all servers support them: "
+                + "upgrade and restart, or remove, " + string.Join(", ", servers));
         }
     }
 

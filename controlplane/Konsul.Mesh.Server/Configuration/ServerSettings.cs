@@ -57,6 +57,8 @@ internal sealed record ServerSettings
 
     public BackupSettings Backup { get; init; } = new();
 
+    public bool IsDev { get; init; }
+
     public AuditSettings Audit { get; init; } = new();
 
     /// <summary>Where mesh gateways relay other datacenters' servers to; null if those dial this server directly.</summary>
@@ -187,6 +189,7 @@ internal sealed record ServerSettings
             Dns = dns,
             Traffic = traffic,
             Backup = backup,
+            IsDev = dev,
             Audit = AuditSettings.From(values),
             Wan = values.HostPortOrNull("wan-addr"),
             Raft = values.HostPortOrNull("raft-addr") ?? new HostPort(host, 7000),

@@ -322,7 +322,7 @@ internal sealed partial class KonsulServer : IAsyncDisposable
         liveness.Start();
         rotation.Start();
         StartKeys(parts, state);
-        StartSecrets();
+        StartSecrets(parts, state);
         _caughtUp = true;
         reports.Start();
         await Own(_replicator).StartAsync(others, cancellationToken).ConfigureAwait(false);

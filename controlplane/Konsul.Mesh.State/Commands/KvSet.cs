@@ -15,4 +15,6 @@ public sealed record KvSet : Command
 
     /// <summary>Deleted so long after this write; zero for never.</summary>
     public TimeSpan Ttl { get; init; }
+
+    public override bool UsesNamespaces() => Model.NamespacedKey.IsSecret(Key);
 }

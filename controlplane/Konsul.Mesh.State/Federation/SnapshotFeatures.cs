@@ -1,3 +1,4 @@
+using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.State.Commands;
@@ -23,6 +24,6 @@ public static class SnapshotFeatures
             .. view.Catalog.Tables.Manual.Select(m => m.Value),
         ];
         return view.Catalog.Nodes.Any(KubernetesCatalog.IsPod) || view.Catalog.AllInstances.Any(Register.UsesNamespaces)
-            || records.Any(r => r.UsesNamespaces());
+            || records.Any(r => r.UsesNamespaces()) || view.Kv.List(NamespacedKey.Secrets).Any();
     }
 }

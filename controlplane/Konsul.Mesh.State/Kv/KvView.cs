@@ -66,20 +66,25 @@ public sealed class KvView
     public ulong EntryIndex(string key) => _tables.Entries.TryGetValue(key, out var row) ? row.ModifyIndex : Index;
 
     /// <summary>The last change under a prefix, deletions included; the table's index when nothing is or recently was there.</summary>
-    public ulong PrefixIndex(string prefix)
+    public ulong PrefixIndex(string prefix) => Newest(prefix, null) is > 0 and var index ? Math.Max(index, _tables.ReapedIndex) : Index;
+
+    /// <summary>Like <see cref="PrefixIndex"/> for some of the keys, with their namespaces, and not moved by writes to other keys.</summary>
+    public ulong LastChange(string prefix, Func<string, bool> counts) => Math.Max(Newest(prefix, counts), _tables.ReapedIndex);
+
+    private ulong Newest(string prefix, Func<string, bool>? counts)
     {
         ulong index = 0;
-        foreach (var (_, row) in Under(_tables.Entries, prefix))
+        foreach (var (key, row) in Under(_tables.Entries, prefix))
         {
-            index = Math.Max(index, row.ModifyIndex);
+            index = row.ModifyIndex > index && counts?.Invoke(key) != false ? row.ModifyIndex : index;
         }
 
-        foreach (var (_, deleted) in Under(_tables.Tombstones, prefix))
+        foreach (var (key, deleted) in Under(_tables.Tombstones, prefix))
         {
-            index = Math.Max(index, deleted);
+            index = deleted > index && counts?.Invoke(key) != false ? deleted : index;
         }
 
-        return index == 0 ? Index : Math.Max(index, _tables.ReapedIndex);
+        return index;
     }
 
     internal static IEnumerable<KeyValuePair<string, T>> Under<T>(PersistentMap<string, T> map, string prefix) =>

@@ -81,7 +81,7 @@ internal sealed class KvWriter(StateDraft draft)
     /// <summary>A value that nobody could have read, being written and replaced by one transaction, is not kept.</summary>
     private void Remember(string key, KvRow row)
     {
-        if (row.ModifyIndex != draft.Index)
+        if (row.ModifyIndex != draft.Index && !Model.NamespacedKey.IsSecret(key))
         {
             Tables = Tables with { History = Tables.History.Add(key, row, draft.Index) };
         }

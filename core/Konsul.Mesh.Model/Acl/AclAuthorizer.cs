@@ -17,9 +17,10 @@ public sealed class AclAuthorizer : IAclAuthorizer
         var byResource = rules.ToLookup(r => r.Resource);
         var otherwise = allowsByDefault ? AclLevel.Write : AclLevel.Deny;
 
-        // To manage ACLs has to be granted, whatever the default is.
+        // Access to ACLs and secrets has to be granted, whatever the default is.
         return new([.. Enum.GetValues<AclResource>().Select(resource => new NamespaceRules(
-            resource, byResource[Spoken(byResource, resource)], resource == AclResource.Acl ? AclLevel.Deny : otherwise))]);
+            resource, byResource[Spoken(byResource, resource)],
+            resource is AclResource.Acl or AclResource.Secret or AclResource.Database ? AclLevel.Deny : otherwise))]);
     }
 
     public bool Allows(AclResource resource, AclAccess access, string name = "")

@@ -11,7 +11,7 @@ public static class AclCompatibility
     {
         AclToken token => IsQualified(token.Grants),
         AclRole role => IsQualified(role.Grants),
-        AclPolicy policy => HasNamespaceBlock(policy.Rules),
+        AclPolicy policy => HasNewBlock(policy.Rules),
         AclAuthMethod { Type: "kubernetes" } method => HasNewField(method.Config),
         _ => false,
     };
@@ -19,11 +19,11 @@ public static class AclCompatibility
     private static bool IsQualified(AclGrants grants) => grants.TemplatedPolicies.Any(t => t.IsQualified)
         || grants.ServiceIdentities.Any(s => s.ServiceName.Contains(QualifiedName.Separator, StringComparison.Ordinal));
 
-    private static bool HasNamespaceBlock(string rules)
+    private static bool HasNewBlock(string rules)
     {
         try
         {
-            return AclRuleParser.HasNamespaceBlock(rules);
+            return AclRuleParser.HasNewBlock(rules);
         }
         catch (FormatException)
         {

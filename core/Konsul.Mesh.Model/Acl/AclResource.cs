@@ -41,4 +41,10 @@ public enum AclResource
 
     /// <summary>Sessions, by the name of their node.</summary>
     Session,
+
+    /// <summary>Secrets, by path. Never allowed by default.</summary>
+    Secret,
+
+    /// <summary>Dynamic database credentials, by role name. Never allowed by default.</summary>
+    Database,
 }

@@ -12,15 +12,21 @@ namespace Konsul.Mesh.Model.Acl;
 public static class AclRuleParser
 {
     private const string PrefixSuffix = "_prefix";
+
+    /// <summary>Implied by the management policy, whose text is part of the state digest and so cannot change.</summary>
+    private const string AllSecrets = """secret_prefix "" { policy = "write" } database_prefix "" { policy = "write" }""";
+
     private static readonly JsonDocumentOptions Strict = new() { AllowDuplicateProperties = false, MaxDepth = 12 };
 
     private static readonly Dictionary<string, AclResource> Named = new(StringComparer.Ordinal)
     {
         ["agent"] = AclResource.Agent,
+        ["database"] = AclResource.Database,
         ["event"] = AclResource.Event,
         ["key"] = AclResource.Key,
         ["node"] = AclResource.Node,
         ["query"] = AclResource.Query,
+        ["secret"] = AclResource.Secret,
         ["service"] = AclResource.Service,
         ["session"] = AclResource.Session,
     };
@@ -39,11 +45,13 @@ public static class AclRuleParser
 
     /// <exception cref="FormatException">The policy's rules are invalid.</exception>
     public static ImmutableArray<AclRule> Parse(AclPolicy policy) => AclPolicy.BuiltIns.Any(p => p.Id == policy.Id)
-        ? [.. Parse(policy.Rules).Select(rule => rule with { IsGlobal = true })]
+        ? [.. Parse(policy.Id == AclPolicy.GlobalManagementId ? policy.Rules + AllSecrets : policy.Rules)
+            .Select(rule => rule with { IsGlobal = true })]
         : Parse(policy.Rules);
 
-    /// <summary>An empty block counts too, though it has no rules.</summary>
-    internal static bool HasNamespaceBlock(string text) => Read(text, tree => tree.Any(entry => IsNamespace(entry.Key)));
+    /// <summary>Whether it has a block that 0.1.0 cannot parse. An empty block counts too, though it has no rules.</summary>
+    internal static bool HasNewBlock(string text) => Read(text, tree => tree.Any(entry =>
+        IsNamespace(entry.Key) || entry.Key is "secret" or "secret_prefix" or "database" or "database_prefix"));
 
     private static bool IsNamespace(string word) => word is "namespace" or "namespace_prefix";
 

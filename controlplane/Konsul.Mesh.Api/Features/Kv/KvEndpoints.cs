@@ -8,6 +8,7 @@ using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Kv;
+using Konsul.Mesh.State;
 using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.Events;
 
@@ -17,7 +18,9 @@ namespace Konsul.Mesh.Api.Features.Kv;
 /// <param name="state">Where the keys are.</param>
 /// <param name="queries">How they are read.</param>
 /// <param name="listPolicy">Whether to list keys needs <c>key:list</c>; otherwise lists are filtered only.</param>
-internal sealed class KvEndpoints(ReplicatedState state, BlockingQueries queries, bool listPolicy) : IEndpoints
+/// <param name="references">Resolves values for <c>?resolve</c>; null on an agent, which has no secrets.</param>
+internal sealed class KvEndpoints(ReplicatedState state, BlockingQueries queries, bool listPolicy, IValueResolver? references = null)
+    : IEndpoints
 {
     private const int MaxValue = 512 * 1024;
 
@@ -37,6 +40,8 @@ internal sealed class KvEndpoints(ReplicatedState state, BlockingQueries queries
         var (key, query) = (KeyOf(context), context.Query);
         if ((query.Has("keys") || query.Has("recurse")) && listPolicy)
             context.Access.Require(AclResource.Key, AclAccess.List, key);
+        if (query.Has("resolve") && Array.Find(["keys", "versions", "version"], query.Has) is { } other)
+            throw ApiException.BadRequest($"Conflicting flags: resolve and {other}");
         var stored = context.ReadsCopies ? GlobalKeys.CopyOf(key) : key;
         if (query.Has("keys"))
             return KeysAsync(context, stored);
@@ -53,11 +58,9 @@ internal sealed class KvEndpoints(ReplicatedState state, BlockingQueries queries
 
     private async Task OneAsync(ApiContext context, string key)
     {
-        var entry = await queries.ReadAsync(context, [Topic.KvKey(key)], view =>
-        {
-            var found = view.Kv.Get(key);
-            return new BlockingResult<KvEntry?>(view.Kv.EntryIndex(key), found, Missing: found is null);
-        }).ConfigureAwait(false);
+        var entry = (await ReadEntriesAsync(
+            context, Topic.KvKey(key), view => (view.Kv.EntryIndex(key), view.Kv.Get(key) is { } found ? [found] : []))
+            .ConfigureAwait(false)).SingleOrDefault();
 
         if (entry is null)
             await context.EmptyAsync(404).ConfigureAwait(false);
@@ -69,16 +72,27 @@ internal sealed class KvEndpoints(ReplicatedState state, BlockingQueries queries
 
     private async Task ListAsync(ApiContext context, string prefix)
     {
-        var entries = await queries.ReadAsync(context, [Topic.KvPrefix(prefix)], view =>
-        {
-            var found = view.Kv.List(prefix).Select(GlobalKeys.Original).Where(context.Sees.Key).ToList();
-            return new BlockingResult<List<KvEntry>>(view.Kv.PrefixIndex(prefix), found, Missing: found.Count == 0);
-        }).ConfigureAwait(false);
+        var entries = await ReadEntriesAsync(
+            context, Topic.KvPrefix(prefix),
+            view => (view.Kv.PrefixIndex(prefix), [.. view.Kv.List(prefix).Select(GlobalKeys.Original).Where(context.Sees.Key)]))
+            .ConfigureAwait(false);
 
         if (entries.Count == 0)
             await context.EmptyAsync(404).ConfigureAwait(false);
         else
             await context.JsonAsync(w => w.WriteList(entries, KvResponse.Write)).ConfigureAwait(false);
+    }
+
+    private async Task<List<KvEntry>> ReadEntriesAsync(ApiContext context, Topic topic, Func<StateView, (ulong, List<KvEntry>)> read)
+    {
+        var resolver = context.Query.Has("resolve") ? references ?? throw new ApiException(503, "Only a server can resolve values") : null;
+        var (seen, entries) = await queries.ReadAsync(context, resolver is null ? [topic] : [topic, resolver.Targets], view =>
+        {
+            var (index, found) = read(view);
+            return new BlockingResult<(StateView, List<KvEntry>)>(
+                Math.Max(index, resolver?.IndexOf(view, found) ?? 0), (view, found), Missing: found.Count == 0);
+        }).ConfigureAwait(false);
+        return resolver is null ? entries : entries.ConvertAll(entry => resolver.Resolve(context, seen, entry));
     }
 
     private async Task KeysAsync(ApiContext context, string prefix)

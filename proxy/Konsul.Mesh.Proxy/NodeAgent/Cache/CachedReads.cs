@@ -22,6 +22,7 @@ internal sealed class CachedReads(
         && (request.IsKv || request.IsUnder("/v1/health/")
             || (request.IsUnder("/v1/catalog/") && request.Path != "/v1/catalog/datacenters"))
         && !request.Query.Has("consistent") && !request.Query.Has("max_stale") && !request.Query.Has("datacenters")
+        && !request.Query.Has("resolve") // The response holds secrets.
         && CacheDirectives.Parse(http.Request.Headers.CacheControl.ToString()) is { NoCache: false, MaxAge: null or { Ticks: > 0 } };
 
     public async Task HandleAsync(HttpContext http, ClientRequest request, CancellationToken closing)

@@ -44,7 +44,10 @@ public sealed class RouteRuleTests(AclServer acl) : IClassFixture<AclServer>
              "POST /v1/internal/federation/query"],
             Methods.Where(m => m.Rule.Kind == RouteRuleKind.Server).Select(m => m.Name).Order(StringComparer.Ordinal));
         Assert.Equal(
-            ["GET /v1/acl/token/self", "GET /v1/internal/agent/token", "POST /v1/acl/logout", "POST /v1/internal/acl/authorize"],
+            [
+                "GET /v1/acl/token/self", "GET /v1/internal/agent/token", "GET /v1/mesh/secrets", "GET /v1/sys/internal/ui/mounts/",
+                "POST /v1/acl/logout", "POST /v1/internal/acl/authorize",
+            ],
             Methods.Where(m => m.Rule.Kind == RouteRuleKind.Own).Select(m => m.Name).Order(StringComparer.Ordinal));
     }
 
@@ -67,7 +70,8 @@ public sealed class RouteRuleTests(AclServer acl) : IClassFixture<AclServer>
     public async Task Send_ReadOnlyToken_ReadsAndWritesNothing()
     {
         var reader = await acl.TokenAsync(string.Concat(
-            new[] { "agent", "event", "key", "node", "query", "service", "session" }.Select(r => $$"""{{r}}_prefix "" { policy = "read" } """)) + "operator = \"read\" acl = \"read\"");
+            new[] { "agent", "event", "key", "node", "query", "service", "session", "secret", "database" }
+                .Select(r => $$"""{{r}}_prefix "" { policy = "read" } """)) + "operator = \"read\" acl = \"read\"");
         var known = await acl.PrepareAsync();
         foreach (var (name, method, route, wanted) in Guarded)
         {
@@ -110,7 +114,7 @@ public sealed class RouteRuleTests(AclServer acl) : IClassFixture<AclServer>
         {
             var wanted = rule.Kind == RouteRuleKind.Handler ? AclCase.OfHandlers[name] : new AclCase(route.IsPrefix ? AclServer.Marked : "", "");
             var reply = await AskAsync("ffffffff-0000-0000-0000-000000000000", method, route, wanted, known);
-            var (status, text) = route.Around is null ? (403, "ACL not found") : (401, "invalid auth token");
+            var (status, text) = !IsEtcd(route) ? (403, "ACL not found") : (401, "invalid auth token");
             if ((int)reply.Status != status || !reply.Text.Contains(text, StringComparison.Ordinal))
                 _wrong.Add($"{name}: {(int)reply.Status} {reply.Text}");
         }
@@ -149,9 +153,11 @@ public sealed class RouteRuleTests(AclServer acl) : IClassFixture<AclServer>
     private static bool IsRefusal(Functional.Reply reply) =>
         reply.Text is "ACL not found" || reply.Text.Contains("lacks permission", StringComparison.Ordinal) || reply.Text.Contains("etcdserver: permission denied", StringComparison.Ordinal);
 
+    private static bool IsEtcd(ApiRoute route) => route.Pattern.StartsWith("/v3/", StringComparison.Ordinal);
+
     private void Expect(string name, string who, int status, Functional.Reply reply, string text, ApiRoute route)
     {
-        if ((int)reply.Status != status || !reply.Text.Contains(route.Around is null ? text : "permission denied", StringComparison.Ordinal))
+        if ((int)reply.Status != status || !reply.Text.Contains(IsEtcd(route) ? "permission denied" : text, StringComparison.Ordinal))
             _wrong.Add($"{name} with {who}: {(int)reply.Status} {reply.Text}");
     }
 }

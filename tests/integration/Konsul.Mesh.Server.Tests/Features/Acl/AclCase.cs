@@ -22,7 +22,7 @@ internal sealed record AclCase(string Path, string Rules, string? Body = null, i
     public bool Writes => Rules.Contains("\"write\"", StringComparison.Ordinal);
 
     /// <summary>For every method whose handler asks itself; a new one has to be added here.</summary>
-    public static IReadOnlyDictionary<string, AclCase> OfHandlers { get; } = new Dictionary<string, AclCase>(StringComparer.Ordinal)
+    public static IReadOnlyDictionary<string, AclCase> OfHandlers { get; } = new Dictionary<string, AclCase>(SecretAclCases.All)
     {
         ["PUT /v1/catalog/register"] = new("", """node "marked" { policy = "write" }""", """{"Node":"marked","Address":"10.9.9.8"}"""),
         ["PUT /v1/catalog/deregister"] = new("", WritesService, """{"Node":"marked","ServiceID":"marked"}"""),

@@ -1,0 +1,75 @@
+using System.Text.RegularExpressions;
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Json;
+using Npgsql;
+
+namespace Konsul.Mesh.Server.Features.Database;
+
+/// <summary>A PostgreSQL database and the user that manages credentials in it. Stored encrypted.</summary>
+/// <param name="Url">A libpq connection URL without the user and the password.</param>
+internal sealed partial record DatabaseConnection(string Url, string Username, string Password)
+{
+    private const int TimeoutSeconds = 10;
+
+    /// <summary>The URL may hold the user and the password, or Vault's placeholders for them.</summary>
+    /// <exception cref="ApiException">400: something is missing or malformed.</exception>
+    public static DatabaseConnection Parse(string url, string? username, string? password)
+    {
+        var parts = Match(url).Groups;
+        string? Own(string name) => parts[name].Value is { Length: > 0 } text && !text.StartsWith("{{", StringComparison.Ordinal)
+            ? Uri.UnescapeDataString(text)
+            : null;
+        var connection = new DatabaseConnection(
+            $"postgresql://{parts["rest"].Value}", Own("user") ?? username ?? "", Own("password") ?? password ?? "");
+
+        // Npgsql would otherwise use the server process's own PGUSER and .pgpass.
+        if (connection.Username.Length == 0 || connection.Password.Length == 0)
+            throw ApiException.BadRequest("The fields \"username\" and \"password\" must be set");
+        _ = connection.ToConnectionString();
+        return connection;
+    }
+
+    public override string ToString() => Url;
+
+    public string ToConnectionString()
+    {
+        var parts = Match(Url).Groups;
+        var builder = new NpgsqlConnectionStringBuilder
+        {
+            Host = parts["hosts"].Value,
+            Database = Uri.UnescapeDataString(parts["database"].Value),
+            Username = Username,
+            Password = Password,
+            ApplicationName = "konsul-server",
+            Pooling = false,
+            GssEncryptionMode = GssEncryptionMode.Disable,
+            Timeout = TimeoutSeconds,
+            CommandTimeout = TimeoutSeconds,
+        };
+
+        // Roles can be changed on the primary only.
+        if (builder.Host.Contains(',', StringComparison.Ordinal))
+            (builder.TargetSessionAttributes, builder.HostRecheckSeconds) = ("read-write", 0);
+        foreach (var pair in parts["query"].Value.Split('&', StringSplitOptions.RemoveEmptyEntries).Select(text => text.Split('=', 2)))
+        {
+            if (pair is ["sslmode", "disable" or "allow" or "prefer" or "require" or "verify-ca" or "verify-full"])
+                builder.SslMode = Enum.Parse<SslMode>(pair[1].Replace("-", "", StringComparison.Ordinal), ignoreCase: true);
+            else if (pair is ["sslrootcert", var file])
+                builder.RootCertificate = Uri.UnescapeDataString(file);
+            else
+                throw ApiException.BadRequest($"connection_url takes a valid sslmode and sslrootcert, not \"{JsonValues.Shown(pair[0])}\"");
+        }
+
+        return builder.ConnectionString;
+    }
+
+    private static Match Match(string url) => UrlPattern().Match(url) is { Success: true } match ? match : throw ApiException.BadRequest(
+        "connection_url must have the form postgresql://HOST[:PORT][,HOST[:PORT]...]/DATABASE[?sslmode=MODE]");
+
+    [GeneratedRegex("""
+        ^postgres(ql)?://((?<user>[^:@/]*)(:(?<password>[^@/]*))?@)?
+        (?<rest>(?<hosts>([\w.-]+|\[[0-9a-fA-F:.]+\])(:\d{1,5})?(,([\w.-]+|\[[0-9a-fA-F:.]+\])(:\d{1,5})?)*)
+        /(?<database>[^?/@]+)(\?(?<query>.*))?)\z
+        """, RegexOptions.IgnorePatternWhitespace | RegexOptions.ExplicitCapture)]
+    private static partial Regex UrlPattern();
+}

@@ -1,0 +1,114 @@
+using System.Security.Cryptography;
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Replication;
+using Konsul.Mesh.Server.Features.Secrets;
+using Microsoft.Extensions.Logging;
+
+namespace Konsul.Mesh.Server.Features.Database;
+
+/// <summary>
+/// Issues, renews and revokes database credentials, on any server. Each step is in the log before it reaches the database, so the leader's
+/// <see cref="LeaseExpiry"/> finishes whatever a crash or an outage interrupts.
+/// </summary>
+internal sealed class DatabaseLeases(ReplicatedState state, DatabaseStore store, TimeProvider time, ILogger<DatabaseLeases> log)
+{
+    /// <summary>A lease ID is this, the role, a slash and a random part.</summary>
+    public const string IdPrefix = "database/creds/";
+
+    private const string Lowercase = "abcdefghijklmnopqrstuvwxyz0123456789";
+    private const string Alphanumeric = Lowercase + "ABCDEFGHIJKLMNOPQRSTUVWXYZ";
+
+    public static ApiException InvalidLease() => ApiException.BadRequest("invalid lease: it is unknown, expired or revoked");
+
+    public async Task<(string Id, Lease Lease, string Password)> IssueAsync(string name, CancellationToken cancellation)
+    {
+        await state.BarrierAsync(cancellation).ConfigureAwait(false);
+        if (DatabaseStore.Roles.Read(state.View, name) is not ({ } role, var index))
+            throw ApiException.BadRequest($"unknown role: {name}");
+
+        // Connecting first keeps an outage from filling the state with leases.
+        await using var session = await OpenAsync(role.Connection, cancellation).ConfigureAwait(false);
+        var (now, id) = (time.GetUtcNow(), $"{IdPrefix}{name}/{RandomNumberGenerator.GetString(Alphanumeric, 24)}");
+        var username = $"konsul-{name[..Math.Min(name.Length, 32)]}-{RandomNumberGenerator.GetString(Lowercase, 16)}";
+        var lease = new Lease(username, role, now, now + role.DefaultTtl);
+
+        // Rewriting the role unchanged proves that it, and so its connection, still exists.
+        await state.UpdateAsync(
+            view => DatabaseStore.Roles.Read(view, name).Index == index
+                ? [DatabaseStore.Roles.Write(name, role, index), DatabaseStore.Leases.Write(id, lease, 0)]
+                : throw new ApiException(503, $"The role {name} changed during the request; retry"),
+            cancellation).ConfigureAwait(false);
+
+        // The prefix satisfies password policies that require every character class.
+        var password = "Aa1-" + RandomNumberGenerator.GetString(Alphanumeric, 28);
+        try
+        {
+            await session.CreateAsync(lease, password).ConfigureAwait(false);
+            await state.BarrierAsync(cancellation).ConfigureAwait(false);
+            if (DatabaseStore.Leases.Read(state.View, id).Value is { Revoked: false })
+                return (id, lease, password);
+            throw new ApiException(503, "The lease ended before the database had created the user");
+        }
+        catch (Exception e) when (e is ApiException or OperationCanceledException)
+        {
+            // Written even if the lease is gone by now: it may have been swept before the user existed.
+            await state.ProposeAsync(DatabaseStore.Leases.Write(id, lease with { Revoked = true }, null), CancellationToken.None)
+                .ConfigureAwait(false);
+            throw;
+        }
+    }
+
+    /// <summary>Sets the time left, within the role's maximum. It shortens the lease if that is what the increment asks for.</summary>
+    public async Task<Lease> RenewAsync(string id, TimeSpan? increment, CancellationToken cancellation)
+    {
+        Lease? renewed = null;
+        await state.UpdateAsync(
+            async view =>
+            {
+                var now = time.GetUtcNow();
+                if (DatabaseStore.Leases.Read(view, id) is not ({ } lease, var index) || lease.HasEnded(now))
+                    throw InvalidLease();
+                var (wanted, latest) = (now + (increment ?? lease.Role.DefaultTtl), lease.Issued + lease.Role.MaxTtl);
+                renewed = lease with { Expires = wanted < latest ? wanted : latest };
+
+                // The database comes first here: if the log write is lost, the lease still ends at its recorded time.
+                await using var session = await OpenAsync(lease.Role.Connection, cancellation).ConfigureAwait(false);
+                await session.ExtendAsync(renewed).ConfigureAwait(false);
+                return [DatabaseStore.Leases.Write(id, renewed, index)];
+            },
+            cancellation).ConfigureAwait(false);
+        return renewed!;
+    }
+
+    /// <summary>Ends the lease in the log. From then on it cannot be renewed, and the leader drops its user.</summary>
+    /// <param name="id">Of the lease.</param>
+    /// <param name="onlyIfEnded">Leaves a lease alone that was renewed in the meantime.</param>
+    /// <param name="cancellation">Stops waiting.</param>
+    public Task RevokeAsync(string id, bool onlyIfEnded, CancellationToken cancellation) => state.UpdateAsync(
+        view => DatabaseStore.Leases.Read(view, id) is ({ Revoked: false } lease, var index)
+            && (!onlyIfEnded || lease.HasEnded(time.GetUtcNow()))
+                ? [DatabaseStore.Leases.Write(id, lease with { Revoked = true }, index)]
+                : [],
+        cancellation);
+
+    /// <summary>Drops the user of a revoked lease and then removes the lease.</summary>
+    public async Task DropAsync(PostgresSession session, string id, CancellationToken cancellation)
+    {
+        if (DatabaseStore.Leases.Read(state.View, id) is not ({ Revoked: true } lease, var index))
+            return;
+        if (!await session.DropAsync(lease).ConfigureAwait(false))
+        {
+            log.LogWarning(
+                "Disabled the database user {User} on {Connection} but cannot drop it: it owns objects or has privileges of its own",
+                lease.Username, lease.Role.Connection);
+        }
+
+        await state.ProposeAsync(DatabaseStore.Leases.Delete(id, index), cancellation).ConfigureAwait(false);
+    }
+
+    /// <summary>Removes a lease without dropping its user.</summary>
+    public Task ForgetAsync(string id, CancellationToken cancellation) => state.ProposeAsync(DatabaseStore.Leases.Delete(id), cancellation);
+
+    public Task<PostgresSession> OpenAsync(string connection, CancellationToken cancellation) => PostgresSession.OpenAsync(
+        store.Connection(state.View, connection) ?? throw ApiException.Failed($"unknown database connection: {connection}"), cancellation);
+}

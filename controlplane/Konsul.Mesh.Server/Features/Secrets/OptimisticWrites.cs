@@ -1,0 +1,23 @@
+using Konsul.Mesh.Api.Replication;
+using Konsul.Mesh.State;
+using Konsul.Mesh.State.Commands;
+
+namespace Konsul.Mesh.Server.Features.Secrets;
+
+internal static class OptimisticWrites
+{
+    /// <summary>Builds commands from the current state and applies them together; builds them again if a check-and-set fails.</summary>
+    public static async Task UpdateAsync(this ReplicatedState state, Func<StateView, Task<Command[]>> build, CancellationToken cancellation)
+    {
+        while (true)
+        {
+            await state.BarrierAsync(cancellation).ConfigureAwait(false);
+            var commands = await build(state.View).ConfigureAwait(false);
+            if (commands.Length == 0 || await state.CheckAndSetAsync(new Batch { Commands = [.. commands] }, cancellation).ConfigureAwait(false))
+                return;
+        }
+    }
+
+    public static Task UpdateAsync(this ReplicatedState state, Func<StateView, Command[]> build, CancellationToken cancellation) =>
+        state.UpdateAsync(view => Task.FromResult(build(view)), cancellation);
+}

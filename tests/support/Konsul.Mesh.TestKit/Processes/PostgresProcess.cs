@@ -1,0 +1,86 @@
+namespace Konsul.Mesh.TestKit.Processes;
+
+/// <summary>A real PostgreSQL on loopback that checks passwords and logs every statement. It runs as postgres if the test is root.</summary>
+public sealed class PostgresProcess : IAsyncDisposable
+{
+    public const string SuperuserPassword = "superuser-password";
+
+    private readonly TemporaryFolder _folder = new();
+    private ProgramProcess? _process;
+
+    /// <summary>Null if PostgreSQL is not installed.</summary>
+    public static string? Binaries { get; } = !Directory.Exists("/usr/lib/postgresql") ? null
+        : Directory.EnumerateDirectories("/usr/lib/postgresql").Select(version => Path.Combine(version, "bin"))
+            .Where(folder => File.Exists(Path.Combine(folder, "initdb"))).Max();
+
+    public int Port { get; } = FreePorts.Next();
+
+    public string Url => $"postgresql://127.0.0.1:{Port}/postgres";
+
+    public string Log => _process!.Output;
+
+    public static async Task<PostgresProcess> CreateAsync()
+    {
+        var postgres = new PostgresProcess();
+        var folder = postgres._folder;
+        await File.WriteAllTextAsync(folder.File("password"), SuperuserPassword).ConfigureAwait(false);
+        if (Environment.IsPrivilegedProcess)
+            await OutputAsync(ProgramProcess.Start("chown", "/bin/chown", ["-R", "postgres:", folder.Path])).ConfigureAwait(false);
+        await OutputAsync(Run(
+            "initdb", "-D", folder.File("data"), "-U", "postgres", "--pwfile", folder.File("password"), "-A", "scram-sha-256", "-E", "UTF8",
+            "--locale=C", "--no-sync")).ConfigureAwait(false);
+        await postgres.StartAsync().ConfigureAwait(false);
+        return postgres;
+    }
+
+    public Task StartAsync()
+    {
+        _process = Run(
+            "postgres", "-D", _folder.File("data"), "-h", "127.0.0.1", "-p", $"{Port}", "-k", "", "-F", "-c", "shared_buffers=16MB",
+            "-c", "log_statement=all");
+        return _process.WaitForLineAsync("ready to accept connections");
+    }
+
+    public async Task StopAsync()
+    {
+        if (_process is null)
+            return;
+        if (!_process.HasExited)
+            _process.Send(Signal.Interrupt);
+        await _process.WaitForExitAsync().ConfigureAwait(false);
+        await _process.DisposeAsync().ConfigureAwait(false);
+        _process = null;
+    }
+
+    /// <summary>Runs SQL with psql and returns its rows.</summary>
+    /// <exception cref="InvalidOperationException">The login or the statement failed.</exception>
+    public Task<string> QueryAsync(string sql, string user = "postgres", string password = SuperuserPassword, string database = "postgres") =>
+        OutputAsync(ProgramProcess.Start(
+            "psql", Path.Combine(Binaries!, "psql"), ["-XAtqw", "-h", "127.0.0.1", "-p", $"{Port}", "-U", user, "-d", database, "-c", sql],
+            new Dictionary<string, string> { ["PGPASSWORD"] = password, ["PGCLIENTENCODING"] = "UTF8" }));
+
+    public async Task<bool> HasUserAsync(string user) =>
+        (await QueryAsync("SELECT rolname FROM pg_roles").ConfigureAwait(false)).Split('\n').Contains(user);
+
+    public async ValueTask DisposeAsync()
+    {
+        await StopAsync().ConfigureAwait(false);
+        _folder.Dispose();
+    }
+
+    private static ProgramProcess Run(string program, params string[] arguments) => Environment.IsPrivilegedProcess
+        ? ProgramProcess.Start(
+            program, "/usr/bin/setpriv",
+            ["--reuid=postgres", "--regid=postgres", "--clear-groups", Path.Combine(Binaries!, program), .. arguments])
+        : ProgramProcess.Start(program, Path.Combine(Binaries!, program), arguments);
+
+    private static async Task<string> OutputAsync(ProgramProcess process)
+    {
+        await using (process.ConfigureAwait(false))
+        {
+            return await process.WaitForExitAsync().ConfigureAwait(false) == 0
+                ? process.StandardOutput
+                : throw new InvalidOperationException($"{process.Name} failed: {process.Output}");
+        }
+    }
+}
