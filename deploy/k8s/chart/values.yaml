@@ -49,7 +49,7 @@ server:
   leafTTL: 72h
   # Further keys of konsul-server's configuration file, such as `dns_only_passing: true`.
   extraConfig: {}
-  # Further volumes of the server pods and their mounts, as in a pod spec; for example, for `audit_file`.
+  # Further volumes of the server pods and their mounts, as in a pod spec; for example, for `audit.file`.
   extraVolumes: []
   extraVolumeMounts: []
   resources:
@@ -96,8 +96,9 @@ tls:
   existingSecret: ""
 
 audit:
-  # There is no audit log yet; true is refused.
   enabled: false
+  # On the data volume, where the rotated files take up to 1.1 GiB, unless `server.extraVolumeMounts` has another.
+  file: /var/lib/konsul/audit.log
 
 rbac:
   # Create the Kubernetes roles and bindings. If false, you must provide them.

@@ -27,7 +27,7 @@ public sealed partial class ChartTests
     [Fact]
     public void Values_AreAllTested()
     {
-        var tested = ChartValues.Groups.Keys.SelectMany(group => ChartValues.SetOf(group).Split(',')).Append("audit.enabled=true").ToList();
+        var tested = ChartValues.Groups.Keys.SelectMany(group => ChartValues.SetOf(group).Split(',')).ToList();
         var values = Leaves(Chart.Parse(File.ReadAllText(Path.Combine(Chart.Folder, "values.yaml"))).Single());
 
         Assert.All(values, path => Assert.Contains(tested, set => set.StartsWith(path, StringComparison.Ordinal)));
@@ -38,7 +38,6 @@ public sealed partial class ChartTests
     }
 
     [Theory]
-    [InlineData("audit.enabled=true", "has no audit log")]
     [InlineData("cluster.replica=5", "replica")]
     [InlineData("global.primaryDatacentre=east", "global.primaryDatacentre is not a value")]
     [InlineData("global.primaryDatacenter=east,global.federation.enabled=true", "requires global.federation.primaryServers")]

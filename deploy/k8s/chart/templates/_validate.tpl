@@ -11,9 +11,7 @@
   {{- fail (printf "global.%s is not a value of this chart" $key) }}
 {{- end }}
 {{- end }}
-{{- if $v.audit.enabled }}
-  {{- fail "audit.enabled=true is not supported: Konsul Mesh has no audit log yet" }}
-{{- else if and $v.controller.enabled (not $v.tls.enabled) }}
+{{- if and $v.controller.enabled (not $v.tls.enabled) }}
   {{- fail "controller.enabled requires tls.enabled: the controller only connects to the servers over HTTPS" }}
 {{- else if and (or $v.meshGateway.enabled $v.ingressGateway.enabled $redis) (not $v.controller.enabled) }}
   {{- fail "gateways and Redis require controller.enabled: the controller hands the CA roots and credentials to the proxies" }}

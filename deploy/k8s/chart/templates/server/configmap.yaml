@@ -12,6 +12,7 @@
 {{- if $v.acl.enabled }}
   {{- $config = merge $config (dict "acl_enabled" true "acl_default_policy" "deny") }}
 {{- end }}
+{{- if $v.audit.enabled }}{{ $_ := set $config "audit_file" $v.audit.file }}{{ end }}
 {{- if $v.global.federation.enabled }}
   {{- $_ := set $config "primary_datacenter" ($v.global.primaryDatacenter | default $v.datacenter) }}
   {{- with concat $v.global.federation.primaryServers ($v.global.federation.primaryGateways | default list) }}
