@@ -18,5 +18,6 @@ internal sealed class KeyRewrap(StateView view, KeyEncryptionKey from, KeyEncryp
     /// <summary>Succeeds only if the roots are still those of the view. The primary datacenter's roots have no key here.</summary>
     public SetRoots Roots() => new() { Roots = [.. view.Ca!.Roots.Select(r => r.SealedKey.IsEmpty ? r : Reseal(r))], Cas = view.Ca.Index };
 
-    private CaRoot Reseal(CaRoot root) => root with { SealedKey = SealedRoot.Reseal(root.Certificate, root.SealedKey, from.Bytes, to.Bytes) };
+    private CaRoot Reseal(CaRoot root) =>
+        root with { SealedKey = SealedRoot.Reseal(root.Certificate, root.SealedKey, from.Bytes, to.Bytes) };
 }

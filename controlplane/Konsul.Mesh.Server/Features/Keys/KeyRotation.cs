@@ -45,7 +45,8 @@ internal sealed class KeyRotation(
         if (string.Join("; ", unready) is { Length: > 0 } reasons)
             throw new ApiException(409, $"Not every server has the new key-encryption key {to.Id}. {reasons}");
         if (unreachable.Count * 2 >= reports.Length)
-            throw new ApiException(503, $"A majority of servers must have the new key, but {string.Join(", ", unreachable)} did not respond");
+            throw new ApiException(
+                503, $"A majority of servers must have the new key, but {string.Join(", ", unreachable)} did not respond");
 
         while (!await TryCommitAsync(from, to, cancellation).ConfigureAwait(false))
             log.LogDebug("The CA or the data keys changed during the rotation; retrying");

@@ -47,7 +47,8 @@ internal sealed class SnapshotKeys(ReplicatedState state, Keyring keys)
         // An operator who has replaced a new cluster's key with the snapshot's no longer has the one in use.
         var to = keys.Stored.Any(k => k.Id == inUse.Id) ? inUse : from;
         var (restored, current) = (new KeyRewrap(snapshot, from, to), new KeyRewrap(view, inUse, to));
-        var merged = new DataKeys(to.Id, [.. restored.DataKeys.ExceptBy(current.DataKeys.Select(k => k.Id), k => k.Id), .. current.DataKeys])
+        var merged = new DataKeys(
+            to.Id, [.. restored.DataKeys.ExceptBy(current.DataKeys.Select(k => k.Id), k => k.Id), .. current.DataKeys])
         {
             RetiredKekIds = [.. restored.RetiredKekIds.Union(current.RetiredKekIds)],
             RotatedAt = DataKeys.Read(view)?.RotatedAt ?? DataKeys.Read(snapshot)?.RotatedAt,

@@ -58,7 +58,8 @@ public sealed class KeyCommandTests
         var time = new ManualTimeProvider();
         var loading = new KeyCommand(Settings("--ca-kek-command", "sleep 120"), time).LoadAsync(default);
 
-        var failure = await TestServer.WhileTimePassesAsync(time, TimeSpan.FromSeconds(30), Assert.ThrowsAsync<StartupException>(() => loading));
+        var failure = await TestServer.WhileTimePassesAsync(
+            time, TimeSpan.FromSeconds(30), Assert.ThrowsAsync<StartupException>(() => loading));
 
         Assert.Equal("--ca-kek-command (sleep) timed out after 30s", failure.Message);
     }

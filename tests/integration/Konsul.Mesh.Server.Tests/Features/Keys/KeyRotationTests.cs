@@ -31,7 +31,8 @@ public sealed class KeyRotationTests : IDisposable
         for (var i = 0; i < value.Length; i++)
         {
             byte[] modified = [.. value[..i], (byte)~value[i], .. value[(i + 1)..]];
-            Assert.Equal(i is > 0 and <= WrappedDataKey.IdSize ? 503 : 500, Assert.Throws<ApiException>(() => server.Decrypt(modified)).Status);
+            Assert.Equal(i is > 0 and <= WrappedDataKey.IdSize ? 503 : 500, Assert.Throws<ApiException>(() => server.Decrypt(modified))
+                .Status);
             Assert.Throws<ApiException>(() => server.Decrypt(value[..i]));
         }
     }

@@ -22,7 +22,8 @@ internal static class KeyTesting
     public static Task<byte[]> EncryptAsync(this TestServer server, string text) =>
         server.Server.Cipher.EncryptAsync(Encoding.UTF8.GetBytes(text), Context, default).AsTask();
 
-    public static string Decrypt(this TestServer server, byte[] value) => Encoding.UTF8.GetString(server.Server.Cipher.Decrypt(value, Context));
+    public static string Decrypt(this TestServer server, byte[] value) =>
+        Encoding.UTF8.GetString(server.Server.Cipher.Decrypt(value, Context));
 
     public static async Task<string> KeyIdAsync(this TestServer server) =>
         (await server.UntilAsync(Status, _ => true)).Json.GetProperty("KeyID").GetString()!;
