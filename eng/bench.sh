@@ -3,7 +3,7 @@
 #   pairs (default): ROUNDS=5 DURATION=2 WARMUP=1 (seconds) PAIRS="konsul haproxy-tuned ..." LOADS="mix ..." PROFILE=folder (bench/README.md)
 #   figures: CHANGES=10; all: pairs and figures
 #   cluster: KILLS=50 SIGNALS="KILL TERM" KEYS=1000000 VALUE_BYTES=1000 PARTS="comparison failover followers transfer state"
-#   control: INSTANCES=10000 WATCHERS=10000 CHANGES=10 FEW_SIDECARS=200 SIDECARS=2000 REACHABLE=20 PARTS="catalog watchers dns traffic agents sidecars"
+#   control: INSTANCES=10000 WATCHERS=10000 CHANGES=10 FEW_SIDECARS=200 SIDECARS=2000 REACHABLE=20 PARTS="catalog watchers dns traffic agents secrets sidecars"
 #   sidecar: INSTANCES=10000 CONNECTIONS=10000 CHANGES=10 PARTS="latency stream fairness footprint tcp storm faults restarts attacks idle limits leases redis endpoints upstreams"
 #   wan: ROUNDS=3 PARTS="gateways failover replication trust"
 #   restore: KEYS=1000000 VALUE_BYTES=1000 BEFORE=folder (another build, run alternately with this one)
@@ -17,7 +17,7 @@ declare -A package=([haproxy]=haproxy [nginx]=nginx-light [wrk]=wrk [h2load]=ngh
 [ -n "${PROFILE:-}" ] && package[perf]=linux-perf
 ulimit -n "$(ulimit -Hn)"
 [ "${1:-}" = cluster ] && package=([etcd]=etcd-server [h2load]=nghttp2-client)
-[ "${1:-}" = control ] && package=([dnsperf]=dnsperf [taskset]=util-linux)
+[ "${1:-}" = control ] && package=([dnsperf]=dnsperf [taskset]=util-linux [h2load]=nghttp2-client)
 [ "${1:-}" = sidecar ] && package=([haproxy]=haproxy [nginx]=nginx-light [openssl]=openssl [curl]=curl [wrk]=wrk [redis-server]=redis-server [redis-cli]=redis-tools)
 [ "${1:-}" = wan ] && package=([nginx]=nginx-light [ip]=iproute2 [nft]=nftables)
 [ "${1:-}" = restore ] && package=()

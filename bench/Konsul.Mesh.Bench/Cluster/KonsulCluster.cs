@@ -9,6 +9,9 @@ namespace Konsul.Mesh.Bench.Cluster;
 /// <summary>Some konsul-servers as shipped, three if not told otherwise; asked over their HTTP/1.1 API.</summary>
 internal sealed class KonsulCluster : IStoreCluster
 {
+    /// <summary>In a flag, stands for each server's data folder.</summary>
+    public const string Own = "{data}";
+
     private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(60);
     private const int DifferentWrites = 1000;
     private readonly ChildProcess?[] _processes;
@@ -72,7 +75,7 @@ internal sealed class KonsulCluster : IStoreCluster
         [
             "--node-id", $"k{server}", "--data-dir", DataFolder(server), "--http-addr", $"127.0.0.1:{_http[server]}", "--grpc-addr", $"127.0.0.1:{_grpc[server]}",
             "--dns-addr", "127.0.0.1:0", "--raft-addr", $"127.0.0.1:{_raft[server]}", "--bootstrap-expect", $"{_raft.Length}", "--retry-join", peers, "--log-level", "info",
-            .. _flags,
+            .. _flags.Select(flag => flag.Replace(Own, DataFolder(server), StringComparison.Ordinal)),
         ],
         ("KONSUL_HTTP_MAX_CONNS_PER_CLIENT", "0"));
     }

@@ -45,7 +45,8 @@ internal sealed class DatabaseEndpoints(ReplicatedState state, DatabaseStore sto
         await context.NoContentAsync().ConfigureAwait(false);
     });
 
-    private static JsonObject? ShowRole(StateView view, string name) => DatabaseStore.Roles.Read(view, name).Value is not { } role ? null : new()
+    private static JsonObject? ShowRole(StateView view, string name) =>
+        DatabaseStore.Roles.Read(view, name).Value is not { } role ? null : new()
     {
         ["db_name"] = role.Connection,
         ["member_of"] = VaultApi.Strings(role.MemberOf),
@@ -124,7 +125,8 @@ internal sealed class DatabaseEndpoints(ReplicatedState state, DatabaseStore sto
                 if ((request.List("member_of") ?? old?.MemberOf) is not [_, ..] groups
                     || groups.Any(group => Encoding.UTF8.GetByteCount(group) is 0 or > MaxIdentifierBytes || group.Contains('\0')))
                 {
-                    throw ApiException.BadRequest($"member_of must list PostgreSQL roles, with names of at most {MaxIdentifierBytes} bytes");
+                    throw ApiException.BadRequest(
+                        $"member_of must list PostgreSQL roles, with names of at most {MaxIdentifierBytes} bytes");
                 }
 
                 var (ttl, max) = (Positive("default_ttl") ?? old?.DefaultTtl, Positive("max_ttl") ?? old?.MaxTtl);

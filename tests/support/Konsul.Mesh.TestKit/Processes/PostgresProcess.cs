@@ -1,12 +1,17 @@
+using Konsul.Mesh.TestKit.Network;
+
 namespace Konsul.Mesh.TestKit.Processes;
 
-/// <summary>A real PostgreSQL on loopback that checks passwords and logs every statement. It runs as postgres if the test is root.</summary>
+/// <summary>A real PostgreSQL that checks passwords and logs every statement. It runs as postgres if the test is root.</summary>
 public sealed class PostgresProcess : IAsyncDisposable
 {
     public const string SuperuserPassword = "superuser-password";
 
     private readonly TemporaryFolder _folder = new();
+    private readonly Site? _site;
     private ProgramProcess? _process;
+
+    private PostgresProcess(Site? site) => _site = site;
 
     /// <summary>Null if PostgreSQL is not installed.</summary>
     public static string? Binaries { get; } = !Directory.Exists("/usr/lib/postgresql") ? null
@@ -15,20 +20,24 @@ public sealed class PostgresProcess : IAsyncDisposable
 
     public int Port { get; } = FreePorts.Next();
 
-    public string Url => $"postgresql://127.0.0.1:{Port}/postgres";
+    public string Address => _site?.Address ?? "127.0.0.1";
+
+    public string Url => $"postgresql://{Address}:{Port}/postgres";
 
     public string Log => _process!.Output;
 
-    public static async Task<PostgresProcess> CreateAsync()
+    /// <param name="site">A host in a test network; null for loopback.</param>
+    public static async Task<PostgresProcess> CreateAsync(Site? site = null)
     {
-        var postgres = new PostgresProcess();
+        var postgres = new PostgresProcess(site);
         var folder = postgres._folder;
         await File.WriteAllTextAsync(folder.File("password"), SuperuserPassword).ConfigureAwait(false);
         if (Environment.IsPrivilegedProcess)
             await OutputAsync(ProgramProcess.Start("chown", "/bin/chown", ["-R", "postgres:", folder.Path])).ConfigureAwait(false);
-        await OutputAsync(Run(
+        await OutputAsync(postgres.Run(
             "initdb", "-D", folder.File("data"), "-U", "postgres", "--pwfile", folder.File("password"), "-A", "scram-sha-256", "-E", "UTF8",
             "--locale=C", "--no-sync")).ConfigureAwait(false);
+        await File.WriteAllTextAsync(folder.File("data/pg_hba.conf"), "host all all samenet scram-sha-256\n").ConfigureAwait(false);
         await postgres.StartAsync().ConfigureAwait(false);
         return postgres;
     }
@@ -36,7 +45,7 @@ public sealed class PostgresProcess : IAsyncDisposable
     public Task StartAsync()
     {
         _process = Run(
-            "postgres", "-D", _folder.File("data"), "-h", "127.0.0.1", "-p", $"{Port}", "-k", "", "-F", "-c", "shared_buffers=16MB",
+            "postgres", "-D", _folder.File("data"), "-h", Address, "-p", $"{Port}", "-k", "", "-F", "-c", "shared_buffers=16MB",
             "-c", "log_statement=all");
         return _process.WaitForLineAsync("ready to accept connections");
     }
@@ -56,7 +65,7 @@ public sealed class PostgresProcess : IAsyncDisposable
     /// <exception cref="InvalidOperationException">The login or the statement failed.</exception>
     public Task<string> QueryAsync(string sql, string user = "postgres", string password = SuperuserPassword, string database = "postgres") =>
         OutputAsync(ProgramProcess.Start(
-            "psql", Path.Combine(Binaries!, "psql"), ["-XAtqw", "-h", "127.0.0.1", "-p", $"{Port}", "-U", user, "-d", database, "-c", sql],
+            "psql", Path.Combine(Binaries!, "psql"), ["-XAtqw", "-h", Address, "-p", $"{Port}", "-U", user, "-d", database, "-c", sql],
             new Dictionary<string, string> { ["PGPASSWORD"] = password, ["PGCLIENTENCODING"] = "UTF8" }));
 
     public async Task<bool> HasUserAsync(string user) =>
@@ -68,11 +77,12 @@ public sealed class PostgresProcess : IAsyncDisposable
         _folder.Dispose();
     }
 
-    private static ProgramProcess Run(string program, params string[] arguments) => Environment.IsPrivilegedProcess
-        ? ProgramProcess.Start(
-            program, "/usr/bin/setpriv",
-            ["--reuid=postgres", "--regid=postgres", "--clear-groups", Path.Combine(Binaries!, program), .. arguments])
-        : ProgramProcess.Start(program, Path.Combine(Binaries!, program), arguments);
+    private ProgramProcess Run(string program, params string[] arguments)
+    {
+        string[] user = Environment.IsPrivilegedProcess ? ["/usr/bin/setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups"] : [];
+        string[] command = [.. user, Path.Combine(Binaries!, program), .. arguments];
+        return _site?.Start(program, command[0], command[1..]) ?? ProgramProcess.Start(program, command[0], command[1..]);
+    }
 
     private static async Task<string> OutputAsync(ProgramProcess process)
     {
