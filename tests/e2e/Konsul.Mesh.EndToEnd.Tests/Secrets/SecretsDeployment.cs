@@ -39,8 +39,8 @@ internal sealed class SecretsDeployment(Hosts hosts)
     public async Task StartServersAsync()
     {
         AddKey();
-        await File.WriteAllTextAsync(hosts.PathOf("bin/kms"), $"#!/bin/sh\nexec cat {hosts.PathOf("kms")}\n");
-        await NetworkNamespaces.OutputAsync("chmod", ["755", hosts.PathOf("bin/kms")]);
+        await File.WriteAllTextAsync(hosts.PathOf("print-keys"), $"#!/bin/sh\nexec cat {hosts.PathOf("kms")}\n");
+        await RunAsync("/bin/chmod", $"755 {hosts.PathOf("print-keys")}", null, []);
         hosts.SetRecords("servers.test", [.. Deployment.Servers.Select(s => hosts[s].Address)]);
         foreach (var server in Deployment.Servers)
             StartServer(server);
@@ -48,14 +48,20 @@ internal sealed class SecretsDeployment(Hosts hosts)
     }
 
     public void StartServer(string host) => Start(
-        host, $"konsul-server --data-dir ~/scanned-{host} --ca-kek-command kms --audit-file ~/scanned-audit/{host}.log --log-level debug "
+        host, $"konsul-server --data-dir ~/scanned-{host} --ca-kek-command ~/print-keys --audit-file ~/scanned-audit/{host}.log --log-level debug "
         + $"--bootstrap-expect 3 --join-token 0123456789abcdef --retry-join servers.test:7000 --advertise-addr {host}.test "
         + $"--acl-enabled --initial-management-token {Deployment.RootToken}");
 
     public void Start(string host, string command) => Started.Add(Running[host] = hosts.Start(host, command));
 
-    public Task UntilReadyAsync() => Deployment.UntilAsync(
-        "the servers are ready", () => Task.WhenAll(Deployment.Servers.Select(s => GetAsync(s, 8500, "/health/ready"))));
+    public Task UntilReadyAsync() => Deployment.UntilAsync("the servers are ready", async () =>
+    {
+        foreach (var server in Deployment.Servers)
+        {
+            Running[server].ThrowIfEnded();
+            await GetAsync(server, 8500, "/health/ready");
+        }
+    });
 
     public async Task<string> LeaderAsync() => (await GetAsync(Server, 8500, "/v1/status/leader")).Trim('"').Split('.')[0];
 
@@ -91,16 +97,29 @@ internal sealed class SecretsDeployment(Hosts hosts)
     }
 
     /// <summary>The values that these bytes contain: as they are, in hexadecimal, or in base64 at any alignment.</summary>
-    public List<string> FindValues(byte[] content) => Values.FindAll(value =>
+    public List<string> FindValues(byte[] content)
     {
-        var bytes = Encoding.UTF8.GetBytes(value);
-        IEnumerable<string> forms =
-        [
-            value, Convert.ToHexString(bytes), Convert.ToHexStringLower(bytes),
-            .. Enumerable.Range(0, 3).Select(skip => Convert.ToBase64String(bytes, skip, (bytes.Length - skip) / 3 * 3)),
-        ];
-        return forms.Any(form => content.AsSpan().IndexOf(Encoding.UTF8.GetBytes(form)) >= 0);
-    });
+        var text = Differences(content.AsSpan().TrimEnd((byte)0));
+        return Values.FindAll(value =>
+        {
+            var bytes = Encoding.UTF8.GetBytes(value);
+            IEnumerable<string> forms =
+            [
+                value, Convert.ToHexString(bytes), Convert.ToHexStringLower(bytes),
+                .. Enumerable.Range(0, 3).Select(skip => Convert.ToBase64String(bytes, skip, (bytes.Length - skip) / 3 * 3)),
+            ];
+            return forms.Any(form => text.AsSpan().IndexOf(Differences(Encoding.UTF8.GetBytes(form))) >= 0);
+        });
+    }
+
+    /// <summary>The Raft log masks its records with a repeating 8-byte salt, which cancels out between bytes that are 8 apart.</summary>
+    private static byte[] Differences(ReadOnlySpan<byte> bytes)
+    {
+        var differences = new byte[Math.Max(0, bytes.Length - 8)];
+        for (var i = 0; i < differences.Length; i++)
+            differences[i] = (byte)(bytes[i] ^ bytes[i + 8]);
+        return differences;
+    }
 
     private static async Task<string> RunAsync(string program, string command, string? input, Dictionary<string, string> environment)
     {
