@@ -92,11 +92,25 @@ public sealed class SecretVerbTests : IAsyncLifetime
     [InlineData("destroy a --all", "DELETE /v1/secret/metadata/a", "")]
     public async Task Change_Versions_AreSent(string commandLine, string request, string body)
     {
-        _server.On(request, "");
+        _server.On(request, "").On("GET /v1/secret/metadata/a", """{"data":{"versions":{"1":{},"2":{},"3":{}}}}""");
 
         var run = await RunAsync($"secret {commandLine}");
 
-        Assert.Equal((0, request, body), (run.Code, _server.Requests.Single(), _server.LastBody));
+        Assert.Equal((0, request, body), (run.Code, _server.Requests[^1], _server.LastBody));
+    }
+
+    [Theory]
+    [InlineData("destroy typo --all", "secret \"typo\" not found")]
+    [InlineData("destroy a --version 1,2", "version 2 of secret \"a\" not found")]
+    [InlineData("undelete a --version 1", "version 1 of secret \"a\" is destroyed")]
+    public async Task Change_OfWhatIsNotThere_IsNotReportedAsDone(string commandLine, string message)
+    {
+        _server.On("GET /v1/secret/metadata/typo", """{"errors":[]}""", 404)
+            .On("GET /v1/secret/metadata/a", """{"data":{"versions":{"1":{"destroyed":true}}}}""");
+
+        var run = await RunAsync($"secret {commandLine}");
+
+        Assert.Equal((1, $"konsulctl: {message}\n", 1), (run.Code, run.Error, _server.Requests.Count));
     }
 
     private Task<CliRun> RunAsync(string commandLine, string input = "") =>

@@ -50,20 +50,45 @@ internal static class SecretDeleteCommands
     private static async Task<CommandResult> ChangeAsync(Invocation run, string section, string verb, int[] versions)
     {
         var path = SecretCommands.PathOf(run);
+        var known = await ReadVersionsAsync(run, path);
+        foreach (var version in known is null ? [] : versions)
+        {
+            var state = known.Member(version.ToString(CultureInfo.InvariantCulture));
+            if (state is null || (section == "undelete" && state.IsTrue("destroyed")))
+            {
+                var cause = state is null ? "not found" : "is destroyed";
+                throw new CliException(CliExit.Failed, $"version {version} of secret \"{path}\" {cause}");
+            }
+        }
+
         var body = new JsonObject { ["versions"] = new JsonArray([.. versions.Select(version => (JsonNode)version)]) };
-        var response = await run.Api.PutAsync(SecretCommands.Target(section, path), body, run.Cancellation).UnwrapErrorsAsync();
-        return ResultOf(response, path, verb, $"version{(versions.Length > 1 ? "s" : "")} {string.Join(", ", versions)}");
+        await run.Api.PutAsync(SecretCommands.Target(section, path), body, run.Cancellation).UnwrapErrorsAsync();
+        return ResultOf(path, verb, $"version{(versions.Length > 1 ? "s" : "")} {string.Join(", ", versions)}");
     }
 
     private static async Task<CommandResult> RemoveAsync(Invocation run, string section, string verb, string what)
     {
         var path = SecretCommands.PathOf(run);
-        return ResultOf(await run.Api.DeleteAsync(SecretCommands.Target(section, path), run.Cancellation)
-            .UnwrapErrorsAsync(), path, verb, what);
+        await ReadVersionsAsync(run, path);
+        await run.Api.DeleteAsync(SecretCommands.Target(section, path), run.Cancellation).UnwrapErrorsAsync();
+        return ResultOf(path, verb, what);
     }
 
-    private static CommandResult ResultOf(ApiResponse response, string path, string verb, string what) => response.IsFound
-        ? new CommandResult { Data = new JsonObject { ["Path"] = path, [verb] = true },
-            Names = [path], Message = $"{verb} {what} of {path}." }
-        : throw SecretCommands.NotFound(path);
+    /// <summary>Vault's API reports success for a missing secret or version, so a typo would look like an erased secret.</summary>
+    /// <returns>Null if the token may not read them.</returns>
+    private static async Task<JsonNode?> ReadVersionsAsync(Invocation run, string path)
+    {
+        try
+        {
+            var response = await run.Api.GetAsync(SecretCommands.Target("metadata", path), run.Cancellation).UnwrapErrorsAsync();
+            return response.Object()["data"].Member("versions") ?? throw SecretCommands.NotFound(path);
+        }
+        catch (CliException e) when (e.Code == CliExit.PermissionDenied)
+        {
+            return null;
+        }
+    }
+
+    private static CommandResult ResultOf(string path, string verb, string what) =>
+        new() { Data = new JsonObject { ["Path"] = path, [verb] = true }, Names = [path], Message = $"{verb} {what} of {path}." };
 }
