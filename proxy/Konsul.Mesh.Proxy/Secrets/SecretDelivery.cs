@@ -108,8 +108,8 @@ internal sealed class SecretDelivery : IDisposable
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
-                // A warning after about 2 s, which a hot restart does not reach, and then every minute.
-                var level = failures % 600 == 20 ? LogLevel.Warning : LogLevel.Trace;
+                // A warning after about 10 s, which a hot restart does not reach, and then every minute.
+                var level = failures % 600 == 100 ? LogLevel.Warning : LogLevel.Trace;
                 Failed(_secrets, level, $"cannot lock --secrets-dir, which only one proxy may use: {e.Message}");
             }
 

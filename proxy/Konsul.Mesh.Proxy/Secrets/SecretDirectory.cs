@@ -34,7 +34,10 @@ internal sealed class SecretDirectory(SecretFiles files, IReadOnlyCollection<str
         {
             _digests.Clear();
             foreach (var path in files.List().Where(IsValidPath))
-                (_digests[path], _unpruned[path]) = (null, time.GetTimestamp());
+            {
+                if (!_digests.TryAdd(path, null))
+                    _unpruned[path] = time.GetTimestamp();
+            }
         }
     }
 
@@ -151,7 +154,10 @@ internal sealed class SecretDirectory(SecretFiles files, IReadOnlyCollection<str
         if (_unpruned.ContainsKey(path))
             files.Prune(path);
         _unpruned[path] = time.GetTimestamp();
-        return (files.Write(path, fields, name => SkipField(path, name, "another file or secret has its name")), null);
+        var changed = files.Write(path, fields, name => SkipField(path, name, "another file or secret has its name"));
+        if (!changed)
+            _unpruned.Remove(path);
+        return (changed, null);
     }
 
     private Dictionary<string, byte[]>? FieldsOf(string path, JsonElement data)

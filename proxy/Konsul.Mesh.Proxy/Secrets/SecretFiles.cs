@@ -33,8 +33,8 @@ internal sealed partial class SecretFiles(string root, UnixFileMode fileMode)
         File.CreateSymbolicLink(Path.Join(root, $"..probe-{Guid.NewGuid():N}"), DataLink).Delete();
     }
 
-    /// <summary>The paths of the secrets on disk, including those whose first write was interrupted.</summary>
-    public IEnumerable<string> List() => List(root).Distinct().Select(directory => Path.GetRelativePath(root, directory));
+    /// <summary>The paths of the secrets on disk, once for each revision.</summary>
+    public IEnumerable<string> List() => List(root).Select(directory => Path.GetRelativePath(root, directory));
 
     /// <summary>Creates the secret's directory. It takes the place of a field of a parent secret with the same name.</summary>
     /// <returns>False if a foreign file or link is in the way.</returns>
