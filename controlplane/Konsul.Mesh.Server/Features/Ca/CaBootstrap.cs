@@ -84,8 +84,8 @@ internal sealed class CaBootstrap(
 
     private StartupException WrongKey(DataKeys? record) => new(
         ExitCode.BadFile,
-        $"cannot decrypt the CA key with the key-encryption key in {keys.SourceName}: it has {string.Join(", ", keys.Stored.Select(k => k.Id))}"
-        + $", but the cluster uses {record?.KekId ?? "a different key"}");
+        $"cannot decrypt the CA key with the key-encryption key in {keys.SourceName}: "
+        + $"it has {string.Join(", ", keys.Stored.Select(k => k.Id))}, but the cluster uses {record?.KekId ?? "a different key"}");
 
     private async Task<bool> TryCreateAsync(CancellationToken cancellationToken)
     {
