@@ -41,6 +41,6 @@ internal static class PeerCallKind
     /// <summary>Reports the IDs of a server's key-encryption keys.</summary>
     public const ushort GetKeyReport = ClusterNode.FirstHostKind + 11;
 
-    /// <summary>Has a server start to acquire the key-encryption key whose ID is the body; responds as <see cref="GetKeyReport"/>.</summary>
+    /// <summary>Starts to acquire the key-encryption key whose ID is the body; responds as <see cref="GetKeyReport"/>.</summary>
     public const ushort PrepareKey = ClusterNode.FirstHostKind + 12;
 }

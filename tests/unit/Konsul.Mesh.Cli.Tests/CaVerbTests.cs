@@ -54,7 +54,8 @@ public sealed class CaVerbTests : IAsyncLifetime
     [Fact]
     public async Task KekStatus_Table_HasARowPerServer()
     {
-        _server.On("GET /v1/connect/ca/kek", """{"KeyID":"b2","Servers":[{"Name":"s1","Status":"ok","Source":"file","KeyIDs":["b2","a1"]}]}""");
+        _server.On(
+            "GET /v1/connect/ca/kek", """{"KeyID":"b2","Servers":[{"Name":"s1","Status":"ok","Source":"file","KeyIDs":["b2","a1"]}]}""");
 
         Assert.Matches("s1 +ok +file +b2 +a1", (await RunAsync("kek", "status")).Out);
     }

@@ -228,7 +228,8 @@ public sealed class NamespaceTests(SharedServer shared) : IClassFixture<SharedSe
     [Fact]
     public async Task Restore_SnapshotWithoutThisServer_NamespacesBecomeAvailableAgain()
     {
-        await using var other = await TestServer.StartAsync(change: s => s with { NodeName = "other", KekFile = Server.DataDirectory + ".kek" });
+        await using var other = await TestServer.StartAsync(
+            change: s => s with { NodeName = "other", KekFile = Server.DataDirectory + ".kek" });
         using var snapshot = new ByteArrayContent((await Server.GetAsync("/v1/snapshot")).Body);
         using var restored = await other.Client.PutAsync(new Uri("/v1/snapshot", UriKind.Relative), snapshot);
         Assert.Equal(HttpStatusCode.OK, restored.StatusCode);
