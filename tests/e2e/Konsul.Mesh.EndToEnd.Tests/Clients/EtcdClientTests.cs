@@ -42,7 +42,7 @@ public sealed class EtcdClientTests
             await using var ctl = ProgramProcess.Start(
                 "etcdctl", "etcdctl", ["--endpoints", $"127.0.0.1:{port}", "--dial-timeout", "60s", "--command-timeout", "60s", .. arguments], new Dictionary<string, string> { ["ETCDCTL_API"] = "3" });
             Assert.True(await ctl.WaitForExitAsync(Patience) == 0, ctl.Output);
-            return ctl.Output.Trim();
+            return ctl.StandardOutput.Trim();
         }
     }
 

@@ -103,7 +103,7 @@ internal sealed class PatroniNode : IAsyncDisposable
         await using var psql = ProgramProcess.Start(
             "psql", Path.Combine(Binaries!, "psql"), ["-h", "127.0.0.1", "-p", _port.ToString(CultureInfo.InvariantCulture), "-U", "postgres", "-tAqc", sql]);
         var code = await psql.WaitForExitAsync(TimeSpan.FromMinutes(1));
-        return code == 0 ? psql.Output.Trim() : throw new InvalidOperationException(psql.Output);
+        return code == 0 ? psql.StandardOutput.Trim() : throw new InvalidOperationException(psql.Output);
     }
 
     /// <summary>As a machine that loses its power: Patroni and the database at once.</summary>
