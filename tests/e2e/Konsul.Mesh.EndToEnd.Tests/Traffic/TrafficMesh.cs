@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
@@ -150,6 +151,8 @@ public sealed class TrafficMesh : IAsyncLifetime
         var port = _ports[(call.Source, call.Destination)];
         var outcome = call.IsTcp ? await ConnectAsync(port) : await RequestAsync(call, port);
         _sent.Add((call, outcome));
+        if (call.IsTcp && outcome == Outcome.Succeeded)
+            await ClosedAtDbAsync();
         return outcome;
     }
 
@@ -213,6 +216,15 @@ public sealed class TrafficMesh : IAsyncLifetime
             return Outcome.Denied;
         }
     }
+
+    /// <summary>A connection that db's sidecar still holds when an intention changes would count as denied too.</summary>
+    private Task<TimeSpan> ClosedAtDbAsync() => Eventually.HoldsAsync("db has closed its connections", async () =>
+    {
+        var lines = (await _sidecars["db"].Admin.GetStringAsync("/metrics")).Split('\n');
+        double Total(string state) => lines.Where(l => l.StartsWith($"konsul_mesh_tcp_connections_{state}_total", StringComparison.Ordinal))
+            .Sum(l => double.Parse(l.Split(' ')[^1], CultureInfo.InvariantCulture));
+        return Total("opened") > 0 && Total("opened") == Total("closed");
+    });
 
     private async Task<Outcome> RequestAsync(Call call, int port)
     {
