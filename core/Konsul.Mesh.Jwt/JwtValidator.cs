@@ -51,6 +51,9 @@ public static class JwtValidator
     /// <summary>The <c>iss</c> claim of a token that has not been validated; null if it has none or is malformed.</summary>
     public static string? ReadIssuer(string text) => Read(text) is { Issuer: { Length: > 0 } issuer } ? issuer : null;
 
+    /// <summary>The <c>sub</c> claim, without validation; empty if the token has none or is malformed.</summary>
+    public static string ReadSubject(string text) => Read(text)?.Subject ?? "";
+
     private static JsonWebToken? Read(string text)
     {
         if (text.Length > MaxLength || text.AsSpan().Count('.') != 2)

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Text;
 using System.Text.Json.Nodes;
 using Konsul.Mesh.Cli.Output;
 
@@ -11,12 +10,6 @@ internal static class AclCommands
     {
         Description = "Secret ID of the bootstrap token [default: random]",
         HelpName = "UUID",
-    };
-    private static readonly Option<string?> Method = new("--method") { Description = "Name of the auth method", HelpName = "NAME" };
-    private static readonly Option<string?> BearerFile = new("--bearer-token-file")
-    {
-        Description = "File containing the bearer token (a JWT)",
-        HelpName = "FILE",
     };
 
     private static readonly AclField[] Grants =
@@ -62,18 +55,18 @@ internal static class AclCommands
         ])
     { HasNames = true };
 
-    private static readonly AclResourceCommands AuthMethod = new(
+    public static AclResourceCommands AuthMethod { get; } = new(
         "auth-method", "auth-methods", "Manage ACL auth methods", "Name", ["Name", "Type", "Description"],
         [
             AclField.Text("--name", "Name", "Unique name"),
-            AclField.Text("--type", "Type", "Auth method type: jwt or kubernetes"),
+            AclField.Text("--type", "Type", "Auth method type: jwt, kubernetes or ldap"),
             AclField.Text("--description", "Description", "Human-readable description"),
             AclField.Text("--max-token-ttl", "MaxTokenTTL", "Lifetime of the tokens it creates"),
             AclField.Text("--token-locality", "TokenLocality", "Scope of the tokens it creates: local or global"),
             AclField.Json("--config", "Config", "Auth method configuration"),
         ]);
 
-    private static readonly AclResourceCommands BindingRule = new(
+    public static AclResourceCommands BindingRule { get; } = new(
         "binding-rule", "binding-rules", "Manage ACL binding rules", "ID", ["ID", "AuthMethod", "BindType", "BindName", "Selector"],
         [
             AclField.Text("--method", "AuthMethod", "Name of the auth method"),
@@ -88,8 +81,7 @@ internal static class AclCommands
     {
         new Command("bootstrap", "Bootstrap the ACL system and create the initial management token") { Secret }
             .Runs(environment, BootstrapAsync),
-        new Command("login", "Exchange a bearer token for an ACL token using an auth method") { Method, BearerFile }
-            .Runs(environment, LoginAsync),
+        LoginCommand.Create(environment),
         new Command("logout", "Destroy the current token, which must come from acl login").Runs(environment, LogoutAsync),
         Token.Create(environment),
         Policy.Create(environment),
@@ -107,25 +99,6 @@ internal static class AclCommands
         }
 
         return Token.Shown((await run.Api.PutAsync("/v1/acl/bootstrap", body, run.Cancellation)).Object());
-    }
-
-    private static async Task<CommandResult> LoginAsync(Invocation run)
-    {
-        var (method, file) = (run.Value(Method), run.Value(BearerFile));
-        if (method is null || file is null)
-        {
-            throw new CliException(CliExit.Usage, "--method and --bearer-token-file are required");
-        }
-
-        try
-        {
-            var body = new JsonObject { ["AuthMethod"] = method, ["BearerToken"] = (await File.ReadAllTextAsync(file, run.Cancellation)).Trim() };
-            return Token.Shown((await run.Api.PostAsync("/v1/acl/login", Encoding.UTF8.GetBytes(body.ToJsonString()), run.Cancellation)).Object());
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            throw new CliException(CliExit.BadFile, $"cannot read {file}: {e.Message}");
-        }
     }
 
     private static async Task<CommandResult> LogoutAsync(Invocation run)

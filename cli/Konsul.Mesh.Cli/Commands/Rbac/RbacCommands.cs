@@ -29,6 +29,9 @@ internal static class RbacCommands
         new Command("assign", "Assign a role to a user; creates and prints a token for a new user") { User, Role }
             .Runs(environment, AssignAsync),
         new Command("unassign", "Remove a role from a user") { User, Role }.Runs(environment, UnassignAsync),
+        GroupCommands.Map(environment),
+        GroupCommands.Unmap(environment),
+        GroupCommands.List(environment),
     };
 
     private static async Task<CommandResult> CreateRoleAsync(Invocation run)

@@ -9,7 +9,7 @@ using Konsul.Mesh.State.Commands;
 namespace Konsul.Mesh.Server.Features.Login;
 
 /// <summary><c>/v1/acl/auth-method*</c> and <c>/v1/acl/binding-rule*</c></summary>
-internal sealed class AuthMethodEndpoints(AclApi api) : IEndpoints
+internal sealed class AuthMethodEndpoints(AclApi api, Authenticator authenticator) : IEndpoints
 {
     public IEnumerable<ApiRoute> Routes =>
     [
@@ -50,8 +50,22 @@ internal sealed class AuthMethodEndpoints(AclApi api) : IEndpoints
         var old = (await api.LookAsync(context).ConfigureAwait(false)).AuthMethod(method.Id);
         if (old is not null && old.Type != method.Type)
             throw ApiException.BadRequest("Changing an auth method's type is not permitted");
+        method = await PrepareAsync(context, method, old).ConfigureAwait(false);
         var acl = await api.WriteAsync(context, new SetAcl<AclAuthMethod> { Record = method, IsNew = old is null }).ConfigureAwait(false);
         await context.JsonAsync(w => AuthMethodResponse.Write(w, acl.AuthMethod(method.Id) ?? method, secrets: true)).ConfigureAwait(false);
+    }
+
+    private async Task<AclAuthMethod> PrepareAsync(ApiContext context, AclAuthMethod method, AclAuthMethod? old)
+    {
+        try
+        {
+            return await authenticator.PrepareAsync(method, old, context.Aborted).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is FormatException or IdentityProviderException)
+        {
+            var cause = e.InnerException is null ? "" : $": {e.GetBaseException().Message}";
+            throw ApiException.BadRequest($"Invalid Auth Method: {e.Message}{cause}");
+        }
     }
 
     private Task DeleteAsync(ApiContext context) => api.DeleteAsync(context, AclKind.AuthMethod, "auth method", static (acl, id) => acl.AuthMethod(id));

@@ -8,6 +8,8 @@ namespace Konsul.Mesh.Server.Features.Login;
 /// <summary>Auth methods and their binding rules as Consul shows them.</summary>
 internal static class AuthMethodResponse
 {
+    public const string Hidden = "<hidden>";
+
     private const string Secret = "ServiceAccountJWT";
 
     /// <param name="writer">Where to.</param>
@@ -17,12 +19,23 @@ internal static class AuthMethodResponse
     {
         WriteHead(writer, method);
         var config = JsonNode.Parse(method.Config)!.AsObject();
-        if (!secrets && config.ContainsKey(Secret))
-            config[Secret] = "<hidden>";
+        if (!secrets)
+            Replace(config, Secret, Hidden);
+        Replace(config, LdapConfig.PasswordField, Hidden);
         writer.WritePropertyName("Config");
         config.WriteTo(writer);
         writer.WriteIndexes(method.CreateIndex, method.ModifyIndex);
         writer.WriteEndObject();
+    }
+
+    /// <summary>Replaces a field that has a value, in whatever case its name was written.</summary>
+    public static void Replace(JsonObject config, string field, string value)
+    {
+        if (config.FirstOrDefault(f => f.Key.Equals(field, StringComparison.OrdinalIgnoreCase)) is { Value: { } old } found
+            && old.ToString().Length > 0)
+        {
+            config[found.Key] = value;
+        }
     }
 
     /// <summary>As lists have it: without the configuration.</summary>

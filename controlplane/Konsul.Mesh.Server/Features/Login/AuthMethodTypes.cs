@@ -7,8 +7,9 @@ namespace Konsul.Mesh.Server.Features.Login;
 /// <summary>The types of auth methods that there are.</summary>
 internal static class AuthMethodTypes
 {
-    private const string Jwt = "jwt";
-    private const string Kubernetes = "kubernetes";
+    public const string Jwt = "jwt";
+    public const string Kubernetes = "kubernetes";
+    public const string Ldap = "ldap";
 
     /// <summary>What binding rules of the method can ask for, with something in every place.</summary>
     /// <exception cref="FormatException">The type is not known, or its configuration is wrong.</exception>
@@ -16,17 +17,13 @@ internal static class AuthMethodTypes
     {
         Jwt => JwtVerifier.Sample(JwtConfig.Parse(method.Config)),
         Kubernetes => KubernetesReview.Sample(KubernetesConfig.Parse(method.Config)),
-        _ => throw new FormatException($"unknown auth method type \"{JsonValues.Shown(method.Type)}\": expected jwt or kubernetes"),
+        Ldap => LdapSample(method.Config),
+        _ => throw new FormatException($"unknown auth method type \"{JsonValues.Shown(method.Type)}\": expected jwt, kubernetes or ldap"),
     };
 
-    /// <summary>Who the bearer is.</summary>
-    /// <exception cref="LoginRefusedException">Nothing is proven.</exception>
-    /// <exception cref="FormatException">The configuration is one of another program.</exception>
-    /// <exception cref="KubernetesApiException">The API server could not be asked.</exception>
-    public static async Task<JsonObject> ProveAsync(
-        AclAuthMethod method, string bearer, KubernetesApi kubernetes, DateTimeOffset now, CancellationToken cancellationToken) =>
-        method.Type == Kubernetes
-            ? await new KubernetesReview(KubernetesConfig.Parse(method.Config), kubernetes)
-                .VerifyAsync(bearer, cancellationToken).ConfigureAwait(false)
-            : JwtVerifier.Verify(bearer, JwtConfig.Parse(method.Config), now);
+    private static JsonObject LdapSample(string config)
+    {
+        LdapConfig.Parse(config);
+        return LdapVerifier.Sample();
+    }
 }

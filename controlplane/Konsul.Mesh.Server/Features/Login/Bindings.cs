@@ -24,7 +24,9 @@ internal sealed record Bindings(AclGrants Grants, ImmutableArray<string> Roles)
     {
         var rights = new Bindings(AclGrants.None, []);
         var shape = ElementOf(identity);
-        foreach (var rule in acl.BindingRules.Where(r => r.AuthMethod == method.Id && (r.Selector.Length == 0 || FilterParser.Parse(r.Selector)(shape))))
+        bool Matches(string selector) => selector.Length == 0
+            || FilterParser.Parse(method.Type == AuthMethodTypes.Ldap ? GroupSelectors.Normalize(selector, identity) : selector)(shape);
+        foreach (var rule in acl.BindingRules.Where(r => r.AuthMethod == method.Id && Matches(r.Selector)))
             rights = rights.With(rule, Fill(rule.BindName, identity), identity, acl, datacenter);
         return rights;
     }

@@ -7,7 +7,7 @@ using Konsul.Mesh.Jwt;
 
 namespace Konsul.Mesh.Server.Features.Login;
 
-/// <summary>The <c>Config</c> of an auth method of type <c>jwt</c>. Keys are given here, as PEM or as the text of a JWKS: none are fetched.</summary>
+/// <summary>The <c>Config</c> of an auth method of type <c>jwt</c>.</summary>
 internal sealed class JwtConfig
 {
     private static readonly TimeSpan DefaultSkew = TimeSpan.FromMinutes(1);
@@ -20,8 +20,14 @@ internal sealed class JwtConfig
     /// <summary>The same for claims that are lists: <c>list.NAME</c>.</summary>
     public ImmutableSortedDictionary<string, string> Lists { get; private set; } = ImmutableSortedDictionary<string, string>.Empty;
 
-    /// <summary>Set by <see cref="Parse"/>.</summary>
-    public JwtKeySet Keys { get; private set; } = null!;
+    /// <summary>Null if the keys are <see cref="Remote"/>.</summary>
+    public JwtKeySet? Keys { get; private set; }
+
+    public JwksLocation? Remote { get; private set; }
+
+    private JwksLocation Discovery { get; set; } = new("", IsDiscovery: true, "");
+
+    private JwksLocation JwksUrl { get; set; } = new("", IsDiscovery: false, "");
 
     private ImmutableArray<string> PublicKeys { get; set; } = [];
 
@@ -33,6 +39,10 @@ internal sealed class JwtConfig
         .Add("JWTSupportedAlgs", static (ref r, d, p) => d.Rules = d.Rules with { Algorithms = JsonValues.Strings(ref r, p) })
         .Add("JWTValidationPubKeys", static (ref r, d, p) => d.PublicKeys = JsonValues.Strings(ref r, p))
         .Add("JWKS", static (ref r, d, p) => d.Jwks = r.TokenType == JsonTokenType.String ? r.GetString()! : JsonValues.Raw(ref r, p))
+        .Add("JWKSURL", static (ref r, d, p) => d.JwksUrl = d.JwksUrl with { Url = JsonValues.String(ref r, p) })
+        .Add("JWKSCACert", static (ref r, d, p) => d.JwksUrl = d.JwksUrl with { CaCertificate = JsonValues.String(ref r, p) })
+        .Add("OIDCDiscoveryURL", static (ref r, d, p) => d.Discovery = d.Discovery with { Url = JsonValues.String(ref r, p) })
+        .Add("OIDCDiscoveryCACert", static (ref r, d, p) => d.Discovery = d.Discovery with { CaCertificate = JsonValues.String(ref r, p) })
         .Add("ClaimMappings", static (ref r, d, p) => d.Values = JsonValues.StringMap(ref r, p))
         .Add("ListClaimMappings", static (ref r, d, p) => d.Lists = JsonValues.StringMap(ref r, p))
         .Add("ClockSkewLeeway", static (ref r, d, p) => d.Rules = d.Rules with { ClockSkew = JsonValues.Duration(ref r, p) is { Ticks: > 0 } skew ? skew : DefaultSkew })
@@ -44,14 +54,35 @@ internal sealed class JwtConfig
         try
         {
             var config = Shape.Decode(Encoding.UTF8.GetBytes(json));
-            if (config.PublicKeys.IsEmpty && config.Jwks.Length == 0)
-                throw new FormatException("JWTValidationPubKeys or JWKS is required; fetching keys from a URL is not supported");
-            config.Keys = JwtKeySet.Parse(config.Jwks, config.PublicKeys);
+            var discovery = Validate(config.Discovery, "OIDCDiscoveryURL", "OIDCDiscoveryCACert");
+            var jwks = Validate(config.JwksUrl, "JWKSURL", "JWKSCACert");
+            var isInline = !config.PublicKeys.IsEmpty || config.Jwks.Length > 0;
+            if (new[] { discovery is not null, jwks is not null, isInline }.Count(given => given) != 1)
+                throw new FormatException("exactly one of OIDCDiscoveryURL, JWKSURL, and JWTValidationPubKeys or JWKS is required");
+            (config.Remote, config.Keys) = (discovery ?? jwks, isInline ? JwtKeySet.Parse(config.Jwks, config.PublicKeys) : null);
             return config;
         }
         catch (DecodeException e)
         {
             throw new FormatException(e.Message, e);
         }
+    }
+
+    /// <summary>Discovery binds the issuer.</summary>
+    /// <exception cref="FormatException"><c>BoundIssuer</c> names another one.</exception>
+    public JwtRequirements RequirementsFor(RemoteKeys keys) => keys.Issuer.Length == 0 ? Rules
+        : Rules.Issuer.Length == 0 || Rules.Issuer == keys.Issuer ? Rules with { Issuer = keys.Issuer }
+        : throw new FormatException($"BoundIssuer differs from the discovered issuer \"{JsonValues.Shown(keys.Issuer)}\"");
+
+    private static JwksLocation? Validate(JwksLocation location, string urlField, string caField)
+    {
+        if (location.Url.Length == 0)
+            return location.CaCertificate.Length == 0 ? null : throw new FormatException($"{caField} requires {urlField}");
+        if (JwksLocation.Secure(location.Url) is not { UserInfo: "" })
+            throw new FormatException($"{urlField} must be an https URL without credentials");
+        if (location.IsDiscovery && location.Url.Contains(JwksLocation.DiscoveryPath, StringComparison.Ordinal))
+            throw new FormatException($"{urlField} must be the issuer's URL, without {JwksLocation.DiscoveryPath}");
+        TrustedRoots.Parse(location.CaCertificate, caField);
+        return location;
     }
 }

@@ -1,9 +1,10 @@
 using System.Text.Json.Nodes;
 using Konsul.Mesh.Jwt;
+using Konsul.Mesh.Model.Intentions;
 
 namespace Konsul.Mesh.Server.Features.Login;
 
-/// <summary>Who a signed JWT says its holder is. Pure.</summary>
+/// <summary>Who a signed JWT says its holder is.</summary>
 internal static class JwtVerifier
 {
     /// <summary>What rules can ask for, with something in every place.</summary>
@@ -13,11 +14,34 @@ internal static class JwtVerifier
     /// <exception cref="LoginRefusedException">It is not signed by a known key, not for us, or not now.</exception>
     public static JsonObject Verify(string token, JwtConfig config, DateTimeOffset now)
     {
-        var result = JwtValidator.Validate(token, config.Keys, config.Rules, now);
-        var jwt = result.Token ?? throw new LoginRefusedException(result.Error);
-        return Identity(
-            config, name => jwt.Find(name.StartsWith('/') ? name[1..].Split('/') : [name]) is { } c ? JsonNode.Parse(c.GetRawText()) : null);
+        var result = JwtValidator.Validate(token, config.Keys!, config.Rules, now);
+        return Identity(config, result.Token ?? throw new LoginRefusedException(result.Error));
     }
+
+    /// <summary>Like <see cref="Verify"/>, with remote keys.</summary>
+    /// <exception cref="IdentityProviderException">The keys cannot be fetched.</exception>
+    public static async Task<JsonObject> VerifyAsync(
+        string token, JwtConfig config, JwksCache cache, TimeProvider time, CancellationToken cancellation)
+    {
+        async Task<JwtResult> ValidateAsync(bool refresh)
+        {
+            var remote = await cache.GetAsync(config.Remote!, refresh, cancellation).ConfigureAwait(false);
+            return JwtValidator.Validate(token, remote.Keys, config.RequirementsFor(remote), time.GetUtcNow());
+        }
+
+        var result = await ValidateAsync(refresh: false).ConfigureAwait(false);
+        if (result.HasUnknownKeyId)
+            result = await ValidateAsync(refresh: true).ConfigureAwait(false);
+        var jwt = result.Token ?? throw new LoginRefusedException(result.Error);
+
+        // A provider signs tokens for all its clients with the same keys (RFC 7519 section 4.1.3).
+        return config.Rules.Audiences.IsEmpty && jwt.Find("aud") is not null
+            ? throw new LoginRefusedException("the JWT has an audience, but the auth method has no BoundAudiences")
+            : Identity(config, jwt);
+    }
+
+    private static JsonObject Identity(JwtConfig config, VerifiedJwt jwt) => Identity(
+        config, name => jwt.Find(name.StartsWith('/') ? name[1..].Split('/') : [name]) is { } c ? JsonNode.Parse(c.GetRawText()) : null);
 
     private static JsonObject Identity(JwtConfig config, Func<string, JsonNode?> claim)
     {

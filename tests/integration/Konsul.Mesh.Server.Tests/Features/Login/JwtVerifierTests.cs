@@ -54,6 +54,10 @@ public sealed class JwtVerifierTests : IDisposable
     [InlineData("""{"JWKS":"{}"}""")]
     [InlineData("""{"JWKS":"[]"}""")]
     [InlineData("""{"JWKS":{"keys":[{"kty":"EC","crv":"P-1","x":"","y":""}]}}""")]
-    [InlineData("""{"JWKSURL":"https://example.com"}""")]
+    [InlineData("""{"JWKSURL":"http://keys.invalid"}""")]
+    [InlineData("""{"JWKSURL":"https://keys.invalid","JWKSCACert":"x"}""")]
+    [InlineData("""{"JWKSURL":"https://keys.invalid","OIDCDiscoveryURL":"https://keys.invalid"}""")]
+    [InlineData("""{"JWKSURL":"https://keys.invalid","OIDCDiscoveryCACert":"x"}""")]
+    [InlineData("""{"OIDCDiscoveryURL":"https://keys.invalid/.well-known/openid-configuration"}""")]
     public void Parse_ConfigWithoutAKeyThatCanBeRead_IsRefused(string config) => Assert.Throws<FormatException>(() => JwtConfig.Parse(config));
 }

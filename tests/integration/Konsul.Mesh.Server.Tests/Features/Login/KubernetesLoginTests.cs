@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Net;
-using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text.Json.Nodes;
 using Konsul.Mesh.Server.Features.Login;
@@ -22,7 +21,7 @@ public sealed class KubernetesLoginTests(AclServer acl) : IClassFixture<AclServe
         """;
 
     private readonly ConcurrentQueue<(string Connection, string Authorization)> _requests = new();
-    private readonly X509Certificate2 _certificate = NewCertificate();
+    private readonly X509Certificate2 _certificate = LoopbackCertificate.Create();
     private WebApplication _api = null!;
 
     private Uri Address => new(_api.Urls.Single());
@@ -88,7 +87,7 @@ public sealed class KubernetesLoginTests(AclServer acl) : IClassFixture<AclServe
     public async Task InCluster_RereadsTheServersTokenAndCa()
     {
         using var account = new TemporaryFolder();
-        using var stale = NewCertificate();
+        using var stale = LoopbackCertificate.Create();
         using var api = new KubernetesApi(
             new Dictionary<string, string> { ["KUBERNETES_SERVICE_HOST"] = Address.Host, ["KUBERNETES_SERVICE_PORT"] = $"{Address.Port}" },
             account.Path);
@@ -106,17 +105,6 @@ public sealed class KubernetesLoginTests(AclServer acl) : IClassFixture<AclServe
 
         Assert.Equal(["Bearer one", "Bearer two"], _requests.Select(r => r.Authorization));
         Assert.Throws<FormatException>(() => KubernetesConfig.Parse($$"""{"InCluster":true,"Host":"{{Address}}"}"""));
-    }
-
-    private static X509Certificate2 NewCertificate()
-    {
-        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        var request = new CertificateRequest($"CN={Guid.NewGuid()}", key, HashAlgorithmName.SHA256);
-        var names = new SubjectAlternativeNameBuilder();
-        names.AddIpAddress(IPAddress.Loopback);
-        request.CertificateExtensions.Add(names.Build());
-        var now = TimeProvider.System.GetUtcNow();
-        return request.CreateSelfSigned(now.AddHours(-1), now.AddHours(1));
     }
 
     private static string Review(JsonNode spec)

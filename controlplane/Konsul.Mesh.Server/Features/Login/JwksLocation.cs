@@ -1,0 +1,14 @@
+namespace Konsul.Mesh.Server.Features.Login;
+
+/// <summary>Where a JWT auth method gets its keys.</summary>
+/// <param name="Url">The JWKS, or with <paramref name="IsDiscovery"/> the issuer.</param>
+/// <param name="IsDiscovery">The issuer's OpenID Connect discovery document names the JWKS.</param>
+/// <param name="CaCertificate">PEM; empty for the system's roots.</param>
+internal sealed record JwksLocation(string Url, bool IsDiscovery, string CaCertificate)
+{
+    public const string DiscoveryPath = "/.well-known/openid-configuration";
+
+    /// <returns>Null unless the URL is https, or http on loopback.</returns>
+    public static Uri? Secure(string? url) => Uri.TryCreate(url, UriKind.Absolute, out var uri)
+        && (uri.Scheme == Uri.UriSchemeHttps || (uri.Scheme == Uri.UriSchemeHttp && uri.IsLoopback)) ? uri : null;
+}

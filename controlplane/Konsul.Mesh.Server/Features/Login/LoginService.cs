@@ -1,0 +1,104 @@
+using System.Text.Json.Nodes;
+using Konsul.Mesh.Api.Authorization;
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Http;
+using Konsul.Mesh.Api.Json;
+using Konsul.Mesh.Model.Acl;
+using Konsul.Mesh.Server.Features.Acl;
+using Konsul.Mesh.State.Acl;
+using Konsul.Mesh.State.Commands;
+using Microsoft.Extensions.Logging;
+
+namespace Konsul.Mesh.Server.Features.Login;
+
+/// <summary>Issues and revokes the tokens of logins, for Consul's API and for Vault's.</summary>
+internal sealed class LoginService(
+    AclApi api, Authenticator authenticator, string datacenter, TimeProvider time, ILogger<LoginEndpoints> log)
+{
+    /// <returns>The stored token, and the ACL state that holds it.</returns>
+    /// <exception cref="ApiException">403: the login is denied. 503: the provider gave no verdict.</exception>
+    public async Task<(AclToken Token, AclView Acl)> LoginAsync(ApiContext context, LoginRequest request)
+    {
+        context.AuditResource($"auth_method:{JsonValues.Shown(request.AuthMethod)}");
+        if (request.Username.Length > 0)
+            context.AuditResource($"user:{JsonValues.Shown(request.Username)}");
+        var acl = await api.LookAsync(context).ConfigureAwait(false);
+        var method = acl.AuthMethod(request.AuthMethod)
+            ?? throw new ApiException(403, $"auth method \"{JsonValues.Shown(request.AuthMethod)}\" not found: {AclCaller.NotFound}");
+        var (identity, rights) = await VerifyAsync(context, acl, method, request).ConfigureAwait(false);
+        var token = NewToken(method, rights, Metadata(request, identity));
+        acl = await api.WriteAsync(context, new SetAcl<AclToken> { Record = token, IsNew = true }).ConfigureAwait(false);
+        context.AuditResource($"token:{token.Id}");
+        return (acl.Token(token.Id) ?? token, acl);
+    }
+
+    /// <summary>A token that is not stored yet.</summary>
+    public AclToken NewToken(AclAuthMethod method, Bindings rights, JsonObject metadata)
+    {
+        var now = time.GetUtcNow();
+        return new AclToken
+        {
+            Id = SecretIds.New(),
+            SecretId = SecretIds.New(),
+            Description = metadata.Count == 0 ? "token created via login" : $"token created via login: {metadata.ToJsonString()}",
+            Grants = rights.Grants,
+            Roles = rights.Roles,
+            AuthMethod = method.Id,
+            Local = method.TokenLocality != "global",
+            CreateTime = now,
+            ExpirationTime = method.MaxTokenTtl > TimeSpan.Zero ? now + method.MaxTokenTtl : null,
+        };
+    }
+
+    /// <summary>Deletes the caller's token, which must come from a login.</summary>
+    public async Task LogoutAsync(ApiContext context)
+    {
+        var acl = await api.LookAsync(context).ConfigureAwait(false);
+        if (acl.Token(context.Caller.AccessorId) is not { AuthMethod.Length: > 0 })
+            throw new ApiException(403, "Permission denied: token was not created via login");
+        await api.WriteAsync(context, new DeleteAcl { Kind = AclKind.Token, Id = context.Caller.AccessorId }).ConfigureAwait(false);
+    }
+
+    /// <summary>The verified pod replaces the client's claims: konsul-controller deletes the token when that pod is gone.</summary>
+    private static JsonObject Metadata(LoginRequest request, JsonObject identity)
+    {
+        var meta = new JsonObject(request.Meta.Select(m => KeyValuePair.Create(m.Key, (JsonNode?)m.Value)));
+        if (identity["pod"] is { } pod)
+        {
+            meta["pod"] = $"{identity["serviceaccount"]!["namespace"]}/{pod["name"]}";
+            meta["pod-uid"] = (string?)pod["uid"];
+        }
+
+        if (identity["user"] is { } user)
+            meta["username"] = (string?)user["name"];
+        return meta;
+    }
+
+    private async Task<(JsonObject Identity, Bindings Rights)> VerifyAsync(
+        ApiContext context, AclView acl, AclAuthMethod method, LoginRequest request)
+    {
+        try
+        {
+            var (identity, subject) = await authenticator.VerifyAsync(method, request, context.Aborted).ConfigureAwait(false);
+            if (subject.Length > 0 && subject != request.Username)
+                context.AuditResource($"user:{JsonValues.Shown(subject)}");
+            var rights = Bindings.Of(acl, method, identity, datacenter);
+            return !rights.IsNothing ? (identity, rights) : throw new LoginRefusedException("no binding rule matches this identity");
+        }
+        catch (Exception e) when (e is KubernetesApiException or IdentityProviderException)
+        {
+            log.LogWarning(
+                "Login with auth method {Method} failed: {Reason}",
+                method.Id, e.InnerException is { } cause ? $"{e.Message}: {cause.GetBaseException().Message}" : e.Message);
+            var credential = method.Type == AuthMethodTypes.Ldap ? "password" : "bearer token";
+            throw new ApiException(503, $"Cannot verify the {credential}: {e.Message}");
+        }
+        catch (Exception e) when (e is LoginRefusedException or FormatException)
+        {
+            log.LogInformation(
+                "Login with auth method {Method} was denied: {Reason}",
+                method.Id, e.InnerException is { } inner ? $"{e.Message}: {inner.Message}" : e.Message);
+            throw new ApiException(403, $"Permission denied: {e.Message}");
+        }
+    }
+}
