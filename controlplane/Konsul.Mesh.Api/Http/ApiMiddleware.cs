@@ -150,6 +150,10 @@ internal sealed class ApiMiddleware
         if (context.Audit is { } audit)
             await audit.BeforeHandlerAsync().ConfigureAwait(false);
         await handler(context).ConfigureAwait(false);
+
+        // The handler may only have set a status, such as 204.
+        if (context.Audit is { IsSensitive: true } && !context.Http.Response.HasStarted)
+            await context.Audit.BeforeResponseAsync(context.Http.Response.StatusCode).ConfigureAwait(false);
     }
 
     /// <summary>A service, a check or a session belongs to this server's node, which a new server has a moment after it has a leader; the token that it was
