@@ -37,17 +37,12 @@ internal sealed class AuditLog
             return path;
         var (acl, segments) = (_state.View.Acl, path.Split('/'));
         var expectsToken = segments is [_, _, "acl", "token" or "info" or "clone" or "destroy", ..];
-        for (var i = 4; i < segments.Length; i++)
-        {
-            if (expectsToken
-                ? segments[i] is not ("" or "self" or "clone") && acl.Token(segments[i]) is null
-                : acl.TokenBySecret(segments[i]) is not null)
-            {
-                segments[i] = "<redacted>";
-            }
-        }
+        return string.Join('/', segments.Select((segment, i) => i > 3 && MayBeSecret(segment) ? "<redacted>" : segment));
 
-        return string.Join('/', segments);
+        // No path under /v1/auth/ takes a UUID, and an AppRole secret ID is one.
+        bool MayBeSecret(string segment) => expectsToken
+            ? segment is not ("" or "self" or "clone") && acl.Token(segment) is null
+            : acl.TokenBySecret(segment) is not null || (segments[2] == "auth" && Guid.TryParse(segment, out _));
     }
 
     /// <summary>Runs in the flow of the request that proposed the command.</summary>

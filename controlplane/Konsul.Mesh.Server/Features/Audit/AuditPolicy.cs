@@ -29,7 +29,9 @@ internal static class AuditPolicy
     public static bool IsSensitive(ApiRoute route) => route.Sensitive || route.Pattern == Snapshot || IsAboutTokens(route.Pattern);
 
     /// <summary>Whether a sensitive request is recorded before its handler runs: it writes, or streams its response.</summary>
-    public static bool IsRecordedFirst(ApiRoute route, string method) => !IsRead(method) || route.Pattern == Snapshot;
+    /// <remarks>A GET of database credentials creates a user.</remarks>
+    public static bool IsRecordedFirst(ApiRoute route, string method) =>
+        !IsRead(method) || route.Pattern is Snapshot or "/v1/database/creds/";
 
     /// <summary>Two reads count: one returns a certificate, and the other replicates tokens to another datacenter.</summary>
     public static bool IsRecorded(ApiRoute route, string method) => IsRead(method)

@@ -12,12 +12,12 @@ internal static class CommandResources
     {
         Batch c => c.Commands.SelectMany(Of),
         BootstrapAcl c => [$"token:{c.Token.Id}"],
-        SetAcl<AclToken> { Record.AuthMethod.Length: > 0 } c => [$"token:{c.Record.Id}", $"auth_method:{c.Record.AuthMethod}"],
+        SetAcl<AclToken> { Record.AuthMethod.Length: > 0 } c => [$"token:{c.Record.Id}", $"auth-method:{c.Record.AuthMethod}"],
         SetAcl<AclToken> c => [$"token:{c.Record.Id}"],
-        SetAcl<AclPolicy> c => [$"policy:{c.Record.Id}", $"policy_name:{c.Record.Name}"],
-        SetAcl<AclRole> c => [$"role:{c.Record.Id}", $"role_name:{c.Record.Name}"],
-        SetAcl<AclAuthMethod> c => [$"auth_method:{c.Record.Id}"],
-        SetAcl<AclBindingRule> c => [$"binding_rule:{c.Record.Id}", $"auth_method:{c.Record.AuthMethod}"],
+        SetAcl<AclPolicy> c => [$"policy:{c.Record.Id}", $"policy-name:{c.Record.Name}"],
+        SetAcl<AclRole> c => [$"role:{c.Record.Id}", $"role-name:{c.Record.Name}"],
+        SetAcl<AclAuthMethod> c => [$"auth-method:{c.Record.Id}"],
+        SetAcl<AclBindingRule> c => [$"binding-rule:{c.Record.Id}", $"auth-method:{c.Record.AuthMethod}"],
         DeleteAcl c => [$"{KindOf(c.Kind)}:{c.Id}"],
         SetConfigEntry c => [$"config:{c.Entry.Kind}/{c.Entry.Name}"],
         DeleteConfigEntry c => [$"config:{c.Kind}/{c.Name}"],
@@ -26,8 +26,8 @@ internal static class CommandResources
         Register c => Entries(c.Node.Name, c.Services.Select(s => s.Id), c.Checks.Select(k => k.CheckId)),
         Deregister c => Entries(c.Node, c.ServiceIds, c.CheckIds),
         UpdateChecks c => c.Updates.Select(u => $"check:{u.CheckId}"),
-        CreateSession c => [$"session_id:{c.Session.Id}"],
-        DestroySession c => [$"session_id:{NamespacedKey.Split(c.Key).Name}"],
+        CreateSession c => [$"session-id:{c.Session.Id}"],
+        DestroySession c => [$"session-id:{NamespacedKey.Split(c.Key).Name}"],
         _ => [],
     };
 
@@ -36,8 +36,8 @@ internal static class CommandResources
 
     private static string KindOf(AclKind kind) => kind switch
     {
-        AclKind.AuthMethod => "auth_method",
-        AclKind.BindingRule => "binding_rule",
+        AclKind.AuthMethod => "auth-method",
+        AclKind.BindingRule => "binding-rule",
         _ => kind.ToString().ToLowerInvariant(),
     };
 }

@@ -79,8 +79,8 @@ internal sealed class GrpcAudit(AuditLog log) : Interceptor
                 : AuditRecord.Denied;
             if (wanted || scope.Changed || result == AuditRecord.Denied)
             {
-                log.Enqueue(
-                    new AuditRecord(log.NextId(), context.GetHttpContext(), scope, "gRPC", context.Method, result) { Status = (int)status });
+                var record = new AuditRecord(log.NextId(), context.GetHttpContext(), scope, "gRPC", context.Method, result);
+                log.Enqueue(record with { Status = (int)status });
             }
 
             scope.Close();

@@ -42,7 +42,7 @@ internal sealed class TrustEndpoints(
         if (isPromoting && !asker.Root.IsEmpty)
             throw ApiException.Failed($"datacenter {own} has been promoted and has not activated its new CA root yet");
         if (!asker.Root.IsEmpty)
-            context.Audit?.AddResource($"datacenter_root:{asker.Datacenter}", sensitive: false);
+            context.Audit?.AddResource($"datacenter-root:{asker.Datacenter}", sensitive: false);
         await RespondAsync(context, context.Render(new PrimaryTrust
         {
             Datacenter = own,

@@ -28,7 +28,8 @@ public sealed class AuditFileTests : IDisposable
 
         var files = Directory.GetFiles(_directory).Order(StringComparer.Ordinal).ToList();
         Assert.Equal(["4\n5\n", "6\n7\n", "8\n", "logrotate's\n"], files.Select(File.ReadAllText).Order(StringComparer.Ordinal));
-        Assert.All(files.Except([$"{LogPath}.1"]), f => Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(f)));
+        Assert.All(
+            files.Except([$"{LogPath}.1"]), f => Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(f)));
     }
 
     [Theory]

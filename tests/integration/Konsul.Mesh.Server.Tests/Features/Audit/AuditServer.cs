@@ -62,7 +62,8 @@ public sealed class AuditServer : IAsyncLifetime
     internal async Task<AuditLine> ResultAsync(string trace)
     {
         AuditLine? found = null;
-        await Eventually.TrueAsync(() => (found = Lines(trace).Find(l => l["result"] != "started")) is not null, () => $"no record of {trace}");
+        await Eventually.TrueAsync(
+            () => (found = Lines(trace).Find(l => l["result"] != "started")) is not null, () => $"no record of {trace}");
         return found!;
     }
 

@@ -63,12 +63,14 @@ public sealed class GrpcAuditTests(AuditServer audit) : IClassFixture<AuditServe
         {
             "Certificates/Sign" =>
                 new Certificates.CertificatesClient(channel).SignAsync(new SignRequest { ProxyId = Proxy }, Anonymous).ResponseAsync,
-            "Traffic/Report" => ExchangeAsync(new Wire.V1.Traffic.TrafficClient(channel).Report(Anonymous), new ProxyReport { Node = node }),
+            "Traffic/Report" =>
+                ExchangeAsync(new Wire.V1.Traffic.TrafficClient(channel).Report(Anonymous), new ProxyReport { Node = node }),
             _ => ExchangeAsync(new Wire.V1.Discovery.DiscoveryClient(channel).StreamDeltas(Anonymous), new DeltaRequest { Node = node }),
         });
 
         var line = await audit.ResultAsync(_trace);
-        Assert.Equal(($"/konsul.mesh.v1.{method}", "denied", "write service:web"), (line["path"], line["result"], line["missing_permission"]));
+        Assert.Equal(
+            ($"/konsul.mesh.v1.{method}", "denied", "write service:web"), (line["path"], line["result"], line["missing_permission"]));
     }
 
     [Fact]

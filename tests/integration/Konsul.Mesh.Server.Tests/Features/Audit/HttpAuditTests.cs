@@ -26,8 +26,9 @@ public sealed class HttpAuditTests(AuditServer audit) : IClassFixture<AuditServe
     [InlineData("PUT", "/v1/catalog/register", """{"Node":"n","Address":"10.0.0.1","Service":{"Service":"s"}}""", "node:n", "service:s")]
     [InlineData("PUT", "/v1/config", """{"Kind":"proxy-defaults","Name":"global"}""", "config:proxy-defaults/global")]
     [InlineData("POST", "/v1/connect/intentions", """{"SourceName":"a","DestinationName":"b","Action":"deny"}""", "intention:a => b")]
-    [InlineData("PUT", "/v1/acl/policy", """{"Name":"readers"}""", "policy_name:readers")]
-    [InlineData("PUT", "/v1/txn", """[{"KV":{"Verb":"set","Key":"a"}},{"KV":{"Verb":"delete-tree","Key":"b/"}}]""", "key:a", "key_prefix:b/")]
+    [InlineData("PUT", "/v1/acl/policy", """{"Name":"readers"}""", "policy-name:readers")]
+    [InlineData("PUT", "/v1/txn", """[{"KV":{"Verb":"set","Key":"a"}},{"KV":{"Verb":"delete-tree","Key":"b/"}}]""",
+        "key:a", "key_prefix:b/")]
     [InlineData("POST", "/v3/kv/put", """{"key":"ZXRjZA=="}""", "key:etcd")]
     public async Task Write_ResourceInTheBody_IsNamed(string method, string path, string body, params string[] resources)
     {
