@@ -24,43 +24,57 @@ internal sealed class SecretClient(ServerPool servers, DiscoveryClient discovery
 
     private static readonly TimeSpan FollowInterval = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>The certificate that was current when a connection was last closed for showing an older one.</summary>
-    private WorkloadIdentity? _presented = identity.Current;
+    /// <summary>For each server, the certificate that was current when its connection was last closed for showing an older one.</summary>
+    private readonly Dictionary<string, WorkloadIdentity?> _presented =
+        servers.Addresses.Distinct().ToDictionary(a => a, _ => identity.Current);
+
+    /// <summary>How many servers past the stream's the next query goes. It returns there only after a blocking query elsewhere.</summary>
+    private int _skipped;
 
     /// <summary>Completes when the proxy gets another token, which may read other secrets.</summary>
     public Task TokenReplaced => servers.Credential.Replaced;
 
     /// <summary>A blocking query for the secrets.</summary>
     /// <param name="index">Null to respond at once.</param>
-    /// <param name="failures">Consecutive failures so far; each moves on to the next server.</param>
     /// <param name="tokenReplaced">The <see cref="TokenReplaced"/> of the token that <paramref name="index"/> was read with.</param>
     /// <returns>Null if the token was replaced or the discovery stream moved first.</returns>
     public async Task<(JsonDocument Body, string? Index)?> WatchAsync(
-        IEnumerable<string> prefixes, string? index, int failures, Task tokenReplaced, CancellationToken cancellation)
+        IEnumerable<string> prefixes, string? index, Task tokenReplaced, CancellationToken cancellation)
     {
         var query = string.Concat(prefixes.Select(prefix => $"&prefix={Uri.EscapeDataString(prefix)}"));
-        var target = $"/v1/mesh/secrets?index={Uri.EscapeDataString(index ?? "0")}&wait=5m{query}";
-        var (followed, link) = (LinkFor(0), LinkFor(failures));
+        var (followed, link) = (LinkFor(0), LinkFor(_skipped));
+
+        // Nothing monitors another server's connection, so a query there is short.
+        var target = $"/v1/mesh/secrets?index={Uri.EscapeDataString(index ?? "0")}&wait={(link == followed ? "5m" : "20s")}{query}";
+        var timeout = index is null || link != followed ? RequestTimeout : WatchTimeout;
         using var abandon = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        var sending = SendAsync(link, target, null, index is null ? RequestTimeout : WatchTimeout, abandon.Token);
+        var sending = SendAsync(link, target, null, timeout, abandon.Token);
         while (!sending.IsCompleted && !tokenReplaced.IsCompleted && LinkFor(0) == followed)
             await ((Task)sending).WaitAsync(FollowInterval, time, CancellationToken.None)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await abandon.CancelAsync();
         try
         {
-            return await sending;
+            var response = await sending;
+            _skipped = index is null ? _skipped : 0;
+            return response;
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
+            _skipped = 0;
             return null;
         }
-        catch (HttpRequestException e) when (e.StatusCode == HttpStatusCode.Forbidden && identity.Current != _presented)
+        catch (HttpRequestException e) when (e.StatusCode == HttpStatusCode.Forbidden && identity.Current != _presented[link.Address])
         {
             // A connection keeps the certificate of its handshake, which may have expired since.
-            _presented = identity.Current;
+            _presented[link.Address] = identity.Current;
             servers.Reset(link);
             return null;
+        }
+        catch (HttpRequestException)
+        {
+            _skipped++;
+            throw;
         }
     }
 

@@ -126,7 +126,7 @@ internal sealed class SecretDelivery : IDisposable
         {
             if (failures > 0 || tokenReplaced.IsCompleted)
                 (index, tokenReplaced) = (null, client.TokenReplaced);
-            if (await client.WatchAsync(_options.Prefixes, index, failures, tokenReplaced, cancellation) is not var (body, next))
+            if (await client.WatchAsync(_options.Prefixes, index, tokenReplaced, cancellation) is not var (body, next))
                 return null;
             using (body)
             {

@@ -46,6 +46,30 @@ public sealed class SecretDeliveryTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Sidecar_OneServerKeepsFailing_BlocksOnAnotherInsteadOfPolling()
+    {
+        await using var other = await FakeServer.StartAsync(_certificates);
+        other.Resources = _server.Resources;
+        FakeServer? failing = null;
+        foreach (var server in (FakeServer[])[_server, other])
+        {
+            server.OnRequest = (context, request) =>
+            {
+                if (context.Request.Path != "/v1/mesh/secrets" || (failing ??= server) != server)
+                    return RespondAsync(context, request);
+                context.Response.StatusCode = 404;
+                return Task.FromResult(true);
+            };
+        }
+
+        await using var proxy = await StartAsync("--server", other.Address);
+        await proxy.ReadyAsync();
+
+        await (failing == other ? _server : other).RequestAsync("GET /v1/mesh/secrets?index=1");
+        await RotateAsync("hunter2");
+    }
+
+    [Fact]
     public async Task Sidecar_NewToken_GetsItsSecretsWithoutWaitingForAChange()
     {
         File.WriteAllText(At("token"), "old");
