@@ -70,8 +70,8 @@ internal static class UnusedKeys
     /// <summary>Accepted only when empty, false or Consul's default, which is how this server behaves.</summary>
     private static readonly Dictionary<string, (string Default, string Advice)> Unsupported = new(StringComparer.Ordinal)
     {
-        ["audit.enabled"] = ("", Enterprise),
-        ["audit.sink"] = ("", Enterprise),
+        ["audit.enabled"] = ("", "run konsul-server with --audit-file"),
+        ["audit.sink"] = ("", "run konsul-server with --audit-file"),
         ["auto_config.authorization"] = ("", "give agents a token with --token-file"),
         ["auto_config.enabled"] = ("", "give agents a token with --token-file"),
         ["cloud"] = ("", "the server does not link to HCP"),

@@ -27,7 +27,7 @@ internal sealed class NamespaceGate(ReplicatedState state)
         {
             throw new ApiException(
                 503,
-                "Namespaces, secrets and Kubernetes features are not available until all servers support them: "
+                "Namespaces, secrets, new login methods and Kubernetes features are not available until all servers support them: "
                 + "upgrade and restart, or remove, " + string.Join(", ", servers));
         }
     }

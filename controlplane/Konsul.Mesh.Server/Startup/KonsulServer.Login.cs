@@ -23,8 +23,8 @@ internal sealed partial class KonsulServer
             new AuthMethodEndpoints(aclApi, authenticator),
             new LoginEndpoints(aclApi, logins),
             new VaultLoginEndpoints(aclApi, logins, auth),
-            new AppRoleEndpoints(aclApi, state, time),
-            new AppRoleLoginEndpoints(aclApi, state, logins, auth, time),
+            new AppRoleEndpoints(aclApi, state, Cipher, time),
+            new AppRoleLoginEndpoints(aclApi, state, logins, auth, Cipher, time),
         ];
     }
 }

@@ -104,6 +104,9 @@ internal sealed partial class KonsulServer : IAsyncDisposable
     /// <summary>The state itself, past the log; for tests that harm it.</summary>
     internal StateStore Store => _store;
 
+    /// <summary>The log, past the API; for tests that write what only another release could.</summary>
+    internal IReplicatedLog Log => _log!;
+
     /// <summary>The HTTP API below the sockets; for tests that ask it very often.</summary>
     internal ApiMiddleware Api { get; private set; } = null!;
 

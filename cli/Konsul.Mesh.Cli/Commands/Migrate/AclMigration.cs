@@ -49,8 +49,6 @@ internal sealed class AclMigration(Migration migration)
     {
         _ when method.Text("Type") is not ("jwt" or "kubernetes") => $"the type \"{method.Text("Type")}\" is not supported",
         _ when method.ContainsKey("NamespaceRules") => "NamespaceRules are not supported",
-        _ when method["Config"].Text("JWKSURL").Length + method["Config"].Text("OIDCDiscoveryURL").Length > 0 =>
-            "fetching keys from JWKSURL or OIDCDiscoveryURL is not supported",
         _ when method["Config"].Text("ServiceAccountJWT") == AclRecords.Hidden => "its secret is hidden; the source token needs acl:write",
         _ => null,
     };

@@ -35,8 +35,9 @@ public sealed class RouteRuleTests(AclServer acl) : IClassFixture<AclServer>
             [
                 "GET /", "GET /health", "GET /health/live", "GET /health/ready", "GET /metrics", "GET /ui/", "GET /v1/agent/connect/ca/roots", "GET /v1/catalog/datacenters",
                 "GET /v1/connect/ca/roots", "GET /v1/internal/agent/cluster",
-                "GET /v1/status/leader", "GET /v1/status/peers", "POST /v1/acl/login", "POST /v1/internal/federation/status",
-                "POST /v1/internal/federation/trust", "PUT /v1/acl/bootstrap",
+                "GET /v1/status/leader", "GET /v1/status/peers", "POST /v1/acl/login", "POST /v1/auth/", "POST /v1/auth/approle/login",
+                "POST /v1/internal/federation/status", "POST /v1/internal/federation/trust", "PUT /v1/acl/bootstrap", "PUT /v1/auth/",
+                "PUT /v1/auth/approle/login",
             ],
             Methods.Where(m => m.Rule.Kind == RouteRuleKind.Open).Select(m => m.Name).Order(StringComparer.Ordinal));
         Assert.Equal(
@@ -45,8 +46,10 @@ public sealed class RouteRuleTests(AclServer acl) : IClassFixture<AclServer>
             Methods.Where(m => m.Rule.Kind == RouteRuleKind.Server).Select(m => m.Name).Order(StringComparer.Ordinal));
         Assert.Equal(
             [
-                "GET /v1/acl/token/self", "GET /v1/internal/agent/token", "GET /v1/mesh/secrets", "GET /v1/sys/internal/ui/mounts/",
-                "POST /v1/acl/logout", "POST /v1/internal/acl/authorize",
+                "GET /v1/acl/token/self", "GET /v1/auth/token/lookup-self", "GET /v1/internal/agent/token", "GET /v1/mesh/secrets",
+                "GET /v1/sys/internal/ui/mounts/", "POST /v1/acl/logout", "POST /v1/auth/token/lookup-self",
+                "POST /v1/auth/token/revoke-self", "POST /v1/internal/acl/authorize", "PUT /v1/auth/token/lookup-self",
+                "PUT /v1/auth/token/revoke-self",
             ],
             Methods.Where(m => m.Rule.Kind == RouteRuleKind.Own).Select(m => m.Name).Order(StringComparer.Ordinal));
     }

@@ -4,6 +4,7 @@ using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Server.Features.Acl;
+using Konsul.Mesh.Server.Features.Keys;
 using Konsul.Mesh.Server.Features.Vault;
 using Konsul.Mesh.State.Acl;
 using Konsul.Mesh.State.Commands;
@@ -11,7 +12,7 @@ using Konsul.Mesh.State.Commands;
 namespace Konsul.Mesh.Server.Features.Login.AppRole;
 
 /// <summary><c>/v1/auth/approle/role</c>. Writes need <c>acl:write</c>, because a role can carry any policy.</summary>
-internal sealed class AppRoleEndpoints(AclApi api, ReplicatedState state, TimeProvider time) : IEndpoints
+internal sealed class AppRoleEndpoints(AclApi api, ReplicatedState state, IDataCipher cipher, TimeProvider time) : IEndpoints
 {
     private const int MaxNameLength = 128;
 
@@ -26,7 +27,7 @@ internal sealed class AppRoleEndpoints(AclApi api, ReplicatedState state, TimePr
         ("period", ["0"]), ("token_bound_cidrs", []), ("secret_id_bound_cidrs", []),
     ];
 
-    private readonly SecretIdHandlers _secrets = new(state, time);
+    private readonly SecretIdHandlers _secrets = new(state, cipher, time);
 
     public IEnumerable<ApiRoute> Routes =>
     [
@@ -77,6 +78,7 @@ internal sealed class AppRoleEndpoints(AclApi api, ReplicatedState state, TimePr
     private async Task HandleAsync(ApiContext context)
     {
         api.RequireEnabled();
+        await state.Namespaces.RequireAsync(context.Aborted).ConfigureAwait(false);
         await state.BarrierAsync(context.Aborted).ConfigureAwait(false);
         var method = context.Http.Request.Method switch
         {

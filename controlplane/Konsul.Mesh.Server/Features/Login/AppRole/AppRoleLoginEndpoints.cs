@@ -4,6 +4,7 @@ using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Server.Features.Acl;
+using Konsul.Mesh.Server.Features.Keys;
 using Konsul.Mesh.Server.Features.Vault;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Commands;
@@ -11,8 +12,8 @@ using Konsul.Mesh.State.Commands;
 namespace Konsul.Mesh.Server.Features.Login.AppRole;
 
 /// <summary><c>/v1/auth/approle/login</c>: a token for a role ID and a secret ID.</summary>
-internal sealed class AppRoleLoginEndpoints(AclApi api, ReplicatedState state, LoginService logins, VaultAuth auth, TimeProvider time)
-    : IEndpoints
+internal sealed class AppRoleLoginEndpoints(
+    AclApi api, ReplicatedState state, LoginService logins, VaultAuth auth, IDataCipher cipher, TimeProvider time) : IEndpoints
 {
     private const string MethodName = "approle";
     private static readonly TimeSpan DefaultTtl = TimeSpan.FromHours(1);
@@ -44,6 +45,7 @@ internal sealed class AppRoleLoginEndpoints(AclApi api, ReplicatedState state, L
             var now = time.GetUtcNow();
             if (AppRoleJson.Secrets.Read(view, key) is not { } secret || secret.Expires <= now)
                 throw Invalid();
+            _ = cipher.Decrypt(secret.Seal, StoredSecretId.SealContext(key));
             var token = NewToken(view, name, role, secret);
             var store = new SetAcl<AclToken> { Record = token, IsNew = true };
             var index = AppRoleJson.IndexOf(view, AppRoleJson.Secrets, key);

@@ -4,12 +4,13 @@ using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Server.Features.Acl;
+using Konsul.Mesh.Server.Features.Keys;
 using Konsul.Mesh.Server.Features.Vault;
 
 namespace Konsul.Mesh.Server.Features.Login.AppRole;
 
 /// <summary>Generates, lists, shows and destroys the secret IDs of a role.</summary>
-internal sealed class SecretIdHandlers(ReplicatedState state, TimeProvider time)
+internal sealed class SecretIdHandlers(ReplicatedState state, IDataCipher cipher, TimeProvider time)
 {
     private const int MaxMetadataLength = 4096;
 
@@ -23,9 +24,11 @@ internal sealed class SecretIdHandlers(ReplicatedState state, TimeProvider time)
             throw ApiException.BadRequest("num_uses must not be higher than the role's secret_id_num_uses");
 
         var (value, now, metadata) = (SecretIds.New(), time.GetUtcNow(), ParseMetadata(body.Text("metadata")));
-        var secret = new StoredSecretId(SecretIds.New(), now, ttl > TimeSpan.Zero ? now + ttl : null, uses, metadata);
+        var key = AppRoleJson.SecretKey(role, value);
+        var seal = await cipher.EncryptAsync(default, StoredSecretId.SealContext(key), context.Aborted).ConfigureAwait(false);
+        var secret = new StoredSecretId(SecretIds.New(), now, ttl > TimeSpan.Zero ? now + ttl : null, uses, metadata, seal);
         context.AuditResource($"approle_secret_id:{secret.Accessor}");
-        var write = AppRoleJson.Secrets.Write(secret, AppRoleJson.SecretKey(role, value)) with { Ttl = ttl };
+        var write = AppRoleJson.Secrets.Write(secret, key) with { Ttl = ttl };
         await state.ProposeAsync(write, context.Aborted).ConfigureAwait(false);
         var data = Summary(secret);
         data["secret_id"] = value;

@@ -72,8 +72,10 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.name
+            {{- if not $v.server.extraConfig.ca_kek_command }}
             - name: KONSUL_CA_KEK_FILE
               value: /var/run/konsul/kek/kek
+            {{- end }}
             # Authenticates servers to each other until they have mesh certificates.
             {{- include "konsul.secretVariable" (list "KONSUL_JOIN_TOKEN" $v.secrets.join) | nindent 12 }}
             {{- if $v.acl.enabled }}

@@ -5,6 +5,7 @@ using System.Text.Json;
 using Konsul.Mesh.Server.Features.Login.AppRole;
 using Konsul.Mesh.Server.Tests.Features.Acl;
 using Konsul.Mesh.Server.Tests.Functional;
+using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.TestKit;
 using VaultSharp;
 using VaultSharp.Core;
@@ -52,6 +53,27 @@ public sealed class AppRoleTests(AclServer acl) : IClassFixture<AclServer>
         await tokens.RevokeSelfAsync();
 
         Assert.Equal(HttpStatusCode.Forbidden, (await Assert.ThrowsAsync<VaultApiException>(tokens.LookupSelfAsync)).HttpStatusCode);
+    }
+
+    [Fact]
+    public async Task Login_RecordsPlantedThroughTheFirstRelease_GrantNothing()
+    {
+        var role = new StoredRole("planted-id", ["global-management"], default, default, default, 0);
+        var secret = new StoredSecretId("accessor", default, null, 0, [], new byte[64]);
+        await acl.Server.Server.Log.ProposeAsync(
+            CommandCodec.Encode(new Batch
+            {
+                Commands =
+                [
+                    AppRoleJson.Roles.Write(role, "planted"), AppRoleJson.RoleNames.Write("planted", role.RoleId),
+                    AppRoleJson.Secrets.Write(secret, AppRoleJson.SecretKey(role, "known")),
+                ],
+            }),
+            CancellationToken.None);
+
+        var reply = await acl.Server.SendAsync("POST", "/v1/auth/approle/login", """{"role_id":"planted-id","secret_id":"known"}""");
+
+        Assert.Equal("""{"errors":["The encrypted value is damaged, or has an unknown format version"]}""", reply.Text);
     }
 
     [Fact]
