@@ -25,6 +25,16 @@ public sealed partial class ChartTests
     }
 
     [Fact]
+    public async Task KekCommand_WhenSet_ReplacesTheKeyFileThatItConflictsWith()
+    {
+        const string Servers = "StatefulSet/konsul-server";
+        var (chart, defaults) = (await Chart.RenderAsync("server.extraConfig.ca_kek_command=/kms/key"), await Chart.RenderAsync());
+
+        Assert.Contains("KONSUL_CA_KEK_FILE", Text(defaults, Servers), StringComparison.Ordinal);
+        Assert.DoesNotContain("KONSUL_CA_KEK_FILE", Text(chart, Servers), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Values_AreAllTested()
     {
         var tested = ChartValues.Groups.Keys.SelectMany(group => ChartValues.SetOf(group).Split(',')).ToList();
