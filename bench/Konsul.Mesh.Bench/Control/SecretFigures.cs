@@ -8,7 +8,9 @@ using Konsul.Mesh.Bench.Report;
 
 namespace Konsul.Mesh.Bench.Control;
 
-/// <summary>Three audited servers with ACLs: secret reads, rotation up to a sidecar's file, leader loss, and the cost of auditing.</summary>
+/// <summary>
+/// Three audited servers with ACLs: secret reads, rotation up to a sidecar's file, leader loss, and the cost of auditing.
+/// </summary>
 internal sealed class SecretFigures(PartRun run, CancellationToken cancel)
 {
     private const string Token = "5b0e6c1d-7a42-4f38-9d15-c3a8e2f7b690";
@@ -25,19 +27,19 @@ internal sealed class SecretFigures(PartRun run, CancellationToken cancel)
     public static async Task<IReadOnlyList<FigureRow>> RunAsync(PartRun run, CancellationToken cancel)
     {
         var figures = new SecretFigures(run, cancel);
-        await using var audited = await figures.StartAsync("audited", audit: true);
+        await using var audited = await figures.StartAsync("audited", "--audit-file", $"{KonsulCluster.Own}.audit");
         foreach (var count in new[] { 500, 5000 })
             await figures.MeasureAsync(audited, count);
-        await using var plain = await figures.StartAsync("plain", audit: false);
+        await using var plain = await figures.StartAsync("plain");
         await figures.MeasureAuditAsync(audited, plain);
         return figures._rows;
     }
 
     private static string PathOf(int secret) => $"services/default/web/s{secret}";
 
-    private Task<KonsulCluster> StartAsync(string name, bool audit) => KonsulCluster.StartAsync(
+    private Task<KonsulCluster> StartAsync(string name, params string[] flags) => KonsulCluster.StartAsync(
         run.Options.KonsulBin, Path.Combine(run.Folder, name), _requests, run.Time, cancel,
-        flags: ["--acl-enabled", "--initial-management-token", Token, .. audit ? ["--audit-file", KonsulCluster.Own + ".audit"] : Array.Empty<string>()]);
+        flags: ["--acl-enabled", "--initial-management-token", Token, .. flags]);
 
     private async Task MeasureAsync(KonsulCluster cluster, int count)
     {
@@ -69,7 +71,8 @@ internal sealed class SecretFigures(PartRun run, CancellationToken cancel)
             var (started, file) = (run.Time.GetTimestamp(), Path.Combine(folder, PathOf(i), "password"));
             var value = await PutAsync(cluster, i);
             await Poll.UntilAsync(
-                "rotation", async c => await File.ReadAllTextAsync(file, c) == value ? null : "the old value", Deadline, run.Time, cancel, Often);
+                "rotation", async c => await File.ReadAllTextAsync(file, c) == value ? null : "the old value",
+                Deadline, run.Time, cancel, Often);
             took.Add(run.Time.GetElapsedTime(started).TotalMilliseconds);
         }
 
@@ -100,12 +103,13 @@ internal sealed class SecretFigures(PartRun run, CancellationToken cancel)
         var (first, second) = (await audited.LeaderAsync(cancel), await plain.LeaderAsync(cancel));
         var loads = await AlternateAsync(Authorized(audited.Write(first)), Authorized(plain.Write(second)), clients: 64, 3 * Rounds);
         Add("KV writes without auditing, 64 clients", "1/s", null, loads.Select(l => l.Second.RequestsPerSecond));
-        Add("KV write throughput with auditing, relative", "x", "> 0.9", loads.Select(l => l.First.RequestsPerSecond / l.Second.RequestsPerSecond));
+        Add("The same with auditing, relative", "x", "> 0.9", loads.Select(l => l.First.RequestsPerSecond / l.Second.RequestsPerSecond));
     }
 
     private static StoreTarget Authorized(StoreTarget target) => target with { Arguments = [.. target.Arguments, "-H", Header] };
 
-    private async Task<List<(H2Load First, H2Load Second)>> AlternateAsync(StoreTarget first, StoreTarget second, int clients, int rounds = Rounds)
+    private async Task<List<(H2Load First, H2Load Second)>> AlternateAsync(
+        StoreTarget first, StoreTarget second, int clients, int rounds = Rounds)
     {
         var loads = new List<(H2Load, H2Load)>();
         foreach (var duration in Enumerable.Repeat(Round, rounds).Prepend(Warmup))
@@ -121,7 +125,8 @@ internal sealed class SecretFigures(PartRun run, CancellationToken cancel)
     private async Task<string> PutAsync(KonsulCluster cluster, int secret)
     {
         var password = RandomNumberGenerator.GetHexString(64);
-        await SendAsync(HttpMethod.Put, new Uri(cluster.Api(0), $"secret/data/{PathOf(secret)}"), new { data = new { user = "web", password } });
+        await SendAsync(
+            HttpMethod.Put, new Uri(cluster.Api(0), $"secret/data/{PathOf(secret)}"), new { data = new { user = "web", password } });
         return password;
     }
 
@@ -135,5 +140,6 @@ internal sealed class SecretFigures(PartRun run, CancellationToken cancel)
         return null;
     }
 
-    private void Add(string name, string unit, string? goal, IEnumerable<double> values) => _rows.Add(new(name, unit, Spread.Of(values), goal));
+    private void Add(string name, string unit, string? goal, IEnumerable<double> values) =>
+        _rows.Add(new(name, unit, Spread.Of(values), goal));
 }

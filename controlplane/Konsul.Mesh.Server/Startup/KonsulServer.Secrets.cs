@@ -1,3 +1,4 @@
+using System.Security.Cryptography.X509Certificates;
 using Konsul.Mesh.Api.Features.Kv;
 using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Api.Http.Blocking;
@@ -25,13 +26,15 @@ internal sealed partial class KonsulServer
         [
             new KvEndpoints(state, queries, _settings.KeyListPolicy, new SecretReferences(secrets, guard)),
             new SecretEndpoints(secrets, queries, guard),
-            new DeliveryEndpoints(secrets, queries, guard, certificate =>
-                SvidVerifier.For(issuer.Bundle).Verify(certificate, null, parts.Time.GetUtcNow(), SvidUsage.Client) is { Accepted: true } svid
-                    ? svid.Id
-                    : null),
+            new DeliveryEndpoints(secrets, queries, guard, Identify),
             new DatabaseEndpoints(state, databases, queries, guard),
             new LeaseEndpoints(_leases, queries, guard, parts.Time),
         ];
+
+        SpiffeId? Identify(X509Certificate2 certificate) =>
+            SvidVerifier.For(issuer.Bundle).Verify(certificate, null, parts.Time.GetUtcNow(), SvidUsage.Client) is { Accepted: true } svid
+                ? svid.Id
+                : null;
     }
 
     private void StartSecrets(ServerParts parts, ReplicatedState state) =>

@@ -37,7 +37,7 @@ internal sealed class AuditWriter : IAsyncDisposable
     public AuditWriter(AuditFile file, MetricRegistry metrics, TimeProvider time, ILogger<AuditWriter> log)
     {
         (_file, _time, _log) = (file, time, log);
-        _records = metrics.Counter("konsul.audit.records", "{record}", "Audit records that were written or dropped.", "result");
+        _records = new AuditMetrics(metrics).Records;
         _records.With("written").Inc(0);
         _records.With("dropped").Inc(0);
         new Thread(Run) { IsBackground = true, Name = "Audit log" }.UnsafeStart();

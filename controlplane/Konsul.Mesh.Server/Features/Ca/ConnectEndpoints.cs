@@ -1,4 +1,5 @@
 using System.Text;
+using Konsul.Mesh.Api.Authorization;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Api.Http.Blocking;
@@ -53,6 +54,7 @@ internal sealed class ConnectEndpoints(
         if (context.SingleNamespace.Length > 0)
             await state.Namespaces.RequireAsync(context.Aborted).ConfigureAwait(false);
         var leaf = await leaves.GetAsync(context, context.Qualify(service)).ConfigureAwait(false);
+        AuditScope.Current?.Add($"certificate:{leaf.Issued.SerialNumber}");
         context.SetReadHeaders(leaf.Index);
         await context.JsonAsync(w => CaResponse.WriteLeaf(w, leaf)).ConfigureAwait(false);
     }

@@ -73,7 +73,8 @@ internal sealed class DatabaseLeases(ReplicatedState state, DatabaseStore store,
 
                 // The database comes first here: if the log write is lost, the lease still ends at its recorded time.
                 await using var session = await OpenAsync(lease.Role.Connection, cancellation).ConfigureAwait(false);
-                await session.ExtendAsync(renewed).ConfigureAwait(false);
+                if (!await session.TryExtendAsync(renewed).ConfigureAwait(false))
+                    throw InvalidLease();
                 return [DatabaseStore.Leases.Write(id, renewed, index)];
             },
             cancellation).ConfigureAwait(false);

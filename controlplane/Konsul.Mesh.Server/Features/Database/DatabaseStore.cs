@@ -20,8 +20,9 @@ internal sealed class DatabaseStore(IDataCipher cipher)
         ? JsonSerializer.Deserialize(cipher.Decrypt(encrypted, CipherContext(name)), DatabaseJson.Default.DatabaseConnection)
         : null;
 
-    public ValueTask<byte[]> EncryptAsync(string name, DatabaseConnection connection, CancellationToken cancellation) => cipher.EncryptAsync(
-        JsonSerializer.SerializeToUtf8Bytes(connection, DatabaseJson.Default.DatabaseConnection), CipherContext(name), cancellation);
+    public ValueTask<byte[]> EncryptAsync(string name, DatabaseConnection connection, CancellationToken cancellation) =>
+        cipher.EncryptAsync(
+            JsonSerializer.SerializeToUtf8Bytes(connection, DatabaseJson.Default.DatabaseConnection), CipherContext(name), cancellation);
 
     private static string CipherContext(string name) => $"database/{name}";
 }

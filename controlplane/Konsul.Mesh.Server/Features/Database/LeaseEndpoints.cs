@@ -64,7 +64,8 @@ internal sealed class LeaseEndpoints(DatabaseLeases leases, BlockingQueries quer
     {
         var (id, lease, password) = await leases.IssueAsync(context.Parameter, context.Aborted).ConfigureAwait(false);
         context.AuditResource($"database-user:{lease.Username}");
-        await LeaseAsync(context, id, lease, new JsonObject { ["username"] = lease.Username, ["password"] = password }).ConfigureAwait(false);
+        await LeaseAsync(context, id, lease, new JsonObject { ["username"] = lease.Username, ["password"] = password })
+            .ConfigureAwait(false);
     }
 
     private async Task RenewAsync(ApiContext context)

@@ -59,7 +59,9 @@ internal sealed class PostgresSession : IAsyncDisposable
             [lease.Username, ScramVerifier(password), Timestamp(lease.Expires), .. lease.Role.MemberOf]).ConfigureAwait(false);
     }
 
-    public Task ExtendAsync(Lease lease) => ExecuteAsync("ALTER ROLE %I VALID UNTIL %L", lease.Username, Timestamp(lease.Expires));
+    /// <summary>False if the user no longer exists.</summary>
+    public Task<bool> TryExtendAsync(Lease lease) =>
+        TryExecuteAsync(PostgresErrorCodes.UndefinedObject, "ALTER ROLE %I VALID UNTIL %L", lease.Username, Timestamp(lease.Expires));
 
     /// <summary>Does nothing if the user does not exist.</summary>
     /// <returns>False if the user is only disabled, because objects in another database depend on it.</returns>
@@ -92,7 +94,8 @@ internal sealed class PostgresSession : IAsyncDisposable
         // Not to the managing user, whose privileges a SECURITY DEFINER function would gain. Without an heir nothing is dropped.
         var heir = lease.Role.MemberOf[0];
         if (await ExistsAsync(heir).ConfigureAwait(false)
-            && !await TryExecuteAsync(PostgresErrorCodes.InsufficientPrivilege, "REASSIGN OWNED BY %I TO %I", user, heir).ConfigureAwait(false))
+            && !await TryExecuteAsync(PostgresErrorCodes.InsufficientPrivilege, "REASSIGN OWNED BY %I TO %I", user, heir)
+                .ConfigureAwait(false))
         {
             return false;
         }

@@ -27,7 +27,8 @@ internal sealed class DeliveryEndpoints(
             throw new ApiException(403, "Secret delivery requires a service's mesh certificate");
         context.Access.Require(AclResource.Service, AclAccess.Write, id.QualifiedService!);
 
-        var (table, own, prefixes) = (SecretStore.Metadata, $"services/{id.Namespace}/{id.Service}/", context.Query.Values("prefix").ToList());
+        var (table, own) = (SecretStore.Metadata, $"services/{id.Namespace}/{id.Service}/");
+        var prefixes = context.Query.Values("prefix").ToList();
 
         // Most tokens have no secret rule. Their sidecars then sleep through changes to other services' secrets.
         var folder = context.Access.IsChecked && context.Caller.Authorizer.AllowsAny(AclResource.Secret, AclAccess.Read) ? "" : own;

@@ -12,8 +12,8 @@ internal static class OptimisticWrites
         while (true)
         {
             await state.BarrierAsync(cancellation).ConfigureAwait(false);
-            var commands = await build(state.View).ConfigureAwait(false);
-            if (commands.Length == 0 || await state.CheckAndSetAsync(new Batch { Commands = [.. commands] }, cancellation).ConfigureAwait(false))
+            var batch = new Batch { Commands = [.. await build(state.View).ConfigureAwait(false)] };
+            if (batch.Commands.IsEmpty || await state.CheckAndSetAsync(batch, cancellation).ConfigureAwait(false))
                 return;
         }
     }

@@ -60,7 +60,9 @@ internal sealed class SecretEndpoints(SecretStore store, BlockingQueries queries
             if (value is null)
                 target.Remove(name);
             else
-                target[name] = value is JsonObject nested ? Merge(target[name]?.DeepClone() as JsonObject ?? [], nested) : value.DeepClone();
+                target[name] = value is JsonObject nested
+                    ? Merge(target[name]?.DeepClone() as JsonObject ?? [], nested)
+                    : value.DeepClone();
         }
 
         return target;
@@ -72,7 +74,9 @@ internal sealed class SecretEndpoints(SecretStore store, BlockingQueries queries
         {
             var path = Writable(context);
             var request = await VaultRequest.ReadAsync(context, "versions").ConfigureAwait(false);
-            var versions = request.Numbers("versions") is [_, ..] given ? given : throw ApiException.BadRequest("No version number provided");
+            var versions = request.Numbers("versions") is [_, ..] given
+                ? given
+                : throw ApiException.BadRequest("No version number provided");
             await DoneAsync(context, change(path, versions, context.Aborted)).ConfigureAwait(false);
         });
 
@@ -80,7 +84,8 @@ internal sealed class SecretEndpoints(SecretStore store, BlockingQueries queries
     {
         var key = SecretStore.Metadata.KeyOf(SecretGuard.Require(context, AclAccess.Read, context.Parameter));
         var view = await queries.ReadAsync<StateView>(
-            context, [Topic.KvKey(key)], view => new(view.Kv.EntryIndex(key), view, Missing: view.Kv.Get(key) is null)).ConfigureAwait(false);
+            context, [Topic.KvKey(key)], view => new(view.Kv.EntryIndex(key), view, Missing: view.Kv.Get(key) is null))
+                .ConfigureAwait(false);
         return (view, SecretStore.Metadata.Read(view, context.Parameter).Value ?? throw VaultApi.NotFound());
     }
 
@@ -117,7 +122,8 @@ internal sealed class SecretEndpoints(SecretStore store, BlockingQueries queries
         var path = Writable(context);
         var request = await VaultRequest.ReadAsync(context, "data", "options").ConfigureAwait(false);
         var data = JsonObject.Create(request.Object("data") ?? throw ApiException.BadRequest("No data provided"))!;
-        var metadata = await store.PutAsync(path, request.Nested("options", "cas").Number("cas"), Fields, context.Aborted).ConfigureAwait(false);
+        var cas = request.Nested("options", "cas").Number("cas");
+        var metadata = await store.PutAsync(path, cas, Fields, context.Aborted).ConfigureAwait(false);
         await context.DataAsync(SecretResponse.Version(metadata, metadata.Current)).ConfigureAwait(false);
 
         JsonObject Fields(Func<JsonObject?> current)
@@ -159,7 +165,8 @@ internal sealed class SecretEndpoints(SecretStore store, BlockingQueries queries
             }
 
             if (metadata.Custom.Count > MaxCustomKeys || metadata.Custom.Any(pair => pair.Key.Length > 128 || pair.Value.Length > 512))
-                throw ApiException.BadRequest($"custom_metadata takes {MaxCustomKeys} keys of 128 characters with values of 512 characters");
+                throw ApiException.BadRequest(
+                    $"custom_metadata takes {MaxCustomKeys} keys of 128 characters with values of 512 characters");
         }
     }
 }

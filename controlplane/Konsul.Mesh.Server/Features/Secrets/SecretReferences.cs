@@ -29,10 +29,13 @@ internal sealed class SecretReferences(SecretStore store, SecretGuard guard) : I
         context.Http.Response.Headers.CacheControl = "no-store";
 
         // Not a 404, which KV clients take for a missing key.
-        var fields = SecretStore.Metadata.Read(view, path).Value is { } metadata ? store.Read(view, path, metadata, metadata.Current) : null;
+        var fields = SecretStore.Metadata.Read(view, path).Value is { } metadata
+            ? store.Read(view, path, metadata, metadata.Current)
+            : null;
         var value = (field is null ? fields : fields?[field]) ?? throw new ApiException(
             424, $"The key \"{JsonValues.Shown(entry.Key)}\" refers to a {(fields is null ? "secret" : "field")} that does not exist");
-        return entry with { Value = Encoding.UTF8.GetBytes(value.GetValueKind() == JsonValueKind.String ? $"{value}" : value.ToJsonString()) };
+        var text = value.GetValueKind() == JsonValueKind.String ? value.GetValue<string>() : value.ToJsonString();
+        return entry with { Value = Encoding.UTF8.GetBytes(text) };
     }
 
     /// <summary>Trailing white space is ignored, as in a value written from a file.</summary>

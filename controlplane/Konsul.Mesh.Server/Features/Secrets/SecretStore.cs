@@ -53,7 +53,8 @@ internal sealed class SecretStore(ReplicatedState state, IDataCipher cipher, Tim
             dropped.ForEach(old => metadata.Versions.Remove(old));
             var value = await cipher.EncryptAsync(plaintext, CipherContext(path, version), cancellation).ConfigureAwait(false);
             written = metadata;
-            return [Metadata.Write(path, metadata, index), new KvSet { Key = ValueKey(path, version), Value = value }, .. Drop(path, dropped)];
+            var store = new KvSet { Key = ValueKey(path, version), Value = value };
+            return [Metadata.Write(path, metadata, index), store, .. Drop(path, dropped)];
         }
     }
 
@@ -65,7 +66,8 @@ internal sealed class SecretStore(ReplicatedState state, IDataCipher cipher, Tim
         ChangeVersionsAsync(path, versions, version => version with { Destroyed = true }, cancellation);
 
     /// <summary>Changes the settings of a secret, which need not have a version yet.</summary>
-    public Task ConfigureAsync(string path, bool mustExist, Action<SecretMetadata> change, CancellationToken cancellation) => state.UpdateAsync(
+    public Task ConfigureAsync(
+        string path, bool mustExist, Action<SecretMetadata> change, CancellationToken cancellation) => state.UpdateAsync(
         view =>
         {
             var (metadata, index) = Touch(view, path);

@@ -48,9 +48,9 @@ internal sealed class SecretsDeployment(Hosts hosts)
     }
 
     public void StartServer(string host) => Start(
-        host, $"konsul-server --data-dir ~/scanned-{host} --ca-kek-command ~/print-keys --audit-file ~/scanned-audit/{host}.log --log-level debug "
+        host, $"konsul-server --data-dir ~/scanned-{host} --ca-kek-command ~/print-keys --audit-file ~/scanned-audit/{host}.log "
         + $"--bootstrap-expect 3 --join-token 0123456789abcdef --retry-join servers.test:7000 --advertise-addr {host}.test "
-        + $"--acl-enabled --initial-management-token {Deployment.RootToken}");
+        + $"--acl-enabled --initial-management-token {Deployment.RootToken} --log-level debug");
 
     public void Start(string host, string command) => Started.Add(Running[host] = hosts.Start(host, command));
 

@@ -112,7 +112,8 @@ public sealed class SecretsScenarioTests : IAsyncLifetime
         await _postgres!.StopAsync();
         await _mesh.VaultAsync($"lease revoke {issued["lease_id"]}", token);
         var leader = "";
-        await Deployment.UntilAsync("a leader is known", async () => Assert.Contains(leader = await _mesh.LeaderAsync(), Deployment.Servers));
+        await Deployment.UntilAsync(
+            "a leader is known", async () => Assert.Contains(leader = await _mesh.LeaderAsync(), Deployment.Servers));
         _mesh.Running[leader].Send(Signal.Kill);
         await _mesh.Running[leader].WaitForExitAsync();
         await _postgres.StartAsync();

@@ -63,7 +63,8 @@ public sealed class PostgresProcess : IAsyncDisposable
 
     /// <summary>Runs SQL with psql and returns its rows.</summary>
     /// <exception cref="InvalidOperationException">The login or the statement failed.</exception>
-    public Task<string> QueryAsync(string sql, string user = "postgres", string password = SuperuserPassword, string database = "postgres") =>
+    public Task<string> QueryAsync(
+        string sql, string user = "postgres", string password = SuperuserPassword, string database = "postgres") =>
         OutputAsync(ProgramProcess.Start(
             "psql", Path.Combine(Binaries!, "psql"), ["-XAtqw", "-h", Address, "-p", $"{Port}", "-U", user, "-d", database, "-c", sql],
             new Dictionary<string, string> { ["PGPASSWORD"] = password, ["PGCLIENTENCODING"] = "UTF8" }));
@@ -79,7 +80,9 @@ public sealed class PostgresProcess : IAsyncDisposable
 
     private ProgramProcess Run(string program, params string[] arguments)
     {
-        string[] user = Environment.IsPrivilegedProcess ? ["/usr/bin/setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups"] : [];
+        string[] user = Environment.IsPrivilegedProcess
+            ? ["/usr/bin/setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups"]
+            : [];
         string[] command = [.. user, Path.Combine(Binaries!, program), .. arguments];
         return _site?.Start(program, command[0], command[1..]) ?? ProgramProcess.Start(program, command[0], command[1..]);
     }

@@ -46,8 +46,9 @@ public sealed class GrpcAuditTests(AuditServer audit) : IClassFixture<AuditServe
     }
 
     [Fact]
-    public async Task Leaf_OverHttp_IsRecorded() =>
-        Assert.Equal(["service:api"], (await audit.RecordOfAsync("GET", "/v1/agent/connect/ca/leaf/api")).Resources);
+    public async Task Leaf_OverHttp_IsRecorded() => Assert.Matches(
+        "^certificate:[0-9a-f:]+ service:api$",
+        string.Join(' ', (await audit.RecordOfAsync("GET", "/v1/agent/connect/ca/leaf/api")).Resources.Order(StringComparer.Ordinal)));
 
     [Theory]
     [InlineData("Certificates/Sign")]

@@ -53,7 +53,8 @@ public sealed class DatabaseFixture : IAsyncLifetime
     internal Task DefineAsync(string role, string ttl = "1h", string group = Group, string connection = "main")
     {
         _ = Postgres;
-        var body = new JsonObject { ["db_name"] = connection, ["member_of"] = new JsonArray(group), ["default_ttl"] = ttl, ["max_ttl"] = "3h" };
+        var body =
+            new JsonObject { ["db_name"] = connection, ["member_of"] = new JsonArray(group), ["default_ttl"] = ttl, ["max_ttl"] = "3h" };
         return Acl.VaultAsync("PUT", $"database/roles/{role}", body.ToJsonString()).ExpectAsync(204);
     }
 

@@ -16,7 +16,7 @@ public sealed class DatabaseTests(DatabaseFixture db) : IClassFixture<DatabaseFi
 
         // An open transaction that has altered the user's own role blocks every other change to it.
         await using var session = new NpgsqlConnection(
-            $"Host=127.0.0.1:{db.Postgres.Port};Database=postgres;Username={user};Password={password};Pooling=false;GSS Encryption Mode=Disable");
+            $"Host=127.0.0.1:{db.Postgres.Port};Database=postgres;Username={user};Password={password};Pooling=false");
         await session.OpenAsync();
         await using var command = new NpgsqlCommand("BEGIN; ALTER ROLE CURRENT_USER PASSWORD 'mine'", session);
         await command.ExecuteNonQueryAsync();
@@ -35,7 +35,8 @@ public sealed class DatabaseTests(DatabaseFixture db) : IClassFixture<DatabaseFi
         await db.DefineAsync("renewed");
         var (id, user, _) = await db.IssueAsync("renewed");
         Task<string> HoursLeftAsync() =>
-            db.Postgres.QueryAsync($"SELECT round(extract(epoch FROM rolvaliduntil - now()) / 3600) FROM pg_roles WHERE rolname = '{user}'");
+            db.Postgres.QueryAsync(
+                $"SELECT round(extract(epoch FROM rolvaliduntil - now()) / 3600) FROM pg_roles WHERE rolname = '{user}'");
         Assert.Equal("1", await HoursLeftAsync());
 
         Assert.InRange((int)(await db.LeaseAsync("renew", id, ""","increment":"9h" """).ExpectAsync(200))["lease_duration"]!, 9000, 10800);
@@ -44,6 +45,16 @@ public sealed class DatabaseTests(DatabaseFixture db) : IClassFixture<DatabaseFi
         await db.LeaseAsync("renew", id, ""","increment":1""").ExpectAsync(200);
         await UntilGoneAsync(id);
         Assert.False(await db.Postgres.HasUserAsync(user));
+    }
+
+    [Fact]
+    public async Task Renew_UserWasDropped_IsAnInvalidLease()
+    {
+        await db.DefineAsync("dropped");
+        var (id, user, _) = await db.IssueAsync("dropped");
+        await db.Postgres.QueryAsync($"DROP ROLE \"{user}\"");
+
+        await db.LeaseAsync("renew", id).ExpectErrorAsync(400, "invalid lease");
     }
 
     [Fact]
@@ -58,7 +69,8 @@ public sealed class DatabaseTests(DatabaseFixture db) : IClassFixture<DatabaseFi
             await db.Acl.VaultAsync("DELETE", "database/roles/outage").ExpectAsync(204);
             await db.LeaseAsync("revoke", id).ExpectErrorAsync(503, "will be retried");
             await db.LeaseAsync("renew", id).ExpectErrorAsync(400, "invalid lease");
-            Assert.Single((await db.Acl.VaultAsync("LIST", "sys/leases/lookup/database/creds/outage").ExpectAsync(200))["data"]!["keys"]!.AsArray());
+            Assert.Single(
+                (await db.Acl.VaultAsync("LIST", "sys/leases/lookup/database/creds/outage").ExpectAsync(200))["data"]!["keys"]!.AsArray());
         }
         finally
         {

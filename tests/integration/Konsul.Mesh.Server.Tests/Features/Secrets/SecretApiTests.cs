@@ -32,7 +32,8 @@ public sealed class SecretApiTests(AclServer acl) : IClassFixture<AclServer>
         await kv.UndeleteSecretVersionsAsync(Path, [3], "secret");
         await kv.DestroySecretVersionsAsync(Path, [1], "secret");
         await kv.DeleteSecretVersionsAsync(Path, [2], "secret");
-        await kv.WriteSecretMetadataAsync(Path, new CustomMetadataRequest { MaxVersion = 5, CustomMetadata = new() { ["team"] = "a" } }, "secret");
+        await kv.WriteSecretMetadataAsync(
+            Path, new CustomMetadataRequest { MaxVersion = 5, CustomMetadata = new() { ["team"] = "a" } }, "secret");
         var metadata = (await kv.ReadSecretMetadataAsync(Path, "secret")).Data;
         Assert.Equal((3, 5, "a"), (metadata.CurrentVersion, metadata.MaxVersion, metadata.CustomMetadata["team"]));
         Assert.Equal(
@@ -173,7 +174,8 @@ public sealed class SecretApiTests(AclServer acl) : IClassFixture<AclServer>
         Assert.Equal(424, (int)(await acl.AsAsync(both, "GET", "/v1/kv/dangling?resolve")).Status);
         var all = await acl.AsAsync(both, "GET", "/v1/kv/app/?recurse&resolve");
         Assert.Equal(
-            ["old", "text", "5432"], all.Json.EnumerateArray().Select(e => Encoding.UTF8.GetString(e.GetProperty("Value").GetBytesFromBase64())));
+            ["old", "text", "5432"],
+            all.Json.EnumerateArray().Select(e => Encoding.UTF8.GetString(e.GetProperty("Value").GetBytesFromBase64())));
 
         var watch = acl.AsAsync(both, "GET", $"/v1/kv/app/password?raw&resolve&index={all.Index}");
         await acl.PutSecretAsync("ref/db", """{"password":"new"}""");

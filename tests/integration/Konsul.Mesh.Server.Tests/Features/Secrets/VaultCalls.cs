@@ -6,7 +6,8 @@ namespace Konsul.Mesh.Server.Tests.Features.Secrets;
 
 internal static class VaultCalls
 {
-    public static Task<Reply> VaultAsync(this AclServer acl, string method, string path, string? body = null, string token = AclServer.Root) =>
+    public static Task<Reply> VaultAsync(
+        this AclServer acl, string method, string path, string? body = null, string token = AclServer.Root) =>
         acl.Server.SendAsync(method, $"/v1/{path}", body, ("X-Vault-Token", token));
 
     /// <summary>The response's JSON, after asserting its status.</summary>
