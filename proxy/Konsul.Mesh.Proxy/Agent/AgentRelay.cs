@@ -54,8 +54,9 @@ internal sealed class AgentRelay(ServerPool servers, bool lendsToken, ILogger lo
             request.Headers.Add(header, node);
         }
 
-        // A caller with a token of its own, in any of Consul's three places, acts for itself.
-        if (!lendsToken || context.Request.Query.ContainsKey("token") || context.Request.Headers.Authorization.Count > 0)
+        // A caller with a token of its own, in any place that servers read, acts for itself.
+        if (!lendsToken || context.Request.Query.ContainsKey("token") || context.Request.Headers.Authorization.Count > 0
+            || context.Request.Headers.ContainsKey("X-Vault-Token"))
         {
             request.Options.Set(ServerPool.OwnToken, true);
         }

@@ -15,6 +15,9 @@ internal sealed class ServerLink : IDisposable
     private readonly HttpMessageInvoker _http;
     private readonly GrpcChannel _channel;
 
+    /// <summary>The pool's reference, and one for each request that awaits its response.</summary>
+    private int _references = 1;
+
     /// <param name="address">host:port</param>
     /// <param name="validate">Decides about the server's certificate, alone.</param>
     /// <param name="leaf">The own certificate, asked for at every handshake; null: none is shown.</param>
@@ -74,6 +77,29 @@ internal sealed class ServerLink : IDisposable
         {
             // The link was reset meanwhile, or connecting timed out.
             throw new HttpRequestException(HttpRequestError.ConnectionError, "The connection could not be established.", e);
+        }
+    }
+
+    /// <summary>False once the last reference was released.</summary>
+    public bool TryAddReference()
+    {
+        for (var count = Volatile.Read(ref _references); count > 0; count = Volatile.Read(ref _references))
+        {
+            if (Interlocked.CompareExchange(ref _references, count + 1, count) == count)
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>Releasing the last reference disposes the link.</summary>
+    public void Release()
+    {
+        if (Interlocked.Decrement(ref _references) == 0)
+        {
+            Dispose();
         }
     }
 

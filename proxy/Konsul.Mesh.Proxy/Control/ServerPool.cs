@@ -48,11 +48,11 @@ internal sealed class ServerPool(IReadOnlyList<HostPort> servers, ServerTrust tr
         TokenChanged?.Invoke();
     }
 
-    /// <summary>From now on the own certificate is shown to servers, on new connections.</summary>
+    /// <summary>From now on the own certificate is shown to servers, on new connections. Requests in flight finish on the old ones.</summary>
     public void UseIdentity(IIdentitySource identity)
     {
         _identity = identity;
-        CloseAll();
+        RemoveAll(link => link.Release());
     }
 
     /// <summary>
@@ -112,6 +112,11 @@ internal sealed class ServerPool(IReadOnlyList<HostPort> servers, ServerTrust tr
             request.Headers.TryAddWithoutValidation(AclCredential.Header, own);
         }
 
+        while (!link.TryAddReference())
+        {
+            link = Link(link.Address);
+        }
+
         try
         {
             return await link.SendAsync(request, rawTarget, cancellation);
@@ -120,6 +125,10 @@ internal sealed class ServerPool(IReadOnlyList<HostPort> servers, ServerTrust tr
         {
             Avoid(link.Address);
             throw;
+        }
+        finally
+        {
+            link.Release();
         }
     }
 
@@ -163,13 +172,13 @@ internal sealed class ServerPool(IReadOnlyList<HostPort> servers, ServerTrust tr
     public ServerLink Link(string address) =>
         _links.GetOrAdd(address, a => new ServerLink(a, trust.Validate, ValidLeaf, Timeouts.Scale(ServerLink.ConnectTimeout)));
 
-    public void Dispose() => CloseAll();
+    public void Dispose() => RemoveAll(link => link.Dispose());
 
-    private void CloseAll()
+    private void RemoveAll(Action<ServerLink> close)
     {
         foreach (var entry in _links.ToArray().Where(_links.TryRemove))
         {
-            entry.Value.Dispose();
+            close(entry.Value);
         }
     }
 

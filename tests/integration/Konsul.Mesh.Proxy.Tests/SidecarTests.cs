@@ -286,6 +286,8 @@ public sealed class SidecarTests : IDisposable
         Assert.Equal("mine", (await server.RequestAsync("GET /v1/kv/own")).Token);
         using var query = await proxy.AgentAsync(HttpMethod.Get, "/v1/kv/query?token=mine");
         Assert.Equal("", (await server.RequestAsync("GET /v1/kv/query")).Token);
+        using var vault = await proxy.AgentAsync(HttpMethod.Get, "/v1/kv/vault", null, ("X-Vault-Token", "mine"));
+        Assert.Equal("", (await server.RequestAsync("GET /v1/kv/vault")).Token);
     }
 
     [Fact]

@@ -36,6 +36,28 @@ public sealed class ServerChoiceTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Send_WhileTheIdentityIsSet_NoRequestFails()
+    {
+        using var pool = Pool(_first.Port);
+        var identity = new StaticIdentitySource(_certificates.Identity("web"));
+        var sent = 0;
+        var senders = Task.WhenAll(Enumerable.Range(0, 4).Select(_ => Task.Run(async () =>
+        {
+            while (Interlocked.Increment(ref sent) <= 200)
+            {
+                using var request = new HttpRequestMessage(HttpMethod.Put, (Uri?)null) { Content = new StringContent("value") };
+                using var response = await pool.SendAsync(request, "/v1/kv/a", CancellationToken.None);
+                if (sent % 10 == 0)
+                    pool.UseIdentity(identity);
+            }
+        })));
+
+        await senders;
+
+        Assert.Equal(200, _first.Requests.Count);
+    }
+
+    [Fact]
     public async Task Heartbeat_GoesToTheServerOfTheStream_UnlessTheRegistrationIsOnAnOldServer()
     {
         using var pool = Pool(_first.Port, _streaming.Port);
