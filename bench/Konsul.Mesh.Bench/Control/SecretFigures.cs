@@ -17,7 +17,7 @@ internal sealed class SecretFigures(PartRun run, CancellationToken cancel)
     private const string Header = $"X-Consul-Token: {Token}";
     private const int Rounds = 5;
     private static readonly TimeSpan Round = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan Warmup = TimeSpan.FromSeconds(8);
+    private static readonly TimeSpan Warmup = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan Deadline = TimeSpan.FromMinutes(2);
     private static readonly TimeSpan Often = TimeSpan.FromMilliseconds(2);
 
@@ -48,9 +48,13 @@ internal sealed class SecretFigures(PartRun run, CancellationToken cancel)
         await SendAsync(HttpMethod.Put, new Uri(cluster.Api(follower), $"kv/{RequestFiles.Key}"), "value");
         var paths = _requests.List(Enumerable.Range(0, count).Select(i => new Uri(cluster.Api(follower), $"secret/data/{PathOf(i)}")));
         var secrets = new StoreTarget(cluster.Api(follower), ["--h1", "-H", Header, "-i", paths]);
-        var loads = await AlternateAsync(secrets, Authorized(cluster.Read(follower)), clients: 4);
-        Add($"{count} secrets: read p99 at a follower, 4 clients", "ms", "< 5", loads.Select(l => l.First.P99 / 1000));
-        Add($"{count} secrets: the same relative to a KV read", "x", null, loads.Select(l => l.First.P99 / l.Second.P99));
+        foreach (var clients in new[] { 4, 1 })
+        {
+            var loads = await AlternateAsync(secrets, Authorized(cluster.Read(follower)), clients, Rounds, warmUp: clients > 1);
+            Add($"{count} secrets, {clients} client(s): read p99 at a follower", "ms", "< 5", loads.Select(l => l.First.P99 / 1000));
+            Add($"{count} secrets, {clients} client(s): relative to a KV read", "x", null, loads.Select(l => l.First.P99 / l.Second.P99));
+        }
+
         Add($"{count} secrets: rotation to the file of a sidecar that gets all", "ms", "< 1000", await RotateAsync(cluster, count));
         Add($"{count} secrets: leader killed to the next read", "ms", "< 1000", await FailOverAsync(cluster));
     }
@@ -101,7 +105,8 @@ internal sealed class SecretFigures(PartRun run, CancellationToken cancel)
     private async Task MeasureAuditAsync(KonsulCluster audited, KonsulCluster plain)
     {
         var (first, second) = (await audited.LeaderAsync(cancel), await plain.LeaderAsync(cancel));
-        var loads = await AlternateAsync(Authorized(audited.Write(first)), Authorized(plain.Write(second)), clients: 64, 3 * Rounds);
+        var loads = await AlternateAsync(
+            Authorized(audited.Write(first)), Authorized(plain.Write(second)), clients: 64, 4 * Rounds, warmUp: true);
         Add("KV writes without auditing, 64 clients", "1/s", null, loads.Select(l => l.Second.RequestsPerSecond));
         Add("The same with auditing, relative", "x", "> 0.9", loads.Select(l => l.First.RequestsPerSecond / l.Second.RequestsPerSecond));
     }
@@ -109,10 +114,10 @@ internal sealed class SecretFigures(PartRun run, CancellationToken cancel)
     private static StoreTarget Authorized(StoreTarget target) => target with { Arguments = [.. target.Arguments, "-H", Header] };
 
     private async Task<List<(H2Load First, H2Load Second)>> AlternateAsync(
-        StoreTarget first, StoreTarget second, int clients, int rounds = Rounds)
+        StoreTarget first, StoreTarget second, int clients, int rounds, bool warmUp)
     {
         var loads = new List<(H2Load, H2Load)>();
-        foreach (var duration in Enumerable.Repeat(Round, rounds).Prepend(Warmup))
+        foreach (var duration in Enumerable.Repeat(Round, rounds).Prepend(warmUp ? Warmup : Round))
         {
             loads.Add((
                 await H2Load.RunAsync([first], clients, duration, run.Folder, cancel),

@@ -47,12 +47,12 @@ internal sealed class DatabaseEndpoints(ReplicatedState state, DatabaseStore sto
 
     private static JsonObject? ShowRole(StateView view, string name) =>
         DatabaseStore.Roles.Read(view, name).Value is not { } role ? null : new()
-    {
-        ["db_name"] = role.Connection,
-        ["member_of"] = VaultApi.Strings(role.MemberOf),
-        ["default_ttl"] = (long)role.DefaultTtl.TotalSeconds,
-        ["max_ttl"] = (long)role.MaxTtl.TotalSeconds,
-    };
+        {
+            ["db_name"] = role.Connection,
+            ["member_of"] = VaultApi.Strings(role.MemberOf),
+            ["default_ttl"] = (long)role.DefaultTtl.TotalSeconds,
+            ["max_ttl"] = (long)role.MaxTtl.TotalSeconds,
+        };
 
     private ApiRoute[] Collection<T>(
         string path, SecretTable<T> table, Func<StateView, string, JsonObject?> show, Func<ApiContext, string, Task> write,
