@@ -14,6 +14,7 @@ internal static class ControlParts
         new("traffic", [], TrafficFigures.RunAsync),
         new("agents", [], AgentFigures.RunAsync),
         new("secrets", ["h2load"], SecretFigures.RunAsync),
+        new("audit", ["h2load"], SecretFigures.RunAuditAsync),
         new("sidecars", [], FleetFigures.RunAsync),
     ];
 }

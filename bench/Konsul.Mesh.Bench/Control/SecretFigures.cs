@@ -20,6 +20,7 @@ internal sealed class SecretFigures(PartRun run, CancellationToken cancel)
     private static readonly TimeSpan Warmup = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan Deadline = TimeSpan.FromMinutes(2);
     private static readonly TimeSpan Often = TimeSpan.FromMilliseconds(2);
+    private static readonly string[] Audited = ["--audit-file", $"{KonsulCluster.Own}.audit"];
 
     private readonly RequestFiles _requests = new(Path.Combine(run.Folder, "requests"));
     private readonly List<FigureRow> _rows = [];
@@ -27,9 +28,17 @@ internal sealed class SecretFigures(PartRun run, CancellationToken cancel)
     public static async Task<IReadOnlyList<FigureRow>> RunAsync(PartRun run, CancellationToken cancel)
     {
         var figures = new SecretFigures(run, cancel);
-        await using var audited = await figures.StartAsync("audited", "--audit-file", $"{KonsulCluster.Own}.audit");
+        await using var cluster = await figures.StartAsync("secrets", Audited);
         foreach (var count in new[] { 500, 5000 })
-            await figures.MeasureAsync(audited, count);
+            await figures.MeasureAsync(cluster, count);
+        return figures._rows;
+    }
+
+    /// <summary>Two new clusters, so that neither has more state or warmer code.</summary>
+    public static async Task<IReadOnlyList<FigureRow>> RunAuditAsync(PartRun run, CancellationToken cancel)
+    {
+        var figures = new SecretFigures(run, cancel);
+        await using var audited = await figures.StartAsync("audited", Audited);
         await using var plain = await figures.StartAsync("plain");
         await figures.MeasureAuditAsync(audited, plain);
         return figures._rows;
@@ -106,7 +115,7 @@ internal sealed class SecretFigures(PartRun run, CancellationToken cancel)
     {
         var (first, second) = (await audited.LeaderAsync(cancel), await plain.LeaderAsync(cancel));
         var loads = await AlternateAsync(
-            Authorized(audited.Write(first)), Authorized(plain.Write(second)), clients: 64, 4 * Rounds, warmUp: true);
+            Authorized(audited.Write(first)), Authorized(plain.Write(second)), clients: 64, 6 * Rounds, warmUp: true);
         Add("KV writes without auditing, 64 clients", "1/s", null, loads.Select(l => l.Second.RequestsPerSecond));
         Add("The same with auditing, relative", "x", "> 0.9", loads.Select(l => l.First.RequestsPerSecond / l.Second.RequestsPerSecond));
     }
