@@ -21,6 +21,8 @@ internal sealed class RequestLineReader(IDuplexPipe connection) : PipeReader, ID
     private ReadOnlySequence<byte> _buffer;
     private (string Method, string Target)? _sent;
     private bool _isDisguised;
+    private bool _isInChunkedBody;
+    private ChunkedBodyTracker _chunks;
 
     /// <summary>Bytes before the next request line; <see cref="long.MaxValue"/> while that is unknown.</summary>
     private long _remaining;
@@ -33,7 +35,8 @@ internal sealed class RequestLineReader(IDuplexPipe connection) : PipeReader, ID
     /// <returns>The target as the client sent it.</returns>
     public string BeginRequest(IHttpRequestFeature request)
     {
-        _remaining = request.Headers.TransferEncoding.Count > 0 ? long.MaxValue : request.Headers.ContentLength ?? 0;
+        (_isInChunkedBody, _chunks) = (request.Headers.TransferEncoding.Count > 0, default);
+        _remaining = _isInChunkedBody ? long.MaxValue : request.Headers.ContentLength ?? 0;
         if (_sent is not var (method, target))
         {
             return request.RawTarget;
@@ -44,7 +47,7 @@ internal sealed class RequestLineReader(IDuplexPipe connection) : PipeReader, ID
     }
 
     /// <summary>The request body has been read to its end.</summary>
-    public void ExpectRequest() => _remaining = 0;
+    public void ExpectRequest() => (_isInChunkedBody, _remaining) = (false, 0);
 
     public override ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
     {
@@ -74,7 +77,14 @@ internal sealed class RequestLineReader(IDuplexPipe connection) : PipeReader, ID
             return;
         }
 
-        _remaining -= _buffer.IsEmpty ? 0 : _buffer.Slice(_buffer.Start, consumed).Length;
+        // Kestrel drains a body that the request left unread, and tells nobody when it has.
+        var bytes = _buffer.IsEmpty ? default : _buffer.Slice(_buffer.Start, consumed);
+        _remaining -= bytes.Length;
+        if (_isInChunkedBody && _chunks.Advance(bytes))
+        {
+            (_isInChunkedBody, _remaining) = (false, 0);
+        }
+
         _buffer = default;
         _inner.AdvanceTo(consumed, examined);
     }

@@ -48,7 +48,7 @@ public sealed class FastPathFuzzTests(ITestOutputHelper output)
 
         await Parallel.ForAsync(
             0, Clients, new ParallelOptions { MaxDegreeOfParallelism = Clients },
-            (client, stop) => CompareAsync(pairs, client, new Random(seed + client), runs / Clients, hasRules, stop));
+            (client, stop) => CompareAsync(pairs, client, new Random(seed + client), runs / Clients, stop));
 
         Assert.All(hasRules ? Counted : [], name => Assert.NotEmpty(pipeline.Api.MetricLines(name)));
         foreach (var (lane, pair) in lanes.Zip(pairs))
@@ -100,13 +100,13 @@ public sealed class FastPathFuzzTests(ITestOutputHelper output)
         return pair;
     }
 
-    private async ValueTask CompareAsync(LanePair[] pairs, int client, Random chance, int runs, bool hasRules, CancellationToken stop)
+    private async ValueTask CompareAsync(LanePair[] pairs, int client, Random chance, int runs, CancellationToken stop)
     {
         var connections = new MessageStream?[pairs.Length];
         for (var i = 0; i < runs && !stop.IsCancellationRequested; i++)
         {
             var requests = Enumerable.Range(0, chance.Next(20) == 0 ? 2 : 1)
-                .Select(_ => GeneratedRequest.Next(chance, client, hasAsciiTarget: hasRules)).ToList();
+                .Select(_ => GeneratedRequest.Next(chance, client)).ToList();
             var bytes = string.Concat(requests.Select(r => r.Bytes));
             var cut = chance.Next(10) == 0 ? chance.Next(bytes.Length) : 0;
 

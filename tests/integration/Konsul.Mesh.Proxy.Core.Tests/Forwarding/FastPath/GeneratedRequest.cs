@@ -82,14 +82,10 @@ internal sealed record GeneratedRequest(string Method, string Bytes)
     /// <summary>Each part is odd by itself, so that most odd requests are one step away from a plain one.</summary>
     /// <param name="chance">Seeded.</param>
     /// <param name="client">Named in the request.</param>
-    /// <param name="hasAsciiTarget">
-    /// For a destination that rejects requests. After it has left a chunked body unread, Kestrel refuses a non-ASCII target in the next
-    /// request on that kmux stream, which may be any client's.
-    /// </param>
-    public static GeneratedRequest Next(Random chance, int client, bool hasAsciiTarget)
+    public static GeneratedRequest Next(Random chance, int client)
     {
         var method = IsOdd() ? Pick(Methods) : chance.Next(3) == 0 ? Pick(WithBody) : "GET";
-        var target = IsOdd() ? Pick(hasAsciiTarget ? Targets[..^2] : Targets) : Targets[chance.Next(8)];
+        var target = IsOdd() ? Pick(Targets) : Targets[chance.Next(8)];
         List<string> lines = [$"{method} {target} HTTP/1.1", IsOdd() ? Pick(Hosts) : Hosts[0]];
         lines.AddRange(Enumerable.Range(0, chance.Next(4)).Select(_ => chance.Next(3) == 0 ? Pick(Fields) : Fields[0]));
 

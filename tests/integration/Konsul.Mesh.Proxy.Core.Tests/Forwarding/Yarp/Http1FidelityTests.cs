@@ -68,6 +68,25 @@ public sealed class Http1FidelityTests : IDisposable
         Assert.Equal($"api {Line}", (await client.ReadAsync())!.Body);
     }
 
+    [Fact]
+    public async Task RequestLine_AfterAnUnreadChunkedBody_MayHaveNonAsciiBytes()
+    {
+        await using var pair = await LanePair.StartAsync(
+            _certs, LanePair.Options(Lane.Pipeline), (_, sidecar) => sidecar.WriteAsync(Ok("app")));
+        await pair.RouteAsync(
+            new RouteRule { Match = new() { PathExact = "/local" }, Response = new() { StatusCode = 418 } },
+            new RouteRule { Shares = [LanePair.All] });
+        using var client = await pair.ConnectAsync();
+
+        // The chunk's data looks like the end of a body.
+        await client.WriteAsync(
+            "POST /local HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\nA;b=c\r\n0\r\n\r\n0\r\n\r\n\r\n0\r\nFace: 1\r\n\r\n"
+            + $"GET /{Cologne} HTTP/1.1\r\nHost: x\r\n\r\n");
+
+        Assert.Equal(418, (await client.ReadAsync())!.Status);
+        Assert.Equal("app", (await client.ReadAsync())!.Body);
+    }
+
     [Theory]
     [MemberData(nameof(LanePair.Lanes), MemberType = typeof(LanePair))]
     public async Task Response_OnEveryLane_KeepsItsStatusAndHeaders(Lane lane)
