@@ -8,8 +8,25 @@ internal sealed class ExactBudget(LimitState limit, IBudgetStore store, string k
     private double _asksAgainAt;
     private double _opensAt;
     private double _closedFor;
+    private int _pending;
+
+    /// <summary>A request that waits for the store may still fall back to this budget, and a new one would not know of it.</summary>
+    public override bool IsIdle(double now) => Volatile.Read(ref _pending) == 0 && base.IsIdle(now);
 
     public override async ValueTask<RateLimitResult> TakeAsync(double units)
+    {
+        Interlocked.Increment(ref _pending);
+        try
+        {
+            return await DecideAsync(units).ConfigureAwait(false);
+        }
+        finally
+        {
+            Interlocked.Decrement(ref _pending);
+        }
+    }
+
+    private async ValueTask<RateLimitResult> DecideAsync(double units)
     {
         units = Math.Min(units, Limit.Model.Budget.Burst);
         var asked = Limit.Now;

@@ -146,6 +146,25 @@ public sealed class SharedLimitTests : IDisposable
         Assert.Equal(0, proxy.Keys);
     }
 
+    [Fact]
+    public async Task Sweep_WhileARequestWaitsForAFailingStore_KeepsWhatItTakesLocally()
+    {
+        var slow = new SlowBudgets(_store, _time, TimeSpan.Zero);
+        var rule = new RateLimitRule { Name = "one", Limit = 1, Window = TimeSpan.FromHours(1), Mode = "exact" };
+        var proxy = Proxies(1, rule, store: slow)[0];
+        _store.IsUp = false;
+        _time.Advance(TimeSpan.FromHours(1));
+
+        var first = PassesAsync(proxy);
+        proxy.Sweep();
+        slow.Deliver();
+        Assert.True(await first);
+        var second = PassesAsync(proxy);
+        slow.Deliver();
+
+        Assert.False(await second);
+    }
+
     /// <summary>Proxies forgot the keys that they had asked Redis about within a second, and so counted none of those that it kept for an hour.</summary>
     [Fact]
     public async Task Take_MadeUpKeysForLong_FillTheStoreNoFurtherThanTheMost()
