@@ -101,13 +101,16 @@ public sealed class AgentToolTests(AgentMesh mesh)
             var own = (await mesh.MustAsync("api1", "GET /v1/agent/services")).Json.AsObject();
             Assert.Single(own, service => (string?)service.Value!["Service"] == "hello");
             await mesh.RunAsync("api0", "~/nomad job stop -detach hello");
-            await mesh.UntilAsync("s0", "GET /v1/catalog/service/hello", reply => reply.Text == "[]");
             await Deployment.UntilAsync("the tasks have ended", async () => Assert.All(
                 (await nomad.GetFromJsonAsync<JsonArray>("/v1/allocations"))!, a => Assert.Equal("complete", (string?)a!["ClientStatus"])));
+            foreach (var host in new[] { "api0", "api1" })
+                await mesh.UntilAsync(host, "GET /v1/agent/services", reply => !reply.Text.Contains("hello", StringComparison.Ordinal));
+            await mesh.UntilAsync("s0", "GET /v1/catalog/service/hello", reply => reply.Text == "[]");
         }
         finally
         {
             started.ForEach(process => process.Send(Signal.Kill));
+            started.ForEach(process => TestContext.Current.TestOutputHelper?.WriteLine(string.Join('\n', process.Lines.TakeLast(25))));
         }
     }
 
@@ -126,6 +129,7 @@ public sealed class AgentToolTests(AgentMesh mesh)
               enabled          = {{(isServer ? "true" : "false")}}
               bootstrap_expect = {{(isServer ? 1 : 0)}}
               num_schedulers   = 1
+              heartbeat_grace  = "10m" # A busy machine must not look like a lost node.
             }
             client {
               enabled           = true

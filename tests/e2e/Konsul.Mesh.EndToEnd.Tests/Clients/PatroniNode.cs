@@ -43,7 +43,7 @@ internal sealed class PatroniNode : IAsyncDisposable
               dcs:
                 ttl: 40
                 loop_wait: 2
-                retry_timeout: 15
+                retry_timeout: 19
                 postgresql: { use_pg_rewind: false, parameters: { fsync: 'off', shared_buffers: 16MB, max_connections: 20 } }
               initdb: [{ encoding: UTF8 }, { locale: C }, data-checksums]
               pg_hba: [host replication all 127.0.0.1/32 trust, host all all 127.0.0.1/32 trust]

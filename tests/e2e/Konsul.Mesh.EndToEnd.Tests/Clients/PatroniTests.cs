@@ -25,6 +25,11 @@ public sealed class PatroniTests
         await second.UntilAsync("replica", Patience);
         await first.QueryAsync("create table t (v text); insert into t values ('kept')");
         using var store = new HttpClient { BaseAddress = cluster.HttpAddress((leader + 1) % 3) };
+
+        // Patroni does not renew its session while it bootstraps, so on a slow machine it may have been promoted once already.
+        await Eventually.HoldsAsync("the replica has all", async () => await second.QueryAsync("select v from t") == "kept", Patience);
+        var timeline = 0;
+        await Eventually.HoldsAsync("pg1 is primary", async () => await first.StateAsync() is ("master", var now) && (timeline = now) > 0);
         var (holder, fence) = await LockAsync(store);
 
         // The server that leads goes and comes back: the primary keeps its session, its lock and its timeline.
@@ -34,15 +39,15 @@ public sealed class PatroniTests
         await Eventually.HoldsAsync(
             "the primary went through more rounds than its session lives without being renewed", () => Task.FromResult(Rounds(first) > before + LifeInRounds), Patience);
         await first.UntilAsync("master", Patience);
-        Assert.Equal(("master", 1), await first.StateAsync());
+        var state = await first.StateAsync();
+        Assert.True(state == ("master", timeline), $"{state} after timeline {timeline}:\n{first.Log}");
         Assert.Equal((holder, fence), await LockAsync(store));
         await cluster.StartAgainAsync(leader);
 
         // The primary's machine goes: its session ends, the key with it, and the replica is primary of the next timeline, with the data.
-        await Eventually.HoldsAsync("the replica has all", async () => await second.QueryAsync("select v from t") == "kept", Patience);
         await first.CrashAsync();
         var took = await second.UntilAsync("master", Patience);
-        Assert.Equal(("master", 2), await second.StateAsync());
+        Assert.Equal(("master", timeline + 1), await second.StateAsync());
         Assert.Equal("kept", await second.QueryAsync("select v from t"));
         await Eventually.HoldsAsync("writes go on", async () => await second.QueryAsync("insert into t values ('new') returning v") == "new", Patience);
         Assert.NotEqual(holder, (await LockAsync(store)).Holder);
