@@ -12,7 +12,7 @@ internal sealed class VaultLoginEndpoints(AclApi api, LoginService logins, Vault
 {
     public IEnumerable<ApiRoute> Routes =>
     [
-        (VaultApi.Route("/v1/auth/") with { Sensitive = true }).Write(RouteRule.Open, LoginAsync),
+        VaultApi.Route("/v1/auth/").Write(RouteRule.Open, LoginAsync),
         VaultApi.Route("/v1/auth/token/lookup-self").Get(RouteRule.Own, LookupAsync).Write(RouteRule.Own, LookupAsync),
         VaultApi.Route("/v1/auth/token/revoke-self").Write(RouteRule.Own, RevokeAsync),
     ];

@@ -73,7 +73,7 @@ internal sealed class AppRoleEndpoints(AclApi api, ReplicatedState state, IDataC
     }
 
     private ApiRoute Route(string pattern) =>
-        (VaultApi.Route(pattern) with { Sensitive = true }).Get(AclApi.Reads, HandleAsync).On("LIST", AclApi.Reads, HandleAsync);
+        VaultApi.Route(pattern).Get(AclApi.Reads, HandleAsync).On("LIST", AclApi.Reads, HandleAsync);
 
     private async Task HandleAsync(ApiContext context)
     {
