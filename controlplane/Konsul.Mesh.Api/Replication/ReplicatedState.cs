@@ -37,9 +37,6 @@ internal sealed class ReplicatedState(StateStore store, string nodeName, LogMetr
     /// <summary>Null for a log in etcd, and before there is a log.</summary>
     public IConsensus? Consensus { get; private set; }
 
-    /// <summary>Checks a snapshot's state before it is restored, and returns it or a changed one.</summary>
-    public Func<StateView, CancellationToken, Task<StateView>>? PrepareRestore { get; set; }
-
     public void Attach(IReplicatedLog log, IConsensus? consensus) => (Consensus, _log) = (consensus, log);
 
     /// <summary>The state is not to be believed any more: whoever asks is told what a server without a cluster tells.</summary>

@@ -19,7 +19,6 @@ internal sealed partial class KonsulServer
     {
         Kek = Own(new Keyring(_settings.KekCommand is { } command ? new KeyCommand(command, parts.Time) : new KeyFile(_settings.KekFile)));
         Cipher = new DataCipher(state, Kek);
-        state.PrepareRestore = new SnapshotKeys(state, Kek).PrepareAsync;
     }
 
     private void StartKeys(ServerParts parts, ReplicatedState state) =>

@@ -23,6 +23,7 @@ using Konsul.Mesh.Server.Features.EtcdGateway;
 using Konsul.Mesh.Server.Features.Events;
 using Konsul.Mesh.Server.Features.Federation;
 using Konsul.Mesh.Server.Features.Intentions;
+using Konsul.Mesh.Server.Features.Keys;
 using Konsul.Mesh.Server.Features.NodeAgents;
 using Konsul.Mesh.Server.Features.Proxies;
 using Konsul.Mesh.Server.Features.Queries;
@@ -107,7 +108,8 @@ internal sealed partial class KonsulServer
             new PeerEndpoints(host, identity.Datacenter),
             new RaftEndpoints(state, (id, c) => _membership?.ForgetAsync(id, c) ?? throw ApiException.Failed("No cluster leader")),
             new AutopilotEndpoints(state, HealthAsync),
-            new SnapshotEndpoints(state, identity.Version, _settings.DataDirectory),
+            new SnapshotEndpoints(
+                state, new SnapshotRestore(state, new SnapshotKeys(state, Kek).PrepareAsync), identity.Version, _settings.DataDirectory),
             new ProbeEndpoints(parts.Metrics, parts.Readiness, parts.Drain),
             new WebUiEndpoints(_settings.UiEnabled, _settings.UiDirectory),
         ];

@@ -7,11 +7,10 @@ using Microsoft.AspNetCore.Http.Features;
 namespace Konsul.Mesh.Server.Features.Snapshots;
 
 /// <summary><c>/v1/snapshot</c>: the whole state out as one archive, and back in.</summary>
-internal sealed class SnapshotEndpoints(ReplicatedState state, string version, string scratch) : IEndpoints
+internal sealed class SnapshotEndpoints(ReplicatedState state, SnapshotRestore restore, string version, string scratch) : IEndpoints
 {
     /// <summary>Bytes of an unpacked state that a restore takes: 8 GiB.</summary>
     private const long MaxState = 8L * 1024 * 1024 * 1024;
-    private readonly SnapshotRestore _restore = new(state);
 
     /// <summary>It holds the tokens, too: whoever has it may do everything.</summary>
     private static readonly RouteRule Manages = RouteRule.Write(AclResource.Acl);
@@ -37,7 +36,7 @@ internal sealed class SnapshotEndpoints(ReplicatedState state, string version, s
         {
             var snapshot = await SnapshotArchive.ReadAsync(context.Http.Request.Body, scratch, MaxState, context.Aborted).ConfigureAwait(false);
             await using var owned = snapshot.ConfigureAwait(false);
-            await _restore.RunAsync(snapshot, context.Aborted).ConfigureAwait(false);
+            await restore.RunAsync(snapshot, context.Aborted).ConfigureAwait(false);
         }
         catch (SnapshotRefusedException e)
         {

@@ -8,7 +8,9 @@ using Konsul.Mesh.State.Snapshots;
 namespace Konsul.Mesh.Server.Features.Snapshots;
 
 /// <summary>Sends a state through the log, piece by piece, and has every server take it at the same index.</summary>
-internal sealed class SnapshotRestore(ReplicatedState state)
+/// <param name="state">The log.</param>
+/// <param name="prepare">Checks the snapshot's state, and returns it or a changed one.</param>
+internal sealed class SnapshotRestore(ReplicatedState state, Func<StateView, CancellationToken, Task<StateView>> prepare)
 {
     /// <summary>Bytes of a piece; base64 makes a third more of them, which stays below the 1 MiB of a command on etcd.</summary>
     private const int PieceBytes = 512 * 1024;
@@ -39,8 +41,6 @@ internal sealed class SnapshotRestore(ReplicatedState state)
     /// <summary>Overwrites the stream, a scratch file, if the state to restore differs from the snapshot's.</summary>
     private async Task PrepareAsync(Stream snapshot, CancellationToken cancellation)
     {
-        if (state.PrepareRestore is not { } prepare)
-            return;
         var store = new StateStore();
         try
         {

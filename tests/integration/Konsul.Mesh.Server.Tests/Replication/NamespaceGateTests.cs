@@ -53,7 +53,8 @@ public sealed class NamespaceGateTests
         StateStore.WriteSnapshot(source.View, snapshot);
         snapshot.Position = 0;
 
-        var refusal = await Assert.ThrowsAsync<ApiException>(() => new SnapshotRestore(_state).RunAsync(snapshot, default));
+        var restore = new SnapshotRestore(_state, (view, _) => Task.FromResult(view));
+        var refusal = await Assert.ThrowsAsync<ApiException>(() => restore.RunAsync(snapshot, default));
 
         Assert.Equal(503, refusal.Status);
     }
