@@ -47,6 +47,6 @@ fi
 if [ -z "${KONSUL_BIN:-}" ] && { [ -z "${PAIRS:-}" ] || [[ "$PAIRS" == *konsul* ]] || [[ "${1:-}" =~ ^(figures|cluster|control|restore|sidecar|wan)$ ]]; }; then
   eng/dist.sh
 fi
-dotnet build bench/Konsul.Mesh.Bench -c Release -v q -nologo -clp:"NoSummary;ErrorsOnly"
+eng/dotnet.sh build bench/Konsul.Mesh.Bench -c Release -v q -nologo -clp:"NoSummary;ErrorsOnly"
 # exec, so that Ctrl-C reaches the benchmark, which stops its child processes.
 exec dotnet artifacts/bin/Konsul.Mesh.Bench/release/Konsul.Mesh.Bench.dll "$@"

@@ -10,5 +10,5 @@ else
   dirs=("$(realpath -m "${KONSUL_CORPUS:-$(dirname "$0")/../../shared/corpus}")")
   cd "$(dirname "$0")/.."
 fi
-dotnet build tests/support/Konsul.Mesh.Corpus -c Release -v q -nologo -clp:NoSummary
+eng/dotnet.sh build tests/support/Konsul.Mesh.Corpus -c Release -v q -nologo -clp:NoSummary
 exec dotnet artifacts/bin/Konsul.Mesh.Corpus/release/Konsul.Mesh.Corpus.dll "${dirs[@]}"

@@ -45,7 +45,7 @@ restore() {
   for ready_to_run in true false; do
     for aot in ${linker:+pinned sdk} off; do
       properties=("-p:DistRuntime=$rid" "-p:DistAot=$aot" "-p:DistReadyToRun=$ready_to_run")
-      ! dotnet restore eng/programs.slnf "${properties[@]}" -v q >$work/restore.log 2>&1 || return 0
+      ! eng/dotnet.sh restore eng/programs.slnf "${properties[@]}" -v q >$work/restore.log 2>&1 || return 0
     done
   done
   cat $work/restore.log >&2
@@ -67,7 +67,7 @@ case $aot in
 esac
 
 echo "Publishing; the native compilers take a few minutes"
-dotnet publish eng/programs.slnf -c Release --no-restore "${properties[@]}" ${linker:+"-p:CppCompilerAndLinker=${linker##*/}"} \
+eng/dotnet.sh publish eng/programs.slnf -c Release --no-restore "${properties[@]}" ${linker:+"-p:CppCompilerAndLinker=${linker##*/}"} \
   -nologo -v m -tl:off -clp:NoSummary -p:RunAnalyzers=false |
   sed -uE 's|^ *([^ ]+) -> .*/artifacts/publish/.*|  published \1|; / -> /d'
 

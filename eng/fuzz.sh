@@ -5,7 +5,7 @@ cd "$(dirname "$0")/.."
 projects=${PROJECTS:-$(find tests -name '*FuzzTests.cs' | cut -d/ -f3 | sort -u)}
 export KONSUL_FUZZ=${1:-1000000}
 for project in $projects; do
-  dotnet build tests/*/"$project" -c Release -v q -nologo -clp:"NoSummary;ErrorsOnly"
+  eng/dotnet.sh build tests/*/"$project" -c Release -v q -nologo -clp:"NoSummary;ErrorsOnly"
   echo "== $project, $KONSUL_FUZZ inputs for each property"
   dotnet "artifacts/bin/$project/release/$project.dll" -noLogo -noColor -class '*FuzzTests'
 done

@@ -10,9 +10,9 @@ script_lint_since=76db94a
 status=0
 
 # The build runs every analyzer and code style rule; a full dotnet format would spend minutes repeating them.
-analyzers() { [ -n "${NO_BUILD:-}" ] || dotnet build Konsul.Mesh.sln -c Release -v q -nologo -clp:NoSummary; }
+analyzers() { [ -n "${NO_BUILD:-}" ] || eng/dotnet.sh build Konsul.Mesh.sln -c Release -v q -nologo -clp:NoSummary; }
 
-whitespace() { dotnet format whitespace --folder --verify-no-changes --exclude artifacts dist; }
+whitespace() { eng/dotnet.sh format whitespace --folder --verify-no-changes --exclude artifacts dist; }
 
 # The order of dotnet format: namespaces, static imports, aliases; System first, then alphabetical.
 using_order() {

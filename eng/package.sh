@@ -20,7 +20,7 @@ chmod -R u=rwX,go=rX "$stage/$name"
 rm -f dist/konsul-mesh-*.tar.gz dist/Konsul.Mesh.Client.*.nupkg dist/SHA256SUMS
 tar -C "$stage" --owner 0 --group 0 --numeric-owner -czf "dist/$name.tar.gz" "$name"
 # Its own artifacts folder keeps this apart from builds and tests that run at the same time.
-dotnet pack client/Konsul.Mesh.Client -v q -nologo --artifacts-path artifacts/pack -p:RunAnalyzers=false -o dist
+eng/dotnet.sh pack client/Konsul.Mesh.Client -v q -nologo --artifacts-path artifacts/pack -p:RunAnalyzers=false -o dist
 cd dist
 files=("$name.tar.gz" Konsul.Mesh.Client.*.nupkg)
 if command -v sha256sum >/dev/null; then sha256sum "${files[@]}"; else shasum -a 256 "${files[@]}"; fi >SHA256SUMS

@@ -16,7 +16,7 @@ if [ ! -d "$out" ]; then
   trap 'rm -rf "$source" "$partial"' EXIT
   git archive "$release" | tar -x -C "$source"
   for project in controlplane/Konsul.Mesh.Server proxy/Konsul.Mesh.Proxy; do
-    publish=(dotnet publish "$source/$project" -c Release -o "$partial" -v q -nologo -p:RunAnalyzers=false -p:PublishAot=false)
+    publish=(eng/dotnet.sh publish "$source/$project" -c Release -o "$partial" -v q -nologo -p:RunAnalyzers=false -p:PublishAot=false)
     # The tests start these programs dozens of times, so precompiling pays off where the compiler is available.
     "${publish[@]}" --use-current-runtime --self-contained -p:PublishReadyToRun=true >&2 || "${publish[@]}" >&2
   done

@@ -11,5 +11,5 @@ else
 fi
 [ -n "${TRACE:-}" ] && arguments+=(--trace)
 [ -n "${WITHOUT:-}" ] && arguments+=(--without "$WITHOUT")
-dotnet build tests/support/Konsul.Mesh.Simulation -c Release -v q -nologo -clp:NoSummary >&2
+eng/dotnet.sh build tests/support/Konsul.Mesh.Simulation -c Release -v q -nologo -clp:NoSummary >&2
 exec dotnet artifacts/bin/Konsul.Mesh.Simulation/release/Konsul.Mesh.Simulation.dll "${arguments[@]}"

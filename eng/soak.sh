@@ -9,7 +9,7 @@ project=Konsul.Mesh.EndToEnd.Tests results=artifacts/soak
 if [ -z "${NO_BUILD:-}" ]; then
   eng/install-test-tools.sh
   eng/dist.sh
-  dotnet build "tests/e2e/$project" -c Release -v q -nologo -clp:NoSummary
+  eng/dotnet.sh build "tests/e2e/$project" -c Release -v q -nologo -clp:NoSummary
 fi
 rm -rf $results && mkdir -p $results
 echo "soak: $1 minutes from seed $2; follow it in $results"

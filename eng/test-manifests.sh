@@ -8,7 +8,7 @@ project=Konsul.Mesh.Manifests.Tests
 . eng/k8s/tools.sh
 install_kubernetes || echo "tests that need the Kubernetes tools will be skipped"
 install_helm || echo "tests that need Helm will be skipped"
-[ -n "${NO_BUILD:-}" ] || dotnet build tests/e2e/$project -c Release -v q -nologo -clp:NoSummary
+[ -n "${NO_BUILD:-}" ] || eng/dotnet.sh build tests/e2e/$project -c Release -v q -nologo -clp:NoSummary
 eng/build.sh
 export KONSUL_BIN=${KONSUL_BIN:-$PWD/artifacts/programs}
 
