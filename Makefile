@@ -8,7 +8,7 @@ demo: ## build and run a small mesh step by step (ONCE=1: exit after the steps)
 	@eng/demo.sh
 
 build: ## compile the solution, with analyzers
-	@dotnet build Konsul.Mesh.sln -c Release -v q -nologo
+	@eng/dotnet.sh build Konsul.Mesh.sln -c Release -v q -nologo
 
 dist: ## publish the programs to dist/bin
 	@eng/dist.sh
@@ -37,8 +37,14 @@ test-integration: ## components on real sockets and disks, and a sample of the s
 test-smoke: ## mTLS, load balancing and intentions through real programs
 	@eng/test.sh smoke
 
-test-e2e: ## routing, gateways, restarts, CA rotation, datacenters and multi-host deployments
+test-e2e: ## routing, gateways, restarts, CA rotation, datacenters, diagnosis and monitoring
 	@eng/test.sh e2e
+
+test-deployments: ## multi-host deployments, node agents and secrets (root)
+	@eng/test.sh deployments
+
+test-ui: ## the web UI, in Node.js and Chromium
+	@eng/test.sh ui
 
 test-cluster: ## server clusters under crashes, partitions and disk faults
 	@eng/test.sh cluster

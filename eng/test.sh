@@ -10,7 +10,12 @@ e2e=Konsul.Mesh.EndToEnd.Tests
 results=$PWD/artifacts/test-results
 
 # The namespaces of the end-to-end suites. The suite e2e has all other tests; eng/soak.sh runs the suite soak.
-declare -A namespaces=([smoke]=Smoke [cluster]=Cluster [clients]="Clients Dns" [upgrade]=Upgrades [wan]=Wan [soak]=Soak)
+declare -A namespaces=(
+  [smoke]=Smoke [deployments]="Deployments Agents Secrets" [ui]=WebUi [cluster]=Cluster [clients]="Clients Dns" [upgrade]=Upgrades
+  [wan]=Wan [soak]=Soak
+)
+published='e2e|deployments|ui|cluster|clients|upgrade|wan' # the suites that test dist/bin
+isolate=()
 
 # SUITE: prints the xunit options that select it.
 filter() {
@@ -24,7 +29,7 @@ filter() {
 # recompiling methods with fewer than 5,000 (0x1388) calls cost short-lived processes more CPU than they save.
 xunit() {
   [ "$1" != $e2e ] || local -x DOTNET_TC_CallCountThreshold=1388
-  DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0 DOTNET_TieredPGO=0 timeout --foreground 30m \
+  DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0 DOTNET_TieredPGO=0 timeout --foreground 30m "${isolate[@]}" \
     env --default-signal=INT dotnet "artifacts/bin/$1/release/$1.dll" -noLogo -noColor "${@:2}"
 }
 
@@ -90,12 +95,12 @@ suites=()
 while [ $# -gt 0 ] && [ "$1" != -- ]; do suites+=("$1"); shift; done
 extra=("${@:2}")
 for suite in "${suites[@]:-}"; do
-  [[ $suite =~ ^(unit|integration|smoke|e2e|cluster|clients|upgrade|wan|partition)$ ]] ||
-    { echo "test: unknown suite \"$suite\"; use unit, integration, smoke, e2e, cluster, clients, upgrade, wan or partition" >&2; exit 64; }
+  [[ $suite =~ ^(unit|integration|smoke|$published|partition)$ ]] ||
+    { echo "test: unknown suite \"$suite\"; use unit, integration, smoke, ${published//|/, } or partition" >&2; exit 64; }
 done
 
 if [ -z "${NO_BUILD:-}" ]; then
-  if wants 'integration|smoke|e2e|cluster|clients|upgrade|wan'; then eng/install-test-tools.sh & fi
+  if wants "integration|smoke|$published"; then eng/install-test-tools.sh & fi
   echo "Building"
   solution=Konsul.Mesh.sln
   if [ "${suites[*]}" = unit ]; then
@@ -104,11 +109,11 @@ if [ -z "${NO_BUILD:-}" ]; then
     mkdir -p artifacts
     echo "{\"solution\": {\"path\": \"../Konsul.Mesh.sln\", \"projects\": [${projects%,}]}}" >$solution
   fi
-  dotnet build $solution -c Release -v q -nologo -clp:NoSummary || abort build
+  eng/dotnet.sh build $solution -c Release -v q -nologo -clp:NoSummary || abort build
   wait
 fi
 if [ -z "${KONSUL_BIN:-}" ]; then
-  if wants 'e2e|cluster|clients|upgrade|wan'; then
+  if wants "$published"; then
     [ -n "${NO_BUILD:-}" ] || eng/dist.sh || abort dist
   elif wants smoke; then
     NO_BUILD=1 eng/build.sh || abort programs
@@ -133,7 +138,13 @@ for suite in "${suites[@]}"; do
     for project in $(du -s tests/"$suite"/*.Tests | sort -rn | cut -d/ -f3); do start "${project#Konsul.Mesh.}" "$project"; done
   else
     read -rd '' -a options < <(filter "$suite")
+    # Chromium fails requests with ERR_NETWORK_CHANGED when an address changes, as when other tests create their networks.
+    if [ "$suite" = ui ] && unshare --net ip link set lo up 2>/dev/null; then
+      eng/ui.sh dev >/dev/null || abort "installing the web UI's packages"
+      isolate=(unshare --net sh -c 'ip link set lo up && exec "$@"' sh)
+    fi
     start "$suite" $e2e "${options[@]}"
+    isolate=()
     # End-to-end suites would starve each other of CPU.
     [ "$suite" = smoke ] || wait
   fi

@@ -13,6 +13,10 @@ export async function openTab(browser) {
     return dialog.accept();
   });
   page.on('request', (request) => new URL(request.url()).origin === server || problems.push(`request to ${request.url()}`));
+  page.on('requestfailed', (request) => {
+    const { errorText } = request.failure();
+    if (errorText !== 'net::ERR_ABORTED') console.log(`${errorText}: ${request.url()}`);
+  });
   await page.exposeFunction('reportProblem', (problem) => problems.push(problem));
   await page.addInitScript(() => addEventListener('securitypolicyviolation', ({ violatedDirective, blockedURI, sourceFile }) =>
     window.reportProblem(`CSP: ${violatedDirective} blocked ${blockedURI} in ${sourceFile}`)));
