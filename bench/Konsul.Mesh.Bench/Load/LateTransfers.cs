@@ -14,6 +14,11 @@ internal sealed class LateTransfers(bool isHttp2, bool isAppHttp2, TimeProvider 
     private static readonly byte[] Body = new byte[4 * 1024 * 1024];
     private Task _reading = Task.CompletedTask;
 
+    public bool HasClientPerTransfer { get; init; }
+
+    /// <summary>Whether the transfers start on open connections, so that the proxy cannot pace them by delaying handshakes.</summary>
+    public bool ConnectsFirst { get; init; }
+
     public async Task<WebApplication> StartAppAsync(int port, CancellationToken cancel)
     {
         var builder = WebApplication.CreateEmptyBuilder(new());
@@ -42,15 +47,23 @@ internal sealed class LateTransfers(bool isHttp2, bool isAppHttp2, TimeProvider 
     {
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         deadline.CancelAfter(TimeSpan.FromMinutes(10));
-        using var client = new HttpMessageInvoker(new SocketsHttpHandler
+        var clients = Enumerable.Range(0, HasClientPerTransfer ? count : 1).Select(_ => new HttpMessageInvoker(new SocketsHttpHandler
         {
             UseProxy = false,
             SslOptions = { RemoteCertificateValidationCallback = (_, _, _, _) => true },
-        });
-        _reading = Task.Delay(TimeSpan.FromSeconds(6), time, cancel);
-        return await Task.WhenAll(Enumerable.Range(0, count).Select(_ => TransferAsync()));
+        })).ToList();
+        foreach (var client in ConnectsFirst ? clients : [])
+        {
+            using var first = new HttpRequestMessage(HttpMethod.Get, proxy) { Headers = { Host = Host } };
+            (await client.SendAsync(first, deadline.Token)).Dispose();
+        }
 
-        async Task<string> TransferAsync()
+        _reading = Task.Delay(TimeSpan.FromSeconds(6), time, cancel);
+        var outcomes = await Task.WhenAll(Enumerable.Range(0, count).Select(i => TransferAsync(clients[i % clients.Count])));
+        clients.ForEach(client => client.Dispose());
+        return outcomes;
+
+        async Task<string> TransferAsync(HttpMessageInvoker client)
         {
             var (method, path) = isUpload ? (HttpMethod.Post, "/") : (HttpMethod.Get, "/large");
             using var request = new HttpRequestMessage(method, new Uri(proxy, path))

@@ -11,7 +11,7 @@ namespace Konsul.Mesh.Bench.Sidecar;
 internal static class BudgetFigures
 {
     public static IEnumerable<Part> Parts =>
-        from path in (string[])["http", "http2", "tcp", "pipeline", "ingress", "ingress-http2"]
+        from path in (string[])["http", "http2", "tcp", "pipeline", "ingress", "ingress-open", "ingress-http2", "ingress-many-http2"]
         from direction in (string[])["downloads", "uploads"]
         from count in (int[])(path == "http" ? [300, 3000] : [300])
         let name = $"{path}-{direction}-{count}"
@@ -23,7 +23,11 @@ internal static class BudgetFigures
         var (appPort, outbound, limit) = (FreePort.Next(), FreePort.Next(), run.Options.MemoryMebibytes);
         var isIngress = path.StartsWith("ingress", StringComparison.Ordinal);
         string[] mode = path == "pipeline" ? ["--protocol", "http", "--fastest-lane", path] : ["--protocol", isIngress ? "http" : path];
-        var load = new LateTransfers(path.EndsWith("http2", StringComparison.Ordinal), isAppHttp2: path == "http2", run.Time);
+        var load = new LateTransfers(path.EndsWith("http2", StringComparison.Ordinal), isAppHttp2: path == "http2", run.Time)
+        {
+            HasClientPerTransfer = path is "ingress-open" or "ingress-many-http2",
+            ConnectsFirst = path == "ingress-open",
+        };
         await using var app = await load.StartAppAsync(appPort, cancel);
         using var source = new MemoryCgroup(run.Options.KonsulBin, run.Folder, limit);
         using var destination = new MemoryCgroup(run.Options.KonsulBin, run.Folder, limit);

@@ -16,6 +16,7 @@ internal sealed class PendingConnections
     internal sealed class Entry : IDisposable
     {
         private readonly PendingConnections _all;
+        private TaskCompletionSource? _disposed;
         private int _isOver;
 
         public Entry(PendingConnections all)
@@ -24,11 +25,15 @@ internal sealed class PendingConnections
             Interlocked.Increment(ref all._count);
         }
 
+        /// <summary>To be called before the entry is shared.</summary>
+        public Task WhenDisposed() => (_disposed ??= new TaskCompletionSource()).Task;
+
         public void Dispose()
         {
             if (Volatile.Read(ref _isOver) == 0 && Interlocked.Exchange(ref _isOver, 1) == 0)
             {
                 Interlocked.Decrement(ref _all._count);
+                _disposed?.SetResult();
             }
         }
     }

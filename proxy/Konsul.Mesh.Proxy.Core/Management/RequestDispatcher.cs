@@ -25,6 +25,9 @@ internal sealed class RequestDispatcher(
     InboundForwarder inbound, OutboundForwarder outbound, IngressForwarder ingress, ExposedPathForwarder exposed,
     RequestReporter reporter, Tracer? tracer, BufferBudget buffers, int trustedHops, TimeProvider time) : IHttpApplication<RequestContext>
 {
+    /// <summary>Lets a response leave before its connection is reset.</summary>
+    private static readonly TimeSpan CloseDelay = TimeSpan.FromMilliseconds(10);
+
     public RequestContext CreateContext(IFeatureCollection contextFeatures)
     {
         RequestContext? context;
@@ -64,6 +67,14 @@ internal sealed class RequestDispatcher(
         {
             await LocalReply.WriteAsync(context, StatusCodes.Status503ServiceUnavailable, ResponseFlag.OM, "the proxy is short of memory")
                 .ConfigureAwait(false);
+            if (buffers.IsOverdrawn && !context.Body.IsReceived && !context.Connection.IsLink && !HttpProtocol.IsHttp2(context.Protocol))
+            {
+                // Kestrel would drain the upload for 5 s, and the connection would keep its buffers.
+                await context.Http.Response.CompleteAsync().ConfigureAwait(false);
+                await Task.Delay(CloseDelay, time).ConfigureAwait(false);
+                context.Http.Abort();
+            }
+
             return;
         }
 

@@ -30,7 +30,7 @@ public sealed class AdmissionQueue(BufferBudget budget)
     /// <returns>Whether it was admitted. If so, <see cref="Leave"/> must follow.</returns>
     public ValueTask<bool> EnterAsync(bool holdsData, CancellationToken cancellation)
     {
-        if (!budget.IsLimited || (holdsData ? budget.Excess <= 0 : Count == 0 && HasRoom))
+        if (!budget.IsLimited || (holdsData ? !budget.IsOverdrawn : Count == 0 && HasRoom))
         {
             Enter();
             return new ValueTask<bool>(true);

@@ -42,6 +42,9 @@ public sealed class BufferBudget
 
     public bool IsExhausted => Held + Expected > Size;
 
+    /// <summary>Whether memory must be freed at once to keep the process from its limit.</summary>
+    public bool IsOverdrawn => Excess > 0;
+
     /// <summary>Whether connections should move data in small chunks, so that a stalled one holds little.</summary>
     public bool IsConstrained => Held + Expected > Size / 2;
 

@@ -69,7 +69,7 @@ public sealed class BufferMonitor(long memoryLimit, BufferBudget budget, IProces
         (_sinceRelease, _leastSinceRelease) = (_sinceRelease + elapsed, Math.Min(_leastSinceRelease, unbudgeted));
         var isNearLimit = unbudgeted + budget.Held > memoryLimit - (memoryLimit / 6) && budget.Held + pool.KeptBytes > memoryLimit / 32;
         var hasGrown = unbudgeted - _leastSinceRelease > memoryLimit / 32;
-        var isBlocked = budget.Excess > 0 || (budget.Admission.Count > 0 && !budget.HasRoomFor(0));
+        var isBlocked = budget.IsOverdrawn || (budget.Admission.Count > 0 && !budget.HasRoomFor(0));
         if ((isNearLimit && hasGrown && _sinceRelease >= IdleInterval) || (isBlocked && _sinceRelease >= StallTimeout / 2))
         {
             pool.RestartUsageWindow();

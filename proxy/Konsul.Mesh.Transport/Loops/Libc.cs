@@ -117,8 +117,8 @@ internal static unsafe partial class Libc
         return GetOption(socket, level, name, value, &length);
     }
 
-    public static void SetOption(SafeHandle socket, int level, int name, int value) =>
-        _ = SetOption(socket, level, name, &value, sizeof(int));
+    public static bool TrySetOption(SafeHandle socket, int level, int name, int value) =>
+        SetOption(socket, level, name, &value, sizeof(int)) == 0;
 
     public static int ShutdownSend(SafeHandle socket) => Shutdown(socket, ShutWrite);
 

@@ -38,14 +38,21 @@ internal sealed class SocketBuffers : BufferHolder
     /// <summary>Whether writes must not be merged into one segment, which can exceed the limit on unsent data by 64 KiB.</summary>
     public bool SeparatesWrites => _maxUnsent == BufferBudget.MinChunk;
 
-    /// <summary>Every upload fills its receive buffer before the proxy can react, so the app's connections inherit a small one.</summary>
+    /// <summary>
+    /// Every upload fills its receive buffer before the proxy can react, so accepted sockets inherit a small one. Setting a size turns
+    /// autotuning off, which remote peers need; they keep the default where it cannot be turned on again (before Linux 5.15).
+    /// </summary>
     public static void LimitListener(Socket listening, BufferBudget budget)
     {
-        if (budget.IsLimited && listening.LocalEndPoint is IPEndPoint own && IPAddress.IsLoopback(own.Address))
+        var isLoopback = listening.LocalEndPoint is IPEndPoint own && IPAddress.IsLoopback(own.Address);
+        var size = budget.InitialWindow(DefaultReceiveBuffer, divisor: 2048, minimum: DefaultReceiveBuffer / 4);
+        if (budget.IsLimited && (isLoopback || (size < DefaultReceiveBuffer / 2 && TryUnlock())))
         {
-            var size = budget.InitialWindow(DefaultReceiveBuffer, divisor: 2048, minimum: DefaultReceiveBuffer / 4);
-            Libc.SetOption(listening.SafeHandle, SolSocket, SoReceiveBuffer, size);
+            Libc.TrySetOption(listening.SafeHandle, SolSocket, SoReceiveBuffer, size);
+            _ = isLoopback || TryUnlock();
         }
+
+        bool TryUnlock() => Libc.TrySetOption(listening.SafeHandle, SolSocket, SoBufferLock, 0);
     }
 
     /// <summary>A receive buffer below two loopback segments stalls the sender, unless it is set before the handshake.</summary>
@@ -112,9 +119,11 @@ internal sealed class SocketBuffers : BufferHolder
         var isLocal = _socket is not { RemoteEndPoint: IPEndPoint peer, LocalEndPoint: IPEndPoint own }
             || IPAddress.IsLoopback(own.Address) || own.Address.Equals(peer.Address);
         Span<byte> size = stackalloc byte[sizeof(int)];
-        if (isLocal && _socket.TryGetOption(SolSocket, SoReceiveBuffer, size) && BitConverter.ToInt32(size) > DefaultReceiveBuffer / 2)
+        if (isLocal && _socket.TryGetOption(SolSocket, SoReceiveBuffer, size))
         {
-            Set(SolSocket, SoReceiveBuffer, _budget.InitialWindow(DefaultReceiveBuffer, divisor: 1024));
+            var current = BitConverter.ToInt32(size);
+            var isSmall = current <= DefaultReceiveBuffer / 2;
+            Set(SolSocket, SoReceiveBuffer, isSmall ? current / 2 : _budget.InitialWindow(DefaultReceiveBuffer, divisor: 1024));
         }
 
         return isLocal;
@@ -124,7 +133,7 @@ internal sealed class SocketBuffers : BufferHolder
     {
         try
         {
-            Libc.SetOption(_socket.Handle, level, name, value);
+            Libc.TrySetOption(_socket.Handle, level, name, value);
         }
         catch (ObjectDisposedException)
         {

@@ -10,17 +10,20 @@ namespace Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 internal static class AttemptFailure
 {
     /// <summary>
-    /// A failing upstream cancels the pending read of the request body, and YARP blames the client for any read that fails. This returns
-    /// the upstream's error instead.
+    /// YARP blames a failed read on the side that it reads from. But a failing upstream cancels the pending read of the request body, and
+    /// <see cref="WriteBehindContent"/> reports a failing client on a read of the response body.
     /// </summary>
-    public static ForwarderError Attribute(RequestContext context, ForwarderError error) =>
-        error == ForwarderError.RequestBodyClient && UpstreamErrorReply.ExceptionOf(context) is AggregateException
+    public static ForwarderError Attribute(RequestContext context, ForwarderError error) => error switch
+    {
+        ForwarderError.RequestBodyClient when UpstreamErrorReply.ExceptionOf(context) is AggregateException
         {
             InnerExceptions:
                 [OperationCanceledException { CancellationToken.IsCancellationRequested: true }, not OperationCanceledException],
-        }
-            ? ForwarderError.Request
-            : error;
+        } => ForwarderError.Request,
+        ForwarderError.ResponseBodyDestination when UpstreamErrorReply.ExceptionOf(context) is WriteBehindContent.WriteException =>
+            ForwarderError.ResponseBodyClient,
+        _ => error,
+    };
 
     public static AttemptOutcome OutcomeOf(RequestContext context, ForwarderError error, RequestTimeouts? limits)
     {

@@ -2,7 +2,6 @@ using System.Net;
 using System.Runtime.CompilerServices;
 using Konsul.Mesh.Http.Messages;
 using Konsul.Mesh.Http.Streams;
-using Konsul.Mesh.Transport.Buffers;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 
@@ -19,9 +18,7 @@ internal sealed class CountingContent(RequestContext context, HttpContent conten
         [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
         public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
         {
-            // Kestrel copies each read, and two copies can be waiting for a slow client.
-            var size = BufferBudget.Shared.IsConstrained ? Math.Min(buffer.Length, BufferBudget.MinChunk) : buffer.Length;
-            var count = await inner.ReadAsync(buffer[..size], cancellationToken).ConfigureAwait(false);
+            var count = await inner.ReadAsync(buffer, cancellationToken).ConfigureAwait(false);
             context.BytesRelayed += count;
             return count;
         }

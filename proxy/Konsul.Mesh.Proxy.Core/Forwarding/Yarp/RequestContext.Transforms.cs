@@ -6,6 +6,7 @@ using Konsul.Mesh.Proxy.Core.Clusters.Dialing;
 using Konsul.Mesh.Proxy.Core.HttpRules;
 using Konsul.Mesh.Proxy.Core.Jwt;
 using Konsul.Mesh.Telemetry.Families;
+using Konsul.Mesh.Transport.Buffers;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 
@@ -183,6 +184,11 @@ internal sealed partial class RequestContext
         }
 
         OnResponseHeaders?.Invoke();
+        if (_buffers.IsLimited && headers.ContentLength is null or > BlockPool.SmallBlock)
+        {
+            response.Content = new WriteBehindContent(response.Content, Http.Response, _buffers);
+        }
+
         return true;
     }
 

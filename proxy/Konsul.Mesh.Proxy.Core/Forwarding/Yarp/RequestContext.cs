@@ -13,6 +13,7 @@ using Konsul.Mesh.Proxy.Core.LoadBalancing;
 using Konsul.Mesh.Proxy.Core.Requests;
 using Konsul.Mesh.Proxy.Core.Tracing;
 using Konsul.Mesh.Telemetry.Families;
+using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Connections;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
@@ -29,6 +30,7 @@ internal sealed partial class RequestContext : HttpTransformer, IActiveRequest, 
 {
     private readonly DrainState _drain;
     private readonly TimeProvider _time;
+    private readonly BufferBudget _buffers;
     private readonly TokenProviders _providers;
     private readonly IHttpRequestLifetimeFeature _lifetime;
     private readonly int _certificateHops;
@@ -42,7 +44,7 @@ internal sealed partial class RequestContext : HttpTransformer, IActiveRequest, 
         IFeatureCollection features, ProxyEngineOptions options, TokenProviders tokens, DrainState drain,
         RetryMetrics retries, TimeProvider time, IRandom random)
     {
-        (_providers, _drain, _time) = (tokens, drain, time);
+        (_providers, _drain, _time, _buffers) = (tokens, drain, time, options.Buffers);
         _certificateHops = options.CertificateHops;
         Body = new ReplayableBody(options.RetryBufferBytes);
         Connection = features.Get<ConnectionState>()

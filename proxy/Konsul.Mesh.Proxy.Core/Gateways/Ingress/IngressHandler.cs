@@ -8,6 +8,7 @@ using Konsul.Mesh.Proxy.Core.Listeners.Ingress;
 using Konsul.Mesh.Proxy.Core.Networking;
 using Konsul.Mesh.Proxy.Core.Outbound;
 using Konsul.Mesh.Proxy.Core.RateLimiting;
+using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Sockets;
 using Konsul.Mesh.Transport.Streams;
 
@@ -18,6 +19,7 @@ internal sealed class IngressHandler(OutboundHandler outbound, IdentityState ide
     : IConnectionHandler, IDisposable
 {
     private readonly HandshakeLimiter _places = new(options, time);
+    private readonly HandshakeQueue _queue = new(options.Buffers, time);
 
     public async Task HandleAsync(ListenerState listener, SocketStream client, PendingConnections.Entry pending)
     {
@@ -28,6 +30,14 @@ internal sealed class IngressHandler(OutboundHandler outbound, IdentityState ide
             return;
         }
 
+        if (options.Buffers.IsLimited)
+        {
+            // A client that sends nothing reserves nothing.
+            using var timeout = new CancellationTokenSource(options.HandshakeTimeout, time);
+            await client.ReadAsync(Memory<byte>.Empty, timeout.Token).ConfigureAwait(false);
+            await _queue.EnterAsync(pending.WhenDisposed()).ConfigureAwait(false);
+        }
+
         var tls = await HandshakeAsync(ingress, model.IsHttp, client).ConfigureAwait(false);
         await using var owned = tls.ConfigureAwait(false);
         var protocol = !model.IsHttp ? DetectedProtocol.Unknown
@@ -36,7 +46,11 @@ internal sealed class IngressHandler(OutboundHandler outbound, IdentityState ide
         await outbound.ServeAsync(listener, client, tls, protocol, pending).ConfigureAwait(false);
     }
 
-    public void Dispose() => _places.Dispose();
+    public void Dispose()
+    {
+        _places.Dispose();
+        _queue.Dispose();
+    }
 
     private async Task<SslStream> HandshakeAsync(IngressModel ingress, bool isHttp, SocketStream client)
     {
