@@ -47,6 +47,7 @@ internal sealed class LateTransfers(bool isHttp2, bool isAppHttp2, TimeProvider 
     {
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         deadline.CancelAfter(TimeSpan.FromMinutes(10));
+        var version = isHttp2 ? HttpVersion.Version20 : HttpVersion.Version11;
         var clients = Enumerable.Range(0, HasClientPerTransfer ? count : 1).Select(_ => new HttpMessageInvoker(new SocketsHttpHandler
         {
             UseProxy = false,
@@ -54,7 +55,7 @@ internal sealed class LateTransfers(bool isHttp2, bool isAppHttp2, TimeProvider 
         })).ToList();
         foreach (var client in ConnectsFirst ? clients : [])
         {
-            using var first = new HttpRequestMessage(HttpMethod.Get, proxy) { Headers = { Host = Host } };
+            using var first = new HttpRequestMessage(HttpMethod.Get, proxy) { Headers = { Host = Host }, Version = version };
             (await client.SendAsync(first, deadline.Token)).Dispose();
         }
 
@@ -70,7 +71,7 @@ internal sealed class LateTransfers(bool isHttp2, bool isAppHttp2, TimeProvider 
             {
                 Headers = { Host = Host },
                 Content = isUpload ? new ByteArrayContent(Body) : null,
-                Version = isHttp2 ? HttpVersion.Version20 : HttpVersion.Version11,
+                Version = version,
                 VersionPolicy = HttpVersionPolicy.RequestVersionExact,
             };
             try

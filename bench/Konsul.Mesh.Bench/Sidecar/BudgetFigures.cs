@@ -10,8 +10,11 @@ namespace Konsul.Mesh.Bench.Sidecar;
 /// <summary>Transfers that are read late, through a sidecar or an ingress gateway and then a sidecar, each with a memory limit.</summary>
 internal static class BudgetFigures
 {
+    private static readonly string[] Paths =
+        ["http", "http2", "tcp", "pipeline", "ingress", "ingress-open", "ingress-http2", "ingress-many-http2", "ingress-open-http2"];
+
     public static IEnumerable<Part> Parts =>
-        from path in (string[])["http", "http2", "tcp", "pipeline", "ingress", "ingress-open", "ingress-http2", "ingress-many-http2"]
+        from path in Paths
         from direction in (string[])["downloads", "uploads"]
         from count in (int[])(path == "http" ? [300, 3000] : [300])
         let name = $"{path}-{direction}-{count}"
@@ -25,8 +28,8 @@ internal static class BudgetFigures
         string[] mode = path == "pipeline" ? ["--protocol", "http", "--fastest-lane", path] : ["--protocol", isIngress ? "http" : path];
         var load = new LateTransfers(path.EndsWith("http2", StringComparison.Ordinal), isAppHttp2: path == "http2", run.Time)
         {
-            HasClientPerTransfer = path is "ingress-open" or "ingress-many-http2",
-            ConnectsFirst = path == "ingress-open",
+            HasClientPerTransfer = path is "ingress-open" or "ingress-many-http2" or "ingress-open-http2",
+            ConnectsFirst = path is "ingress-open" or "ingress-open-http2",
         };
         await using var app = await load.StartAppAsync(appPort, cancel);
         using var source = new MemoryCgroup(run.Options.KonsulBin, run.Folder, limit);

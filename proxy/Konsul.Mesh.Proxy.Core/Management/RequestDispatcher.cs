@@ -26,7 +26,7 @@ internal sealed class RequestDispatcher(
     RequestReporter reporter, Tracer? tracer, BufferBudget buffers, int trustedHops, TimeProvider time) : IHttpApplication<RequestContext>
 {
     /// <summary>Lets a response leave before its connection is reset.</summary>
-    private static readonly TimeSpan CloseDelay = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan CloseDelay = TimeSpan.FromMilliseconds(100);
 
     public RequestContext CreateContext(IFeatureCollection contextFeatures)
     {
@@ -65,16 +65,7 @@ internal sealed class RequestDispatcher(
         else if (decided is false
             || !await admission.EnterAsync(context.Body.Exists && !context.IsGrpc, context.Http.RequestAborted).ConfigureAwait(false))
         {
-            await LocalReply.WriteAsync(context, StatusCodes.Status503ServiceUnavailable, ResponseFlag.OM, "the proxy is short of memory")
-                .ConfigureAwait(false);
-            if (buffers.IsOverdrawn && !context.Body.IsReceived && !context.Connection.IsLink && !HttpProtocol.IsHttp2(context.Protocol))
-            {
-                // Kestrel would drain the upload for 5 s, and the connection would keep its buffers.
-                await context.Http.Response.CompleteAsync().ConfigureAwait(false);
-                await Task.Delay(CloseDelay, time).ConfigureAwait(false);
-                context.Http.Abort();
-            }
-
+            await ShedAsync(context).ConfigureAwait(false);
             return;
         }
 
@@ -85,6 +76,25 @@ internal sealed class RequestDispatcher(
         finally
         {
             admission.Leave();
+        }
+    }
+
+    private async Task ShedAsync(RequestContext context)
+    {
+        // Kestrel would drain an upload for 5 s, and its connection would keep its buffers.
+        var closes = !context.Body.IsReceived && !context.Connection.IsLink && !HttpProtocol.IsHttp2(context.Protocol);
+        if (closes)
+        {
+            context.Http.Response.Headers.Connection = "close";
+        }
+
+        await LocalReply.WriteAsync(context, StatusCodes.Status503ServiceUnavailable, ResponseFlag.OM, "the proxy is short of memory")
+            .ConfigureAwait(false);
+        if (closes && buffers.IsOverdrawn)
+        {
+            await context.Http.Response.CompleteAsync().ConfigureAwait(false);
+            await Task.Delay(CloseDelay, time).ConfigureAwait(false);
+            context.Http.Abort();
         }
     }
 

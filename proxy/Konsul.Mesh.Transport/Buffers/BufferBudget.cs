@@ -43,7 +43,14 @@ public sealed class BufferBudget
     public bool IsExhausted => Held + Expected > Size;
 
     /// <summary>Whether memory must be freed at once to keep the process from its limit.</summary>
-    public bool IsOverdrawn => Excess > 0;
+    public bool IsOverdrawn
+    {
+        get
+        {
+            Refresh?.Invoke();
+            return Excess > 0;
+        }
+    }
 
     /// <summary>Whether connections should move data in small chunks, so that a stalled one holds little.</summary>
     public bool IsConstrained => Held + Expected > Size / 2;
@@ -52,6 +59,9 @@ public sealed class BufferBudget
     public int ChunkSize => IsLimited
         ? 1 << BitOperations.Log2((ulong)Math.Clamp(Size / 4 / (1 + Holders.Count + (Expected / StartCost)), MinChunk, 8 * MinChunk))
         : BlockPool.BulkBlock;
+
+    /// <summary>The same for a read whose data is held twice, as by TLS or by YARP's copy buffer.</summary>
+    public int CopySize => IsConstrained ? MinChunk : ChunkSize;
 
     /// <summary>Windows grow only within this part of the budget, which leaves the rest to new requests.</summary>
     public long WindowCapacity => Size * 2 / 3;
@@ -64,7 +74,11 @@ public sealed class BufferBudget
         : int.MaxValue;
 
     /// <summary>The bytes that must be freed to keep the process from its limit; zero or less if none.</summary>
-    internal long Excess => Held - Math.Max(Volatile.Read(ref _size) + Reserve, Reserve);
+    /// <remarks>A process that is near its limit without any buffers may still use a quarter of what is free.</remarks>
+    internal long Excess => Held - Math.Max(Free - Reserve, Math.Max(0, Free / 4));
+
+    /// <summary>Updates the size between the monitor's samples. A burst of uploads can take 10 MiB from one to the next.</summary>
+    internal Action? Refresh { get; set; }
 
     internal long Held => Volatile.Read(ref _held);
 
@@ -73,14 +87,17 @@ public sealed class BufferBudget
 
     internal long Expected => (long)Math.Max(0, Volatile.Read(ref _starting)) * StartCost;
 
-    /// <summary>The amount by which the budget may be exceeded before streams are reset.</summary>
+    /// <summary>The memory limit, less everything but buffers.</summary>
+    private long Free => Volatile.Read(ref _size) + (MemoryLimit / 8);
+
+    /// <summary>The part of the limit that streams are reset to keep free.</summary>
     private long Reserve => MemoryLimit / 16;
 
     /// <summary>Whether a copy of a request body, for retries or a mirror, may grow to this size.</summary>
     public bool AllowsCopy(long bytes) => bytes <= BlockPool.SmallBlock || Held + bytes < Size / 2;
 
-    /// <summary>Whether new requests may take so many bytes.</summary>
-    public bool HasRoomFor(long bytes) => Used + bytes < Size * 3 / 4;
+    /// <summary>Whether new requests may take so many bytes. A small budget keeps more free, for the garbage of busy transfers.</summary>
+    public bool HasRoomFor(long bytes) => Size is var size && Used + bytes < Math.Clamp(size - (MemoryLimit / 8), size / 2, size * 3 / 4);
 
     /// <summary>Limits a window that is granted before the budget can be asked, to a fraction of the memory limit.</summary>
     public int InitialWindow(int preferred, int divisor, int minimum = ushort.MaxValue) =>

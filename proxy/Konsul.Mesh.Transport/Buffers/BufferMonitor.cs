@@ -12,8 +12,10 @@ public sealed class BufferMonitor(long memoryLimit, BufferBudget budget, IProces
     /// <summary>Keeps sampling to a few percent of a core, however many sockets are busy.</summary>
     private static readonly TimeSpan IntervalPerHolder = TimeSpan.FromMicroseconds(20);
 
+    private readonly Lock _lock = new();
     private TimeSpan _sinceRelease;
     private long _leastSinceRelease;
+    private long _allocated;
 
     /// <summary>Limits <see cref="BufferBudget.Shared"/> for the life of the process, if its cgroup has a memory limit.</summary>
     public static void StartForProcess()
@@ -22,6 +24,7 @@ public sealed class BufferMonitor(long memoryLimit, BufferBudget budget, IProces
         {
             var monitor = new BufferMonitor(limit, BufferBudget.Shared, ProcessMemory.Instance, BlockPool.Instance);
             monitor.Sample(TimeSpan.Zero);
+            BufferBudget.Shared.Refresh = monitor.ResizeIfAllocated;
 
             // The thread pool is busiest when samples matter most.
             new Thread(monitor.Run) { IsBackground = true, Name = "Buffer monitor" }.Start();
@@ -30,12 +33,14 @@ public sealed class BufferMonitor(long memoryLimit, BufferBudget budget, IProces
 
     public void Sample(TimeSpan elapsed)
     {
-        budget.Holders.Sample(elapsed);
         budget.DecayStarting();
         pool.TrimToBudget();
-        var unbudgeted = Unbudgeted();
-        budget.Resize(memoryLimit, unbudgeted - pool.KeptBytes);
-        ReleaseIfNeeded(unbudgeted, elapsed);
+        budget.Holders.Sample(elapsed);
+        if (Resize(elapsed))
+        {
+            budget.Holders.Sample(TimeSpan.Zero);
+        }
+
         if (budget.Excess is > 0 and var excess)
         {
             budget.Holders.Shed(excess, excess > memoryLimit / 32 ? 2 * BusyInterval : TimeSpan.FromSeconds(1));
@@ -60,24 +65,48 @@ public sealed class BufferMonitor(long memoryLimit, BufferBudget budget, IProces
         }
     }
 
+    /// <summary>Runs on the thread that allocates, so that it cannot outrun a collection.</summary>
+    private void ResizeIfAllocated()
+    {
+        if (GC.GetTotalAllocatedBytes() - Volatile.Read(ref _allocated) > memoryLimit / 128)
+        {
+            Resize(TimeSpan.Zero);
+        }
+    }
+
+    /// <returns>Whether it collected garbage.</returns>
+    private bool Resize(TimeSpan elapsed)
+    {
+        lock (_lock)
+        {
+            var unbudgeted = Unbudgeted();
+            budget.Resize(memoryLimit, unbudgeted - pool.KeptBytes);
+            (_sinceRelease, _leastSinceRelease) = (_sinceRelease + elapsed, Math.Min(_leastSinceRelease, unbudgeted));
+            var releases = NeedsRelease(unbudgeted);
+            if (releases)
+            {
+                pool.RestartUsageWindow();
+                pool.Trim();
+                memory.ReleaseUnused();
+                (_sinceRelease, _leastSinceRelease) = (TimeSpan.Zero, Unbudgeted());
+                budget.Resize(memoryLimit, _leastSinceRelease - pool.KeptBytes);
+            }
+
+            Volatile.Write(ref _allocated, GC.GetTotalAllocatedBytes());
+            return releases;
+        }
+    }
+
     /// <summary>Includes garbage and free blocks.</summary>
     private long Unbudgeted() => memory.PrivateBytes() + memory.SharedBytes() - pool.LentBytes + budget.KernelOverhead;
 
     /// <summary>A full collection pauses requests, so it needs both a shortage and growth that it could undo.</summary>
-    private void ReleaseIfNeeded(long unbudgeted, TimeSpan elapsed)
+    private bool NeedsRelease(long unbudgeted)
     {
-        (_sinceRelease, _leastSinceRelease) = (_sinceRelease + elapsed, Math.Min(_leastSinceRelease, unbudgeted));
         var isNearLimit = unbudgeted + budget.Held > memoryLimit - (memoryLimit / 6) && budget.Held + pool.KeptBytes > memoryLimit / 32;
         var hasGrown = unbudgeted - _leastSinceRelease > memoryLimit / 32;
-        var isBlocked = budget.IsOverdrawn || (budget.Admission.Count > 0 && !budget.HasRoomFor(0));
-        if ((isNearLimit && hasGrown && _sinceRelease >= IdleInterval) || (isBlocked && _sinceRelease >= StallTimeout / 2))
-        {
-            pool.RestartUsageWindow();
-            pool.Trim();
-            memory.ReleaseUnused();
-            (_sinceRelease, _leastSinceRelease) = (TimeSpan.Zero, Unbudgeted());
-            budget.Holders.Sample(TimeSpan.Zero);
-            budget.Resize(memoryLimit, _leastSinceRelease - pool.KeptBytes);
-        }
+        var isBlocked = budget.Excess > 0 || (budget.Admission.Count > 0 && !budget.HasRoomFor(0));
+        var isDue = _sinceRelease >= IdleInterval || unbudgeted + budget.Held > memoryLimit - (memoryLimit / 8);
+        return (isNearLimit && hasGrown && isDue) || (isBlocked && _sinceRelease >= StallTimeout / 2);
     }
 }

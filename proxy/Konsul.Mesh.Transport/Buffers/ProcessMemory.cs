@@ -61,7 +61,7 @@ public sealed unsafe class ProcessMemory : IProcessMemory
         }
     }
 
-    /// <summary>Compaction may copy every movable object to fresh pages before it frees the old ones.</summary>
+    /// <summary>Compaction moves most objects within the pages that they have, and a part of them to fresh ones.</summary>
     private bool HasRoomToCompact(BufferBudget budget)
     {
         const int PinnedGeneration = 4;
@@ -72,6 +72,7 @@ public sealed unsafe class ProcessMemory : IProcessMemory
         }
 
         var inKernel = budget.Held - BlockPool.Instance.LentBytes + budget.KernelOverhead;
-        return !budget.IsLimited || PrivateBytes() + SharedBytes() + inKernel + movable < budget.MemoryLimit;
+        var needed = Math.Min(movable / 2, budget.MemoryLimit / 12);
+        return !budget.IsLimited || PrivateBytes() + SharedBytes() + inKernel + needed < budget.MemoryLimit;
     }
 }

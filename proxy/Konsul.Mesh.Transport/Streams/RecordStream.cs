@@ -33,6 +33,9 @@ internal sealed class RecordStream(Stream inner) : DuplexStream
     /// <summary>Whether records are kept until <see cref="SendAsync"/>, or until there is no room.</summary>
     public bool Gathers { get; set; }
 
+    /// <summary>Awaited after each large read, before TLS copies the data into buffers of its own.</summary>
+    public Func<CancellationToken, ValueTask>? Throttle { get; set; }
+
     public bool HasUnread => _read is not null;
 
     /// <summary>
@@ -133,7 +136,7 @@ internal sealed class RecordStream(Stream inner) : DuplexStream
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     private async ValueTask<int> ReadAheadAsync(Memory<byte> buffer, CancellationToken cancellation)
     {
-        var read = BlockPool.Instance.RentBlock(BufferBudget.Shared.IsConstrained ? Math.Min(_readSize, 2 * MaxPlaintext) : _readSize);
+        var read = BlockPool.Instance.RentBlock(Math.Min(_readSize, 2 * BufferBudget.Shared.CopySize));
         var count = await inner.ReadAsync(read.Memory, cancellation).ConfigureAwait(false);
         if (count == 0)
         {
@@ -143,6 +146,11 @@ internal sealed class RecordStream(Stream inner) : DuplexStream
 
         Resize(count);
         (_read, _start, _end) = (read, 0, count);
+        if (count >= BlockPool.SmallBlock && Throttle is { } throttle)
+        {
+            await throttle(cancellation).ConfigureAwait(false);
+        }
+
         return Take(buffer);
     }
 

@@ -35,6 +35,9 @@ public class TlsStream : SslStream
     /// <summary>The connection that carries the records.</summary>
     public Stream Transport { get; }
 
+    /// <summary>Can delay bulk data before it is decrypted. Small reads, such as HTTP/2 window updates, always pass.</summary>
+    public Func<CancellationToken, ValueTask>? Throttle { get => _records.Throttle; init => _records.Throttle = value; }
+
     /// <summary>
     /// A hash of the client's Finished message (tls-unique, RFC 5929), which only the two ends of this connection know. To be called after
     /// the handshake and before the first read or write.

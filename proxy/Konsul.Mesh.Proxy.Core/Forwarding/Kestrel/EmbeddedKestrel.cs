@@ -55,7 +55,7 @@ internal sealed class EmbeddedKestrel : IAsyncDisposable
         limits.MinResponseDataRate = null;
         limits.RequestHeadersTimeout = shared.HeadTimeout;
         limits.Http2.InitialConnectionWindowSize = options.Buffers.InitialWindow(4 * 1024 * 1024, divisor: 64);
-        limits.Http2.InitialStreamWindowSize = options.Buffers.InitialWindow(1024 * 1024, divisor: 256);
+        limits.Http2.InitialStreamWindowSize = options.Buffers.InitialWindow(1024 * 1024, divisor: 512);
         limits.Http2.KeepAlivePingDelay = TimeSpan.FromSeconds(15);
         limits.Http2.KeepAlivePingTimeout = TimeSpan.FromSeconds(5);
 

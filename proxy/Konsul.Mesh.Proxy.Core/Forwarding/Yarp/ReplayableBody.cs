@@ -2,6 +2,7 @@ using System.Buffers;
 using System.IO.Pipelines;
 using System.Runtime.CompilerServices;
 using Konsul.Mesh.Http.Streams;
+using Konsul.Mesh.Transport.Buffers;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 
@@ -172,7 +173,7 @@ internal sealed class ReplayableBody(int limit) : ReadOnlyStream
 
     private int Take(ReadResult result, Span<byte> buffer)
     {
-        var count = (int)Math.Min(buffer.Length, result.Buffer.Length);
+        var count = (int)Math.Min(Math.Min(buffer.Length, BufferBudget.Shared.CopySize), result.Buffer.Length);
         var taken = result.Buffer.Slice(0, count);
         taken.CopyTo(buffer);
         _body!.AdvanceTo(taken.End);

@@ -67,7 +67,7 @@ internal sealed class WriteBehindContent(HttpContent content, HttpResponse respo
             }
 
             _block?.Dispose();
-            (_block, _chunkSize) = (null, _budget.IsConstrained ? BufferBudget.MinChunk : _budget.ChunkSize);
+            (_block, _chunkSize) = (null, _budget.CopySize);
             return await Upstream.ReadAsync(buffer[..Math.Min(buffer.Length, _chunkSize)], cancellationToken).ConfigureAwait(false);
         }
 

@@ -19,7 +19,7 @@ internal sealed class IngressHandler(OutboundHandler outbound, IdentityState ide
     : IConnectionHandler, IDisposable
 {
     private readonly HandshakeLimiter _places = new(options, time);
-    private readonly HandshakeQueue _queue = new(options.Buffers, time);
+    private readonly TlsBackpressure _backpressure = new(options.Buffers, time);
 
     public async Task HandleAsync(ListenerState listener, SocketStream client, PendingConnections.Entry pending)
     {
@@ -35,7 +35,7 @@ internal sealed class IngressHandler(OutboundHandler outbound, IdentityState ide
             // A client that sends nothing reserves nothing.
             using var timeout = new CancellationTokenSource(options.HandshakeTimeout, time);
             await client.ReadAsync(Memory<byte>.Empty, timeout.Token).ConfigureAwait(false);
-            await _queue.EnterAsync(pending.WhenDisposed()).ConfigureAwait(false);
+            await _backpressure.BeginHandshakeAsync(pending.WhenDisposed()).ConfigureAwait(false);
         }
 
         var tls = await HandshakeAsync(ingress, model.IsHttp, client).ConfigureAwait(false);
@@ -49,7 +49,7 @@ internal sealed class IngressHandler(OutboundHandler outbound, IdentityState ide
     public void Dispose()
     {
         _places.Dispose();
-        _queue.Dispose();
+        _backpressure.Dispose();
     }
 
     private async Task<SslStream> HandshakeAsync(IngressModel ingress, bool isHttp, SocketStream client)
@@ -57,7 +57,7 @@ internal sealed class IngressHandler(OutboundHandler outbound, IdentityState ide
         using var limit = new CancellationTokenSource(options.HandshakeTimeout, time);
         using var place = await _places.AcquireAsync(client, limit.Token).ConfigureAwait(false);
         var own = identity.Current ?? throw new AuthenticationException("No workload certificate has been issued yet.");
-        var tls = new TlsStream(client);
+        var tls = new TlsStream(client) { Throttle = options.Buffers.IsLimited ? _backpressure.ThrottleAsync : null };
         try
         {
             await tls.AuthenticateAsServerAsync(

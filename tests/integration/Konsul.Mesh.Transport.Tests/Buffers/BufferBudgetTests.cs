@@ -58,6 +58,18 @@ public sealed class BufferBudgetTests : IProcessMemory
     }
 
     [Fact]
+    public void ProcessNearItsLimit_MayHoldOnlyAPartOfWhatIsFree()
+    {
+        _inUse = 59 * MiB;
+        _monitor.Sample(Second);
+        _budget.AddHeld(MiB);
+        Assert.False(_budget.IsOverdrawn);
+
+        _budget.AddHeld(MiB);
+        Assert.True(_budget.IsOverdrawn);
+    }
+
+    [Fact]
     public void Overdraft_ResetsNoMoreStalledStreamsThanNeeded()
     {
         var (small, large, reading) = (new Reader(_budget, 10_000), new Reader(_budget, 50_000), new Reader(_budget, 90_000));

@@ -58,6 +58,36 @@ public sealed class BufferAdmissionTests
         Assert.Equal(0, _budget.Admission.Count);
     }
 
+    [Theory]
+    [MemberData(nameof(EveryLane))]
+    public async Task Upload_WhileOverdrawn_IsRejectedAndNotDrained(Lane lane)
+    {
+        await using var pair = await StartAsync(lane);
+        using var client = await pair.ConnectAsync();
+        await client.AskAsync(Get);
+        _budget.AddHeld(2 * _budget.Size);
+
+        var shed = (await client.AskAsync("POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 1000000\r\n\r\n"))!;
+
+        Assert.Equal((503, "OM", "close"), (shed.Status, shed["x-konsul-response-flags"], shed["connection"]));
+    }
+
+    [Theory]
+    [InlineData("Content-Length: 4194304\r\n\r\n{0}")]
+    [InlineData("Transfer-Encoding: chunked\r\nTrailer: a\r\n\r\n400000\r\n{0}\r\n0\r\na: b\r\n\r\n")]
+    public async Task Response_WrittenBehindInSmallCopies_ArrivesWhole(string framing)
+    {
+        var body = string.Concat(Enumerable.Range(0, 512 * 1024).Select(i => $"{i:x8}"));
+        await using var pair = await LanePair.StartAsync(
+            _certs, Options(Lane.Pipeline) with { Buffers = _budget },
+            (_, sidecar) => sidecar.WriteAsync("HTTP/1.1 200 OK\r\n" + framing.Replace("{0}", body, StringComparison.Ordinal)));
+        _budget.AddHeld(_budget.Size * 5 / 8);
+        using var client = Sidecar.Client(pair.Port);
+
+        Assert.Equal(body, await client.GetStringAsync("/"));
+        Assert.Equal(body, await client.GetStringAsync("/"));
+    }
+
     private Task<LanePair> StartAsync(Lane lane) =>
         LanePair.StartAsync(_certs, Options(lane) with { Buffers = _budget }, (_, sidecar) => sidecar.WriteAsync(Ok));
 

@@ -1,10 +1,9 @@
+using Konsul.Mesh.Transport.Loops;
+
 namespace Konsul.Mesh.Transport.Buffers;
 
-/// <summary>
-/// Delays the TLS handshakes of clients until the buffer budget has room for their first requests. After the handshake, nothing stops a
-/// client from filling its socket and TLS buffers. Reservations delay only other handshakes, never requests on open connections.
-/// </summary>
-public sealed class HandshakeQueue(BufferBudget budget, TimeProvider time) : IDisposable
+/// <summary>Delays the handshakes and uploads of TLS clients, whose buffers the budget sees only once they are allocated.</summary>
+public sealed class TlsBackpressure(BufferBudget budget, TimeProvider time) : IDisposable
 {
     /// <summary>The longest that a client without a request keeps its reservation.</summary>
     public static readonly TimeSpan ReservationTimeout = TimeSpan.FromSeconds(2);
@@ -12,13 +11,19 @@ public sealed class HandshakeQueue(BufferBudget budget, TimeProvider time) : IDi
     /// <summary>About what a stalled upload holds: OpenSSL's state, records, and a full receive buffer or HTTP/2 window.</summary>
     private const int Cost = 384 * 1024;
 
+    /// <summary>Longer than the monitor takes to reset a stalled socket, and shorter than the timeout of Kestrel's pings.</summary>
+    private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(2);
+
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(10);
     private readonly SemaphoreSlim _turn = new(1);
     private long _reserved;
 
-    /// <summary>Waits for room, in order of arrival, and reserves it until <paramref name="firstRequest"/> completes.</summary>
+    /// <summary>
+    /// Waits for room, in order of arrival, and reserves it until <paramref name="firstRequest"/> completes. Reservations delay only other
+    /// handshakes, never requests on open connections.
+    /// </summary>
     /// <exception cref="OperationCanceledException">There was no room for <see cref="AdmissionQueue.Timeout"/>.</exception>
-    public async Task EnterAsync(Task firstRequest)
+    public async Task BeginHandshakeAsync(Task firstRequest)
     {
         using var timeout = new CancellationTokenSource(AdmissionQueue.Timeout, time);
         await _turn.WaitAsync(timeout.Token).ConfigureAwait(false);
@@ -34,6 +39,17 @@ public sealed class HandshakeQueue(BufferBudget budget, TimeProvider time) : IDi
         finally
         {
             _turn.Release();
+        }
+    }
+
+    /// <summary>Pauses a reader while the budget is overdrawn. Its data then stays in the socket, which the monitor can reset.</summary>
+    public async ValueTask ThrottleAsync(CancellationToken cancellation)
+    {
+        var loop = EventLoop.Current;
+        for (var pause = PollInterval; pause < MaxPause && budget.IsOverdrawn; pause *= 2)
+        {
+            await Task.Delay(pause, time, cancellation).ConfigureAwait(false);
+            await new LoopSwitch(loop);
         }
     }
 
