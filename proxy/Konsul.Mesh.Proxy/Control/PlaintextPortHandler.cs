@@ -2,7 +2,7 @@ using System.Security.Authentication;
 
 namespace Konsul.Mesh.Proxy.Control;
 
-/// <summary>Replaces the TLS library's error about a corrupted frame when the server's port does not speak TLS.</summary>
+/// <summary>Puts the cause of a failed request in its message, such as a port that does not speak TLS.</summary>
 internal sealed class PlaintextPortHandler(HttpMessageHandler inner) : DelegatingHandler(inner)
 {
     private const string Message =
@@ -20,6 +20,12 @@ internal sealed class PlaintextPortHandler(HttpMessageHandler inner) : Delegatin
         catch (HttpRequestException e) when (!SpeaksTls && e.InnerException is AuthenticationException { InnerException: null })
         {
             throw new HttpRequestException(HttpRequestError.SecureConnectionError, Message);
+        }
+        catch (HttpRequestException e) when (e.GetBaseException().Message is var cause
+            && !e.Message.Contains(cause, StringComparison.Ordinal))
+        {
+            var step = e.HttpRequestError == HttpRequestError.SecureConnectionError ? "TLS handshake failed" : e.Message.TrimEnd('.');
+            throw new HttpRequestException(e.HttpRequestError, $"{step}: {cause}", e.InnerException);
         }
     }
 }

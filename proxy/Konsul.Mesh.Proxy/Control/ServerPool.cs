@@ -1,5 +1,7 @@
 using System.Collections.Concurrent;
+using System.Net.Security;
 using System.Net.Sockets;
+using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
@@ -190,7 +192,7 @@ internal sealed class ServerPool(IReadOnlyList<HostPort> servers, ServerTrust tr
 
     /// <summary>A link outside the pool, to try before <see cref="Replace"/>.</summary>
     public ServerLink CreateLink(string address) =>
-        new(address, trust.Validate, time, ValidLeaf, Timeouts.Scale(ServerLink.ConnectTimeout));
+        new(address, Validate, time, ValidLeaf, Timeouts.Scale(ServerLink.ConnectTimeout));
 
     public void Dispose() => RemoveAll(link => link.Dispose());
 
@@ -201,6 +203,12 @@ internal sealed class ServerPool(IReadOnlyList<HostPort> servers, ServerTrust tr
         if (link.Activity.Silence >= ServerLink.SilenceTimeout)
             link.Activity.Abort();
     }
+
+    /// <summary>Throws instead of returning false, so that the request fails with the reason.</summary>
+    private bool Validate(object sender, X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors) =>
+        trust.Validate(sender, certificate, chain, errors)
+            ? true
+            : throw new AuthenticationException(trust.LastRefusal ?? "The server's certificate is not trusted.");
 
     private void RemoveAll(Action<ServerLink> close)
     {
