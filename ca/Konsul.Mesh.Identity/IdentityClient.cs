@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Grpc.Core;
 using Konsul.Mesh.Model;
@@ -248,6 +249,11 @@ public sealed class IdentityClient : IIdentitySource
         }
         catch (Exception e) when (!cancellationToken.IsCancellationRequested)
         {
+            if (e is CryptographicException or InvalidDataException)
+            {
+                _signer.ReportInvalid();
+            }
+
             Interlocked.Increment(ref _failures);
             _consecutiveFailures++;
             Denial = e is RpcException { StatusCode: StatusCode.PermissionDenied } denied ? denied.Status.Detail : null;

@@ -41,6 +41,9 @@ internal sealed class FakeServer : IAsyncDisposable
     /// <summary>What the echo of a probe says; null for nothing, like 0.1.0.</summary>
     public bool? HasLeader { get; set; }
 
+    /// <summary>How far the clock that dates leaves is ahead.</summary>
+    public TimeSpan ClockSkew { get; set; }
+
     /// <summary>Discovery denies streams that come with this token.</summary>
     public string? DeniedToken { get; set; }
 
@@ -173,7 +176,8 @@ internal sealed class FakeServer : IAsyncDisposable
         public override Task<SignResponse> Sign(SignRequest request, ServerCallContext context)
         {
             server.Requests.Enqueue(new FakeRequest($"SIGN {request.Node}/{request.ProxyId}", "", context.RequestHeaders.GetValue("x-consul-token") ?? ""));
-            var result = server._certificates.Authority.Sign(request.Csr.Memory, server._certificates.Id("web"), LeafPolicy.Default, DateTimeOffset.UtcNow);
+            var result = server._certificates.Authority.Sign(
+                request.Csr.Memory, server._certificates.Id("web"), LeafPolicy.Default, DateTimeOffset.UtcNow + server.ClockSkew);
             var response = new SignResponse { TrustDomain = server._certificates.TrustDomain.Name };
             response.Chain.AddRange(result.Certificate!.Chain.Select(c => ByteString.CopyFrom(c.Span)));
             response.Roots.AddRange(server._certificates.Bundle.Roots.Select(r => ByteString.CopyFrom(r.Span)));

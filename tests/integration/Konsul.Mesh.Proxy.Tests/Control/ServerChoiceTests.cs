@@ -1,7 +1,10 @@
 using Konsul.Mesh.Hosting.Options;
+using Konsul.Mesh.Identity;
+using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Proxy.Control;
 using Konsul.Mesh.TestKit;
+using Konsul.Mesh.TestKit.Network;
 using Konsul.Mesh.Wire.Streaming;
 using Konsul.Mesh.Wire.V1;
 using Microsoft.AspNetCore.Http;
@@ -97,6 +100,46 @@ public sealed class ServerChoiceTests : IAsyncLifetime
         using var response = await pool.SendAsync(request, "/v1/kv/key", CancellationToken.None);
 
         Assert.Equal("value", Assert.Single(_first.Requests).Body);
+    }
+
+    [Theory]
+    [InlineData("", false)]
+    [InlineData("external", false)]
+    [InlineData("", true)]
+    public async Task Sign_LeafIsFutureDated_AsksAnotherServer(string service, bool isLoadBalanced)
+    {
+        _first.ClockSkew = TimeSpan.FromHours(2);
+        using var balancer = new FaultyRelay(_first.Port);
+        using var pool = isLoadBalanced ? Pool(balancer.Port) : Pool(_first.Port, _streaming.Port);
+        await pool.Link(pool.Preferred).HasLeaderAsync(CancellationToken.None);
+        balancer.Target = _streaming.Port;
+        using var stop = new CancellationTokenSource();
+        var identity = new IdentityClient(
+            new GatedSigner(pool, Task.CompletedTask, new ProxyNode(), service), new IdentityOptions(), TimeProvider.System,
+            SystemRandom.Instance, NullLogger<IdentityClient>.Instance);
+
+        var running = identity.RunAsync(stop.Token);
+        await Eventually.HoldsAsync("a leaf arrives or the retries fail", () =>
+        {
+            identity.RetryNow();
+            return Task.FromResult(identity.Current is not null || identity.Failures > 5);
+        });
+        await stop.CancelAsync();
+        await running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+
+        Assert.NotNull(identity.Current);
+    }
+
+    [Fact]
+    public async Task Send_HandshakeFails_NamesTheReason()
+    {
+        using var impostor = _certificates.Impostor();
+        await using var server = await FakeServer.StartAsync(impostor);
+        using var pool = Pool(server.Port);
+
+        var error = await Assert.ThrowsAsync<HttpRequestException>(() => pool.Link(pool.Preferred).HasLeaderAsync(CancellationToken.None));
+
+        Assert.StartsWith("TLS handshake failed: No chain to a root", error.Message, StringComparison.Ordinal);
     }
 
     private static async Task HeartbeatAsync(ServerApi api, RegistrationVersion version) =>
