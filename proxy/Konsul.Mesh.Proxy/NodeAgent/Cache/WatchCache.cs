@@ -68,8 +68,16 @@ internal sealed class WatchCache(
         if (entry.Response is null && !entry.First.Task.IsCompleted && entry.WrittenAt == 0 && !servers.IsUnreachable)
             response = await entry.First.Task.WaitAsync(cancellation);
         else if (servers.IsOnline || (entry.Response is null && !servers.IsUnreachable))
-            Store(entry, response = await servers.GetAsync(entry.Target, token, cancellation), isWatched: false);
+            response = await RefreshAsync(entry, token, cancellation);
         return response.IsTransient ? Fallback(entry, response) : new CacheResult(response, CacheOutcome.Miss);
+    }
+
+    /// <summary>Reads an entry from the leader now, instead of waiting for its watch.</summary>
+    public async Task<BufferedResponse> RefreshAsync(CacheEntry entry, string? token, CancellationToken cancellation)
+    {
+        var response = await servers.GetAsync(entry.Target, token, cancellation);
+        Store(entry, response, isWatched: false);
+        return response;
     }
 
     public CacheResult Fallback(CacheEntry? entry, BufferedResponse error) => entry?.Response is { } stale

@@ -52,25 +52,19 @@ internal sealed class OfflineKv(
         if (response is null or { Status: >= 500 })
         {
             // If the server took it after all, the replay finds the same value.
-            await _writing.WaitAsync(http.RequestAborted);
-            try
-            {
-                // After a crash, reading the write back needs the token's permissions.
-                file.Save();
-                response = await InvokeAsync(request, method, value, target, Known(target, request.Token));
-                if (response.Status == 200 && response.Text.Trim() == "true")
-                    http.Response.Headers["X-Konsul-Queued"] = "true";
-            }
-            finally
-            {
-                _writing.Release();
-            }
+            response = await QueueAsync(http, request, value, target);
+            if (IsAccepted(response))
+                http.Response.Headers["X-Konsul-Queued"] = "true";
         }
         else if (response.Status == 200)
         {
             // What a client has written, it expects to read and write during an outage.
-            cache.Open(KvTarget.Of(target.Key), request.Token);
+            var entry = cache.Open(KvTarget.Of(target.Key), request.Token);
             tokens.Prefetch(request.Token);
+
+            // A later offline write must expect this write's index. If that cannot be read now, the replay of a queued copy finds it.
+            if (IsAccepted(response) && (await cache.RefreshAsync(entry, request.Token, http.RequestAborted)).IsTransient)
+                await QueueAsync(http, request, value, target);
         }
 
         await response.WriteToAsync(http.Response);
@@ -89,6 +83,23 @@ internal sealed class OfflineKv(
     }
 
     public void Dispose() => _writing.Dispose();
+
+    private static bool IsAccepted(BufferedResponse response) => response.Status == 200 && response.Text.Trim() == "true";
+
+    private async Task<BufferedResponse> QueueAsync(HttpContext http, ClientRequest request, byte[] value, KvTarget target)
+    {
+        await _writing.WaitAsync(http.RequestAborted);
+        try
+        {
+            // After a crash, reading the write back needs the token's permissions.
+            file.Save();
+            return await InvokeAsync(request, http.Request.Method, value, target, Known(target, request.Token));
+        }
+        finally
+        {
+            _writing.Release();
+        }
+    }
 
     private bool IsPlain(string target) => KvTarget.Parse(target).Query is var query && !query.Has("versions") && !query.Has("version")
         && new ClientRequest("", target, query, null).IsForDatacenter(tokens.Cluster?.Datacenter);
