@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Http.Headers;
 using System.Text.Json.Nodes;
+using Konsul.Mesh.Api.Features.Workloads;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Wire.Streaming;
@@ -68,6 +69,18 @@ internal sealed class ServerApi(ServerPool servers, string ns, TimeProvider time
         return result.IsSuccess
             ? result.Body.StartsWith('[') && JsonNode.Parse(result.Body)!.AsArray().Any(entry => (string?)entry?["ServiceID"] == id)
             : null;
+    }
+
+    /// <returns>An instance on this proxy's node with its checks, or a null Service; null when the server cannot tell.</returns>
+    public async Task<JsonNode?> InstanceHealthAsync(string id, CancellationToken cancellation)
+    {
+        using var request = new HttpRequestMessage { Headers = { { CallerNode.ScopeHeader, "node" } } };
+        var result = await SendAsync(
+            servers.Link(Discovery is { State.Connected: true, Server: var server } ? server : servers.Preferred), request,
+            Scoped($"/v1/agent/health/service/id/{Uri.EscapeDataString(id)}"), isBlocking: false, cancellation);
+
+        // The status code is the instance's health.
+        return result.Body.StartsWith('{') ? JsonNode.Parse(result.Body) : null;
     }
 
     /// <summary>A call about an existing registration. One without a version is known only to the 0.1.0 server that took it.</summary>

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Net;
+using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Proxy.Control;
@@ -19,6 +20,10 @@ internal sealed class SelfRegistration(
 {
     private const int DeregisterAttempts = 3;
 
+    /// <summary>This many conflicts, each within <see cref="ConflictWindow"/> of the last, suggest another proxy.</summary>
+    private const int ConflictThreshold = 3;
+
+    private static readonly TimeSpan ConflictWindow = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan ProbeInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan UnhealthyProbeInterval = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan HeartbeatInterval = TimeSpan.FromSeconds(2);
@@ -32,6 +37,8 @@ internal sealed class SelfRegistration(
     private int _failures;
     private string? _reported;
     private long _reportedAt;
+    private (int Count, long At) _conflicts;
+    private volatile bool _isStandby;
 
     /// <summary>Whether the port to announce was given.</summary>
     public bool AnnouncesPort => _service.Gateway is not { Listen.Port: 0 };
@@ -104,6 +111,8 @@ internal sealed class SelfRegistration(
     /// <summary>At exit, so that peers stop sending before the listener closes. If no server takes it, the leader reaps the entry.</summary>
     public async Task DeregisterAsync(CancellationToken cancellation)
     {
+        if (_isStandby)
+            return;
         var result = default(ApiResult);
         for (var attempt = 0; attempt < DeregisterAttempts && result.IsServerFault; attempt++)
             result = await api.DeregisterAsync(id, _version, cancellation);
@@ -154,7 +163,15 @@ internal sealed class SelfRegistration(
             else
                 Failed("Heartbeat", isListed is null ? result : result with { Status = HttpStatusCode.Gone });
         }
-        else if (result.IsSuccess || result.Status is HttpStatusCode.NotFound or HttpStatusCode.Conflict)
+        else if (result.Status == HttpStatusCode.Conflict)
+        {
+            _conflicts = (time.GetElapsedTime(_conflicts.At) < ConflictWindow ? _conflicts.Count + 1 : 1, time.GetTimestamp());
+            if ((_isStandby || _conflicts.Count >= ConflictThreshold) && await TryStandByAsync(cancellation))
+                (_reported, _failures) = (status, 0);
+            else
+                _isStale = true;
+        }
+        else if (result.IsSuccess || result.Status == HttpStatusCode.NotFound)
         {
             _isStale = true;
         }
@@ -164,7 +181,27 @@ internal sealed class SelfRegistration(
         }
     }
 
-    private void Succeeded(string status) => (_reported, _failures, Rejection) = (status, 0, null);
+    /// <summary>Leaves the entry to a live proxy at another endpoint. The two processes of a hot restart share theirs.</summary>
+    private async Task<bool> TryStandByAsync(CancellationToken cancellation)
+    {
+        var app = await api.InstanceHealthAsync(id, cancellation);
+        var proxy = _service.Gateway is null ? await api.InstanceHealthAsync(RegistrationBody.SidecarId(id), cancellation) : app;
+        if (app is null || proxy is null)
+            return _isStandby;
+        var check = app["Checks"]?.AsArray().FirstOrDefault(c => (string?)c?["CheckID"] == RegistrationBody.CheckId(id));
+        if (check is null || (string?)check["Output"] == LivenessChecks.NoHeartbeat || proxy["Service"] is not { } entry)
+            return false;
+        var owner = new HostPort((string?)entry["Address"] ?? "", (int?)entry["Port"] ?? 0);
+        if (owner.Host == address && (_inboundPort == 0 || owner.Port == _inboundPort))
+            return false;
+
+        Rejection = $"{id} is registered on this node by another proxy, at {owner}; choose another --service-id or --node";
+        if (!_isStandby)
+            log.LogError("Registration conflict: {Reason}", Rejection);
+        return _isStandby = true;
+    }
+
+    private void Succeeded(string status) => (_reported, _failures, Rejection, _isStandby) = (status, 0, null, false);
 
     private void Failed(string call, ApiResult result)
     {
