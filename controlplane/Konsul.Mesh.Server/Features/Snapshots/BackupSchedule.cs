@@ -42,6 +42,16 @@ internal sealed class BackupSchedule : IAsyncDisposable
 
     public ValueTask DisposeAsync() => _task.DisposeAsync();
 
+    /// <summary>An emptied secondary datacenter keeps its cluster ID, so an index that falls also marks a new cluster.</summary>
+    private static IEnumerable<string> NewestPerCluster(IEnumerable<string> oldestFirst)
+    {
+        var all = oldestFirst.Select(path => (File: new FileInfo(path), Origin: SnapshotArchive.ReadOrigin(path)))
+            .Where(s => s.File.Exists).ToList();
+        return all.Where((s, i) => i == all.Count - 1
+                || all[i + 1].Origin.Cluster != s.Origin.Cluster || all[i + 1].Origin.Index < s.Origin.Index)
+            .Select(s => $"{s.File} ({s.File.Length} bytes, index {s.Origin.Index}, cluster {s.Origin.Cluster ?? "unknown"})");
+    }
+
     private async Task SaveWhenDueAsync(CancellationToken cancellation)
     {
         var due = _due ??= (_time.GetTimestamp(), Resume());
@@ -81,8 +91,9 @@ internal sealed class BackupSchedule : IAsyncDisposable
         if (saved.FindAll(s => !_retention.Owns(_state.View.Ca!.ClusterId, s.Path)) is [_, ..] others)
         {
             _log.LogWarning(
-                "{Count} snapshots of another data directory, cluster or release are exempt from --backup-retain; the newest is {Path}",
-                others.Count, others.MaxBy(s => s.At).Path);
+                "{Count} snapshots of another data directory, cluster or release are exempt from --backup-retain; "
+                + "the newest of each cluster: {Files}",
+                others.Count, string.Join(", ", NewestPerCluster(others.OrderBy(s => s.At).Select(s => s.Path))));
         }
 
         // A file from the future, after the clock was set back, must not suspend the schedule.

@@ -4,6 +4,7 @@ using System.IO.Compression;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.State;
 
@@ -117,6 +118,23 @@ internal static class SnapshotArchive
         }
     }
 
+    /// <summary>Reads only the metadata. The cluster is null in an archive of an earlier release; an unreadable one has index 0.</summary>
+    public static (string? Cluster, ulong Index) ReadOrigin(string path)
+    {
+        try
+        {
+            using var zip = new GZipStream(File.OpenRead(path), CompressionMode.Decompress);
+            using var tar = new TarReader(new SizeLimitedStream(zip) { Budget = MaxSmallEntry });
+            var meta = tar.GetNextEntry() is { Name: Meta, DataStream: { } data } ? JsonNode.Parse(data) : null;
+            return ((string?)meta?["ClusterID"], (ulong?)meta?["Index"] ?? 0);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidDataException or FormatException
+            or JsonException or InvalidOperationException or ArgumentException or OverflowException or SnapshotRefusedException)
+        {
+            return default;
+        }
+    }
+
     private static async Task RejectConsulStateAsync(FileStream state, CancellationToken cancellation)
     {
         var header = new byte[ConsulHeader.Length];
@@ -183,6 +201,7 @@ internal static class SnapshotArchive
             w.WriteNumber("Version", ArchiveVersion);
             w.WriteString("KonsulVersion", version);
             w.WriteNumber("Size", size);
+            w.WriteString("ClusterID", view.Ca?.ClusterId.ToString());
             w.WriteEndObject();
         }
 

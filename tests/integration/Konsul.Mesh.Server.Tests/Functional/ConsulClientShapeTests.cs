@@ -65,6 +65,7 @@ public sealed class ConsulClientShapeTests(SharedServer shared) : IClassFixture<
         var meta = JsonNode.Parse(files["meta.json"])!.AsObject();
         Assert.Equal(1000, (int)meta["Version"]!);
         Assert.True(meta.Remove("KonsulVersion"));
+        Assert.True(meta.Remove("ClusterID"));
         meta["Version"] = "0.1.0";
         await shared.Server.MustPutAsync("/v1/kv/saved", "new");
 

@@ -1,7 +1,11 @@
 using System.Net;
+using System.Text;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Tests.Functional;
+using Konsul.Mesh.Telemetry.Logging;
+using Konsul.Mesh.Telemetry.Metrics;
 using Konsul.Mesh.TestKit;
+using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Server.Tests.Features.Snapshots;
 
@@ -70,17 +74,42 @@ public sealed class BackupScheduleTests : IDisposable
         await UntilLeftAsync([await NextAsync(), await NextAsync()]);
     }
 
+    [Fact]
+    public async Task Warning_AfterASecondEmptyStart_ListsTheNewestSnapshotOfEachCluster()
+    {
+        string older, good, empty;
+        await using (await StartAsync("lost"))
+            (older, good) = (await NextAsync([]), await NextAsync());
+        await using (await StartAsync("empty"))
+            empty = await NextAsync();
+        File.WriteAllText(_backups.File("dc1-node-1-19990101T000000Z.snap"), "damaged");
+        using var output = new MemoryStream();
+        using var metrics = new MetricRegistry(_time);
+        using (var logging = new LoggingSetup(output, LogFormat.Text, LogLevel.Warning, TimeProvider.System, metrics))
+        {
+            await using (await StartAsync("empty-again", logging))
+                await NextAsync();
+        }
+
+        var log = Encoding.UTF8.GetString(output.ToArray());
+        Assert.All([good, empty], path => Assert.Contains($"{path} ({new FileInfo(path).Length} bytes", log, StringComparison.Ordinal));
+        Assert.DoesNotContain(older, log, StringComparison.Ordinal);
+    }
+
     private static async Task RestoreAsync(TestServer server, string path)
     {
         using var restored = await server.Client.PutAsync("/v1/snapshot", new ByteArrayContent(await File.ReadAllBytesAsync(path)));
         Assert.Equal(HttpStatusCode.OK, restored.StatusCode);
     }
 
-    private Task<TestServer> StartAsync(string disk) => TestServer.StartAsync(_clock, _disks.File(disk), s => s with
-    {
-        KekFile = _disks.File("kek"),
-        Backup = new BackupSettings { Directory = _backups.Path, Interval = Interval, Retain = 2 },
-    });
+    private Task<TestServer> StartAsync(string disk, LoggingSetup? log = null) => TestServer.StartAsync(
+        _clock, _disks.File(disk),
+        s => s with
+        {
+            KekFile = _disks.File("kek"),
+            Backup = new BackupSettings { Directory = _backups.Path, Interval = Interval, Retain = 2 },
+        },
+        around: parts => parts with { Logging = log ?? parts.Logging });
 
     private string[] Files() => Directory.GetFiles(_backups.Path, "*.snap");
 
