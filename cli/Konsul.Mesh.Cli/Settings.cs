@@ -58,10 +58,12 @@ internal sealed record Settings(
         foreach (var (suffix, seconds) in Units)
         {
             if (text.EndsWith(suffix, StringComparison.Ordinal)
-                && double.TryParse(text.AsSpan(0, text.Length - suffix.Length), NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var n)
-                && n * seconds is > 0 and <= 86_400)
+                && double.TryParse(
+                    text.AsSpan(0, text.Length - suffix.Length), NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var n))
             {
-                return TimeSpan.FromSeconds(n * seconds);
+                return n * seconds is > 0 and <= 86_400
+                    ? TimeSpan.FromSeconds(n * seconds)
+                    : throw new CliException(CliExit.Usage, $"{option} must be positive and at most 24h, got \"{text}\"");
             }
         }
 

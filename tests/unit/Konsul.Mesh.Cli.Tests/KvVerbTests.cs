@@ -86,6 +86,7 @@ public sealed class KvVerbTests : IAsyncLifetime
     [InlineData("kv get k --client-cert /nowhere", 64, "--client-cert and --client-key must be specified together")]
     [InlineData("service heartbeat api", 1, "service instance \"api\" not found, or it has no TTL check")]
     [InlineData("dns a a$b", 64, "\"a$b\" is not a valid DNS name")]
+    [InlineData("lock p --lock-delay 0s", 64, "--lock-delay must be positive and at most 24h, got \"0s\"")]
     [InlineData("lock p --ttl soon", 64, "--ttl must be a duration such as 500ms, 10s or 2m, got \"soon\"")]
     public async Task Verb_CannotBeDone_SaysWhy(string commandLine, int code, string sentence)
     {
