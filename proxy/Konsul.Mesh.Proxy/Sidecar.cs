@@ -151,7 +151,7 @@ internal sealed partial class Sidecar : IAsyncDisposable
         await WaitForServerAsync();
         var monitor = new ServerMonitor(_servers, discovery, _state.RetryNow, _context.Time);
         List<Task> loops = [renewing, RunDiscoveryAsync(identity, discovery), monitor.RunAsync(_stop.Token)];
-        loops.Add(RegisterAsync(node, registration));
+        loops.AddRange(RegisterAsync(node, registration), _trust.RetrySavesAsync(_stop.Token));
         if (_login is not null)
         {
             loops.Add(_login.RunAsync(_stop.Token));

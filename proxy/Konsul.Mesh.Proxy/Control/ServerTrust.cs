@@ -16,12 +16,17 @@ internal sealed class ServerTrust
     private static readonly EqualityComparer<ReadOnlyMemory<byte>> RootComparer =
         EqualityComparer<ReadOnlyMemory<byte>>.Create((a, b) => a.Span.SequenceEqual(b.Span), root => root.Length);
 
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan LogInterval = TimeSpan.FromSeconds(30);
+
+    private readonly Lock _saving = new();
     private readonly string? _path;
     private readonly TimeProvider _time;
     private readonly ILogger _log;
     private volatile TrustBundle? _pinned;
     private TrustBundle? _given;
     private bool _isUnsaved;
+    private long? _loggedAt;
 
     public ServerTrust(TrustBundle? given, string? cacheDirectory, TimeProvider time, ILogger log)
     {
@@ -57,8 +62,9 @@ internal sealed class ServerTrust
         }
 
         var refusal = LastRefusal = Refusal(certificate, chain, bundle);
-        if (refusal is not null)
+        if (refusal is not null && (_loggedAt is not { } last || _time.GetElapsedTime(last) >= LogInterval))
         {
+            _loggedAt = _time.GetTimestamp();
             _log.LogError("Rejected the server certificate: {Reason}", refusal);
         }
 
@@ -73,8 +79,11 @@ internal sealed class ServerTrust
             return;
         }
 
-        _pinned = bundle;
-        WriteCache(bundle);
+        lock (_saving)
+        {
+            _pinned = bundle;
+            WriteCache(bundle);
+        }
     }
 
     /// <summary>
@@ -92,6 +101,23 @@ internal sealed class ServerTrust
         _pinned = _pinned is { } pinned && pinned.TrustDomain == given.TrustDomain
             ? new TrustBundle(given.TrustDomain, [.. given.Roots.Union(pinned.Roots, RootComparer)])
             : given;
+    }
+
+    /// <summary>Retries a failed save, and once more when canceled: without the current roots, a restart trusts no server.</summary>
+    public async Task RetrySavesAsync(CancellationToken cancellation)
+    {
+        do
+        {
+            await Task.Delay(RetryInterval, _time, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            lock (_saving)
+            {
+                if (_isUnsaved)
+                {
+                    WriteCache(_pinned!);
+                }
+            }
+        }
+        while (!cancellation.IsCancellationRequested);
     }
 
     private static bool SameRoots(TrustBundle a, TrustBundle b) =>
@@ -131,8 +157,8 @@ internal sealed class ServerTrust
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
+            _log.Log(_isUnsaved ? LogLevel.Debug : LogLevel.Warning, "Cannot cache the CA roots in {Path}: {Reason}", _path, e.Message);
             _isUnsaved = true;
-            _log.LogWarning("Cannot cache the CA roots in {Path}: {Reason}", _path, e.Message);
         }
     }
 }

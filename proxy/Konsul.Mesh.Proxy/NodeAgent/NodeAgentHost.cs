@@ -139,7 +139,7 @@ internal sealed class NodeAgentHost : IAsyncDisposable
         await _node.StartAsync(httpPort, _log, stop);
         loops.AddRange(_sync.RunAsync(stop), RootsWatch.RunAsync(_cache, _trust, stop), _cacheFile.RunAsync(_options.SyncInterval, stop));
         loops.AddRange(new[] { MemoryTrimmer.RunAsync(time, stop), grpc?.RunAsync(stop), _login?.RunAsync(stop) }.OfType<Task>());
-        loops.Add(_local.RetrySavesAsync(time, stop));
+        loops.AddRange(_local.RetrySavesAsync(time, stop), _trust.RetrySavesAsync(stop));
         while (_tokens.ClusterChanged is var changed && _tokens.Cluster is null)
         {
             ready.NotMet(_sync.Problem ?? "reading the cluster's settings");
