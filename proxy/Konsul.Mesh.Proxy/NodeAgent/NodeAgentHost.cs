@@ -137,7 +137,7 @@ internal sealed class NodeAgentHost : IAsyncDisposable
     {
         var (stop, time) = (_stop.Token, _context.Time);
         await _node.StartAsync(httpPort, _log, stop);
-        loops.AddRange(_sync.RunAsync(stop), RootsWatch.RunAsync(_cache, _trust, stop), _cacheFile.RunAsync(_options.SyncInterval, stop));
+        loops.AddRange(SyncAsync(stop), RootsWatch.RunAsync(_cache, _trust, stop), _cacheFile.RunAsync(_options.SyncInterval, stop));
         loops.AddRange(new[] { MemoryTrimmer.RunAsync(time, stop), grpc?.RunAsync(stop), _login?.RunAsync(stop) }.OfType<Task>());
         loops.AddRange(_local.RetrySavesAsync(time, stop), _trust.RetrySavesAsync(stop));
         while (_tokens.ClusterChanged is var changed && _tokens.Cluster is null)
@@ -184,6 +184,13 @@ internal sealed class NodeAgentHost : IAsyncDisposable
         }
 
         await await Task.WhenAny(loops);
+    }
+
+    /// <summary>The first heartbeat revives the node, so it must not carry the saved status of an app that has died since.</summary>
+    private async Task SyncAsync(CancellationToken stop)
+    {
+        await _node.ResumeChecksAsync().WaitAsync(stop);
+        await _sync.RunAsync(stop);
     }
 
     private AgentFrontend CreateFrontend()

@@ -3,6 +3,7 @@ using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Api.Scheduling;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Events;
 using Microsoft.Extensions.Logging;
 
@@ -15,6 +16,9 @@ namespace Konsul.Mesh.Api.Features.HealthChecks;
 internal sealed class HealthCheckService : IAsyncDisposable
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
+
+    /// <summary>Short, because a node whose heartbeats pause for 7 s loses its sessions.</summary>
+    private static readonly TimeSpan ResumeTimeout = TimeSpan.FromSeconds(1);
 
     private readonly CancellationTokenSource _stopping = new();
     private readonly SemaphoreSlim _changed = new(1, 1);
@@ -72,6 +76,21 @@ internal sealed class HealthCheckService : IAsyncDisposable
         _loop = RunAsync();
     }
 
+    /// <summary>
+    /// Starts after a downtime, and probes at once the checks that were not critical. Completes when their results and aliases are in the
+    /// catalog; a slow probe is not waited for, and its check keeps its status meanwhile.
+    /// </summary>
+    public async Task ResumeAsync()
+    {
+        var (checks, stopping) = (Runnable(_state.View.Catalog).ToList(), _stopping.Token);
+        var probing = Task.WhenAll(checks.Where(c => c.Status != CheckStatus.Critical).Select(_probes.ResumeAsync));
+        Compare(checks, recovered: true);
+        Start();
+        await probing.WaitAsync(ResumeTimeout, _time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!stopping.IsCancellationRequested)
+            await _reporter.ReportAsync([.. AliasCheckRunner.Stale(_state.View.Catalog, _node)], stopping).ConfigureAwait(false);
+    }
+
     public async ValueTask DisposeAsync()
     {
         _state.Changed -= OnChanged;
@@ -111,8 +130,7 @@ internal sealed class HealthCheckService : IAsyncDisposable
             {
                 await _changed.WaitAsync(_stopping.Token).ConfigureAwait(false);
                 var catalog = _state.View.Catalog;
-                var node = catalog.Node(_node);
-                Compare(catalog.Checks(_node).Where(c => !WorkloadChecks.IsMonitored(c) && _isReachable(c, node)), recovered);
+                Compare(Runnable(catalog), recovered);
                 recovered = false;
                 if (!await _reporter.ReportAsync([.. AliasCheckRunner.Stale(catalog, _node)], _stopping.Token).ConfigureAwait(false))
                 {
@@ -129,6 +147,12 @@ internal sealed class HealthCheckService : IAsyncDisposable
         {
             _log.LogCritical(e, "The health check runner stopped unexpectedly");
         }
+    }
+
+    private IEnumerable<HealthCheck> Runnable(CatalogView catalog)
+    {
+        var node = catalog.Node(_node);
+        return catalog.Checks(_node).Where(c => !WorkloadChecks.IsMonitored(c) && _isReachable(c, node));
     }
 
     private void Compare(IEnumerable<HealthCheck> checks, bool recovered)

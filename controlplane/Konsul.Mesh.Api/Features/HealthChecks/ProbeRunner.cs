@@ -47,6 +47,11 @@ internal sealed class ProbeRunner(
         Schedule(state, recovered ? Interval(state) * random.NextDouble() : TimeSpan.Zero);
     }
 
+    /// <summary>Probes a check that is not known yet at once, and staggers its second probe instead.</summary>
+    public Task ResumeAsync(HealthCheck check) => probes.ContainsKey(check.Type)
+        ? RunAsync(_states[check.CheckId] = new ProbeState(check, time.GetTimestamp()), random.NextDouble())
+        : Task.CompletedTask;
+
     public void Removed(HealthCheck check)
     {
         if (_states.TryRemove(check.CheckId, out _))
@@ -57,7 +62,7 @@ internal sealed class ProbeRunner(
 
     private void Schedule(ProbeState state, TimeSpan after) => scheduler.Set(Key(state.Check), after, () => _ = RunAsync(state));
 
-    private async Task RunAsync(ProbeState state)
+    private async Task RunAsync(ProbeState state, double intervalFraction = 1)
     {
         var began = time.GetTimestamp();
         try
@@ -84,7 +89,7 @@ internal sealed class ProbeRunner(
 
         if (IsCurrent(state))
         {
-            var next = Interval(state) - time.GetElapsedTime(began);
+            var next = (Interval(state) * intervalFraction) - time.GetElapsedTime(began);
             Schedule(state, next > TimeSpan.Zero ? next : TimeSpan.Zero);
         }
     }

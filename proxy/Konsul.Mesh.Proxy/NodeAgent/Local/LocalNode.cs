@@ -43,7 +43,7 @@ internal sealed class LocalNode : IAsyncDisposable
 
     private ImmutableSortedDictionary<string, string> Meta => _options.Meta.SetItem(AgentNodes.InstanceKey, _instance);
 
-    /// <summary>Finds the node's address, registers what the configuration defines, and starts the checks.</summary>
+    /// <summary>Finds the node's address, registers what the configuration defines, and resumes the TTLs.</summary>
     public async Task StartAsync(int httpPort, ILogger log, CancellationToken cancellation)
     {
         string? address;
@@ -70,8 +70,9 @@ internal sealed class LocalNode : IAsyncDisposable
 
         // Before the first sync, which would publish the saved status.
         await _checks.Ttl.RestoreAsync(_local.Catalog.Checks(_local.NodeName));
-        _checks.Start();
     }
+
+    public Task ResumeChecksAsync() => _checks.ResumeAsync();
 
     public void SetDatacenter(string datacenter) => _local.Apply(new Register { Node = _local.Node! with { Datacenter = datacenter } });
 

@@ -12,11 +12,13 @@ namespace Konsul.Mesh.Proxy.NodeAgent.Local;
 /// </summary>
 internal sealed class TtlFiles(string directory, TimeProvider time, ILogger log) : ITtlStore
 {
+    private static readonly TimeSpan ClockTolerance = TimeSpan.FromSeconds(2);
+
     private volatile bool _isFailing;
 
-    /// <summary>A clock that was set back does not lengthen a TTL.</summary>
+    /// <summary>A report that is dated in the future has an unknown age, and counts as expired.</summary>
     public TimeSpan? SinceReport(string checkId) => new FileInfo(PathOf(checkId)) is { Exists: true } file
-        ? TimeSpan.FromTicks(Math.Max(0, time.GetUtcNow().UtcTicks - file.LastWriteTimeUtc.Ticks))
+        ? time.GetUtcNow().UtcDateTime - file.LastWriteTimeUtc is var age && age < -ClockTolerance ? TimeSpan.MaxValue : age.Duration()
         : null;
 
     public void Record(string checkId) => Update(checkId, path =>

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Features.NodeAgents;
+using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Proxy.NodeAgent.Cache;
 using Konsul.Mesh.Proxy.NodeAgent.Local;
 using Konsul.Mesh.Proxy.NodeAgent.Servers;
@@ -167,7 +168,13 @@ internal sealed class NodeSync(
     {
         var (catalog, node, request) = (local.Catalog, local.Node!, Heartbeat());
         if (_manifest.Content is not { } known)
-            return request;
+        {
+            // This heartbeat may revive the node, so it carries every failure. The outputs are limited to keep it within the body limit.
+            var failing = catalog.Checks(node.Name).Where(check => check.Status != CheckStatus.Passing)
+                .Select((check, i) => new CheckResult(check.CheckId, check.Status, i < MaxChanges ? check.Output : "")).ToList();
+            return request with { Updates = failing.Count > 0 ? failing : null };
+        }
+
         var withOutputs = time.GetElapsedTime(_outputsSentAt) >= OutputInterval;
         return request with
         {
