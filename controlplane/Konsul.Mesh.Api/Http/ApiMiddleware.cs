@@ -54,6 +54,9 @@ internal sealed class ApiMiddleware
 
     public IEnumerable<ApiRoute> Routes => _router.Routes;
 
+    /// <summary>The server restarted without a leader and has its tokens, so a stale read need not wait for one.</summary>
+    public bool HasSavedState { get; set; }
+
     public async Task InvokeAsync(HttpContext http)
     {
         var started = _time.GetTimestamp();
@@ -126,7 +129,8 @@ internal sealed class ApiMiddleware
                 "Only mesh servers may call this endpoint");
         var isChecked = rule.Kind is not (RouteRuleKind.Open or RouteRuleKind.Server);
         var token = !isChecked ? null : PresentedToken.Of(context) ?? _settings.Tokens.Default;
-        if (!_entered.IsCompleted && (!HttpMethods.IsGet(method) || (_acl.Enabled && token is not null)))
+        if (!_entered.IsCompleted
+            && (!HttpMethods.IsGet(method) || (_acl.Enabled && token is not null && !(HasSavedState && context.Query.Has("stale")))))
             await HoldAsync(context.Aborted).ConfigureAwait(false);
 
         // While a write was held, a returning primary may have learned that it has been replaced.

@@ -307,7 +307,11 @@ internal sealed partial class KonsulServer : IAsyncDisposable
         await log.WhileItWorksAsync(
             async stop =>
             {
-                await membership.EnterAsync(identity, token, Declared, stop).ConfigureAwait(false);
+                var joining = membership.EnterAsync(identity, token, Declared, stop);
+                api.HasSavedState = await bootstrap.TryOpenWithoutLeaderAsync(authority, joining, stop).ConfigureAwait(false);
+                if (api.HasSavedState)
+                    certificate.Start(isProvisional: true);
+                await joining.ConfigureAwait(false);
                 await links.RecallAsync(stop).ConfigureAwait(false);
                 _entered.TrySetResult();
                 await bootstrap.OpenAsync(authority, stop).ConfigureAwait(false);
@@ -320,7 +324,7 @@ internal sealed partial class KonsulServer : IAsyncDisposable
             loggers.CreateLogger<BackupSchedule>())).Start();
         if (log.Node is not null)
             peers.Start(log.Node.NodeId);
-        checks.Start();
+        _ = checks.ResumeAsync();
         membership.Start();
         audit.Start();
         care.Start();

@@ -127,6 +127,7 @@ internal sealed class ServerListeners : IAsyncDisposable
             app.Use((http, next) => RequestAudit.InvokeAsync(audit, http, next));
         app.Use((http, next) => WanGuard.InvokeAsync(http, next, certificate));
         app.UseRouting();
+        app.Use((http, next) => StaleReadGuard.InvokeAsync(http, next, certificate, secure?.IPEndPoint?.Port));
         app.Use((http, next) => http.GetEndpoint() is null || !http.Request.IsHttps ? gate.InvokeAsync(http, api.InvokeAsync) : next(http));
         app.MapGrpcService(Wire.V1.Certificates.BindService(certificates));
         app.MapGrpcService(Wire.V1.Discovery.BindService(discovery));

@@ -23,6 +23,7 @@ internal sealed class CaBootstrap(
     PeerKeyLookup askOthers, TimeProvider time, ILogger log)
 {
     private static readonly TimeSpan AskEvery = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan ElectionWait = TimeSpan.FromSeconds(1);
     private string _told = "";
     private KeyEncryptionKey? _firstKey;
 
@@ -39,6 +40,33 @@ internal sealed class CaBootstrap(
         catch (CryptographicException e)
         {
             throw new StartupException(ExitCode.BadFile, $"cannot load the CA key: {e.Message.TrimEnd('.')}", e);
+        }
+    }
+
+    /// <summary>Opens the CA from the saved state, if the log is replayed and has no leader while this server joins.</summary>
+    public async Task<bool> TryOpenWithoutLeaderAsync(CaManager holder, Task joining, CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            await joining.WaitAsync(ElectionWait, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (joining.IsCompleted || cancellationToken.IsCancellationRequested)
+                return false;
+            if (state.Log.Status is not { Leader.Length: 0 } status || status.AppliedIndex < status.CommitIndex
+                || state.View.Ca is not { } ca)
+                continue;
+            try
+            {
+                if ((keys.Find(ca) ?? await keys.AcquireAsync(k => k.Opens(ca), cancellationToken).ConfigureAwait(false)) is not { } kek)
+                    return false;
+                holder.Open(CertificateAuthority.Open(CaManager.Sealed(ca), kek.Bytes), ca);
+                log.LogWarning("No cluster leader: serving only stale reads until there is one");
+                return true;
+            }
+            catch (Exception e) when (e is CryptographicException or StartupException)
+            {
+                log.LogWarning("Cannot open the CA from the saved state: {Reason}", e.Message);
+                return false;
+            }
         }
     }
 

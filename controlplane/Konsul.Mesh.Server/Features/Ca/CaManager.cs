@@ -56,9 +56,17 @@ internal sealed class CaManager(ReplicatedState state, Keyring keys, TimeProvide
     /// <summary>The first authority, and from now on those of the state.</summary>
     public void Open(CertificateAuthority authority, CaTable ca)
     {
-        _opened = new Opened(authority, BundleOf(ca), ca.Index, RetiredOf(ca));
-        state.Changed += OnChanged;
-        keys.Added += QueueFollow;
+        lock (_following)
+        {
+            if (!IsOpen)
+            {
+                state.Changed += OnChanged;
+                keys.Added += QueueFollow;
+            }
+
+            _opened = new Opened(authority, BundleOf(ca), ca.Index, RetiredOf(ca));
+        }
+
         Follow();
     }
 

@@ -37,7 +37,15 @@ internal sealed class ServerCertificate : IDisposable
         _leaf.Current ?? throw new AuthenticationException("This server has no certificate yet.");
 
     /// <summary>The CA is open: makes the first one.</summary>
-    public void Start() => _leaf.Start();
+    public void Start(bool isProvisional = false)
+    {
+        IsProvisional |= isProvisional;
+        _leaf.Start();
+        IsProvisional = isProvisional;
+    }
+
+    /// <summary>It was issued from the saved state, by a server that has not found a leader since it started.</summary>
+    public bool IsProvisional { get; private set; }
 
     /// <summary>Until the present certificate expires; null before the first.</summary>
     public TimeSpan? RemainingLife => _leaf.Current?.TargetCertificate.NotAfter.ToUniversalTime() - _time.GetUtcNow();

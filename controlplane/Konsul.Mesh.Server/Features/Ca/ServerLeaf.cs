@@ -55,7 +55,8 @@ internal sealed class ServerLeaf : IDisposable
     /// <summary>Call when the CA is open.</summary>
     public void Start()
     {
-        _issuer.SignerChanged += Renew;
+        if (!_isStarted)
+            _issuer.SignerChanged += Renew;
         Renew();
         _isStarted = true;
     }

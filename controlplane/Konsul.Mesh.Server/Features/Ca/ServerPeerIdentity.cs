@@ -39,7 +39,9 @@ internal sealed class ServerPeerIdentity : IPeerIdentity, IDisposable
     public bool Verify(X509Certificate2 leaf, X509Certificate2Collection others, PeerRole role, out ulong nodeId, out string reason)
     {
         nodeId = 0;
-        if (!_authority.IsOpen)
+
+        // Before the start, the CA may be open with outdated roots.
+        if (Volatile.Read(ref _node) == 0)
         {
             reason = "This server has no trust bundle yet.";
             return false;
