@@ -1,7 +1,14 @@
 using System.Net;
+using Grpc.Core;
+using Konsul.Mesh.Api.Features.Registration;
+using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Proxy.Control;
 using Konsul.Mesh.Server.Tests.Functional;
+using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.TestKit;
+using Konsul.Mesh.TestKit.Network;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Konsul.Mesh.Server.Tests.Features.NodeAgents;
 
@@ -53,6 +60,77 @@ public sealed class AgentFaultTests(SharedServer shared) : IClassFixture<SharedS
     }
 
     [Fact]
+    public async Task Ttl_ReportedWhileTheClockWasAhead_IsNotRenewedByARestart()
+    {
+        await using (var agent = await StartAsync("ahead", new ShiftedClock { Shift = TimeSpan.FromMinutes(30) }))
+            await RegisterAsync(agent, "app", "1h");
+
+        await using var restarted = await StartAsync("ahead", null);
+
+        Assert.Equal("critical", await StatusAsync(restarted, "app"));
+    }
+
+    [Fact]
+    public async Task Restart_AppsDiedMeanwhile_TheFirstHeartbeatFailsOnlyThem()
+    {
+        await using FakeApp dead = await FakeApp.StartAsync(), alive = await FakeApp.StartAsync();
+        await using (var agent = await StartAsync("back", null))
+        {
+            await RegisterAsync(agent, "ttl", "10m");
+            foreach (var (name, check) in new[]
+            {
+                ("dead", $$"""{"HTTP":"{{dead.Url}}","Interval":"1h"}"""), ("alive", $$"""{"HTTP":"{{alive.Url}}","Interval":"1h"}"""),
+                ("alias", """{"AliasService":"dead"}"""),
+            })
+            {
+                await agent.PutAsync("/v1/agent/service/register", $$"""{"Name":"{{name}}","Check":{{check}} }""");
+                await UntilAsync("back", name, CheckStatus.Passing);
+            }
+        }
+
+        dead.Status = 500;
+        var store = shared.Server.Server.Store;
+        var first = new TaskCompletionSource<CatalogView>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var previous = store.View.Catalog.Node("back")!.Meta[AgentNodes.InstanceKey];
+        store.Changed += change =>
+        {
+            if (change.After.Catalog.Node("back")?.Meta[AgentNodes.InstanceKey] != previous)
+                first.TrySetResult(change.After.Catalog);
+        };
+
+        // The clock stands still, so the agent waits for its probes however busy the machine is.
+        var clock = new ManualTimeProvider(DateTimeOffset.UtcNow.AddMinutes(20));
+        await using var restarted = new TestAgent(shared.Server, "back", _folder.Path, clock);
+
+        var checks = (await first.Task.WaitAsync(Eventually.DefaultTimeout)).Checks("back");
+        Assert.Equal(["serfHealth", "service:alive"], checks.Where(c => c.Status == CheckStatus.Passing).Select(c => c.CheckId).Order());
+    }
+
+    [Fact]
+    public async Task OfflineWrites_RightAfterAnOnlineWrite_DoNotConflictWithIt()
+    {
+        using var link = new FaultyRelay(shared.Server.Server.GrpcPort);
+        string[] options = ["--mode", "edge", "--server", link.Address];
+        await using (var online = await StartAsync("edge", null, options))
+        {
+            link.ResponseDelay = TimeSpan.FromMilliseconds(100);
+            await online.PutAsync("/v1/kv/own", "0");
+            link.Freeze();
+        }
+
+        // A restarted agent is offline without waiting for a timeout.
+        await using var agent = new TestAgent(shared.Server, "edge", _folder.Path, null, options);
+        await agent.UntilAsync("/v1/agent/edge", reply => reply.Status == HttpStatusCode.OK);
+        await agent.PutAsync("/v1/kv/own", "1");
+        await agent.PutAsync("/v1/kv/own", "2");
+        link.ResponseDelay = TimeSpan.Zero;
+        link.Thaw();
+
+        await agent.UntilAsync("/v1/agent/edge", reply => reply.Json.GetProperty("Queued").GetInt32() == 0);
+        Assert.Equal("2", (await shared.Server.GetAsync("/v1/kv/own?raw")).Text);
+    }
+
+    [Fact]
     public async Task SameNameAndAddress_TheSecondAgentIsRefused()
     {
         using var other = new TemporaryFolder();
@@ -77,6 +155,30 @@ public sealed class AgentFaultTests(SharedServer shared) : IClassFixture<SharedS
 
         Assert.Equal("x", (await key).Text);
         Assert.Equal((HttpStatusCode.OK, "false"), ((await nodes).Status, (await nodes).Headers["X-Consul-KnownLeader"]));
+    }
+
+    [Fact]
+    public async Task StaleRead_TheLastServerRestarted_IsServed_ButNothingElse()
+    {
+        await using var servers = new ThreeServers();
+        await servers.StartAsync();
+        await servers.WriteAsync(0, "/v1/kv/last");
+        await servers.WriteAsync(0, "/v1/kv/later"); // The commit index reaches the disk with the next entry.
+        var address = new HostPort("127.0.0.1", FreePorts.Next());
+        await using (var first = new TestAgent(servers[0], "stale", _folder.Path))
+            await first.ReadyAsync();
+        await Task.WhenAll(Enumerable.Range(0, 3).Select(servers.StopAsync));
+
+        var starting = servers.StartAsync(0, s => s with { Grpc = address });
+        await using var agent = new TestAgent(shared.Server, "stale", _folder.Path, null, "--server", $"{address}");
+
+        await agent.UntilAsync("/v1/kv/last?raw&stale", reply => reply.Text == "x");
+        var trust = new ServerTrust(null, _folder.Path, TimeProvider.System, NullLogger.Instance);
+        using var link = new ServerLink($"{address}", trust.Validate, TimeProvider.System);
+        using var signing = new Wire.V1.Certificates.CertificatesClient(link.Invoker).SignAsync(new());
+        Assert.Equal(StatusCode.Unavailable, (await Assert.ThrowsAsync<RpcException>(() => signing.ResponseAsync)).StatusCode);
+        await Task.WhenAll(starting, servers.StartAsync(1));
+        await agent.UntilAsync("/v1/kv/last?raw&consistent", reply => reply.Text == "x");
     }
 
     private static async Task RegisterAsync(TestAgent agent, string name, string ttl)

@@ -18,7 +18,8 @@ internal sealed class TestAgent : IAsyncDisposable
     {
         string[] options =
         [
-            "--node", node, "--advertise-addr", "127.0.0.1", "--agent-addr", _address, "--server", $"127.0.0.1:{server.Server.GrpcPort}",
+            "--node", node, "--advertise-addr", "127.0.0.1", "--agent-addr", _address,
+            .. more.Contains("--server") ? Array.Empty<string>() : ["--server", $"127.0.0.1:{server.Server.GrpcPort}"],
             "--dns-addr", "off", "--grpc-addr", "off", "--cache-dir", directory, .. more,
         ];
         _server = server;
