@@ -85,7 +85,7 @@ internal sealed record ClusterRules(ServiceResolver? Resolver, UpstreamSettings?
             Hash = balancer.HashPolicies.IsEmpty ? [] : [.. balancer.HashPolicies.Select(Hash)],
             HashBalancePercent = balancer.HashBalancePercent,
             SlowStart = balancer.SlowStart,
-            PanicPercent = balancer.PanicPercent ?? standard.PanicPercent,
+            PanicPercent = balancer.PanicPercent,
             SubsetSize = balancer.SubsetSize,
         };
     }
@@ -119,7 +119,7 @@ internal sealed record ClusterRules(ServiceResolver? Resolver, UpstreamSettings?
             EnforcingPercent = check.EnforcingConsecutive5xx ?? standard.EnforcingPercent,
             FailurePercent = check.FailurePercent,
             WindowSuccessPercent = check.MinSuccessPercent,
-            MaxEjectionPercent = check.MaxEjectionPercent ?? standard.MaxEjectionPercent,
+            MaxEjectionPercent = check.MaxEjectionPercent,
             BaseEjectionTime = Or(check.BaseEjectionTime ?? TimeSpan.Zero, standard.BaseEjectionTime),
         };
     }

@@ -27,8 +27,8 @@ public sealed record Balancing
     /// <summary>How long a new instance takes to get its full share. Default zero: at once.</summary>
     public TimeSpan SlowStart { get; init; }
 
-    /// <summary>Below this share of usable instances, percent, all of them are used: better slow answers than the rest overrun. Default 50.</summary>
-    public int PanicPercent { get; init; } = 50;
+    /// <summary>Below this percentage of healthy instances, all are used. Default null: only when none is healthy.</summary>
+    public int? PanicPercent { get; init; }
 
     /// <summary>Whether instances of the proxy's own zone, then region, go first. Default no.</summary>
     public bool PreferNear { get; init; }

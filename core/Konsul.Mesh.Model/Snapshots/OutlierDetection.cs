@@ -3,6 +3,9 @@ namespace Konsul.Mesh.Model.Snapshots;
 /// <summary>When an instance that fails requests is left out, and for how long. Every detector is off at 0.</summary>
 public sealed record OutlierDetection
 {
+    /// <summary>Envoy's default for <see cref="MaxEjectionPercent"/>.</summary>
+    public const int BaseEjectionPercent = 10;
+
     public static OutlierDetection Default { get; } = new();
 
     /// <summary>Between two looks at the counters of success rate and failure share. Default 10 s.</summary>
@@ -35,6 +38,9 @@ public sealed record OutlierDetection
     /// <summary>Default 300 s.</summary>
     public TimeSpan MaxEjectionTime { get; init; } = TimeSpan.FromSeconds(300);
 
-    /// <summary>Share of instances that may be out at a time; one may always, unless it is the only one. Default 10.</summary>
-    public int MaxEjectionPercent { get; init; } = 10;
+    /// <summary>
+    /// Share of instances that may be out at a time; one may always, unless it is the only one. Default null: any while a healthy instance
+    /// remains, else <see cref="BaseEjectionPercent"/>.
+    /// </summary>
+    public int? MaxEjectionPercent { get; init; }
 }

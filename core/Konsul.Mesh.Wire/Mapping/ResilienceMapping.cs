@@ -23,7 +23,8 @@ internal static class ResilienceMapping
         EnforcingPercent = (uint)outliers.EnforcingPercent,
         BaseEjectionMs = (uint)outliers.BaseEjectionTime.TotalMilliseconds,
         MaxEjectionMs = (uint)outliers.MaxEjectionTime.TotalMilliseconds,
-        MaxEjectionPercent = (uint)outliers.MaxEjectionPercent,
+        MaxEjectionPercent = (uint)(outliers.MaxEjectionPercent ?? OutlierDetection.BaseEjectionPercent),
+        MaxEjectionPercentExplicit = outliers.MaxEjectionPercent is not null,
     };
 
     public static OutlierDetection Read(ResourceFields fields, V1.OutlierDetection? wire) => wire is null ? OutlierDetection.Default : new OutlierDetection
@@ -38,7 +39,9 @@ internal static class ResilienceMapping
         EnforcingPercent = fields.Number("outlier_detection.enforcing_percent", wire.EnforcingPercent, 0, 100),
         BaseEjectionTime = fields.Milliseconds("outlier_detection.base_ejection_ms", wire.BaseEjectionMs),
         MaxEjectionTime = fields.Milliseconds("outlier_detection.max_ejection_ms", wire.MaxEjectionMs),
-        MaxEjectionPercent = fields.Number("outlier_detection.max_ejection_percent", wire.MaxEjectionPercent, 0, 100),
+        MaxEjectionPercent = wire is { MaxEjectionPercent: OutlierDetection.BaseEjectionPercent, MaxEjectionPercentExplicit: false }
+            ? null
+            : fields.Number("outlier_detection.max_ejection_percent", wire.MaxEjectionPercent, 0, 100),
     };
 
     public static V1.CircuitLimits? ToWire(CircuitLimits limits)

@@ -78,14 +78,7 @@ internal partial class ClusterState
                 Compare(now);
             }
 
-            foreach (var endpoint in _out.Where(e => e.Load.Exclusion.HasFlag(ExclusionReason.Ejected) && e.Failures.OutUntil <= now)
-                .ToList())
-            {
-                Return(endpoint, ExclusionReason.Ejected);
-                endpoint.Load.Add(ExclusionReason.OnProbation);
-                Publish(_model);
-            }
-
+            EndEjections(now);
             if (_circuit is not null)
             {
                 SilentEndpoints.Sweep(_model);
@@ -134,21 +127,53 @@ internal partial class ClusterState
         }
     }
 
+    /// <summary>Those above the limit end early once the endpoints that took over fail too, perhaps from the added load.</summary>
+    private void EndEjections(long now)
+    {
+        var ejected = _out.Where(e => e.Load.Exclusion.HasFlag(ExclusionReason.Ejected)).OrderBy(e => e.Failures.OutUntil).ToList();
+        var isCovered = ejected.Count == 0 || HasHealthyEndpoint(null, _model.Config.OutlierDetection.ConsecutiveFailures - 1, now);
+        foreach (var endpoint in ejected.Where(e => e.Failures.OutUntil <= now || !(isCovered || IsWithinEjectionLimit(e))))
+        {
+            Return(endpoint, ExclusionReason.Ejected);
+            endpoint.Load.Add(ExclusionReason.OnProbation);
+            Publish(_model);
+        }
+    }
+
+    /// <summary>Silent endpoints may be dead, so they neither use up nor raise the limit of the others.</summary>
+    private bool IsWithinEjectionLimit(EndpointState endpoint)
+    {
+        var isSilent = endpoint.Endpoint.IsSilent;
+        var others = _out.Count(e => e != endpoint && e.Load.Exclusion.HasFlag(ExclusionReason.Ejected) && e.Endpoint.IsSilent == isSilent);
+        var total = _model.Endpoints.Length - (isSilent ? 0 : _model.Silent.Length);
+        return EjectionRules.MayEject(_model.Config.OutlierDetection, others, total);
+    }
+
+    /// <summary>An endpoint that cannot be reached is avoided anyway, and an ejection would only delay its return.</summary>
+    private bool MayExceedEjectionLimit(EndpointState endpoint, long now) =>
+        EjectionRules.MayEjectAll(_model.Config.OutlierDetection) && endpoint.Load is { ConnectFailures: 0, IsUnreachable: false }
+        && HasHealthyEndpoint(endpoint, toleratedFailures: 0, now);
+
+    /// <summary>Looks wherever the calls to this cluster can go instead.</summary>
+    private bool HasHealthyEndpoint(EndpointState? except, int toleratedFailures, long now)
+    {
+        var (second, interval) = (now / _time.TimestampFrequency, _model.Config.OutlierDetection.Interval);
+        var chain = _primary is { } primary && primary._failover.Contains(this) ? primary._failover.Prepend(primary) : [this];
+        return chain.Concat(_failover).SelectMany(c => c._model.Endpoints).Any(e =>
+            e != except && e.Load.IsIn(panic: false) && e.Load.SuspicionAt(now, isRetry: false) <= Suspicion.Slow
+            && e.Failures.RecentFailures(second, interval) <= Math.Max(0, toleratedFailures));
+    }
+
     private void Eject(EndpointState endpoint, string reason, long now)
     {
-        var rules = _model.Config.OutlierDetection;
-
-        // Silent endpoints may be dead, so they neither use up nor raise the limit of the others.
-        var isSilent = endpoint.Endpoint.IsSilent;
-        var ejected = _out.Count(e => e.Load.Exclusion.HasFlag(ExclusionReason.Ejected) && e.Endpoint.IsSilent == isSilent);
         if (endpoint.IsGone || endpoint.Load.Exclusion.HasFlag(ExclusionReason.Ejected)
-            || !EjectionRules.MayEject(rules, ejected, _model.Endpoints.Length - (isSilent ? 0 : _model.Silent.Length)))
+            || !(IsWithinEjectionLimit(endpoint) || MayExceedEjectionLimit(endpoint, now)))
         {
             return;
         }
 
         var failures = endpoint.Failures;
-        var time = EjectionRules.Duration(rules, ++failures.Ejections, _random);
+        var time = EjectionRules.Duration(_model.Config.OutlierDetection, ++failures.Ejections, _random);
         failures.OutUntil = now + Ticks(time);
         failures.Forget();
         endpoint.Load.Remove(ExclusionReason.OnProbation);
@@ -190,7 +215,8 @@ internal partial class ClusterState
         _model = model with
         {
             Healthy = model.Endpoints.Length - _out.Count,
-            Panic = _failover.Length == 0 && fit * 100L < (long)model.Config.Balancing.PanicPercent * total,
+            Panic = _failover.Length == 0
+                && (model.Config.Balancing.PanicPercent is { } percent ? fit * 100L < (long)percent * total : fit == 0 && total > 0),
             Shares = model.Tiers.Length == 1 ? model.Shares : Shares(model, ignored),
         };
         ReportEndpoints();

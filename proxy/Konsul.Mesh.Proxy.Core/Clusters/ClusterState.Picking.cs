@@ -24,9 +24,8 @@ internal partial class ClusterState
     public EndpointState? Pick(ulong? hash, ReadOnlySpan<EndpointLoad?> tried)
     {
         var call = new Candidates { Loads = [], Hash = hash, Tried = tried, Now = _time.GetTimestamp(), Random = _random };
-        var hasFailover = _failover.Length > 0;
-        return PickLeastSuspect(call, mayPanic: !hasFailover)
-            ?? (hasFailover ? PickLeastSuspect(call, mayPanic: true) : null)
+        return PickLeastSuspect(call, mayPanic: _failover.Length == 0)
+            ?? PickLeastSuspect(call, mayPanic: true, isLastResort: true)
             ?? (tried is [.., { ConnectFailures: > 0 }] ? PickLeastSuspect(call with { AllowsEjected = true }, mayPanic: false) : null);
     }
 
@@ -40,7 +39,7 @@ internal partial class ClusterState
             ? endpoint
             : null;
 
-    private EndpointState? PickLeastSuspect(in Candidates request, bool mayPanic)
+    private EndpointState? PickLeastSuspect(in Candidates request, bool mayPanic, bool isLastResort = false)
     {
         var failover = _failover;
         for (var tolerated = Suspicion.Slow; tolerated <= Suspicion.Unreachable; tolerated++)
@@ -49,7 +48,11 @@ internal partial class ClusterState
             {
                 var cluster = i == 0 ? this : failover[i - 1];
                 var model = cluster._model;
-                var from = request with { Tolerated = tolerated, Panic = mayPanic && model.Panic, Pending = cluster.Circuit.Requests };
+
+                // A first attempt gets this far when all endpoints are out, or on probation and busy.
+                var isPanic = (mayPanic && model.Panic)
+                    || (isLastResort && model.Config.Balancing.PanicPercent != 0 && (request.Tried.IsEmpty || model.Healthy == 0));
+                var from = request with { Tolerated = tolerated, Panic = isPanic, Pending = cluster.Circuit.Requests };
                 if (model.Pick(from) is not { } endpoint)
                 {
                     continue;

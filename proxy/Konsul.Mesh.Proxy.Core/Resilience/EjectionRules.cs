@@ -13,7 +13,11 @@ internal static class EjectionRules
     /// <param name="ejected">How many are out.</param>
     /// <param name="total">Out or not.</param>
     public static bool MayEject(OutlierDetection rules, int ejected, int total) =>
-        total > 1 && (ejected == 0 || (ejected + 1) * 100L <= (long)rules.MaxEjectionPercent * total);
+        total > 1
+        && (ejected == 0 || (ejected + 1) * 100L <= (long)(rules.MaxEjectionPercent ?? OutlierDetection.BaseEjectionPercent) * total);
+
+    /// <summary>Whether <see cref="MayEject"/> yields to a healthy instance that can take over, here or in a failover target.</summary>
+    public static bool MayEjectAll(OutlierDetection rules) => rules.MaxEjectionPercent is null or 100;
 
     /// <param name="rules">Of the cluster.</param>
     /// <param name="times">How often the instance was out of late, this time included.</param>

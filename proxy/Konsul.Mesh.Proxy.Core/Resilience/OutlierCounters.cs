@@ -11,6 +11,7 @@ internal sealed class OutlierCounters
     private int _localFailures;
     private int _failed;
     private int _all;
+    private long _lastFailure;
 
     /// <summary>How often it was put out of late. Guarded by who ejects, like <see cref="OutUntil"/>.</summary>
     public int Ejections { get; set; }
@@ -36,6 +37,7 @@ internal sealed class OutlierCounters
         }
 
         Interlocked.Increment(ref _failed);
+        Volatile.Write(ref _lastFailure, second);
         if (outcome == Outcome.LocalFailure)
         {
             return Reaches(ref _localFailures, rules.ConsecutiveLocalFailures, onProbation)
@@ -56,6 +58,11 @@ internal sealed class OutlierCounters
 
         return isOver ? "consecutive failures" : Window(isSlipping);
     }
+
+    /// <summary>Failures since the last success. They expire, because an idle failover target has no success to clear them.</summary>
+    public int RecentFailures(long second, TimeSpan maxAge) => second - Volatile.Read(ref _lastFailure) > maxAge.TotalSeconds
+        ? 0
+        : Volatile.Read(ref _failures) + Volatile.Read(ref _localFailures);
 
     /// <summary>The counts since the last call.</summary>
     public (int Good, int All) Take()

@@ -21,7 +21,7 @@ public sealed record LoadBalancer
     /// <summary>How long a new instance takes to get its full share; zero for at once.</summary>
     public TimeSpan SlowStart { get; init; }
 
-    /// <summary>With fewer usable instances than that, all are used; null for 50.</summary>
+    /// <summary>With fewer usable instances than that, all are used; null for only when none is usable.</summary>
     public int? PanicPercent { get; init; }
 
     /// <summary>Instances that one proxy uses; 0 for all.</summary>

@@ -15,7 +15,7 @@ public sealed record PassiveHealthCheck
     /// <summary>Chance in percent that such an instance is really put out; null for 100.</summary>
     public int? EnforcingConsecutive5xx { get; init; }
 
-    /// <summary>Never put out more than this share of the instances; null for 10.</summary>
+    /// <summary>Never put out more than this share of the instances; null for no limit while a healthy one remains.</summary>
     public int? MaxEjectionPercent { get; init; }
 
     /// <summary>Time out, times how often it was out of late; null for 30 s.</summary>

@@ -14,7 +14,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Konsul.Mesh.Proxy.Core.Tests.Clusters;
 
-public sealed class ClusterStateTests : IDisposable
+public sealed partial class ClusterStateTests : IDisposable
 {
     private readonly CertFactory _certs = new();
     private readonly ManualTimeProvider _time = new();
@@ -88,9 +88,9 @@ public sealed class ClusterStateTests : IDisposable
     {
         var cluster = Cluster(3);
 
-        foreach (var endpoint in cluster.Model.Endpoints)
+        for (var i = 0; i < 30; i++)
         {
-            Observe(endpoint, Outcome.LocalFailure, 10);
+            Observe(cluster.Model.Endpoints[i % 3], Outcome.LocalFailure, 1);
         }
 
         Assert.Equal(2, Picks(cluster).Distinct().Count());
@@ -111,9 +111,10 @@ public sealed class ClusterStateTests : IDisposable
     }
 
     [Fact]
-    public void Checked_MostInstancesUnhealthy_UsesAllOfThem()
+    public void Checked_BelowAnExplicitPanicThreshold_UsesAllInstances()
     {
         var cluster = Cluster(4);
+        cluster.Update(cluster.Model.Config with { Balancing = new Balancing { PanicPercent = 50 } }, cluster.Model.Source);
         Fail(cluster, 0);
         Fail(cluster, 1);
         Assert.Equal(2, Picks(cluster).Distinct().Count());
@@ -188,7 +189,7 @@ public sealed class ClusterStateTests : IDisposable
         Assert.All(Picks(cluster), p => Assert.Same(second, p!.Cluster));
 
         Fail(second, 0);
-        Assert.All(Picks(cluster), p => Assert.Same(first, p!.Cluster));
+        Assert.All(Picks(cluster), p => Assert.Same(cluster, p!.Cluster));
     }
 
     [Fact]

@@ -118,6 +118,22 @@ public sealed class ResourceReaderTests
         Assert.Equal(cluster, read with { Failover = cluster.Failover, ManualAddresses = cluster.ManualAddresses, Balancing = read.Balancing with { Hash = cluster.Balancing.Hash } });
     }
 
+    [Theory]
+    [InlineData(null, null)]
+    [InlineData(50, 10)]
+    public void TryRead_Thresholds_TellsUnsetFromExplicit(int? panic, int? ejection)
+    {
+        var cluster = Samples.Cluster("api") with
+        {
+            Balancing = new Balancing { PreferNear = true, PanicPercent = panic },
+            OutlierDetection = new OutlierDetection { ConsecutiveFailures = 1, MaxEjectionPercent = ejection },
+        };
+
+        var read = Read<Konsul.Mesh.Model.Snapshots.Cluster>(ResourceType.Cluster, Samples.Of(cluster));
+
+        Assert.Equal((panic, ejection), (read.Balancing.PanicPercent, read.OutlierDetection.MaxEjectionPercent));
+    }
+
     [Fact]
     public void TryRead_Route_RoundTrips()
     {
