@@ -2,6 +2,7 @@ using System.Net;
 using Konsul.Mesh.Proxy.Core.Clusters;
 using Konsul.Mesh.Proxy.Core.Listeners;
 using Konsul.Mesh.Proxy.Core.Requests;
+using Konsul.Mesh.Proxy.Core.Resilience;
 using Konsul.Mesh.Proxy.Core.Traffic;
 using Konsul.Mesh.Telemetry.Families;
 
@@ -18,6 +19,7 @@ internal sealed class TcpSession
     private EdgeState? _edge;
     private long _received;
     private long _sent;
+    private bool _isObserved;
 
     public TcpSession(RequestReporter reporter, TrafficRecorders recorders, ListenerState listener, EndPoint? remote)
     {
@@ -34,6 +36,9 @@ internal sealed class TcpSession
     public ClusterState? Cluster { get; init; }
 
     public EndpointState? Endpoint { get; set; }
+
+    /// <summary>Set when the upstream peer did not confirm the connection, so that a reset may be an intention's denial.</summary>
+    public bool MayBeDenied { get; set; }
 
     /// <summary>The outcome if the connection ended now.</summary>
     public ResponseFlag Flag { get; set; }
@@ -61,9 +66,20 @@ internal sealed class TcpSession
 
     public void AddSent(int bytes)
     {
+        Observe(Outcome.Success);
         _sent += bytes;
         _metrics.Sent.Inc(bytes);
         _edge?.AddBytes(0, bytes);
+    }
+
+    /// <summary>A reset before the upstream's first byte is a failure. Later ones are how some protocols close.</summary>
+    public void RecordUpstreamReset()
+    {
+        if (_sent == 0 && !MayBeDenied)
+        {
+            Flag = ResponseFlag.UC;
+            Observe(Outcome.LocalFailure);
+        }
     }
 
     /// <param name="isHttp">Whether protocol detection found HTTP, whose requests are reported and logged instead.</param>
@@ -74,6 +90,11 @@ internal sealed class TcpSession
         if (isHttp)
         {
             return;
+        }
+
+        if (flag == ResponseFlag.None)
+        {
+            Observe(Outcome.Success);
         }
 
         var edge = _edge ?? (IsAbandoned && _sent == 0 && flag == ResponseFlag.None ? null : FindEdge());
@@ -100,6 +121,16 @@ internal sealed class TcpSession
                 Endpoint = Endpoint,
             };
             _reporter.Write(entry, edge, result);
+        }
+    }
+
+    /// <summary>Only the first outcome of a connection counts for outlier detection.</summary>
+    private void Observe(Outcome outcome)
+    {
+        if (!_isObserved)
+        {
+            _isObserved = true;
+            Endpoint?.Cluster.Observe(Endpoint, outcome, _reporter.Time.GetTimestamp());
         }
     }
 

@@ -21,11 +21,11 @@ internal partial class ClusterState
     /// <summary>Takes note of what one request met.</summary>
     public void Observe(EndpointState endpoint, Outcome outcome, long now)
     {
-        var load = endpoint.Load;
-        var onProbation = load.Exclusion.HasFlag(ExclusionReason.OnProbation);
+        var onProbation = endpoint.Failures.IsOnProbation;
         if (onProbation && outcome == Outcome.Success)
         {
-            load.Remove(ExclusionReason.OnProbation);
+            endpoint.Failures.IsOnProbation = false;
+            endpoint.AllowConcurrency();
         }
 
         var rules = _model.Config.OutlierDetection;
@@ -136,6 +136,7 @@ internal partial class ClusterState
         {
             Return(endpoint, ExclusionReason.Ejected);
             endpoint.Load.Add(ExclusionReason.OnProbation);
+            endpoint.Failures.IsOnProbation = true;
             Publish(_model);
         }
     }
@@ -176,6 +177,7 @@ internal partial class ClusterState
         var time = EjectionRules.Duration(_model.Config.OutlierDetection, ++failures.Ejections, _random);
         failures.OutUntil = now + Ticks(time);
         failures.Forget();
+        failures.IsOnProbation = false;
         endpoint.Load.Remove(ExclusionReason.OnProbation);
         endpoint.Load.Add(ExclusionReason.Ejected);
         _out.Add(endpoint);

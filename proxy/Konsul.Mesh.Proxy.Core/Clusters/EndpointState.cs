@@ -9,6 +9,7 @@ using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Identity;
 using Konsul.Mesh.Proxy.Core.LoadBalancing;
 using Konsul.Mesh.Proxy.Core.Resilience;
+using Konsul.Mesh.Telemetry.Families;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Proxy.Core.Clusters;
@@ -73,9 +74,36 @@ internal sealed class EndpointState(
         load.End();
     }
 
-    /// <summary>Takes note of the head of an answer. A gRPC call that fails says so there, unless it had begun to answer.</summary>
-    public void Observe(int status, int? grpcStatus, long now) =>
+    /// <summary>Records the head of a response for outlier detection.</summary>
+    /// <returns>True when the outcome is in the trailers, so that <see cref="ObserveGrpcEnd"/> must follow.</returns>
+    public bool ObserveHead(int status, bool isGrpc, int? grpcStatus, long now)
+    {
+        if (isGrpc && grpcStatus is null && status == (int)HttpStatusCode.OK)
+        {
+            AllowConcurrency();
+            return true;
+        }
+
         cluster.Observe(this, grpcStatus is { } code ? Outcomes.OfGrpc(code) : Outcomes.Of((HttpStatusCode)status), now);
+        return false;
+    }
+
+    public void ObserveGrpcEnd(int? grpcStatus, ResponseFlag flag, bool hasData, long now)
+    {
+        if (Outcomes.OfGrpcEnd(grpcStatus, flag, hasData) is { } outcome)
+        {
+            cluster.Observe(this, outcome, now);
+        }
+    }
+
+    /// <summary>Lifts probation's limit of one request at a time, which a stream would otherwise use up for as long as it lasts.</summary>
+    public void AllowConcurrency()
+    {
+        if (load.Exclusion.HasFlag(ExclusionReason.OnProbation))
+        {
+            load.Remove(ExclusionReason.OnProbation);
+        }
+    }
 
     /// <summary>An answer that had to wait for a handshake is not timed: it would tell how far away a certificate is, not how busy the endpoint.</summary>
     public void RecordLatency(long? latency, long now)

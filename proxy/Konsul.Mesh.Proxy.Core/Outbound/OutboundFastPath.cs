@@ -41,7 +41,7 @@ internal sealed class OutboundFastPath(
 
         var now = time.GetTimestamp();
         progress.Endpoint!.RecordLatency(progress.Link!.Dials == progress.Dials ? now - progress.Started : null, now);
-        progress.Endpoint.Observe(response.Status, response.Head.GrpcStatus, now);
+        progress.AwaitsGrpcStatus = progress.Endpoint.ObserveHead(response.Status, progress.IsGrpc, response.Head.GrpcStatus, now);
         return true;
     }
 
@@ -55,7 +55,7 @@ internal sealed class OutboundFastPath(
 
     private ValueTask BeginAsync(FastPathRequestView request, in RequestPlan plan, FastPathProgress progress, CancellationToken aborted)
     {
-        progress.Plan = plan;
+        (progress.Plan, progress.IsGrpc) = (plan, request.Plain.Head.IsGrpc);
         if (plan.Lane != Lane.Fast || (plan.Steps is { } steps && !TryApply(steps, request)))
         {
             progress.Reason = FallbackReason.Route;

@@ -77,6 +77,10 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, ForwarderConfi
                     {
                         RecordNoResponse(context, attempt, error);
                     }
+                    else if (attempts.AwaitsGrpcStatus)
+                    {
+                        RecordGrpcEnd(context, attempt, error);
+                    }
                 }
 
                 if (error == ForwarderError.None && !attempts.IsResponseDiscarded)
@@ -153,6 +157,15 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, ForwarderConfi
         {
             endpoint.Cluster.Observe(endpoint, outcome, time.GetTimestamp());
         }
+    }
+
+    private void RecordGrpcEnd(RequestContext context, Attempt attempt, ForwarderError error)
+    {
+        var flag = error == ForwarderError.None ? context.Flag
+            : attempt.Limit.IsCancellationRequested ? ResponseFlag.UT
+            : error == ForwarderError.ResponseBodyDestination ? ResponseFlag.UC
+            : ResponseFlag.DC;
+        context.Attempts.Endpoint.ObserveGrpcEnd(context.TrailingGrpcStatus, flag, context.BytesRelayed > 0, time.GetTimestamp());
     }
 
     /// <summary>What one attempt holds until it has ended.</summary>

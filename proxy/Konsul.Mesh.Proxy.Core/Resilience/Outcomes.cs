@@ -1,4 +1,5 @@
 using System.Net;
+using Konsul.Mesh.Telemetry.Families;
 using Yarp.ReverseProxy.Forwarder;
 
 namespace Konsul.Mesh.Proxy.Core.Resilience;
@@ -19,6 +20,16 @@ internal static class Outcomes
         2 or 12 or 13 or 15 => Outcome.Failure,
         4 or 14 => Outcome.GatewayFailure,
         _ => Outcome.Success,
+    };
+
+    /// <summary>For a call that ended after its response headers. A deadline is an ordinary end for a stream that has sent data.</summary>
+    /// <returns>Null when the client canceled before any data: a hang and a quiet stream look the same.</returns>
+    public static Outcome? OfGrpcEnd(int? status, ResponseFlag flag, bool hasData) => (status, flag) switch
+    {
+        (4, _) or (_, ResponseFlag.UT) => hasData ? Outcome.Success : Outcome.GatewayFailure,
+        ({ } code, _) => OfGrpc(code),
+        (_, ResponseFlag.UC) => Outcome.LocalFailure,
+        _ => hasData || flag == ResponseFlag.None ? Outcome.Success : null,
     };
 
     /// <summary>Null when it says nothing about the instance, because the client ended the request or sent nonsense.</summary>

@@ -19,6 +19,9 @@ internal sealed class OutlierCounters
     /// <summary>The timestamp at which it comes back.</summary>
     public long OutUntil { get; set; }
 
+    /// <summary>Whether it has had no success since an ejection ended. This outlasts the limit of one request at a time.</summary>
+    public bool IsOnProbation { get; set; }
+
     /// <param name="outcome">Of one request.</param>
     /// <param name="rules">What is too much.</param>
     /// <param name="onProbation">Whether the instance has yet to prove itself: then one failure is enough.</param>

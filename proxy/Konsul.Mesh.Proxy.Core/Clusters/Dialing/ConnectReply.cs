@@ -24,12 +24,13 @@ internal static class ConnectReply
     /// Waits for the reply, if the peer sends any. An intention or a rate limit closes the stream without one, which is no failure of the
     /// endpoint: the next read finds it closed.
     /// </summary>
+    /// <returns>Whether the peer confirmed that it has reached its app.</returns>
     /// <exception cref="DialException">The app was not reached.</exception>
-    public static async ValueTask ReceiveAsync(Stream stream, TimeProvider time, CancellationToken cancellation = default)
+    public static async ValueTask<bool> ReceiveAsync(Stream stream, TimeProvider time, CancellationToken cancellation = default)
     {
         if (((stream as MuxStream)?.Transport ?? stream) is not PeerStream { Replies: true } peer)
         {
-            return;
+            return false;
         }
 
         using var timeout = new CancellationTokenSource(peer.Target.ConnectTimeout, time);
@@ -41,7 +42,7 @@ internal static class ConnectReply
             {
                 if (await stream.ReadAsync(reply, limit).ConfigureAwait(false) == 0)
                 {
-                    return;
+                    return false;
                 }
 
                 peer.HasReplied = true;
@@ -50,7 +51,7 @@ internal static class ConnectReply
         catch (IOException e) when (!peer.HasReplied && e is not MuxException { Code: MuxCode.Refused })
         {
             // A peer denies a new connection by resetting it.
-            return;
+            return false;
         }
         catch (Exception e) when (e is IOException or OperationCanceledException or ObjectDisposedException)
         {
@@ -61,5 +62,7 @@ internal static class ConnectReply
         {
             throw new DialException($"{peer.Target}: the peer cannot connect to its app.");
         }
+
+        return true;
     }
 }

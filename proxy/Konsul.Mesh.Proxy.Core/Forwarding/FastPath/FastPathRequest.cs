@@ -212,6 +212,11 @@ internal sealed partial class FastPathRequest(
         }
 
         var now = time.GetTimestamp();
+        if (_progress.AwaitsGrpcStatus)
+        {
+            _progress.Endpoint!.ObserveGrpcEnd(grpcStatus, flag, hasData: length > 0, now);
+        }
+
         var ended = new CompletedRequest(_request, Lane.Fast, time.GetElapsedTime(_progress.Started, now), status, flag)
         {
             BytesReceived = _upload?.Count ?? _progress.BytesReceived,

@@ -82,7 +82,7 @@ internal sealed class TcpProxy(
         Stream? replyTo)
     {
         var (endpoint, upstream, noEndpoint) =
-            await DialAsync(cluster, traffic.Remote, pinned, sendsFirst: !read.IsEmpty).ConfigureAwait(false);
+            await DialAsync(cluster, traffic, pinned, sendsFirst: !read.IsEmpty).ConfigureAwait(false);
         if (endpoint is null || upstream is null)
         {
             await ConnectReply.SendAsync(replyTo, ConnectReply.Failed).ConfigureAwait(false);
@@ -103,9 +103,10 @@ internal sealed class TcpProxy(
                 traffic.AddReceived(read.Length);
             }
 
+            traffic.Flag = ResponseFlag.None;
             var relay = sniffer?.RelayAsync(upstream, traffic, pace) ?? TcpRelay.BetweenAsync(client, upstream, traffic, default, pace);
             endpoint.Volume.Ended(await relay.ConfigureAwait(false));
-            return ResponseFlag.None;
+            return traffic.Flag;
         }
         finally
         {
@@ -114,7 +115,7 @@ internal sealed class TcpProxy(
         }
     }
 
-    private async ValueTask<Stream> ConnectAsync(EndpointState endpoint, PeerCredentials credentials)
+    private async ValueTask<Stream> ConnectAsync(EndpointState endpoint, PeerCredentials credentials, TcpSession? traffic)
     {
         // Who lets go of links ends them after their last stream.
         var link = endpoint.AcquireLink(credentials);
@@ -123,7 +124,8 @@ internal sealed class TcpProxy(
         try
         {
             stream = await link.ConnectTcpAsync(endpoint.Volume.IsLarge, default).ConfigureAwait(false);
-            await ConnectReply.ReceiveAsync(stream, time).ConfigureAwait(false);
+            var isConfirmed = await ConnectReply.ReceiveAsync(stream, time).ConfigureAwait(false);
+            traffic?.MayBeDenied = !isConfirmed;
             return stream;
         }
         catch (DialException) when (stream is not null)
@@ -141,14 +143,14 @@ internal sealed class TcpProxy(
 
     /// <summary>Tries different endpoints until one takes the connection. Its load is begun for the caller.</summary>
     private async Task<(EndpointState? Endpoint, Stream? Stream, ResponseFlag Flag)> DialAsync(
-        ClusterState cluster, EndPoint? client, EndpointState? pinned, bool sendsFirst)
+        ClusterState cluster, TcpSession? traffic, EndpointState? pinned, bool sendsFirst)
     {
         if (identity.Current is not { } credentials)
         {
             return (null, null, ResponseFlag.NI);
         }
 
-        var hash = cluster.HashOf(client);
+        var hash = cluster.HashOf(traffic?.Remote);
         EndpointLoad?[] tried = [];
         var flag = ResponseFlag.UH;
         while (Next() is { } endpoint)
@@ -158,7 +160,7 @@ internal sealed class TcpProxy(
             try
             {
                 var stream = endpoint.Target.Outside is null
-                    ? await ConnectAsync(endpoint, credentials).ConfigureAwait(false)
+                    ? await ConnectAsync(endpoint, credentials, traffic).ConfigureAwait(false)
                     : await endpoint.DialAsync(credentials, TlsRules.KonsulTcp, default, sendsFirst: sendsFirst).ConfigureAwait(false);
                 var now = time.GetTimestamp();
                 if (stream is not MuxStream)
@@ -171,7 +173,7 @@ internal sealed class TcpProxy(
                     endpoint.Load.RecordResponse(now);
                 }
 
-                endpoint.Cluster.Observe(endpoint, Outcome.Success, now);
+                endpoint.AllowConcurrency();
                 return (endpoint, stream, ResponseFlag.None);
             }
             catch (DialException e)

@@ -104,6 +104,11 @@ internal sealed class TcpRelay : IDisposable
 
         if (!_isAborted && !_ended.IsCancellationRequested)
         {
+            if (isReset && from == _upstream)
+            {
+                traffic?.RecordUpstreamReset();
+            }
+
             await (isReset ? AbortAfterDrainAsync(to) : FinishAsync(to)).ConfigureAwait(false);
         }
 

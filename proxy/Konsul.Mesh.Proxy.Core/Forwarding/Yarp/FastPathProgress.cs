@@ -18,6 +18,9 @@ internal sealed class FastPathProgress
     /// <summary>The timestamp at which the request arrived.</summary>
     public long Started { get; set; }
 
+    /// <summary>Valid once <see cref="Plan"/> is set.</summary>
+    public bool IsGrpc { get; set; }
+
     public FallbackReason Reason { get; set; }
 
     /// <summary>Whether it was authorized and counted against its rate limits.</summary>
@@ -64,6 +67,9 @@ internal sealed class FastPathProgress
     /// <summary>How the first attempt failed, with or without an <see cref="Exchange"/>.</summary>
     public Exception? Failure { get; set; }
 
+    /// <summary>The result of <see cref="EndpointState.ObserveHead"/>.</summary>
+    public bool AwaitsGrpcStatus { get; set; }
+
     /// <summary>Why the proxy aborted the request.</summary>
     public ResponseFlag Flag { get; set; }
 
@@ -73,7 +79,7 @@ internal sealed class FastPathProgress
     /// <summary>Clears it for the next request.</summary>
     public void Restart(long now)
     {
-        HasBuffers = null;
+        (HasBuffers, AwaitsGrpcStatus) = (null, false);
         (Started, IsAdmitted, Flag, Hash, BytesReceived) = (now, false, ResponseFlag.None, default, 0);
         (Tokens, Rejection, Plan, ResponseHeaders, Endpoint, Failure) = (null, null, null, null, null, null);
     }

@@ -45,6 +45,9 @@ internal sealed class RequestAttempts(RequestContext context, int maxAttempts, R
     /// <summary>Whether the last response was thrown away for another attempt.</summary>
     public bool IsResponseDiscarded { get; private set; }
 
+    /// <summary>The result of <see cref="EndpointState.ObserveHead"/> for the last response.</summary>
+    public bool AwaitsGrpcStatus { get; private set; }
+
     /// <summary>Attempts after the first, including a hedge. Set by <see cref="End"/>.</summary>
     public int Retries { get; private set; }
 
@@ -140,7 +143,7 @@ internal sealed class RequestAttempts(RequestContext context, int maxAttempts, R
             Endpoint.RecordLatency(Latency(now), now);
         }
 
-        Endpoint.Observe(status, RetryRules.GrpcStatusOf(fields), now);
+        AwaitsGrpcStatus = Endpoint.ObserveHead(status, context.IsGrpc, RetryRules.GrpcStatusOf(fields), now);
 
         var outcome = _rules.Classify(status, fields, _request);
         if (outcome != AttemptOutcome.Final && TryRetry(outcome))
