@@ -69,6 +69,7 @@ internal partial class ClusterState
     /// <summary>Brings back whose time is over, and compares the endpoints once in each interval. Call it every second.</summary>
     public void Sweep()
     {
+        ProbeRefusing(_time.GetTimestamp());
         lock (_writer)
         {
             var now = _time.GetTimestamp();

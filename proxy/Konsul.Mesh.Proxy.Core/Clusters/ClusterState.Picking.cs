@@ -11,6 +11,9 @@ internal partial class ClusterState
     /// <summary>The cluster that last failed over to this one.</summary>
     private volatile ClusterState? _primary;
 
+    /// <summary>Whether a request since the last sweep has kept away from endpoints that refuse connections.</summary>
+    private volatile bool _avoidsRefusing;
+
     /// <summary>Whether its calls have more than one endpoint to go to.</summary>
     public bool HasChoice => _model.Endpoints.Length > 1 || _failover.Length > 0 || _primary is not null;
 
@@ -20,10 +23,20 @@ internal partial class ClusterState
     /// <summary>Picks the least suspect endpoint, and among equals follows the failover order.</summary>
     /// <param name="hash">Of the request or connection.</param>
     /// <param name="tried">Loads of the endpoints that it has used up.</param>
+    /// <param name="bodyLength">In bytes; null if unknown.</param>
     /// <returns>Null when nothing is left to try.</returns>
-    public EndpointState? Pick(ulong? hash, ReadOnlySpan<EndpointLoad?> tried)
+    public EndpointState? Pick(ulong? hash, ReadOnlySpan<EndpointLoad?> tried, long? bodyLength = 0)
     {
         var call = new Candidates { Loads = [], Hash = hash, Tried = tried, Now = _time.GetTimestamp(), Random = _random };
+        if (bodyLength is null || bodyLength > _options.RetryBufferBytes)
+        {
+            call = call with { IsUnreplayable = true };
+            if (!_avoidsRefusing)
+            {
+                _avoidsRefusing = true;
+            }
+        }
+
         return PickLeastSuspect(call, mayPanic: _failover.Length == 0)
             ?? PickLeastSuspect(call, mayPanic: true, isLastResort: true)
             ?? (tried is [.., { ConnectFailures: > 0 }] ? PickLeastSuspect(call with { AllowsEjected = true }, mayPanic: false) : null);
@@ -68,6 +81,22 @@ internal partial class ClusterState
         }
 
         return null;
+    }
+
+    /// <summary>Where no request can be replayed, none would find out that an endpoint is back.</summary>
+    private void ProbeRefusing(long now)
+    {
+        if (!_avoidsRefusing || !HasChoice || Credentials is not { } credentials)
+        {
+            return;
+        }
+
+        _avoidsRefusing = false;
+        foreach (var endpoint in _failover.Prepend(this).SelectMany(c => c._model.Endpoints)
+            .Where(e => e.Load.IsRefusing && e.Load.SuspicionAt(now, isRetry: false) < Suspicion.BackedOff))
+        {
+            _ = endpoint.ProbeAppAsync(credentials);
+        }
     }
 
     private bool HasUsableTarget()

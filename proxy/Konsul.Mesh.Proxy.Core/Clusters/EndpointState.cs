@@ -26,6 +26,7 @@ internal sealed class EndpointState(
     private volatile bool _isOpaque;
     private ReachabilityMonitor? _reachability;
     private bool _retired;
+    private bool _isProbing;
 
     /// <summary>As the snapshot has it; what does not concern connections may change.</summary>
     public Endpoint Endpoint
@@ -125,6 +126,32 @@ internal sealed class EndpointState(
         if (!load.IsBackedOff(now))
         {
             load.ConnectFailed(now, random.NextDouble());
+        }
+    }
+
+    /// <summary>Finds out, like a TCP health check, whether the app accepts connections again.</summary>
+    public async Task ProbeAppAsync(PeerCredentials credentials)
+    {
+        if (Interlocked.Exchange(ref _isProbing, true))
+        {
+            return;
+        }
+
+        try
+        {
+            var fallback = HealthProbe.FallbackOf(cluster.Model.Config);
+            var stream = await dialer.DialAsync(target, credentials, fallback, TlsRules.HealthCheck, default).ConfigureAwait(false);
+            await using var owned = stream.ConfigureAwait(false);
+            await ConnectReply.ReceiveAsync(stream, time).ConfigureAwait(false);
+            load.AppReached();
+        }
+        catch (DialException)
+        {
+            BackOff(time.GetTimestamp());
+        }
+        finally
+        {
+            Volatile.Write(ref _isProbing, false);
         }
     }
 

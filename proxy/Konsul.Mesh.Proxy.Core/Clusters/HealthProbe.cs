@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Net;
 using System.Net.Http.Headers;
+using System.Net.Security;
 using System.Text;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Snapshots;
@@ -23,10 +24,8 @@ internal static class HealthProbe
     {
         if (check.Kind == HealthCheckKind.Tcp)
         {
-            // A peer without the health check protocol is tested by its handshake alone.
-            var isTcp = cluster.Protocol == ServiceProtocol.Tcp || cluster.Outside is not null;
-            var protocol = isTcp ? TlsRules.KonsulTcp : System.Net.Security.SslApplicationProtocol.Http2;
-            var stream = await endpoint.DialAsync(credentials, protocol, cancellation, TlsRules.HealthCheck).ConfigureAwait(false);
+            var stream = await endpoint.DialAsync(credentials, FallbackOf(cluster), cancellation, TlsRules.HealthCheck)
+                .ConfigureAwait(false);
             await using var owned = stream.ConfigureAwait(false);
             await ConnectReply.ReceiveAsync(stream, time, cancellation).ConfigureAwait(false);
             return true;
@@ -52,6 +51,10 @@ internal static class HealthProbe
             link.Release();
         }
     }
+
+    /// <summary>A peer without the health check protocol is tested by a handshake for this one.</summary>
+    public static SslApplicationProtocol FallbackOf(Cluster cluster) =>
+        cluster.Protocol == ServiceProtocol.Tcp || cluster.Outside is not null ? TlsRules.KonsulTcp : SslApplicationProtocol.Http2;
 
     /// <summary>A HealthCheckRequest: field 1 is the service.</summary>
     private static HttpRequestMessage Grpc(string service)

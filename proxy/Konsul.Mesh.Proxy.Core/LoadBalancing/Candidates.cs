@@ -24,6 +24,9 @@ internal readonly ref struct Candidates()
     /// <summary>Whether outlier detection is overruled, because no other endpoint can be reached.</summary>
     public bool AllowsEjected { get; init; }
 
+    /// <summary>Whether the body may exceed the retry buffer, so that a refusal would fail the request.</summary>
+    public bool IsUnreplayable { get; init; }
+
     /// <summary>The worst that an endpoint may be suspected of.</summary>
     public Suspicion Tolerated { get; init; } = Suspicion.Slow;
 
@@ -38,7 +41,8 @@ internal readonly ref struct Candidates()
     /// <summary>Whether the endpoint may get this request.</summary>
     public bool Allows(int at) =>
         (Loads[at].IsIn(Panic) || (AllowsEjected && !Loads[at].Exclusion.HasFlag(ExclusionReason.Unhealthy)))
-        && Loads[at].SuspicionAt(Now, isRetry: !Tried.IsEmpty) <= Tolerated && !IsTried(at);
+        && Loads[at].SuspicionAt(Now, isRetry: !Tried.IsEmpty) <= Tolerated && !IsTried(at)
+        && !(IsUnreplayable && Loads[at].IsRefusing && Tolerated < Suspicion.FailedBefore);
 
     /// <summary>The same, but newcomers are passed over as often as they are new.</summary>
     public bool Takes(int at) => Allows(at) && (SlowStart == 0 || Random.NextDouble() < Loads[at].Growth(Now, SlowStart));

@@ -30,6 +30,7 @@ internal sealed class EndpointLoad
     private int _tries;
     private int _abandoned;
     private volatile bool _isUnreachable;
+    private volatile bool _isRefusing;
 
     /// <summary>Whether nothing was answered for so long that a caller gave up.</summary>
     private volatile bool _isDoubtful;
@@ -85,6 +86,9 @@ internal sealed class EndpointLoad
         get => _isUnreachable;
         set => _isUnreachable = value;
     }
+
+    /// <summary>Whether the last attempt did not reach the app. A connection to its sidecar alone does not clear this.</summary>
+    public bool IsRefusing => _isRefusing;
 
     /// <summary>The latency estimate in timestamp units, for display.</summary>
     public double Estimate(long now) => _ewma.Read(now);
@@ -175,9 +179,9 @@ internal sealed class EndpointLoad
     /// <summary>For a response whose latency says nothing about the endpoint.</summary>
     public void RecordResponse(long now)
     {
-        if (Volatile.Read(ref _connectFailures) != 0)
+        if (_isRefusing)
         {
-            Volatile.Write(ref _connectFailures, 0);
+            AppReached();
         }
 
         if (_isDoubtful || Volatile.Read(ref _tries) != 0)
@@ -202,6 +206,12 @@ internal sealed class EndpointLoad
         }
     }
 
+    public void AppReached()
+    {
+        _isRefusing = false;
+        ConnectSucceeded();
+    }
+
     public void ConnectSucceeded() => Volatile.Write(ref _connectFailures, 0);
 
     /// <param name="now">When the connection could not be opened.</param>
@@ -209,6 +219,7 @@ internal sealed class EndpointLoad
     public void ConnectFailed(long now, double jitter)
     {
         var failures = Interlocked.Increment(ref _connectFailures);
+        _isRefusing = true;
         var pause = Math.Min(_maxBackoff, _minBackoff << Math.Min(failures - 1, 10));
         Volatile.Write(ref _notBefore, now + (long)(pause * (0.5 + (jitter / 2))));
     }

@@ -11,7 +11,7 @@ internal enum Suspicion
     /// <summary>The servers have lost contact with it.</summary>
     Silent,
 
-    /// <summary>Its last connection failed and the backoff has expired. Only retries avoid it.</summary>
+    /// <summary>Its last connection failed and the backoff has expired. Only retries and requests that allow none avoid it.</summary>
     FailedBefore,
 
     /// <summary>Several requests in a row ended without a response.</summary>

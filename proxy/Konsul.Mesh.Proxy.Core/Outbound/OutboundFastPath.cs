@@ -115,7 +115,7 @@ internal sealed class OutboundFastPath(
     private bool TryAcquireLink(FastPathRequestView request, in RequestPlan plan, PeerCredentials credentials, FastPathProgress progress)
     {
         progress.Hash = plan.Cluster.Model.Hash is null ? default : plan.Cluster.HashOf(request, request.Target.Query, request.Client);
-        progress.Endpoint = plan.Cluster.Pick(progress.Hash.Value, []);
+        progress.Endpoint = plan.Cluster.Pick(progress.Hash.Value, [], request.Plain.Head.IsChunked ? null : request.Plain.Head.Length);
         if (progress.Endpoint is not { } endpoint)
         {
             return false;

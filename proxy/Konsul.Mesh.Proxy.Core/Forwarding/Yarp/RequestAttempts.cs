@@ -195,7 +195,8 @@ internal sealed class RequestAttempts(RequestContext context, int maxAttempts, R
     private bool TryPick(bool mayAskAgain)
     {
         var tried = CollectionsMarshal.AsSpan(_tried);
-        var picked = FastPath?.Endpoint ?? (tried.IsEmpty ? context.Affinity?.EndpointIn(_cluster!) : null) ?? _cluster!.Pick(_hash, tried);
+        var picked = FastPath?.Endpoint ?? (tried.IsEmpty ? context.Affinity?.EndpointIn(_cluster!) : null)
+            ?? _cluster!.Pick(_hash, tried, context.Body.Exists ? context.RequestHeaders.ContentLength : 0);
         if (mayAskAgain)
         {
             picked ??= _cluster!.Pick(_hash, tried[^1..]) ?? _cluster.Pick(_hash, []);

@@ -12,7 +12,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 namespace Konsul.Mesh.Proxy.Core.Tests.Outbound;
 
 /// <summary>"web" calls "api", which fails over to a healthy "backup". The caller's clock is manual.</summary>
-public sealed class UnhealthyEndpointTests : IAsyncDisposable
+public sealed partial class UnhealthyEndpointTests : IAsyncDisposable
 {
     private const string Api = "api.default.dc1";
     private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(250);
@@ -101,7 +101,11 @@ public sealed class UnhealthyEndpointTests : IAsyncDisposable
         await api.MustApplyAsync(s => s with { Intentions = Sidecar.Policy("api", Model.Intentions.IntentionAction.Deny) });
         await StartAsync(ServiceProtocol.Tcp, [api.InboundPort], kmux);
 
-        Assert.Equal("", await CallAsync());
+        for (var i = 0; i < 7; i++)
+        {
+            Assert.Equal("", await CallAsync());
+        }
+
         Assert.Equal(0, Endpoints[0].ConnectFailures);
     }
 
@@ -249,11 +253,11 @@ public sealed class UnhealthyEndpointTests : IAsyncDisposable
     private async Task<Sidecar> InstanceAsync(string service, ServiceProtocol protocol) =>
         Own(await Sidecar.ForAppAsync(_certs, service, Own(await FakeApp.SayingAsync(service)).Port, protocol));
 
-    private async Task StartAsync(ServiceProtocol protocol, int[] ports, bool kmux = true)
+    private async Task StartAsync(ServiceProtocol protocol, int[] ports, bool kmux = true, Lane? lane = null)
     {
         var backup = await InstanceAsync("backup", protocol);
         var options = Sidecar.Patient with { UseKmux = kmux, EventLoops = 1, ConnectionsPerPeer = 1 };
-        _web = Own(await Sidecar.StartAsync(_certs, "web", options, time: _time));
+        _web = Own(await Sidecar.StartAsync(_certs, "web", options with { FastestLane = lane ?? options.FastestLane }, time: _time));
         await _web.AddUpstreamAsync("backup", protocol, ("b", backup.InboundPort));
         _port = await _web.AddUpstreamAsync("api", protocol, [.. ports.Select((port, i) => ($"a{i}", port))]);
         await ConfigureAsync(c => c with
