@@ -78,6 +78,27 @@ public sealed partial class UnhealthyEndpointTests
     }
 
     [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Connections_ThatTheAppResetsOnAccept_FailOver(bool kmux)
+    {
+        using var app = RawApp.Start(c =>
+        {
+            c.Stream.Socket.Close(0);
+            return Task.CompletedTask;
+        });
+        await StartAsync(ServiceProtocol.Tcp, [Own(await Sidecar.ForAppAsync(_certs, "api", app.Port)).InboundPort], kmux);
+
+        for (var i = 0; i < 5; i++)
+        {
+            // The reset may arrive before the request is written.
+            await Record.ExceptionAsync(() => CallAsync("\0"));
+        }
+
+        Assert.EndsWith("backup", await CallAsync(), StringComparison.Ordinal);
+    }
+
+    [Theory]
     [InlineData(Lane.Fast, false)]
     [InlineData(Lane.Fast, true)]
     [InlineData(Lane.Pipeline, false)]
@@ -96,7 +117,7 @@ public sealed partial class UnhealthyEndpointTests
             Assert.Equal("backup", await UploadAsync());
         }
 
-        Assert.InRange(api.RequestsIn(Lane.Fast) + api.RequestsIn(Lane.Pipeline), 0, 1);
+        Assert.InRange(Enum.GetValues<Lane>().Sum(api.RequestsIn), 0, 1);
         var app = Own(await FakeApp.SayingAsync("api"));
         await api.MustApplyAsync(s => s with { Inbound = s.Inbound! with { LocalPort = app.Port } });
         await Eventually.HoldsAsync("the instance returns", async () => await UploadAsync() == "api");
