@@ -15,7 +15,9 @@ internal static class ClusterSettings
         ["hash"] = new JsonArray([.. balancing.Hash.Select(r => (JsonNode)$"{r.Source} {r.Name}".TrimEnd())]),
         ["hashBalancePercent"] = balancing.HashBalancePercent,
         ["slowStartMs"] = Milliseconds(balancing.SlowStart),
-        ["panicPercent"] = balancing.PanicPercent,
+
+        // Released consumers expect a number. 1 is the nearest to "only when none is healthy".
+        ["panicPercent"] = balancing.PanicPercent ?? 1,
         ["preferNear"] = balancing.PreferNear,
         ["subsetSize"] = balancing.SubsetSize,
     };
@@ -32,7 +34,7 @@ internal static class ClusterSettings
         ["enforcingPercent"] = outliers.EnforcingPercent,
         ["baseEjectionMs"] = Milliseconds(outliers.BaseEjectionTime),
         ["maxEjectionMs"] = Milliseconds(outliers.MaxEjectionTime),
-        ["maxEjectionPercent"] = outliers.MaxEjectionPercent,
+        ["maxEjectionPercent"] = outliers.MaxEjectionPercent ?? 100,
     };
 
     public static JsonObject Of(CircuitLimits limits) => new()
