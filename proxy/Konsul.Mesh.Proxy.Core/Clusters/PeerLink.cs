@@ -67,11 +67,7 @@ internal sealed class PeerLink
             };
             return _links is null ? Counted(handler) : new HttpMessageInvoker(handler);
         });
-        _external = new Lazy<HttpMessageInvoker>(() => SocketsInvoker.Invoker(options, options.PeerIdleTimeout, h =>
-        {
-            h.ConnectCallback = (_, c) => ConnectHttp1Async(c);
-            h.PooledConnectionLifetime = lifetime;
-        }));
+        _external = new Lazy<HttpMessageInvoker>(() => SocketsInvoker.Create(options, ConnectHttp1Async));
         _http1 = new Lazy<HttpMessageInvoker>(() =>
             new HttpMessageInvoker(new Http1ConnectionPool(pool with { MaxConnections = int.MaxValue }, ConnectHttp1Async, time)));
 

@@ -20,7 +20,9 @@ internal sealed class LoopReceive(LoopStream stream) : LoopOperation
 
     public bool HasEnded => _isOver;
 
-    protected override bool IsCall => !_buffer.IsEmpty;
+    public bool IsImmediate { get; set; }
+
+    protected override bool IsCall => !_buffer.IsEmpty && !IsImmediate;
 
     public void Changed(Readiness readiness)
     {
@@ -69,7 +71,7 @@ internal sealed class LoopReceive(LoopStream stream) : LoopOperation
 
     /// <remarks>What the kernel tells just after bytes were taken may have been about them. What it tells later is about new ones.</remarks>
     protected override int Attempt() =>
-        IsCall ? Made(Libc.Receive(stream.Handle, _buffer.Span))
+        !_buffer.IsEmpty ? Made(Libc.Receive(stream.Handle, _buffer.Span))
         : _isReadable || _toldAt - _takenAt > 1 ? 0
         : Math.Min(Libc.Receive(stream.Handle, stackalloc byte[1], peeks: true), 0);
 
@@ -82,7 +84,7 @@ internal sealed class LoopReceive(LoopStream stream) : LoopOperation
         if (count >= 0)
         {
             _takenAt = stream.Loop.Turn;
-            if (count < _buffer.Length && !_isOver)
+            if (count < _buffer.Length && !_isOver && !IsImmediate)
             {
                 IsExhausted();
             }

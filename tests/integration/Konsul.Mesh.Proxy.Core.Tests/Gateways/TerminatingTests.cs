@@ -7,6 +7,7 @@ using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Proxy.Core.Identity;
+using Konsul.Mesh.Proxy.Core.Tests.Http.Http1;
 using Konsul.Mesh.Proxy.Core.Tests.Traffic;
 using Konsul.Mesh.TestKit;
 using Konsul.Mesh.TestKit.Apps;
@@ -76,6 +77,29 @@ public sealed class TerminatingTests : IAsyncLifetime
         using var response = await client.PostAsync("/", null);
 
         Assert.Equal("backup", await response.Content.ReadAsStringAsync());
+    }
+
+    [Fact]
+    public async Task Post_AfterTheServiceClosedItsIdleConnection_UsesANewOne()
+    {
+        Socket? last = null;
+        using var billing = RawApp.Start(async c =>
+        {
+            await c.ReadHeadAsync();
+            await c.ReadAsync(4);
+            last = c.Stream.Socket;
+            await c.WriteAsync("HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok");
+            await c.ReadToEndAsync();
+        });
+        using var client = await CallAsync(billing.Port, new OutsideRules());
+
+        for (var i = 0; i < 5; i++)
+        {
+            using var body = new StringContent("body");
+            using var response = await client.PostAsync("/", body);
+            Assert.Equal(HttpStatusCode.OK, response.StatusCode);
+            last!.Close();
+        }
     }
 
     [Fact]
