@@ -97,7 +97,7 @@ internal sealed class InboundHandler(
     private async Task ServeTcpLinkAsync(Peer peer, Stream tls)
     {
         ConnectionState? state = null;
-        using var link = new MuxTcpServer(http, peer.Listener, tls, time, s => Renew(state!, s));
+        using var link = new MuxTcpServer(http, peer.Listener, tls, time, s => Renew(state!, s)) { ExpectsReply = peer.ExpectsReply };
         state = StateOf(peer, isHttp: false, link.Dispose);
         using var registration = authorizer.Register(state, peer.Session);
         peer.Pending.Dispose();

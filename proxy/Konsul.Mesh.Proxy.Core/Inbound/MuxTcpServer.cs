@@ -1,3 +1,4 @@
+using Konsul.Mesh.Proxy.Core.Clusters.Dialing;
 using Konsul.Mesh.Proxy.Core.Forwarding.Kestrel;
 using Konsul.Mesh.Proxy.Core.Listeners;
 using Konsul.Mesh.Transport.Mux;
@@ -27,6 +28,9 @@ internal sealed class MuxTcpServer : IDisposable
         };
     }
 
+    /// <summary>Whether the peer waits for a <see cref="ConnectReply"/> on each stream.</summary>
+    public bool ExpectsReply { get; init; }
+
     /// <summary>Ends it at once.</summary>
     public void Dispose() => _link.Dispose();
 
@@ -39,11 +43,15 @@ internal sealed class MuxTcpServer : IDisposable
 
     private async Task ServeAsync(MuxStream stream)
     {
-        if (!await _listener.TryServeAsync(() => _serve!(stream)).ConfigureAwait(false))
+        if (!await _listener.TryServeAsync(() => _serve!(stream), SendPendingAsync).ConfigureAwait(false))
         {
             stream.Refuse();
         }
 
         await stream.DisposeAsync().ConfigureAwait(false);
+
+        // Otherwise the peer's connect timeout would end the wait.
+        async Task SendPendingAsync() =>
+            await ConnectReply.SendAsync(ExpectsReply ? stream : null, ConnectReply.Pending).ConfigureAwait(false);
     }
 }

@@ -108,10 +108,18 @@ internal sealed class ListenerState
     }
 
     /// <summary>One that came upon such a connection.</summary>
+    /// <param name="serve">Serves it.</param>
+    /// <param name="queued">Called if it has to wait for buffers.</param>
     /// <returns>False when there are too many, or there is no memory for it.</returns>
-    public async Task<bool> TryServeAsync(Func<Task> serve)
+    public async Task<bool> TryServeAsync(Func<Task> serve, Func<Task> queued)
     {
-        var hasBuffers = await _buffers.Admission.EnterAsync(holdsData: false, default).ConfigureAwait(false);
+        var admission = _buffers.Admission.EnterAsync(holdsData: false, default);
+        if (!admission.IsCompleted)
+        {
+            await queued().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        var hasBuffers = await admission.ConfigureAwait(false);
         var hasEntered = TryEnter(hasBuffers);
         if (hasEntered)
         {
