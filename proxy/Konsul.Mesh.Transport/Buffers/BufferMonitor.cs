@@ -22,6 +22,7 @@ public sealed class BufferMonitor(long memoryLimit, BufferBudget budget, IProces
     {
         if (CgroupMemory.ReadLimit("/") is { } limit)
         {
+            ProcessMemory.LiftHeapLimit(limit);
             var monitor = new BufferMonitor(limit, BufferBudget.Shared, ProcessMemory.Instance, BlockPool.Instance);
             monitor.Sample(TimeSpan.Zero);
             BufferBudget.Shared.Refresh = monitor.ResizeIfAllocated;

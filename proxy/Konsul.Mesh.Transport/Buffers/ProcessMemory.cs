@@ -61,6 +61,19 @@ public sealed unsafe class ProcessMemory : IProcessMemory
         }
     }
 
+    /// <summary>
+    /// In a cgroup, the runtime throws once the heap has committed 3/4 of the limit. That is less than the buffer budget allows, and counts
+    /// the pages that free blocks have returned. A heap limit that the user has set stays.
+    /// </summary>
+    internal static void LiftHeapLimit(long memoryLimit)
+    {
+        if (GC.GetGCMemoryInfo().TotalAvailableMemoryBytes == memoryLimit * 3 / 4)
+        {
+            AppContext.SetData("GCHeapHardLimit", (ulong)(2 * memoryLimit));
+            GC.RefreshMemoryLimit();
+        }
+    }
+
     /// <summary>Compaction moves most objects within the pages that they have, and a part of them to fresh ones.</summary>
     private bool HasRoomToCompact(BufferBudget budget)
     {
