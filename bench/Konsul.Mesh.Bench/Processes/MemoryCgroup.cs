@@ -38,8 +38,10 @@ internal sealed class MemoryCgroup : IDisposable
     /// <summary>A folder whose konsul-proxy starts in the cgroup.</summary>
     public string Bin { get; }
 
-    /// <summary>Includes socket buffers.</summary>
-    public long UsedBytes => _isV1 ? Read("memory.usage_in_bytes") + Read("memory.kmem.tcp.usage_in_bytes") : Read("memory.current");
+    /// <summary>Includes socket buffers, but not the page cache, which the kernel can reclaim.</summary>
+    public long UsedBytes => (_isV1 ? Read("memory.usage_in_bytes") + Read("memory.kmem.tcp.usage_in_bytes") : Read("memory.current"))
+        - File.ReadLines($"{_path}/memory.stat").Select(line => line.Split(' ')).Where(f => f[0] is "active_file" or "inactive_file")
+            .Sum(f => long.Parse(f[1], CultureInfo.InvariantCulture));
 
     public void Dispose() => Directory.Delete(_path);
 

@@ -45,6 +45,9 @@ internal static class BudgetFigures
             await Task.Delay(TimeSpan.FromMilliseconds(20), run.Time, cancel);
         }
 
+        // A proxy can also die of the cleanup after its clients have failed.
+        var duration = run.Time.GetElapsedTime(start);
+        await Task.Delay(TimeSpan.FromSeconds(3), run.Time, cancel);
         return
         [
             Row("proxies killed", "", new[] { web, api }.Count(p => p.HasExited), "0"),
@@ -52,7 +55,7 @@ internal static class BudgetFigures
             Row("source peak, with sockets", "MiB", sourcePeak / 1048576.0, $"< {limit}"),
             Row("destination peak, with sockets", "MiB", destinationPeak / 1048576.0, $"< {limit}"),
             Row("CPU of both", "s", (ProcStat.CpuMicroseconds(web.Pid) + ProcStat.CpuMicroseconds(api.Pid)) / 1e6, null),
-            Row("duration", "s", run.Time.GetElapsedTime(start).TotalSeconds, null),
+            Row("duration", "s", duration.TotalSeconds, null),
         ];
 
         FigureRow Row(string figure, string unit, double value, string? wanted) =>

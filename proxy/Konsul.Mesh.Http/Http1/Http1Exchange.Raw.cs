@@ -64,7 +64,7 @@ public sealed partial class Http1Exchange
             // It has been sent, but its reader must see the end, and keeps a copy for retries.
             await content.CopyToAsync(Stream.Null, resumed).ConfigureAwait(false);
         }
-        else if (request.Content is { } rest && _request == RequestPart.Going)
+        else if (request.GetBody() is { } rest && _request == RequestPart.Going)
         {
             StartBody(rest, null, 0, FramingOf(request));
         }

@@ -10,6 +10,7 @@ using Konsul.Mesh.Proxy.Core.Identity;
 using Konsul.Mesh.Telemetry.Families;
 using Konsul.Mesh.Telemetry.Metrics;
 using Konsul.Mesh.TestKit;
+using Konsul.Mesh.Transport.Buffers;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Konsul.Mesh.Proxy.Core.Tests;
@@ -54,6 +55,7 @@ internal sealed class Sidecar : IAsyncDisposable
         LocalConnectTimeout = Long,
         LocalIdleTimeout = Long,
         UseKmux = UsesKmux,
+        Buffers = Environment.GetEnvironmentVariable("KONSUL_CONSTRAINED") is null ? BufferBudget.Shared : ConstrainedBudget(),
         FastestLane = Enum.Parse<Lane>(Environment.GetEnvironmentVariable("KONSUL_FASTEST_LANE") ?? nameof(Lane.Fast), ignoreCase: true),
     };
 
@@ -94,6 +96,15 @@ internal sealed class Sidecar : IAsyncDisposable
             Intentions = Policy(service, IntentionAction.Allow),
         });
         return sidecar;
+    }
+
+    /// <summary>Has room for everything, but makes the general path write behind in small copies.</summary>
+    public static BufferBudget ConstrainedBudget()
+    {
+        var budget = new BufferBudget();
+        budget.Resize(1L << 40, otherBytes: 0);
+        budget.AddHeld(budget.Size * 9 / 16);
+        return budget;
     }
 
     public static IntentionPolicy Policy(string destination, IntentionAction defaultAction, params Intention[] intentions) =>

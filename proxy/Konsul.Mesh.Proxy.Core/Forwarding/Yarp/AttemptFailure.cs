@@ -11,7 +11,7 @@ internal static class AttemptFailure
 {
     /// <summary>
     /// YARP blames a failed read on the side that it reads from. But a failing upstream cancels the pending read of the request body, and
-    /// <see cref="WriteBehindContent"/> reports a failing client on a read of the response body.
+    /// <see cref="WriteBehindStream"/> reports a failed write on the next read.
     /// </summary>
     public static ForwarderError Attribute(RequestContext context, ForwarderError error) => error switch
     {
@@ -20,8 +20,8 @@ internal static class AttemptFailure
             InnerExceptions:
                 [OperationCanceledException { CancellationToken.IsCancellationRequested: true }, not OperationCanceledException],
         } => ForwarderError.Request,
-        ForwarderError.ResponseBodyDestination when UpstreamErrorReply.ExceptionOf(context) is WriteBehindContent.WriteException =>
-            ForwarderError.ResponseBodyClient,
+        ForwarderError.RequestBodyClient when HasWriteFailed(context) => ForwarderError.RequestBodyDestination,
+        ForwarderError.ResponseBodyDestination when HasWriteFailed(context) => ForwarderError.ResponseBodyClient,
         _ => error,
     };
 
@@ -53,4 +53,7 @@ internal static class AttemptFailure
     {
         HttpRequestError: HttpRequestError.InvalidResponse or HttpRequestError.ConfigurationLimitExceeded,
     };
+
+    private static bool HasWriteFailed(RequestContext context) =>
+        ExceptionChain.Find<WriteBehindStream.WriteException>(UpstreamErrorReply.ExceptionOf(context)) is not null;
 }

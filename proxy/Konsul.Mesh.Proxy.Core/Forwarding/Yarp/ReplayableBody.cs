@@ -2,7 +2,6 @@ using System.Buffers;
 using System.IO.Pipelines;
 using System.Runtime.CompilerServices;
 using Konsul.Mesh.Http.Streams;
-using Konsul.Mesh.Transport.Buffers;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 
@@ -30,6 +29,9 @@ internal sealed class ReplayableBody(int limit) : ReadOnlyStream
 
     /// <summary>Bytes read from the client, without framing. Replays do not count.</summary>
     public long Count { get; private set; }
+
+    /// <summary>Where the present attempt writes the body, if reads have to wait for it.</summary>
+    public WriteBehindStream? Output { get; set; }
 
     /// <summary>Whether the request can be sent again from its first byte.</summary>
     public bool CanRewind
@@ -59,13 +61,14 @@ internal sealed class ReplayableBody(int limit) : ReadOnlyStream
     public void Resume(SentBody sent) => (_replay, _position, _resumed, Count) = (sent.Replay, sent.Replay.Count, sent, sent.Count);
 
     /// <summary>After a 101, reads what follows the request on its connection.</summary>
-    public void ContinueWith(PipeReader connection) => (_body, _ended) = (connection, false);
+    public void ContinueWith(PipeReader connection) => (_body, _ended, Output) = (connection, false, null);
 
     /// <summary>Back to the first byte; only when nobody reads.</summary>
     public void Rewind()
     {
         lock (_lock)
         {
+            Output = null;
             _position = _replay.IsStopped ? throw new InvalidOperationException("The request body is no longer buffered.") : 0;
         }
     }
@@ -87,12 +90,22 @@ internal sealed class ReplayableBody(int limit) : ReadOnlyStream
     {
         lock (_lock)
         {
-            _body = null;
+            (_body, Output) = (null, null);
             Release();
         }
     }
 
-    public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
+    public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
+        Output is { } output ? ReadAfterAsync(output, buffer, cancellationToken) : ReadNowAsync(buffer, cancellationToken);
+
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    private async ValueTask<int> ReadAfterAsync(WriteBehindStream output, Memory<byte> buffer, CancellationToken cancellation)
+    {
+        var size = await output.WaitAsync().ConfigureAwait(false);
+        return await ReadNowAsync(buffer[..Math.Min(buffer.Length, size)], cancellation).ConfigureAwait(false);
+    }
+
+    private ValueTask<int> ReadNowAsync(Memory<byte> buffer, CancellationToken cancellationToken)
     {
         if (cancellationToken.IsCancellationRequested)
         {
@@ -142,7 +155,7 @@ internal sealed class ReplayableBody(int limit) : ReadOnlyStream
         }
 
         _resumed = null;
-        return await ReadAsync(buffer, cancellation).ConfigureAwait(false);
+        return await ReadNowAsync(buffer, cancellation).ConfigureAwait(false);
     }
 
     /// <summary>An attempt that is given up meanwhile leaves the body to the next one: Kestrel allows no further read after one whose token was cancelled.</summary>
@@ -173,7 +186,7 @@ internal sealed class ReplayableBody(int limit) : ReadOnlyStream
 
     private int Take(ReadResult result, Span<byte> buffer)
     {
-        var count = (int)Math.Min(Math.Min(buffer.Length, BufferBudget.Shared.CopySize), result.Buffer.Length);
+        var count = (int)Math.Min(buffer.Length, result.Buffer.Length);
         var taken = result.Buffer.Slice(0, count);
         taken.CopyTo(buffer);
         _body!.AdvanceTo(taken.End);

@@ -24,6 +24,12 @@ internal sealed partial class RequestContext
         AddOwnHeaders(fields, external);
         TrailersAndHints.Attach(this, fields, options);
         SetConnectionOptions(proxyRequest, options, isToPeer: Cluster is not null && external is null);
+        if (_buffers.IsLimited && Body.Exists && RequestHeaders.ContentLength is null or > BlockPool.SmallBlock
+            && proxyRequest.Content is { } content)
+        {
+            options.Body = new WriteBehindUpload(content, Body, _buffers);
+        }
+
         proxyRequest.SetSendOptions(options);
         if (external is null)
         {

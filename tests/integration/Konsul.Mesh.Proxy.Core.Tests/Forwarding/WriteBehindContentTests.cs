@@ -26,6 +26,6 @@ public sealed class WriteBehindContentTests
         Assert.Equal((BufferBudget.MinChunk, true, false), (count, write.IsCompleted, next.IsCompleted));
         Assert.Same(original, response.Body);
         await client.Reader.CompleteAsync(new IOException("reset"));
-        await Assert.ThrowsAsync<WriteBehindContent.WriteException>(() => next);
+        await Assert.ThrowsAsync<WriteBehindStream.WriteException>(() => next);
     }
 }

@@ -1,5 +1,9 @@
+using System.Security.Cryptography;
+using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Proxy.Core.Configuration;
+using Konsul.Mesh.Proxy.Core.Tests.Http.Http1;
 using Konsul.Mesh.TestKit;
+using Konsul.Mesh.TestKit.Apps;
 using Konsul.Mesh.Transport.Buffers;
 using static Konsul.Mesh.Proxy.Core.Tests.Forwarding.FastPath.LanePair;
 
@@ -79,13 +83,55 @@ public sealed class BufferAdmissionTests
     {
         var body = string.Concat(Enumerable.Range(0, 512 * 1024).Select(i => $"{i:x8}"));
         await using var pair = await LanePair.StartAsync(
-            _certs, Options(Lane.Pipeline) with { Buffers = _budget },
+            _certs, Options(Lane.Pipeline) with { Buffers = Sidecar.ConstrainedBudget() },
             (_, sidecar) => sidecar.WriteAsync("HTTP/1.1 200 OK\r\n" + framing.Replace("{0}", body, StringComparison.Ordinal)));
-        _budget.AddHeld(_budget.Size * 5 / 8);
         using var client = Sidecar.Client(pair.Port);
 
         Assert.Equal(body, await client.GetStringAsync("/"));
         Assert.Equal(body, await client.GetStringAsync("/"));
+    }
+
+    [Fact]
+    public async Task Upload_WrittenBehindInSmallCopies_ArrivesWhole()
+    {
+        var options = Options(Lane.Pipeline) with { Buffers = Sidecar.ConstrainedBudget() };
+        await using var app = await FakeApp.StartAsync(async c => await c.Response.Body.WriteAsync(
+            await SHA256.HashDataAsync(c.Request.Body)));
+        await using var api = await Sidecar.ForAppAsync(_certs, "api", app.Port, ServiceProtocol.Http, options);
+        await using var web = await Sidecar.StartAsync(_certs, "web", options);
+        using var client = Sidecar.Client(await web.AddUpstreamAsync("api", ServiceProtocol.Http, ("a", api.InboundPort)));
+        var body = Enumerable.Range(0, 1 << 20).SelectMany(BitConverter.GetBytes).ToArray();
+
+        using var response = await client.PostAsync("/", new ByteArrayContent(body));
+
+        Assert.Equal(SHA256.HashData(body), await response.Content.ReadAsByteArrayAsync());
+    }
+
+    [Fact]
+    public async Task TcpConnection_QueuedAtTheDestination_OutlastsTheConnectTimeout()
+    {
+        var time = new ManualTimeProvider(DateTimeOffset.UtcNow);
+        using var app = RawApp.Answering(Ok);
+        await using var api =
+            await Sidecar.ForAppAsync(_certs, "api", app.Port, ServiceProtocol.Tcp, Options(Lane.Fast) with { Buffers = _budget });
+        await using var web = await Sidecar.StartAsync(_certs, "web", Options(Lane.Fast), time: time);
+        var port = await web.AddUpstreamAsync("api", ServiceProtocol.Tcp, ("a", api.InboundPort));
+        var timeout = TimeSpan.FromSeconds(1);
+        await web.MustApplyAsync(
+            s => s with { Clusters = s.Clusters.SetItem(Cluster, s.Clusters[Cluster] with { ConnectTimeout = timeout }) });
+        using var open = await MessageStream.ConnectAsync(port);
+        await open.AskAsync(Get);
+        _budget.AddHeld(_budget.Size);
+
+        using var late = await MessageStream.ConnectAsync(port);
+        await QueuedAsync(1);
+
+        // The link is ordered, so the caller has the pending reply once it has this response.
+        await open.AskAsync(Get);
+        time.Advance(timeout);
+        _budget.AddHeld(-_budget.Size);
+        _budget.Admission.Advance(TimeSpan.Zero);
+        Assert.Equal(200, (await late.AskAsync(Get))?.Status);
     }
 
     private Task<LanePair> StartAsync(Lane lane) =>
