@@ -127,9 +127,12 @@ internal sealed partial class MuxState
 
         // An extension stays within what it leaves free, so busy streams converge on equal shares. Responses that only just exceed the
         // initial window are common and never use theirs, so they leave half of the budget alone.
-        var free = Math.Min(Math.Min(_limits.ExtendedCredit - _extended, _budget.Free), _limits.Buffers.WindowRoom);
+        // A memory limit leaves less room, so one stream may take three quarters of that.
+        var (free, room) = (Math.Min(_limits.ExtendedCredit - _extended, _budget.Free), _limits.Buffers.WindowRoom);
         var capacity = (int)Math.Min(_limits.ExtendedCredit, _limits.Buffers.WindowCapacity);
-        var allowed = stream.Run >= ProvenAfter ? (free - stream.Extension) / 2 : Math.Max(0, free - (capacity / 2));
+        var allowed = stream.Run >= ProvenAfter
+            ? (int)Math.Min((free - stream.Extension) / 2, ((3L * room) - stream.Extension) / 4)
+            : Math.Max(0, Math.Min(free, room) - (capacity / 2));
         return Math.Max(-stream.Extension, Math.Min(target - stream.Window - baseGrowth, allowed));
     }
 
