@@ -121,7 +121,7 @@ public sealed partial class ProxyEngine : IAsyncDisposable
         var loops = new EventLoopOptions { Count = options.EventLoops, ArePinned = options.PinEventLoops, Time = clock };
         _sockets = SocketTransport.Create(options.EventLoops > 0 ? loops : null, log);
 
-        var (drain, pending, reporter) = (new DrainState(), new PendingConnections(), _reporter);
+        var (drain, pending, reporter) = (new DrainState(options.Buffers), new PendingConnections(), _reporter);
         var router = new RequestRouter(
             host => _model.Route(host), new RoutePolicy { RequestTimeout = options.RequestTimeout, Retry = options.Retry });
         var tcp = new TcpProxy(_identity, _rateLimiter, reporter, options.MaxAttempts, clock, log);

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
@@ -51,6 +52,13 @@ internal sealed class LateTransfers(bool isHttp2, bool isAppHttp2, TimeProvider 
         var clients = Enumerable.Range(0, HasClientPerTransfer ? count : 1).Select(_ => new HttpMessageInvoker(new SocketsHttpHandler
         {
             UseProxy = false,
+            ConnectCallback = async (context, connecting) =>
+            {
+                // Thousands of autotuned send buffers would put the whole host under TCP memory pressure (tcp_mem).
+                var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true, SendBufferSize = Piece };
+                await socket.ConnectAsync(context.DnsEndPoint, connecting);
+                return new NetworkStream(socket, ownsSocket: true);
+            },
             SslOptions = { RemoteCertificateValidationCallback = (_, _, _, _) => true },
         })).ToList();
         foreach (var client in ConnectsFirst ? clients : [])

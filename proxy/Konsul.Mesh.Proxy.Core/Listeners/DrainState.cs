@@ -1,11 +1,15 @@
+using Konsul.Mesh.Transport.Buffers;
+
 namespace Konsul.Mesh.Proxy.Core.Listeners;
 
-/// <summary>Set once the proxy starts draining: from then on responses tell clients to close the connection.</summary>
-internal sealed class DrainState
+/// <summary>Decides when responses tell clients to close the connection: once the proxy drains, and while memory is short.</summary>
+internal sealed class DrainState(BufferBudget buffers)
 {
     private volatile bool _isDraining;
 
     public bool IsDraining => _isDraining;
+
+    public bool ClosesConnections => _isDraining || buffers.DisablesKeepAlive;
 
     public void Start() => _isDraining = true;
 }

@@ -286,7 +286,7 @@ internal sealed class ListenerState
                 return;
             }
 
-            if (await _buffers.Admission.EnterAsync(holdsData: false, stopping).ConfigureAwait(false))
+            if (!_buffers.StopsAccepting && await _buffers.Admission.EnterAsync(holdsData: false, stopping).ConfigureAwait(false))
             {
                 // Its socket is counted instead.
                 _buffers.Admission.Leave();

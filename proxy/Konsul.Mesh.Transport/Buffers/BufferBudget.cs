@@ -14,6 +14,9 @@ public sealed class BufferBudget
     /// <summary>Set aside for each new socket, and twice for each new request, until its real usage shows.</summary>
     private const int StartCost = 64 * 1024;
 
+    /// <summary>With fewer, a small budget has another cause, such as a large configuration.</summary>
+    private const int ManySockets = 1024;
+
     private const long Unlimited = long.MaxValue / 8;
 
     private long _size = Unlimited;
@@ -52,6 +55,12 @@ public sealed class BufferBudget
         }
     }
 
+    /// <summary>Whether many connections have left so little for buffers that each should close after its response.</summary>
+    public bool DisablesKeepAlive => Size < MemoryLimit / 3 && Volatile.Read(ref _sockets) > ManySockets / 2;
+
+    /// <summary>Whether further connections would take the memory that the open ones need to finish.</summary>
+    public bool StopsAccepting => Size < MemoryLimit / 6 && Volatile.Read(ref _sockets) > ManySockets;
+
     /// <summary>Whether connections should move data in small chunks, so that a stalled one holds little.</summary>
     public bool IsConstrained => Held + Expected > Size / 2;
 
@@ -64,7 +73,7 @@ public sealed class BufferBudget
     public int CopySize => IsConstrained ? MinChunk : ChunkSize;
 
     /// <summary>Windows grow only within this part of the budget, which leaves the rest to new requests.</summary>
-    public long WindowCapacity => Size * 2 / 3;
+    public long WindowCapacity => AdmissionLimit * 8 / 9;
 
     /// <summary>The bytes by which windows may still grow.</summary>
     public int WindowRoom => (int)Math.Clamp(WindowCapacity - Used - Expected, 0, int.MaxValue);
@@ -87,6 +96,9 @@ public sealed class BufferBudget
 
     internal long Expected => (long)Math.Max(0, Volatile.Read(ref _starting)) * StartCost;
 
+    /// <summary>A small budget keeps a larger part free, for the garbage of busy transfers.</summary>
+    private long AdmissionLimit => Math.Max(Size / 2, Math.Min(Size - (MemoryLimit / 8), Size * 3 / 4));
+
     /// <summary>The memory limit, less everything but buffers.</summary>
     private long Free => Volatile.Read(ref _size) + (MemoryLimit / 8);
 
@@ -96,8 +108,8 @@ public sealed class BufferBudget
     /// <summary>Whether a copy of a request body, for retries or a mirror, may grow to this size.</summary>
     public bool AllowsCopy(long bytes) => bytes <= BlockPool.SmallBlock || Held + bytes < Size / 2;
 
-    /// <summary>Whether new requests may take so many bytes. A small budget keeps more free, for the garbage of busy transfers.</summary>
-    public bool HasRoomFor(long bytes) => Size is var size && Used + bytes < Math.Clamp(size - (MemoryLimit / 8), size / 2, size * 3 / 4);
+    /// <summary>Whether new requests may take so many bytes.</summary>
+    public bool HasRoomFor(long bytes) => Used + bytes < AdmissionLimit;
 
     /// <summary>Limits a window that is granted before the budget can be asked, to a fraction of the memory limit.</summary>
     public int InitialWindow(int preferred, int divisor, int minimum = ushort.MaxValue) =>

@@ -118,7 +118,7 @@ internal sealed class FastPathConnection : IRequestInterceptor, IFastPathClient,
 
     void IFastPathClient.EditResponseHead(MessageBuffer head)
     {
-        _isLast = _request.Plain.Head.Closes || _drain.IsDraining;
+        _isLast = _request.Plain.Head.Closes || _drain.ClosesConnections;
         head.Append(_isLast ? "Connection: close\r\n"u8 : default);
     }
 

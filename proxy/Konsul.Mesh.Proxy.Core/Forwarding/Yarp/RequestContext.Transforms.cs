@@ -243,7 +243,7 @@ internal sealed partial class RequestContext
     private void CloseIfNotReusable()
     {
         var isEarly = !Body.IsReceived && Connection.IsLink && Affinity is null && !IsGrpc;
-        if ((_drain.IsDraining || isEarly) && HttpProtocol.IsHttp11(Protocol))
+        if ((_drain.ClosesConnections || isEarly) && HttpProtocol.IsHttp11(Protocol))
         {
             Http.Response.Headers.Connection = "close";
         }

@@ -69,6 +69,21 @@ public sealed class BufferBudgetTests : IProcessMemory
         Assert.True(_budget.IsOverdrawn);
     }
 
+    [Theory]
+    [InlineData(23, 2000, false, false)]
+    [InlineData(30, 2000, true, false)]
+    [InlineData(40, 2000, true, true)]
+    [InlineData(52, 300, false, false)]
+    public void Connections_ThatTakeTheBudget_AreClosedAndThenNotAccepted(int inUse, int sockets, bool closes, bool stops)
+    {
+        _inUse = inUse * MiB;
+        _budget.AddSockets(sockets);
+        _monitor.Sample(Second);
+
+        Assert.Equal((closes, stops), (_budget.DisablesKeepAlive, _budget.StopsAccepting));
+        Assert.True(_budget.HasRoomFor(_budget.WindowCapacity));
+    }
+
     [Fact]
     public void Overdraft_ResetsNoMoreStalledStreamsThanNeeded()
     {
