@@ -19,7 +19,7 @@ public static class InjectionPolicy
             return "it uses the host network";
         if (pod.TextAt("spec", "os", "name") == "windows" || pod.TextAt("spec", "nodeSelector", "kubernetes.io/os") == "windows")
             return "it runs on Windows";
-        return !PodInjector.IsInjected(pod) && PodSpec.HasContainer(pod, SidecarDefaults.ContainerName)
+        return !WasInjected(pod) && PodSpec.HasContainer(pod, SidecarDefaults.ContainerName)
             ? $"it has its own {SidecarDefaults.ContainerName} container"
             : null;
     }
@@ -28,7 +28,7 @@ public static class InjectionPolicy
     /// <exception cref="InjectionException">A label or annotation has a value that is neither on nor off.</exception>
     public static bool IsRequested(JsonObject pod, InjectionContext context)
     {
-        var isRequested = PodInjector.IsInjected(pod) || pod.ObjectsAt("spec", "containers").SelectMany(c => c.ObjectsAt("env"))
+        var isRequested = WasInjected(pod) || pod.ObjectsAt("spec", "containers").SelectMany(c => c.ObjectsAt("env"))
             .Any(variable => variable.TextAt("name") == "KONSUL_ENABLED" && variable.TextAt("value") == "true");
         foreach (var (key, value) in Switches(pod, context))
         {
@@ -42,6 +42,8 @@ public static class InjectionPolicy
     /// <summary>Whether a Service with this selector selects the pod. An empty selector selects nothing.</summary>
     public static bool Selects(IEnumerable<KeyValuePair<string, string>>? selector, JsonObject pod) =>
         selector?.ToList() is { Count: > 0 } labels && labels.TrueForAll(label => pod.Label(label.Key) == label.Value);
+
+    private static bool WasInjected(JsonObject pod) => PodInjector.IsInjected(pod) || PodCopy.Is(pod);
 
     private static IEnumerable<(string Key, string Value)> Switches(JsonObject pod, InjectionContext context)
     {

@@ -19,6 +19,12 @@ public static class PodInjector
     {
         if (!pod.ObjectsAt("spec", "containers").Any())
             throw new InjectionException("spec.containers must be a list of at least one container");
+        if (PodCopy.Is(pod))
+        {
+            PodCopy.RestoreAnnotations(pod);
+            RemoveSidecar(pod);
+        }
+
         var warnings = new List<string>();
         var settings = PodSettings.Read(pod, context, config, warnings);
         if (IsInjected(pod))

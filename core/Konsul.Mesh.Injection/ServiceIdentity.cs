@@ -28,15 +28,11 @@ public static partial class ServiceIdentity
                 $"conflicts with \"{owned}\", the identity of ServiceAccount {accountName}; move the annotation to the ServiceAccount");
         }
 
-        var name = owned ?? FirstOf(
-                requested, pod.Label("app.kubernetes.io/name"), pod.Label("app"), context.WorkloadName, OwnerName(pod),
-                pod.TextAt("metadata", "name"), pod.TextAt("metadata", "generateName")?.TrimEnd('-', '.'))
+        var name = owned ?? requested ?? Derive(pod, context)
             ?? throw new InjectionException($"the pod has no name to derive a service name from; set {Annotations.ServiceName}");
         if (Names.CheckName(name) is { } reason)
             throw AnnotationValues.Invalid(Annotations.ServiceName, name, reason);
-        var owner = context.ServiceAccounts.Where(a => OwnedName(a) == name || a.TextAt("metadata", "name") == name)
-            .Select(a => a.TextAt("metadata", "name")).FirstOrDefault(other => other != DefaultAccount);
-        if (owned is null && owner is not null)
+        if (owned is null && AccountThatOwns(name, context) is { } owner)
         {
             throw new InjectionException(
                 $"service name \"{name}\" belongs to ServiceAccount {owner}; use that account, or set {Annotations.ServiceName}");
@@ -44,6 +40,21 @@ public static partial class ServiceIdentity
 
         return name;
     }
+
+    /// <summary>Skips the names of other accounts: a chart's test pods and hooks have its labels, but not its account.</summary>
+    private static string? Derive(JsonObject pod, InjectionContext context)
+    {
+        var own = FirstOf(
+            context.WorkloadName, OwnerName(pod), pod.TextAt("metadata", "name"),
+            pod.TextAt("metadata", "generateName")?.TrimEnd('-', '.'));
+        string?[] names = [pod.Label("app.kubernetes.io/name"), pod.Label("app"), own];
+        return names.FirstOrDefault(name => !string.IsNullOrEmpty(name) && AccountThatOwns(name, context) is null)
+            ?? (FirstOf([own, .. names]) is { } taken ? $"{taken}-{DefaultAccount}" : null);
+    }
+
+    private static string? AccountThatOwns(string name, InjectionContext context) =>
+        context.ServiceAccounts.Where(a => OwnedName(a) == name || a.TextAt("metadata", "name") == name)
+            .Select(a => a.TextAt("metadata", "name")).FirstOrDefault(other => other != DefaultAccount);
 
     /// <summary>Null for a default account without the annotation, whose pods choose their names.</summary>
     private static string? OwnedName(JsonObject account) => FirstOf(account.Annotation(Annotations.ServiceName))

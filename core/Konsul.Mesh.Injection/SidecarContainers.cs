@@ -6,6 +6,9 @@ namespace Konsul.Mesh.Injection;
 /// <summary>The containers and volumes that the injector adds.</summary>
 internal static class SidecarContainers
 {
+    /// <summary>The namespace is left to the kubelet, because a template may be applied to any.</summary>
+    public const string ServicePrefix = "--sidecar-for=$(POD_NAMESPACE)/";
+
     private const string DataVolume = "konsul-data";
     private const string TempVolume = "konsul-tmp";
     private const string IdentityVolume = "konsul-identity";
@@ -81,8 +84,10 @@ internal static class SidecarContainers
     public static bool IsOwnVolume(JsonNode? volume) =>
         volume.TextAt("name") is IdentityVolume or DataVolume or TempVolume or SecretVolume.Name;
 
-    /// <summary>The namespace is left to the kubelet, because a template may be applied to any.</summary>
-    public static string ServiceArgument(PodSettings settings) => $"--sidecar-for=$(POD_NAMESPACE)/{settings.ServiceName}";
+    public static bool HasVolumes(JsonObject pod) =>
+        pod.ObjectsAt("spec", "volumes").Select(v => v.TextAt("name")).ToHashSet().IsSupersetOf([IdentityVolume, DataVolume, TempVolume]);
+
+    public static string ServiceArgument(PodSettings settings) => ServicePrefix + settings.ServiceName;
 
     public static JsonObject HealthRequest(string path) => new() { ["path"] = path, ["port"] = SidecarDefaults.HealthPort };
 

@@ -19,6 +19,8 @@ public sealed class ServiceIdentityTests
         "", "'labels':{'pod-template-hash':'5d9'},'ownerReferences':[{'controller':true,'kind':'ReplicaSet','name':'shop-5d9'}]", "shop")]
     [InlineData("", "'ownerReferences':[{'controller':true,'kind':'Job','name':'backup-29970840'}]", "backup")]
     [InlineData("", "", "web")]
+    [InlineData("", "'name':'api-test','labels':{'app.kubernetes.io/name':'api','app':'billing'}", "api-test")]
+    [InlineData("", "'name':'api','labels':{'app':'api'}", "api-default")]
     public void Choose_PrefersTheAccount(string account, string metadata, string expected) =>
         Assert.Equal(expected, ServiceIdentity.Choose(Pod(metadata, $"'serviceAccountName':'{account}'"), Context));
 

@@ -1,0 +1,25 @@
+using System.Text.Json.Nodes;
+
+namespace Konsul.Mesh.Injection;
+
+/// <summary>An injected pod's spec without its annotations, as kubectl debug --copy-to creates it.</summary>
+internal static class PodCopy
+{
+    public static bool Is(JsonObject pod) => pod.Annotation(Annotations.Status) is null && SidecarContainers.HasVolumes(pod)
+        && (ServiceName(pod) is not null || !PodSpec.HasContainer(pod, SidecarDefaults.ContainerName));
+
+    /// <summary>Restores the annotations that the containers show. The service name is checked like any that a pod asks for.</summary>
+    public static void RestoreAnnotations(JsonObject pod)
+    {
+        var annotations = pod.EnsureObject("metadata").EnsureObject("annotations");
+        annotations[Annotations.Status] = SidecarDefaults.Injected;
+        if (ServiceName(pod) is not { } name)
+            return;
+        annotations[Annotations.ServiceName] ??= name;
+        annotations[Annotations.TransparentProxy] ??= PodSpec.HasContainer(pod, SidecarDefaults.InitContainerName) ? "true" : "false";
+    }
+
+    private static string? ServiceName(JsonObject pod) => (PodSpec.Sidecar(pod).At("args") as JsonArray)?.Select(a => a.TextAt())
+        .FirstOrDefault(argument => argument?.StartsWith(SidecarContainers.ServicePrefix, StringComparison.Ordinal) == true)
+        ?[SidecarContainers.ServicePrefix.Length..];
+}
