@@ -18,6 +18,7 @@ internal sealed class Informer<T>(IKubernetes client, ResourceType type, Resourc
     private readonly TaskCompletionSource _synced = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly string? _selector = type.Name is null ? null : $"metadata.name={type.Name}";
     private string? _version;
+    private bool _isMissing;
 
     /// <summary>Completes after the first list. A type that is not installed counts as empty.</summary>
     public Task Synced => _synced.Task;
@@ -29,21 +30,21 @@ internal sealed class Informer<T>(IKubernetes client, ResourceType type, Resourc
             var delay = Backoff.After(1);
             try
             {
-                _version ??= await ListAsync(cancellationToken);
+                _version ??= await ListIfInstalledAsync(cancellationToken);
+                _isMissing = _version is null;
                 _synced.TrySetResult();
-                await WatchAsync(cancellationToken);
+                if (_isMissing)
+                    delay = MissingTypeInterval;
+                else
+                    await WatchAsync(cancellationToken);
                 failures = 0;
-            }
-            catch (HttpOperationException e) when (e.Response.StatusCode == HttpStatusCode.NotFound)
-            {
-                cache.Replace([]);
-                _synced.TrySetResult();
-                (_version, delay) = (null, MissingTypeInterval);
             }
             catch (Exception e)
             {
                 // An expired resource version (410) or one that a restored API server does not know yet needs a new list.
-                if (e is not (HttpRequestException or IOException or OperationCanceledException))
+                if (e is not (HttpRequestException or IOException or OperationCanceledException
+                    or HttpOperationException { Response.StatusCode: HttpStatusCode.TooManyRequests }
+                    or KubernetesException { Status.Code: (int)HttpStatusCode.TooManyRequests }))
                     _version = null;
                 if (++failures % 30 == 2 && !cancellationToken.IsCancellationRequested)
                     log.LogWarning("Watching {Type} failed, retrying: {Reason}", type, e.Message);
@@ -60,6 +61,31 @@ internal sealed class Informer<T>(IKubernetes client, ResourceType type, Resourc
         item.Metadata.ManagedFields = null;
         item.Metadata.Annotations?.Remove("kubectl.kubernetes.io/last-applied-configuration");
         return item;
+    }
+
+    /// <summary>A 404 can also come from a load balancer, so only discovery can show that a type is not installed.</summary>
+    private async Task<string?> ListIfInstalledAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await ListAsync(cancellationToken);
+        }
+        catch (HttpOperationException e) when (e.Response.StatusCode == HttpStatusCode.NotFound && type.IsCustom)
+        {
+            if (!_isMissing && await IsInstalledAsync(cancellationToken))
+                throw;
+            cache.Replace([]);
+            return null;
+        }
+    }
+
+    private async Task<bool> IsInstalledAsync(CancellationToken cancellationToken)
+    {
+        var groups = await client.Apis.GetAPIVersionsAsync(cancellationToken);
+        if (!groups.Groups.Any(group => group.Name == type.Group && group.Versions.Any(v => v.Version == type.Version)))
+            return false;
+        var resources = await client.CustomObjects.GetAPIResourcesAsync(type.Group, type.Version, cancellationToken);
+        return resources.Resources.Any(resource => resource.Name == type.Plural);
     }
 
     private async Task<string> ListAsync(CancellationToken cancellationToken)

@@ -1,6 +1,4 @@
 using k8s;
-using k8s.LeaderElection;
-using k8s.LeaderElection.ResourceLock;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Kubernetes.Runtime;
@@ -8,8 +6,12 @@ namespace Konsul.Mesh.Kubernetes.Runtime;
 /// <summary>Runs the reconcilers whenever this replica holds the Lease.</summary>
 internal sealed class Leadership(IKubernetes client, string ns, IReadOnlyList<IReconciler> reconcilers, TimeProvider time, ILogger log)
 {
-    private const string LeaseName = "konsul-controller";
-    private readonly LeaseLock _lease = new(client, ns, LeaseName, $"{Environment.MachineName}_{Guid.NewGuid():N}");
+    /// <summary>A term ends this long after its last renewal, which is 5 s before another replica may take over.</summary>
+    private static readonly TimeSpan RenewDeadline = TimeSpan.FromSeconds(10);
+
+    private static readonly TimeSpan RetryPeriod = TimeSpan.FromSeconds(1);
+    private readonly ControllerLease _lease = new(client, ns, time);
+    private int _failures;
 
     /// <summary>Returns when canceled, after releasing the Lease.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
@@ -17,7 +19,7 @@ internal sealed class Leadership(IKubernetes client, string ns, IReadOnlyList<IR
         while (!cancellationToken.IsCancellationRequested)
         {
             await RunTermAsync(cancellationToken);
-            await Task.Delay(TimeSpan.FromSeconds(1), time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(RetryPeriod, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         await ReleaseAsync();
@@ -25,34 +27,41 @@ internal sealed class Leadership(IKubernetes client, string ns, IReadOnlyList<IR
 
     private async Task RunTermAsync(CancellationToken cancellationToken)
     {
-        using var term = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        using var elector = new LeaderElector(new LeaderElectionConfig(_lease)
+        using var deadline = new CancellationTokenSource(RenewDeadline, time);
+        using var term = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, deadline.Token);
+        if (await TryHoldAsync(deadline, term.Token) is not true)
+            return;
+        log.LogInformation("Acquired the lease; starting the reconcilers");
+        var work = Task.WhenAll(reconcilers.Select(r => Task.Run(() => SuperviseAsync(r, term.Token), CancellationToken.None)));
+        do
         {
-            LeaseDuration = TimeSpan.FromSeconds(15),
-            RenewDeadline = TimeSpan.FromSeconds(10),
-            RetryPeriod = TimeSpan.FromSeconds(1),
-        });
-        Task? work = null;
-        elector.OnStartedLeading += () =>
-        {
-            log.LogInformation("Acquired the lease; starting the reconcilers");
-            work = Task.WhenAll(reconcilers.Select(r => Task.Run(() => SuperviseAsync(r, term.Token), CancellationToken.None)));
-        };
+            await Task.Delay(RetryPeriod, time, term.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+        while (!term.IsCancellationRequested && await TryHoldAsync(deadline, term.Token) is not false);
+
+        await term.CancelAsync();
+        await work;
+        log.LogInformation("Stopped the reconcilers");
+    }
+
+    /// <summary>Extends the deadline, from the start of the attempt: other replicas may see the write before its response.</summary>
+    /// <returns>Null if the attempt failed.</returns>
+    private async Task<bool?> TryHoldAsync(CancellationTokenSource deadline, CancellationToken cancellationToken)
+    {
+        var began = time.GetTimestamp();
         try
         {
-            await elector.RunUntilLeadershipLostAsync(term.Token);
+            var isHeld = await _lease.TryHoldAsync(cancellationToken);
+            if (isHeld && RenewDeadline - time.GetElapsedTime(began) is { Ticks: > 0 } left)
+                deadline.CancelAfter(left);
+            _failures = 0;
+            return isHeld;
         }
         catch (Exception e)
         {
-            if (!cancellationToken.IsCancellationRequested)
+            if (++_failures % 30 == 2)
                 log.LogWarning("Leader election failed, retrying: {Reason}", e.Message);
-        }
-
-        await term.CancelAsync();
-        if (work is not null)
-        {
-            await work;
-            log.LogInformation("Stopped the reconcilers");
+            return null;
         }
     }
 
@@ -74,17 +83,12 @@ internal sealed class Leadership(IKubernetes client, string ns, IReadOnlyList<IR
         }
     }
 
-    /// <summary>Lets another replica take over without waiting for the Lease to expire.</summary>
     private async Task ReleaseAsync()
     {
         using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(2), time);
         try
         {
-            if (await _lease.GetAsync(deadline.Token) is { } record && record.HolderIdentity == _lease.Identity)
-            {
-                record.HolderIdentity = "";
-                await _lease.UpdateAsync(record, deadline.Token);
-            }
+            await _lease.ReleaseAsync(deadline.Token);
         }
         catch (Exception e)
         {

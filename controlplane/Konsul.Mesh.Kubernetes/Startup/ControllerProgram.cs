@@ -26,7 +26,7 @@ internal static class ControllerProgram
     {
         var (time, loggers, stopping) = (context.Time, context.Logging.Factory, context.Drain.Draining);
         using var signals = context.WatchSignals(DrainTimeout);
-        using var kubernetes = new k8s.Kubernetes(KubernetesConfig(settings));
+        using var kubernetes = ApiClient.Create(KubernetesConfig(settings), time);
         using var server = ServerClient.Create(settings, time);
         using var injectorConfig = new InjectorConfigSource(
             settings.InjectorConfigFile, settings.Namespace, time, loggers.CreateLogger<InjectorConfigSource>());
@@ -66,7 +66,6 @@ internal static class ControllerProgram
                 ? KubernetesClientConfiguration.BuildConfigFromConfigFile(file)
                 : KubernetesClientConfiguration.InClusterConfig();
             config.UserAgent = $"konsul-controller/{ControllerOptions.Schema.Version}";
-            config.HttpClientTimeout = TimeSpan.FromSeconds(30);
             return config;
         }
         catch (KubeConfigException e)

@@ -77,6 +77,7 @@ public sealed class TrustTests : IAsyncDisposable
         foreach (var name in (string[])["konsul-system", "prod", "staging", "unmeshed"])
             _cache.Namespaces.Upsert(Namespace(name, labeled: name == "prod"));
         _readable["/v1/connect/ca/roots"] = """{"Roots":[{"RootCert":"A"}]}""";
+        _readable["/api/v1/configmaps"] = """{"metadata":{"resourceVersion":"1"},"items":[]}""";
 
         _running = new RootsPublisher(_cache.Namespaces, _meshed, "konsul-system", _kubernetes, _server, _time, NullLogger.Instance)
             .RunAsync(_stop.Token);

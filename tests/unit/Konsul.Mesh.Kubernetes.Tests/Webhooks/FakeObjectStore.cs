@@ -16,6 +16,9 @@ internal sealed class FakeObjectStore
     /// <summary>Runs before each write, and fails it by returning a status.</summary>
     public Func<HttpMethod, HttpStatusCode?> BeforeWrite { get; set; } = _ => null;
 
+    /// <summary>Awaited before each request.</summary>
+    public Func<Task> Delay { get; set; } = () => Task.CompletedTask;
+
     public string this[string key]
     {
         get => _objects[key];
@@ -62,6 +65,7 @@ internal sealed class FakeObjectStore
     {
         protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
         {
+            await store.Delay().WaitAsync(cancellationToken);
             var key = request.RequestUri!.AbsolutePath.Split("/v1/", 2)[1];
             var status = store.Apply(
                 request.Method, key, request.Content is null ? null : await request.Content.ReadAsStringAsync(cancellationToken));

@@ -1,0 +1,42 @@
+using System.Net;
+using k8s;
+
+namespace Konsul.Mesh.Kubernetes.Runtime;
+
+/// <summary>Creates the Kubernetes client, with the health checks and retries of client-go's transport.</summary>
+internal static class ApiClient
+{
+    /// <param name="config">Modified.</param>
+    /// <param name="time">The clock.</param>
+    /// <param name="keepAlive">A connection gets an HTTP/2 ping after this much silence, and has as long to reply. Default 10 s.</param>
+    public static IKubernetes Create(KubernetesClientConfiguration config, TimeProvider time, TimeSpan? keepAlive = null)
+    {
+        config.HttpClientTimeout = TimeSpan.FromSeconds(30);
+        config.FirstMessageHandlerSetup = handler =>
+        {
+            handler.ConnectTimeout = TimeSpan.FromSeconds(10);
+            handler.KeepAlivePingPolicy = HttpKeepAlivePingPolicy.Always;
+            handler.KeepAlivePingDelay = handler.KeepAlivePingTimeout = keepAlive ?? TimeSpan.FromSeconds(10);
+        };
+        return new k8s.Kubernetes(config, new RetryAfterHandler(time));
+    }
+
+    /// <summary>Repeats a request that the API server rejects with Retry-After, as API Priority and Fairness does.</summary>
+    private sealed class RetryAfterHandler(TimeProvider time) : DelegatingHandler
+    {
+        private const int MaxRetries = 10;
+
+        protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            for (var retries = 0; ; retries++)
+            {
+                var response = await base.SendAsync(request, cancellationToken);
+                if (response.StatusCode is not (HttpStatusCode.TooManyRequests or >= HttpStatusCode.InternalServerError)
+                    || response.Headers.RetryAfter?.Delta is not { } delay || retries == MaxRetries)
+                    return response;
+                response.Dispose();
+                await Task.Delay(delay, time, cancellationToken);
+            }
+        }
+    }
+}
