@@ -18,6 +18,9 @@ internal sealed class NamespaceIndex
     private readonly MultiMap<string> _slicesByPod = new();
     private readonly MultiMap<string> _slicesByService = new();
 
+    /// <summary>By Service, the slices that have a ready endpoint.</summary>
+    private readonly MultiMap<string> _readySlices = new();
+
     public IEnumerable<string> Pods => _pods.Keys;
 
     public PodInputs? InputsOf(string name, V1Namespace? ns)
@@ -28,7 +31,10 @@ internal sealed class NamespaceIndex
         var services = Pairs(pod.Labels()).SelectMany(label => _servicesByLabel[label])
             .Concat(slices.Select(SliceEndpoint.ServiceOf)).Append(IdentityOf(pod)).Distinct()
             .Select(service => _services.GetValueOrDefault(service)).OfType<V1Service>();
-        return new PodInputs(pod, ns, [.. services], slices);
+        return new PodInputs(pod, ns, [.. services], slices)
+        {
+            UnreadyServices = [.. slices.Select(SliceEndpoint.ServiceOf).Where(service => _readySlices[service].Count == 0)],
+        };
     }
 
     public IEnumerable<string> SetPod(string name, V1Pod? pod)
@@ -88,7 +94,22 @@ internal sealed class NamespaceIndex
             before.SymmetricExceptWith(after);
         else
             before.UnionWith(after);
-        return before.Select(e => e.Pod);
+        return before.Concat(SetReadiness(name, old, slice)).Select(e => e.Pod);
+    }
+
+    /// <returns>The draining endpoints of a Service that has gained its first ready endpoint or lost its last.</returns>
+    private List<SliceEndpoint> SetReadiness(string name, V1EndpointSlice? old, V1EndpointSlice? slice)
+    {
+        var services = new[] { old, slice }.OfType<V1EndpointSlice>().Select(SliceEndpoint.ServiceOf).Distinct()
+            .Select(service => (Name: service, WasReady: _readySlices[service].Count > 0)).ToList();
+        services.ForEach(service => _readySlices.Remove(service.Name, name));
+        if (slice?.Endpoints?.Any(SliceEndpoint.IsReady) == true)
+            _readySlices.Add(SliceEndpoint.ServiceOf(slice), name);
+        return
+        [
+            .. services.Where(s => s.WasReady != (_readySlices[s.Name].Count > 0)).SelectMany(s => _slicesByService[s.Name])
+                .SelectMany(other => SliceEndpoint.Of(_slices[other])).Where(e => e.IsDraining),
+        ];
     }
 
     private IEnumerable<string> SelectedBy(V1Service? service) => service?.HasSelector() == true

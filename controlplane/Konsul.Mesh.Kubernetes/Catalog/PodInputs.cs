@@ -8,4 +8,8 @@ namespace Konsul.Mesh.Kubernetes.Catalog;
 /// <param name="Services">Of its namespace: at least those that lead to the pod or have the name of its identity.</param>
 /// <param name="Slices">Of its namespace: at least those that list the pod.</param>
 internal sealed record PodInputs(
-    V1Pod Pod, V1Namespace? Namespace, IReadOnlyList<V1Service> Services, IReadOnlyList<V1EndpointSlice> Slices);
+    V1Pod Pod, V1Namespace? Namespace, IReadOnlyList<V1Service> Services, IReadOnlyList<V1EndpointSlice> Slices)
+{
+    /// <summary>The Services that list the pod and have no ready endpoint in any slice.</summary>
+    public IReadOnlyList<string> UnreadyServices { get; init; } = [];
+}

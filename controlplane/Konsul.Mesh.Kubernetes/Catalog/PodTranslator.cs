@@ -36,6 +36,8 @@ internal sealed class PodTranslator
 
     private bool HasSidecar => _identity is not null && _pod.IsInjected();
 
+    private bool IsReady => _pod.IsReady() && _pod.DeletionTimestamp() is null;
+
     private string Address => _addresses.FirstOrDefault()?.ToString() ?? NoAddress;
 
     /// <summary>The node, then each instance followed by its check. Empty if the pod does not belong in the catalog.</summary>
@@ -66,7 +68,7 @@ internal sealed class PodTranslator
         {
             var problem = _inputs.Services.Any(s => s.Name() == _identity && s.CatalogPorts().Any())
                 ? $"The pod is not an endpoint of Service {_identity}"
-                : Problem(_pod.IsReady());
+                : Problem(IsReady);
             targets.Add(ports.Find(p => p.Name == _identity) ?? new(_identity, _annotations.ServicePort(), ServiceProtocol.Auto, problem));
         }
 
@@ -88,8 +90,8 @@ internal sealed class PodTranslator
 
         // A new pod is in no slice yet, and the slice will say the same.
         var ready = listed.Count > 0
-            ? listed.Exists(l => l.Endpoint.Ready)
-            : service.Spec.PublishNotReadyAddresses == true || _pod.IsReady();
+            ? listed.Exists(l => l.Endpoint.Ready || (l.Endpoint.IsDraining && _inputs.UnreadyServices.Contains(service.Name())))
+            : service.Spec.PublishNotReadyAddresses == true || IsReady;
         foreach (var (qualified, port) in service.CatalogPorts())
         {
             var name = QualifiedName.NameOf(qualified);
@@ -104,7 +106,7 @@ internal sealed class PodTranslator
     }
 
     private string? Problem(bool ready) =>
-        _pod.DeletionTimestamp() is not null ? "The pod is terminating" : ready && _addresses.Count > 0 ? null : "The pod is not ready";
+        ready && _addresses.Count > 0 ? null : _pod.DeletionTimestamp() is not null ? "The pod is terminating" : "The pod is not ready";
 
     private CatalogNode Node()
     {

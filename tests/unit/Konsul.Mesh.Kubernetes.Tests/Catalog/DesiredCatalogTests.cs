@@ -74,6 +74,31 @@ public sealed class DesiredCatalogTests : IDisposable
         Assert.Equal("service-77", Assert.Single(_desired.InputsOf("pod-77.prod")!.Services).Name());
     }
 
+    [Theory]
+    [InlineData(true, "passing")]
+    [InlineData(false, "critical")]
+    public void TerminatingPod_ServesOnlyWhileNoEndpointIsReady(bool isServing, string alone)
+    {
+        var (old, successor) = (Pod(), Pod("api-1"));
+        old.Metadata.DeletionTimestamp = DateTime.UnixEpoch;
+        var (slice, other) = (Slice("api", (old, false)), Slice("api", (successor, true)));
+        slice.Endpoints[0].Conditions = new() { Ready = false, Serving = isServing, Terminating = true };
+        other.Metadata.Name = "api-other";
+        Array.ForEach([old, successor], _cache.Pods.Upsert);
+        _cache.Services.Upsert(Service());
+        var status = "";
+
+        _cache.EndpointSlices.Upsert(slice);
+        Assert.Equal(alone, Sync());
+        _cache.EndpointSlices.Upsert(other);
+        Assert.Equal("critical", Sync());
+        _cache.EndpointSlices.Remove(other);
+        Assert.Equal(alone, Sync());
+
+        string Sync() => status = !Queued().Contains("api-0.prod") ? status
+            : PodTranslator.Translate(_desired.InputsOf("api-0.prod")!, _ => { }).OfType<CatalogCheck>().First().Status;
+    }
+
     private List<string> Queued()
     {
         _desired.Refresh();

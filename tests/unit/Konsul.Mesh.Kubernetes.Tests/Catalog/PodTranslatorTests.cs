@@ -60,7 +60,9 @@ public sealed class PodTranslatorTests
     [InlineData(true, false, false, false, "critical")]
     [InlineData(false, null, true, false, "passing")]
     [InlineData(false, true, true, false, "passing")]
-    [InlineData(true, true, true, true, "critical")]
+    [InlineData(true, true, true, true, "passing")]
+    [InlineData(true, false, false, true, "critical")]
+    [InlineData(true, null, false, true, "critical")]
     public void Translate_Readiness_FollowsTheSliceAndTermination(bool ready, bool? listed, bool publish, bool deleting, string status)
     {
         var (pod, service) = (Pod(ready: ready), Service());
