@@ -5,6 +5,9 @@ namespace Konsul.Mesh.Model.Snapshots;
 /// <summary>How the requests to one cluster are spread over its instances.</summary>
 public sealed record Balancing
 {
+    /// <summary>Stands for an unset <see cref="PanicPercent"/> where released programs expect a number.</summary>
+    public const int UnsetPanicPercent = 50;
+
     public static Balancing Default { get; } = new();
 
     public BalancingAlgorithm Algorithm { get; init; }

@@ -12,9 +12,6 @@ internal static class BalancingMapping
     private const uint MaxCookieSeconds = int.MaxValue;
     private const int MaxRules = 32;
 
-    /// <summary>Sent for an unset threshold, because older proxies need a number.</summary>
-    private const int UnsetPanicPercent = 50;
-
     public static V1.Balancing? ToWire(Balancing balancing) => balancing == Balancing.Default ? null : new V1.Balancing
     {
         Algorithm = (V1.Balancing.Types.Algorithm)balancing.Algorithm,
@@ -24,7 +21,7 @@ internal static class BalancingMapping
         Hash = { balancing.Hash.Select(ToWire) },
         HashBalancePercent = (uint)balancing.HashBalancePercent,
         SlowStartMs = (uint)balancing.SlowStart.TotalMilliseconds,
-        PanicPercent = (uint)(balancing.PanicPercent ?? UnsetPanicPercent),
+        PanicPercent = (uint)(balancing.PanicPercent ?? Balancing.UnsetPanicPercent),
         PanicPercentExplicit = balancing.PanicPercent is not null,
         PreferNear = balancing.PreferNear,
         SubsetSize = (uint)balancing.SubsetSize,
@@ -61,7 +58,7 @@ internal static class BalancingMapping
             Hash = wire.Hash.Count == 0 ? [] : [.. wire.Hash.Select(rule => Read(fields, rule))],
             HashBalancePercent = fields.Number("balancing.hash_balance_percent", wire.HashBalancePercent, wire.HashBalancePercent == 0 ? 0u : 100, 100_000),
             SlowStart = fields.Milliseconds("balancing.slow_start_ms", wire.SlowStartMs, 0),
-            PanicPercent = wire is { PanicPercent: UnsetPanicPercent, PanicPercentExplicit: false }
+            PanicPercent = wire is { PanicPercent: Balancing.UnsetPanicPercent, PanicPercentExplicit: false }
                 ? null
                 : fields.Number("balancing.panic_percent", wire.PanicPercent, 0, 100),
             PreferNear = wire.PreferNear,

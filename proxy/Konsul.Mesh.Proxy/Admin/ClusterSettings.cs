@@ -15,9 +15,8 @@ internal static class ClusterSettings
         ["hash"] = new JsonArray([.. balancing.Hash.Select(r => (JsonNode)$"{r.Source} {r.Name}".TrimEnd())]),
         ["hashBalancePercent"] = balancing.HashBalancePercent,
         ["slowStartMs"] = Milliseconds(balancing.SlowStart),
-
-        // Released consumers expect a number. 1 is the nearest to "only when none is healthy".
-        ["panicPercent"] = balancing.PanicPercent ?? 1,
+        ["panicPercent"] = balancing.PanicPercent ?? Balancing.UnsetPanicPercent,
+        ["panicPercentExplicit"] = balancing.PanicPercent is not null,
         ["preferNear"] = balancing.PreferNear,
         ["subsetSize"] = balancing.SubsetSize,
     };
@@ -34,7 +33,8 @@ internal static class ClusterSettings
         ["enforcingPercent"] = outliers.EnforcingPercent,
         ["baseEjectionMs"] = Milliseconds(outliers.BaseEjectionTime),
         ["maxEjectionMs"] = Milliseconds(outliers.MaxEjectionTime),
-        ["maxEjectionPercent"] = outliers.MaxEjectionPercent ?? 100,
+        ["maxEjectionPercent"] = outliers.MaxEjectionPercent ?? OutlierDetection.BaseEjectionPercent,
+        ["maxEjectionPercentExplicit"] = outliers.MaxEjectionPercent is not null,
     };
 
     public static JsonObject Of(CircuitLimits limits) => new()
