@@ -98,6 +98,22 @@ public sealed partial class ProgramProcess : IAsyncDisposable
         {
             throw new InvalidOperationException($"kill({_process.Id}, {signal}) failed: {Marshal.GetLastPInvokeErrorMessage()}");
         }
+
+        // kill(2) returns before the threads have stopped, and they could still serve the test's next request.
+        SpinWait.SpinUntil(() => signal != Signal.Stop || IsStopped(), TimeSpan.FromSeconds(5));
+
+        bool IsStopped()
+        {
+            try
+            {
+                return Directory.EnumerateDirectories($"/proc/{_process.Id}/task").Select(task => File.ReadAllText($"{task}/stat"))
+                    .All(stat => stat[stat.LastIndexOf(')') + 2] is 'T' or 't' or 'Z');
+            }
+            catch (IOException)
+            {
+                return !Directory.Exists($"/proc/{_process.Id}");
+            }
+        }
     }
 
     /// <summary>Waits for the end and returns the exit code; also waits until all output has been read.</summary>
