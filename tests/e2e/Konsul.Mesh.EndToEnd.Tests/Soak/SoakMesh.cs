@@ -69,9 +69,15 @@ internal sealed class SoakMesh(Deployment deployment) : IAsyncDisposable
         File.Move(file + ".new", file, overwrite: true);
     }
 
-    /// <summary>Also waits until the agents' services pass and the sidecars use Redis.</summary>
+    /// <summary>Also waits until the agents' services pass, and the sidecars use Redis and have valid certificates.</summary>
     public async Task<TimeSpan> UntilServingAsync() => (await Task.WhenAll(
         deployment.UntilServingAsync(),
+        Deployment.UntilAsync("no certificate is dated ahead", () => Task.WhenAll(Apis.Append("web0").Select(async host =>
+        {
+            // Open connections hide such a certificate until the next round needs a handshake.
+            var certs = JsonNode.Parse(await deployment.CallAsync(host, HttpMethod.Get, "/certs"))!;
+            Assert.True((DateTimeOffset)certs["notBefore"]! <= DateTimeOffset.UtcNow, host);
+        }))),
         Deployment.UntilAsync("the agents and Redis serve", () => Task.WhenAll(Apis.Select(async host =>
         {
             await deployment.CallAsync($"agent-{host}", HttpMethod.Get, "/health/ready");
