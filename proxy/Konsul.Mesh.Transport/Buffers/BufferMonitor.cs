@@ -108,6 +108,10 @@ public sealed class BufferMonitor(long memoryLimit, BufferBudget budget, IProces
         var hasGrown = unbudgeted - _leastSinceRelease > memoryLimit / 32;
         var isBlocked = budget.Excess > 0 || (budget.Admission.Count > 0 && !budget.HasRoomFor(0));
         var isDue = _sinceRelease >= IdleInterval || unbudgeted + budget.Held > memoryLimit - (memoryLimit / 8);
-        return (isNearLimit && hasGrown && isDue) || (isBlocked && _sinceRelease >= StallTimeout / 2);
+
+        // The runtime lets promoted garbage reach the limit. Collect it while there is room to compact, but not for gen0's size alone.
+        var free = memoryLimit - unbudgeted - budget.Held;
+        var hasGarbage = free < memoryLimit / 3 && unbudgeted - pool.KeptBytes - _leastSinceRelease > Math.Max(memoryLimit / 8, free);
+        return hasGarbage || (isNearLimit && hasGrown && isDue) || (isBlocked && _sinceRelease >= StallTimeout / 2);
     }
 }

@@ -85,6 +85,20 @@ public sealed class BufferBudgetTests : IProcessMemory
     }
 
     [Fact]
+    public void Garbage_WithoutAnyBuffers_IsCollectedWhileThereIsRoom()
+    {
+        _garbage = 25 * MiB;
+        _monitor.Sample(Second);
+        Assert.Equal(0, _garbage);
+
+        _inUse = 48 * MiB;
+        _monitor.Sample(Second);
+        _garbage = 6 * MiB;
+        _monitor.Sample(Second);
+        Assert.Equal(6 * MiB, _garbage);
+    }
+
+    [Fact]
     public void Overdraft_ResetsNoMoreStalledStreamsThanNeeded()
     {
         var (small, large, reading) = (new Reader(_budget, 10_000), new Reader(_budget, 50_000), new Reader(_budget, 90_000));
