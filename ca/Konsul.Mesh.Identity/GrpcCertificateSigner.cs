@@ -31,7 +31,7 @@ public sealed class GrpcCertificateSigner(Certificates.CertificatesClient client
             Host = Host,
         };
         using var call = client.SignAsync(request, new CallOptions(headers, cancellationToken: cancellationToken));
-        var response = await call.ResponseAsync.ConfigureAwait(false);
+        var response = await call.ResponseAsync;
         return TrustDomain.TryParse(response.TrustDomain, out var domain)
             ? new SignedChain(Copy(response.Chain), new TrustBundle(domain, Copy(response.Roots)))
             : throw new InvalidDataException($"The CA returned an invalid trust domain \"{response.TrustDomain}\".");

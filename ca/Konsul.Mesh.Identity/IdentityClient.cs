@@ -120,8 +120,8 @@ public sealed class IdentityClient : IIdentitySource
         {
             while (true)
             {
-                await SleepUntilAsync(due, cancellationToken).ConfigureAwait(false);
-                due = await TryRenewAsync(cancellationToken).ConfigureAwait(false)
+                await SleepUntilAsync(due, cancellationToken);
+                due = await TryRenewAsync(cancellationToken)
                     ? RenewAt(_current!)
                     : _time.GetUtcNow() + RetryBackoff.After(_consecutiveFailures, RemainingLife, _random);
             }
@@ -244,7 +244,7 @@ public sealed class IdentityClient : IIdentitySource
             using var timeout = new CancellationTokenSource(_options.AttemptTimeout, _time);
             using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
             using var request = new LeafRequest();
-            var signed = await _signer.SignAsync(request.Encode(), either.Token).WaitAsync(either.Token).ConfigureAwait(false);
+            var signed = await _signer.SignAsync(request.Encode(), either.Token).WaitAsync(either.Token);
             Accept(request.Complete(signed, _time.GetUtcNow()));
             return true;
         }

@@ -63,7 +63,7 @@ public sealed class DnsServer : IAsyncDisposable
         var output = new byte[ushort.MaxValue];
         var length = _handler.Handle(query, udp: false, _handler.NewWriter(), output);
         if (length == DnsHandler.NeedsUpstream && _handler.FailsOver(query))
-            length = await _handler.ResolveAsync(query, udp: false, null, output).ConfigureAwait(false);
+            length = await _handler.ResolveAsync(query, udp: false, null, output);
         return length > 0 ? output[..length] : null;
     }
 
@@ -76,7 +76,7 @@ public sealed class DnsServer : IAsyncDisposable
         {
             var length = _handler.Handle(query, udp, _handler.NewWriter(), output);
             if (length == DnsHandler.NeedsUpstream)
-                length = await _handler.ResolveAsync(query, udp, null, output).ConfigureAwait(false);
+                length = await _handler.ResolveAsync(query, udp, null, output);
             return length > 0 ? output[..length] : null;
         }
         finally
@@ -87,8 +87,8 @@ public sealed class DnsServer : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        await _udp.DisposeAsync().ConfigureAwait(false);
-        await _tcp.DisposeAsync().ConfigureAwait(false);
+        await _udp.DisposeAsync();
+        await _tcp.DisposeAsync();
     }
 
     /// <summary>Binds TCP first to detect a port conflict, which UDP sockets with SO_REUSEPORT cannot.</summary>

@@ -112,7 +112,7 @@ public sealed partial class EtcdLog
         RunInBackground(
             async () =>
             {
-                await Task.Delay(pause, _time, _stop.Token).ConfigureAwait(false);
+                await Task.Delay(pause, _time, _stop.Token);
                 return true;
             },
             _ => _yielding = false);

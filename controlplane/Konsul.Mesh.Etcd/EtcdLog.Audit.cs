@@ -26,7 +26,7 @@ public sealed partial class EtcdLog : IAuditedLog
         var all = new RangeRequest { Key = _keys.Servers, RangeEnd = LogKeys.After(_keys.Servers), KeysOnly = true };
         try
         {
-            var found = (await _client.RangeAsync(all, cancellationToken, _options.ResponseTimeout).ConfigureAwait(false)).Kvs;
+            var found = (await _client.RangeAsync(all, cancellationToken, _options.ResponseTimeout)).Kvs;
             return found.Select(kv => NameOf(kv, _keys.Servers)).ToHashSet(StringComparer.Ordinal);
         }
         catch (RpcException e) when (!cancellationToken.IsCancellationRequested)
@@ -43,8 +43,8 @@ public sealed partial class EtcdLog : IAuditedLog
             throw Ended();
         }
 
-        await Task.WhenAny(done.Task, _completion.Task).WaitAsync(cancellationToken).ConfigureAwait(false);
-        return done.Task.IsCompleted ? await done.Task.ConfigureAwait(false) : throw Ended();
+        await Task.WhenAny(done.Task, _completion.Task).WaitAsync(cancellationToken);
+        return done.Task.IsCompleted ? await done.Task : throw Ended();
     }
 
     public async Task<IReadOnlyList<CheckpointReport>> ExchangeAsync(CheckpointReport own, CancellationToken cancellationToken)
@@ -52,9 +52,9 @@ public sealed partial class EtcdLog : IAuditedLog
         ArgumentNullException.ThrowIfNull(own);
         try
         {
-            await PublishAsync(own, cancellationToken).ConfigureAwait(false);
+            await PublishAsync(own, cancellationToken);
             var all = new RangeRequest { Key = _keys.Checks, RangeEnd = LogKeys.After(_keys.Checks) };
-            var found = (await _client.RangeAsync(all, cancellationToken).ConfigureAwait(false)).Kvs;
+            var found = (await _client.RangeAsync(all, cancellationToken)).Kvs;
             var others = found
                 .Select(kv => (Name: NameOf(kv, _keys.Checks), Report: CheckpointReport.Decode(kv.Value.Span)))
                 .Where(o => o.Name != _options.NodeId && o.Report is not null)
@@ -79,7 +79,7 @@ public sealed partial class EtcdLog : IAuditedLog
         if (_session.Lease is var lease and not 0)
         {
             var report = new PutRequest { Key = _keys.Check(_options.NodeId), Value = UnsafeByteOperations.UnsafeWrap(own.Encode()), Lease = lease };
-            await _client.PutAsync(report, cancellationToken).ConfigureAwait(false);
+            await _client.PutAsync(report, cancellationToken);
         }
     }
 

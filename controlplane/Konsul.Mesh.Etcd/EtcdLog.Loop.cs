@@ -25,7 +25,7 @@ public sealed partial class EtcdLog
         try
         {
             using var sweep = _time.CreateTimer(_ => _mailbox.Writer.TryWrite(Sweep), null, SweepEvery, SweepEvery);
-            while (!IsDone && await _mailbox.Reader.WaitToReadAsync().ConfigureAwait(false))
+            while (!IsDone && await _mailbox.Reader.WaitToReadAsync())
             {
                 while (_mailbox.Reader.TryRead(out var happened))
                 {
@@ -38,11 +38,11 @@ public sealed partial class EtcdLog
                 Volatile.Write(ref _status, MakeStatus());
             }
 
-            await StopAsync(null).ConfigureAwait(false);
+            await StopAsync(null);
         }
         catch (Exception e)
         {
-            await StopAsync(Stopped(e)).ConfigureAwait(false);
+            await StopAsync(Stopped(e));
         }
     }
 
@@ -57,7 +57,7 @@ public sealed partial class EtcdLog
     {
         try
         {
-            await run(_stop.Token).ConfigureAwait(false);
+            await run(_stop.Token);
         }
         catch (Exception e) when (!_stop.IsCancellationRequested)
         {
@@ -73,7 +73,7 @@ public sealed partial class EtcdLog
         {
             try
             {
-                var result = await call().ConfigureAwait(false);
+                var result = await call();
                 _mailbox.Writer.TryWrite(() => ended(result));
             }
             catch (Exception) when (_stop.IsCancellationRequested)
@@ -132,7 +132,7 @@ public sealed partial class EtcdLog
             _logger.LogCritical("{Message}", failure.Message);
         }
 
-        await _stop.CancelAsync().ConfigureAwait(false);
+        await _stop.CancelAsync();
         await Task.WhenAll(_running).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await (_snapshotting ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _mailbox.Writer.TryComplete();

@@ -70,7 +70,7 @@ public sealed partial class EtcdLog
             return;
         }
 
-        var found = (await _store.ReadAsync(_replica.LastBatch, stop).ConfigureAwait(false)).Kvs;
+        var found = (await _store.ReadAsync(_replica.LastBatch, stop)).Kvs;
         if (found.Count == 0)
         {
             throw new EtcdException(
@@ -90,8 +90,8 @@ public sealed partial class EtcdLog
 
     private async Task CatchUpAsync(CancellationToken cancellationToken)
     {
-        await PassBarrierAsync(null, cancellationToken).ConfigureAwait(false);
-        await _cleaner.RefreshAsync(_store, cancellationToken).ConfigureAwait(false);
+        await PassBarrierAsync(null, cancellationToken);
+        await _cleaner.RefreshAsync(_store, cancellationToken);
     }
 
     private void StartRead()
@@ -178,7 +178,7 @@ public sealed partial class EtcdLog
     {
         for (var i = 1; ; i++)
         {
-            if (await _exchange.FindAsync(stop).ConfigureAwait(false) is not var (stored, revision) || stored.Index <= applied || stored.Index + 1 < oldest)
+            if (await _exchange.FindAsync(stop) is not var (stored, revision) || stored.Index <= applied || stored.Index + 1 < oldest)
             {
                 throw new LogStoppedException(
                     $"Entries {applied + 1} to {oldest - 1} were removed from etcd and no snapshot in etcd covers them (it may exceed "
@@ -188,7 +188,7 @@ public sealed partial class EtcdLog
 
             try
             {
-                return await _local.WriteAsync(stored.Index, file => _exchange.FetchAsync(stored, revision, file, stop)).ConfigureAwait(false);
+                return await _local.WriteAsync(stored.Index, file => _exchange.FetchAsync(stored, revision, file, stop));
             }
             catch (InvalidDataException e) when (i < FetchTries)
             {
@@ -205,9 +205,9 @@ public sealed partial class EtcdLog
             var started = _time.GetTimestamp();
             try
             {
-                var (_, revision) = await PassBarrierAsync(null, stop).ConfigureAwait(false);
+                var (_, revision) = await PassBarrierAsync(null, stop);
                 _session.Wake();
-                await _client.WatchAsync(Watches(revision + 1), WatchedAsync, stop).ConfigureAwait(false);
+                await _client.WatchAsync(Watches(revision + 1), WatchedAsync, stop);
             }
             catch (RpcException e) when (!stop.IsCancellationRequested)
             {
@@ -264,7 +264,7 @@ public sealed partial class EtcdLog
 
                 taken.SetResult();
             });
-            await taken.Task.WaitAsync(_stop.Token).ConfigureAwait(false);
+            await taken.Task.WaitAsync(_stop.Token);
         }
     }
 
@@ -276,11 +276,11 @@ public sealed partial class EtcdLog
             await Task.Delay(_options.CheckEvery, _time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             try
             {
-                await PassBarrierAsync(_time.GetTimestamp(), stop).ConfigureAwait(false);
-                await _cleaner.RefreshAsync(_store, stop).ConfigureAwait(false);
+                await PassBarrierAsync(_time.GetTimestamp(), stop);
+                await _cleaner.RefreshAsync(_store, stop);
                 if (_session.View.Mine)
                 {
-                    await _cleaner.CompactAsync(Status.DiskFull, stop).ConfigureAwait(false);
+                    await _cleaner.CompactAsync(Status.DiskFull, stop);
                 }
             }
             catch (TimeoutException)

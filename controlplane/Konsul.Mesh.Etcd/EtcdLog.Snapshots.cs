@@ -37,12 +37,12 @@ public sealed partial class EtcdLog
         Exception? error = null;
         try
         {
-            var snapshot = captured is null ? current! : await WriteAsync(captured, index).ConfigureAwait(false);
+            var snapshot = captured is null ? current! : await WriteAsync(captured, index);
             _mailbox.Writer.TryWrite(() => _snapshot = _snapshot?.Index > snapshot.Index ? _snapshot : snapshot);
             _session.Register(snapshot.Index);
             if (_session.View is { Mine: true } view)
             {
-                await PublishAsync(snapshot, view.Term, lastBatch, stop).ConfigureAwait(false);
+                await PublishAsync(snapshot, view.Term, lastBatch, stop);
             }
         }
         catch (Exception e) when (!stop.IsCancellationRequested)
@@ -63,7 +63,7 @@ public sealed partial class EtcdLog
             {
                 captured.WriteTo(file);
                 return Task.CompletedTask;
-            }).ConfigureAwait(false);
+            });
         }
     }
 
@@ -74,7 +74,7 @@ public sealed partial class EtcdLog
             var fits = snapshot.Bytes <= _options.MaxStoredSnapshotBytes;
             if (fits)
             {
-                await _exchange.StoreAsync(snapshot, term, stop).ConfigureAwait(false);
+                await _exchange.StoreAsync(snapshot, term, stop);
             }
             else
             {
@@ -85,8 +85,8 @@ public sealed partial class EtcdLog
                     _options.MaxStoredSnapshotBytes);
             }
 
-            var stored = await _exchange.FindAsync(stop).ConfigureAwait(false);
-            await _cleaner.RemoveAsync(fits ? stored?.Snapshot.Index ?? 0 : snapshot.Index, lastBatch, stop).ConfigureAwait(false);
+            var stored = await _exchange.FindAsync(stop);
+            await _cleaner.RemoveAsync(fits ? stored?.Snapshot.Index ?? 0 : snapshot.Index, lastBatch, stop);
         }
         catch (RpcException e) when (!stop.IsCancellationRequested)
         {
@@ -95,8 +95,8 @@ public sealed partial class EtcdLog
                 snapshot.Index, CallFaults.Text(e));
         }
 
-        await _cleaner.RefreshAsync(_store, stop).ConfigureAwait(false);
-        await _cleaner.CompactAsync(Status.DiskFull, stop).ConfigureAwait(false);
+        await _cleaner.RefreshAsync(_store, stop);
+        await _cleaner.CompactAsync(Status.DiskFull, stop);
     }
 
     private void SnapshotEnded(Exception? error)

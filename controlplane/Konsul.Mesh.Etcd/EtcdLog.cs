@@ -91,20 +91,20 @@ public sealed partial class EtcdLog : IReplicatedLog
         try
         {
             await new LogBootstrap(client, new LogKeys(options.Prefix), options, local, time, logger)
-                .RunAsync(cancellationToken).ConfigureAwait(false);
+                .RunAsync(cancellationToken);
             log = new EtcdLog(options, machine, client, local, time, logger);
             log.RestoreLocal();
-            await log.CheckHistoryAsync(cancellationToken).ConfigureAwait(false);
+            await log.CheckHistoryAsync(cancellationToken);
             log.Start();
             started = true;
-            await log.CatchUpAsync(cancellationToken).ConfigureAwait(false);
+            await log.CatchUpAsync(cancellationToken);
             return log;
         }
         catch
         {
             if (started)
             {
-                await log!.DisposeAsync().ConfigureAwait(false);
+                await log!.DisposeAsync();
             }
             else
             {
@@ -156,7 +156,7 @@ public sealed partial class EtcdLog : IReplicatedLog
     /// <exception cref="TimeoutException">etcd has not answered in time.</exception>
     /// <inheritdoc/>
     public async ValueTask<ulong> ReadBarrierAsync(CancellationToken cancellationToken = default) =>
-        (await PassBarrierAsync(_time.GetTimestamp(), cancellationToken).ConfigureAwait(false)).Applied;
+        (await PassBarrierAsync(_time.GetTimestamp(), cancellationToken)).Applied;
 
     /// <summary>The snapshot is this server's; the leader's is put into etcd too, and the log before what every live server has is removed.</summary>
     /// <inheritdoc/>

@@ -27,9 +27,9 @@ internal sealed class LogBootstrap(
             string reason;
             try
             {
-                await CheckEndpointsAsync(cancellationToken).ConfigureAwait(false);
-                var id = await FindAsync(cancellationToken).ConfigureAwait(false)
-                    ?? await CreateLogAsync(cancellationToken).ConfigureAwait(false);
+                await CheckEndpointsAsync(cancellationToken);
+                var id = await FindAsync(cancellationToken)
+                    ?? await CreateLogAsync(cancellationToken);
                 if (local.ClusterId() is null)
                 {
                     local.SetClusterId(id);
@@ -59,7 +59,7 @@ internal sealed class LogBootstrap(
             }
 
             logger.LogInformation("Waiting for etcd: {Reason}", reason);
-            await Task.Delay(Pause, time, cancellationToken).ConfigureAwait(false);
+            await Task.Delay(Pause, time, cancellationToken);
         }
     }
 
@@ -72,7 +72,7 @@ internal sealed class LogBootstrap(
         {
             try
             {
-                var status = await client.StatusAsync(endpoint, stop).ConfigureAwait(false);
+                var status = await client.StatusAsync(endpoint, stop);
                 var id = status.Header?.ClusterId ?? 0;
                 if (id == 0 || status.Version.Length == 0)
                 {
@@ -111,7 +111,7 @@ internal sealed class LogBootstrap(
     private async Task<string?> FindAsync(CancellationToken stop)
     {
         var known = local.ClusterId();
-        if ((await client.RangeAsync(new RangeRequest { Key = keys.Cluster }, stop).ConfigureAwait(false)).Kvs is not [var found])
+        if ((await client.RangeAsync(new RangeRequest { Key = keys.Cluster }, stop)).Kvs is not [var found])
         {
             if (known is not null)
             {
@@ -152,7 +152,7 @@ internal sealed class LogBootstrap(
     private async Task<string> CreateLogAsync(CancellationToken stop)
     {
         var all = new RangeRequest { Key = keys.All, RangeEnd = LogKeys.After(keys.All), Limit = 1, KeysOnly = true };
-        if ((await client.RangeAsync(all, stop).ConfigureAwait(false)).Kvs is [var stranger] && await FindAsync(stop).ConfigureAwait(false) is null)
+        if ((await client.RangeAsync(all, stop)).Kvs is [var stranger] && await FindAsync(stop) is null)
         {
             throw new EtcdException(
                 EtcdFailure.WrongCluster,
@@ -164,13 +164,13 @@ internal sealed class LogBootstrap(
         found.Compare.Add(new Compare { Key = keys.Cluster, Target = Compare.Types.CompareTarget.Create, CreateRevision = 0 });
         found.Success.Add(Put(keys.Cluster, ByteString.CopyFromUtf8($"{Version} {id:N} {options.ClusterId}")));
         found.Success.Add(Put(keys.Batch(1), UnsafeByteOperations.UnsafeWrap(BatchCodec.Encode(id, 0, 1, [], 0))));
-        var answer = await client.TxnAsync(found, stop).ConfigureAwait(false);
+        var answer = await client.TxnAsync(found, stop);
         if (answer.Succeeded)
         {
             logger.LogInformation("Created a new log under {Prefix} in etcd", keys.Prefix);
         }
 
-        return await FindAsync(stop).ConfigureAwait(false) ?? throw new RpcException(new Status(StatusCode.Unavailable,
+        return await FindAsync(stop) ?? throw new RpcException(new Status(StatusCode.Unavailable,
             "The log was deleted right after it was created."));
     }
 

@@ -44,7 +44,7 @@ public static class ProgramRunner
             var id = values.TextOrNull(CommonOptions.InstanceId) ?? instanceId?.Invoke(settings) ?? Environment.MachineName;
             using var context = new ProgramContext(schema, environment, values, time ?? TimeProvider.System, id);
             context.LogStart();
-            return await main(context, settings).ConfigureAwait(false);
+            return await main(context, settings);
         }
         catch (StartupException e)
         {

@@ -16,14 +16,14 @@ public static class HappyEyeballs
     /// <summary>For <see cref="SocketsHttpHandler.ConnectCallback"/>.</summary>
     public static async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellation) =>
         new NetworkStream(
-            await ConnectAsync(context.DnsEndPoint.Host, context.DnsEndPoint.Port, cancellation).ConfigureAwait(false), ownsSocket: true);
+            await ConnectAsync(context.DnsEndPoint.Host, context.DnsEndPoint.Port, cancellation), ownsSocket: true);
 
     /// <summary>The same in random order, so that reconnecting can get away from a server that accepts but does not work.</summary>
     public static async ValueTask<Stream> ConnectShuffledAsync(SocketsHttpConnectionContext context, CancellationToken cancellation)
     {
-        var endpoints = await ResolveAsync(context.DnsEndPoint.Host, context.DnsEndPoint.Port, cancellation).ConfigureAwait(false);
+        var endpoints = await ResolveAsync(context.DnsEndPoint.Host, context.DnsEndPoint.Port, cancellation);
         RandomNumberGenerator.Shuffle(endpoints.AsSpan());
-        var socket = await RaceAsync(endpoints, (to, c) => OpenAsync(to, null, c), TimeProvider.System, cancellation).ConfigureAwait(false);
+        var socket = await RaceAsync(endpoints, (to, c) => OpenAsync(to, null, c), TimeProvider.System, cancellation);
         return new NetworkStream(socket, ownsSocket: true);
     }
 
@@ -34,8 +34,8 @@ public static class HappyEyeballs
     /// <summary>Calls <paramref name="configure"/> on each socket before it connects.</summary>
     public static async Task<Socket> ConnectAsync(string host, int port, Action<Socket>? configure, CancellationToken cancellation)
     {
-        var endpoints = await ResolveAsync(host, port, cancellation).ConfigureAwait(false);
-        return await RaceAsync(endpoints, (to, c) => OpenAsync(to, configure, c), TimeProvider.System, cancellation).ConfigureAwait(false);
+        var endpoints = await ResolveAsync(host, port, cancellation);
+        return await RaceAsync(endpoints, (to, c) => OpenAsync(to, configure, c), TimeProvider.System, cancellation);
     }
 
     public static Task<Socket> ConnectAsync(IReadOnlyList<IPEndPoint> endpoints, CancellationToken cancellation) =>
@@ -48,7 +48,7 @@ public static class HappyEyeballs
         // getaddrinfo ignores cancellation once it runs, hence WaitAsync.
         var addresses = IPAddress.TryParse(host, out var literal)
             ? [literal]
-            : await Dns.GetHostAddressesAsync(host, cancellation).WaitAsync(cancellation).ConfigureAwait(false);
+            : await Dns.GetHostAddressesAsync(host, cancellation).WaitAsync(cancellation);
         var ordered = addresses.Distinct().GroupBy(a => a.AddressFamily).SelectMany(family => family.Index()).OrderBy(a => a.Index);
         return addresses.Length > 0
             ? [.. ordered.Select(a => new IPEndPoint(a.Item, port))]
@@ -73,11 +73,11 @@ public static class HappyEyeballs
                 if (next < endpoints.Count)
                     pending.Add(connect(endpoints[next++], race.Token));
                 var delay = Task.Delay(next < endpoints.Count ? AttemptDelay : Timeout.InfiniteTimeSpan, time, race.Token);
-                if (await Task.WhenAny([.. pending, delay]).ConfigureAwait(false) is not Task<T> attempt)
+                if (await Task.WhenAny([.. pending, delay]) is not Task<T> attempt)
                     continue;
                 pending.Remove(attempt);
                 if (attempt.IsCompletedSuccessfully || (pending.Count == 0 && next == endpoints.Count))
-                    return await attempt.ConfigureAwait(false);
+                    return await attempt;
             }
         }
         finally
@@ -92,7 +92,7 @@ public static class HappyEyeballs
     {
         await ((Task)attempt).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (attempt.IsCompletedSuccessfully)
-            (await attempt.ConfigureAwait(false)).Dispose();
+            (await attempt).Dispose();
     }
 
     private static async Task<Socket> OpenAsync(IPEndPoint endpoint, Action<Socket>? configure, CancellationToken cancellation)
@@ -102,7 +102,7 @@ public static class HappyEyeballs
         {
             TcpOptions.NoDelay(socket);
             configure?.Invoke(socket);
-            await socket.ConnectAsync(endpoint, cancellation).ConfigureAwait(false);
+            await socket.ConnectAsync(endpoint, cancellation);
             return socket;
         }
         catch (Exception e)

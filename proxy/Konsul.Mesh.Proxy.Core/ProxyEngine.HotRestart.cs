@@ -29,7 +29,7 @@ public sealed partial class ProxyEngine
     public async Task<IReadOnlyDictionary<string, Socket>> OfferListenersAsync()
     {
         IReadOnlyDictionary<string, Socket> offered = new Dictionary<string, Socket>();
-        await WriteAsync(() => offered = _listeners.Offer(_model.Listeners)).ConfigureAwait(false);
+        await WriteAsync(() => offered = _listeners.Offer(_model.Listeners));
         return offered;
     }
 
@@ -45,7 +45,7 @@ public sealed partial class ProxyEngine
 
     private async Task WriteAsync(Action change)
     {
-        await _writer.WaitAsync().ConfigureAwait(false);
+        await _writer.WaitAsync();
         try
         {
             change();

@@ -26,7 +26,7 @@ public sealed partial class ProxyEngine
         {
             if (_budgets is not null && one.Model.Mode != LimitMode.Local)
             {
-                await _budgets.ResetAsync(one.Prefix, one.StoreKeys, cancellation).ConfigureAwait(false);
+                await _budgets.ResetAsync(one.Prefix, one.StoreKeys, cancellation);
             }
 
             one.Clear();

@@ -182,10 +182,10 @@ public sealed partial class ProxyEngine : IAsyncDisposable
         if (_redis is not null)
         {
             // Otherwise the proxy would start with its local share of budgets that other proxies have already exhausted.
-            await _redis.Started.ConfigureAwait(false);
+            await _redis.Started;
         }
 
-        await _writer.WaitAsync(cancellation).ConfigureAwait(false);
+        await _writer.WaitAsync(cancellation);
         try
         {
             return _draining ? "This proxy is draining." : Apply(snapshot);
@@ -212,13 +212,13 @@ public sealed partial class ProxyEngine : IAsyncDisposable
     {
         using var deadline = new CancellationTokenSource(limit, _time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellation);
-        await StopAcceptingAsync().ConfigureAwait(false);
-        await _http.StopAsync(either.Token).ConfigureAwait(false);
+        await StopAcceptingAsync();
+        await _http.StopAsync(either.Token);
         try
         {
             while (_relays.Count > 0 || _authorizer.OpenConnections > 0)
             {
-                await Task.Delay(DrainPoll, _time, either.Token).ConfigureAwait(false);
+                await Task.Delay(DrainPoll, _time, either.Token);
             }
         }
         catch (OperationCanceledException)
@@ -235,12 +235,12 @@ public sealed partial class ProxyEngine : IAsyncDisposable
             return;
         }
 
-        await _sweep.DisposeAsync().ConfigureAwait(false);
+        await _sweep.DisposeAsync();
         _gateways.Dispose();
-        await StopAcceptingAsync().ConfigureAwait(false);
+        await StopAcceptingAsync();
         _relays.AbortAll();
         _authorizer.AbortAll();
-        await _http.DisposeAsync().ConfigureAwait(false);
+        await _http.DisposeAsync();
         foreach (var cluster in AllClusters)
         {
             cluster.Retire();
@@ -256,14 +256,14 @@ public sealed partial class ProxyEngine : IAsyncDisposable
         _responseCache?.Dispose();
         if (_redis is not null)
         {
-            await _redis.DisposeAsync().ConfigureAwait(false);
+            await _redis.DisposeAsync();
         }
 
         _ingress.Dispose();
         _app.Dispose();
         _exposed.Dispose();
-        await _sockets.DisposeAsync().ConfigureAwait(false);
-        await _services.DisposeAsync().ConfigureAwait(false);
+        await _sockets.DisposeAsync();
+        await _services.DisposeAsync();
         _tracer?.Dispose();
         _writer.Dispose();
     }
@@ -375,9 +375,9 @@ public sealed partial class ProxyEngine : IAsyncDisposable
             }
 
             _listeners.Stop();
-        }).ConfigureAwait(false);
+        });
 
         // After this, connections accepted at the last moment are counted as pending.
-        await Task.WhenAll(_model.Listeners.Values.Select(l => l.Accepting)).ConfigureAwait(false);
+        await Task.WhenAll(_model.Listeners.Values.Select(l => l.Accepting));
     }
 }

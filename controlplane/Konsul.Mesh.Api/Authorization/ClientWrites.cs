@@ -16,7 +16,7 @@ internal static class ClientWrites
     public static async Task<ApplyResult> WriteAsync(
         this ReplicatedState state, RequestAccess access, Command command, CancellationToken cancellation, Extension? extend = null)
     {
-        var result = await state.TryWriteAsync(access, command, cancellation, extend).ConfigureAwait(false);
+        var result = await state.TryWriteAsync(access, command, cancellation, extend);
         return result is { Success: false, CasHeld: true } ? throw ReplicatedState.Refused(result) : result;
     }
 
@@ -26,12 +26,11 @@ internal static class ClientWrites
     {
         var readsOwners = access.IsChecked && CommandPermissions.DependsOnState(command);
         if (readsOwners)
-            await state.BarrierAsync(cancellation).ConfigureAwait(false);
+            await state.BarrierAsync(cancellation);
         var view = state.View;
         CommandPermissions.Require(access, view, command);
         if (readsOwners && state.IsServer)
             command = CheckTargets.Confine(access, view, InstanceAddresses.Pin(view.Catalog, command));
-        return await state.TryProposeAsync(extend?.Invoke(view, command) ?? command, cancellation, readsOwners ? view : null)
-            .ConfigureAwait(false);
+        return await state.TryProposeAsync(extend?.Invoke(view, command) ?? command, cancellation, readsOwners ? view : null);
     }
 }

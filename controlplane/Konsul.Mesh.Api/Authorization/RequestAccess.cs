@@ -77,7 +77,7 @@ internal sealed class RequestAccess
     public async Task<StateView> ReadViewAsync(ReplicatedState state, CancellationToken cancellationToken)
     {
         if (!ReferenceEquals(Caller.Authorizer, FixedAuthorizer.AllowAll))
-            await state.BarrierAsync(cancellationToken).ConfigureAwait(false);
+            await state.BarrierAsync(cancellationToken);
         return state.View;
     }
 

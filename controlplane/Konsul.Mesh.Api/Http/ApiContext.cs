@@ -128,10 +128,10 @@ internal sealed class ApiContext(HttpContext http, ApiRoute route, string parame
 
         async Task SendAsync()
         {
-            var body = Extend is null ? json : await Extend(json).ConfigureAwait(false);
+            var body = Extend is null ? json : await Extend(json);
             if (Audit is { IsSensitive: true })
-                await Audit.BeforeResponseAsync(status).ConfigureAwait(false);
-            await BodyCompression.SendAsync(Http, status, JsonType, body).ConfigureAwait(false);
+                await Audit.BeforeResponseAsync(status);
+            await BodyCompression.SendAsync(Http, status, JsonType, body);
         }
     }
 
@@ -163,14 +163,14 @@ internal sealed class ApiContext(HttpContext http, ApiRoute route, string parame
     public async Task BytesAsync(int status, string? contentType, ReadOnlyMemory<byte> body)
     {
         if (Audit is { IsSensitive: true })
-            await Audit.BeforeResponseAsync(status).ConfigureAwait(false);
+            await Audit.BeforeResponseAsync(status);
         var response = Http.Response;
         response.StatusCode = status;
         response.ContentType = contentType;
         response.ContentLength = body.Length;
         SetFilteredHeader();
         if (!body.IsEmpty)
-            await response.Body.WriteAsync(body, Aborted).ConfigureAwait(false);
+            await response.Body.WriteAsync(body, Aborted);
     }
 
     /// <summary>Anonymous callers are not told that results were filtered.</summary>
@@ -183,7 +183,7 @@ internal sealed class ApiContext(HttpContext http, ApiRoute route, string parame
     public async Task<T> DecodeAsync<T>(JsonShape<T> shape)
         where T : class
     {
-        var body = await BodyAsync().ConfigureAwait(false);
+        var body = await BodyAsync();
         return shape.Decode(body.Span);
     }
 
@@ -202,7 +202,7 @@ internal sealed class ApiContext(HttpContext http, ApiRoute route, string parame
         var stream = Http.Request.Body;
         while (true)
         {
-            var read = await stream.ReadAsync(body.GetMemory(1), Aborted).ConfigureAwait(false);
+            var read = await stream.ReadAsync(body.GetMemory(1), Aborted);
             if (read == 0)
                 return (Body = body.WrittenMemory).Value;
             body.Advance(read);

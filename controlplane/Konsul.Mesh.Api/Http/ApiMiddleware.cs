@@ -65,20 +65,20 @@ internal sealed class ApiMiddleware
             {
                 context.Audit = http.Features.Get<IRequestAudit>();
                 context.Audit?.Routed(context);
-                await HandleAsync(context).ConfigureAwait(false);
+                await HandleAsync(context);
             }
         }
         catch (ApiException e)
         {
-            await RefuseAsync(http, e.Status, e.Message).ConfigureAwait(false);
+            await RefuseAsync(http, e.Status, e.Message);
         }
         catch (DecodeException e)
         {
-            await RefuseAsync(http, StatusCodes.Status400BadRequest, $"Request decode failed: {e.Message}").ConfigureAwait(false);
+            await RefuseAsync(http, StatusCodes.Status400BadRequest, $"Request decode failed: {e.Message}");
         }
         catch (BadHttpRequestException e)
         {
-            await RefuseAsync(http, e.StatusCode, e.Message).ConfigureAwait(false);
+            await RefuseAsync(http, e.StatusCode, e.Message);
         }
         catch (Exception) when (http.RequestAborted.IsCancellationRequested)
         {
@@ -88,7 +88,7 @@ internal sealed class ApiMiddleware
         catch (Exception e)
         {
             _log.LogError(e, "Request to {Path} failed", route.Pattern);
-            await RefuseAsync(http, StatusCodes.Status500InternalServerError, "Internal error; see the server log").ConfigureAwait(false);
+            await RefuseAsync(http, StatusCodes.Status500InternalServerError, "Internal error; see the server log");
         }
         finally
         {
@@ -114,7 +114,7 @@ internal sealed class ApiMiddleware
         if (HttpMethods.IsOptions(method))
         {
             context.Http.Response.Headers.Allow = context.Route.Allow;
-            await context.EmptyAsync().ConfigureAwait(false);
+            await context.EmptyAsync();
             return;
         }
 
@@ -126,18 +126,18 @@ internal sealed class ApiMiddleware
         var token = !isChecked ? null : PresentedToken.Of(context) ?? _settings.Tokens.Default;
         if (!_entered.IsCompleted
             && (!HttpMethods.IsGet(method) || (_acl.Enabled && token is not null && !(HasSavedState && context.Query.Has("stale")))))
-            await HoldAsync(context.Aborted).ConfigureAwait(false);
+            await HoldAsync(context.Aborted);
 
         // While a write was held, a returning primary may have learned that it has been replaced.
         if (_settings.Remote is { } remote && (context.Route.IsShared || context.IsGlobal) && remote.PrimaryName is { } primary)
         {
             if (!HttpMethods.IsGet(method))
             {
-                await remote.ForwardAsync(context, primary).ConfigureAwait(false);
+                await remote.ForwardAsync(context, primary);
                 return;
             }
 
-            if (context.IsGlobal && await remote.TryReadGlobalAsync(context, primary).ConfigureAwait(false))
+            if (context.IsGlobal && await remote.TryReadGlobalAsync(context, primary))
                 return;
         }
 
@@ -147,12 +147,12 @@ internal sealed class ApiMiddleware
             context.Access = RequestAccess.Of(_acl, token);
         rule.Authorize(context);
         if (context.Audit is { } audit)
-            await audit.BeforeHandlerAsync().ConfigureAwait(false);
-        await handler(context).ConfigureAwait(false);
+            await audit.BeforeHandlerAsync();
+        await handler(context);
 
         // The handler may only have set a status, such as 204.
         if (context.Audit is { IsSensitive: true } && !context.Http.Response.HasStarted)
-            await context.Audit.BeforeResponseAsync(context.Http.Response.StatusCode).ConfigureAwait(false);
+            await context.Audit.BeforeResponseAsync(context.Http.Response.StatusCode);
     }
 
     /// <summary>
@@ -163,7 +163,7 @@ internal sealed class ApiMiddleware
     {
         try
         {
-            await _entered.WaitAsync(LongestHold, _time, cancellationToken).ConfigureAwait(false);
+            await _entered.WaitAsync(LongestHold, _time, cancellationToken);
         }
         catch (TimeoutException)
         {
@@ -256,6 +256,6 @@ internal sealed class ApiMiddleware
 
         var context = new ApiContext(http, Unrouted, "", QueryParameters.Empty);
         http.Response.Headers.Remove("Vary");
-        await context.TextAsync(status, text).ConfigureAwait(false);
+        await context.TextAsync(status, text);
     }
 }

@@ -19,7 +19,7 @@ internal static class BodyCompression
             using var packed = new MemoryStream(body.Length / 4);
             await using (var gzip = new GZipStream(packed, CompressionLevel.Fastest, leaveOpen: true))
             {
-                await gzip.WriteAsync(body, http.RequestAborted).ConfigureAwait(false);
+                await gzip.WriteAsync(body, http.RequestAborted);
             }
 
             response.Headers.ContentEncoding = "gzip";
@@ -27,7 +27,7 @@ internal static class BodyCompression
         }
 
         response.ContentLength = body.Length;
-        await response.Body.WriteAsync(body, http.RequestAborted).ConfigureAwait(false);
+        await response.Body.WriteAsync(body, http.RequestAborted);
     }
 
     /// <summary>True when gzip (or *) is listed and not with a weight of zero.</summary>

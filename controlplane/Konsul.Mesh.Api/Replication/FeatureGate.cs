@@ -28,7 +28,7 @@ internal sealed class FeatureGate(ReplicatedState state)
     {
         if (IsEnabled(feature))
             return;
-        await state.BarrierAsync(cancellationToken).ConfigureAwait(false);
+        await state.BarrierAsync(cancellationToken);
         if (ServersLacking(feature) is [_, ..] servers)
         {
             throw new ApiException(
@@ -44,13 +44,13 @@ internal sealed class FeatureGate(ReplicatedState state)
         if (command is Batch batch)
         {
             foreach (var part in batch.Commands)
-                await RequireAsync(part, cancellationToken).ConfigureAwait(false);
+                await RequireAsync(part, cancellationToken);
         }
         else if (command.RequiredFeature() is { } feature)
         {
-            await RequireAsync(feature, cancellationToken).ConfigureAwait(false);
+            await RequireAsync(feature, cancellationToken);
             if (ReplicatedRecords.IsWrittenBy(command))
-                await RequireInSecondariesAsync(feature, cancellationToken).ConfigureAwait(false);
+                await RequireInSecondariesAsync(feature, cancellationToken);
         }
     }
 
@@ -60,7 +60,7 @@ internal sealed class FeatureGate(ReplicatedState state)
         // Once such a record exists, a refusal would protect no secondary and would block changes such as a deny intention.
         if (Secondaries is not { } secondaries || secondaries.Lacking(feature).Count == 0 || ReplicatedRecords.Use(state.View, feature))
             return;
-        await secondaries.RefreshAsync(cancellationToken).ConfigureAwait(false);
+        await secondaries.RefreshAsync(cancellationToken);
         if (secondaries.Lacking(feature) is [_, ..] datacenters)
         {
             throw new ApiException(

@@ -56,7 +56,7 @@ internal static class GlobalKeys
                 : command is KvDelete delete ? 6 * delete.Key.Length : 0;
             if (batch.Count > 0 && (command is null || batch.Count == 256 || bytes + size > 256 << 10))
             {
-                await state.ProposeAsync(new Batch { Commands = [.. batch] }, cancellation).ConfigureAwait(false);
+                await state.ProposeAsync(new Batch { Commands = [.. batch] }, cancellation);
                 (batch, bytes) = ([], 0);
             }
 

@@ -63,7 +63,7 @@ internal sealed class ReplicatedState(StateStore store, string nodeName, LogMetr
     /// <summary>Proposes a command and waits. A rejection by the log or the state machine is thrown as an API error.</summary>
     public async Task<ApplyResult> ProposeAsync(Command command, CancellationToken cancellationToken)
     {
-        var result = await TryProposeAsync(command, cancellationToken).ConfigureAwait(false);
+        var result = await TryProposeAsync(command, cancellationToken);
         return result.Success ? result : throw Refused(result);
     }
 
@@ -71,7 +71,7 @@ internal sealed class ReplicatedState(StateStore store, string nodeName, LogMetr
     /// <returns>Whether every CAS held.</returns>
     public async Task<bool> CheckAndSetAsync(Command command, CancellationToken cancellationToken)
     {
-        var result = await TryProposeAsync(command, cancellationToken).ConfigureAwait(false);
+        var result = await TryProposeAsync(command, cancellationToken);
         return result is { Success: false, CasHeld: true } ? throw Refused(result) : result.CasHeld;
     }
 
@@ -85,9 +85,9 @@ internal sealed class ReplicatedState(StateStore store, string nodeName, LogMetr
     /// </param>
     public async Task<ApplyResult> TryProposeAsync(Command command, CancellationToken cancellationToken, StateView? authorizedIn = null)
     {
-        await Features.RequireAsync(command, cancellationToken).ConfigureAwait(false);
-        var result = await ResultIfNoEffectAsync(command, authorizedIn, cancellationToken).ConfigureAwait(false)
-            ?? await AppendAsync(command, cancellationToken).ConfigureAwait(false);
+        await Features.RequireAsync(command, cancellationToken);
+        var result = await ResultIfNoEffectAsync(command, authorizedIn, cancellationToken)
+            ?? await AppendAsync(command, cancellationToken);
         if (result.Success)
             Committed?.Invoke(command);
         return result;
@@ -100,7 +100,7 @@ internal sealed class ReplicatedState(StateStore store, string nodeName, LogMetr
             return null;
         if (current is not null)
             return result;
-        await BarrierAsync(cancellationToken).ConfigureAwait(false);
+        await BarrierAsync(cancellationToken);
         return StateStore.ResultIfNoEffect(View, command);
     }
 
@@ -109,7 +109,7 @@ internal sealed class ReplicatedState(StateStore store, string nodeName, LogMetr
         var started = time.GetTimestamp();
         try
         {
-            var committed = await Log.ProposeAsync(CommandCodec.Encode(command), cancellationToken).ConfigureAwait(false);
+            var committed = await Log.ProposeAsync(CommandCodec.Encode(command), cancellationToken);
             metrics.ProposalDuration.Observe(time.GetElapsedTime(started).TotalSeconds);
             return (ApplyResult)committed.Result!;
         }
@@ -138,7 +138,7 @@ internal sealed class ReplicatedState(StateStore store, string nodeName, LogMetr
     {
         try
         {
-            await Log.ReadBarrierAsync(cancellationToken).ConfigureAwait(false);
+            await Log.ReadBarrierAsync(cancellationToken);
         }
         catch (TimeoutException e)
         {

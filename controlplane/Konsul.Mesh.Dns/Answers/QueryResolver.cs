@@ -122,7 +122,7 @@ internal sealed class QueryResolver
         var local = _sources.Query(lookup.View, name);
         var prepared = new PreparedAnswer(Of(local), Everything(lookup));
         return local?.Failover is { } failover
-            ? prepared with { RemoteDatacenter = "", Failover = async c => Of(await failover(c).ConfigureAwait(false)) }
+            ? prepared with { RemoteDatacenter = "", Failover = async c => Of(await failover(c)) }
             : prepared;
 
         Answer Of(DnsQueryResult? result)

@@ -78,7 +78,7 @@ internal sealed class Recursor(DnsOptions options, DnsMetrics metrics, IRandom r
         CachedReply? kept = null;
         try
         {
-            kept = await (ask?.Invoke() ?? QueryAllAsync(question)).ConfigureAwait(false);
+            kept = await (ask?.Invoke() ?? QueryAllAsync(question));
             if (kept is { Reply.Ttl.Ticks: > 0 })
                 _kept.Set(question, kept, 1 + (kept.Reply.Message.Length / CostUnit));
         }
@@ -98,7 +98,7 @@ internal sealed class Recursor(DnsOptions options, DnsMetrics metrics, IRandom r
             using var deadline = new CancellationTokenSource(options.RecursorTimeout, time);
             try
             {
-                var reply = await UpstreamClient.QueryAsync(server, question, deadline.Token).ConfigureAwait(false);
+                var reply = await UpstreamClient.QueryAsync(server, question, deadline.Token);
                 metrics.RecursorDuration.Observe(time.GetElapsedTime(started).TotalSeconds);
                 _silent.TryRemove(server, out _);
                 var knows = reply.Code is ResponseCode.NoError or ResponseCode.NameError;

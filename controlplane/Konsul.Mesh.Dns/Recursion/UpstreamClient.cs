@@ -21,8 +21,8 @@ internal static class UpstreamClient
     {
         var id = (ushort)RandomNumberGenerator.GetInt32(ushort.MaxValue + 1);
         var query = Query(id, question);
-        var reply = await QueryUdpAsync(server, query, id, question, cancellation).ConfigureAwait(false);
-        return reply.Truncated ? await QueryTcpAsync(server, query, id, question, cancellation).ConfigureAwait(false) : reply;
+        var reply = await QueryUdpAsync(server, query, id, question, cancellation);
+        return reply.Truncated ? await QueryTcpAsync(server, query, id, question, cancellation) : reply;
     }
 
     /// <summary>Builds a length-prefixed query message.</summary>
@@ -48,14 +48,14 @@ internal static class UpstreamClient
         using var socket = new Socket(server.AddressFamily, SocketType.Dgram, ProtocolType.Udp);
 
         // Connect, so that the kernel drops datagrams from other sources.
-        await socket.ConnectAsync(server, cancellation).ConfigureAwait(false);
-        await socket.SendAsync(query.AsMemory(2), cancellation).ConfigureAwait(false);
+        await socket.ConnectAsync(server, cancellation);
+        await socket.SendAsync(query.AsMemory(2), cancellation);
         var buffer = ArrayPool<byte>.Shared.Rent(ushort.MaxValue);
         try
         {
             while (true)
             {
-                var length = await socket.ReceiveAsync(buffer, cancellation).ConfigureAwait(false);
+                var length = await socket.ReceiveAsync(buffer, cancellation);
                 if (UpstreamReply.Read(buffer.AsSpan(0, length), id, question) is { } reply)
                     return reply;
             }
@@ -70,15 +70,15 @@ internal static class UpstreamClient
         IPEndPoint server, byte[] query, ushort id, byte[] question, CancellationToken cancellation)
     {
         using var socket = new Socket(server.AddressFamily, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
-        await socket.ConnectAsync(server, cancellation).ConfigureAwait(false);
+        await socket.ConnectAsync(server, cancellation);
         using var stream = new NetworkStream(socket);
-        await stream.WriteAsync(query, cancellation).ConfigureAwait(false);
+        await stream.WriteAsync(query, cancellation);
         var buffer = ArrayPool<byte>.Shared.Rent(ushort.MaxValue);
         try
         {
-            await stream.ReadExactlyAsync(buffer.AsMemory(0, 2), cancellation).ConfigureAwait(false);
+            await stream.ReadExactlyAsync(buffer.AsMemory(0, 2), cancellation);
             var length = BinaryPrimitives.ReadUInt16BigEndian(buffer);
-            await stream.ReadExactlyAsync(buffer.AsMemory(0, length), cancellation).ConfigureAwait(false);
+            await stream.ReadExactlyAsync(buffer.AsMemory(0, length), cancellation);
             return UpstreamReply.Read(buffer.AsSpan(0, length), id, question) ?? throw new IOException(
                 "The DNS response does not match the query.");
         }

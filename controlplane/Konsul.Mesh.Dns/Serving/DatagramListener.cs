@@ -74,7 +74,7 @@ internal sealed class DatagramListener : IAsyncDisposable
     {
         _stopping = true;
         _socket.Dispose();
-        await _ended.Task.ConfigureAwait(false);
+        await _ended.Task;
     }
 
     private void Run()
@@ -162,9 +162,9 @@ internal sealed class DatagramListener : IAsyncDisposable
         {
             var output = new byte[_outputSize];
             var from = (IPEndPoint)new IPEndPoint(reply.AddressFamily == AddressFamily.InterNetwork ? IPAddress.Any : IPAddress.IPv6Any, 0).Create(source);
-            var length = await _handler.ResolveAsync(packet, udp: true, Plain(from.Address), output).ConfigureAwait(false);
+            var length = await _handler.ResolveAsync(packet, udp: true, Plain(from.Address), output);
             if (length > 0)
-                await reply.SendToAsync(output.AsMemory(0, length), SocketFlags.None, source).ConfigureAwait(false);
+                await reply.SendToAsync(output.AsMemory(0, length), SocketFlags.None, source);
         }
         catch (Exception e) when (e is SocketException or ObjectDisposedException)
         {

@@ -52,7 +52,7 @@ internal sealed class DatagramService : IAsyncDisposable
         lock (_gate)
             _closed = true;
         foreach (var listener in _listeners)
-            await listener.DisposeAsync().ConfigureAwait(false);
+            await listener.DisposeAsync();
     }
 
     /// <summary>The listener that answers from an address; null when there is none and the kernel has to choose.</summary>

@@ -87,11 +87,11 @@ internal sealed class DnsHandler
     {
         var (question, chased, remote) = Wanted(packet);
         if (_sources.Forwarder is { } forwarder && (question is null || chased is not null || remote is not null || !_recursor.IsAvailable))
-            return Relay(packet, await forwarder.ForwardAsync(packet, udp, () => Local(packet, udp)).ConfigureAwait(false), output.Span);
+            return Relay(packet, await forwarder.ForwardAsync(packet, udp, () => Local(packet, udp)), output.Span);
         var ask = remote?.RemoteDatacenter is null ? (Func<Task<CachedReply?>>?)null : () => QueryRemoteAsync(remote, question!);
         var reply = question is null
             ? null
-            : _recursor.FindCached(question) ?? await _recursor.QueryAsync(question, source, ask).ConfigureAwait(false);
+            : _recursor.FindCached(question) ?? await _recursor.QueryAsync(question, source, ask);
         return Finish(packet, udp, reply, chased, output.Span);
     }
 
@@ -194,8 +194,8 @@ internal sealed class DnsHandler
         using var deadline = new CancellationTokenSource(_options.RecursorTimeout, _time);
         var query = UpstreamClient.Query(id, question).AsMemory(2);
         var reply = remote.Failover is { } failover
-            ? Write(query, await failover(deadline.Token).ConfigureAwait(false))
-            : await _sources.QueryDatacenterAsync(remote.RemoteDatacenter!, query, deadline.Token).ConfigureAwait(false);
+            ? Write(query, await failover(deadline.Token))
+            : await _sources.QueryDatacenterAsync(remote.RemoteDatacenter!, query, deadline.Token);
         return reply is not null && UpstreamReply.Read(reply, id, question) is { } read
             ? new CachedReply(read, _time.GetTimestamp())
             : null;

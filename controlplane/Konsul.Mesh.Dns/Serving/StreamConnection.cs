@@ -26,10 +26,10 @@ internal sealed class StreamConnection(Socket socket, DnsHandler handler, TimeSp
         var source = (socket.RemoteEndPoint as IPEndPoint)?.Address;
         try
         {
-            while (await ReadAsync(end.Token).ConfigureAwait(false) is { } packet)
+            while (await ReadAsync(end.Token) is { } packet)
             {
                 idling.CancelAfter(idle);
-                await AnswerAsync(packet, writer, source, end.Token).ConfigureAwait(false);
+                await AnswerAsync(packet, writer, source, end.Token);
                 idling.CancelAfter(idle);
             }
         }
@@ -37,13 +37,13 @@ internal sealed class StreamConnection(Socket socket, DnsHandler handler, TimeSp
         {
             // Wait for pending recursive queries, which still write to this stream.
             for (var i = 0; i < MaxPending; i++)
-                await _waiting.WaitAsync(CancellationToken.None).ConfigureAwait(false);
+                await _waiting.WaitAsync(CancellationToken.None);
         }
     }
 
     public async ValueTask DisposeAsync()
     {
-        await _stream.DisposeAsync().ConfigureAwait(false);
+        await _stream.DisposeAsync();
         _waiting.Dispose();
         _writing.Dispose();
     }
@@ -52,18 +52,18 @@ internal sealed class StreamConnection(Socket socket, DnsHandler handler, TimeSp
     private async Task<byte[]?> ReadAsync(CancellationToken cancellation)
     {
         var length = new byte[LengthBytes];
-        if (await _stream.ReadAtLeastAsync(length, LengthBytes, throwOnEndOfStream: false, cancellation).ConfigureAwait(false) < LengthBytes)
+        if (await _stream.ReadAtLeastAsync(length, LengthBytes, throwOnEndOfStream: false, cancellation) < LengthBytes)
             return null;
 
         // Do not trust the length prefix: allocate the full size only after the first chunk arrives.
         var expected = BinaryPrimitives.ReadUInt16BigEndian(length);
         const int usual = 2048;
         var packet = new byte[Math.Min(expected, (ushort)usual)];
-        await _stream.ReadExactlyAsync(packet, cancellation).ConfigureAwait(false);
+        await _stream.ReadExactlyAsync(packet, cancellation);
         if (packet.Length == expected)
             return packet;
         Array.Resize(ref packet, expected);
-        await _stream.ReadExactlyAsync(packet.AsMemory(usual), cancellation).ConfigureAwait(false);
+        await _stream.ReadExactlyAsync(packet.AsMemory(usual), cancellation);
         return packet;
     }
 
@@ -75,11 +75,11 @@ internal sealed class StreamConnection(Socket socket, DnsHandler handler, TimeSp
             var length = handler.Handle(packet, udp: false, writer, output.AsSpan(LengthBytes));
             if (length > 0)
             {
-                await SendAsync(output, length, cancellation).ConfigureAwait(false);
+                await SendAsync(output, length, cancellation);
             }
             else if (length == DnsHandler.NeedsUpstream)
             {
-                await _waiting.WaitAsync(cancellation).ConfigureAwait(false);
+                await _waiting.WaitAsync(cancellation);
                 _ = ResolveAsync(packet, source, cancellation);
             }
         }
@@ -94,8 +94,8 @@ internal sealed class StreamConnection(Socket socket, DnsHandler handler, TimeSp
         var output = ArrayPool<byte>.Shared.Rent(LengthBytes + ushort.MaxValue);
         try
         {
-            var length = await handler.ResolveAsync(packet, udp: false, source, output.AsMemory(LengthBytes)).ConfigureAwait(false);
-            await SendAsync(output, length, cancellation).ConfigureAwait(false);
+            var length = await handler.ResolveAsync(packet, udp: false, source, output.AsMemory(LengthBytes));
+            await SendAsync(output, length, cancellation);
         }
         catch (Exception e) when (e is IOException or SocketException or OperationCanceledException or ObjectDisposedException)
         {
@@ -111,10 +111,10 @@ internal sealed class StreamConnection(Socket socket, DnsHandler handler, TimeSp
     private async Task SendAsync(byte[] output, int length, CancellationToken cancellation)
     {
         BinaryPrimitives.WriteUInt16BigEndian(output, (ushort)length);
-        await _writing.WaitAsync(cancellation).ConfigureAwait(false);
+        await _writing.WaitAsync(cancellation);
         try
         {
-            await _stream.WriteAsync(output.AsMemory(0, LengthBytes + length), cancellation).ConfigureAwait(false);
+            await _stream.WriteAsync(output.AsMemory(0, LengthBytes + length), cancellation);
         }
         finally
         {

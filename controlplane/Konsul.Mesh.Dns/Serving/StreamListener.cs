@@ -60,11 +60,11 @@ internal sealed class StreamListener : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        await _stop.CancelAsync().ConfigureAwait(false);
+        await _stop.CancelAsync();
         _socket.Dispose();
-        await _accepting.ConfigureAwait(false);
+        await _accepting;
         Leave();
-        await _quiet.Task.ConfigureAwait(false);
+        await _quiet.Task;
         _stop.Dispose();
     }
 
@@ -74,7 +74,7 @@ internal sealed class StreamListener : IAsyncDisposable
         {
             try
             {
-                var client = await _socket.AcceptAsync(_stop.Token).ConfigureAwait(false);
+                var client = await _socket.AcceptAsync(_stop.Token);
                 if (Interlocked.Increment(ref _open) > _options.MaxTcpConnections + 1 || !_descriptors.Admits(client.SafeHandle))
                 {
                     client.Dispose();
@@ -93,7 +93,7 @@ internal sealed class StreamListener : IAsyncDisposable
             {
                 // Usually out of file descriptors; give connections time to close.
                 _logger.LogWarning("Failed to accept a DNS connection: {Reason}", e.Message);
-                await Task.Delay(TimeSpan.FromMilliseconds(100), _time, CancellationToken.None).ConfigureAwait(false);
+                await Task.Delay(TimeSpan.FromMilliseconds(100), _time, CancellationToken.None);
             }
         }
     }
@@ -104,7 +104,7 @@ internal sealed class StreamListener : IAsyncDisposable
         try
         {
             await using var connection = new StreamConnection(client, _handler, _options.TcpIdle, _time);
-            await connection.RunAsync(_stop.Token).ConfigureAwait(false);
+            await connection.RunAsync(_stop.Token);
         }
         catch (Exception e) when (e is IOException or SocketException or OperationCanceledException or ObjectDisposedException)
         {

@@ -47,7 +47,7 @@ internal sealed class BatchStore(EtcdClient client, LogKeys keys, TimeProvider t
         {
             try
             {
-                var answer = await client.TxnAsync(create, stop, limit).ConfigureAwait(false);
+                var answer = await client.TxnAsync(create, stop, limit);
                 return answer.Succeeded
                     ? new AppendOutcome.Appended()
                     : new AppendOutcome.Taken(answer.Responses is [{ ResponseRange: { } found }] ? found.Kvs : []);
@@ -67,7 +67,7 @@ internal sealed class BatchStore(EtcdClient client, LogKeys keys, TimeProvider t
 
                 inDoubt |= CallFaults.Of(e) == CallFault.Unavailable;
                 logger.LogWarning("etcd has not confirmed entry {Index}, retrying: {Reason}", index, CallFaults.Text(e));
-                await Task.Delay(pause, time, stop).ConfigureAwait(false);
+                await Task.Delay(pause, time, stop);
             }
         }
     }
@@ -80,7 +80,7 @@ internal sealed class BatchStore(EtcdClient client, LogKeys keys, TimeProvider t
     {
         var first = From(0);
         (first.Limit, first.KeysOnly) = (1, true);
-        return await ReadAsync(first, stop).ConfigureAwait(false) is { Kvs: [var found] } ? keys.IndexOf(found) : null;
+        return await ReadAsync(first, stop) is { Kvs: [var found] } ? keys.IndexOf(found) : null;
     }
 
     public Batch Decode(KeyValue found)
@@ -100,14 +100,14 @@ internal sealed class BatchStore(EtcdClient client, LogKeys keys, TimeProvider t
         {
             try
             {
-                return await client.RangeAsync(request, stop, limit).ConfigureAwait(false);
+                return await client.RangeAsync(request, stop, limit);
             }
             catch (RpcException e) when (!stop.IsCancellationRequested)
             {
                 logger.Log(warned ? LogLevel.Debug : LogLevel.Warning,
                     "Failed to read the log from etcd, retrying: {Reason}", CallFaults.Text(e));
                 warned = true;
-                await Task.Delay(pause, time, stop).ConfigureAwait(false);
+                await Task.Delay(pause, time, stop);
             }
         }
     }

@@ -65,8 +65,8 @@ internal sealed class EtcdClient : IDisposable
         try
         {
             using var call = endpoint.Leases.LeaseKeepAlive(Options(timeout, stop, needsLeader: true));
-            await WriteAsync(call.RequestStream, new LeaseKeepAliveRequest { ID = lease }).ConfigureAwait(false);
-            if (!await call.ResponseStream.MoveNext(stop).ConfigureAwait(false))
+            await WriteAsync(call.RequestStream, new LeaseKeepAliveRequest { ID = lease });
+            if (!await call.ResponseStream.MoveNext(stop))
             {
                 throw new RpcException(new Status(StatusCode.Unavailable, "The stream ended without a response."));
             }
@@ -76,7 +76,7 @@ internal sealed class EtcdClient : IDisposable
         }
         catch (RpcException e) when (!stop.IsCancellationRequested)
         {
-            await AfterFailureAsync(endpoint, e, stop).ConfigureAwait(false);
+            await AfterFailureAsync(endpoint, e, stop);
             throw;
         }
     }
@@ -90,20 +90,20 @@ internal sealed class EtcdClient : IDisposable
             using var call = new Watch.WatchClient(endpoint.Invoker).Watch(Options(null, stop, needsLeader: true));
             foreach (var create in watches)
             {
-                await WriteAsync(call.RequestStream, new WatchRequest { CreateRequest = create }).ConfigureAwait(false);
+                await WriteAsync(call.RequestStream, new WatchRequest { CreateRequest = create });
             }
 
-            while (await call.ResponseStream.MoveNext(stop).ConfigureAwait(false))
+            while (await call.ResponseStream.MoveNext(stop))
             {
                 Check(endpoint, call.ResponseStream.Current.Header);
-                await handle(call.ResponseStream.Current).ConfigureAwait(false);
+                await handle(call.ResponseStream.Current);
             }
 
             throw new RpcException(new Status(StatusCode.Unavailable, "The stream ended."));
         }
         catch (RpcException e) when (!stop.IsCancellationRequested)
         {
-            await AfterFailureAsync(endpoint, e, stop).ConfigureAwait(false);
+            await AfterFailureAsync(endpoint, e, stop);
             throw;
         }
     }
@@ -119,7 +119,7 @@ internal sealed class EtcdClient : IDisposable
     {
         try
         {
-            await stream.WriteAsync(message).ConfigureAwait(false);
+            await stream.WriteAsync(message);
         }
         catch (Exception e) when (e is not RpcException)
         {
@@ -134,7 +134,7 @@ internal sealed class EtcdClient : IDisposable
         var endpoint = _endpoints[Volatile.Read(ref _current)];
         try
         {
-            var answer = await WithLoginAsync(endpoint, call, timeout, stop).ConfigureAwait(false);
+            var answer = await WithLoginAsync(endpoint, call, timeout, stop);
             Check(endpoint, header(answer));
             return answer;
         }
@@ -151,25 +151,25 @@ internal sealed class EtcdClient : IDisposable
         var limit = timeout is { } own && own < _options.CallTimeout ? own : _options.CallTimeout;
         if (_options.User is not null && Volatile.Read(ref _token) is null)
         {
-            await LogInAsync(endpoint, null, stop).ConfigureAwait(false);
+            await LogInAsync(endpoint, null, stop);
         }
 
         var token = Volatile.Read(ref _token);
         try
         {
-            return await call(endpoint, Options(limit, stop)).ResponseAsync.ConfigureAwait(false);
+            return await call(endpoint, Options(limit, stop)).ResponseAsync;
         }
         catch (RpcException e) when (_options.User is not null && CallFaults.WantsLogin(e))
         {
-            await LogInAsync(endpoint, token, stop).ConfigureAwait(false);
-            return await call(endpoint, Options(limit, stop)).ResponseAsync.ConfigureAwait(false);
+            await LogInAsync(endpoint, token, stop);
+            return await call(endpoint, Options(limit, stop)).ResponseAsync;
         }
     }
 
     /// <summary>Logs in once for all concurrent callers whose token <paramref name="bad"/> was rejected.</summary>
     private async Task LogInAsync(Endpoint endpoint, string? bad, CancellationToken stop)
     {
-        await _login.WaitAsync(stop).ConfigureAwait(false);
+        await _login.WaitAsync(stop);
         try
         {
             if (Volatile.Read(ref _token) is { } token && token != bad)
@@ -180,7 +180,7 @@ internal sealed class EtcdClient : IDisposable
             var request = new AuthenticateRequest { Name = _options.User, Password = _options.Password ?? "" };
             Volatile.Write(ref _token, null);
             var answer = await new Auth.AuthClient(endpoint.Invoker)
-                .AuthenticateAsync(request, Options(_options.CallTimeout, stop)).ResponseAsync.ConfigureAwait(false);
+                .AuthenticateAsync(request, Options(_options.CallTimeout, stop)).ResponseAsync;
             Volatile.Write(ref _token, answer.Token);
         }
         catch (RpcException e) when (e.Status.Detail.Contains("authentication is not enabled", StringComparison.Ordinal))
@@ -233,7 +233,7 @@ internal sealed class EtcdClient : IDisposable
         FailOver(endpoint, e);
         if (_options.User is not null && CallFaults.WantsLogin(e))
         {
-            await LogInAsync(endpoint, Volatile.Read(ref _token), stop).ConfigureAwait(false);
+            await LogInAsync(endpoint, Volatile.Read(ref _token), stop);
         }
     }
 

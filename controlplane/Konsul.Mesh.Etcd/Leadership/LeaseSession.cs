@@ -58,7 +58,7 @@ internal sealed class LeaseSession(EtcdClient client, LogKeys keys, string node,
         {
             try
             {
-                await HoldAsync(() => warned = false, stop).ConfigureAwait(false);
+                await HoldAsync(() => warned = false, stop);
             }
             catch (RpcException e) when (!stop.IsCancellationRequested)
             {
@@ -75,23 +75,23 @@ internal sealed class LeaseSession(EtcdClient client, LogKeys keys, string node,
             await Task.Delay(Pause, time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        await LeaveAsync().ConfigureAwait(false);
+        await LeaveAsync();
     }
 
     /// <summary>Returns or throws when the lease is lost.</summary>
     private async Task HoldAsync(Action held, CancellationToken stop)
     {
         var sent = time.GetTimestamp();
-        var grant = await client.GrantAsync(ttl, stop).ConfigureAwait(false);
+        var grant = await client.GrantAsync(ttl, stop);
         _registered = ulong.MaxValue;
         Volatile.Write(ref _lease, grant.ID);
         Renewed(sent, grant.TTL);
         held();
         while (true)
         {
-            await RegisterAsync(stop).ConfigureAwait(false);
-            await CampaignAsync(stop).ConfigureAwait(false);
-            if (!await WokenBeforeRenewalAsync(stop).ConfigureAwait(false) && !await RenewAsync(stop).ConfigureAwait(false))
+            await RegisterAsync(stop);
+            await CampaignAsync(stop);
+            if (!await WokenBeforeRenewalAsync(stop) && !await RenewAsync(stop))
             {
                 logger.LogWarning("Lost the etcd lease");
                 return;
@@ -110,7 +110,7 @@ internal sealed class LeaseSession(EtcdClient client, LogKeys keys, string node,
 
         try
         {
-            await _woken.Task.WaitAsync(left, time, stop).ConfigureAwait(false);
+            await _woken.Task.WaitAsync(left, time, stop);
             Volatile.Write(ref _woken, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
             return true;
         }
@@ -134,7 +134,7 @@ internal sealed class LeaseSession(EtcdClient client, LogKeys keys, string node,
             try
             {
                 // Use a third of the remaining time, leaving room to retry on another member.
-                var seconds = await client.KeepAliveAsync(_lease, Max(left / 3, Pause), stop).ConfigureAwait(false);
+                var seconds = await client.KeepAliveAsync(_lease, Max(left / 3, Pause), stop);
                 if (seconds == 0)
                 {
                     return false;
@@ -145,7 +145,7 @@ internal sealed class LeaseSession(EtcdClient client, LogKeys keys, string node,
             }
             catch (RpcException e) when (!stop.IsCancellationRequested && CallFaults.Of(e) != CallFault.NoLease)
             {
-                await Task.Delay(Pause, time, stop).ConfigureAwait(false);
+                await Task.Delay(Pause, time, stop);
             }
         }
     }
@@ -175,7 +175,7 @@ internal sealed class LeaseSession(EtcdClient client, LogKeys keys, string node,
         try
         {
             var value = ByteString.CopyFromUtf8(index.ToString(CultureInfo.InvariantCulture));
-            await client.PutAsync(new PutRequest { Key = keys.Server(node), Value = value, Lease = _lease }, stop).ConfigureAwait(false);
+            await client.PutAsync(new PutRequest { Key = keys.Server(node), Value = value, Lease = _lease }, stop);
             _registered = index;
         }
         catch (RpcException e) when (CallFaults.Of(e) == CallFault.NoSpace)
@@ -197,10 +197,10 @@ internal sealed class LeaseSession(EtcdClient client, LogKeys keys, string node,
         try
         {
             // Reading first: a transaction that could write goes through etcd's log even if it does not.
-            var current = await client.RangeAsync(read, stop).ConfigureAwait(false);
+            var current = await client.RangeAsync(read, stop);
             if (current.Kvs.Count == 0)
             {
-                var answer = await client.TxnAsync(claim, stop).ConfigureAwait(false);
+                var answer = await client.TxnAsync(claim, stop);
                 if (answer.Succeeded)
                 {
                     PublishView(new LeaderView(node, answer.Header.Revision, true, _until));
@@ -254,7 +254,7 @@ internal sealed class LeaseSession(EtcdClient client, LogKeys keys, string node,
 
         try
         {
-            await client.RevokeAsync(lease, RevokeTimeout, CancellationToken.None).ConfigureAwait(false);
+            await client.RevokeAsync(lease, RevokeTimeout, CancellationToken.None);
         }
         catch (RpcException e)
         {

@@ -94,16 +94,15 @@ internal sealed class LocalSnapshots : IDisposable
         await ReplaceAsync(path, async file =>
         {
             using var sha = SHA256.Create();
-            var hashing = new CryptoStream(file, sha, CryptoStreamMode.Write, leaveOpen: true);
-            await using (hashing.ConfigureAwait(false))
+            await using (var hashing = new CryptoStream(file, sha, CryptoStreamMode.Write, leaveOpen: true))
             {
-                await write(hashing).ConfigureAwait(false);
+                await write(hashing);
             }
 
             length = file.Position;
             hash = Convert.ToHexStringLower(sha.Hash!);
-            await file.WriteAsync(sha.Hash!).ConfigureAwait(false);
-        }).ConfigureAwait(false);
+            await file.WriteAsync(sha.Hash!);
+        });
         foreach (var old in Directory.GetFiles(_directory, Prefix + "*" + Suffix).Where(f => IndexOf(f) < index))
         {
             File.Delete(old);
@@ -119,10 +118,9 @@ internal sealed class LocalSnapshots : IDisposable
         var temporary = path + Temporary;
         try
         {
-            var file = PrivateFiles.Create(temporary, 256 * 1024);
-            await using (file.ConfigureAwait(false))
+            await using (var file = PrivateFiles.Create(temporary, 256 * 1024))
             {
-                await write(file).ConfigureAwait(false);
+                await write(file);
                 file.Flush(flushToDisk: true);
             }
         }

@@ -24,13 +24,13 @@ internal sealed class LogCleaner(EtcdClient client, LogKeys keys, EtcdLogOptions
     public ulong First => Volatile.Read(ref _first);
 
     public async Task RefreshAsync(BatchStore store, CancellationToken stop) =>
-        Volatile.Write(ref _first, await store.FirstAsync(stop).ConfigureAwait(false) ?? 0);
+        Volatile.Write(ref _first, await store.FirstAsync(stop) ?? 0);
 
     /// <param name="snapshot">The last entry that the stored snapshot holds.</param>
     /// <param name="lastBatch">The first index of a batch that stays, with all after it.</param>
     public async Task RemoveAsync(ulong snapshot, ulong lastBatch, CancellationToken stop)
     {
-        var servers = await client.RangeAsync(new RangeRequest { Key = keys.Servers, RangeEnd = LogKeys.After(keys.Servers) }, stop).ConfigureAwait(false);
+        var servers = await client.RangeAsync(new RangeRequest { Key = keys.Servers, RangeEnd = LogKeys.After(keys.Servers) }, stop);
         var oldest = servers.Kvs.Select(s => SnapshotOf(s.Value)).Append(snapshot).Min();
         var trailing = (ulong)options.TrailingEntries;
         var keep = Math.Min(oldest > trailing ? oldest - trailing + 1 : 0, lastBatch);
@@ -40,7 +40,7 @@ internal sealed class LogCleaner(EtcdClient client, LogKeys keys, EtcdLogOptions
         }
 
         var remove = new DeleteRangeRequest { Key = keys.Log, RangeEnd = keys.Batch(keep) };
-        var answer = await client.DeleteAsync(remove, stop).ConfigureAwait(false);
+        var answer = await client.DeleteAsync(remove, stop);
         lock (_lock)
         {
             _removed.Enqueue((answer.Header.Revision, time.GetTimestamp()));
@@ -59,7 +59,7 @@ internal sealed class LogCleaner(EtcdClient client, LogKeys keys, EtcdLogOptions
 
         try
         {
-            await client.CompactAsync(new CompactionRequest { Revision = revision }, stop).ConfigureAwait(false);
+            await client.CompactAsync(new CompactionRequest { Revision = revision }, stop);
         }
         catch (RpcException e) when (CallFaults.Of(e) == CallFault.Compacted)
         {

@@ -15,7 +15,7 @@ internal sealed class SnapshotExchange(EtcdClient client, LogKeys keys, TimeProv
     /// <summary>Null: there is none.</summary>
     public async Task<(StoredSnapshot Snapshot, long Revision)?> FindAsync(CancellationToken stop)
     {
-        var answer = await RetryAsync(() => client.RangeAsync(new RangeRequest { Key = keys.Snapshot }, stop), stop).ConfigureAwait(false);
+        var answer = await RetryAsync(() => client.RangeAsync(new RangeRequest { Key = keys.Snapshot }, stop), stop);
         return answer.Kvs is [var found] ? (StoredSnapshot.Parse(found.Value, LogKeys.Text(found.Key)), answer.Header.Revision) : null;
     }
 
@@ -24,7 +24,7 @@ internal sealed class SnapshotExchange(EtcdClient client, LogKeys keys, TimeProv
     /// <param name="term">The revision at which this server became the leader.</param>
     public async Task StoreAsync(LocalSnapshot snapshot, long term, CancellationToken stop)
     {
-        if (await FindAsync(stop).ConfigureAwait(false) is { } found && found.Snapshot.Index >= snapshot.Index)
+        if (await FindAsync(stop) is { } found && found.Snapshot.Index >= snapshot.Index)
         {
             return;
         }
@@ -35,18 +35,18 @@ internal sealed class SnapshotExchange(EtcdClient client, LogKeys keys, TimeProv
             for (var i = 0; i < stored.Chunks; i++)
             {
                 var chunk = new byte[(int)Math.Min(StoredSnapshot.ChunkSize, stored.Bytes - (i * (long)StoredSnapshot.ChunkSize))];
-                await body.ReadExactlyAsync(chunk, stop).ConfigureAwait(false);
+                await body.ReadExactlyAsync(chunk, stop);
                 var put = new PutRequest { Key = keys.Chunk(stored.Index, i), Value = UnsafeByteOperations.UnsafeWrap(chunk) };
-                await RetryAsync(() => client.PutAsync(put, stop), stop).ConfigureAwait(false);
+                await RetryAsync(() => client.PutAsync(put, stop), stop);
             }
         }
 
         var publish = new TxnRequest();
         publish.Compare.Add(new Compare { Key = keys.Leader, Target = Compare.Types.CompareTarget.Create, CreateRevision = term });
         publish.Success.Add(new RequestOp { RequestPut = new PutRequest { Key = keys.Snapshot, Value = stored.ToValue() } });
-        if ((await RetryAsync(() => client.TxnAsync(publish, stop), stop).ConfigureAwait(false)).Succeeded)
+        if ((await RetryAsync(() => client.TxnAsync(publish, stop), stop)).Succeeded)
         {
-            await RemoveOthersAsync(stored.Index, stop).ConfigureAwait(false);
+            await RemoveOthersAsync(stored.Index, stop);
         }
     }
 
@@ -59,7 +59,7 @@ internal sealed class SnapshotExchange(EtcdClient client, LogKeys keys, TimeProv
         {
             // At one revision: it stays whole even if a newer one replaces it meanwhile.
             var chunk = new RangeRequest { Key = keys.Chunk(stored.Index, i), Revision = revision };
-            var answer = await FetchAsync(chunk, stop).ConfigureAwait(false);
+            var answer = await FetchAsync(chunk, stop);
             var expected = (int)Math.Min(StoredSnapshot.ChunkSize, stored.Bytes - (i * (long)StoredSnapshot.ChunkSize));
             if (answer.Kvs is not [var found] || found.Value.Length != expected)
             {
@@ -67,7 +67,7 @@ internal sealed class SnapshotExchange(EtcdClient client, LogKeys keys, TimeProv
             }
 
             hash.AppendData(found.Value.Span);
-            await destination.WriteAsync(found.Value.Memory, stop).ConfigureAwait(false);
+            await destination.WriteAsync(found.Value.Memory, stop);
         }
 
         if (Convert.ToHexStringLower(hash.GetHashAndReset()) != stored.Hash)
@@ -80,7 +80,7 @@ internal sealed class SnapshotExchange(EtcdClient client, LogKeys keys, TimeProv
     {
         try
         {
-            return await RetryAsync(() => client.RangeAsync(chunk, stop), stop).ConfigureAwait(false);
+            return await RetryAsync(() => client.RangeAsync(chunk, stop), stop);
         }
         catch (Grpc.Core.RpcException e) when (CallFaults.Of(e) == CallFault.Compacted)
         {
@@ -93,7 +93,7 @@ internal sealed class SnapshotExchange(EtcdClient client, LogKeys keys, TimeProv
         var own = keys.ChunksOf(index);
         foreach (var (from, to) in new[] { (keys.Chunks, own), (LogKeys.After(own), LogKeys.After(keys.Chunks)) })
         {
-            await RetryAsync(() => client.DeleteAsync(new DeleteRangeRequest { Key = from, RangeEnd = to }, stop), stop).ConfigureAwait(false);
+            await RetryAsync(() => client.DeleteAsync(new DeleteRangeRequest { Key = from, RangeEnd = to }, stop), stop);
         }
     }
 
@@ -103,11 +103,11 @@ internal sealed class SnapshotExchange(EtcdClient client, LogKeys keys, TimeProv
         {
             try
             {
-                return await call().ConfigureAwait(false);
+                return await call();
             }
             catch (Grpc.Core.RpcException e) when (i < Tries && CallFaults.Of(e) is CallFault.Unavailable or CallFault.Busy)
             {
-                await Task.Delay(Pause, time, stop).ConfigureAwait(false);
+                await Task.Delay(Pause, time, stop);
             }
         }
     }

@@ -42,19 +42,19 @@ internal sealed class ClusterBootstrap(ClusterOptions options, PeerTransport tra
 
         while (true)
         {
-            if (await TryAsync(cancellationToken).ConfigureAwait(false) is { } found)
+            if (await TryAsync(cancellationToken) is { } found)
             {
                 return found;
             }
 
-            await Task.Delay(options.DiscoveryInterval, time, cancellationToken).ConfigureAwait(false);
+            await Task.Delay(options.DiscoveryInterval, time, cancellationToken);
         }
     }
 
     private async Task<BootstrapView?> TryAsync(CancellationToken cancellationToken)
     {
-        var addresses = await JoinAddresses.ResolveAsync(options.Join, cancellationToken).ConfigureAwait(false);
-        var responses = await Task.WhenAll(addresses.Select(a => QueryPeerAsync(a, cancellationToken))).ConfigureAwait(false);
+        var addresses = await JoinAddresses.ResolveAsync(options.Join, cancellationToken);
+        var responses = await Task.WhenAll(addresses.Select(a => QueryPeerAsync(a, cancellationToken)));
         var servers = responses.OfType<Peer>().DistinctBy(p => p.Node).ToList();
         var seen = new Dictionary<ulong, BootstrapView>();
         foreach (var (node, _, view) in servers)
@@ -75,7 +75,7 @@ internal sealed class ClusterBootstrap(ClusterOptions options, PeerTransport tra
 
                 var cluster = view.Founders.Contains(self)
                     ? Bootstrapped(view.Founders)
-                    : await JoinAsync(node, view, cancellationToken).ConfigureAwait(false);
+                    : await JoinAsync(node, view, cancellationToken);
                 if (cluster is not null)
                 {
                     return cluster;
@@ -117,10 +117,10 @@ internal sealed class ClusterBootstrap(ClusterOptions options, PeerTransport tra
         try
         {
             // The handshake records the peer's advertised address. Recording the dialed one too would reset the link at every call.
-            var hello = await transport.HelloAsync(address, cancellationToken).ConfigureAwait(false);
+            var hello = await transport.HelloAsync(address, cancellationToken);
             peer = new Peer(hello.NodeId, hello.Facts.ClusterId != Guid.Empty, null);
             var answer = await transport.CallAsync(
-                hello.NodeId, (ushort)CallKind.Bootstrap, ReadOnlyMemory<byte>.Empty, CallTimeout, cancellationToken).ConfigureAwait(false);
+                hello.NodeId, (ushort)CallKind.Bootstrap, ReadOnlyMemory<byte>.Empty, CallTimeout, cancellationToken);
             return peer with { View = BootstrapView.Decode(answer.Span) };
         }
         catch (PeerRefusedException e) when (e.Refusal == PeerRefusal.Self)
@@ -143,7 +143,7 @@ internal sealed class ClusterBootstrap(ClusterOptions options, PeerTransport tra
         try
         {
             var me = JsonSerializer.SerializeToUtf8Bytes(options.Addresses, BootstrapJson.Default.ServerAddresses);
-            await transport.CallAsync(node, (ushort)CallKind.Join, me, CallTimeout, cancellationToken).ConfigureAwait(false);
+            await transport.CallAsync(node, (ushort)CallKind.Join, me, CallTimeout, cancellationToken);
             return cluster;
         }
         catch (PeerCallException e) when (e.Error == PeerCallError.Failed)

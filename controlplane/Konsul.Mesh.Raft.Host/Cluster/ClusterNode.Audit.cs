@@ -12,14 +12,14 @@ public sealed partial class ClusterNode : IAuditedLog
 
     public async Task<CheckpointReport> ReportAsync(CancellationToken cancellationToken)
     {
-        var report = await Log.ReportAsync(cancellationToken).ConfigureAwait(false);
+        var report = await Log.ReportAsync(cancellationToken);
         return Named(report, Log.Consensus.Members.FirstOrDefault(m => m.Id == NodeId) ?? new MemberStatus(NodeId, IsVoter: false));
     }
 
     public async Task<IReadOnlyList<CheckpointReport>> ExchangeAsync(CheckpointReport own, CancellationToken cancellationToken)
     {
         var others = Log.Consensus.Members.Where(m => m.Id != NodeId);
-        var answers = await Task.WhenAll(others.Select(m => FetchReportAsync(m, cancellationToken))).ConfigureAwait(false);
+        var answers = await Task.WhenAll(others.Select(m => FetchReportAsync(m, cancellationToken)));
         return [.. answers.OfType<CheckpointReport>()];
     }
 
@@ -31,7 +31,7 @@ public sealed partial class ClusterNode : IAuditedLog
     {
         try
         {
-            var answer = await _transport.CallAsync(member.Id, (ushort)CallKind.Checkpoints, default, StatusTimeout, cancellationToken).ConfigureAwait(false);
+            var answer = await _transport.CallAsync(member.Id, (ushort)CallKind.Checkpoints, default, StatusTimeout, cancellationToken);
             return CheckpointReport.Decode(answer.Span) is { } report ? Named(report, member) : null;
         }
         catch (PeerCallException)
@@ -45,7 +45,7 @@ public sealed partial class ClusterNode : IAuditedLog
     {
         try
         {
-            return await log.ReportAsync(cancellationToken).ConfigureAwait(false);
+            return await log.ReportAsync(cancellationToken);
         }
         catch (LogStoppedException e)
         {

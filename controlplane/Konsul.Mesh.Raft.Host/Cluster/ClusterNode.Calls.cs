@@ -29,7 +29,7 @@ public sealed partial class ClusterNode : IConsensus
 
         try
         {
-            var answer = await _transport.CallAsync(leader, (ushort)CallKind.Status, default, StatusTimeout, cancellationToken).ConfigureAwait(false);
+            var answer = await _transport.CallAsync(leader, (ushort)CallKind.Status, default, StatusTimeout, cancellationToken);
             return JsonSerializer.Deserialize(answer.Span, BootstrapJson.Default.ConsensusStatus) ?? Log.Consensus;
         }
         catch (Exception e) when (e is PeerCallException or JsonException)
@@ -52,10 +52,10 @@ public sealed partial class ClusterNode : IConsensus
 
         try
         {
-            await Log.TransferLeadershipAsync(0, cancellationToken).ConfigureAwait(false);
+            await Log.TransferLeadershipAsync(0, cancellationToken);
 
             // Clients wait until the new leader responds, and shutdown work would compete with it.
-            await Log.ReadBarrierAsync(cancellationToken).ConfigureAwait(false);
+            await Log.ReadBarrierAsync(cancellationToken);
         }
         catch (Exception e) when (e is ConsensusRefusedException or ProposalRefusedException or LogStoppedException or OperationCanceledException)
         {
@@ -82,12 +82,12 @@ public sealed partial class ClusterNode : IConsensus
 
         try
         {
-            await RemoveAsync(NodeId, cancellationToken).ConfigureAwait(false);
+            await RemoveAsync(NodeId, cancellationToken);
         }
         catch (Exception e) when (e is ConsensusRefusedException or LogStoppedException)
         {
             // Peers disconnect from a removed server, so the response may be lost.
-            if (!await HasLeftAsync(cancellationToken).ConfigureAwait(false))
+            if (!await HasLeftAsync(cancellationToken))
             {
                 throw;
             }
@@ -109,21 +109,21 @@ public sealed partial class ClusterNode : IConsensus
     {
         if (leaving != NodeId || !Log.Consensus.Members.Any(m => m.IsVoter && m.Id != NodeId))
         {
-            await here().ConfigureAwait(false);
-            await _host.ForgetAsync(leaving, cancellationToken).ConfigureAwait(false);
+            await here();
+            await _host.ForgetAsync(leaving, cancellationToken);
             return;
         }
 
-        await Log.TransferLeadershipAsync(0, cancellationToken).ConfigureAwait(false);
+        await Log.TransferLeadershipAsync(0, cancellationToken);
         try
         {
             await OnLeaderAsync(kind, arguments, static () => throw new ConsensusRefusedException(
-                "Leadership changed during the request; try again."), cancellationToken).ConfigureAwait(false);
+                "Leadership changed during the request; try again."), cancellationToken);
         }
         catch (ConsensusRefusedException)
         {
             // Peers disconnect from a removed server, so the response may be lost.
-            if (!await HasLeftAsync(cancellationToken).ConfigureAwait(false))
+            if (!await HasLeftAsync(cancellationToken))
             {
                 throw;
             }
@@ -140,7 +140,7 @@ public sealed partial class ClusterNode : IConsensus
                 return false;
             }
 
-            await Task.Delay(PollInterval, _time, cancellationToken).ConfigureAwait(false);
+            await Task.Delay(PollInterval, _time, cancellationToken);
         }
 
         return true;
@@ -153,13 +153,13 @@ public sealed partial class ClusterNode : IConsensus
         var leader = RequireLeader();
         if (leader == NodeId)
         {
-            await here().ConfigureAwait(false);
+            await here();
             return;
         }
 
         try
         {
-            await _transport.CallAsync(leader, (ushort)kind, arguments, AdminTimeout, cancellationToken).ConfigureAwait(false);
+            await _transport.CallAsync(leader, (ushort)kind, arguments, AdminTimeout, cancellationToken);
         }
         catch (PeerCallException e)
         {
@@ -178,24 +178,24 @@ public sealed partial class ClusterNode : IConsensus
             case CallKind.Status when _log is { } log:
                 return JsonSerializer.SerializeToUtf8Bytes(log.Consensus, BootstrapJson.Default.ConsensusStatus);
             case CallKind.Forward when _log is { } log:
-                return await log.OnForwardAsync(call.Body, cancellationToken).ConfigureAwait(false);
+                return await log.OnForwardAsync(call.Body, cancellationToken);
             case CallKind.Checkpoints when _log is { } log:
-                return (await ReportOfAsync(log, cancellationToken).ConfigureAwait(false)).Encode();
+                return (await ReportOfAsync(log, cancellationToken)).Encode();
             case CallKind.Join when _log is not null:
-                await AdmitAsync(call, cancellationToken).ConfigureAwait(false);
+                await AdmitAsync(call, cancellationToken);
                 return default;
             case CallKind.Remove when _log is not null:
-                await RefusableAsync(RemoveHereAsync(Argument(call, 0, 1), cancellationToken)).ConfigureAwait(false);
+                await RefusableAsync(RemoveHereAsync(Argument(call, 0, 1), cancellationToken));
                 return default;
             case CallKind.Replace when _log is not null:
-                await RefusableAsync(ReplaceHereAsync(Argument(call, 0, 2), Argument(call, 1, 2), cancellationToken)).ConfigureAwait(false);
+                await RefusableAsync(ReplaceHereAsync(Argument(call, 0, 2), Argument(call, 1, 2), cancellationToken));
                 return default;
             case CallKind.Transfer when _log is { } log:
-                await RefusableAsync(log.TransferLeadershipAsync(Argument(call, 0, 1), cancellationToken)).ConfigureAwait(false);
+                await RefusableAsync(log.TransferLeadershipAsync(Argument(call, 0, 1), cancellationToken));
                 return default;
             default:
                 return call.Kind >= FirstHostKind
-                    ? await _host.OnCallAsync(call.From, call.Kind, call.Body, cancellationToken).ConfigureAwait(false)
+                    ? await _host.OnCallAsync(call.From, call.Kind, call.Body, cancellationToken)
                     : throw new PeerCallException(PeerCallError.Unavailable,
                         "This server has not joined a cluster yet, or does not support the request.");
         }
@@ -215,11 +215,11 @@ public sealed partial class ClusterNode : IConsensus
             var passed = new byte[8 + call.Body.Length];
             BitConverter.TryWriteBytes(passed, call.From.NodeId);
             call.Body.Span.CopyTo(passed.AsSpan(8));
-            await _transport.CallAsync(leader, (ushort)CallKind.JoinFor, passed, AdminTimeout, cancellationToken).ConfigureAwait(false);
+            await _transport.CallAsync(leader, (ushort)CallKind.JoinFor, passed, AdminTimeout, cancellationToken);
             return;
         }
 
-        await AdmitAsync(call.From.NodeId, call.Body, cancellationToken).ConfigureAwait(false);
+        await AdmitAsync(call.From.NodeId, call.Body, cancellationToken);
     }
 
     private async Task AdmitAsync(ulong node, ReadOnlyMemory<byte> body, CancellationToken cancellationToken)
@@ -233,9 +233,9 @@ public sealed partial class ClusterNode : IConsensus
                 throw new PeerCallException(PeerCallError.Failed, $"Invalid Raft address \"{addresses.Raft}\".");
             }
 
-            await _host.AdmitAsync(node, addresses, cancellationToken).ConfigureAwait(false);
+            await _host.AdmitAsync(node, addresses, cancellationToken);
             RecordPeer(node, address);
-            await RefusableAsync(Log.AddLearnerAsync(node, cancellationToken)).ConfigureAwait(false);
+            await RefusableAsync(Log.AddLearnerAsync(node, cancellationToken));
         }
         catch (JsonException e)
         {
@@ -266,7 +266,7 @@ public sealed partial class ClusterNode : IConsensus
     {
         try
         {
-            await change.ConfigureAwait(false);
+            await change;
         }
         catch (ConsensusRefusedException e)
         {
@@ -317,7 +317,7 @@ public sealed partial class ClusterNode : IConsensus
         {
             if (call.Kind != (ushort)CallKind.JoinFor)
             {
-                return await node.HandleCallAsync(call, cancellationToken).ConfigureAwait(false);
+                return await node.HandleCallAsync(call, cancellationToken);
             }
 
             if (node._log is null || call.Body.Length < 8)
@@ -325,7 +325,7 @@ public sealed partial class ClusterNode : IConsensus
                 throw new PeerCallException(PeerCallError.Unavailable, "This server has not joined a cluster yet.");
             }
 
-            await node.AdmitAsync(BitConverter.ToUInt64(call.Body.Span), call.Body[8..], cancellationToken).ConfigureAwait(false);
+            await node.AdmitAsync(BitConverter.ToUInt64(call.Body.Span), call.Body[8..], cancellationToken);
             return default;
         }
     }

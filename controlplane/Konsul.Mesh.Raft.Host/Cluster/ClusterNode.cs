@@ -87,7 +87,7 @@ public sealed partial class ClusterNode : IAsyncDisposable
             // Handshakes add only new addresses; those saved by an earlier start need their links too.
             UpdatePeers();
             _bootstrap = new ClusterBootstrap(_options with { Addresses = Addresses }, _transport, NodeId, _time, _logger);
-            _bootstrapView = await _bootstrap.RunAsync(cancellationToken).ConfigureAwait(false);
+            _bootstrapView = await _bootstrap.RunAsync(cancellationToken);
             BootstrapFile.Save(_bootstrapFile, _bootstrapView);
             identity = new RaftIdentity(_bootstrapView.ClusterId.ToString("D"), NodeId);
             RaftStorage.Initialize(storage, identity, new ConfState { Voters = _bootstrapView.Founders }, _time);
@@ -95,7 +95,7 @@ public sealed partial class ClusterNode : IAsyncDisposable
         }
         else
         {
-            await EnsureUniqueIdAsync(cancellationToken).ConfigureAwait(false);
+            await EnsureUniqueIdAsync(cancellationToken);
         }
 
         _transport.SetSelf(FactsIn(Guid.Parse(identity.ClusterId)));
@@ -108,7 +108,7 @@ public sealed partial class ClusterNode : IAsyncDisposable
             _log = ConsensusLog.Start(
                 _options.Log, _storage, machine, new TransportLink(_transport), RandomSource.System(), _time, _logger);
             Recovery = new RecoveryTimes(_time.GetElapsedTime(started, read), entries, _time.GetElapsedTime(read), bytes, index);
-        }, cancellationToken).ConfigureAwait(false);
+        }, cancellationToken);
         UpdatePeers();
         _discovery = Task.Run(DiscoverPeersAsync, CancellationToken.None);
         if (_storage!.Members.Voters is not [var only] || only != NodeId)
@@ -153,14 +153,14 @@ public sealed partial class ClusterNode : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        await _stopping.CancelAsync().ConfigureAwait(false);
-        await _discovery.ConfigureAwait(false);
+        await _stopping.CancelAsync();
+        await _discovery;
         if (_log is not null)
         {
-            await _log.DisposeAsync().ConfigureAwait(false);
+            await _log.DisposeAsync();
         }
 
-        await _transport.DisposeAsync().ConfigureAwait(false);
+        await _transport.DisposeAsync();
         _stopping.Dispose();
     }
 
@@ -194,7 +194,7 @@ public sealed partial class ClusterNode : IAsyncDisposable
     {
         using var soon = new CancellationTokenSource(DuplicateProbeTimeout, _time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, soon.Token);
-        var twins = await Task.WhenAll(_options.Join.Select(address => IsDuplicateAsync(address, either.Token))).ConfigureAwait(false);
+        var twins = await Task.WhenAll(_options.Join.Select(address => IsDuplicateAsync(address, either.Token)));
         cancellationToken.ThrowIfCancellationRequested();
         if (Array.IndexOf(twins, true) is var at and >= 0)
         {
@@ -210,7 +210,7 @@ public sealed partial class ClusterNode : IAsyncDisposable
     {
         try
         {
-            await _transport.HelloAsync(address, cancellationToken).ConfigureAwait(false);
+            await _transport.HelloAsync(address, cancellationToken);
             return false;
         }
         catch (PeerRefusedException e)
@@ -233,16 +233,16 @@ public sealed partial class ClusterNode : IAsyncDisposable
         {
             for (var round = 1; !Log.Completion.IsCompleted; round++)
             {
-                await Task.Delay(_options.DiscoveryInterval, _time, _stopping.Token).ConfigureAwait(false);
+                await Task.Delay(_options.DiscoveryInterval, _time, _stopping.Token);
                 var isLeaderless = Log.Status.Leader.Length == 0;
                 if (!isLeaderless && round % DuplicateProbeRounds != 0)
                 {
                     continue;
                 }
 
-                var addresses = await JoinAddresses.ResolveAsync(_options.Join, _stopping.Token).ConfigureAwait(false);
+                var addresses = await JoinAddresses.ResolveAsync(_options.Join, _stopping.Token);
                 var unknown = addresses.Where(a => isLeaderless || (!_book.All.Values.Contains(a) && a.ToString() != Addresses.Raft));
-                await Task.WhenAll(unknown.Select(ProbeAsync)).ConfigureAwait(false);
+                await Task.WhenAll(unknown.Select(ProbeAsync));
             }
         }
         catch (OperationCanceledException)
@@ -256,7 +256,7 @@ public sealed partial class ClusterNode : IAsyncDisposable
         try
         {
             // The handshake tells both sides the address that the other advertises.
-            await _transport.HelloAsync(address, _stopping.Token).ConfigureAwait(false);
+            await _transport.HelloAsync(address, _stopping.Token);
         }
         catch (PeerRefusedException e) when (e is { Refusal: PeerRefusal.DuplicateNodeId, IsProven: true })
         {

@@ -10,7 +10,7 @@ internal static class JoinAddresses
     /// <summary>A name that does not resolve yet is kept, so that connecting to it reports the cause.</summary>
     public static async Task<PeerAddress[]> ResolveAsync(IEnumerable<PeerAddress> addresses, CancellationToken cancellationToken)
     {
-        var resolved = await Task.WhenAll(addresses.Select(a => ResolveAsync(a, cancellationToken))).ConfigureAwait(false);
+        var resolved = await Task.WhenAll(addresses.Select(a => ResolveAsync(a, cancellationToken)));
         return [.. resolved.SelectMany(a => a).Distinct()];
     }
 
@@ -18,7 +18,7 @@ internal static class JoinAddresses
     {
         try
         {
-            var endpoints = await HappyEyeballs.ResolveAsync(address.Host, address.Port, cancellationToken).ConfigureAwait(false);
+            var endpoints = await HappyEyeballs.ResolveAsync(address.Host, address.Port, cancellationToken);
             return endpoints.Select(e => address with { Host = e.Address.ToString() });
         }
         catch (SocketException)

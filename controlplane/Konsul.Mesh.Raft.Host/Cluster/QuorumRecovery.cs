@@ -78,7 +78,7 @@ public sealed class QuorumRecovery : IDisposable
     public async Task<IReadOnlyList<PeerAddress>> FindReachableAsync(IEnumerable<PeerAddress> also, CancellationToken cancellationToken)
     {
         var asked = Others.Select(o => o.Address).OfType<PeerAddress>().Union(also).ToList();
-        var answers = await Task.WhenAll(asked.Select(address => IsReachableAsync(address, cancellationToken))).ConfigureAwait(false);
+        var answers = await Task.WhenAll(asked.Select(address => IsReachableAsync(address, cancellationToken)));
         return [.. asked.Where((_, i) => answers[i])];
     }
 
@@ -149,7 +149,7 @@ public sealed class QuorumRecovery : IDisposable
         using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, soon.Token);
         try
         {
-            using var connection = await new SocketPeerNetwork().ConnectAsync(address, either.Token).ConfigureAwait(false);
+            using var connection = await new SocketPeerNetwork().ConnectAsync(address, either.Token);
             return true;
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)

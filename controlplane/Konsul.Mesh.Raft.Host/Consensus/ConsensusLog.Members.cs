@@ -87,8 +87,8 @@ public sealed partial class ConsensusLog
         }
 
         // Posted work may never run if the loop fails.
-        await Task.WhenAny(done.Task, _completion.Task).WaitAsync(cancellationToken).ConfigureAwait(false);
-        return done.Task.IsCompleted ? await done.Task.ConfigureAwait(false) : throw Ended();
+        await Task.WhenAny(done.Task, _completion.Task).WaitAsync(cancellationToken);
+        return done.Task.IsCompleted ? await done.Task : throw Ended();
     }
 
     /// <summary>Stops the log for good, for the given reason.</summary>
@@ -119,8 +119,8 @@ public sealed partial class ConsensusLog
     {
         try
         {
-            await OnForwardAsync(ForwardCodec.Encode(0, []), _closing.Token).ConfigureAwait(false);
-            await Task.WhenAll(_storage.Members.Voters.Where(id => id != NodeId).Select(id => ForwardAsync(id, 0, []))).ConfigureAwait(false);
+            await OnForwardAsync(ForwardCodec.Encode(0, []), _closing.Token);
+            await Task.WhenAll(_storage.Members.Voters.Where(id => id != NodeId).Select(id => ForwardAsync(id, 0, [])));
         }
         catch (Exception e) when (e is LogStoppedException or OperationCanceledException or ObjectDisposedException)
         {
@@ -162,11 +162,11 @@ public sealed partial class ConsensusLog
     /// <summary>Completes once the new leader is visible to callers.</summary>
     private async Task TransferredAsync(Task transfer, CancellationToken cancellationToken)
     {
-        await transfer.ConfigureAwait(false);
+        await transfer;
         var seen = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         if (Post(seen.SetResult))
         {
-            await seen.Task.WaitAsync(cancellationToken).ConfigureAwait(false);
+            await seen.Task.WaitAsync(cancellationToken);
         }
     }
 
@@ -203,7 +203,7 @@ public sealed partial class ConsensusLog
 
         try
         {
-            await done.Task.WaitAsync(ChangeTimeout, _time, cancellationToken).ConfigureAwait(false);
+            await done.Task.WaitAsync(ChangeTimeout, _time, cancellationToken);
         }
         catch (TimeoutException)
         {
@@ -218,7 +218,7 @@ public sealed partial class ConsensusLog
         {
             using var limit = new CancellationTokenSource(ForwardTimeout, _time);
             using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, _closing.Token);
-            var answer = await _peers.CallAsync(leader, CallKind.Forward, ForwardCodec.Encode(term, proposals), either.Token).ConfigureAwait(false);
+            var answer = await _peers.CallAsync(leader, CallKind.Forward, ForwardCodec.Encode(term, proposals), either.Token);
             outcome = answer.Length == 1 ? (ForwardOutcome)answer.Span[0] : ForwardOutcome.Unknown;
         }
         catch (PeerCallException e) when (!e.MayHaveRun)

@@ -40,7 +40,7 @@ internal static class AgentCommand
             foreach (var file in start.Skipped)
                 environment.WriteErrorLine($"konsul-server agent: skipping {file}: not a .hcl or .json file");
             var again = environment with { Arguments = start.Options, ReadArguments = () => (start = AgentStart.Read(arguments)!).Options };
-            return await RunAsync(again, start.LogFile, () => start.Declared).ConfigureAwait(false);
+            return await RunAsync(again, start.LogFile, () => start.Declared);
         }
         catch (StartupException e)
         {
@@ -52,10 +52,10 @@ internal static class AgentCommand
     private static async Task<int> RunAsync(ProcessEnvironment environment, string? logFile, Func<StaticDefinitions> declared)
     {
         if (logFile is null)
-            return await ServerProgram.RunAsync(environment, declared).ConfigureAwait(false);
+            return await ServerProgram.RunAsync(environment, declared);
         var file = Open(logFile);
-        await using (file.ConfigureAwait(false))
-            return await ServerProgram.RunAsync(environment with { Error = file }, declared).ConfigureAwait(false);
+        await using (file)
+            return await ServerProgram.RunAsync(environment with { Error = file }, declared);
     }
 
     private static FileStream Open(string path)

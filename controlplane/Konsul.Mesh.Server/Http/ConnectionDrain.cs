@@ -44,7 +44,7 @@ internal sealed class ConnectionDrain(TimeProvider time) : IDisposable
         use.Open();
         try
         {
-            await next(connection).ConfigureAwait(false);
+            await next(connection);
         }
         finally
         {
@@ -57,7 +57,7 @@ internal sealed class ConnectionDrain(TimeProvider time) : IDisposable
     {
         if (http.Features.Get<ConnectionUse>() is not { } use)
         {
-            await next(http).ConfigureAwait(false);
+            await next(http);
             return;
         }
 
@@ -67,7 +67,7 @@ internal sealed class ConnectionDrain(TimeProvider time) : IDisposable
         use.Begin(isMultiplexed);
         try
         {
-            await next(http).ConfigureAwait(false);
+            await next(http);
         }
         finally
         {
@@ -84,9 +84,9 @@ internal sealed class ConnectionDrain(TimeProvider time) : IDisposable
     /// <exception cref="OperationCanceledException">The drain timed out.</exception>
     public async Task EmptyAsync(CancellationToken forced)
     {
-        await CloseAsync().ConfigureAwait(false);
+        await CloseAsync();
         while (_open.Keys.Any(c => c.IsInUse(IdleAfter)))
-            await Task.Delay(PollInterval, time, forced).ConfigureAwait(false);
+            await Task.Delay(PollInterval, time, forced);
     }
 
     public void Dispose() => _closing.Dispose();

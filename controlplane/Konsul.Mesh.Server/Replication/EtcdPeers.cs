@@ -30,7 +30,7 @@ internal sealed class EtcdPeers(
     {
         try
         {
-            _present = await etcd.PresentAsync(cancellationToken).ConfigureAwait(false);
+            _present = await etcd.PresentAsync(cancellationToken);
         }
         catch (TimeoutException)
         {
@@ -43,7 +43,7 @@ internal sealed class EtcdPeers(
 
         var alive = Alive(default);
         return await Task.WhenAll(state.View.Cluster.Servers.Where(s => s.Name != state.NodeName && alive.Contains(s.Name)).Select(async s =>
-            (s.Name, await CallAsync(s, kind, body, cancellationToken).ConfigureAwait(false)))).ConfigureAwait(false);
+            (s.Name, await CallAsync(s, kind, body, cancellationToken))));
     }
 
     public async Task<ReadOnlyMemory<byte>> CallAsync(
@@ -56,8 +56,8 @@ internal sealed class EtcdPeers(
             var address = server.GrpcAddress;
             var url = string.Create(CultureInfo.InvariantCulture, $"https://{address}{Path}{kind}?body={Convert.ToHexString(body.Span)}");
             using var request = new HttpRequestMessage(HttpMethod.Get, url);
-            using var response = await send(request, either.Token).ConfigureAwait(false);
-            return await response.EnsureSuccessStatusCode().Content.ReadAsByteArrayAsync(either.Token).ConfigureAwait(false);
+            using var response = await send(request, either.Token);
+            return await response.EnsureSuccessStatusCode().Content.ReadAsByteArrayAsync(either.Token);
         }
         catch (Exception e) when (e is HttpRequestException or IOException or OperationCanceledException or ApiException or UriFormatException)
         {

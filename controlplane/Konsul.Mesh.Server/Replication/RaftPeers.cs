@@ -21,11 +21,11 @@ internal sealed class RaftPeers(ReplicatedState state, ClusterNode node) : IServ
     public async Task<IReadOnlyList<(string Server, ReadOnlyMemory<byte> Response)>> CallEachAsync(
         ushort kind, ReadOnlyMemory<byte> body, CancellationToken cancellationToken) =>
         await Task.WhenAll(node.Consensus.Members.Where(m => m.Id != node.NodeId).Select(async m =>
-            (ServerId.Format(m.Id), await CallAsync(node, m.Id, kind, body, cancellationToken).ConfigureAwait(false)))).ConfigureAwait(false);
+            (ServerId.Format(m.Id), await CallAsync(node, m.Id, kind, body, cancellationToken))));
 
     public async Task<ReadOnlyMemory<byte>> CallAsync(
         ServerMember server, ushort kind, ReadOnlyMemory<byte> body, CancellationToken cancellation) =>
-        ServerId.TryParse(server.Id, out var id) ? await CallAsync(node, id, kind, body, cancellation).ConfigureAwait(false) : default;
+        ServerId.TryParse(server.Id, out var id) ? await CallAsync(node, id, kind, body, cancellation) : default;
 
     /// <returns>Empty when there is no response.</returns>
     public static async Task<ReadOnlyMemory<byte>> CallAsync(
@@ -33,7 +33,7 @@ internal sealed class RaftPeers(ReplicatedState state, ClusterNode node) : IServ
     {
         try
         {
-            return await node.CallAsync(id, kind, body, CallTimeout, cancellationToken).ConfigureAwait(false);
+            return await node.CallAsync(id, kind, body, CallTimeout, cancellationToken);
         }
         catch (PeerCallException)
         {

@@ -46,8 +46,8 @@ internal sealed class StateAudit : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         _observed.Dispose();
-        await _stopping.CancelAsync().ConfigureAwait(false);
-        await _loop.ConfigureAwait(false);
+        await _stopping.CancelAsync();
+        await _loop;
         _stopping.Dispose();
     }
 
@@ -58,7 +58,7 @@ internal sealed class StateAudit : IAsyncDisposable
         {
             try
             {
-                await AuditOnceAsync().ConfigureAwait(false);
+                await AuditOnceAsync();
             }
             catch (Exception e) when (_stopping.IsCancellationRequested || e is LogStoppedException)
             {
@@ -77,13 +77,13 @@ internal sealed class StateAudit : IAsyncDisposable
 
     private async Task AuditOnceAsync()
     {
-        var own = await _log.ReportAsync(_stopping.Token).ConfigureAwait(false);
-        var others = await _log.ExchangeAsync(own, _stopping.Token).ConfigureAwait(false);
+        var own = await _log.ReportAsync(_stopping.Token);
+        var others = await _log.ExchangeAsync(own, _stopping.Token);
         var verdict = DivergenceDetector.Compare([own, .. others], own.Form, _log.Voters);
         LogVerdict(verdict);
         _verdict = Remembered(verdict);
         if (verdict.Diverged.Contains(own.Server))
-            await FenceAsync(own.Server, verdict.Agreed).ConfigureAwait(false);
+            await FenceAsync(own.Server, verdict.Agreed);
     }
 
     /// <summary>A diverged server that stops reporting stays diverged until it matches again or leaves the cluster.</summary>
@@ -108,7 +108,7 @@ internal sealed class StateAudit : IAsyncDisposable
     private async Task FenceAsync(string server, ulong index)
     {
         _withdraw();
-        await Task.Delay(1.5 * _every, _time, _stopping.Token).ConfigureAwait(false);
+        await Task.Delay(1.5 * _every, _time, _stopping.Token);
         var reason =
             $"Server {server} is fenced and has stopped serving: its state diverged from the majority at or before entry {index}. "
             + $"Delete {_dataDirectory} and restart it to rejoin as a new server.";

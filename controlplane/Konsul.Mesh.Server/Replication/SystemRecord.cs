@@ -31,6 +31,6 @@ internal sealed class SystemRecord<T>(string name, JsonTypeInfo<T> type)
     {
         var write = Write(value, id);
         if (state.View.Kv.Get(write.Key)?.Value.Span.SequenceEqual(write.Value.Span) != true)
-            await state.ProposeAsync(write, cancellation).ConfigureAwait(false);
+            await state.ProposeAsync(write, cancellation);
     }
 }

@@ -18,8 +18,8 @@ internal sealed class PeriodicTask(string what, Func<CancellationToken, Task> ro
 
     public async ValueTask DisposeAsync()
     {
-        await _stopping.CancelAsync().ConfigureAwait(false);
-        await _loop.ConfigureAwait(false);
+        await _stopping.CancelAsync();
+        await _loop;
         _stopping.Dispose();
     }
 
@@ -29,7 +29,7 @@ internal sealed class PeriodicTask(string what, Func<CancellationToken, Task> ro
         {
             try
             {
-                await round(_stopping.Token).ConfigureAwait(false);
+                await round(_stopping.Token);
                 _lastLogged = "";
             }
             catch (Exception e)

@@ -37,7 +37,7 @@ internal sealed class ClosableTransport : IConnectionListenerFactory
 
     public async ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default)
     {
-        var listener = await _factory.BindAsync(endpoint, cancellationToken).ConfigureAwait(false);
+        var listener = await _factory.BindAsync(endpoint, cancellationToken);
         lock (_lock)
         {
             _listeners.Add(listener);
@@ -53,7 +53,7 @@ internal sealed class ClosableTransport : IConnectionListenerFactory
     public async Task CloseAsync()
     {
         for (var looks = 0; looks < MaxPolls && IsAwaited(); looks++)
-            await Task.Delay(PollInterval, _time).ConfigureAwait(false);
+            await Task.Delay(PollInterval, _time);
         IConnectionListener[] listeners;
         lock (_lock)
         {
@@ -61,7 +61,7 @@ internal sealed class ClosableTransport : IConnectionListenerFactory
         }
 
         foreach (var listener in listeners)
-            await listener.UnbindAsync().ConfigureAwait(false);
+            await listener.UnbindAsync();
     }
 
     private bool IsAwaited()
@@ -90,7 +90,7 @@ internal sealed class ClosableTransport : IConnectionListenerFactory
 
         public async ValueTask<ConnectionContext?> AcceptAsync(CancellationToken cancellationToken = default)
         {
-            var connection = await inner.AcceptAsync(cancellationToken).ConfigureAwait(false);
+            var connection = await inner.AcceptAsync(cancellationToken);
             if (connection is not null)
                 clients.Accept(connection);
             return connection;

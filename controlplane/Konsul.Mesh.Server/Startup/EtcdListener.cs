@@ -51,11 +51,11 @@ internal sealed class EtcdListener : IAsyncDisposable
         app.MapGrpcReflection(KV.Descriptor, Lease.Descriptor, Watch.Descriptor);
         try
         {
-            await app.StartAsync(cancellationToken).ConfigureAwait(false);
+            await app.StartAsync(cancellationToken);
         }
         catch (Exception e) when (e is IOException or SocketException)
         {
-            await app.DisposeAsync().ConfigureAwait(false);
+            await app.DisposeAsync();
             throw new StartupException(ExitCode.Unavailable, $"cannot listen for etcd clients on {address}: {e.Message.TrimEnd('.')}", e);
         }
 
@@ -65,7 +65,7 @@ internal sealed class EtcdListener : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        await _app.StopAsync(_forced).ConfigureAwait(false);
-        await _app.DisposeAsync().ConfigureAwait(false);
+        await _app.StopAsync(_forced);
+        await _app.DisposeAsync();
     }
 }

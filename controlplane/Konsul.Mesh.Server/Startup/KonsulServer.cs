@@ -142,12 +142,12 @@ internal sealed partial class KonsulServer : IAsyncDisposable
         var server = new KonsulServer(settings, parts);
         try
         {
-            await server.BuildAsync(parts, bound ?? (static _ => { }), cancellationToken).ConfigureAwait(false);
+            await server.BuildAsync(parts, bound ?? (static _ => { }), cancellationToken);
             return server;
         }
         catch
         {
-            await server.DisposeAsync().ConfigureAwait(false);
+            await server.DisposeAsync();
             throw;
         }
     }
@@ -166,16 +166,16 @@ internal sealed partial class KonsulServer : IAsyncDisposable
     {
         var node = _serverLog?.Node;
         if (node is not null)
-            await node.HandOverAsync(_forced).ConfigureAwait(false);
-        await _listeners!.DrainAsync().ConfigureAwait(false);
+            await node.HandOverAsync(_forced);
+        await _listeners!.DrainAsync();
         if (_leave?.IsRequested == true && node is not null)
-            await _leave.LeaveAsync(node, _forced).ConfigureAwait(false);
+            await _leave.LeaveAsync(node, _forced);
     }
 
     public async ValueTask DisposeAsync()
     {
         while (_parts.TryPop(out var part))
-            await part.DisposeAsync().ConfigureAwait(false);
+            await part.DisposeAsync();
         if (_settings.Temporary is { } temporary)
             Directory.Delete(temporary, recursive: true);
     }
@@ -244,13 +244,12 @@ internal sealed partial class KonsulServer : IAsyncDisposable
         var gate = new RequestGate(_settings.Protection, () => state.Log.Status.Role == LogRole.Leader, protection, parts.Time, loggers.CreateLogger<RequestGate>());
         _listeners = Own(await ServerListeners.StartAsync(
             _settings, parts, certificate, _https, protection, gate, api, new CertificatesService(issuer, callers), streams, reports,
-            _clients, _misdirected, auditLog, cancellationToken).ConfigureAwait(false));
+            _clients, _misdirected, auditLog, cancellationToken));
 
         if (_settings.EtcdAddress is { } etcdAddress)
         {
             _etcdListener = Own(await EtcdListener.StartAsync(
-                etcdAddress, parts, _etcd!, new EtcdCaller(acl), _settings.Protection, protection, auditLog, cancellationToken)
-                .ConfigureAwait(false));
+                etcdAddress, parts, _etcd!, new EtcdCaller(acl), _settings.Protection, protection, auditLog, cancellationToken));
         }
 
         _dns = StartDns(parts, identity, acl, links);
@@ -259,13 +258,13 @@ internal sealed partial class KonsulServer : IAsyncDisposable
         Own(discovery);
         Own(reports);
 
-        await log.ListenAsync(AddressesOf(identity), peers).ConfigureAwait(false);
+        await log.ListenAsync(AddressesOf(identity), peers);
         (identity.RaftPort, identity.HttpPort, identity.GrpcText) = (log.Node?.Port ?? 0, HttpPort, AddressesOf(identity).Grpc);
         identity.WanPort = _listeners.WanPort;
         bound(this);
 
         var listening = parts.Time.GetTimestamp();
-        _log = await log.OpenAsync(new StateMachine(_store, parts.Mesh.Log, parts.Time), cancellationToken).ConfigureAwait(false);
+        _log = await log.OpenAsync(new StateMachine(_store, parts.Mesh.Log, parts.Time), cancellationToken);
         var opened = parts.Time.GetTimestamp();
         state.Attach(_log, log.Node);
         Own(deadlines).Start();
@@ -307,15 +306,15 @@ internal sealed partial class KonsulServer : IAsyncDisposable
             async stop =>
             {
                 var joining = membership.EnterAsync(identity, token, Declared, stop);
-                api.HasSavedState = await bootstrap.TryOpenWithoutLeaderAsync(authority, joining, stop).ConfigureAwait(false);
+                api.HasSavedState = await bootstrap.TryOpenWithoutLeaderAsync(authority, joining, stop);
                 if (api.HasSavedState)
                     certificate.Start(isProvisional: true);
-                await joining.ConfigureAwait(false);
-                await links.RecallAsync(stop).ConfigureAwait(false);
+                await joining;
+                await links.RecallAsync(stop);
                 _entered.TrySetResult();
-                await bootstrap.OpenAsync(authority, stop).ConfigureAwait(false);
+                await bootstrap.OpenAsync(authority, stop);
             },
-            cancellationToken).ConfigureAwait(false);
+            cancellationToken);
         certificate.Start();
         links.Start(roots, Certificates);
         Own(new BackupSchedule(
@@ -333,7 +332,7 @@ internal sealed partial class KonsulServer : IAsyncDisposable
         StartSecrets(parts, state);
         _caughtUp = true;
         reports.Start();
-        await Own(_replicator).StartAsync(others, cancellationToken).ConfigureAwait(false);
+        await Own(_replicator).StartAsync(others, cancellationToken);
         ready.Met();
         new StartReport(parts.Time, started, listening, opened)
             .WriteLog(loggers.CreateLogger<KonsulServer>(), log.Node?.Recovery, _log.Status.AppliedIndex);
@@ -359,7 +358,7 @@ internal sealed partial class KonsulServer : IAsyncDisposable
     /// <summary>The responses of those other servers that respond.</summary>
     private async Task<IReadOnlyList<ReadOnlyMemory<byte>>> CallPeersAsync(ushort kind, ReadOnlyMemory<byte> body, CancellationToken cancellation)
     {
-        var responses = _peers is null ? [] : await _peers.CallEachAsync(kind, body, cancellation).ConfigureAwait(false);
+        var responses = _peers is null ? [] : await _peers.CallEachAsync(kind, body, cancellation);
         return [.. responses.Select(r => r.Response).Where(r => !r.IsEmpty)];
     }
 

@@ -37,7 +37,7 @@ internal static class RecoverCommand
         try
         {
             using var lost = QuorumRecovery.Open(ServerLog.RaftFolderIn(settings.DataDirectory), context.Time, log);
-            if (await lost.FindReachableAsync(settings.RetryJoin, CancellationToken.None).ConfigureAwait(false) is [_, ..] reachable)
+            if (await lost.FindReachableAsync(settings.RetryJoin, CancellationToken.None) is [_, ..] reachable)
                 throw new StartupException(ExitCode.Unavailable,
                     $"a server is still listening at {string.Join(", ", reachable)}: stop all other servers first. If a majority is "
                     + $"still running, no recovery is needed");

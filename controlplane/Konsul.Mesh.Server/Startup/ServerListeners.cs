@@ -137,12 +137,12 @@ internal sealed class ServerListeners : IAsyncDisposable
         sockets.ForEach(HttpSocket.Clear);
         try
         {
-            await app.StartAsync(cancellationToken).ConfigureAwait(false);
+            await app.StartAsync(cancellationToken);
             sockets.ForEach(s => HttpSocket.Permit(s, settings.HttpSocketMode));
         }
         catch (Exception e) when (e is IOException or SocketException)
         {
-            await app.DisposeAsync().ConfigureAwait(false);
+            await app.DisposeAsync();
             var addresses = string.Join(", ", new[] { plain?.EndPoint, secure?.EndPoint, wan?.EndPoint }.OfType<EndPoint>().Concat(settings.HttpAlso));
             throw new StartupException(
                 ExitCode.Unavailable, $"cannot listen on {addresses} and {settings.Grpc}: {e.Message.TrimEnd('.')}", e);
@@ -160,10 +160,10 @@ internal sealed class ServerListeners : IAsyncDisposable
     /// <summary>Stops accepting, and waits until active clients disconnect or the drain times out.</summary>
     public async Task DrainAsync()
     {
-        await _transport.CloseAsync().ConfigureAwait(false);
+        await _transport.CloseAsync();
         try
         {
-            await _clients.EmptyAsync(_forced).ConfigureAwait(false);
+            await _clients.EmptyAsync(_forced);
         }
         catch (OperationCanceledException)
         {
@@ -173,9 +173,9 @@ internal sealed class ServerListeners : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        await _clients.CloseAsync().ConfigureAwait(false);
-        await _app.StopAsync(_forced).ConfigureAwait(false);
-        await _app.DisposeAsync().ConfigureAwait(false);
+        await _clients.CloseAsync();
+        await _app.StopAsync(_forced);
+        await _app.DisposeAsync();
     }
 
     private static TlsHandshakeCallbackOptions Tls(
@@ -184,7 +184,7 @@ internal sealed class ServerListeners : IAsyncDisposable
             OnConnection = async context =>
             {
                 if (limiter is not null)
-                    await limiter.EnterAsync(context.Connection, context.CancellationToken).ConfigureAwait(false);
+                    await limiter.EnterAsync(context.Connection, context.CancellationToken);
                 var options = handshake();
                 options.EnabledSslProtocols = settings.RequiresTls13 ? SslProtocols.Tls13 : SslProtocols.Tls12 | SslProtocols.Tls13;
                 return options;

@@ -67,7 +67,7 @@ internal sealed class ServerLog : IAsyncDisposable
             Join = _settings.RetryJoin,
         };
         var logger = _parts.Logging.Factory.CreateLogger<ClusterNode>();
-        Node = await Task.Run(() => Start(options, identity, logger)).ConfigureAwait(false);
+        Node = await Task.Run(() => Start(options, identity, logger));
     });
 
     private ClusterNode Start(ClusterOptions options, IPeerIdentity identity, ILogger logger)
@@ -89,9 +89,9 @@ internal sealed class ServerLog : IAsyncDisposable
     public async Task<IReplicatedLog> OpenAsync(StateMachine machine, CancellationToken cancellationToken)
     {
         // First, so that a server with a broken key source does not become a member.
-        await _host.Keys.ReloadAsync(cancellationToken).ConfigureAwait(false);
+        await _host.Keys.ReloadAsync(cancellationToken);
         IReplicatedLog? log = null;
-        await GuardAsync(async () => log = await OpenEitherAsync(machine, cancellationToken).ConfigureAwait(false)).ConfigureAwait(false);
+        await GuardAsync(async () => log = await OpenEitherAsync(machine, cancellationToken));
         return log!;
     }
 
@@ -102,23 +102,23 @@ internal sealed class ServerLog : IAsyncDisposable
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var ended = Node?.Log.Completion ?? Etcd!.Completion;
         var working = work(stop.Token);
-        await Task.WhenAny(working, ended).ConfigureAwait(false);
+        await Task.WhenAny(working, ended);
         if (ended.IsFaulted)
         {
-            await stop.CancelAsync().ConfigureAwait(false);
+            await stop.CancelAsync();
             await working.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            await ended.ConfigureAwait(false);
+            await ended;
         }
 
-        await working.ConfigureAwait(false);
+        await working;
     });
 
     public async ValueTask DisposeAsync()
     {
         if (Node is not null)
-            await Node.DisposeAsync().ConfigureAwait(false);
+            await Node.DisposeAsync();
         if (Etcd is not null)
-            await Etcd.DisposeAsync().ConfigureAwait(false);
+            await Etcd.DisposeAsync();
         _peerMetrics.Dispose();
         _raftMetrics.Dispose();
     }
@@ -127,7 +127,7 @@ internal sealed class ServerLog : IAsyncDisposable
     {
         if (Node is not null)
         {
-            await Node.OpenAsync(machine, cancellationToken).ConfigureAwait(false);
+            await Node.OpenAsync(machine, cancellationToken);
             return Node.Log;
         }
 
@@ -141,15 +141,14 @@ internal sealed class ServerLog : IAsyncDisposable
             ClusterId = _settings.Datacenter,
             Directory = Path.Combine(_settings.DataDirectory, EtcdFolder),
         };
-        return Etcd = await EtcdLog.OpenAsync(options, machine, _parts.Time, _parts.Logging.Factory.CreateLogger<EtcdLog>(), cancellationToken)
-            .ConfigureAwait(false);
+        return Etcd = await EtcdLog.OpenAsync(options, machine, _parts.Time, _parts.Logging.Factory.CreateLogger<EtcdLog>(), cancellationToken);
     }
 
     private async Task GuardAsync(Func<Task> work)
     {
         try
         {
-            await work().ConfigureAwait(false);
+            await work();
         }
         catch (Exception e) when (e is LogDamagedException or LogVersionException)
         {

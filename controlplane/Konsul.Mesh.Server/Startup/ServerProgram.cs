@@ -20,7 +20,7 @@ internal static class ServerProgram
     {
         try
         {
-            return await ServeAsync(context, settings, declared).ConfigureAwait(false);
+            return await ServeAsync(context, settings, declared);
         }
         catch (OperationCanceledException) when (context.Drain.IsDraining)
         {
@@ -44,10 +44,10 @@ internal static class ServerProgram
         // Held until the server is disposed, because the drain timeout applies only while work is registered.
         using var work = context.Drain.Watch();
         using var pid = PidFile.Write(settings.PidFile);
-        var server = await KonsulServer.StartAsync(settings, ServerParts.Of(context, declared), context.Drain.Draining, Bound).ConfigureAwait(false);
-        await using (server.ConfigureAwait(false))
+        var server = await KonsulServer.StartAsync(settings, ServerParts.Of(context, declared), context.Drain.Draining, Bound);
+        await using (server)
         {
-            var ended = await Task.WhenAny(context.WhenDrainingAsync(), server.Failed).ConfigureAwait(false);
+            var ended = await Task.WhenAny(context.WhenDrainingAsync(), server.Failed);
             if (ended == server.Failed && server.Failed.Exception is { } failure)
             {
                 log.LogCritical(failure.InnerException, "The replicated log failed; shutting down");
@@ -57,7 +57,7 @@ internal static class ServerProgram
                 return ExitCode.Internal;
             }
 
-            await server.DrainAsync().ConfigureAwait(false);
+            await server.DrainAsync();
         }
 
         return ExitCode.Ok;

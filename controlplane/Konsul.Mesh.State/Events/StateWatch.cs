@@ -25,7 +25,7 @@ public sealed class StateWatch : IDisposable
     {
         try
         {
-            await _fired.Task.WaitAsync(timeout, time, cancellationToken).ConfigureAwait(false);
+            await _fired.Task.WaitAsync(timeout, time, cancellationToken);
             return true;
         }
         catch (TimeoutException)

@@ -55,7 +55,7 @@ public sealed class AdminEndpoint : IAsyncDisposable
         _app.Run(_connections.Track(HandleAsync));
         try
         {
-            await _app.StartAsync(cancellationToken).ConfigureAwait(false);
+            await _app.StartAsync(cancellationToken);
         }
         catch (Exception e) when (e is IOException or System.Net.Sockets.SocketException)
         {
@@ -72,7 +72,7 @@ public sealed class AdminEndpoint : IAsyncDisposable
         if (_app is { } app)
         {
             _app = null;
-            await app.DisposeAsync().ConfigureAwait(false);
+            await app.DisposeAsync();
         }
     }
 
@@ -101,25 +101,25 @@ public sealed class AdminEndpoint : IAsyncDisposable
                 context.Response.Headers.Allow = get is null ? "POST" : post is null ? "GET, HEAD" : "GET, HEAD, POST";
             }
 
-            await PlainResponse.WriteAsync(context, known ? 405 : 404, known ? "method not allowed\n" : "not found\n").ConfigureAwait(false);
+            await PlainResponse.WriteAsync(context, known ? 405 : 404, known ? "method not allowed\n" : "not found\n");
             return;
         }
 
         if (Refusal(context, path, isGet) is { } refusal)
         {
-            await PlainResponse.WriteAsync(context, 403, refusal + "\n").ConfigureAwait(false);
+            await PlainResponse.WriteAsync(context, 403, refusal + "\n");
             return;
         }
 
         try
         {
-            await handler(context).ConfigureAwait(false);
+            await handler(context);
         }
         catch (Exception e) when (e is not (OperationCanceledException or Microsoft.AspNetCore.Http.BadHttpRequestException)
             && !context.Response.HasStarted)
         {
             _log.LogError(e, "Admin request to {Path} failed.", path);
-            await PlainResponse.WriteAsync(context, 500, "internal error\n").ConfigureAwait(false);
+            await PlainResponse.WriteAsync(context, 500, "internal error\n");
         }
     }
 
@@ -145,17 +145,17 @@ public sealed class AdminEndpoint : IAsyncDisposable
         if (text.Length == 0)
         {
             using var reader = new StreamReader(context.Request.Body);
-            text = await reader.ReadToEndAsync(context.RequestAborted).ConfigureAwait(false);
+            text = await reader.ReadToEndAsync(context.RequestAborted);
         }
 
         if (!LogLevels.TryParse(text, out var level))
         {
-            await PlainResponse.WriteAsync(context, 400, $"level must be one of {string.Join(", ", LogLevels.Names)}\n").ConfigureAwait(false);
+            await PlainResponse.WriteAsync(context, 400, $"level must be one of {string.Join(", ", LogLevels.Names)}\n");
             return;
         }
 
         _options.Logging.Level = level;
-        await PlainResponse.WriteAsync(context, LogLevels.NameOf(level) + "\n").ConfigureAwait(false);
+        await PlainResponse.WriteAsync(context, LogLevels.NameOf(level) + "\n");
     }
 
     private Task DrainAsync(HttpContext context)

@@ -9,14 +9,14 @@ public sealed class MetricsHandler(MetricRegistry registry)
     public async Task HandleAsync(HttpContext context)
     {
         var format = MetricsPage.Negotiate(context.Request.Headers.Accept.ToString());
-        var page = await MetricsPage.ScrapeAsync(registry, format).ConfigureAwait(false);
+        var page = await MetricsPage.ScrapeAsync(registry, format);
         context.Response.ContentType = page.ContentType;
         context.Response.ContentLength = page.Length;
         if (!HttpMethods.IsHead(context.Request.Method))
         {
             // Until the response has started, BodyWriter rents from the transport's pool, which may return empty blocks.
-            await context.Response.StartAsync(context.RequestAborted).ConfigureAwait(false);
-            await page.WriteToAsync(context.Response.BodyWriter, context.RequestAborted).ConfigureAwait(false);
+            await context.Response.StartAsync(context.RequestAborted);
+            await page.WriteToAsync(context.Response.BodyWriter, context.RequestAborted);
         }
     }
 }

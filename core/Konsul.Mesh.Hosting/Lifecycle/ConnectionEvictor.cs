@@ -29,7 +29,7 @@ public sealed class ConnectionEvictor(int maxConnections)
         Move(node, node.Value.Client.Active);
         try
         {
-            await handler(http).ConfigureAwait(false);
+            await handler(http);
         }
         finally
         {
@@ -44,7 +44,7 @@ public sealed class ConnectionEvictor(int maxConnections)
         {
             evicted?.Abort(new ConnectionAbortedException("The listener is at its connection limit."));
             connection.Features.Set(node);
-            await next(connection).ConfigureAwait(false);
+            await next(connection);
         }
         finally
         {

@@ -97,21 +97,21 @@ public sealed class Drain(TimeProvider time) : IDisposable
 
     private async Task<bool> RunAsync(Task begun, TimeSpan deadline)
     {
-        await begun.ConfigureAwait(false);
-        await _draining.CancelAsync().ConfigureAwait(false);
+        await begun;
+        await _draining.CancelAsync();
         try
         {
-            await _released.Task.WaitAsync(deadline, time, _forced.Token).ConfigureAwait(false);
+            await _released.Task.WaitAsync(deadline, time, _forced.Token);
             return !_forced.IsCancellationRequested;
         }
         catch (Exception e) when (e is TimeoutException or OperationCanceledException)
         {
-            await _forced.CancelAsync().ConfigureAwait(false);
+            await _forced.CancelAsync();
         }
 
         try
         {
-            await _released.Task.WaitAsync(ForceGrace, time, CancellationToken.None).ConfigureAwait(false);
+            await _released.Task.WaitAsync(ForceGrace, time, CancellationToken.None);
         }
         catch (TimeoutException)
         {

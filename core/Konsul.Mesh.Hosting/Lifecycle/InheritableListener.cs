@@ -61,7 +61,7 @@ public sealed class InheritableListener : IConnectionListenerFactory, IConnectio
         {
             try
             {
-                var accepted = await _socket!.AcceptAsync(_leaving.Token).ConfigureAwait(false);
+                var accepted = await _socket!.AcceptAsync(_leaving.Token);
                 if (!_descriptors.Admits(accepted.SafeHandle))
                 {
                     accepted.Dispose();
@@ -77,7 +77,7 @@ public sealed class InheritableListener : IConnectionListenerFactory, IConnectio
             }
             catch (SocketException e) when (e.SocketErrorCode == SocketError.TooManyOpenSockets)
             {
-                await Task.Delay(TimeSpan.FromMilliseconds(50), TimeProvider.System, CancellationToken.None).ConfigureAwait(false);
+                await Task.Delay(TimeSpan.FromMilliseconds(50), TimeProvider.System, CancellationToken.None);
             }
             catch (SocketException)
             {

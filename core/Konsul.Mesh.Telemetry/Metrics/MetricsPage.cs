@@ -51,7 +51,7 @@ public sealed class MetricsPage
     public static async Task<MetricsPage> ScrapeAsync(MetricRegistry registry, ExpositionFormat format = ExpositionFormat.PrometheusText)
     {
         using var text = new MemoryStream();
-        await registry.ExportAsync(text, format).ConfigureAwait(false);
+        await registry.ExportAsync(text, format);
         return new MetricsPage(text.GetBuffer().AsMemory(0, (int)text.Length), format == ExpositionFormat.OpenMetricsText);
     }
 
@@ -79,12 +79,12 @@ public sealed class MetricsPage
                 output.Write(part.Span.Slice(at, Math.Min(FlushBytes, part.Length - at)));
                 if (output.UnflushedBytes >= FlushBytes)
                 {
-                    await output.FlushAsync(cancel).ConfigureAwait(false);
+                    await output.FlushAsync(cancel);
                 }
             }
         }
 
-        await output.FlushAsync(cancel).ConfigureAwait(false);
+        await output.FlushAsync(cancel);
     }
 
     public override string ToString() => string.Concat(_parts.Select(part => Encoding.UTF8.GetString(part.Span)));

@@ -21,14 +21,14 @@ public sealed class ChunkingStream(Stream body, Func<HttpResponseHeaders> traile
     {
         if (!_ended && buffer.IsEmpty)
         {
-            return await body.ReadAsync(buffer, cancellationToken).ConfigureAwait(false);
+            return await body.ReadAsync(buffer, cancellationToken);
         }
 
         if (!_ended)
         {
             var room = Math.Min(buffer.Length - Before - After, MaxChunk);
             ArgumentOutOfRangeException.ThrowIfLessThan(room, 1, nameof(buffer));
-            var count = await body.ReadAsync(buffer.Slice(Before, room), cancellationToken).ConfigureAwait(false);
+            var count = await body.ReadAsync(buffer.Slice(Before, room), cancellationToken);
             if (count > 0)
             {
                 Encoding.ASCII.GetBytes(count.ToString("x4", CultureInfo.InvariantCulture), buffer.Span);

@@ -156,7 +156,7 @@ public sealed class Http1Connection(Stream stream, int maxHeadBytes)
         }
         else if (_armed)
         {
-            _pending.ConfigureAwait(false).GetAwaiter().UnsafeOnCompleted(_block.Release);
+            _pending.GetAwaiter().UnsafeOnCompleted(_block.Release);
         }
     }
 
@@ -164,11 +164,11 @@ public sealed class Http1Connection(Stream stream, int maxHeadBytes)
     private async ValueTask SendFirstAsync(ReadOnlyMemory<byte> bytes)
     {
         (_isFirstSend, _isUnprocessed) = (false, true);
-        bytes = bytes[await SendSomeAsync(bytes).ConfigureAwait(false)..];
+        bytes = bytes[await SendSomeAsync(bytes)..];
         _isUnprocessed = LoopbackSocket.WasClosedByPeer(stream);
         if (!bytes.IsEmpty)
         {
-            await stream.WriteAsync(bytes).ConfigureAwait(false);
+            await stream.WriteAsync(bytes);
         }
     }
 

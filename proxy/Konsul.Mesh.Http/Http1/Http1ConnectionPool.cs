@@ -80,7 +80,7 @@ public sealed class Http1ConnectionPool : HttpMessageHandler
     /// <exception cref="IOException">The connection failed.</exception>
     public async ValueTask<Http1Exchange?> DialAsync(CancellationToken dialing, CancellationToken cancellation) =>
         _permits is null
-            ? Begin(new Http1Connection(await _dial(dialing).ConfigureAwait(false), _options.MaxResponseHeadBytes), cancellation)
+            ? Begin(new Http1Connection(await _dial(dialing), _options.MaxResponseHeadBytes), cancellation)
             : null;
 
     public void Return(Http1Connection connection)
@@ -118,23 +118,23 @@ public sealed class Http1ConnectionPool : HttpMessageHandler
         while (true)
         {
             var exchange = begun
-                ?? new Http1Exchange(this, await TakeAsync(request, fresh, cancellationToken).ConfigureAwait(false), cancellationToken);
+                ?? new Http1Exchange(this, await TakeAsync(request, fresh, cancellationToken), cancellationToken);
             try
             {
                 if (begun is null)
                 {
-                    await exchange.BeginAsync(request, options, _time).ConfigureAwait(false);
+                    await exchange.BeginAsync(request, options, _time);
                     if (exchange.EndBegin())
                     {
                         // Waiting here lets HeadAsync complete without allocating a state machine.
-                        exchange.Received(await exchange.Connection.ReceiveAsync().ConfigureAwait(false));
+                        exchange.Received(await exchange.Connection.ReceiveAsync());
                     }
 
-                    await exchange.HeadAsync().ConfigureAwait(false);
+                    await exchange.HeadAsync();
                 }
                 else if (failure is null)
                 {
-                    await exchange.ResumeAsync(request, cancellationToken).ConfigureAwait(false);
+                    await exchange.ResumeAsync(request, cancellationToken);
                 }
                 else
                 {
@@ -142,7 +142,7 @@ public sealed class Http1ConnectionPool : HttpMessageHandler
                 }
 
                 return exchange.Connection.Head.Status == 101
-                    ? await exchange.SwitchProtocolsAsync(request, options).ConfigureAwait(false)
+                    ? await exchange.SwitchProtocolsAsync(request, options)
                     : exchange.CreateResponse(request, options);
             }
             catch (Exception e)
@@ -195,7 +195,7 @@ public sealed class Http1ConnectionPool : HttpMessageHandler
     {
         if (_permits is not null)
         {
-            await _permits.WaitAsync(cancellation).ConfigureAwait(false);
+            await _permits.WaitAsync(cancellation);
         }
 
         request.Options.TryGetValue(PinKey, out var pin);
@@ -212,7 +212,7 @@ public sealed class Http1ConnectionPool : HttpMessageHandler
 
         try
         {
-            return new Http1Connection(await _dial(cancellation).ConfigureAwait(false), _options.MaxResponseHeadBytes) { Pin = pin };
+            return new Http1Connection(await _dial(cancellation), _options.MaxResponseHeadBytes) { Pin = pin };
         }
         catch (IOException e)
         {

@@ -62,13 +62,13 @@ public sealed partial class Http1Exchange
         if (request.Content is { } content && !_isBodyOpen)
         {
             // It has been sent, but its reader must see the end, and keeps a copy for retries.
-            await content.CopyToAsync(Stream.Null, resumed).ConfigureAwait(false);
+            await content.CopyToAsync(Stream.Null, resumed);
         }
         else if (request.GetBody() is { } rest && _request == RequestPart.Going)
         {
             StartBody(rest, null, 0, FramingOf(request));
         }
 
-        await HeadAsync().ConfigureAwait(false);
+        await HeadAsync();
     }
 }

@@ -29,7 +29,7 @@ public sealed partial class Http1Exchange
     /// <summary>Waits for the end of the request body, where the new protocol begins, and takes the connection out of the pool.</summary>
     internal async Task<HttpResponseMessage> SwitchProtocolsAsync(HttpRequestMessage request, SendOptions options)
     {
-        await (_upload ?? Task.CompletedTask).ConfigureAwait(false);
+        await (_upload ?? Task.CompletedTask);
         if (_request != RequestPart.Whole || !Unregister())
         {
             throw ResponseErrors.Truncated();

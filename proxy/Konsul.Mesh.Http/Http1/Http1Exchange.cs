@@ -118,7 +118,7 @@ public sealed partial class Http1Exchange(Http1ConnectionPool pool, Http1Connect
             int consumed;
             while (!head.TryParse(connection.Unread, out consumed))
             {
-                Received(await connection.ReceiveAsync().ConfigureAwait(false));
+                Received(await connection.ReceiveAsync());
             }
 
             connection.Consume(consumed);
@@ -138,7 +138,7 @@ public sealed partial class Http1Exchange(Http1ConnectionPool pool, Http1Connect
             }
             else if (_interim is not null)
             {
-                await _interim.SendAsync(head.Status, head.Fields).ConfigureAwait(false);
+                await _interim.SendAsync(head.Status, head.Fields);
             }
 
             head.Begin();
@@ -269,12 +269,12 @@ public sealed partial class Http1Exchange(Http1ConnectionPool pool, Http1Connect
     private async ValueTask SendAfterContinueAsync(byte[] head, int count, HttpContent content, (long?, Func<byte[]>?) end, TimeProvider time)
     {
         _continue = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        await connection.SendAsync(head.AsMemory(0, count)).ConfigureAwait(false);
+        await connection.SendAsync(head.AsMemory(0, count));
         ArrayPool<byte>.Shared.Return(head);
         _reading = ReadHeadAsync().AsTask();
         using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        await Task.WhenAny(_reading, _continue.Task, Task.Delay(pool.ContinueTimeout, time, either.Token)).ConfigureAwait(false);
-        await either.CancelAsync().ConfigureAwait(false);
+        await Task.WhenAny(_reading, _continue.Task, Task.Delay(pool.ContinueTimeout, time, either.Token));
+        await either.CancelAsync();
 
         // A pinned connection must stay usable, which it is only after the body.
         if (!_reading.IsCompleted || (connection.Pin is not null && _reading.IsCompletedSuccessfully && connection.Head.KeepsAlive))
@@ -301,11 +301,11 @@ public sealed partial class Http1Exchange(Http1ConnectionPool pool, Http1Connect
         {
             if (!copying.IsCompleted)
             {
-                await body.OpenAsync().ConfigureAwait(false);
+                await body.OpenAsync();
             }
 
-            await copying.ConfigureAwait(false);
-            await body.FinishAsync().ConfigureAwait(false);
+            await copying;
+            await body.FinishAsync();
         }
         catch (Exception) when (body.IsRefused)
         {

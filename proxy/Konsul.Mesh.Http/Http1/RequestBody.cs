@@ -55,7 +55,7 @@ internal sealed class RequestBody(Http1Exchange exchange, Http1Connection connec
 
         try
         {
-            await SendAndReturnAsync(bytes, count, _gatheredBody == length).ConfigureAwait(false);
+            await SendAndReturnAsync(bytes, count, _gatheredBody == length);
         }
         finally
         {
@@ -143,15 +143,15 @@ internal sealed class RequestBody(Http1Exchange exchange, Http1Connection connec
 
     private async ValueTask WriteThroughAsync(ReadOnlyMemory<byte> data)
     {
-        await OpenAsync().ConfigureAwait(false);
+        await OpenAsync();
         if (_opening is { } opening)
         {
-            await opening.Task.ConfigureAwait(false);
+            await opening.Task;
         }
 
         if (length is not null)
         {
-            await SendAsync(data, _written == length).ConfigureAwait(false);
+            await SendAsync(data, _written == length);
             return;
         }
 
@@ -160,7 +160,7 @@ internal sealed class RequestBody(Http1Exchange exchange, Http1Connection connec
         "\r\n"u8.CopyTo(frame.AsSpan(count));
         data.CopyTo(frame.AsMemory(count + 2));
         "\r\n"u8.CopyTo(frame.AsSpan(count + 2 + data.Length));
-        await SendAndReturnAsync(frame, count + data.Length + 4, isLast: false).ConfigureAwait(false);
+        await SendAndReturnAsync(frame, count + data.Length + 4, isLast: false);
     }
 
     private void AppendGathered(ReadOnlySpan<byte> bytes)
@@ -186,7 +186,7 @@ internal sealed class RequestBody(Http1Exchange exchange, Http1Connection connec
 
     private async ValueTask SendAndReturnAsync(byte[] bytes, int count, bool isLast)
     {
-        await SendAsync(bytes.AsMemory(0, count), isLast).ConfigureAwait(false);
+        await SendAsync(bytes.AsMemory(0, count), isLast);
         ArrayPool<byte>.Shared.Return(bytes);
     }
 
@@ -205,7 +205,7 @@ internal sealed class RequestBody(Http1Exchange exchange, Http1Connection connec
                 exchange.OnLastWriteBlocked();
             }
 
-            await sending.ConfigureAwait(false);
+            await sending;
         }
         catch (Exception e) when (Http1Exchange.IsConnectionFailure(e))
         {

@@ -121,11 +121,11 @@ public sealed class ResponseBody : ReadOnlyStream
                 int count;
                 if (DataLeft > 0)
                 {
-                    count = await _connection.ReceiveAsync(buffer[..(int)Math.Min(buffer.Length, DataLeft)]).ConfigureAwait(false);
+                    count = await _connection.ReceiveAsync(buffer[..(int)Math.Min(buffer.Length, DataLeft)]);
                     return buffer.IsEmpty || Received(count) ? count : 0;
                 }
 
-                count = await _connection.ReceiveAsync().ConfigureAwait(false);
+                count = await _connection.ReceiveAsync();
                 _connection.Received(count);
                 if (count == 0)
                 {

@@ -12,8 +12,8 @@ public sealed class UpgradedContent(Stream connection, ReadOnlyMemory<byte> rece
 
     protected override async Task SerializeToStreamAsync(Stream stream, TransportContext? context)
     {
-        await stream.WriteAsync(received).ConfigureAwait(false);
-        await connection.CopyToAsync(stream).ConfigureAwait(false);
+        await stream.WriteAsync(received);
+        await connection.CopyToAsync(stream);
     }
 
     protected override bool TryComputeLength(out long length)

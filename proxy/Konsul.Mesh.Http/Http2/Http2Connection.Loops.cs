@@ -67,7 +67,7 @@ public abstract partial class Http2Connection
         var unprocessed = false;
         try
         {
-            await ReceiveToEndAsync().ConfigureAwait(false);
+            await ReceiveToEndAsync();
             unprocessed = LoopbackSocket.WasClosedByPeer(_stream);
         }
         catch (Exception)
@@ -88,7 +88,7 @@ public abstract partial class Http2Connection
             if (buffer is null)
             {
                 await new LoopSwitch(_loop);
-                await _stream.ReadAsync(Memory<byte>.Empty).ConfigureAwait(false);
+                await _stream.ReadAsync(Memory<byte>.Empty);
                 buffer = ArrayPool<byte>.Shared.Rent(ReadSize);
             }
 
@@ -96,7 +96,7 @@ public abstract partial class Http2Connection
             var isBusy = false;
             try
             {
-                var count = await _stream.ReadAsync(buffer.AsMemory(kept), interruption.Token).ConfigureAwait(false);
+                var count = await _stream.ReadAsync(buffer.AsMemory(kept), interruption.Token);
                 if (count == 0)
                 {
                     ArrayPool<byte>.Shared.Return(buffer);
@@ -197,7 +197,7 @@ public abstract partial class Http2Connection
                     RunDeferred(after, isInline: true);
                 }
 
-                await sending.ConfigureAwait(false);
+                await sending;
                 ArrayPool<byte>.Shared.Return(output.Array!);
             }
 

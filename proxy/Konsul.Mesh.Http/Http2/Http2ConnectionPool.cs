@@ -103,11 +103,11 @@ public sealed class Http2ConnectionPool : HttpMessageHandler
         {
             try
             {
-                return await SendAsync(outgoing, resumed, cancellationToken).ConfigureAwait(false);
+                return await SendAsync(outgoing, resumed, cancellationToken);
             }
             catch (UnprocessedException) when (outgoing.Content is null && resumed is not { Stream.HasRequestBody: true })
             {
-                return await SendAsync(outgoing, resumed: null, cancellationToken).ConfigureAwait(false);
+                return await SendAsync(outgoing, resumed: null, cancellationToken);
             }
         }
         catch (IOException e)
@@ -154,7 +154,7 @@ public sealed class Http2ConnectionPool : HttpMessageHandler
         var (request, content, _, trailers) = outgoing;
         var interim = request.GetInformationalWriter();
         var stream = resumed?.Stream ?? TryOpen(outgoing)
-            ?? await OpenAsync(static (pool, o) => pool.TryOpen(o), outgoing, cancellation).ConfigureAwait(false);
+            ?? await OpenAsync(static (pool, o) => pool.TryOpen(o), outgoing, cancellation);
         var body = new Http2ResponseBody(stream, cancellation);
         content = resumed is { HasRequestEnded: true } ? request.Content : content;
         var upload = content is null ? null : new Http2RequestBody(stream);
@@ -185,11 +185,11 @@ public sealed class Http2ConnectionPool : HttpMessageHandler
                 stream.WriteTrailers(default);
             }
 
-            await stream.WaitForHeadAsync().ConfigureAwait(false);
+            await stream.WaitForHeadAsync();
             while (interim is not null && stream.Client.TakeInterim(stream) is { } hints)
             {
-                await interim.SendAsync(hints.Status, hints.Fields).ConfigureAwait(false);
-                await stream.WaitForHeadAsync().ConfigureAwait(false);
+                await interim.SendAsync(hints.Status, hints.Fields);
+                await stream.WaitForHeadAsync();
             }
 
             return body.CreateResponse(request);
@@ -200,7 +200,7 @@ public sealed class Http2ConnectionPool : HttpMessageHandler
             upload?.Stop();
 
             // A retry must be the only reader of the request body.
-            await sending.ConfigureAwait(false);
+            await sending;
             throw;
         }
     }
@@ -243,19 +243,19 @@ public sealed class Http2ConnectionPool : HttpMessageHandler
                 throw new UnprocessedException("The upstream accepts connections but no streams.");
             }
 
-            made = await lane.ConnectAsync(tried, ConnectAsync).WaitAsync(cancellation).ConfigureAwait(false);
+            made = await lane.ConnectAsync(tried, ConnectAsync).WaitAsync(cancellation);
         }
     }
 
     private async Task<Http2ClientConnection> ConnectAsync()
     {
-        var stream = await _dial(CancellationToken.None).ConfigureAwait(false);
+        var stream = await _dial(CancellationToken.None);
         var connection = new Http2ClientConnection(stream, _options.MaxResponseHeadBytes, _time)
         {
             IdleTimeout = IdleTimeout,
             Lifetime = Lifetime,
         };
-        await connection.BeginAsync().ConfigureAwait(false);
+        await connection.BeginAsync();
         return connection;
     }
 
@@ -303,7 +303,7 @@ public sealed class Http2ConnectionPool : HttpMessageHandler
 
         private async Task<Http2ClientConnection> AddAsync(Func<Task<Http2ClientConnection>> connect)
         {
-            var made = await connect().ConfigureAwait(false);
+            var made = await connect();
             bool isLate;
             lock (_lock)
             {

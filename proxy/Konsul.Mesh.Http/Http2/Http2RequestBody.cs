@@ -31,7 +31,7 @@ internal sealed class Http2RequestBody(Http2ClientStream stream) : WriteOnlyStre
 
         try
         {
-            await content.CopyToAsync(this, null, _stop.Token).ConfigureAwait(false);
+            await content.CopyToAsync(this, null, _stop.Token);
             var block = RequestHeaderBlock.OfTrailers(trailers?.Invoke() ?? []);
             stream.Client.WriteBlock(stream, block.Written, endStream: true);
         }
@@ -68,6 +68,6 @@ internal sealed class Http2RequestBody(Http2ClientStream stream) : WriteOnlyStre
     private async ValueTask WaitAsync(ValueTask writing, CancellationToken cancellation)
     {
         using var registration = stream.CancelOn(cancellation);
-        await writing.ConfigureAwait(false);
+        await writing;
     }
 }

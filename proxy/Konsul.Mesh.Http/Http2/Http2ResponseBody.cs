@@ -35,7 +35,7 @@ internal sealed class Http2ResponseBody : ReadOnlyStream
         ObjectDisposedException.ThrowIf(_stream.IsDisposed, this);
         var reading = _stream.ReadAsync(buffer, CancellationToken.None);
         using var registration = reading.IsCompleted || cancellationToken == _cancellation ? default : _stream.CancelOn(cancellationToken);
-        var count = await reading.ConfigureAwait(false);
+        var count = await reading;
         if (count == 0 && _stream is { HasPeerEnded: true, Trailers.IsEmpty: false } && _response is { } response)
         {
             _response = null;

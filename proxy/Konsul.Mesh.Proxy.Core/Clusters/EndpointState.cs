@@ -140,9 +140,8 @@ internal sealed class EndpointState(
         try
         {
             var fallback = HealthProbe.FallbackOf(cluster.Model.Config);
-            var stream = await dialer.DialAsync(target, credentials, fallback, TlsRules.HealthCheck, default).ConfigureAwait(false);
-            await using var owned = stream.ConfigureAwait(false);
-            await ConnectReply.ReceiveAsync(stream, time).ConfigureAwait(false);
+            await using var stream = await dialer.DialAsync(target, credentials, fallback, TlsRules.HealthCheck, default);
+            await ConnectReply.ReceiveAsync(stream, time);
             load.AppReached();
         }
         catch (DialException)
@@ -171,7 +170,7 @@ internal sealed class EndpointState(
 
         try
         {
-            var stream = await dialer.DialAsync(target, credentials, protocol, preferred, cancellation, sendsFirst).ConfigureAwait(false);
+            var stream = await dialer.DialAsync(target, credentials, protocol, preferred, cancellation, sendsFirst);
             load.ConnectSucceeded();
             Reachability.DialSucceeded(stream is PeerStream { IsMultiplexed: true } shared ? shared : null);
             _lastDialError = "";
@@ -179,7 +178,7 @@ internal sealed class EndpointState(
             if (preferred == TlsRules.Kmux && cluster.Model.Config.Protocol == ServiceProtocol.Auto && stream is PeerStream peer)
             {
                 peer.IsOpaque = _isOpaque = peer.NegotiatedApplicationProtocol != preferred
-                    && (_isOpaque || await DeclinesHttp11Async(credentials).ConfigureAwait(false));
+                    && (_isOpaque || await DeclinesHttp11Async(credentials));
             }
 
             return stream;
@@ -258,8 +257,7 @@ internal sealed class EndpointState(
     {
         try
         {
-            var probe = await dialer.DialAsync(target, credentials, SslApplicationProtocol.Http11, null, default).ConfigureAwait(false);
-            await using var owned = probe.ConfigureAwait(false);
+            await using var probe = await dialer.DialAsync(target, credentials, SslApplicationProtocol.Http11, null, default);
             return ((SslStream)probe).NegotiatedApplicationProtocol == default;
         }
         catch (DialException)

@@ -34,12 +34,12 @@ internal sealed class HealthChecker : IDisposable
         try
         {
             // Delay first: the caller holds a lock, and the jitter spreads the checks of proxies that start together.
-            await Task.Delay(_check.Interval * _random.NextDouble() / 10, _time, stop).ConfigureAwait(false);
+            await Task.Delay(_check.Interval * _random.NextDouble() / 10, _time, stop);
             do
             {
-                await Parallel.ForEachAsync(_cluster.Model.Endpoints, parallel, CheckAsync).ConfigureAwait(false);
+                await Parallel.ForEachAsync(_cluster.Model.Endpoints, parallel, CheckAsync);
             }
-            while (await timer.WaitForNextTickAsync(stop).ConfigureAwait(false));
+            while (await timer.WaitForNextTickAsync(stop));
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {
@@ -59,8 +59,7 @@ internal sealed class HealthChecker : IDisposable
         bool healthy;
         try
         {
-            healthy = await HealthProbe.ProbeAsync(endpoint, _cluster.Model.Config, _check, credentials, _time, either.Token)
-                .ConfigureAwait(false);
+            healthy = await HealthProbe.ProbeAsync(endpoint, _cluster.Model.Config, _check, credentials, _time, either.Token);
         }
         catch (Exception e) when (e is IOException or HttpRequestException or OperationCanceledException or ObjectDisposedException)
         {

@@ -24,10 +24,8 @@ internal static class HealthProbe
     {
         if (check.Kind == HealthCheckKind.Tcp)
         {
-            var stream = await endpoint.DialAsync(credentials, FallbackOf(cluster), cancellation, TlsRules.HealthCheck)
-                .ConfigureAwait(false);
-            await using var owned = stream.ConfigureAwait(false);
-            await ConnectReply.ReceiveAsync(stream, time, cancellation).ConfigureAwait(false);
+            await using var stream = await endpoint.DialAsync(credentials, FallbackOf(cluster), cancellation, TlsRules.HealthCheck);
+            await ConnectReply.ReceiveAsync(stream, time, cancellation);
             return true;
         }
 
@@ -42,9 +40,9 @@ internal static class HealthProbe
                 && cluster is { Outside: not null, Protocol: not (ServiceProtocol.Http2 or ServiceProtocol.Grpc) };
             request.Version = isHttp1 ? HttpVersion.Version11 : HttpVersion.Version20;
             request.VersionPolicy = HttpVersionPolicy.RequestVersionExact;
-            using var response = await (isHttp1 ? link.External : link.Streams).SendAsync(request, cancellation).ConfigureAwait(false);
+            using var response = await (isHttp1 ? link.External : link.Streams).SendAsync(request, cancellation);
             return response.IsSuccessStatusCode
-                && (check.Kind != HealthCheckKind.Grpc || await IsServingAsync(response.Content, cancellation).ConfigureAwait(false));
+                && (check.Kind != HealthCheckKind.Grpc || await IsServingAsync(response.Content, cancellation));
         }
         finally
         {
@@ -89,9 +87,8 @@ internal static class HealthProbe
     private static async Task<bool> IsServingAsync(HttpContent content, CancellationToken cancellation)
     {
         var answer = new byte[FrameHead + Serving.Length];
-        var stream = await content.ReadAsStreamAsync(cancellation).ConfigureAwait(false);
-        await using var owned = stream.ConfigureAwait(false);
-        var read = await stream.ReadAtLeastAsync(answer, answer.Length, throwOnEndOfStream: false, cancellation).ConfigureAwait(false);
+        await using var stream = await content.ReadAsStreamAsync(cancellation);
+        var read = await stream.ReadAtLeastAsync(answer, answer.Length, throwOnEndOfStream: false, cancellation);
         return read == answer.Length && answer.AsSpan(FrameHead).SequenceEqual(Serving);
     }
 }

@@ -113,7 +113,7 @@ internal sealed class PeerLink
         {
             try
             {
-                return await _tcp.OpenAsync(cancellation).ConfigureAwait(false);
+                return await _tcp.OpenAsync(cancellation);
             }
             catch (UnprocessedException)
             {
@@ -125,7 +125,7 @@ internal sealed class PeerLink
             }
         }
 
-        return await DialAsync(TlsRules.KonsulTcp, cancellation).ConfigureAwait(false);
+        return await DialAsync(TlsRules.KonsulTcp, cancellation);
     }
 
     /// <summary>Waits for a link, within the pending request limit, and begins an exchange on it.</summary>
@@ -143,14 +143,14 @@ internal sealed class PeerLink
 
         try
         {
-            if (!await _links!.ConnectAsync(dialing).ConfigureAwait(false))
+            if (!await _links!.ConnectAsync(dialing))
             {
                 return null;
             }
 
             // Each loop has its own link.
             await new LoopSwitch(loop);
-            var exchange = await _streams!.DialAsync(dialing, cancellation).ConfigureAwait(false);
+            var exchange = await _streams!.DialAsync(dialing, cancellation);
             await new LoopSwitch(loop);
             return exchange;
         }
@@ -209,7 +209,7 @@ internal sealed class PeerLink
         Interlocked.Increment(ref _dials);
         var isShared = protocol == SslApplicationProtocol.Http2;
         _isOpen &= !isShared;
-        var stream = await _endpoint.DialAsync(Credentials, protocol, cancellation, preferred).ConfigureAwait(false);
+        var stream = await _endpoint.DialAsync(Credentials, protocol, cancellation, preferred);
         _isOpen |= isShared;
         return stream;
     }

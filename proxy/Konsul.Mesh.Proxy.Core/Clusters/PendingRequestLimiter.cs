@@ -20,7 +20,7 @@ internal sealed class PendingRequestLimiter(HttpMessageHandler inner, PeerLink l
 
         try
         {
-            return await base.SendAsync(request, cancellation).ConfigureAwait(false);
+            return await base.SendAsync(request, cancellation);
         }
         finally
         {

@@ -222,8 +222,7 @@ internal sealed class ReachabilityMonitor(EndpointState endpoint, MeshDialer dia
         var (started, protocol) = (time.GetTimestamp(), endpoint.Target.Outside is null ? TlsRules.Renewal : TlsRules.KonsulTcp);
         try
         {
-            var probe = await dialer.DialAsync(endpoint.Target, credentials, protocol, null, default).ConfigureAwait(false);
-            await using var owned = probe.ConfigureAwait(false);
+            await using var probe = await dialer.DialAsync(endpoint.Target, credentials, protocol, null, default);
             DialSucceeded(null);
         }
         catch (DialException)

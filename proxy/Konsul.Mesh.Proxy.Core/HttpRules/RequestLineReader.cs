@@ -15,7 +15,7 @@ namespace Konsul.Mesh.Proxy.Core.HttpRules;
 internal sealed class RequestLineReader(IDuplexPipe connection) : PipeReader, IDuplexPipe, IValueTaskSource<ReadResult>
 {
     private readonly PipeReader _inner = connection.Input;
-    private ConfiguredValueTaskAwaitable<ReadResult>.ConfiguredValueTaskAwaiter _pending;
+    private ValueTaskAwaiter<ReadResult> _pending;
     private ManualResetValueTaskSourceCore<ReadResult> _source;
     private Action? _onRead;
     private ReadOnlySequence<byte> _buffer;
@@ -105,7 +105,7 @@ internal sealed class RequestLineReader(IDuplexPipe connection) : PipeReader, ID
     private ValueTask<ReadResult> WaitAsync(ValueTask<ReadResult> read)
     {
         _source.Reset();
-        _pending = read.ConfigureAwait(false).GetAwaiter();
+        _pending = read.GetAwaiter();
         _pending.UnsafeOnCompleted(_onRead ??= OnRead);
         return new ValueTask<ReadResult>(this, _source.Version);
     }

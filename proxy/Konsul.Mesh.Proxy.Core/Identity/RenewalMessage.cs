@@ -40,10 +40,10 @@ internal sealed record RenewalMessage(X509Certificate2 Leaf, X509Certificate2Col
     public static async Task<RenewalMessage> ReadAsync(Stream stream, CancellationToken cancellation)
     {
         var prefix = new byte[sizeof(ushort)];
-        await stream.ReadExactlyAsync(prefix, cancellation).ConfigureAwait(false);
+        await stream.ReadExactlyAsync(prefix, cancellation);
         var length = BinaryPrimitives.ReadUInt16BigEndian(prefix);
         var body = length <= MaxLength ? new byte[length] : throw new IOException($"The renewal message exceeds {MaxLength} bytes.");
-        await stream.ReadExactlyAsync(body, cancellation).ConfigureAwait(false);
+        await stream.ReadExactlyAsync(body, cancellation);
         try
         {
             return Decode(new AsnReader(body, AsnEncodingRules.DER).ReadSequence());

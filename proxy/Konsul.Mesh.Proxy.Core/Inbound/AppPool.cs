@@ -54,7 +54,7 @@ internal sealed class AppPool(ProxyEngineOptions options, SocketTransport socket
             : IPAddress.TryParse(address, out var ip) ? new IPEndPoint(ip, port) : new DnsEndPoint(address, port);
         try
         {
-            var app = await ConnectEitherFamilyAsync(target, either.Token).ConfigureAwait(false);
+            var app = await ConnectEitherFamilyAsync(target, either.Token);
             SocketTuning.Apply(app);
             Report(port, "");
             return app;
@@ -85,12 +85,12 @@ internal sealed class AppPool(ProxyEngineOptions options, SocketTransport socket
     {
         try
         {
-            return await sockets.ConnectAsync(target, cancellation).ConfigureAwait(false);
+            return await sockets.ConnectAsync(target, cancellation);
         }
         catch (SocketException e) when (e.SocketErrorCode == SocketError.ConnectionRefused && target is IPEndPoint refused
             && IPAddress.TryParse(_inbound?.SecondaryAddress, out var secondary) && secondary.AddressFamily != refused.AddressFamily)
         {
-            return await sockets.ConnectAsync(new IPEndPoint(secondary, refused.Port), cancellation).ConfigureAwait(false);
+            return await sockets.ConnectAsync(new IPEndPoint(secondary, refused.Port), cancellation);
         }
     }
 
@@ -153,7 +153,7 @@ internal sealed class AppPool(ProxyEngineOptions options, SocketTransport socket
             Http2Probe = new Http2Probe(Http2Pool, time);
 
             async ValueTask<Stream> DialAsync(CancellationToken cancellation) =>
-                LoopAffinity.Stay(await pool.ConnectAsync(address, port, cancellation).ConfigureAwait(false));
+                LoopAffinity.Stay(await pool.ConnectAsync(address, port, cancellation));
         }
 
         public string Address { get; }

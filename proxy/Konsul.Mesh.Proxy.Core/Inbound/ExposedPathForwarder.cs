@@ -16,8 +16,7 @@ internal sealed class ExposedPathForwarder(IHttpForwarder forwarder, AppPool app
         var path = context.Target.Path;
         if (context.Connection.Listener.Model.Exposed.FirstOrDefault(e => e.Path == path).App is not { } open)
         {
-            await LocalReply.WriteAsync(context, StatusCodes.Status404NotFound, ResponseFlag.NR, "path is not exposed")
-                .ConfigureAwait(false);
+            await LocalReply.WriteAsync(context, StatusCodes.Status404NotFound, ResponseFlag.NR, "path is not exposed");
             return;
         }
 
@@ -27,10 +26,10 @@ internal sealed class ExposedPathForwarder(IHttpForwarder forwarder, AppPool app
         var isHttp2 = open.Protocol == ServiceProtocol.Http2;
         var error = await forwarder.SendAsync(
             context.Http, RequestTarget.AppPrefix, isHttp2 ? app.Http2(open) : app.Http11(open), isHttp2 ? config.Http2 : config.Http11,
-            context).ConfigureAwait(false);
+            context);
         if (error != ForwarderError.None)
         {
-            await UpstreamErrorReply.WriteAsync(context, AttemptFailure.Attribute(context, error), "the app").ConfigureAwait(false);
+            await UpstreamErrorReply.WriteAsync(context, AttemptFailure.Attribute(context, error), "the app");
         }
     }
 }

@@ -15,8 +15,8 @@ internal static class HealthCheckServer
         }
 
         var probe = peer.ExternalService is { } service ? tcp.CanConnectAsync(service) : CanConnectAsync(peer, app);
-        var reply = await probe.ConfigureAwait(false) ? ConnectReply.Connected : ConnectReply.Failed;
-        await ConnectReply.SendAsync(connection, reply).ConfigureAwait(false);
+        var reply = await probe ? ConnectReply.Connected : ConnectReply.Failed;
+        await ConnectReply.SendAsync(connection, reply);
     }
 
     private static async Task<bool> CanConnectAsync(ConnectionState peer, AppPool app)
@@ -28,7 +28,7 @@ internal static class HealthCheckServer
 
         try
         {
-            using var local = await app.ConnectAsync(inbound.LocalAddress, inbound.LocalPort, default).ConfigureAwait(false);
+            using var local = await app.ConnectAsync(inbound.LocalAddress, inbound.LocalPort, default);
             return true;
         }
         catch (DialException)

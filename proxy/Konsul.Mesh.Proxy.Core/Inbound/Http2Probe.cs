@@ -20,7 +20,7 @@ internal sealed class Http2Probe(Http2ConnectionPool pool, TimeProvider time)
 
         try
         {
-            await pool.EnsureConnectedAsync(cancellation).ConfigureAwait(false);
+            await pool.EnsureConnectedAsync(cancellation);
             return true;
         }
         catch (HttpIOException e) when (e.HttpRequestError == HttpRequestError.InvalidResponse)

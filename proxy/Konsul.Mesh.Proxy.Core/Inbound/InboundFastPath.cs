@@ -28,14 +28,14 @@ internal sealed class InboundFastPath(
         }
 
         progress.IsAdmitted = true;
-        if (await rateLimiter.TakeAsync(request).ConfigureAwait(false) is { } denial)
+        if (await rateLimiter.TakeAsync(request) is { } denial)
         {
             progress.Rejection = RateLimitReply.For(denial);
             return;
         }
 
         var head = request.Plain.Head;
-        var isHttp2 = await app.UsesHttp2Async(inbound, head.IsGrpc, head.IsFromHttp2, aborted).ConfigureAwait(false);
+        var isHttp2 = await app.UsesHttp2Async(inbound, head.IsGrpc, head.IsFromHttp2, aborted);
         if (isHttp2 && head.Navigates)
         {
             // An HTTP/2 stream would skip early hints before the general path could take over.
@@ -54,8 +54,8 @@ internal sealed class InboundFastPath(
         {
             progress.Reason = FallbackReason.Endpoint;
             progress.Exchange = isHttp2
-                ? await BeginHttp2Async(request, inbound, limit, aborted).ConfigureAwait(false)
-                : await BeginHttp1Async(request, inbound, limit, aborted).ConfigureAwait(false);
+                ? await BeginHttp2Async(request, inbound, limit, aborted)
+                : await BeginHttp1Async(request, inbound, limit, aborted);
         }
         catch (DialException e)
         {
@@ -67,7 +67,7 @@ internal sealed class InboundFastPath(
         FastPathRequestView request, InboundListener inbound, CancellationToken limit, CancellationToken aborted)
     {
         var (pool, onlyOnce) = (app.Http1Pool(inbound), request.Plain.IsOnlyOnce);
-        var exchange = pool.TryBegin(onlyOnce, aborted) ?? await pool.DialAsync(aborted, aborted).ConfigureAwait(false);
+        var exchange = pool.TryBegin(onlyOnce, aborted) ?? await pool.DialAsync(aborted, aborted);
         return exchange is null ? null : new Http1UpstreamExchange(exchange, onlyOnce, limit);
     }
 
@@ -78,7 +78,7 @@ internal sealed class InboundFastPath(
         if (pool.TryBegin(head.Span, endStream) is not { } stream)
         {
             using var either = CancellationTokenSource.CreateLinkedTokenSource(aborted, limit);
-            stream = await pool.BeginAsync(head, endStream, either.Token).ConfigureAwait(false);
+            stream = await pool.BeginAsync(head, endStream, either.Token);
         }
 
         return new Http2UpstreamExchange(stream, endStream, limit, aborted);

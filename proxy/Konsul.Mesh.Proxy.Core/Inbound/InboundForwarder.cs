@@ -31,34 +31,32 @@ internal sealed class InboundForwarder(
         {
             var cause = decision is { IntentionId: "", Permissions: null } ? ": no intention matches, and the default is deny" : "";
             await AuthorizationReply.WriteAsync(
-                context, $"access denied: {connection.Peer!.QualifiedService} may not call {connection.Service}{cause}")
-                .ConfigureAwait(false);
+                context, $"access denied: {connection.Peer!.QualifiedService} may not call {connection.Service}{cause}");
             return;
         }
 
-        if (context.FastPath is not { IsAdmitted: true } && await rateLimiter.TakeAsync(context).ConfigureAwait(false) is { } denial)
+        if (context.FastPath is not { IsAdmitted: true } && await rateLimiter.TakeAsync(context) is { } denial)
         {
-            await RateLimitReply.WriteAsync(context, denial).ConfigureAwait(false);
+            await RateLimitReply.WriteAsync(context, denial);
             return;
         }
 
         if (connection.ExternalService is { } service)
         {
-            await outside.ForwardAsync(context, service).ConfigureAwait(false);
+            await outside.ForwardAsync(context, service);
             return;
         }
 
         if (connection.App is not { } inbound)
         {
             await LocalReply.WriteAsync(
-                context, StatusCodes.Status404NotFound, ResponseFlag.NR, "the service was removed from this proxy").ConfigureAwait(false);
+                context, StatusCodes.Status404NotFound, ResponseFlag.NR, "the service was removed from this proxy");
             return;
         }
 
         var upgrade = Upgrade.IsRequested(context);
         var h2 = context.Resumed?.Exchange?.IsHttp2 ?? (!upgrade
-            && await app.UsesHttp2Async(inbound, context.IsGrpc, Http2Hint.IsIn(context.RequestHeaders), context.Http.RequestAborted)
-                .ConfigureAwait(false));
+            && await app.UsesHttp2Async(inbound, context.IsGrpc, Http2Hint.IsIn(context.RequestHeaders), context.Http.RequestAborted));
         context.ClientCertificateHeader = options.CertificateHops == 0 ? connection.ClientCertificateHeader
             : ForwardedClientCert.Append(
                 context.RequestHeaders[HeaderRules.ForwardedClientCertificate].ToString(), connection.ClientCertificateHeader!);
@@ -71,12 +69,11 @@ internal sealed class InboundForwarder(
         for (var attempt = 1; ; attempt++)
         {
             var next = FailedAttemptHandler.InvokerFor(context.Resumed) ?? invoker;
-            var error = await forwarder.SendAsync(context.Http, RequestTarget.AppPrefix, next, settings, context, limit)
-                .ConfigureAwait(false);
+            var error = await forwarder.SendAsync(context.Http, RequestTarget.AppPrefix, next, settings, context, limit);
             error = AttemptFailure.Attribute(context, error);
             if (context.Tunnel is { } tunnel)
             {
-                await Upgrade.RelayAsync(context, tunnel, options.StreamIdleTimeout, time).ConfigureAwait(false);
+                await Upgrade.RelayAsync(context, tunnel, options.StreamIdleTimeout, time);
             }
 
             if (error == ForwarderError.None)
@@ -89,7 +86,7 @@ internal sealed class InboundForwarder(
             if (attempt == MaxAttempts || !context.Body.CanRewind
                 || AttemptFailure.OutcomeOf(context, error, limits) != AttemptOutcome.Unprocessed)
             {
-                await UpstreamErrorReply.WriteAsync(context, error, "the app", limits?.IsRequestTimedOut == true).ConfigureAwait(false);
+                await UpstreamErrorReply.WriteAsync(context, error, "the app", limits?.IsRequestTimedOut == true);
                 return;
             }
 

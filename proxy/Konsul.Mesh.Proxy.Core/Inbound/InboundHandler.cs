@@ -41,17 +41,17 @@ internal sealed class InboundHandler(
         if (PermissiveInbound.DestinationOf(listener.Model.Inbound, client) is { } plaintext)
         {
             pending.Dispose();
-            await permissive.HandleAsync(listener, listener.Model.Inbound!, client, plaintext).ConfigureAwait(false);
+            await permissive.HandleAsync(listener, listener.Model.Inbound!, client, plaintext);
             return;
         }
 
-        var (tls, validator, outside, sni) = await handshakes.HandshakeAsync(listener, client).ConfigureAwait(false);
-        await using var owned = tls.ConfigureAwait(false);
+        var (tls, validator, outside, sni) = await handshakes.HandshakeAsync(listener, client);
+        await using var owned = tls;
         var alpn = TlsRules.ProtocolOf(tls);
         if (alpn == TlsRules.Renewal)
         {
             pending.Dispose();
-            await _renewals.ServeAsync(tls).ConfigureAwait(false);
+            await _renewals.ServeAsync(tls);
             return;
         }
 
@@ -67,7 +67,7 @@ internal sealed class InboundHandler(
                 : alpn == TlsRules.KmuxTcp ? ServeTcpLinkAsync(peer, tls)
                 : alpn == TlsRules.HealthCheck ? ServeHealthCheckAsync(peer, tls)
                 : ServeConnectionAsync(peer, tls);
-            await serving.ConfigureAwait(false);
+            await serving;
         }
         finally
         {
@@ -80,7 +80,7 @@ internal sealed class InboundHandler(
         var state = StateOf(peer, isHttp: peer.Protocol != ServiceProtocol.Tcp, () => OpenTcpConnections.Abort(peer.Client));
         using var registration = authorizer.Register(state, peer.Session);
         peer.Pending.Dispose();
-        await HealthCheckServer.ServeAsync(state, tls, app, tcp).ConfigureAwait(false);
+        await HealthCheckServer.ServeAsync(state, tls, app, tcp);
     }
 
     private async Task ServeHttpLinkAsync(Peer peer, Stream tls)
@@ -91,7 +91,7 @@ internal sealed class InboundHandler(
         state = StateOf(peer, isHttp: true, link.Dispose, isLink: true);
         using var registration = authorizer.Register(state, peer.Session);
         Count(state);
-        await link.ServeAsync(state, createLane(state)).ConfigureAwait(false);
+        await link.ServeAsync(state, createLane(state));
     }
 
     private async Task ServeTcpLinkAsync(Peer peer, Stream tls)
@@ -101,15 +101,15 @@ internal sealed class InboundHandler(
         state = StateOf(peer, isHttp: false, link.Dispose);
         using var registration = authorizer.Register(state, peer.Session);
         peer.Pending.Dispose();
-        await (state.Denied ? ServeTcpAsync(peer, state, tls, sniffer: null) : link.ServeAsync(ServeStreamAsync)).ConfigureAwait(false);
+        await (state.Denied ? ServeTcpAsync(peer, state, tls, sniffer: null) : link.ServeAsync(ServeStreamAsync));
 
         async Task ServeStreamAsync(Stream stream)
         {
             var sniffer = peer.Protocol == ServiceProtocol.Tcp ? null : new HttpSniffer(stream, time);
-            await ServeTcpAsync(peer, state, stream, sniffer).ConfigureAwait(false);
+            await ServeTcpAsync(peer, state, stream, sniffer);
             if (sniffer is { IsHttp: true })
             {
-                await ServeHttpAsync(peer, stream, sniffer).ConfigureAwait(false);
+                await ServeHttpAsync(peer, stream, sniffer);
             }
         }
     }
@@ -123,7 +123,7 @@ internal sealed class InboundHandler(
         var (alpn, protocol) = (TlsRules.ProtocolOf(tls), peer.Protocol);
         if (protocol != ServiceProtocol.Tcp && alpn == SslApplicationProtocol.Http11)
         {
-            await ServeHttpAsync(peer, tls, sniffer: null).ConfigureAwait(false);
+            await ServeHttpAsync(peer, tls, sniffer: null);
             return;
         }
 
@@ -131,7 +131,7 @@ internal sealed class InboundHandler(
         var sniffer = protocol == ServiceProtocol.Tcp ? null : new HttpSniffer(tls, time);
         if (protocol == ServiceProtocol.Auto && alpn != TlsRules.KonsulTcp)
         {
-            await sniffer!.ReadAsync(options.DetectionTimeout).ConfigureAwait(false);
+            await sniffer!.ReadAsync(options.DetectionTimeout);
         }
 
         if (!isDeclaredHttp && sniffer is not { IsHttp: true })
@@ -139,26 +139,26 @@ internal sealed class InboundHandler(
             var state = StateOf(peer, isHttp: false, () => OpenTcpConnections.Abort(peer.Client));
             using var registration = authorizer.Register(state, peer.Session);
             peer.Pending.Dispose();
-            await ServeTcpAsync(peer, state, tls, sniffer).ConfigureAwait(false);
+            await ServeTcpAsync(peer, state, tls, sniffer);
         }
 
         if (isDeclaredHttp || sniffer is { IsHttp: true })
         {
-            await ServeHttpAsync(peer, tls, sniffer).ConfigureAwait(false);
+            await ServeHttpAsync(peer, tls, sniffer);
         }
     }
 
     /// <summary>Serves HTTP/1.1 unless <paramref name="sniffer"/> finds the HTTP/2 preface.</summary>
     private async Task ServeHttpAsync(Peer peer, Stream stream, HttpSniffer? sniffer)
     {
-        var isHttp2 = sniffer is not null && await sniffer.IsHttp2Async(options.ClientKeepAlive).ConfigureAwait(false);
+        var isHttp2 = sniffer is not null && await sniffer.IsHttp2Async(options.ClientKeepAlive);
         var connection = stream is MuxStream muxed
             ? new StreamConnection(muxed, peer.Client, NextId(), time, isHttp2, sniffer?.Input)
             : new StreamConnection(peer.Client, stream, NextId(), isHttp2, time, sniffer?.Input);
         var state = StateOf(peer, isHttp: true, connection.Abort);
         using var registration = authorizer.Register(state, peer.Session);
         Count(state);
-        await http.ServeAsync(connection, state, isHttp2).ConfigureAwait(false);
+        await http.ServeAsync(connection, state, isHttp2);
     }
 
     private Task ServeTcpAsync(Peer peer, ConnectionState state, Stream connection, HttpSniffer? sniffer)
@@ -178,30 +178,29 @@ internal sealed class InboundHandler(
             if (state.Denied || state.App is not { } inbound)
             {
                 traffic.Flag = state.Denied ? ResponseFlag.INT : ResponseFlag.NR;
-                await ConnectReply.SendAsync(state.Denied ? null : replyTo, ConnectReply.Failed).ConfigureAwait(false);
+                await ConnectReply.SendAsync(state.Denied ? null : replyTo, ConnectReply.Failed);
                 return;
             }
 
             traffic.Flag = ResponseFlag.RL;
             var admission = rateLimiter.AdmitAsync(state);
-            await ConnectReply.SendAsync(admission.IsCompleted ? null : replyTo, ConnectReply.Pending).ConfigureAwait(false);
-            if (!await admission.ConfigureAwait(false))
+            await ConnectReply.SendAsync(admission.IsCompleted ? null : replyTo, ConnectReply.Pending);
+            if (!await admission)
             {
                 return;
             }
 
             traffic.Flag = ResponseFlag.UF;
-            var local = await app.ConnectAsync(inbound.LocalAddress, inbound.LocalPort, default).ConfigureAwait(false);
-            await using var owned = local.ConfigureAwait(false);
+            await using var local = await app.ConnectAsync(inbound.LocalAddress, inbound.LocalPort, default);
             traffic.Flag = ResponseFlag.None;
-            await ConnectReply.SendAsync(replyTo, ConnectReply.Connected).ConfigureAwait(false);
+            await ConnectReply.SendAsync(replyTo, ConnectReply.Connected);
             var pace = rateLimiter.PaceOf(state);
             var relay = sniffer?.RelayAsync(local, traffic, pace) ?? TcpRelay.BetweenAsync(connection, local, traffic, default, pace);
-            await relay.ConfigureAwait(false);
+            await relay;
         }
         catch (DialException)
         {
-            await ConnectReply.SendAsync(replyTo, ConnectReply.Failed).ConfigureAwait(false);
+            await ConnectReply.SendAsync(replyTo, ConnectReply.Failed);
             throw;
         }
         finally

@@ -37,7 +37,7 @@ internal sealed class InboundTls(
         ListenerState listener, SocketStream client)
     {
         using var limit = new CancellationTokenSource(options.HandshakeTimeout, time);
-        using var place = await _handshakes.AcquireAsync(client, limit.Token).ConfigureAwait(false);
+        using var place = await _handshakes.AcquireAsync(client, limit.Token);
         var credentials = identity.Current ?? throw new AuthenticationException("No workload certificate has been issued yet.");
         var validator = new PeerCertificateValidator(credentials.Bundle, SvidUsage.Client, null, time);
         RoutedCluster? outside = null;
@@ -53,13 +53,13 @@ internal sealed class InboundTls(
                         outside = services.Find(hello.ServerName)
                             ?? throw new AuthenticationException($"No linked service matches SNI \"{hello.ServerName}\".");
                         var service = outside.Model.Config;
-                        var serviceIdentity = await identities!.GetAsync(service.Service, cancellation).ConfigureAwait(false);
+                        var serviceIdentity = await identities!.GetAsync(service.Service, cancellation);
                         return TlsRules.Server(
                             credentials with { Identity = serviceIdentity },
                             Protocols(service.Protocol, isCounted: false), validator.Validate);
                     },
                     null,
-                    limit.Token).ConfigureAwait(false);
+                    limit.Token);
             }
             else if (listener.Model.Ports is not null)
             {
@@ -67,17 +67,17 @@ internal sealed class InboundTls(
                     async (_, hello, _, cancellation) =>
                     {
                         sni = hello.ServerName ?? "";
-                        var app = await FindAppAsync(listener, sni, cancellation).ConfigureAwait(false);
+                        var app = await FindAppAsync(listener, sni, cancellation);
                         return TlsRules.Server(credentials, Protocols(app.Protocol, app.MaxConnections > 0), validator.Validate);
                     },
                     null,
-                    limit.Token).ConfigureAwait(false);
+                    limit.Token);
             }
             else
             {
                 var rules = TlsRules.Server(
                     credentials, Protocols(listener.Model.Protocol, listener.Model.Inbound?.MaxConnections > 0), validator.Validate);
-                await tls.AuthenticateAsServerAsync(rules, limit.Token).ConfigureAwait(false);
+                await tls.AuthenticateAsServerAsync(rules, limit.Token);
             }
 
             return validator.Id is not null
@@ -86,7 +86,7 @@ internal sealed class InboundTls(
         }
         catch (Exception e)
         {
-            await tls.DisposeAsync().ConfigureAwait(false);
+            await tls.DisposeAsync();
             if (limit.IsCancellationRequested)
             {
                 bounds.Handshakes.Inc();
@@ -108,7 +108,7 @@ internal sealed class InboundTls(
         var started = time.GetTimestamp();
         while (listener.Model.Ports?.IsUnknown(sni) == true && time.GetElapsedTime(started) < UnknownNameTimeout)
         {
-            await Task.Delay(UnknownNameTimeout / 25, time, cancellation).ConfigureAwait(false);
+            await Task.Delay(UnknownNameTimeout / 25, time, cancellation);
         }
 
         return listener.Model.AppFor(sni) ?? throw new AuthenticationException($"No port of this pod matches SNI \"{sni}\".");

@@ -42,15 +42,15 @@ internal sealed class MuxTcpServer : IDisposable
 
     private async Task ServeAsync(MuxStream stream)
     {
-        if (!await _listener.TryServeAsync(() => _serve!(stream), SendPendingAsync).ConfigureAwait(false))
+        if (!await _listener.TryServeAsync(() => _serve!(stream), SendPendingAsync))
         {
             stream.Refuse();
         }
 
-        await stream.DisposeAsync().ConfigureAwait(false);
+        await stream.DisposeAsync();
 
         // Otherwise the peer's connect timeout would end the wait.
         async Task SendPendingAsync() =>
-            await ConnectReply.SendAsync(ExpectsReply ? stream : null, ConnectReply.Pending).ConfigureAwait(false);
+            await ConnectReply.SendAsync(ExpectsReply ? stream : null, ConnectReply.Pending);
     }
 }

@@ -43,10 +43,9 @@ internal sealed class PermissiveInbound(AppPool app, OpenTcpConnections relays, 
         traffic.Flag = ResponseFlag.UF;
         try
         {
-            var local = await app.ConnectAsync(address, destination.Port, default).ConfigureAwait(false);
-            await using var owned = local.ConfigureAwait(false);
+            await using var local = await app.ConnectAsync(address, destination.Port, default);
             traffic.Flag = ResponseFlag.None;
-            await TcpRelay.BetweenAsync(peer, local, traffic, default).ConfigureAwait(false);
+            await TcpRelay.BetweenAsync(peer, local, traffic, default);
         }
         finally
         {

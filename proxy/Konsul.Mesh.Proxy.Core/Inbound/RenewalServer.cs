@@ -31,12 +31,12 @@ internal sealed class RenewalServer(IdentityState identity, TimeSpan timeout, Ti
     /// <summary>Reads one message, replies and closes <paramref name="stream"/>.</summary>
     public async Task ServeAsync(Stream stream)
     {
-        await using var owned = stream.ConfigureAwait(false);
+        await using var owned = stream;
         using var deadline = new CancellationTokenSource(timeout, time);
         try
         {
-            var renewal = await RenewalMessage.ReadAsync(stream, deadline.Token).ConfigureAwait(false);
-            await stream.WriteAsync(Apply(renewal), deadline.Token).ConfigureAwait(false);
+            var renewal = await RenewalMessage.ReadAsync(stream, deadline.Token);
+            await stream.WriteAsync(Apply(renewal), deadline.Token);
         }
         catch (Exception e) when (e is IOException or OperationCanceledException or ObjectDisposedException)
         {

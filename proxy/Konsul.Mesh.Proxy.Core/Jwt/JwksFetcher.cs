@@ -25,7 +25,7 @@ internal static class JwksFetcher
         using var client = new HttpClient(handler) { MaxResponseContentBufferSize = MaxBytes };
         try
         {
-            return await client.GetStringAsync(new Uri(remote.Uri), linked.Token).ConfigureAwait(false);
+            return await client.GetStringAsync(new Uri(remote.Uri), linked.Token);
         }
         catch (OperationCanceledException) when (timeout.IsCancellationRequested)
         {

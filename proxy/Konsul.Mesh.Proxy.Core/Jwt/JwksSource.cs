@@ -66,7 +66,7 @@ internal sealed class JwksSource : IDisposable
     {
         while (!stop.IsCancellationRequested)
         {
-            await TryLoadAsync(() => Task.FromResult(File.ReadAllText(file)), FilePollInterval).ConfigureAwait(false);
+            await TryLoadAsync(() => Task.FromResult(File.ReadAllText(file)), FilePollInterval);
             await Task.Delay(FilePollInterval, _time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
@@ -81,7 +81,7 @@ internal sealed class JwksSource : IDisposable
         while (!stop.IsCancellationRequested)
         {
             var requested = _refreshRequested = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            var loaded = await TryLoadAsync(() => JwksFetcher.FetchAsync(remote, _time, stop), cache).ConfigureAwait(false);
+            var loaded = await TryLoadAsync(() => JwksFetcher.FetchAsync(remote, _time, stop), cache);
             metrics.Fetches(_provider, loaded).Inc();
 
             var wait = loaded ? cache : backoff;
@@ -96,7 +96,7 @@ internal sealed class JwksSource : IDisposable
     {
         try
         {
-            var text = await read().ConfigureAwait(false);
+            var text = await read();
             if (text != _loadedText)
             {
                 var keys = text.Length > 0 ? JwtKeySet.Parse(text) : throw new FormatException("the JWKS is empty");

@@ -100,7 +100,7 @@ internal sealed class ListenerState
         Leave();
         try
         {
-            await serve().ConfigureAwait(false);
+            await serve();
         }
         finally
         {
@@ -119,13 +119,13 @@ internal sealed class ListenerState
             await queued().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        var hasBuffers = await admission.ConfigureAwait(false);
+        var hasBuffers = await admission;
         var hasEntered = TryEnter(hasBuffers);
         if (hasEntered)
         {
             try
             {
-                await serve().ConfigureAwait(false);
+                await serve();
             }
             catch (Exception e)
             {
@@ -199,7 +199,7 @@ internal sealed class ListenerState
             SocketStream connection;
             try
             {
-                connection = await acceptor.AcceptAsync(accepting.Token).ConfigureAwait(false);
+                connection = await acceptor.AcceptAsync(accepting.Token);
             }
             catch (Exception e) when (e is SocketException or ObjectDisposedException or OperationCanceledException)
             {
@@ -210,12 +210,12 @@ internal sealed class ListenerState
 
                 // A client that went away before it was accepted, or no free descriptor: neither ends the listener.
                 _log.LogWarning("Listener {Listener}: accept failed: {Reason}", _model.Name, e.Message);
-                await Task.Delay(AcceptPause, _time).ConfigureAwait(false);
+                await Task.Delay(AcceptPause, _time);
                 continue;
             }
 
             var number = Interlocked.Increment(ref _accepted);
-            await WaitForBuffersAsync(accepting.Token).ConfigureAwait(false);
+            await WaitForBuffersAsync(accepting.Token);
             if (!TryEnter(hasBuffers: !(Model.AcceptsPeers && LinkLimiter.Shared.IsFull), descriptors.Admits(connection.Handle)))
             {
                 connection.Dispose();
@@ -251,7 +251,7 @@ internal sealed class ListenerState
                 SocketTuning.Apply(client);
             }
 
-            await handler.HandleAsync(this, client, arrival).ConfigureAwait(false);
+            await handler.HandleAsync(this, client, arrival);
         }
         catch (Exception e)
         {
@@ -287,7 +287,7 @@ internal sealed class ListenerState
                 return;
             }
 
-            if (!_buffers.StopsAccepting && await _buffers.Admission.EnterAsync(holdsData: false, stopping).ConfigureAwait(false))
+            if (!_buffers.StopsAccepting && await _buffers.Admission.EnterAsync(holdsData: false, stopping))
             {
                 // Its socket is counted instead.
                 _buffers.Admission.Leave();

@@ -63,15 +63,15 @@ internal sealed class RequestDispatcher(
             admission.Enter();
         }
         else if (decided is false
-            || !await admission.EnterAsync(context.Body.Exists && !context.IsGrpc, context.Http.RequestAborted).ConfigureAwait(false))
+            || !await admission.EnterAsync(context.Body.Exists && !context.IsGrpc, context.Http.RequestAborted))
         {
-            await ShedAsync(context).ConfigureAwait(false);
+            await ShedAsync(context);
             return;
         }
 
         try
         {
-            await DispatchAsync(context).ConfigureAwait(false);
+            await DispatchAsync(context);
         }
         finally
         {
@@ -88,12 +88,11 @@ internal sealed class RequestDispatcher(
             context.Http.Response.Headers.Connection = "close";
         }
 
-        await LocalReply.WriteAsync(context, StatusCodes.Status503ServiceUnavailable, ResponseFlag.OM, "the proxy is short of memory")
-            .ConfigureAwait(false);
+        await LocalReply.WriteAsync(context, StatusCodes.Status503ServiceUnavailable, ResponseFlag.OM, "the proxy is short of memory");
         if (closes && buffers.IsOverdrawn)
         {
-            await context.Http.Response.CompleteAsync().ConfigureAwait(false);
-            await Task.Delay(CloseDelay, time).ConfigureAwait(false);
+            await context.Http.Response.CompleteAsync();
+            await Task.Delay(CloseDelay, time);
             context.Http.Abort();
         }
     }

@@ -48,9 +48,9 @@ internal sealed class HedgingHandler : HttpMessageHandler
     {
         using var endFirst = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var first = _link.Streams.SendAsync(request, endFirst.Token);
-        if (await CompletesInTimeAsync(first, cancellationToken).ConfigureAwait(false) || _attempts.TryHedge() is not { } other)
+        if (await CompletesInTimeAsync(first, cancellationToken) || _attempts.TryHedge() is not { } other)
         {
-            return await first.ConfigureAwait(false);
+            return await first;
         }
 
         var (link, started) = (other.AcquireLink(_credentials), _time.GetTimestamp());
@@ -60,21 +60,21 @@ internal sealed class HedgingHandler : HttpMessageHandler
         using var endSecond = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         using var copy = Copy(request);
         var second = link.Streams.SendAsync(copy, endSecond.Token);
-        var heard = await BetterAsync(first, second).ConfigureAwait(false);
+        var heard = await BetterAsync(first, second);
         if (heard == second)
         {
             _attempts.UseHedge(other, link, dials, started);
-            await endFirst.CancelAsync().ConfigureAwait(false);
+            await endFirst.CancelAsync();
             _ = DiscardAsync(first);
         }
         else
         {
-            await endSecond.CancelAsync().ConfigureAwait(false);
+            await endSecond.CancelAsync();
             _ = DiscardAsync(second);
             ReleaseHedge();
         }
 
-        return await heard.ConfigureAwait(false);
+        return await heard;
     }
 
     protected override void Dispose(bool disposing)
@@ -85,20 +85,20 @@ internal sealed class HedgingHandler : HttpMessageHandler
 
     private static async Task<Task<HttpResponseMessage>> BetterAsync(Task<HttpResponseMessage> first, Task<HttpResponseMessage> second)
     {
-        var sooner = await Task.WhenAny(first, second).ConfigureAwait(false);
-        if (await IsGoodAsync(sooner).ConfigureAwait(false))
+        var sooner = await Task.WhenAny(first, second);
+        if (await IsGoodAsync(sooner))
         {
             return sooner;
         }
 
         var later = sooner == first ? second : first;
         await ((Task)later).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return await IsGoodAsync(later).ConfigureAwait(false) ? later : sooner;
+        return await IsGoodAsync(later) ? later : sooner;
     }
 
     /// <param name="response">Must be completed.</param>
     private static async ValueTask<bool> IsGoodAsync(Task<HttpResponseMessage> response) =>
-        response.IsCompletedSuccessfully && (int)(await response.ConfigureAwait(false)).StatusCode < 500;
+        response.IsCompletedSuccessfully && (int)(await response).StatusCode < 500;
 
     /// <summary>Disposes the losing attempt's response, if one arrives.</summary>
     private static async Task DiscardAsync(Task<HttpResponseMessage> loser)
@@ -106,7 +106,7 @@ internal sealed class HedgingHandler : HttpMessageHandler
         await ((Task)loser).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (loser.IsCompletedSuccessfully)
         {
-            (await loser.ConfigureAwait(false)).Dispose();
+            (await loser).Dispose();
         }
     }
 
@@ -125,8 +125,8 @@ internal sealed class HedgingHandler : HttpMessageHandler
     private async Task<bool> CompletesInTimeAsync(Task first, CancellationToken cancellation)
     {
         using var over = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        await Task.WhenAny(first, Task.Delay(_delay, _time, over.Token)).ConfigureAwait(false);
-        await over.CancelAsync().ConfigureAwait(false);
+        await Task.WhenAny(first, Task.Delay(_delay, _time, over.Token));
+        await over.CancelAsync();
         return first.IsCompleted;
     }
 

@@ -17,7 +17,7 @@ internal sealed class MirroredBody(Stream body, int limit) : ReadOnlyStream
 
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
-        var count = await body.ReadAsync(buffer, cancellationToken).ConfigureAwait(false);
+        var count = await body.ReadAsync(buffer, cancellationToken);
         _ended |= count == 0 && buffer.Length > 0;
         _overrun |= _kept.Length + count > limit || !BufferBudget.Shared.AllowsCopy(_kept.Length + count);
         if (!_overrun)

@@ -39,8 +39,7 @@ internal sealed class MirroredRequest(RequestMirror mirrors, MirrorStep mirror, 
             VersionPolicy = HttpVersionPolicy.RequestVersionExact,
             Content = body is null ? null : new ReadOnlyMemoryContent(body.Kept),
         };
-        await HttpTransformer.Default.TransformRequestAsync(http, request, PeerLink.PeerPrefix, CancellationToken.None)
-            .ConfigureAwait(false);
+        await HttpTransformer.Default.TransformRequestAsync(http, request, PeerLink.PeerPrefix, CancellationToken.None);
         request.RequestUri = RequestTarget.Of(PeerLink.PeerPrefix, http.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget);
         foreach (var name in DroppedByYarp.Where(http.Request.Headers.ContainsKey))
         {

@@ -39,10 +39,9 @@ internal sealed class OriginalDestinationProxy(TimeSpan connectTimeout, TimeProv
         try
         {
             using var limit = new CancellationTokenSource(connectTimeout, time);
-            var upstream = await BoundSocket.ConnectAsync(socket, destination, client, limit.Token).ConfigureAwait(false);
-            await using var owned = upstream.ConfigureAwait(false);
+            await using var upstream = await BoundSocket.ConnectAsync(socket, destination, client, limit.Token);
             SocketTuning.Apply(upstream);
-            await TcpRelay.BetweenAsync(client, upstream, null, default).ConfigureAwait(false);
+            await TcpRelay.BetweenAsync(client, upstream, null, default);
         }
         catch (Exception e) when (e is SocketException or OperationCanceledException)
         {

@@ -145,7 +145,7 @@ internal sealed class OutboundFastPath(
     private static async ValueTask ConnectAsync(FastPathRequestView request, FastPathProgress progress, CancellationToken aborted)
     {
         using var either = CancellationTokenSource.CreateLinkedTokenSource(aborted, progress.Timeouts?.Attempt ?? default);
-        if (await progress.Link!.ConnectAsync(either.Token, aborted).ConfigureAwait(false) is { } exchange)
+        if (await progress.Link!.ConnectAsync(either.Token, aborted) is { } exchange)
         {
             Start(exchange, request, progress);
         }

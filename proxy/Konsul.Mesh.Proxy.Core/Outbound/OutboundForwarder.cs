@@ -39,14 +39,14 @@ internal sealed class OutboundForwarder(
 
     private async Task ForwardAsync(RequestContext context, RequestPlan plan, RouteSteps steps, SendFilter? filter)
     {
-        if (steps.Fault is { } fault && await InjectFaultAsync(context, fault).ConfigureAwait(false))
+        if (steps.Fault is { } fault && await InjectFaultAsync(context, fault))
         {
             return;
         }
 
         if (steps.Response is { } response)
         {
-            await response.WriteAsync(context.Http).ConfigureAwait(false);
+            await response.WriteAsync(context.Http);
             return;
         }
 
@@ -60,11 +60,11 @@ internal sealed class OutboundForwarder(
         steps.RequestHeaders?.Apply(context.EditHeaders());
         steps.ResponseHeaders?.ApplyAtStart(http.Response);
         using var copy = steps.Mirror is { } mirror ? mirrors.Begin(context, mirror) : null;
-        await SendAsync(context, plan, filter).ConfigureAwait(false);
+        await SendAsync(context, plan, filter);
         if (copy is not null)
         {
             context.Trace?.Inject(context.EditHeaders());
-            await copy.SendAsync(http, context.TraceId).ConfigureAwait(false);
+            await copy.SendAsync(http, context.TraceId);
         }
     }
 
@@ -97,7 +97,7 @@ internal sealed class OutboundForwarder(
             return false;
         }
 
-        await LocalReply.WriteAsync(context, status, ResponseFlag.FI, "aborted by fault injection").ConfigureAwait(false);
+        await LocalReply.WriteAsync(context, status, ResponseFlag.FI, "aborted by fault injection");
         return true;
     }
 }

@@ -40,7 +40,7 @@ internal sealed class OutboundHandler(
         {
             pending.Dispose();
             await LoopAffinity.Spread(client);
-            await PassThroughAsync(model.Capture!.MeshOnly && !isOwnPod, client, destination).ConfigureAwait(false);
+            await PassThroughAsync(model.Capture!.MeshOnly && !isOwnPod, client, destination);
             return;
         }
 
@@ -50,7 +50,7 @@ internal sealed class OutboundHandler(
             declared = cluster.Model.Config.Protocol;
         }
 
-        var protocol = await ProtocolOfAsync(declared, LoopAffinity.Stay(client)).ConfigureAwait(false);
+        var protocol = await ProtocolOfAsync(declared, LoopAffinity.Stay(client));
         if (protocol == DetectedProtocol.Unknown || (protocol == DetectedProtocol.Http2 && !BypassesKestrel(model)))
         {
             await LoopAffinity.Spread(client);
@@ -58,25 +58,25 @@ internal sealed class OutboundHandler(
 
         if (protocol != DetectedProtocol.Unknown || declared != ServiceProtocol.Auto)
         {
-            await ServeAsync(listener, client, client, protocol, cluster, destination, pending).ConfigureAwait(false);
+            await ServeAsync(listener, client, client, protocol, cluster, destination, pending);
             return;
         }
 
         var sniffer = new HttpSniffer(client, time);
         if (client.IsDataAvailable)
         {
-            await sniffer.ReadAsync(options.DetectionTimeout).ConfigureAwait(false);
+            await sniffer.ReadAsync(options.DetectionTimeout);
         }
 
         if (!sniffer.IsHttp)
         {
-            await RelayAsync(listener, client, client, cluster, pending, sniffer).ConfigureAwait(false);
+            await RelayAsync(listener, client, client, cluster, pending, sniffer);
         }
 
         if (sniffer.IsHttp)
         {
-            var isHttp2 = await sniffer.IsHttp2Async(options.ClientKeepAlive).ConfigureAwait(false);
-            await ServeHttpAsync(listener, client, client, isHttp2, destination, pending, sniffer.Input).ConfigureAwait(false);
+            var isHttp2 = await sniffer.IsHttp2Async(options.ClientKeepAlive);
+            await ServeHttpAsync(listener, client, client, isHttp2, destination, pending, sniffer.Input);
         }
     }
 
@@ -109,8 +109,7 @@ internal sealed class OutboundHandler(
         var from = client.RemoteEndPoint;
         var caller = listener.Model.Ingress is null ? null
             : new ConnectionState(listener, from, isHttp: false, () => OpenTcpConnections.Abort(client)) { Pending = pending };
-        await tcp.RelayAsync(listener, cluster.Routes?.Connection() ?? cluster, stream, from, caller, sniffer: sniffer)
-            .ConfigureAwait(false);
+        await tcp.RelayAsync(listener, cluster.Routes?.Connection() ?? cluster, stream, from, caller, sniffer: sniffer);
     }
 
     private async Task PassThroughAsync(bool meshOnly, SocketStream client, IPEndPoint destination)
@@ -123,7 +122,7 @@ internal sealed class OutboundHandler(
         }
 
         using var entry = relays.Enter(client);
-        await passthrough.RelayAsync(client, destination).ConfigureAwait(false);
+        await passthrough.RelayAsync(client, destination);
     }
 
     private async ValueTask<DetectedProtocol> ProtocolOfAsync(ServiceProtocol declared, SocketStream client)
@@ -133,10 +132,10 @@ internal sealed class OutboundHandler(
             case ServiceProtocol.Tcp:
                 return DetectedProtocol.Unknown;
             case ServiceProtocol.Auto:
-                return await ProtocolDetector.DetectAsync(client, options.DetectionTimeout, time.OnCurrentLoop()).ConfigureAwait(false);
+                return await ProtocolDetector.DetectAsync(client, options.DetectionTimeout, time.OnCurrentLoop());
             default:
                 // Whatever is not HTTP/2 goes to the HTTP/1.1 parser: it answers garbage with 400.
-                var found = await ProtocolDetector.DetectAsync(client, options.ClientKeepAlive, time.OnCurrentLoop()).ConfigureAwait(false);
+                var found = await ProtocolDetector.DetectAsync(client, options.ClientKeepAlive, time.OnCurrentLoop());
                 return found == DetectedProtocol.Http2 ? found : DetectedProtocol.Http1;
         }
     }

@@ -55,8 +55,8 @@ internal sealed class RequestMirror(IdentityState identity, MirrorMetrics metric
             endpoint.Load.Begin(time.GetTimestamp());
             try
             {
-                using var response = await link.Streams.SendAsync(request, limit.Token).ConfigureAwait(false);
-                await response.Content.CopyToAsync(Stream.Null, limit.Token).ConfigureAwait(false);
+                using var response = await link.Streams.SendAsync(request, limit.Token);
+                await response.Content.CopyToAsync(Stream.Null, limit.Token);
             }
             finally
             {

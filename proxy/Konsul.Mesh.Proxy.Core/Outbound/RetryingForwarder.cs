@@ -56,8 +56,7 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, ForwarderConfi
                 var message = cluster.ReportEmpty();
                 await LocalReply.WriteAsync(
                     context, StatusCodes.Status503ServiceUnavailable, ResponseFlag.UH,
-                    context.Connection.Listener.Model.Ingress is null ? message : "no healthy upstream for the service")
-                    .ConfigureAwait(false);
+                    context.Connection.Listener.Model.Ingress is null ? message : "no healthy upstream for the service");
                 return;
             }
 
@@ -66,11 +65,11 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, ForwarderConfi
                 ForwarderError error;
                 using (var attempt = BeginAttempt(context, policy, credentials, upgrade))
                 {
-                    error = AttemptFailure.Attribute(context, await SendAsync(context, policy, attempt).ConfigureAwait(false));
+                    error = AttemptFailure.Attribute(context, await SendAsync(context, policy, attempt));
                     if (context.Tunnel is { } tunnel)
                     {
                         var idleTimeout = policy.IdleTimeout > TimeSpan.Zero ? policy.IdleTimeout : options.StreamIdleTimeout;
-                        await Upgrade.RelayAsync(context, tunnel, idleTimeout, time).ConfigureAwait(false);
+                        await Upgrade.RelayAsync(context, tunnel, idleTimeout, time);
                     }
 
                     if (context.ResponseStarted == 0)
@@ -91,7 +90,7 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, ForwarderConfi
                 if (!attempts.IsResponseDiscarded && !attempts.TryRetry(AttemptFailure.OutcomeOf(context, error, attempts.Timeouts)))
                 {
                     await UpstreamErrorReply.WriteAsync(
-                        context, error, NameOf(context, cluster), attempts.Timeouts?.IsAttemptTimedOut == true).ConfigureAwait(false);
+                        context, error, NameOf(context, cluster), attempts.Timeouts?.IsAttemptTimedOut == true);
                     return;
                 }
 

@@ -18,7 +18,7 @@ internal sealed class ExactBudget(LimitState limit, IBudgetStore store, string k
         Interlocked.Increment(ref _pending);
         try
         {
-            return await DecideAsync(units).ConfigureAwait(false);
+            return await DecideAsync(units);
         }
         finally
         {
@@ -38,7 +38,7 @@ internal sealed class ExactBudget(LimitState limit, IBudgetStore store, string k
             }
         }
 
-        if (await store.TakeAsync(Limit.Model.Request(key, units, units)).ConfigureAwait(false) is not { } grant)
+        if (await store.TakeAsync(Limit.Model.Request(key, units, units)) is not { } grant)
         {
             return TakeWithoutStore(units);
         }

@@ -17,16 +17,16 @@ internal sealed class HandshakeLimiter(ProxyEngineOptions options, TimeProvider 
     public async ValueTask<Permit> AcquireAsync(Stream client, CancellationToken limit)
     {
         // A silent client waits here without holding a permit.
-        await client.ReadAsync(Memory<byte>.Empty, limit).ConfigureAwait(false);
-        await _queue.WaitAsync(limit).ConfigureAwait(false);
+        await client.ReadAsync(Memory<byte>.Empty, limit);
+        await _queue.WaitAsync(limit);
         try
         {
             while (_rate.Take(_budget, 1, time.GetElapsedTime(_began).TotalSeconds) is > 0 and var wait)
             {
-                await Task.Delay(TimeSpan.FromMilliseconds(Math.Ceiling(wait * 1000)), time, limit).ConfigureAwait(false);
+                await Task.Delay(TimeSpan.FromMilliseconds(Math.Ceiling(wait * 1000)), time, limit);
             }
 
-            await _permits.WaitAsync(limit).ConfigureAwait(false);
+            await _permits.WaitAsync(limit);
             return new Permit(_permits);
         }
         finally

@@ -66,7 +66,7 @@ internal sealed class LeasedBudget(LimitState limit, IBudgetStore store, string 
                 answered = _leaseRequest ?? RequestLease(now);
             }
 
-            await answered.ConfigureAwait(false);
+            await answered;
         }
 
         return new RateLimitResult(LeasedUnits.Lifetime);
@@ -85,7 +85,7 @@ internal sealed class LeasedBudget(LimitState limit, IBudgetStore store, string 
 
     private async Task RequestLeaseAsync(double wanted, double now, TaskCompletionSource answered)
     {
-        var grant = await store.TakeAsync(Limit.Model.Request(key, 1, wanted)).ConfigureAwait(false);
+        var grant = await store.TakeAsync(Limit.Model.Request(key, 1, wanted));
         lock (Gate)
         {
             _leaseRequest = null;

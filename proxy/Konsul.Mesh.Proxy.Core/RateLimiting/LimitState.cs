@@ -66,7 +66,7 @@ internal sealed class LimitState
     public async ValueTask<RateLimitResult> TakeAsync(string key, double units)
     {
         var budget = Find(key);
-        var verdict = await budget.TakeAsync(units).ConfigureAwait(false);
+        var verdict = await budget.TakeAsync(units);
         if (verdict.IsPassed)
         {
             Series.Allowed.Inc();
@@ -79,7 +79,7 @@ internal sealed class LimitState
             return RateLimitResult.Passed;
         }
 
-        if (_model.OnLimit == OnLimit.Delay && !verdict.IsUnknown && await DelayAsync(budget, units, verdict).ConfigureAwait(false))
+        if (_model.OnLimit == OnLimit.Delay && !verdict.IsUnknown && await DelayAsync(budget, units, verdict))
         {
             Series.Delayed.Inc();
             return RateLimitResult.Passed;
@@ -87,7 +87,7 @@ internal sealed class LimitState
 
         if (_retired.Task.IsCompleted)
         {
-            return _successor is { } successor ? await successor.TakeAsync(key, units).ConfigureAwait(false) : RateLimitResult.Passed;
+            return _successor is { } successor ? await successor.TakeAsync(key, units) : RateLimitResult.Passed;
         }
 
         Series.Limited.Inc();
@@ -102,17 +102,17 @@ internal sealed class LimitState
         for (double left = units; left > 0;)
         {
             var part = Math.Min(left, _model.Budget.Burst);
-            if (await budget.TakeAsync(part).ConfigureAwait(false) is { IsPassed: false } verdict && _model.OnLimit != OnLimit.LogOnly)
+            if (await budget.TakeAsync(part) is { IsPassed: false } verdict && _model.OnLimit != OnLimit.LogOnly)
             {
                 Series.Delayed.Inc();
-                if (await WaitAsync(TimeSpan.FromSeconds(Math.Min(verdict.Wait, 1)), cancellation).ConfigureAwait(false))
+                if (await WaitAsync(TimeSpan.FromSeconds(Math.Min(verdict.Wait, 1)), cancellation))
                 {
                     continue;
                 }
 
                 if (_successor is { } successor)
                 {
-                    await successor.PaceAsync(key, (long)left, cancellation).ConfigureAwait(false);
+                    await successor.PaceAsync(key, (long)left, cancellation);
                 }
 
                 return;
@@ -191,7 +191,7 @@ internal sealed class LimitState
     /// <returns>False as soon as the limit is retired.</returns>
     private async ValueTask<bool> WaitAsync(TimeSpan delay, CancellationToken cancellation)
     {
-        await Task.WhenAny(_retired.Task, Task.Delay(delay, _time, cancellation)).ConfigureAwait(false);
+        await Task.WhenAny(_retired.Task, Task.Delay(delay, _time, cancellation));
         cancellation.ThrowIfCancellationRequested();
         return !_retired.Task.IsCompleted;
     }
@@ -208,9 +208,9 @@ internal sealed class LimitState
         try
         {
             while (!verdict.IsPassed && Now + verdict.Wait <= end
-                && await WaitAsync(TimeSpan.FromMilliseconds(Math.Ceiling(verdict.Wait * 1000)), default).ConfigureAwait(false))
+                && await WaitAsync(TimeSpan.FromMilliseconds(Math.Ceiling(verdict.Wait * 1000)), default))
             {
-                verdict = await budget.TakeAsync(units).ConfigureAwait(false);
+                verdict = await budget.TakeAsync(units);
             }
 
             return verdict.IsPassed;

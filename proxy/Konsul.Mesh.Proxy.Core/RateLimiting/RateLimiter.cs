@@ -52,7 +52,7 @@ internal sealed class RateLimiter(IBudgetStore? store, TimeProvider time, MeshMe
     {
         foreach (var limit in _services.GetValueOrDefault(connection.Service)?.Connections ?? [])
         {
-            if (!(await limit.TakeAsync(KeyOf(limit, connection), Math.Max(1, limit.Model.Config.Weight)).ConfigureAwait(false)).IsPassed)
+            if (!(await limit.TakeAsync(KeyOf(limit, connection), Math.Max(1, limit.Model.Config.Weight))).IsPassed)
             {
                 return false;
             }
@@ -74,7 +74,7 @@ internal sealed class RateLimiter(IBudgetStore? store, TimeProvider time, MeshMe
             // Looked up each time: a connection may outlive the limits that it started with.
             foreach (var limit in _services.GetValueOrDefault(connection.Service)?.Bytes ?? [])
             {
-                await limit.PaceAsync(KeyOf(limit, connection), count, cancellation).ConfigureAwait(false);
+                await limit.PaceAsync(KeyOf(limit, connection), count, cancellation);
             }
         };
     }
@@ -94,7 +94,7 @@ internal sealed class RateLimiter(IBudgetStore? store, TimeProvider time, MeshMe
     {
         foreach (var limit in limits.Requests)
         {
-            if (limit.Model.Matcher?.Matches(request) != false && await TakeAsync(request, limit).ConfigureAwait(false) is { } denial)
+            if (limit.Model.Matcher?.Matches(request) != false && await TakeAsync(request, limit) is { } denial)
             {
                 return denial;
             }
@@ -104,7 +104,7 @@ internal sealed class RateLimiter(IBudgetStore? store, TimeProvider time, MeshMe
         {
             if (limit.Model.Matcher?.Matches(request) != false)
             {
-                return await TakeAsync(request, limit).ConfigureAwait(false);
+                return await TakeAsync(request, limit);
             }
         }
 
@@ -114,7 +114,7 @@ internal sealed class RateLimiter(IBudgetStore? store, TimeProvider time, MeshMe
     private static async ValueTask<RateLimitDenial?> TakeAsync(IRequestView request, LimitState limit)
     {
         var began = limit.Now;
-        var verdict = await limit.TakeAsync(limit.Model.Key.Of(request), limit.UnitsOf(request)).ConfigureAwait(false);
+        var verdict = await limit.TakeAsync(limit.Model.Key.Of(request), limit.UnitsOf(request));
         limit.Series.Duration.Observe(limit.Now - began);
         return verdict.IsPassed ? null : new RateLimitDenial(limit.Model, verdict);
     }

@@ -28,8 +28,8 @@ internal sealed class RedisBudgets(RedisLink redis, IRandom random) : IBudgetSto
                 await Task.Yield();
             }
 
-            return await d.ScriptEvaluateAsync(script, [key], arguments).ConfigureAwait(false);
-        }).ConfigureAwait(false);
+            return await d.ScriptEvaluateAsync(script, [key], arguments);
+        });
         return succeeded && (string[]?)response is [var units, var wait, var kept]
             ? new BudgetGrant(Number(units), Number(wait) / Microseconds, Number(kept) / Microseconds)
             : null;

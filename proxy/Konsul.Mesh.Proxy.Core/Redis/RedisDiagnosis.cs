@@ -26,9 +26,9 @@ internal static class RedisDiagnosis
         // A cluster node that has met no other lists itself without a host.
         var down = connection.GetServers().Where(s => s is { IsConnected: false, EndPoint: not DnsEndPoint { Host: "" } });
         var reasons = await Task.WhenAll(down.Select(async server =>
-            await ExplainAsync(server.EndPoint, options, either.Token).ConfigureAwait(false) is { } reason
+            await ExplainAsync(server.EndPoint, options, either.Token) is { } reason
                 ? $"{EndPointCollection.ToString(server.EndPoint)}: {reason}"
-                : null)).ConfigureAwait(false);
+                : null));
         return string.Join("; ", reasons.OfType<string>().Order(StringComparer.Ordinal));
     }
 
@@ -38,14 +38,14 @@ internal static class RedisDiagnosis
         try
         {
             using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
-            await socket.ConnectAsync(server, cancellation).ConfigureAwait(false);
+            await socket.ConnectAsync(server, cancellation);
             using var plain = new NetworkStream(socket);
             using var tls = options.Ssl ? new SslStream(plain) : null;
             if (tls is not null)
             {
                 (step, hint) = ("TLS handshake", " (does this port use TLS?)");
                 var host = server is DnsEndPoint name ? name.Host : ((IPEndPoint)server).Address.ToString();
-                await tls.AuthenticateAsClientAsync(options.SslClientAuthenticationOptions!(host), cancellation).ConfigureAwait(false);
+                await tls.AuthenticateAsClientAsync(options.SslClientAuthenticationOptions!(host), cancellation);
             }
 
             // With TLS 1.3 the server rejects a missing client certificate only after the client's part of the handshake.
@@ -55,12 +55,12 @@ internal static class RedisDiagnosis
             var login = options.User is { } user ? Command("AUTH", user, options.Password ?? "")
                 : options.Password is { } password ? Command("AUTH", password)
                 : "";
-            await stream.WriteAsync(Encoding.UTF8.GetBytes(login + Command("PING")), cancellation).ConfigureAwait(false);
+            await stream.WriteAsync(Encoding.UTF8.GetBytes(login + Command("PING")), cancellation);
 
             var buffer = new byte[512];
             var length = 0;
             while (length < buffer.Length && buffer.AsSpan(0, length).Count((byte)'\n') < (login.Length > 0 ? 2 : 1)
-                && await stream.ReadAsync(buffer.AsMemory(length), cancellation).ConfigureAwait(false) is > 0 and var read)
+                && await stream.ReadAsync(buffer.AsMemory(length), cancellation) is > 0 and var read)
             {
                 length += read;
             }

@@ -92,7 +92,7 @@ internal sealed class RedisLink : IAsyncDisposable
     {
         try
         {
-            await ScanAsync(kind, beginning, key => _connection!.GetDatabase().KeyDeleteAsync(key), cancellation).ConfigureAwait(false);
+            await ScanAsync(kind, beginning, key => _connection!.GetDatabase().KeyDeleteAsync(key), cancellation);
         }
         catch (InvalidOperationException e) when (e.InnerException?.Message.StartsWith("NOPERM", StringComparison.Ordinal) == true)
         {
@@ -100,7 +100,7 @@ internal sealed class RedisLink : IAsyncDisposable
             foreach (var name in known)
             {
                 cancellation.ThrowIfCancellationRequested();
-                if (!(await ExecuteAsync(kind, name, (d, key) => d.KeyDeleteAsync(key)).ConfigureAwait(false)).Succeeded)
+                if (!(await ExecuteAsync(kind, name, (d, key) => d.KeyDeleteAsync(key))).Succeeded)
                 {
                     throw new InvalidOperationException("Redis is unreachable, or refused to delete a key.", e);
                 }
@@ -122,9 +122,9 @@ internal sealed class RedisLink : IAsyncDisposable
         {
             foreach (var server in _connection!.GetServers().Where(s => s is { IsConnected: true, IsReplica: false }))
             {
-                await foreach (var key in server.KeysAsync(_options.Database, pattern, pageSize: 1000).WithCancellation(cancellation).ConfigureAwait(false))
+                await foreach (var key in server.KeysAsync(_options.Database, pattern, pageSize: 1000).WithCancellation(cancellation))
                 {
-                    await visit(key).ConfigureAwait(false);
+                    await visit(key);
                 }
             }
         }
@@ -138,7 +138,7 @@ internal sealed class RedisLink : IAsyncDisposable
     {
         _up.Dispose();
         _connections.Dispose();
-        await _stop.CancelAsync().ConfigureAwait(false);
+        await _stop.CancelAsync();
         await _connecting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _following.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         foreach (var node in _nodes.Values)
@@ -148,7 +148,7 @@ internal sealed class RedisLink : IAsyncDisposable
 
         if (_connection is { } connection)
         {
-            await connection.DisposeAsync().ConfigureAwait(false);
+            await connection.DisposeAsync();
         }
     }
 
@@ -173,7 +173,7 @@ internal sealed class RedisLink : IAsyncDisposable
     {
         try
         {
-            await _connecting.WaitAsync(StartupTimeout, _time, _stop.Token).ConfigureAwait(false);
+            await _connecting.WaitAsync(StartupTimeout, _time, _stop.Token);
         }
         catch (TimeoutException)
         {
@@ -193,7 +193,7 @@ internal sealed class RedisLink : IAsyncDisposable
             _configuration = new RedisConfiguration(_options);
             if (_options.SentinelMaster.Length == 0)
             {
-                await UseAsync(_options.Addresses).ConfigureAwait(false);
+                await UseAsync(_options.Addresses);
                 _following = RedialAsync();
             }
             else
@@ -205,7 +205,7 @@ internal sealed class RedisLink : IAsyncDisposable
             // Vary the name to reach different nodes. One responding node is enough to start.
             var tries = 0;
             using var any = Node(Addresses, _ => ProbeAsync($"{tries++}"));
-            await any.ProbeAsync("").ConfigureAwait(false);
+            await any.ProbeAsync("");
             _isReady = !_stop.IsCancellationRequested;
         }
         catch (Exception e) when (e is not OperationCanceledException)
@@ -222,10 +222,10 @@ internal sealed class RedisLink : IAsyncDisposable
     {
         while (true)
         {
-            await Task.Delay(RedialInterval * (0.5 + _random.NextDouble()), _time, _stop.Token).ConfigureAwait(false);
+            await Task.Delay(RedialInterval * (0.5 + _random.NextDouble()), _time, _stop.Token);
             if (_cluster is null && _refusing is { IsConnected: true } refusing && refusing == _connection)
             {
-                await UseAsync(_options.Addresses).ConfigureAwait(false);
+                await UseAsync(_options.Addresses);
             }
         }
     }
@@ -233,15 +233,14 @@ internal sealed class RedisLink : IAsyncDisposable
     /// <summary>Connects to the given servers and closes the previous connection.</summary>
     private async Task UseAsync(IEnumerable<string> addresses)
     {
-        var connection = await ConnectionMultiplexer.ConnectAsync(_configuration!.ForServers(addresses)).WaitAsync(_stop.Token)
-            .ConfigureAwait(false);
+        var connection = await ConnectionMultiplexer.ConnectAsync(_configuration!.ForServers(addresses)).WaitAsync(_stop.Token);
         connection.ConfigurationChanged += (_, _) => RefreshTopology(connection);
         RefreshTopology(connection);
         var previous = _connection;
         _connection = connection;
         if (previous is not null)
         {
-            await previous.DisposeAsync().ConfigureAwait(false);
+            await previous.DisposeAsync();
         }
     }
 
@@ -262,7 +261,7 @@ internal sealed class RedisLink : IAsyncDisposable
 
         try
         {
-            await connection.GetDatabase().StringSetAsync(KeyOf("probe", name), 1, TimeSpan.FromSeconds(1)).WaitAsync(_options.Timeout, _time, _stop.Token).ConfigureAwait(false);
+            await connection.GetDatabase().StringSetAsync(KeyOf("probe", name), 1, TimeSpan.FromSeconds(1)).WaitAsync(_options.Timeout, _time, _stop.Token);
             _reported = "";
             _refusing = null;
             return true;
@@ -301,8 +300,7 @@ internal sealed class RedisLink : IAsyncDisposable
             return;
         }
 
-        var reason = await RedisDiagnosis.ExplainAsync(connection, _configuration!.ForServers([]), _time, _stop.Token)
-            .ConfigureAwait(false);
+        var reason = await RedisDiagnosis.ExplainAsync(connection, _configuration!.ForServers([]), _time, _stop.Token);
         if (reason.Length > 0 && !IsUp)
         {
             Report(reason);

@@ -70,12 +70,12 @@ internal sealed class RedisNode : IDisposable
         var asked = ExecuteAsync(open, name, command);
         if (_time.GetElapsedTime(Volatile.Read(ref _opened)) >= Probation)
         {
-            return await asked.ConfigureAwait(false);
+            return await asked;
         }
 
         try
         {
-            return await asked.WaitAsync(ProbationTimeout, _time, CancellationToken.None).ConfigureAwait(false);
+            return await asked.WaitAsync(ProbationTimeout, _time, CancellationToken.None);
         }
         catch (TimeoutException)
         {
@@ -88,7 +88,7 @@ internal sealed class RedisNode : IDisposable
     {
         for (var answered = 0; !_stop.IsCancellationRequested;)
         {
-            answered = await _probe(name).ConfigureAwait(false) ? answered + 1 : 0;
+            answered = await _probe(name) ? answered + 1 : 0;
             if (answered >= _probes)
             {
                 _log.LogInformation("Redis {Address} is available.", _address);
@@ -115,7 +115,7 @@ internal sealed class RedisNode : IDisposable
         var began = _time.GetTimestamp();
         try
         {
-            var response = await InTimeAsync(command(), began, open.Token).ConfigureAwait(false);
+            var response = await InTimeAsync(command(), began, open.Token);
             var took = _time.GetElapsedTime(began);
             Volatile.Write(ref _lastLatency, took.Ticks);
             Volatile.Write(ref _fastest, Math.Min(Volatile.Read(ref _fastest), took.Ticks));
@@ -145,7 +145,7 @@ internal sealed class RedisNode : IDisposable
             await ((Task)response).WaitAsync(_timeout / TimeoutSlices, _time, letGo).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        return await response.WaitAsync(TimeSpan.Zero, _time, letGo).ConfigureAwait(false);
+        return await response.WaitAsync(TimeSpan.Zero, _time, letGo);
     }
 
     private void Close(CancellationTokenSource open, string name, string reason)

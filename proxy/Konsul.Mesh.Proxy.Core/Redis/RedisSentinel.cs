@@ -21,12 +21,11 @@ internal sealed class RedisSentinel(RedisOptions options, RedisConfiguration con
     public async Task FollowAsync(Func<string, Task> switchTo, Func<bool> isUp, CancellationToken stop)
     {
         var settings = configuration.ForSentinels();
-        using var sentinels = await ConnectionMultiplexer.ConnectAsync(settings).WaitAsync(stop).ConfigureAwait(false);
+        using var sentinels = await ConnectionMultiplexer.ConnectAsync(settings).WaitAsync(stop);
         var (current, reported) = ("", "");
         while (true)
         {
-            var replies = await Task.WhenAll(sentinels.GetServers().Where(s => s.IsConnected).Select(QueryAsync)).WaitAsync(stop)
-                .ConfigureAwait(false);
+            var replies = await Task.WhenAll(sentinels.GetServers().Where(s => s.IsConnected).Select(QueryAsync)).WaitAsync(stop);
 
             // A Sentinel that was cut off from the others still names the old primary, so the most votes win. A tie goes to the
             // current primary while it works.
@@ -38,7 +37,7 @@ internal sealed class RedisSentinel(RedisOptions options, RedisConfiguration con
             {
                 var reason = replies.Length > 0
                     ? string.Join("; ", replies.Select(r => r.Error).Order(StringComparer.Ordinal))
-                    : await RedisDiagnosis.ExplainAsync(sentinels, settings, time, stop).ConfigureAwait(false);
+                    : await RedisDiagnosis.ExplainAsync(sentinels, settings, time, stop);
                 if (reason.Length > 0 && reason != reported && !stop.IsCancellationRequested)
                 {
                     log.LogWarning("No Sentinel names the Redis primary {Master}: {Reason}", options.SentinelMaster, reason);
@@ -51,12 +50,12 @@ internal sealed class RedisSentinel(RedisOptions options, RedisConfiguration con
                 if (primary != current)
                 {
                     log.LogInformation("The Redis primary {Master} is at {Address}.", options.SentinelMaster, primary);
-                    await switchTo(primary).ConfigureAwait(false);
+                    await switchTo(primary);
                     current = primary;
                 }
             }
 
-            await Task.Delay(isUp() || reported.Length > 0 ? IntervalWhileUp : IntervalWhileDown, time, stop).ConfigureAwait(false);
+            await Task.Delay(isUp() || reported.Length > 0 ? IntervalWhileUp : IntervalWhileDown, time, stop);
         }
     }
 
@@ -65,7 +64,7 @@ internal sealed class RedisSentinel(RedisOptions options, RedisConfiguration con
         var address = EndPointCollection.ToString(sentinel.EndPoint);
         try
         {
-            return await sentinel.SentinelGetMasterAddressByNameAsync(options.SentinelMaster).ConfigureAwait(false) is { } primary
+            return await sentinel.SentinelGetMasterAddressByNameAsync(options.SentinelMaster) is { } primary
                 ? (EndPointCollection.ToString(primary), null)
                 : (null, $"{address} does not monitor it");
         }

@@ -22,7 +22,7 @@ internal sealed class CollectorHandler(TracingOptions options) : DelegatingHandl
 
         try
         {
-            var response = await base.SendAsync(request, cancellationToken).ConfigureAwait(false);
+            var response = await base.SendAsync(request, cancellationToken);
             Failure = !response.IsSuccessStatusCode ? $"HTTP status {(int)response.StatusCode}"
                 : response.Headers.NonValidated.TryGetValues("grpc-status", out var status) ? $"gRPC status {status}"
                 : null;

@@ -96,7 +96,7 @@ public sealed class AdmissionQueue(BufferBudget budget)
         }
 
         var registration = cancellation.UnsafeRegister(_ => Cancel(node), null);
-        var isAdmitted = await node.Value.Task.ConfigureAwait(false);
+        var isAdmitted = await node.Value.Task;
         registration.Unregister();
         await new LoopSwitch(loop);
         return isAdmitted;

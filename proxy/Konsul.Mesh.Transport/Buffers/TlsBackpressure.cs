@@ -26,12 +26,12 @@ public sealed class TlsBackpressure(BufferBudget budget, TimeProvider time) : ID
     public async Task BeginHandshakeAsync(Task firstRequest)
     {
         using var timeout = new CancellationTokenSource(AdmissionQueue.Timeout, time);
-        await _turn.WaitAsync(timeout.Token).ConfigureAwait(false);
+        await _turn.WaitAsync(timeout.Token);
         try
         {
-            while (!await HasRoomAsync(timeout.Token).ConfigureAwait(false))
+            while (!await HasRoomAsync(timeout.Token))
             {
-                await Task.Delay(PollInterval, time, timeout.Token).ConfigureAwait(false);
+                await Task.Delay(PollInterval, time, timeout.Token);
             }
 
             _ = ReserveAsync(firstRequest);
@@ -48,7 +48,7 @@ public sealed class TlsBackpressure(BufferBudget budget, TimeProvider time) : ID
         var loop = EventLoop.Current;
         for (var pause = PollInterval; pause < MaxPause && budget.IsOverdrawn; pause *= 2)
         {
-            await Task.Delay(pause, time, cancellation).ConfigureAwait(false);
+            await Task.Delay(pause, time, cancellation);
             await new LoopSwitch(loop);
         }
     }
@@ -58,7 +58,7 @@ public sealed class TlsBackpressure(BufferBudget budget, TimeProvider time) : ID
     /// <summary>Passes through the admission queue, so that stalled streams are reset for a handshake as they are for a request.</summary>
     private async ValueTask<bool> HasRoomAsync(CancellationToken cancellation)
     {
-        if (!await budget.Admission.EnterAsync(holdsData: false, cancellation).ConfigureAwait(false))
+        if (!await budget.Admission.EnterAsync(holdsData: false, cancellation))
         {
             return false;
         }

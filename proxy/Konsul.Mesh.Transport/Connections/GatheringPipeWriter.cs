@@ -184,7 +184,7 @@ internal sealed class GatheringPipeWriter(Stream stream, EventLoop? loop) : Pipe
     private async ValueTask<FlushResult> CancelableAsync(ValueTask<FlushResult> flush, CancellationToken cancellation)
     {
         using var registration = cancellation.UnsafeRegister(static (w, token) => ((GatheringPipeWriter)w!).CancelWait(token), this);
-        return await flush.ConfigureAwait(false);
+        return await flush;
     }
 
     private void CancelWait(CancellationToken cancellation)
@@ -227,7 +227,7 @@ internal sealed class GatheringPipeWriter(Stream stream, EventLoop? loop) : Pipe
         {
             while (TryTake(out var bytes, out var isInterjected))
             {
-                await stream.WriteAsync(bytes).ConfigureAwait(false);
+                await stream.WriteAsync(bytes);
                 if (!isInterjected)
                 {
                     Sent(bytes.Length);

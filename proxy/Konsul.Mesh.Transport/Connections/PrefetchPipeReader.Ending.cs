@@ -40,9 +40,9 @@ internal sealed partial class PrefetchPipeReader
             }
         }
 
-        await (_received?.Task ?? Task.CompletedTask).ConfigureAwait(false);
+        await (_received?.Task ?? Task.CompletedTask);
         using var block = _pool.Rent(BlockPool.SmallBlock);
-        while (!_finished && await _stream.ReadAsync(block.Memory).ConfigureAwait(false) > 0)
+        while (!_finished && await _stream.ReadAsync(block.Memory) > 0)
         {
         }
     }

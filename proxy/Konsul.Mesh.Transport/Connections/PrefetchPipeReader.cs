@@ -26,7 +26,7 @@ internal sealed partial class PrefetchPipeReader : PipeReader, IValueTaskSource<
     private readonly Action _onReceived;
     private readonly Lock _lock = new();
     private ManualResetValueTaskSourceCore<ReadResult> _source;
-    private ConfiguredValueTaskAwaitable<int>.ConfiguredValueTaskAwaiter _receive;
+    private ValueTaskAwaiter<int> _receive;
     private bool _allExamined = true;
     private bool _receiving;
     private bool _isZeroByteRead;
@@ -148,7 +148,7 @@ internal sealed partial class PrefetchPipeReader : PipeReader, IValueTaskSource<
     private async ValueTask<ReadResult> CancelableAsync(ValueTask<ReadResult> read, CancellationToken cancellation)
     {
         using var registration = cancellation.UnsafeRegister(static (r, token) => ((PrefetchPipeReader)r!).CancelWait(token), this);
-        return await read.ConfigureAwait(false);
+        return await read;
     }
 
     /// <summary>The receive stays pending, and its data goes to the next read.</summary>
@@ -220,7 +220,7 @@ internal sealed partial class PrefetchPipeReader : PipeReader, IValueTaskSource<
 
     private void Await(ValueTask<int> receive)
     {
-        _receive = receive.ConfigureAwait(false).GetAwaiter();
+        _receive = receive.GetAwaiter();
         if (_receive.IsCompleted)
         {
             OnReceived();

@@ -164,19 +164,19 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
         {
             if (_output is not null)
             {
-                await _output.Sent.WaitAsync(LastResponseTimeout, _time).ConfigureAwait(false);
-                await _output.FlushAsync().ConfigureAwait(false);
-                await _output.Sent.WaitAsync(LastResponseTimeout, _time).ConfigureAwait(false);
+                await _output.Sent.WaitAsync(LastResponseTimeout, _time);
+                await _output.FlushAsync();
+                await _output.Sent.WaitAsync(LastResponseTimeout, _time);
             }
             else if (_gathering is not null)
             {
-                await _gathering.CompleteAsync().ConfigureAwait(false);
-                await _gathering.Written.ConfigureAwait(false);
+                await _gathering.CompleteAsync();
+                await _gathering.Written;
             }
 
             if (Volatile.Read(ref _aborted) == 0)
             {
-                await CloseGracefullyAsync().ConfigureAwait(false);
+                await CloseGracefullyAsync();
             }
         }
         catch (Exception e) when (e is IOException or ObjectDisposedException or SocketException or InvalidOperationException or TimeoutException)
@@ -185,11 +185,11 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
         }
         finally
         {
-            await _stream.DisposeAsync().ConfigureAwait(false);
+            await _stream.DisposeAsync();
             Close();
-            await _input.CompleteAsync().ConfigureAwait(false);
+            await _input.CompleteAsync();
             OnEnded(null);
-            await base.DisposeAsync().ConfigureAwait(false);
+            await base.DisposeAsync();
             _done.TrySetResult();
         }
     }
@@ -203,7 +203,7 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
             return;
         }
 
-        await Output.WriteAsync(bytes).ConfigureAwait(false);
+        await Output.WriteAsync(bytes);
     }
 
     /// <summary>Writes to <see cref="Stream"/> for the last time. A plain connection sends its FIN in the same segment.</summary>
@@ -251,13 +251,13 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
 
         if (_stream is SslStream tls)
         {
-            await tls.ShutdownAsync().ConfigureAwait(false);
+            await tls.ShutdownAsync();
         }
 
         _socket!.ShutdownSend();
         if (_gathering is not null)
         {
-            await ReadRestAsync().ConfigureAwait(false);
+            await ReadRestAsync();
         }
     }
 
@@ -269,7 +269,7 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
     {
         try
         {
-            await _input.DrainAsync().WaitAsync(LingerTimeout, _time).ConfigureAwait(false);
+            await _input.DrainAsync().WaitAsync(LingerTimeout, _time);
         }
         catch (TimeoutException)
         {

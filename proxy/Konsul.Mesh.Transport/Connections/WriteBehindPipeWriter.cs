@@ -91,8 +91,8 @@ internal sealed class WriteBehindPipeWriter(Stream stream, BlockPool pool, Actio
 
     private async ValueTask<FlushResult> FlushLaterAsync(CancellationToken cancellation)
     {
-        await Sent.WaitAsync(cancellation).ConfigureAwait(false);
-        return await FlushAsync(cancellation).ConfigureAwait(false);
+        await Sent.WaitAsync(cancellation);
+        return await FlushAsync(cancellation);
     }
 
     private async Detached SendAsync()
@@ -101,7 +101,7 @@ internal sealed class WriteBehindPipeWriter(Stream stream, BlockPool pool, Actio
         {
             foreach (var (block, count) in _sending)
             {
-                await stream.WriteAsync(block.Memory[..count]).ConfigureAwait(false);
+                await stream.WriteAsync(block.Memory[..count]);
             }
         }
         catch (Exception e) when (e is IOException or InvalidOperationException)

@@ -10,7 +10,7 @@ namespace Konsul.Mesh.Transport.Loops;
 /// posted work and then end-of-turn work. Code on it must not block or run for long.
 /// </summary>
 /// <remarks>
-/// It sets no <see cref="SynchronizationContext"/>, which would send <c>ConfigureAwait(false)</c> continuations to the thread pool.
+/// It sets no <see cref="SynchronizationContext"/>, so continuations run inline, on the thread that completes the operation.
 /// Continuations thus stay on the loop, and one that has left returns with its next I/O completion.
 /// </remarks>
 public sealed class EventLoop : PipeScheduler, IAsyncDisposable

@@ -54,8 +54,8 @@ public sealed class EventLoops : IAsyncDisposable
     /// <summary>Stops the loops and closes their connections.</summary>
     public async ValueTask DisposeAsync()
     {
-        await _checkTimer.DisposeAsync().ConfigureAwait(false);
-        await Task.WhenAll(_loops.Select(l => l.DisposeAsync().AsTask())).ConfigureAwait(false);
+        await _checkTimer.DisposeAsync();
+        await Task.WhenAll(_loops.Select(l => l.DisposeAsync().AsTask()));
     }
 
     private void CheckLoops()

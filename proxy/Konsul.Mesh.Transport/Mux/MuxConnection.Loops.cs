@@ -14,7 +14,7 @@ public sealed partial class MuxConnection
     {
         try
         {
-            await ReadAsync().ConfigureAwait(false);
+            await ReadAsync();
             EndAfterFlush();
         }
         catch (Exception e) when (IsConnectionFailure(e))
@@ -39,9 +39,9 @@ public sealed partial class MuxConnection
                     return;
                 }
 
-                await waiting.ConfigureAwait(false);
+                await waiting;
                 block ??= BlockPool.Instance.Rent(BlockPool.BulkBlock);
-                var read = await _stream.ReadAsync(block.Memory[count..]).ConfigureAwait(false);
+                var read = await _stream.ReadAsync(block.Memory[count..]);
                 (count, isEnd) = (count + read, read == 0);
             }
         }
@@ -167,7 +167,7 @@ public sealed partial class MuxConnection
             {
                 var sending = _stream.WriteAsync(output);
                 Dispatch(_sent);
-                await sending.ConfigureAwait(false);
+                await sending;
                 ArrayPool<byte>.Shared.Return(output.Array!);
             }
         }

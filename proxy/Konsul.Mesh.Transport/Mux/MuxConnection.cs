@@ -86,7 +86,7 @@ public sealed partial class MuxConnection : IDisposable, IThreadPoolWorkItem
         using var looking = _time.CreateTimer(static c => ((MuxConnection)c!).CheckTimeouts(), this, CheckInterval, CheckInterval);
         _options.Links.Add(this);
         _ = ReceiveAsync();
-        await _over.Task.ConfigureAwait(false);
+        await _over.Task;
         _options.Links.Remove(this);
     }
 

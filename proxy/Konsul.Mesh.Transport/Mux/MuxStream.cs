@@ -177,7 +177,7 @@ public sealed class MuxStream : DuplexStream, IValueTaskSource<int>, IValueTaskS
     private async ValueTask<int> CancelableAsync(ValueTask<int> read, CancellationToken cancellation)
     {
         using var registration = cancellation.UnsafeRegister(static (s, token) => ((MuxStream)s!).CancelRead(token), this);
-        return await read.ConfigureAwait(false);
+        return await read;
     }
 
     /// <summary>Part of the write may have been sent, so canceling it closes the stream.</summary>
@@ -187,7 +187,7 @@ public sealed class MuxStream : DuplexStream, IValueTaskSource<int>, IValueTaskS
         using var registration = cancellation.UnsafeRegister(static s => ((MuxStream)s!).Dispose(), this);
         try
         {
-            await write.ConfigureAwait(false);
+            await write;
         }
         catch (MuxException e) when (cancellation.IsCancellationRequested)
         {

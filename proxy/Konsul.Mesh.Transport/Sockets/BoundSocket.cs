@@ -20,7 +20,7 @@ public static partial class BoundSocket
         ArgumentNullException.ThrowIfNull(bound);
         if (beside is not LoopStream { Loop: var loop })
         {
-            await bound.ConnectAsync(to, cancellation).ConfigureAwait(false);
+            await bound.ConnectAsync(to, cancellation);
             return SocketStream.Wrap(bound);
         }
 
@@ -30,7 +30,7 @@ public static partial class BoundSocket
         var error = Marshal.GetLastPInvokeError();
         bound.Dispose();
         return descriptor >= 0
-            ? await LoopStream.ConnectAsync(loop, descriptor, to, to.Serialize(), sendsFirst: false, cancellation).ConfigureAwait(false)
+            ? await LoopStream.ConnectAsync(loop, descriptor, to, to.Serialize(), sendsFirst: false, cancellation)
             : throw new SocketException((int)SocketErrors.Of(error));
     }
 

@@ -39,7 +39,7 @@ internal sealed class LoopAccept : LoopOperation, IReadinessHandler, ISocketAcce
     {
         if (!TryFinish(cancellation, out var descriptor))
         {
-            descriptor = await new ValueTask<int>(this, Token).ConfigureAwait(false);
+            descriptor = await new ValueTask<int>(this, Token);
         }
 
         _taken++;

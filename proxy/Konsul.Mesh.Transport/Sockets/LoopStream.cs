@@ -193,13 +193,13 @@ public sealed class LoopStream : SocketStream, IReadinessHandler
             stream._receive.AssumeEmpty();
             var connect = stream._connect = new LoopConnect(stream, address, isImmediate: sendsFirst) { StaysOnLoop = loop.IsCurrent };
             ObjectDisposedException.ThrowIf(stream._isClosed, loop);
-            await connect.ConnectAsync(cancellation).ConfigureAwait(false);
+            await connect.ConnectAsync(cancellation);
             (stream._connect, stream._isDialed) = (null, true);
             return stream;
         }
         catch
         {
-            await stream.DisposeAsync().ConfigureAwait(false);
+            await stream.DisposeAsync();
             throw;
         }
     }

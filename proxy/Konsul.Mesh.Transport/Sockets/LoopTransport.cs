@@ -23,8 +23,8 @@ internal sealed class LoopTransport(EventLoopOptions options, ILogger log) : Soc
 
     private static async ValueTask<SocketStream> ConnectAsync(EventLoop loop, DnsEndPoint name, CancellationToken cancellation)
     {
-        var endpoints = await HappyEyeballs.ResolveAsync(name.Host, name.Port, cancellation).ConfigureAwait(false);
+        var endpoints = await HappyEyeballs.ResolveAsync(name.Host, name.Port, cancellation);
         return await HappyEyeballs.RaceAsync(
-            endpoints, (one, c) => LoopStream.ConnectAsync(loop, one, c).AsTask(), TimeProvider.System, cancellation).ConfigureAwait(false);
+            endpoints, (one, c) => LoopStream.ConnectAsync(loop, one, c).AsTask(), TimeProvider.System, cancellation);
     }
 }

@@ -11,7 +11,7 @@ internal sealed class RuntimeTransport : SocketTransport
     {
         if (to is DnsEndPoint name)
         {
-            return SocketStream.Wrap(await HappyEyeballs.ConnectAsync(name.Host, name.Port, cancellation).ConfigureAwait(false));
+            return SocketStream.Wrap(await HappyEyeballs.ConnectAsync(name.Host, name.Port, cancellation));
         }
 
         var socket = to is UnixDomainSocketEndPoint
@@ -19,7 +19,7 @@ internal sealed class RuntimeTransport : SocketTransport
             : new Socket(SocketType.Stream, ProtocolType.Tcp);
         try
         {
-            await socket.ConnectAsync(to, cancellation).ConfigureAwait(false);
+            await socket.ConnectAsync(to, cancellation);
             return SocketStream.Wrap(socket);
         }
         catch
@@ -36,7 +36,7 @@ internal sealed class RuntimeTransport : SocketTransport
     private sealed class Acceptor(Socket listening) : ISocketAcceptor
     {
         public async ValueTask<SocketStream> AcceptAsync(CancellationToken cancellation) =>
-            SocketStream.Wrap(await listening.AcceptAsync(cancellation).ConfigureAwait(false));
+            SocketStream.Wrap(await listening.AcceptAsync(cancellation));
 
         public void Dispose() => listening.Dispose();
     }

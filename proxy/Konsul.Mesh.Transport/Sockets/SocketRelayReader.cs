@@ -90,7 +90,7 @@ public sealed class SocketRelayReader : IRelayReader
         _source.MoveTo(loop);
         _destination!.MoveTo(loop);
         await new LoopSwitch(loop);
-        return await _receive.ReceiveAsync(cancellation).ConfigureAwait(false);
+        return await _receive.ReceiveAsync(cancellation);
     }
 
     private sealed class Receive(LoopStream source, bool maySplice) : LoopOperation

@@ -86,7 +86,7 @@ internal sealed class RecordStream(Stream inner) : DuplexStream
 
         var count = _count;
         (_written, _count) = (null, 0);
-        await inner.WriteAsync(written.Bytes.AsMemory(0, count), cancellationToken).ConfigureAwait(false);
+        await inner.WriteAsync(written.Bytes.AsMemory(0, count), cancellationToken);
 
         // Release only on success: a failed write may still be reading the buffer.
         written.Dispose();
@@ -97,8 +97,8 @@ internal sealed class RecordStream(Stream inner) : DuplexStream
 
     public override async ValueTask DisposeAsync()
     {
-        await inner.DisposeAsync().ConfigureAwait(false);
-        await base.DisposeAsync().ConfigureAwait(false);
+        await inner.DisposeAsync();
+        await base.DisposeAsync();
     }
 
     protected override void Dispose(bool disposing)
@@ -137,7 +137,7 @@ internal sealed class RecordStream(Stream inner) : DuplexStream
     private async ValueTask<int> ReadAheadAsync(Memory<byte> buffer, CancellationToken cancellation)
     {
         var read = BlockPool.Instance.RentBlock(Math.Min(_readSize, 2 * BufferBudget.Shared.CopySize));
-        var count = await inner.ReadAsync(read.Memory, cancellation).ConfigureAwait(false);
+        var count = await inner.ReadAsync(read.Memory, cancellation);
         if (count == 0)
         {
             read.Dispose();
@@ -148,7 +148,7 @@ internal sealed class RecordStream(Stream inner) : DuplexStream
         (_read, _start, _end) = (read, 0, count);
         if (count >= BlockPool.SmallBlock && Throttle is { } throttle)
         {
-            await throttle(cancellation).ConfigureAwait(false);
+            await throttle(cancellation);
         }
 
         return Take(buffer);
@@ -170,7 +170,7 @@ internal sealed class RecordStream(Stream inner) : DuplexStream
 
     private async ValueTask FlushAndWriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellation)
     {
-        await SendAsync(cancellation).ConfigureAwait(false);
-        await (buffer.Length > Size ? inner : this).WriteAsync(buffer, cancellation).ConfigureAwait(false);
+        await SendAsync(cancellation);
+        await (buffer.Length > Size ? inner : this).WriteAsync(buffer, cancellation);
     }
 }

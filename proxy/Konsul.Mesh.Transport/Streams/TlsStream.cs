@@ -63,8 +63,8 @@ public class TlsStream : SslStream
         if (_isDrained && !_records.HasUnread)
         {
             // Waiting here spares the base class two suspended methods per read, and a shutdown the interruption.
-            await Transport.ReadAsync(Memory<byte>.Empty, cancellationToken).ConfigureAwait(false);
-            await _records.FillAsync(cancellationToken).ConfigureAwait(false);
+            await Transport.ReadAsync(Memory<byte>.Empty, cancellationToken);
+            await _records.FillAsync(cancellationToken);
         }
 
         _isDrained = false;
@@ -76,7 +76,7 @@ public class TlsStream : SslStream
             {
                 // A cancellation before Begin has interrupted nothing.
                 cancellationToken.ThrowIfCancellationRequested();
-                var count = await base.ReadAsync(buffer, interrupted).ConfigureAwait(false);
+                var count = await base.ReadAsync(buffer, interrupted);
                 _isDrained = count > 0 && count < buffer.Length && _records.WasOneRecord;
                 return count;
             }
@@ -135,14 +135,14 @@ public class TlsStream : SslStream
     {
         try
         {
-            await write.ConfigureAwait(false);
+            await write;
         }
         finally
         {
             _records.Gathers = false;
         }
 
-        await _records.SendAsync(cancellation).ConfigureAwait(false);
+        await _records.SendAsync(cancellation);
     }
 
     private CancellationToken Begin()

@@ -26,7 +26,7 @@ public static class Eventually
             string? state;
             try
             {
-                state = await probe().ConfigureAwait(false);
+                state = await probe();
             }
             catch (Exception e) when (e is not ProgramEndedException && (e is not OperationCanceledException || !cancellation.IsCancellationRequested))
             {
@@ -45,12 +45,12 @@ public static class Eventually
 
             // Long waits poll less often, so that they do not take the CPU from what they wait for.
             var pause = TimeSpan.FromTicks(Math.Clamp(clock.Elapsed.Ticks / 20, ShortestPause.Ticks, LongestPause.Ticks));
-            await Task.Delay(pause, cancellation).ConfigureAwait(false);
+            await Task.Delay(pause, cancellation);
         }
     }
 
     public static Task<TimeSpan> HoldsAsync(string what, Func<Task<bool>> probe, TimeSpan? timeout = null, CancellationToken cancellation = default) =>
-        HoldsAsync(what, async () => await probe().ConfigureAwait(false) ? null : "false", timeout, cancellation);
+        HoldsAsync(what, async () => await probe() ? null : "false", timeout, cancellation);
 
     /// <summary>Polls <paramref name="condition"/>; the timeout's message includes <paramref name="state"/>.</summary>
     public static Task TrueAsync(Func<bool> condition, Func<object?> state) =>

@@ -41,12 +41,12 @@ internal sealed class AgentCheckEndpoints(ReplicatedState state, AgentScope scop
 
     private async Task RegisterAsync(ApiContext context)
     {
-        var body = await context.DecodeAsync(CheckRequest.Shape).ConfigureAwait(false);
+        var body = await context.DecodeAsync(CheckRequest.Shape);
         var check = CheckTranslator.Alone(body, state.NodeName, context.Namespace);
         if (check.CheckId == LivenessChecks.NodeCheckId)
             throw ApiException.BadRequest($"Invalid check: CheckID \"{check.CheckId}\" is reserved for the server");
         CheckTranslator.RefuseScripts([check], runScripts);
-        var node = check.ServiceId.Length == 0 ? await scope.NodeToWriteAsync(context).ConfigureAwait(false)
+        var node = check.ServiceId.Length == 0 ? await scope.NodeToWriteAsync(context)
             : scope.Service(context, check.Namespace, body.ServiceId) is { } s && state.View.Catalog.Node(s.Node) is { } host ? host
             : throw ApiException.NotFound($"ServiceID \"{JsonValues.Shown(body.ServiceId)}\" does not exist");
         check = check with { Node = node.Name };
@@ -54,58 +54,58 @@ internal sealed class AgentCheckEndpoints(ReplicatedState state, AgentScope scop
             throw ApiException.BadRequest("Invalid check: a server cannot run a script or reach a loopback address on another node");
 
         var register = new Register { Node = node, SkipNodeUpdate = true, Checks = [check], KeepCheckStatus = body.Status is null };
-        await state.WriteAsync(context.Access, register, context.Aborted).ConfigureAwait(false);
-        await context.EmptyAsync().ConfigureAwait(false);
+        await state.WriteAsync(context.Access, register, context.Aborted);
+        await context.EmptyAsync();
     }
 
     private async Task DeregisterAsync(ApiContext context)
     {
-        var check = await FindToWriteAsync(context).ConfigureAwait(false);
+        var check = await FindToWriteAsync(context);
         var deregister = new Deregister { Node = check.Node, CheckIds = [check.CheckId] };
-        await state.WriteAsync(context.Access, deregister, context.Aborted, Tombstones.Add).ConfigureAwait(false);
-        await context.EmptyAsync().ConfigureAwait(false);
+        await state.WriteAsync(context.Access, deregister, context.Aborted, Tombstones.Add);
+        await context.EmptyAsync();
     }
 
     private Task NoteAsync(ApiContext context, CheckStatus status) => ReportAsync(context, status, context.Query.Value("note"));
 
     private async Task UpdateAsync(ApiContext context)
     {
-        var body = await context.DecodeAsync(CheckUpdateRequest.Shape).ConfigureAwait(false);
+        var body = await context.DecodeAsync(CheckUpdateRequest.Shape);
         var status = CheckRequest.ParseStatus(body.Status) ?? throw ApiException.BadRequest($"Invalid check status: '{JsonValues.Shown(body.Status)}'");
         if (workloads is not null && WorkloadCaller.Of(context) is { } caller)
-            await workloads.HeartbeatAsync(context, caller, status, body.Output).ConfigureAwait(false);
+            await workloads.HeartbeatAsync(context, caller, status, body.Output);
         else
-            await ReportAsync(context, status, body.Output).ConfigureAwait(false);
+            await ReportAsync(context, status, body.Output);
     }
 
     /// <summary>Resets the TTL. Only a change is written to the log.</summary>
     private async Task ReportAsync(ApiContext context, CheckStatus status, string output)
     {
-        var check = await FindToWriteAsync(context).ConfigureAwait(false);
+        var check = await FindToWriteAsync(context);
         if (check.Type != CheckKind.Ttl)
             throw ApiException.Failed($"CheckID \"{JsonValues.Shown(check.CheckId)}\" does not have associated TTL");
         if (workloads is not null
             && (WorkloadChecks.IsMonitored(check) || (WorkloadChecks.IsAppCheck(check) && check.Node != state.NodeName)))
         {
-            await workloads.ReportAsync(check, status, output, context.Aborted).ConfigureAwait(false);
-            await context.EmptyAsync().ConfigureAwait(false);
+            await workloads.ReportAsync(check, status, output, context.Aborted);
+            await context.EmptyAsync();
             return;
         }
 
-        await ttl.RefreshAsync(check, context.Aborted).ConfigureAwait(false);
+        await ttl.RefreshAsync(check, context.Aborted);
         var shown = CheckOutput.Truncate(output, check.Definition.OutputMaxSize);
         if (check.Status != status || check.Output != shown)
         {
             var update = new CheckUpdate { Node = check.Node, CheckId = check.CheckId, Status = status, Output = shown };
-            await state.WriteAsync(context.Access, new UpdateChecks { Updates = [update] }, context.Aborted).ConfigureAwait(false);
+            await state.WriteAsync(context.Access, new UpdateChecks { Updates = [update] }, context.Aborted);
         }
 
-        await context.EmptyAsync().ConfigureAwait(false);
+        await context.EmptyAsync();
     }
 
     private async Task<HealthCheck> FindToWriteAsync(ApiContext context)
     {
-        var check = await scope.FreshAsync(context, () => scope.Check(context, context.Parameter)).ConfigureAwait(false) ??
+        var check = await scope.FreshAsync(context, () => scope.Check(context, context.Parameter)) ??
             throw ApiException.NotFound($"Unknown check ID \"{JsonValues.Shown(context.Parameter)}\". Ensure that the check ID is passed, not the check name.");
         CatalogPermissions.RequireWrite(context.Access, check);
         return check;

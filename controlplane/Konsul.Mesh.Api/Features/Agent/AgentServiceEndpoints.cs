@@ -52,8 +52,7 @@ internal sealed class AgentServiceEndpoints(
         {
             service = await queries.WaitForAsync(
                     context, [Topic.Proxy(node, service.Id)], () => state.View.Catalog.Instance(node, context.SingleNamespace, id),
-                    s => s is null || ContentHash(s) != hash)
-                .ConfigureAwait(false) ?? throw Unknown(id);
+                    s => s is null || ContentHash(s) != hash) ?? throw Unknown(id);
 
             // Another service may have taken the id.
             context.Access.Require(AclResource.Service, AclAccess.Read, service.QualifiedName);
@@ -61,19 +60,19 @@ internal sealed class AgentServiceEndpoints(
 
         var current = ContentHash(service);
         context.Http.Response.Headers["X-Consul-ContentHash"] = current;
-        await context.JsonAsync(w => ServiceResponse.WriteAgent(w, service, datacenter, current)).ConfigureAwait(false);
+        await context.JsonAsync(w => ServiceResponse.WriteAgent(w, service, datacenter, current));
     }
 
     private async Task RegisterAsync(ApiContext context)
     {
-        var body = await context.DecodeAsync(ServiceRequest.Agent).ConfigureAwait(false);
+        var body = await context.DecodeAsync(ServiceRequest.Agent);
         if (workloads is not null && WorkloadCaller.Of(context) is { } caller)
         {
-            await workloads.RegisterAsync(context, caller, body).ConfigureAwait(false);
+            await workloads.RegisterAsync(context, caller, body);
             return;
         }
 
-        if (workloads is not null && await HostRegistration.TryRegisterAsync(context, state, body, datacenter).ConfigureAwait(false))
+        if (workloads is not null && await HostRegistration.TryRegisterAsync(context, state, body, datacenter))
             return;
         var (services, checks) = RegistrationTranslator.Translate(body, state.NodeName, context.Namespace);
         CheckTranslator.RefuseScripts(checks, runScripts);
@@ -86,30 +85,30 @@ internal sealed class AgentServiceEndpoints(
             ReplaceChecks = context.Query.Has("replace-existing-checks"),
             KeepCheckStatus = true,
         };
-        await state.WriteAsync(context.Access, register, context.Aborted).ConfigureAwait(false);
+        await state.WriteAsync(context.Access, register, context.Aborted);
 
         // A sidecar needs the node name to query other servers, and its token may lack agent:read.
         context.Http.Response.Headers[RegistrationVersion.NodeHeader] = state.NodeName;
-        await context.EmptyAsync().ConfigureAwait(false);
+        await context.EmptyAsync();
     }
 
     private async Task DeregisterAsync(ApiContext context)
     {
         if (workloads is not null && WorkloadCaller.Of(context) is { } caller)
         {
-            await workloads.DeregisterAsync(context, caller).ConfigureAwait(false);
+            await workloads.DeregisterAsync(context, caller);
             return;
         }
 
         var id = context.Parameter;
-        var service = await scope.FreshAsync(context, () => scope.Service(context, id)).ConfigureAwait(false);
+        var service = await scope.FreshAsync(context, () => scope.Service(context, id));
         if (service is null || service.Id == Names.ServerService)
             throw ApiException.NotFound($"Unknown service ID \"{JsonValues.Shown(id)}\". Ensure that the service ID is passed, not the service name.");
         context.Access.Require(AclResource.Service, AclAccess.Write, service.QualifiedName);
         var catalog = state.View.Catalog;
         var deregister = new Deregister { Node = service.Node, ServiceIds = [.. SidecarTranslator.WithSidecar(catalog, service.Node, service.Id)] };
-        await state.WriteAsync(context.Access, deregister, context.Aborted, Tombstones.Add).ConfigureAwait(false);
-        await context.EmptyAsync().ConfigureAwait(false);
+        await state.WriteAsync(context.Access, deregister, context.Aborted, Tombstones.Add);
+        await context.EmptyAsync();
     }
 
     private string ContentHash(ServiceInstance service)

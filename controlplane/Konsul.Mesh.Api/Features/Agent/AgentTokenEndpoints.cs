@@ -15,9 +15,9 @@ internal sealed class AgentTokenEndpoints(ApiSettings settings, IAclResolver acl
     {
         if (!acl.Enabled)
             throw new ApiException(401, "ACL support disabled");
-        var body = await context.DecodeAsync(TokenRequest.Shape).ConfigureAwait(false);
+        var body = await context.DecodeAsync(TokenRequest.Shape);
         if (!settings.Tokens.TrySet(context.Parameter, body.Token))
             throw ApiException.NotFound($"Token \"{JsonValues.Shown(context.Parameter)}\" is unknown");
-        await context.EmptyAsync().ConfigureAwait(false);
+        await context.EmptyAsync();
     }
 }

@@ -22,7 +22,7 @@ internal sealed class MaintenanceEndpoints(ReplicatedState state, AgentScope sco
     ];
 
     private async Task NodeAsync(ApiContext context) =>
-        await SetAsync(context, (await scope.NodeToWriteAsync(context).ConfigureAwait(false)).Name, "").ConfigureAwait(false);
+        await SetAsync(context, (await scope.NodeToWriteAsync(context)).Name, "");
 
     private Task ServiceAsync(ApiContext context)
     {
@@ -46,8 +46,8 @@ internal sealed class MaintenanceEndpoints(ReplicatedState state, AgentScope sco
             ? new Register { Node = new() { Name = node, Address = "" }, SkipNodeUpdate = true, Checks = [check] }
             : new Deregister { Node = node, CheckIds = [check.CheckId] };
         if (enable
-            || await scope.FreshAsync(context, () => state.View.Catalog.Check(node, check.CheckId)).ConfigureAwait(false) is not null)
-            await state.WriteAsync(context.Access, command, context.Aborted).ConfigureAwait(false);
-        await context.EmptyAsync().ConfigureAwait(false);
+            || await scope.FreshAsync(context, () => state.View.Catalog.Check(node, check.CheckId)) is not null)
+            await state.WriteAsync(context.Access, command, context.Aborted);
+        await context.EmptyAsync();
     }
 }

@@ -37,8 +37,8 @@ internal sealed class CatalogEndpoints(ReplicatedState state, BlockingQueries qu
     {
         // No state is needed, but ?cached clients expect the cache headers.
         if (context.Read.Cached)
-            _ = await queries.ViewAsync(context).ConfigureAwait(false);
-        await context.JsonAsync(w => w.WriteList(settings.Remote?.Names ?? [settings.Datacenter], static (writer, name) => writer.WriteStringValue(name))).ConfigureAwait(false);
+            _ = await queries.ViewAsync(context);
+        await context.JsonAsync(w => w.WriteList(settings.Remote?.Names ?? [settings.Datacenter], static (writer, name) => writer.WriteStringValue(name)));
     }
 
     private async Task NodesAsync(ApiContext context)
@@ -47,13 +47,13 @@ internal sealed class CatalogEndpoints(ReplicatedState state, BlockingQueries qu
         var nodes = await queries.ReadAsync(
             context, [Topic.Nodes],
             view => new BlockingResult<List<Node>>(
-                view.Catalog.NodesIndex, [.. NearSort.Sort(context, view, state.NodeName, view.Catalog.Nodes.Where(n => context.Sees.Node(n.Name) && filter.Takes(n)), static n => n.Name)])).ConfigureAwait(false);
-        await FilteredResponse.ListAsync(context, nodes, NodeResponse.Write, FilterSchemas.Node).ConfigureAwait(false);
+                view.Catalog.NodesIndex, [.. NearSort.Sort(context, view, state.NodeName, view.Catalog.Nodes.Where(n => context.Sees.Node(n.Name) && filter.Takes(n)), static n => n.Name)]));
+        await FilteredResponse.ListAsync(context, nodes, NodeResponse.Write, FilterSchemas.Node);
     }
 
     private async Task NodeAsync(ApiContext context)
     {
-        var (node, services) = await ReadNodeAsync(context).ConfigureAwait(false);
+        var (node, services) = await ReadNodeAsync(context);
         await context.JsonAsync(w =>
         {
             if (node is null)
@@ -74,12 +74,12 @@ internal sealed class CatalogEndpoints(ReplicatedState state, BlockingQueries qu
 
             w.WriteEndObject();
             w.WriteEndObject();
-        }).ConfigureAwait(false);
+        });
     }
 
     private async Task NodeServicesAsync(ApiContext context)
     {
-        var (node, services) = await ReadNodeAsync(context).ConfigureAwait(false);
+        var (node, services) = await ReadNodeAsync(context);
         await context.JsonAsync(w =>
         {
             w.WriteStartObject();
@@ -91,7 +91,7 @@ internal sealed class CatalogEndpoints(ReplicatedState state, BlockingQueries qu
             w.WritePropertyName("Services");
             w.WriteList(services, ServiceResponse.WriteOfNode);
             w.WriteEndObject();
-        }).ConfigureAwait(false);
+        });
     }
 
     private Task<(Node? Node, List<ServiceInstance> Services)> ReadNodeAsync(ApiContext context)
@@ -113,7 +113,7 @@ internal sealed class CatalogEndpoints(ReplicatedState state, BlockingQueries qu
         var (filter, narrowed) = (InstanceFilter.Parse(context.Query), context.Query.Has("filter") || context.Query.Has("node-meta"));
         var place = narrowed ? null : responses.SlotOf(context, isOneNamespace: true);
         var (index, catalog, _) = await queries.RunAsync(
-            context, [Topic.Services], view => new BlockingResult<CatalogView>(view.Catalog.ServicesIndex, view.Catalog)).ConfigureAwait(false);
+            context, [Topic.Services], view => new BlockingResult<CatalogView>(view.Catalog.ServicesIndex, view.Catalog));
         context.SetReadHeaders(index);
         ReadOnlyMemory<byte> Write() => context.Render(w =>
         {
@@ -127,7 +127,7 @@ internal sealed class CatalogEndpoints(ReplicatedState state, BlockingQueries qu
         });
 
         // Node changes do not advance the services index.
-        await context.JsonAsync(responses.Get(context, place, index, Write)).ConfigureAwait(false);
+        await context.JsonAsync(responses.Get(context, place, index, Write));
     }
 
     /// <summary>Summarizes only the matching instances. The filter sees them joined with their nodes.</summary>
@@ -141,19 +141,19 @@ internal sealed class CatalogEndpoints(ReplicatedState state, BlockingQueries qu
         var ((source, name), filter) = (asked.For(context), InstanceFilter.Parse(context.Query));
         var place = responses.SlotOf(context, isOneNamespace: asked == InstanceSource.Named);
         var (index, view, _) = await queries.RunAsync(
-            context, source.Topics(name), view => new BlockingResult<State.StateView>(source.Index(view, name), view)).ConfigureAwait(false);
+            context, source.Topics(name), view => new BlockingResult<State.StateView>(source.Index(view, name), view));
         context.SetReadHeaders(index);
         await context.JsonAsync(responses.Get(context, place, index, () => FilteredResponse.Render(
             context, NearSort.Sort(context, view, state.NodeName, filter.Apply(view.Catalog, source.SeenBy(context.Sees, view, name)), static i => i.Node.Name),
-            static (w, e) => ServiceResponse.WriteJoined(w, e.Node, e.Service), FilterSchemas.Joined))).ConfigureAwait(false);
+            static (w, e) => ServiceResponse.WriteJoined(w, e.Node, e.Service), FilterSchemas.Joined)));
     }
 
     private async Task RegisterAsync(ApiContext context)
     {
-        var body = await context.DecodeAsync(CatalogRequest.Register).ConfigureAwait(false);
+        var body = await context.DecodeAsync(CatalogRequest.Register);
         if (settings.IsRemoteDatacenter(body.Datacenter))
         {
-            await settings.ForwardToAsync(context, body.Datacenter).ConfigureAwait(false);
+            await settings.ForwardToAsync(context, body.Datacenter);
             return;
         }
 
@@ -169,7 +169,7 @@ internal sealed class CatalogEndpoints(ReplicatedState state, BlockingQueries qu
 
         // SkipNodeUpdate does not apply to an unknown node: its first service or check creates it.
         if (body.SkipNodeUpdate)
-            await state.BarrierAsync(context.Aborted).ConfigureAwait(false);
+            await state.BarrierAsync(context.Aborted);
         var register = new Register
         {
             Node = new Node
@@ -185,16 +185,16 @@ internal sealed class CatalogEndpoints(ReplicatedState state, BlockingQueries qu
             Services = body.Service is null ? [] : [ServiceTranslator.Translate(body.Service, body.Node, ns).InNamespace(ns)],
             Checks = [.. body.Checks.Select(c => CheckTranslator.Reported(c, body.Node).InNamespace(CheckTranslator.NamespaceOf(c, ns)))],
         };
-        await state.WriteAsync(context.Access, register, context.Aborted).ConfigureAwait(false);
-        await context.BoolAsync(true).ConfigureAwait(false);
+        await state.WriteAsync(context.Access, register, context.Aborted);
+        await context.BoolAsync(true);
     }
 
     private async Task DeregisterAsync(ApiContext context)
     {
-        var body = await context.DecodeAsync(CatalogRequest.Deregister).ConfigureAwait(false);
+        var body = await context.DecodeAsync(CatalogRequest.Deregister);
         if (settings.IsRemoteDatacenter(body.Datacenter))
         {
-            await settings.ForwardToAsync(context, body.Datacenter).ConfigureAwait(false);
+            await settings.ForwardToAsync(context, body.Datacenter);
             return;
         }
 
@@ -203,18 +203,18 @@ internal sealed class CatalogEndpoints(ReplicatedState state, BlockingQueries qu
         var ns = context.NamespaceOr(body.Namespace);
 
         // A follower may not have seen the instance yet, and would miss it and its tombstone.
-        await state.BarrierAsync(context.Aborted).ConfigureAwait(false);
+        await state.BarrierAsync(context.Aborted);
         var catalog = state.View.Catalog;
         if (Removal(catalog, body, ns) is { } deregister)
         {
-            await state.WriteAsync(context.Access, deregister, context.Aborted, Tombstones.Add).ConfigureAwait(false);
+            await state.WriteAsync(context.Access, deregister, context.Aborted, Tombstones.Add);
         }
         else
         {
             context.Access.Require(AclResource.Node, AclAccess.Write, body.Node);
         }
 
-        await context.BoolAsync(true).ConfigureAwait(false);
+        await context.BoolAsync(true);
     }
 
     /// <summary>Null if the namespace has no such service or check.</summary>

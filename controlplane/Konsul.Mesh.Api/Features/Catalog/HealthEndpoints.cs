@@ -30,14 +30,14 @@ internal sealed class HealthEndpoints(BlockingQueries queries, ResponseCache res
         var (filter, passing) = (InstanceFilter.Parse(context.Query), Passing(context.Query));
         var place = responses.SlotOf(context, isOneNamespace: asked == InstanceSource.Named);
         var (index, view, _) = await queries.RunAsync(
-            context, source.Topics(name), view => new BlockingResult<State.StateView>(source.Index(view, name), view)).ConfigureAwait(false);
+            context, source.Topics(name), view => new BlockingResult<State.StateView>(source.Index(view, name), view));
         context.SetReadHeaders(index);
         context.Http.Response.Headers["X-Consul-Query-Backend"] = "blocking-query";
         var response = responses.Get(
             context, place, index,
             () => FilteredResponse.Render(context, Entries(), HealthEntryResponse.For(context.Sees), FilterSchemas.Entry),
             () => Entries().SelectMany(entry => entry.Checks));
-        await context.JsonAsync(response).ConfigureAwait(false);
+        await context.JsonAsync(response);
 
         IEnumerable<HealthEntry> Entries()
         {
@@ -81,8 +81,8 @@ internal sealed class HealthEndpoints(BlockingQueries queries, ResponseCache res
 
     private async Task ChecksAsync(ApiContext context, IReadOnlyList<Topic> topics, Func<State.StateView, BlockingResult<List<HealthCheck>>> read)
     {
-        var checks = await queries.ReadAsync(context, topics, read).ConfigureAwait(false);
-        await FilteredResponse.ListAsync(context, checks, CheckResponse.For(context.Sees), FilterSchemas.Check).ConfigureAwait(false);
+        var checks = await queries.ReadAsync(context, topics, read);
+        await FilteredResponse.ListAsync(context, checks, CheckResponse.For(context.Sees), FilterSchemas.Check);
     }
 
     /// <summary>True if present without a value; otherwise parsed as a Go boolean.</summary>

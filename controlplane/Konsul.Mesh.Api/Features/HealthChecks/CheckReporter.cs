@@ -26,14 +26,14 @@ internal sealed class CheckReporter(ReplicatedState state, ILogger<CheckReporter
         foreach (var update in updates)
             log.LogInformation(
                 "Check {CheckId} on node {Node} is now {Status}", update.CheckId, update.Node, CheckResponse.StatusWord(update.Status));
-        return await ProposeAsync(new UpdateChecks { Updates = [.. updates] }, cancellationToken).ConfigureAwait(false);
+        return await ProposeAsync(new UpdateChecks { Updates = [.. updates] }, cancellationToken);
     }
 
     public async Task<bool> ProposeAsync(Command command, CancellationToken cancellationToken)
     {
         try
         {
-            var result = await state.TryProposeAsync(command, cancellationToken).ConfigureAwait(false);
+            var result = await state.TryProposeAsync(command, cancellationToken);
             if (!result.Success && result.Failure != State.ApplyFailure.NotFound)
                 log.LogWarning("A check update was rejected: {Reason}", result.Reason);
             return true;

@@ -42,7 +42,7 @@ internal sealed class CriticalReaper(
             "Deregistered service {ServiceId}: its check {CheckId} was critical for {Time}",
             now.ServiceId, now.CheckId, DurationText.Format(now.Definition.DeregisterCriticalServiceAfter));
         var command = new Deregister { Node = now.Node, ServiceIds = [.. SidecarTranslator.WithSidecar(view, now.Node, now.ServiceId)] };
-        if (!await reporter.ProposeAsync(command, stopping).ConfigureAwait(false))
+        if (!await reporter.ProposeAsync(command, stopping))
             scheduler.SetIfAbsent(Key(check), Floor, () => _ = ReapAsync(check));
     }
 

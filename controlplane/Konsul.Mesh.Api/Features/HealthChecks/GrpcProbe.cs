@@ -27,7 +27,7 @@ internal sealed class GrpcProbe : IProbe
         {
             var request = new HealthCheckRequest { Service = target.Service };
             using var call = new Health.HealthClient(channel).CheckAsync(request, cancellationToken: cancellationToken);
-            var status = (await call.ResponseAsync.ConfigureAwait(false)).Status;
+            var status = (await call.ResponseAsync).Status;
             return status == ServingStatus.Serving
                 ? new ProbeResult(CheckStatus.Passing, $"gRPC check {definition.Grpc}: success")
                 : new ProbeResult(CheckStatus.Critical, $"gRPC check {definition.Grpc}: service is {NameOf(status)}");

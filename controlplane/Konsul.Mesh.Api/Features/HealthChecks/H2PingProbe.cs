@@ -35,17 +35,15 @@ internal sealed class H2PingProbe : IProbe
         var target = TargetAddress.Parse(definition.H2Ping!);
         try
         {
-            using var socket = await ProbeDialer.ConnectAsync(check.Definition, target.Host, target.Port, cancellationToken)
-                .ConfigureAwait(false);
+            using var socket = await ProbeDialer.ConnectAsync(check.Definition, target.Host, target.Port, cancellationToken);
             using var plain = new NetworkStream(socket);
             if (definition.H2PingPlain)
-                return await PingAsync(plain, target, cancellationToken).ConfigureAwait(false);
-            var tls = new SslStream(plain);
-            await using (tls.ConfigureAwait(false))
+                return await PingAsync(plain, target, cancellationToken);
+            await using (var tls = new SslStream(plain))
             {
-                await tls.AuthenticateAsClientAsync(ProbeTls.Options(definition, target.Host, SslApplicationProtocol.Http2), cancellationToken).ConfigureAwait(false);
+                await tls.AuthenticateAsClientAsync(ProbeTls.Options(definition, target.Host, SslApplicationProtocol.Http2), cancellationToken);
                 return tls.NegotiatedApplicationProtocol == SslApplicationProtocol.Http2
-                    ? await PingAsync(tls, target, cancellationToken).ConfigureAwait(false)
+                    ? await PingAsync(tls, target, cancellationToken)
                     : Failed(target, "the server did not negotiate HTTP/2");
             }
         }
@@ -57,16 +55,16 @@ internal sealed class H2PingProbe : IProbe
 
     private static async Task<ProbeResult> PingAsync(Stream stream, TargetAddress target, CancellationToken cancellationToken)
     {
-        await stream.WriteAsync(Opening, cancellationToken).ConfigureAwait(false);
+        await stream.WriteAsync(Opening, cancellationToken);
         var header = new byte[FrameHeader];
         var payload = new byte[MaxFrame];
         for (var frame = 0; frame < MaxFrames; frame++)
         {
-            await stream.ReadExactlyAsync(header, cancellationToken).ConfigureAwait(false);
+            await stream.ReadExactlyAsync(header, cancellationToken);
             var length = (header[0] << 16) | BinaryPrimitives.ReadUInt16BigEndian(header.AsSpan(1));
             if (length > MaxFrame || (frame == 0 && header[3] != SettingsFrame))
                 return Failed(target, "the response is not HTTP/2");
-            await stream.ReadExactlyAsync(payload.AsMemory(0, length), cancellationToken).ConfigureAwait(false);
+            await stream.ReadExactlyAsync(payload.AsMemory(0, length), cancellationToken);
             if (header[3] == GoAwayFrame)
                 return Failed(target, "the server sent GOAWAY");
             if (header[3] == PingFrame && (header[4] & Ack) != 0 && payload.AsSpan(0, length).SequenceEqual(Opening.AsSpan(^PingBytes)))

@@ -84,14 +84,14 @@ internal sealed class HealthCheckService : IAsyncDisposable
         Start();
         await probing.WaitAsync(ResumeTimeout, _time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!stopping.IsCancellationRequested)
-            await _reporter.ReportAsync([.. AliasCheckRunner.Stale(_state.View.Catalog, _node)], stopping).ConfigureAwait(false);
+            await _reporter.ReportAsync([.. AliasCheckRunner.Stale(_state.View.Catalog, _node)], stopping);
     }
 
     public async ValueTask DisposeAsync()
     {
         _state.Changed -= OnChanged;
-        await _stopping.CancelAsync().ConfigureAwait(false);
-        await _loop.ConfigureAwait(false);
+        await _stopping.CancelAsync();
+        await _loop;
         _scheduler.Dispose();
         _probes.Dispose();
         _changed.Dispose();
@@ -124,13 +124,13 @@ internal sealed class HealthCheckService : IAsyncDisposable
         {
             while (true)
             {
-                await _changed.WaitAsync(_stopping.Token).ConfigureAwait(false);
+                await _changed.WaitAsync(_stopping.Token);
                 var catalog = _state.View.Catalog;
                 Compare(Runnable(catalog), recovered);
                 recovered = false;
-                if (!await _reporter.ReportAsync([.. AliasCheckRunner.Stale(catalog, _node)], _stopping.Token).ConfigureAwait(false))
+                if (!await _reporter.ReportAsync([.. AliasCheckRunner.Stale(catalog, _node)], _stopping.Token))
                 {
-                    await Task.Delay(RetryInterval, _time, _stopping.Token).ConfigureAwait(false);
+                    await Task.Delay(RetryInterval, _time, _stopping.Token);
                     Wake();
                 }
             }

@@ -21,7 +21,7 @@ internal sealed class HttpProbe : IProbe
         using var invoker = new HttpMessageInvoker(Handler(definition));
         try
         {
-            return await RunAsync(invoker, definition, new Uri(definition.Http), cancellationToken).ConfigureAwait(false);
+            return await RunAsync(invoker, definition, new Uri(definition.Http), cancellationToken);
         }
         catch (Exception e) when (e is HttpRequestException or IOException or InvalidOperationException or FormatException or NotSupportedException)
         {
@@ -35,7 +35,7 @@ internal sealed class HttpProbe : IProbe
         for (var hop = 0; ; hop++)
         {
             using var request = Request(definition, uri);
-            using var response = await invoker.SendAsync(request, cancellationToken).ConfigureAwait(false);
+            using var response = await invoker.SendAsync(request, cancellationToken);
             if (!definition.DisableRedirects && (int)response.StatusCode is >= 301 and <= 308 and not 304 && response.Headers.Location is { } location && hop < MaxRedirects)
             {
                 var next = new Uri(uri, location);
@@ -46,7 +46,7 @@ internal sealed class HttpProbe : IProbe
                 }
             }
 
-            var output = await ReadStartAsync(response, definition, cancellationToken).ConfigureAwait(false);
+            var output = await ReadStartAsync(response, definition, cancellationToken);
             var status = string.Create(CultureInfo.InvariantCulture, $"{(int)response.StatusCode} {response.ReasonPhrase}");
             return new ProbeResult(
                 response.StatusCode switch
@@ -94,8 +94,8 @@ internal sealed class HttpProbe : IProbe
     {
         var limit = definition.OutputMaxSize is > 0 and < CheckOutput.DefaultMaxBytes ? definition.OutputMaxSize : CheckOutput.DefaultMaxBytes;
         var buffer = new byte[limit];
-        var stream = await response.Content.ReadAsStreamAsync(cancellationToken).ConfigureAwait(false);
-        var read = await stream.ReadAtLeastAsync(buffer, limit, throwOnEndOfStream: false, cancellationToken).ConfigureAwait(false);
+        var stream = await response.Content.ReadAsStreamAsync(cancellationToken);
+        var read = await stream.ReadAtLeastAsync(buffer, limit, throwOnEndOfStream: false, cancellationToken);
         return Encoding.UTF8.GetString(buffer, 0, read);
     }
 

@@ -12,7 +12,7 @@ internal static class ProbeDialer
     /// <exception cref="SocketException">The name does not resolve, or only to addresses that the check may not reach.</exception>
     public static async Task<IPEndPoint[]> ResolveAsync(CheckDefinition check, string host, int port, CancellationToken cancellation)
     {
-        var resolved = await HappyEyeballs.ResolveAsync(host, port, cancellation).ConfigureAwait(false);
+        var resolved = await HappyEyeballs.ResolveAsync(host, port, cancellation);
         return Array.FindAll(resolved, target => CheckTargets.Allows(check, target)) is [_, ..] allowed
             ? allowed
             : throw new SocketException((int)SocketError.AccessDenied, CheckTargets.Reason);
@@ -20,13 +20,13 @@ internal static class ProbeDialer
 
     public static async Task<Socket> ConnectAsync(CheckDefinition check, string host, int port, CancellationToken cancellation)
     {
-        var targets = await ResolveAsync(check, host, port, cancellation).ConfigureAwait(false);
-        return await HappyEyeballs.ConnectAsync(targets, cancellation).ConfigureAwait(false);
+        var targets = await ResolveAsync(check, host, port, cancellation);
+        return await HappyEyeballs.ConnectAsync(targets, cancellation);
     }
 
     /// <summary>For a handler that serves only this check: a pooled connection would bypass the policy of another.</summary>
     public static Func<SocketsHttpConnectionContext, CancellationToken, ValueTask<Stream>> ConnectCallback(CheckDefinition check) =>
         async (context, cancellation) => new NetworkStream(
-            await ConnectAsync(check, context.DnsEndPoint.Host, context.DnsEndPoint.Port, cancellation).ConfigureAwait(false),
+            await ConnectAsync(check, context.DnsEndPoint.Host, context.DnsEndPoint.Port, cancellation),
             ownsSocket: true);
 }

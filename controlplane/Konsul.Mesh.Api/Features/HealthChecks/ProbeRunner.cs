@@ -67,12 +67,12 @@ internal sealed class ProbeRunner(
         var began = time.GetTimestamp();
         try
         {
-            await _slots.WaitAsync(stopping).ConfigureAwait(false);
+            await _slots.WaitAsync(stopping);
             ProbeResult result;
             try
             {
                 began = time.GetTimestamp();
-                result = await ProbeOnceAsync(state.Check).ConfigureAwait(false);
+                result = await ProbeOnceAsync(state.Check);
             }
             finally
             {
@@ -80,7 +80,7 @@ internal sealed class ProbeRunner(
             }
 
             if (IsCurrent(state))
-                await RecordAsync(state, result).ConfigureAwait(false);
+                await RecordAsync(state, result);
         }
         catch (OperationCanceledException) when (stopping.IsCancellationRequested)
         {
@@ -101,7 +101,7 @@ internal sealed class ProbeRunner(
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(overdue.Token, stopping);
         try
         {
-            return await probes[check.Type].RunAsync(check, stop.Token).ConfigureAwait(false);
+            return await probes[check.Type].RunAsync(check, stop.Token);
         }
         catch (OperationCanceledException) when (!stopping.IsCancellationRequested)
         {

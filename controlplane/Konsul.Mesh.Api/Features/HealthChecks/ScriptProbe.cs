@@ -31,7 +31,7 @@ internal sealed partial class ScriptProbe : IProbe
         {
             using var process = Process.Start(start)!;
             process.StandardInput.Close();
-            return await RunAsync(process, grouped, check.Definition, cancellationToken).ConfigureAwait(false);
+            return await RunAsync(process, grouped, check.Definition, cancellationToken);
         }
         catch (Exception e) when (e is Win32Exception or IOException or InvalidOperationException)
         {
@@ -47,11 +47,11 @@ internal sealed partial class ScriptProbe : IProbe
         {
             var output = Task.WhenAll(
                 tail.ReadAsync(process.StandardOutput.BaseStream, cancellationToken), tail.ReadAsync(process.StandardError.BaseStream, cancellationToken));
-            await process.WaitForExitAsync(cancellationToken).ConfigureAwait(false);
+            await process.WaitForExitAsync(cancellationToken);
 
             // Kill leftover child processes, which could hold the output pipes open forever.
             End(process, grouped);
-            await output.ConfigureAwait(false);
+            await output;
         }
         catch (OperationCanceledException)
         {
@@ -84,7 +84,7 @@ internal sealed partial class ScriptProbe : IProbe
         public async Task ReadAsync(Stream stream, CancellationToken cancellationToken)
         {
             var buffer = new byte[4096];
-            while (await stream.ReadAsync(buffer, cancellationToken).ConfigureAwait(false) is > 0 and var read)
+            while (await stream.ReadAsync(buffer, cancellationToken) is > 0 and var read)
                 Add(buffer.AsSpan(0, read));
         }
 

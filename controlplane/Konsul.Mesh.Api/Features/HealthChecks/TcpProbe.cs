@@ -17,13 +17,12 @@ internal sealed class TcpProbe(Func<HealthCheck, int> portOf) : IProbe
             target = target with { Port = portOf(check) };
         try
         {
-            using var socket = await ProbeDialer.ConnectAsync(check.Definition, target.Host, target.Port, cancellationToken)
-                .ConfigureAwait(false);
+            using var socket = await ProbeDialer.ConnectAsync(check.Definition, target.Host, target.Port, cancellationToken);
             if (check.Definition.TcpUseTls)
             {
                 var tls = new SslStream(new NetworkStream(socket));
-                await using (tls.ConfigureAwait(false))
-                    await tls.AuthenticateAsClientAsync(ProbeTls.Options(check.Definition, target.Host), cancellationToken).ConfigureAwait(false);
+                await using (tls)
+                    await tls.AuthenticateAsClientAsync(ProbeTls.Options(check.Definition, target.Host), cancellationToken);
             }
 
             return new ProbeResult(CheckStatus.Passing, $"TCP connect {target}: Success");

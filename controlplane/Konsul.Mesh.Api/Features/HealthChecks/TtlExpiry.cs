@@ -26,7 +26,7 @@ internal sealed class TtlExpiry(
             if (left > TimeSpan.Zero)
                 scheduler.Set(Key(check), left, () => _ = ExpireAsync(check));
             else
-                await ExpireAsync(check).ConfigureAwait(false);
+                await ExpireAsync(check);
         }
     }
 
@@ -63,7 +63,7 @@ internal sealed class TtlExpiry(
         var output = $"{LivenessChecks.TtlExpired}: no report for {DurationText.Format(now.Definition.Ttl)}. Last output: {now.Output}";
 
         // A whole TTL again, since whatever failed this write may also have failed the service's reports.
-        if (!await reporter.ReportAsync(now, CheckStatus.Critical, output, stopping).ConfigureAwait(false))
+        if (!await reporter.ReportAsync(now, CheckStatus.Critical, output, stopping))
             scheduler.SetIfAbsent(Key(check), now.Definition.Ttl, () => _ = ExpireAsync(check));
     }
 

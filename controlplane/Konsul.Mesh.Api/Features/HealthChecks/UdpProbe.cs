@@ -22,11 +22,10 @@ internal sealed class UdpProbe(TimeProvider time) : IProbe
         try
         {
             // Connected, so that the kernel hands ICMP errors back.
-            var allowed = await ProbeDialer.ResolveAsync(check.Definition, target.Host, target.Port, cancellationToken)
-                .ConfigureAwait(false);
-            await socket.ConnectAsync([.. allowed.Select(a => a.Address)], target.Port, cancellationToken).ConfigureAwait(false);
-            await socket.SendAsync(ReadOnlyMemory<byte>.Empty, cancellationToken).ConfigureAwait(false);
-            await socket.ReceiveAsync(new byte[64], stop.Token).ConfigureAwait(false);
+            var allowed = await ProbeDialer.ResolveAsync(check.Definition, target.Host, target.Port, cancellationToken);
+            await socket.ConnectAsync([.. allowed.Select(a => a.Address)], target.Port, cancellationToken);
+            await socket.SendAsync(ReadOnlyMemory<byte>.Empty, cancellationToken);
+            await socket.ReceiveAsync(new byte[64], stop.Token);
             return new ProbeResult(CheckStatus.Passing, $"UDP connect {target}: Success");
         }
         catch (OperationCanceledException) when (silence.IsCancellationRequested && !cancellationToken.IsCancellationRequested)

@@ -57,28 +57,26 @@ internal sealed class KvEndpoints(ReplicatedState state, BlockingQueries queries
     private async Task OneAsync(ApiContext context, string key)
     {
         var entry = (await ReadEntriesAsync(
-            context, Topic.KvKey(key), view => (view.Kv.EntryIndex(key), view.Kv.Get(key) is { } found ? [found] : []))
-            .ConfigureAwait(false)).SingleOrDefault();
+            context, Topic.KvKey(key), view => (view.Kv.EntryIndex(key), view.Kv.Get(key) is { } found ? [found] : []))).SingleOrDefault();
 
         if (entry is null)
-            await context.EmptyAsync(404).ConfigureAwait(false);
+            await context.EmptyAsync(404);
         else if (context.Query.Has("raw"))
-            await RawAsync(context, entry.Value).ConfigureAwait(false);
+            await RawAsync(context, entry.Value);
         else
-            await context.JsonAsync(w => w.WriteList([GlobalKeys.Original(entry)], KvResponse.Write)).ConfigureAwait(false);
+            await context.JsonAsync(w => w.WriteList([GlobalKeys.Original(entry)], KvResponse.Write));
     }
 
     private async Task ListAsync(ApiContext context, string prefix)
     {
         var entries = await ReadEntriesAsync(
             context, Topic.KvPrefix(prefix),
-            view => (view.Kv.PrefixIndex(prefix), [.. view.Kv.List(prefix).Select(GlobalKeys.Original).Where(context.Sees.Key)]))
-            .ConfigureAwait(false);
+            view => (view.Kv.PrefixIndex(prefix), [.. view.Kv.List(prefix).Select(GlobalKeys.Original).Where(context.Sees.Key)]));
 
         if (entries.Count == 0)
-            await context.EmptyAsync(404).ConfigureAwait(false);
+            await context.EmptyAsync(404);
         else
-            await context.JsonAsync(w => w.WriteList(entries, KvResponse.Write)).ConfigureAwait(false);
+            await context.JsonAsync(w => w.WriteList(entries, KvResponse.Write));
     }
 
     private async Task<List<KvEntry>> ReadEntriesAsync(ApiContext context, Topic topic, Func<StateView, (ulong, List<KvEntry>)> read)
@@ -89,7 +87,7 @@ internal sealed class KvEndpoints(ReplicatedState state, BlockingQueries queries
             var (index, found) = read(view);
             return new BlockingResult<(StateView, List<KvEntry>)>(
                 Math.Max(index, resolver?.IndexOf(view, found) ?? 0), (view, found), Missing: found.Count == 0);
-        }).ConfigureAwait(false);
+        });
         return resolver is null ? entries : entries.ConvertAll(entry => resolver.Resolve(context, seen, entry));
     }
 
@@ -101,32 +99,32 @@ internal sealed class KvEndpoints(ReplicatedState state, BlockingQueries queries
         {
             var found = view.Kv.Keys(prefix, separator, key => context.Sees.Key(GlobalKeys.Original(key))).ToList();
             return new BlockingResult<List<string>>(view.Kv.PrefixIndex(prefix), found, Missing: found.Count == 0);
-        }).ConfigureAwait(false);
+        });
 
         if (keys.Count == 0 && context.Parameter.Length > 0)
-            await context.EmptyAsync(404).ConfigureAwait(false);
+            await context.EmptyAsync(404);
         else
-            await context.JsonAsync(w => w.WriteList(keys, static (writer, key) => writer.WriteStringValue(key))).ConfigureAwait(false);
+            await context.JsonAsync(w => w.WriteList(keys, static (writer, key) => writer.WriteStringValue(key)));
     }
 
     private async Task VersionsAsync(ApiContext context, string key)
     {
-        var versions = await ReadVersionsAsync(context, key).ConfigureAwait(false);
+        var versions = await ReadVersionsAsync(context, key);
         if (versions.Count == 0)
-            await context.EmptyAsync(404).ConfigureAwait(false);
+            await context.EmptyAsync(404);
         else
-            await context.JsonAsync(w => w.WriteList(versions, (writer, v) => KvResponse.WriteVersion(writer, context.Parameter, v))).ConfigureAwait(false);
+            await context.JsonAsync(w => w.WriteList(versions, (writer, v) => KvResponse.WriteVersion(writer, context.Parameter, v)));
     }
 
     private async Task VersionAsync(ApiContext context, string key, ulong version)
     {
-        var versions = await ReadVersionsAsync(context, key).ConfigureAwait(false);
+        var versions = await ReadVersionsAsync(context, key);
         if (versions.Find(v => v.Version == version) is not { } found)
-            await context.EmptyAsync(404).ConfigureAwait(false);
+            await context.EmptyAsync(404);
         else if (context.Query.Has("raw"))
-            await RawAsync(context, found.Value).ConfigureAwait(false);
+            await RawAsync(context, found.Value);
         else
-            await context.JsonAsync(w => w.WriteList([found], (writer, v) => KvResponse.WriteVersion(writer, context.Parameter, v))).ConfigureAwait(false);
+            await context.JsonAsync(w => w.WriteList([found], (writer, v) => KvResponse.WriteVersion(writer, context.Parameter, v)));
     }
 
     private Task<List<KvVersion>> ReadVersionsAsync(ApiContext context, string key) => queries.ReadAsync(context, [Topic.KvKey(key)], view =>
@@ -156,15 +154,15 @@ internal sealed class KvEndpoints(ReplicatedState state, BlockingQueries queries
 
         var (key, flags) = (KeyOf(context), Number(query, "flags") ?? 0);
         context.Access.Require(AclResource.Key, AclAccess.Write, key);
-        var value = await context.BodyAsync().ConfigureAwait(false);
+        var value = await context.BodyAsync();
         if (query.Has("acquire"))
-            await LockAsync(context, new KvLock { Key = key, Value = value, Flags = flags, Session = query.Value("acquire") }).ConfigureAwait(false);
+            await LockAsync(context, new KvLock { Key = key, Value = value, Flags = flags, Session = query.Value("acquire") });
         else if (query.Has("release"))
-            await LockAsync(context, new KvUnlock { Key = key, Value = value, Flags = flags, Session = query.Value("release") }).ConfigureAwait(false);
+            await LockAsync(context, new KvUnlock { Key = key, Value = value, Flags = flags, Session = query.Value("release") });
         else if (query.Has("rollback"))
-            await WriteAsync(context, new KvRollback { Key = key, Version = Number(query, "rollback")!.Value }).ConfigureAwait(false);
+            await WriteAsync(context, new KvRollback { Key = key, Version = Number(query, "rollback")!.Value });
         else
-            await WriteAsync(context, new KvSet { Key = key, Value = value, Flags = flags, Cas = Number(query, "cas"), Ttl = ttl }).ConfigureAwait(false);
+            await WriteAsync(context, new KvSet { Key = key, Value = value, Flags = flags, Cas = Number(query, "cas"), Ttl = ttl });
     }
 
     /// <summary>A mark outlives its key only until the leader's next sweep.</summary>
@@ -173,18 +171,17 @@ internal sealed class KvEndpoints(ReplicatedState state, BlockingQueries queries
 
     private async Task WriteAsync(ApiContext context, Command command)
     {
-        var result = await state.WriteAsync(context.Access, command, context.Aborted, (_, c) => Marking(context, c)).ConfigureAwait(false);
-        await context.BoolAsync(result.CasHeld).ConfigureAwait(false);
+        var result = await state.WriteAsync(context.Access, command, context.Aborted, (_, c) => Marking(context, c));
+        await context.BoolAsync(result.CasHeld);
     }
 
     /// <summary>An unknown session is a 500 in Consul; Patroni matches the start of the text.</summary>
     private async Task LockAsync(ApiContext context, Command command)
     {
-        var result = await state.TryWriteAsync(context.Access, command, context.Aborted, (_, c) => Marking(context, c))
-            .ConfigureAwait(false);
+        var result = await state.TryWriteAsync(context.Access, command, context.Aborted, (_, c) => Marking(context, c));
         if (result is { Success: false, CasHeld: true })
             throw ApiException.Failed(result.Reason);
-        await context.BoolAsync(result.CasHeld).ConfigureAwait(false);
+        await context.BoolAsync(result.CasHeld);
     }
 
     private async Task DeleteAsync(ApiContext context)
@@ -195,7 +192,7 @@ internal sealed class KvEndpoints(ReplicatedState state, BlockingQueries queries
         if (recurse && context.Query.Has("cas"))
             throw ApiException.BadRequest("Conflicting flags: recurse and cas");
         var key = KeyOf(context);
-        await WriteAsync(context, new KvDelete { Key = key, Recurse = recurse, Cas = Number(context.Query, "cas") }).ConfigureAwait(false);
+        await WriteAsync(context, new KvDelete { Key = key, Recurse = recurse, Cas = Number(context.Query, "cas") });
     }
 
     private static string KeyOf(ApiContext context) => NamespacedKey.Of(context.Namespace, context.Parameter);

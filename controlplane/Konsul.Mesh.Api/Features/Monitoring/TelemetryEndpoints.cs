@@ -48,10 +48,10 @@ internal sealed class TelemetryEndpoints(MetricRegistry registry, LoggingSetup l
                 context.Access.Renew();
                 await using (var writer = new Utf8JsonWriter(context.Http.Response.BodyWriter, JsonOutput.Compact))
                     MetricsResponse.Write(writer, registry.Read(), time.GetUtcNow());
-                await context.Http.Response.BodyWriter.WriteAsync("\n"u8.ToArray(), stop.Token).ConfigureAwait(false);
-                await Task.Delay(StreamEvery, time, stop.Token).ConfigureAwait(false);
+                await context.Http.Response.BodyWriter.WriteAsync("\n"u8.ToArray(), stop.Token);
+                await Task.Delay(StreamEvery, time, stop.Token);
             }
-        }, stop.Token).ConfigureAwait(false);
+        }, stop.Token);
     }
 
     private async Task MonitorAsync(ApiContext context)
@@ -65,23 +65,23 @@ internal sealed class TelemetryEndpoints(MetricRegistry registry, LoggingSetup l
         context.Http.Response.ContentType = "text/plain; charset=utf-8";
 
         // Flush the headers, so that the client knows the stream is open even if the log is quiet.
-        await context.Http.Response.Body.FlushAsync(stop.Token).ConfigureAwait(false);
+        await context.Http.Response.Body.FlushAsync(stop.Token);
         await UntilStoppedAsync(async () =>
         {
-            await foreach (var line in follower.Lines.ReadAllAsync(stop.Token).ConfigureAwait(false))
+            await foreach (var line in follower.Lines.ReadAllAsync(stop.Token))
             {
                 // End the stream if the token has lost access.
                 context.Access.Renew();
-                await context.Http.Response.BodyWriter.WriteAsync(line, stop.Token).ConfigureAwait(false);
+                await context.Http.Response.BodyWriter.WriteAsync(line, stop.Token);
             }
-        }, stop.Token).ConfigureAwait(false);
+        }, stop.Token);
     }
 
     private static async Task UntilStoppedAsync(Func<Task> write, CancellationToken stop)
     {
         try
         {
-            await write().ConfigureAwait(false);
+            await write();
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {

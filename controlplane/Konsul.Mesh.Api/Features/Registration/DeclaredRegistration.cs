@@ -22,10 +22,10 @@ internal sealed class DeclaredRegistration(
     /// <exception cref="ApiException">The state machine or log rejected the write; existing registrations remain.</exception>
     public async Task EnsureAsync(CancellationToken cancellationToken)
     {
-        await _turn.WaitAsync(cancellationToken).ConfigureAwait(false);
+        await _turn.WaitAsync(cancellationToken);
         try
         {
-            await declared().Initial.EnsureAsync(state, cancellationToken).ConfigureAwait(false);
+            await declared().Initial.EnsureAsync(state, cancellationToken);
             var register = declared().On(state.OwnNode);
             ImmutableHashSet<string> now = [.. register.Services.Select(s => Service + s.Id), .. register.Checks.Select(c => Check + c.CheckId)];
             ImmutableHashSet<string> before = File.Exists(_path) ? [.. File.ReadLines(_path)] : [];
@@ -36,13 +36,13 @@ internal sealed class DeclaredRegistration(
             if (!now.IsSubsetOf(before))
                 Remember(before.Union(now));
             if (!now.IsEmpty)
-                await state.ProposeAsync(register, cancellationToken).ConfigureAwait(false);
+                await state.ProposeAsync(register, cancellationToken);
             var gone = before.Except(now);
             var (services, checks) = (Ids(gone, Service), Ids(gone, Check));
 
             // Without any IDs, this would deregister the whole node.
             if (!services.IsEmpty || !checks.IsEmpty)
-                await state.ProposeAsync(new Deregister { Node = state.NodeName, ServiceIds = services, CheckIds = checks }, cancellationToken).ConfigureAwait(false);
+                await state.ProposeAsync(new Deregister { Node = state.NodeName, ServiceIds = services, CheckIds = checks }, cancellationToken);
 
             if (!gone.IsEmpty)
                 Remember(now);
@@ -58,7 +58,7 @@ internal sealed class DeclaredRegistration(
     {
         try
         {
-            await EnsureAsync(CancellationToken.None).ConfigureAwait(false);
+            await EnsureAsync(CancellationToken.None);
         }
         catch (ApiException e)
         {

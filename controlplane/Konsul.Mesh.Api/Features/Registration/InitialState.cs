@@ -21,7 +21,7 @@ internal sealed record InitialState(ImmutableArray<ConfigEntry> Entries, Autopil
     public async Task EnsureAsync(ReplicatedState state, CancellationToken cancellationToken)
     {
         if (Autopilot is not null && state.View.Cluster.Autopilot.ModifyIndex == 0)
-            await state.ProposeAsync(new SetAutopilot { Config = Autopilot, Cas = 0 }, cancellationToken).ConfigureAwait(false);
+            await state.ProposeAsync(new SetAutopilot { Config = Autopilot, Cas = 0 }, cancellationToken);
 
         // An entry may depend on a later one, so rejected entries are retried while any other is accepted.
         var pending = Entries.Where(e => state.View.Config.Find(e.Kind, e.Name) is null).ToList();
@@ -30,7 +30,7 @@ internal sealed record InitialState(ImmutableArray<ConfigEntry> Entries, Autopil
             var rejected = new List<(ConfigEntry Entry, string Reason)>();
             foreach (var entry in pending)
             {
-                if (await state.TryProposeAsync(Create(entry), cancellationToken).ConfigureAwait(false) is { Success: false } result)
+                if (await state.TryProposeAsync(Create(entry), cancellationToken) is { Success: false } result)
                     rejected.Add((entry, result.Reason));
             }
 

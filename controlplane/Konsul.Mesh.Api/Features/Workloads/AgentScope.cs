@@ -39,7 +39,7 @@ internal sealed class AgentScope(ReplicatedState state, WorkloadChecks workloads
         context.Access.Require(AclResource.Node, AclAccess.Write, name);
         if (name == state.NodeName)
             return state.OwnNode;
-        var node = await FreshAsync(context, () => state.View.Catalog.Node(name)).ConfigureAwait(false)
+        var node = await FreshAsync(context, () => state.View.Catalog.Node(name))
             ?? throw ApiException.NotFound($"Node \"{JsonValues.Shown(name)}\" does not exist; register a service first");
         return AgentNodes.Is(node) ? throw new ApiException(409, $"Node \"{name}\" has an agent; send the request to that agent") : node;
     }
@@ -73,7 +73,7 @@ internal sealed class AgentScope(ReplicatedState state, WorkloadChecks workloads
     {
         if (find() is { } found)
             return found;
-        await state.BarrierAsync(context.Aborted).ConfigureAwait(false);
+        await state.BarrierAsync(context.Aborted);
         return find();
     }
 

@@ -29,6 +29,6 @@ internal sealed class BarrierBatcher(Func<CancellationToken, Task> barrier, Time
         await Task.Delay(Window, time).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         lock (_lock)
             _next = null;
-        await barrier(CancellationToken.None).ConfigureAwait(false);
+        await barrier(CancellationToken.None);
     }
 }

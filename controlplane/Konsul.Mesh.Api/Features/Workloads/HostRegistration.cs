@@ -28,7 +28,7 @@ internal static class HostRegistration
         if (Names.CheckName(name) is { } reason)
             throw ApiException.BadRequest($"Invalid {RegistrationVersion.NodeHeader} header: {reason}");
         var (services, checks) = RegistrationTranslator.Translate(body, name, context.Namespace);
-        await state.BarrierAsync(context.Aborted).ConfigureAwait(false);
+        await state.BarrierAsync(context.Aborted);
         var view = state.View;
         var known = view.Catalog.Node(name);
         if (AgentNodes.Is(known))
@@ -65,10 +65,9 @@ internal static class HostRegistration
             context.Warn("A server cannot reach this host's loopback address, so the check will not run; use konsul-proxy agent");
         var sameHost = CallerNode.IsThisHost(context) ? state.NodeName : null;
         await state.WriteAsync(
-            context.Access, register, context.Aborted, (now, c) => new Batch { Commands = [.. Superseded(now, services[0], sameHost), c] })
-            .ConfigureAwait(false);
+            context.Access, register, context.Aborted, (now, c) => new Batch { Commands = [.. Superseded(now, services[0], sameHost), c] });
         context.Http.Response.Headers[RegistrationVersion.NodeHeader] = name;
-        await context.EmptyAsync().ConfigureAwait(false);
+        await context.EmptyAsync();
         return true;
     }
 

@@ -30,7 +30,7 @@ internal sealed class WorkloadRegistry(ReplicatedState state, Heartbeats heartbe
                 $"Self-registration requires an Address and exactly one TTL check, {LivenessChecks.AppCheckPrefix}<ID>");
         }
 
-        var view = await ReadAsync(context).ConfigureAwait(false);
+        var view = await ReadAsync(context);
         ThrowIfPod(view, caller.Node);
         var node = WorkloadPlacement.NodeFor(view.Catalog, services, datacenter);
         var definition = app.Definition with { Ttl = WorkloadChecks.MonitoredTtl, DeregisterCriticalServiceAfter = default };
@@ -50,10 +50,9 @@ internal sealed class WorkloadRegistry(ReplicatedState state, Heartbeats heartbe
         heartbeats.Record(app);
         await state.WriteAsync(
             context.Access, register, context.Aborted,
-            (now, c) => new Batch { Commands = [c, .. WorkloadPlacement.Superseded(now, service)] }).ConfigureAwait(false);
+            (now, c) => new Batch { Commands = [c, .. WorkloadPlacement.Superseded(now, service)] });
         var since = caller.Version.Since > 0 ? caller.Version.Since : Math.Max(view.Index, 1);
-        await RespondAsync(context, caller with { Version = new(since, ModifyIndex(state.View.Catalog, caller.Node, service.Id)) })
-            .ConfigureAwait(false);
+        await RespondAsync(context, caller with { Version = new(since, ModifyIndex(state.View.Catalog, caller.Node, service.Id)) });
     }
 
     /// <exception cref="ApiException">409: the proxy must register again. 410: it was deregistered.</exception>
@@ -62,7 +61,7 @@ internal sealed class WorkloadRegistry(ReplicatedState state, Heartbeats heartbe
         if (!context.Parameter.StartsWith(LivenessChecks.AppCheckPrefix, StringComparison.Ordinal))
             throw ApiException.BadRequest($"A heartbeat must target the check {LivenessChecks.AppCheckPrefix}<ID>");
         var id = CatalogName.Stored(context.Namespace, context.Parameter[LivenessChecks.AppCheckPrefix.Length..]);
-        await _heartbeatBarrier.WaitAsync(context.Aborted).ConfigureAwait(false);
+        await _heartbeatBarrier.WaitAsync(context.Aborted);
         var view = state.View;
         var (check, modified) = (AppCheck(context, view.Catalog, caller, id), ModifyIndex(view.Catalog, caller.Node, id));
         if (check is not null)
@@ -71,8 +70,8 @@ internal sealed class WorkloadRegistry(ReplicatedState state, Heartbeats heartbe
             ThrowIfDeregistered(view, caller, id);
         if (check is null || modified == 0 || modified != caller.Version.ModifyIndex || !WorkloadChecks.IsMonitored(check))
             throw new ApiException(409, "The catalog differs from the registration");
-        await ReportAsync(check, status, output, context.Aborted).ConfigureAwait(false);
-        await RespondAsync(context, caller).ConfigureAwait(false);
+        await ReportAsync(check, status, output, context.Aborted);
+        await RespondAsync(context, caller);
     }
 
     /// <summary>Records a heartbeat. A 0.1.0 proxy that failed over from its server is monitored by the leader from here on.</summary>
@@ -93,28 +92,27 @@ internal sealed class WorkloadRegistry(ReplicatedState state, Heartbeats heartbe
             };
 
             // If the instance was removed meanwhile, the next heartbeat finds out why.
-            await state.TryProposeAsync(register, cancellationToken).ConfigureAwait(false);
+            await state.TryProposeAsync(register, cancellationToken);
         }
 
         var catalog = state.View.Catalog;
         var own = SidecarTranslator.WithSidecar(catalog, check.Node, check.ServiceId).SelectMany(id => catalog.ChecksOf(check.Node, id));
         if (AliasCheckRunner.Stale(catalog, own).ToList() is { Count: > 0 } aliases)
-            await state.TryProposeAsync(new UpdateChecks { Updates = [.. aliases] }, cancellationToken).ConfigureAwait(false);
+            await state.TryProposeAsync(new UpdateChecks { Updates = [.. aliases] }, cancellationToken);
     }
 
     /// <summary>The proxy's own deregistration at exit, which leaves no tombstone.</summary>
     public async Task DeregisterAsync(ApiContext context, WorkloadCaller caller)
     {
-        var catalog = (await ReadAsync(context).ConfigureAwait(false)).Catalog;
+        var catalog = (await ReadAsync(context)).Catalog;
         if (AppCheck(context, catalog, caller, CatalogName.Stored(context.Namespace, context.Parameter)) is { } check)
         {
             CatalogPermissions.RequireWrite(context.Access, check);
             var ids = SidecarTranslator.WithSidecar(catalog, caller.Node, check.ServiceId);
-            await state.WriteAsync(context.Access, new Deregister { Node = caller.Node, ServiceIds = [.. ids] }, context.Aborted)
-                .ConfigureAwait(false);
+            await state.WriteAsync(context.Access, new Deregister { Node = caller.Node, ServiceIds = [.. ids] }, context.Aborted);
         }
 
-        await RespondAsync(context, caller).ConfigureAwait(false);
+        await RespondAsync(context, caller);
     }
 
     private static HealthCheck? AppCheck(ApiContext context, CatalogView catalog, WorkloadCaller caller, string id) =>
@@ -150,7 +148,7 @@ internal sealed class WorkloadRegistry(ReplicatedState state, Heartbeats heartbe
 
     private async Task<StateView> ReadAsync(ApiContext context)
     {
-        await state.BarrierAsync(context.Aborted).ConfigureAwait(false);
+        await state.BarrierAsync(context.Aborted);
         return state.View;
     }
 }

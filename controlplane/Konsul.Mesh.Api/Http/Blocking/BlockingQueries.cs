@@ -35,7 +35,7 @@ internal sealed class BlockingQueries
     public async Task<BlockingResult<T>> RunAsync<T>(ApiContext context, IReadOnlyList<Topic> topics, Func<StateView, BlockingResult<T>> read)
     {
         var options = context.Read;
-        await FreshenAsync(context, options).ConfigureAwait(false);
+        await FreshenAsync(context, options);
 
         var view = _state.View;
         var answer = read(view);
@@ -51,20 +51,20 @@ internal sealed class BlockingQueries
                 minIndex = Math.Max(minIndex, found.Index);
             missing = found.Missing;
             return (found, !Blocks(found.Index, minIndex, now));
-        }).ConfigureAwait(false);
+        });
     }
 
     /// <summary>The state at the requested consistency, for non-blocking reads.</summary>
     public async Task<StateView> ViewAsync(ApiContext context)
     {
-        await FreshenAsync(context, context.Read).ConfigureAwait(false);
+        await FreshenAsync(context, context.Read);
         return _state.View;
     }
 
     /// <summary>Runs the query, sets the read headers and hands back its value.</summary>
     public async Task<T> ReadAsync<T>(ApiContext context, IReadOnlyList<Topic> topics, Func<StateView, BlockingResult<T>> read)
     {
-        var answer = await RunAsync(context, topics, read).ConfigureAwait(false);
+        var answer = await RunAsync(context, topics, read);
         context.SetReadHeaders(answer.Index);
         return answer.Value;
     }
@@ -81,7 +81,7 @@ internal sealed class BlockingQueries
     {
         if (options.Cached && context.Route.Cacheable && _state.HasLog)
         {
-            await FromCacheAsync(context).ConfigureAwait(false);
+            await FromCacheAsync(context);
             return;
         }
 
@@ -94,7 +94,7 @@ internal sealed class BlockingQueries
             context.LeaderAge = TimeSpan.Zero;
         }
 
-        await _state.BarrierAsync(context.Aborted).ConfigureAwait(false);
+        await _state.BarrierAsync(context.Aborted);
     }
 
     private async Task FromCacheAsync(ApiContext context)
@@ -105,7 +105,7 @@ internal sealed class BlockingQueries
         {
             try
             {
-                await _state.BarrierAsync(context.Aborted).ConfigureAwait(false);
+                await _state.BarrierAsync(context.Aborted);
                 headers["X-Cache"] = "MISS";
                 return;
             }
@@ -144,7 +144,7 @@ internal sealed class BlockingQueries
                     continue;
                 }
 
-                await FiredAsync(watch, over.Token, context.Aborted).ConfigureAwait(false);
+                await FiredAsync(watch, over.Token, context.Aborted);
                 watch.Dispose();
                 watch = null;
                 context.Aborted.ThrowIfCancellationRequested();
@@ -162,7 +162,7 @@ internal sealed class BlockingQueries
     {
         using var late = over.UnsafeRegister(static w => ((StateWatch)w!).Fire(), watch);
         using var gone = aborted.UnsafeRegister(static w => ((StateWatch)w!).Fire(), watch);
-        await watch.Fired.ConfigureAwait(false);
+        await watch.Fired;
     }
 
     private static bool Blocks(ulong index, ulong minIndex, StateView view) => minIndex > 0 && index <= minIndex && minIndex <= Math.Max(view.Index, 1);

@@ -29,8 +29,8 @@ internal sealed class CallClient(PeerContext context, ulong node, PeerAddress ad
         CallConnection? connection = null;
         try
         {
-            connection = await ConnectAsync().WaitAsync(either.Token).ConfigureAwait(false);
-            return await connection.CallAsync(kind, body, timeout - context.Time.GetElapsedTime(started), either.Token).ConfigureAwait(false);
+            connection = await ConnectAsync().WaitAsync(either.Token);
+            return await connection.CallAsync(kind, body, timeout - context.Time.GetElapsedTime(started), either.Token);
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
@@ -60,7 +60,7 @@ internal sealed class CallClient(PeerContext context, ulong node, PeerAddress ad
     public async Task CompleteAsync()
     {
         await ((Task)_connecting).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        await _reading.ConfigureAwait(false);
+        await _reading;
     }
 
     private Task<CallConnection> ConnectAsync()
@@ -91,7 +91,7 @@ internal sealed class CallClient(PeerContext context, ulong node, PeerAddress ad
         await Task.Yield();
         try
         {
-            var session = await context.Dialer.DialAsync(address, node, StreamClass.Call, stopping).ConfigureAwait(false);
+            var session = await context.Dialer.DialAsync(address, node, StreamClass.Call, stopping);
             var connection = new CallConnection(context, session);
             lock (_lock)
             {
@@ -116,8 +116,8 @@ internal sealed class CallClient(PeerContext context, ulong node, PeerAddress ad
     {
         await Task.Yield();
         context.Metrics.Opened(StreamClass.Call);
-        await connection.RunAsync(stopping).ConfigureAwait(false);
+        await connection.RunAsync(stopping);
         context.Metrics.Closed(StreamClass.Call);
-        await connection.DisposeAsync().ConfigureAwait(false);
+        await connection.DisposeAsync();
     }
 }

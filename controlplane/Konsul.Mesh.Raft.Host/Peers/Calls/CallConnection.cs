@@ -32,7 +32,7 @@ internal sealed class CallConnection(PeerContext context, PeerSession session) :
         var reason = "The peer closed the connection.";
         try
         {
-            while (await session.Reader.ReadAsync(context.Options.MaxCallBytes + CallFrames.ResponseHeader, CancellationToken.None).ConfigureAwait(false))
+            while (await session.Reader.ReadAsync(context.Options.MaxCallBytes + CallFrames.ResponseHeader, CancellationToken.None))
             {
                 if (session.Reader.Kind != FrameKind.CallResponse)
                 {
@@ -61,12 +61,12 @@ internal sealed class CallConnection(PeerContext context, PeerSession session) :
         var id = Add(answer);
         try
         {
-            await _turn.WaitAsync(cancellationToken).ConfigureAwait(false);
+            await _turn.WaitAsync(cancellationToken);
             try
             {
                 CheckOpen();
                 CallFrames.WriteRequest(_writer.Buffer, id, kind, left, body.Span);
-                await _writer.FlushAsync().ConfigureAwait(false);
+                await _writer.FlushAsync();
             }
             catch (Exception e) when (e is not PeerCallException && PeerErrors.IsConnectionEnd(e))
             {
@@ -79,7 +79,7 @@ internal sealed class CallConnection(PeerContext context, PeerSession session) :
                 _turn.Release();
             }
 
-            return await answer.Task.WaitAsync(cancellationToken).ConfigureAwait(false);
+            return await answer.Task.WaitAsync(cancellationToken);
         }
         finally
         {
@@ -93,7 +93,7 @@ internal sealed class CallConnection(PeerContext context, PeerSession session) :
     /// <summary>Call after <see cref="RunAsync"/>. Waits for any write in progress; no new one starts.</summary>
     public async ValueTask DisposeAsync()
     {
-        await _turn.WaitAsync().ConfigureAwait(false);
+        await _turn.WaitAsync();
         session.Dispose();
         _writer.Dispose();
 

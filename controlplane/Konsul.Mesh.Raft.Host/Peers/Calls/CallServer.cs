@@ -24,7 +24,7 @@ internal sealed class CallServer(PeerContext context, PeerSession session) : IDi
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         try
         {
-            while (await session.Reader.ReadAsync(context.Options.MaxCallBytes + CallFrames.RequestHeader, cancellationToken).ConfigureAwait(false))
+            while (await session.Reader.ReadAsync(context.Options.MaxCallBytes + CallFrames.RequestHeader, cancellationToken))
             {
                 if (session.Reader.Kind != FrameKind.CallRequest)
                 {
@@ -43,16 +43,16 @@ internal sealed class CallServer(PeerContext context, PeerSession session) : IDi
                 {
                     Interlocked.Add(ref _bytes, -body.Length);
                     await RespondAsync(id, PeerCallError.Busy, CallFrames.Text(
-                        "Too many concurrent RPCs from this server.")).ConfigureAwait(false);
+                        "Too many concurrent RPCs from this server."));
                 }
             }
         }
         finally
         {
             session.Abort();
-            await ended.CancelAsync().ConfigureAwait(false);
+            await ended.CancelAsync();
             Leave();
-            await _idle.Task.ConfigureAwait(false);
+            await _idle.Task;
         }
     }
 
@@ -67,8 +67,8 @@ internal sealed class CallServer(PeerContext context, PeerSession session) : IDi
         await Task.Yield();
         try
         {
-            var (error, answer) = await InvokeHandlerAsync(call, left, ended).ConfigureAwait(false);
-            await RespondAsync(id, error, answer).ConfigureAwait(false);
+            var (error, answer) = await InvokeHandlerAsync(call, left, ended);
+            await RespondAsync(id, error, answer);
         }
         catch (Exception e) when (PeerErrors.IsConnectionEnd(e))
         {
@@ -88,7 +88,7 @@ internal sealed class CallServer(PeerContext context, PeerSession session) : IDi
         using var either = CancellationTokenSource.CreateLinkedTokenSource(ended, deadline.Token);
         try
         {
-            var answer = await context.Handler.OnCallAsync(call, either.Token).ConfigureAwait(false);
+            var answer = await context.Handler.OnCallAsync(call, either.Token);
             return answer.Length <= context.Options.MaxCallBytes
                 ? (0, answer)
                 : (PeerCallError.TooLarge, CallFrames.Text(
@@ -112,11 +112,11 @@ internal sealed class CallServer(PeerContext context, PeerSession session) : IDi
 
     private async Task RespondAsync(ulong id, PeerCallError error, ReadOnlyMemory<byte> answer)
     {
-        await _turn.WaitAsync().ConfigureAwait(false);
+        await _turn.WaitAsync();
         try
         {
             CallFrames.WriteResponse(_writer.Buffer, id, error, answer.Span);
-            await _writer.FlushAsync().ConfigureAwait(false);
+            await _writer.FlushAsync();
         }
         finally
         {

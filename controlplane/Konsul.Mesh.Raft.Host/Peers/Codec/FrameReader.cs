@@ -27,7 +27,7 @@ internal sealed class FrameReader(Stream stream)
 
         while (true)
         {
-            var result = await _pipe.ReadAsync(cancellationToken).ConfigureAwait(false);
+            var result = await _pipe.ReadAsync(cancellationToken);
             var buffer = result.Buffer;
             if (Frame.TryRead(ref buffer, maxBody, out var kind, out var body))
             {
@@ -47,7 +47,7 @@ internal sealed class FrameReader(Stream stream)
     /// <exception cref="PeerProtocolException">The stream ended, or the frame has another kind.</exception>
     public async ValueTask ExpectAsync(FrameKind kind, int maxBody, CancellationToken cancellationToken)
     {
-        if (!await ReadAsync(maxBody, cancellationToken).ConfigureAwait(false))
+        if (!await ReadAsync(maxBody, cancellationToken))
         {
             throw new PeerProtocolException(PeerFault.CutOff, $"The stream ended while waiting for a {kind} frame.");
         }

@@ -27,7 +27,7 @@ internal sealed class FrameWriter(Stream stream, TimeProvider time, TimeSpan tim
     public async Task FlushAsync()
     {
         _deadline.CancelAfter(timeout);
-        await stream.WriteAsync(_buffer.WrittenMemory, _deadline.Token).ConfigureAwait(false);
+        await stream.WriteAsync(_buffer.WrittenMemory, _deadline.Token);
         _deadline.CancelAfter(Timeout.InfiniteTimeSpan);
         if (_buffer.Capacity > MaxKept)
         {

@@ -34,11 +34,11 @@ internal sealed class HelloExchange(
     {
         try
         {
-            return await exchange(this).ConfigureAwait(false);
+            return await exchange(this);
         }
         catch (PeerRefusedException e) when (!e.ByPeer)
         {
-            await TryRefuseAsync(e.Refusal).ConfigureAwait(false);
+            await TryRefuseAsync(e.Refusal);
             throw;
         }
     }
@@ -49,39 +49,39 @@ internal sealed class HelloExchange(
     {
         var mine = MyHello(stream);
         _dialerHello = mine.Encode();
-        await _writer.WriteAsync(FrameKind.Hello, _dialerHello).ConfigureAwait(false);
+        await _writer.WriteAsync(FrameKind.Hello, _dialerHello);
 
-        await ExpectAsync(FrameKind.Hello, Hello.MaxSize, cancellationToken).ConfigureAwait(false);
+        await ExpectAsync(FrameKind.Hello, Hello.MaxSize, cancellationToken);
         var hello = Take(out _listenerHello);
         Check(mine, hello, expected);
         var proof = Decide(mine, hello);
         _isProven = proof is PeerProof.Certificate or PeerProof.Loopback;
-        await _writer.WriteAsync(FrameKind.Proof, Mac(proof, PeerRole.Dialer)).ConfigureAwait(false);
+        await _writer.WriteAsync(FrameKind.Proof, Mac(proof, PeerRole.Dialer));
 
-        await ExpectAsync(FrameKind.Welcome, Welcome.MaxSize, cancellationToken).ConfigureAwait(false);
+        await ExpectAsync(FrameKind.Welcome, Welcome.MaxSize, cancellationToken);
         var facts = Welcome.Decode(reader.Body, hello, out var mac);
         CheckMac(proof, PeerRole.Listener, mac);
         var peer = Admit(new PeerHello(facts, stream, proof, hello.Version));
-        await _writer.WriteAsync(FrameKind.Welcome, Welcome.Encode([], _self)).ConfigureAwait(false);
+        await _writer.WriteAsync(FrameKind.Welcome, Welcome.Encode([], _self));
         return peer;
     }
 
     public async Task<PeerHello> AcceptAsync(CancellationToken cancellationToken)
     {
-        await ExpectAsync(FrameKind.Hello, Hello.MaxSize, cancellationToken).ConfigureAwait(false);
+        await ExpectAsync(FrameKind.Hello, Hello.MaxSize, cancellationToken);
         var hello = Take(out _dialerHello);
         var mine = MyHello(hello.Class);
         Check(mine, hello, expected: 0);
         var proof = Decide(mine, hello);
         _listenerHello = mine.Encode();
-        await _writer.WriteAsync(FrameKind.Hello, _listenerHello).ConfigureAwait(false);
+        await _writer.WriteAsync(FrameKind.Hello, _listenerHello);
 
-        await ExpectAsync(FrameKind.Proof, TokenProof.Size, cancellationToken).ConfigureAwait(false);
+        await ExpectAsync(FrameKind.Proof, TokenProof.Size, cancellationToken);
         CheckMac(proof, PeerRole.Dialer, Bytes());
         Admit(new PeerHello(new PeerFacts(hello.NodeId, hello.ClusterId, "", "", ""), hello.Class, proof, hello.Version));
-        await _writer.WriteAsync(FrameKind.Welcome, Welcome.Encode(Mac(proof, PeerRole.Listener), _self)).ConfigureAwait(false);
+        await _writer.WriteAsync(FrameKind.Welcome, Welcome.Encode(Mac(proof, PeerRole.Listener), _self));
 
-        await ExpectAsync(FrameKind.Welcome, Welcome.MaxSize, cancellationToken).ConfigureAwait(false);
+        await ExpectAsync(FrameKind.Welcome, Welcome.MaxSize, cancellationToken);
         var facts = Welcome.Decode(reader.Body, hello, out _);
 
         // The peer's addresses arrive only now, and may show the host that it has moved.
@@ -180,7 +180,7 @@ internal sealed class HelloExchange(
 
     private async Task ExpectAsync(FrameKind kind, int maxBody, CancellationToken cancellationToken)
     {
-        var arrived = await reader.ReadAsync(maxBody, cancellationToken).ConfigureAwait(false);
+        var arrived = await reader.ReadAsync(maxBody, cancellationToken);
         if (arrived && reader.Kind == FrameKind.Refusal)
         {
             var refusal = (PeerRefusal)new BodyReader(reader.Body).U8();
@@ -205,8 +205,8 @@ internal sealed class HelloExchange(
     {
         try
         {
-            await _writer.WriteAsync(FrameKind.Refusal, [(byte)refusal]).ConfigureAwait(false);
-            await tls.ShutdownAsync().ConfigureAwait(false);
+            await _writer.WriteAsync(FrameKind.Refusal, [(byte)refusal]);
+            await tls.ShutdownAsync();
         }
         catch (Exception e) when (PeerErrors.IsConnectionEnd(e))
         {

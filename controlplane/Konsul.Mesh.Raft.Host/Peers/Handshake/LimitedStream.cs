@@ -24,7 +24,7 @@ internal sealed class LimitedStream(Stream inner, int limit) : Stream
 
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
-        var read = await inner.ReadAsync(buffer, cancellationToken).ConfigureAwait(false);
+        var read = await inner.ReadAsync(buffer, cancellationToken);
         return Interlocked.Add(ref _left, -read) >= 0
             ? read
             : throw new PeerProtocolException(PeerFault.TooMuchBeforeProof,

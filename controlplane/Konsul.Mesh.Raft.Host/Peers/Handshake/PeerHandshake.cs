@@ -104,9 +104,9 @@ internal sealed class PeerHandshake(
         try
         {
             var certificate = identity.Current;
-            theirs = await PeerTls.AuthenticateAsync(tls, role, certificate ?? Ephemeral, cancellationToken).ConfigureAwait(false);
+            theirs = await PeerTls.AuthenticateAsync(tls, role, certificate ?? Ephemeral, cancellationToken);
             using var state = new HelloExchange(this, connection, role, certificate, theirs, tls, reader);
-            var peer = await state.RunAsync(exchange).ConfigureAwait(false);
+            var peer = await state.RunAsync(exchange);
             limited.Lift();
             var session = new PeerSession(peer, role, connection, tls, reader, theirs, s => _open.TryRemove(s, out _));
             _open[session] = true;
@@ -123,7 +123,7 @@ internal sealed class PeerHandshake(
         catch
         {
             theirs?.Dispose();
-            await tls.DisposeAsync().ConfigureAwait(false);
+            await tls.DisposeAsync();
             connection.Dispose();
             throw;
         }

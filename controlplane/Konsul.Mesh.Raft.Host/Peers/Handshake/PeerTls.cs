@@ -30,11 +30,11 @@ internal static class PeerTls
         {
             if (self == PeerRole.Dialer)
             {
-                await tls.AuthenticateAsClientAsync(Client(certificate, Validate), cancellationToken).ConfigureAwait(false);
+                await tls.AuthenticateAsClientAsync(Client(certificate, Validate), cancellationToken);
             }
             else
             {
-                await tls.AuthenticateAsServerAsync(Server(certificate, Validate), cancellationToken).ConfigureAwait(false);
+                await tls.AuthenticateAsServerAsync(Server(certificate, Validate), cancellationToken);
             }
 
             if (tls.NegotiatedApplicationProtocol != Protocol || tls.SslProtocol != SslProtocols.Tls13)

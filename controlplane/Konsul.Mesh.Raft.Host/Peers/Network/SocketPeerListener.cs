@@ -17,7 +17,7 @@ internal sealed class SocketPeerListener(Socket socket) : IPeerListener
             Socket accepted;
             try
             {
-                accepted = await socket.AcceptAsync(cancellationToken).ConfigureAwait(false);
+                accepted = await socket.AcceptAsync(cancellationToken);
             }
             catch (SocketException e)
             {

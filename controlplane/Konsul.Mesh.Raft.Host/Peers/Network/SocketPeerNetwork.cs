@@ -22,7 +22,7 @@ public sealed class SocketPeerNetwork : IPeerNetwork
         try
         {
             return new SocketPeerConnection(
-                await HappyEyeballs.ConnectAsync(address.Host, address.Port, Configure, cancellationToken).ConfigureAwait(false));
+                await HappyEyeballs.ConnectAsync(address.Host, address.Port, Configure, cancellationToken));
         }
         catch (SocketException e)
         {

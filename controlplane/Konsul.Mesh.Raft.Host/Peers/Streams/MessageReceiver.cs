@@ -14,11 +14,11 @@ internal static class MessageReceiver
         using var either = CancellationTokenSource.CreateLinkedTokenSource(stopping, session.Retired);
         try
         {
-            await ReceiveAsync(context, session, either.Token).ConfigureAwait(false);
+            await ReceiveAsync(context, session, either.Token);
         }
         catch (OperationCanceledException) when (session.Retired.IsCancellationRequested && !stopping.IsCancellationRequested)
         {
-            await SayGoodbyeAsync(context, session).ConfigureAwait(false);
+            await SayGoodbyeAsync(context, session);
         }
     }
 
@@ -28,7 +28,7 @@ internal static class MessageReceiver
         using var writer = new FrameWriter(session.Stream, context.Time, context.Options.SendTimeout);
         try
         {
-            await writer.WriteAsync(FrameKind.Goodbye, []).ConfigureAwait(false);
+            await writer.WriteAsync(FrameKind.Goodbye, []);
         }
         catch (Exception e) when (PeerErrors.IsConnectionEnd(e))
         {
@@ -39,7 +39,7 @@ internal static class MessageReceiver
     private static async Task ReceiveAsync(PeerContext context, PeerSession session, CancellationToken cancellationToken)
     {
         var peer = session.Peer;
-        while (await session.Reader.ReadAsync(context.Options.Messages.MaxFrameBytes, cancellationToken).ConfigureAwait(false))
+        while (await session.Reader.ReadAsync(context.Options.Messages.MaxFrameBytes, cancellationToken))
         {
             // Do not deliver buffered messages after the session is retired.
             cancellationToken.ThrowIfCancellationRequested();
@@ -63,7 +63,7 @@ internal static class MessageReceiver
             }
 
             context.Metrics.Received(peer.NodeId, peer.Class);
-            await context.Handler.OnMessageAsync(message, cancellationToken).ConfigureAwait(false);
+            await context.Handler.OnMessageAsync(message, cancellationToken);
         }
     }
 

@@ -56,8 +56,8 @@ internal sealed class MessageSender(PeerContext context, ulong node, PeerAddress
             var started = context.Time.GetTimestamp();
             try
             {
-                using var session = await context.Dialer.DialAsync(address, node, stream, stopping).ConfigureAwait(false);
-                await UseAsync(session, stopping).ConfigureAwait(false);
+                using var session = await context.Dialer.DialAsync(address, node, stream, stopping);
+                await UseAsync(session, stopping);
             }
             catch (Exception e) when (PeerErrors.IsConnectionEnd(e))
             {
@@ -82,7 +82,7 @@ internal sealed class MessageSender(PeerContext context, ulong node, PeerAddress
                 _backoff.Reset();
             }
 
-            await WaitAsync(stopping).ConfigureAwait(false);
+            await WaitAsync(stopping);
         }
     }
 
@@ -96,11 +96,11 @@ internal sealed class MessageSender(PeerContext context, ulong node, PeerAddress
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(stopping, session.Retired);
         var writing = WriteAsync(session, ended.Token);
         var watching = WatchAsync(session);
-        var reason = await Task.WhenAny(writing, watching).Unwrap().ConfigureAwait(false);
+        var reason = await Task.WhenAny(writing, watching).Unwrap();
         var lost = !session.EndedOnPurpose;
         session.Abort();
-        await ended.CancelAsync().ConfigureAwait(false);
-        await Task.WhenAll(writing, watching).ConfigureAwait(false);
+        await ended.CancelAsync();
+        await Task.WhenAll(writing, watching);
         context.Metrics.Closed(stream);
         if (stopping.IsCancellationRequested)
         {
@@ -124,7 +124,7 @@ internal sealed class MessageSender(PeerContext context, ulong node, PeerAddress
             while (true)
             {
                 var messages = 0;
-                foreach (var message in await _queue.TakeAsync(ended).ConfigureAwait(false))
+                foreach (var message in await _queue.TakeAsync(ended))
                 {
                     if (TryEncode(message, writer))
                     {
@@ -133,17 +133,17 @@ internal sealed class MessageSender(PeerContext context, ulong node, PeerAddress
 
                     if (writer.Written >= context.Options.MaxBatchBytes)
                     {
-                        await FlushAsync(writer, messages).ConfigureAwait(false);
+                        await FlushAsync(writer, messages);
                         messages = 0;
                     }
                 }
 
-                await FlushAsync(writer, messages).ConfigureAwait(false);
+                await FlushAsync(writer, messages);
             }
         }
         catch (OperationCanceledException) when (session.Retired.IsCancellationRequested)
         {
-            await MessageReceiver.SayGoodbyeAsync(context, session).ConfigureAwait(false);
+            await MessageReceiver.SayGoodbyeAsync(context, session);
             return "The connection was closed locally.";
         }
         catch (Exception e) when (PeerErrors.IsConnectionEnd(e))
@@ -160,7 +160,7 @@ internal sealed class MessageSender(PeerContext context, ulong node, PeerAddress
         }
 
         var bytes = writer.Written;
-        await writer.FlushAsync().ConfigureAwait(false);
+        await writer.FlushAsync();
         context.Metrics.Sent(node, stream, messages, bytes);
         Volatile.Write(ref _reported, 0);
     }
@@ -187,7 +187,7 @@ internal sealed class MessageSender(PeerContext context, ulong node, PeerAddress
     {
         try
         {
-            if (!await session.Reader.ReadAsync(0, CancellationToken.None).ConfigureAwait(false))
+            if (!await session.Reader.ReadAsync(0, CancellationToken.None))
             {
                 return "The peer closed the connection.";
             }
@@ -224,7 +224,7 @@ internal sealed class MessageSender(PeerContext context, ulong node, PeerAddress
             var delay = _backoff.Next();
             if (Interlocked.Exchange(ref _skipBackoff, 0) == 0)
             {
-                await Task.Delay(delay, context.Time, wait.Token).ConfigureAwait(false);
+                await Task.Delay(delay, context.Time, wait.Token);
             }
         }
         catch (OperationCanceledException)

@@ -67,7 +67,7 @@ internal sealed class OutboundQueue(int maxMessages, long maxBytes)
                 }
             }
 
-            await _filled.WaitAsync(cancellationToken).ConfigureAwait(false);
+            await _filled.WaitAsync(cancellationToken);
         }
     }
 

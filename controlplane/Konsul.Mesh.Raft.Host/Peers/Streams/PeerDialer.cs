@@ -16,8 +16,8 @@ internal sealed class PeerDialer(IPeerNetwork network, PeerHandshake handshake, 
         using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, deadline.Token);
         try
         {
-            var connection = await network.ConnectAsync(address, either.Token).ConfigureAwait(false);
-            return await handshake.DialAsync(connection, expected, stream, either.Token).ConfigureAwait(false);
+            var connection = await network.ConnectAsync(address, either.Token);
+            return await handshake.DialAsync(connection, expected, stream, either.Token);
         }
         catch (OperationCanceledException) when (deadline.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
         {

@@ -26,21 +26,21 @@ internal sealed class TransferReceiver(PeerContext context) : IDisposable
         using var writer = new FrameWriter(session.Stream, context.Time, context.Options.SendTimeout);
         using var transfer = CancellationTokenSource.CreateLinkedTokenSource(stopping);
         var limit = TransferFrames.BeginHeader + context.Options.Messages.MaxFrameBytes;
-        await session.Reader.ExpectAsync(FrameKind.TransferBegin, limit, stopping).ConfigureAwait(false);
+        await session.Reader.ExpectAsync(FrameKind.TransferBegin, limit, stopping);
         var (offer, message) = ReadOffer(session);
         if (!TryBegin(transfer, message.Term))
         {
-            await GiveUpAsync(session.Reader, writer, stopping).ConfigureAwait(false);
+            await GiveUpAsync(session.Reader, writer, stopping);
             return;
         }
 
         try
         {
-            await _turn.WaitAsync(transfer.Token).ConfigureAwait(false);
+            await _turn.WaitAsync(transfer.Token);
             try
             {
-                await ReceiveAsync(session, offer, writer, transfer.Token).ConfigureAwait(false);
-                await context.Handler.OnMessageAsync(message, transfer.Token).ConfigureAwait(false);
+                await ReceiveAsync(session, offer, writer, transfer.Token);
+                await context.Handler.OnMessageAsync(message, transfer.Token);
             }
             finally
             {
@@ -55,10 +55,10 @@ internal sealed class TransferReceiver(PeerContext context) : IDisposable
             }
         }
 
-        await writer.WriteAsync(FrameKind.TransferDone, [(byte)TransferResult.Completed]).ConfigureAwait(false);
+        await writer.WriteAsync(FrameKind.TransferDone, [(byte)TransferResult.Completed]);
 
         // The sender closes; a reset by us could overtake the result.
-        await session.Reader.ReadAsync(0, stopping).ConfigureAwait(false);
+        await session.Reader.ReadAsync(0, stopping);
     }
 
     private bool TryBegin(CancellationTokenSource transfer, ulong term)
@@ -97,27 +97,27 @@ internal sealed class TransferReceiver(PeerContext context) : IDisposable
                     $"The snapshot is too large: {offer.Length} bytes, the limit is {context.Options.MaxSnapshotBytes}."));
             }
 
-            var offset = await ToSinkAsync(() => context.Sink.BeginAsync(session.Peer.NodeId, offer, cancellationToken)).ConfigureAwait(false);
+            var offset = await ToSinkAsync(() => context.Sink.BeginAsync(session.Peer.NodeId, offer, cancellationToken));
             TransferFrames.WriteOffset(writer.Buffer, FrameKind.TransferResume, offset);
-            await writer.FlushAsync().ConfigureAwait(false);
+            await writer.FlushAsync();
             while (offset < offer.Length)
             {
-                offset = await ReceiveChunkAsync(session.Reader, offer, offset, cancellationToken).ConfigureAwait(false);
+                offset = await ReceiveChunkAsync(session.Reader, offer, offset, cancellationToken);
                 TransferFrames.WriteOffset(writer.Buffer, FrameKind.TransferAck, offset);
-                await writer.FlushAsync().ConfigureAwait(false);
+                await writer.FlushAsync();
             }
 
             await ToSinkAsync(async () =>
             {
-                await context.Sink.CompleteAsync(cancellationToken).ConfigureAwait(false);
+                await context.Sink.CompleteAsync(cancellationToken);
                 return 0;
-            }).ConfigureAwait(false);
+            });
         }
         catch (SinkFailedException e)
         {
             context.Logger.LogError(e.InnerException,
                 "Failed to receive snapshot {Index} from server {Node:x16}", offer.Snapshot.Index, session.Peer.NodeId);
-            await GiveUpAsync(session.Reader, writer, cancellationToken).ConfigureAwait(false);
+            await GiveUpAsync(session.Reader, writer, cancellationToken);
             throw;
         }
     }
@@ -128,10 +128,10 @@ internal sealed class TransferReceiver(PeerContext context) : IDisposable
     /// </summary>
     private async Task GiveUpAsync(FrameReader reader, FrameWriter writer, CancellationToken cancellationToken)
     {
-        await writer.WriteAsync(FrameKind.TransferDone, [(byte)TransferResult.Failed]).ConfigureAwait(false);
+        await writer.WriteAsync(FrameKind.TransferDone, [(byte)TransferResult.Failed]);
         using var deadline = new CancellationTokenSource(context.Options.SendTimeout, context.Time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, deadline.Token);
-        while (await reader.ReadAsync(context.Options.Messages.MaxFrameBytes, either.Token).ConfigureAwait(false))
+        while (await reader.ReadAsync(context.Options.Messages.MaxFrameBytes, either.Token))
         {
             cancellationToken.ThrowIfCancellationRequested();
         }
@@ -139,7 +139,7 @@ internal sealed class TransferReceiver(PeerContext context) : IDisposable
 
     private async Task<long> ReceiveChunkAsync(FrameReader reader, SnapshotOffer offer, long expected, CancellationToken cancellationToken)
     {
-        await reader.ExpectAsync(FrameKind.TransferChunk, context.Options.Messages.MaxFrameBytes, cancellationToken).ConfigureAwait(false);
+        await reader.ExpectAsync(FrameKind.TransferChunk, context.Options.Messages.MaxFrameBytes, cancellationToken);
         var (offset, crc, bytes) = TransferFrames.ReadChunk(reader.Body);
         if (offset != expected || bytes.Length == 0 || bytes.Length > offer.Length - offset)
         {
@@ -154,9 +154,9 @@ internal sealed class TransferReceiver(PeerContext context) : IDisposable
 
         await ToSinkAsync(async () =>
         {
-            await context.Sink.WriteAsync(offset, bytes, crc, cancellationToken).ConfigureAwait(false);
+            await context.Sink.WriteAsync(offset, bytes, crc, cancellationToken);
             return 0;
-        }).ConfigureAwait(false);
+        });
         return offset + bytes.Length;
     }
 
@@ -164,7 +164,7 @@ internal sealed class TransferReceiver(PeerContext context) : IDisposable
     {
         try
         {
-            return await write().ConfigureAwait(false);
+            return await write();
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {

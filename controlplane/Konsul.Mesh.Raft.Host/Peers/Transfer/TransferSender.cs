@@ -26,15 +26,15 @@ internal sealed class TransferSender(PeerContext context, ulong node, PeerAddres
         using var either = CancellationTokenSource.CreateLinkedTokenSource(stopping, _progressTimeout.Token);
         try
         {
-            var offer = await context.Source.DescribeAsync(message.Snapshot!, either.Token).ConfigureAwait(false);
+            var offer = await context.Source.DescribeAsync(message.Snapshot!, either.Token);
             while (true)
             {
-                if (await TryOnceAsync(offer, either.Token).ConfigureAwait(false) is { } result)
+                if (await TryOnceAsync(offer, either.Token) is { } result)
                 {
                     return result == TransferResult.Completed;
                 }
 
-                await Task.Delay(_backoff.Next(), context.Time, either.Token).ConfigureAwait(false);
+                await Task.Delay(_backoff.Next(), context.Time, either.Token);
             }
         }
         catch (OperationCanceledException) when (!stopping.IsCancellationRequested)
@@ -62,7 +62,7 @@ internal sealed class TransferSender(PeerContext context, ulong node, PeerAddres
         PeerSession session;
         try
         {
-            session = await context.Dialer.DialAsync(address, node, StreamClass.Snapshot, cancellationToken).ConfigureAwait(false);
+            session = await context.Dialer.DialAsync(address, node, StreamClass.Snapshot, cancellationToken);
         }
         catch (IOException e)
         {
@@ -77,7 +77,7 @@ internal sealed class TransferSender(PeerContext context, ulong node, PeerAddres
             context.Metrics.Opened(StreamClass.Snapshot);
             try
             {
-                return await SendAsync(offer, session.Reader, writer, cancellationToken).ConfigureAwait(false);
+                return await SendAsync(offer, session.Reader, writer, cancellationToken);
             }
             catch (Exception e) when (e is not SourceFailedException && PeerErrors.IsConnectionEnd(e))
             {
@@ -95,20 +95,20 @@ internal sealed class TransferSender(PeerContext context, ulong node, PeerAddres
     private async Task<TransferResult> SendAsync(SnapshotOffer offer, FrameReader reader, FrameWriter writer, CancellationToken cancellationToken)
     {
         TransferFrames.WriteBegin(writer.Buffer, offer, message with { Snapshot = offer.Snapshot });
-        await writer.FlushAsync().ConfigureAwait(false);
-        if (await ReadResponseAsync(reader, FrameKind.TransferResume, offer, cancellationToken).ConfigureAwait(false) is { } early)
+        await writer.FlushAsync();
+        if (await ReadResponseAsync(reader, FrameKind.TransferResume, offer, cancellationToken) is { } early)
         {
             return early;
         }
 
         var offset = TransferFrames.ReadOffset(reader.Body);
-        await using var stream = await FromSourceAsync(() => context.Source.OpenAsync(offer, offset, cancellationToken)).ConfigureAwait(false);
+        await using var stream = await FromSourceAsync(() => context.Source.OpenAsync(offer, offset, cancellationToken));
         var chunk = new byte[context.Options.SnapshotChunkBytes];
         for (var unacknowledged = 0; offset < offer.Length || unacknowledged > 0;)
         {
             if (offset == offer.Length || unacknowledged >= context.Options.SnapshotWindow)
             {
-                if (await ReadResponseAsync(reader, FrameKind.TransferAck, offer, cancellationToken).ConfigureAwait(false) is { } result)
+                if (await ReadResponseAsync(reader, FrameKind.TransferAck, offer, cancellationToken) is { } result)
                 {
                     return result;
                 }
@@ -121,18 +121,18 @@ internal sealed class TransferSender(PeerContext context, ulong node, PeerAddres
             await FromSourceAsync(async () =>
             {
                 // A read may return less than asked for (openraft ffae5224).
-                await stream.ReadExactlyAsync(chunk.AsMemory(0, count), cancellationToken).ConfigureAwait(false);
+                await stream.ReadExactlyAsync(chunk.AsMemory(0, count), cancellationToken);
                 return 0;
-            }).ConfigureAwait(false);
+            });
             TransferFrames.WriteChunk(writer.Buffer, offset, Checksum.Crc32C(chunk.AsSpan(0, count)), chunk.AsSpan(0, count));
-            await writer.FlushAsync().ConfigureAwait(false);
+            await writer.FlushAsync();
             context.Metrics.SnapshotSent(node, count);
             offset += count;
             unacknowledged++;
-            await _pace.WaitAsync(count, cancellationToken).ConfigureAwait(false);
+            await _pace.WaitAsync(count, cancellationToken);
         }
 
-        return await ReadResponseAsync(reader, FrameKind.TransferDone, offer, cancellationToken).ConfigureAwait(false)
+        return await ReadResponseAsync(reader, FrameKind.TransferDone, offer, cancellationToken)
             ?? throw new PeerProtocolException(PeerFault.Malformed, "The snapshot transfer ended without a result.");
     }
 
@@ -140,7 +140,7 @@ internal sealed class TransferSender(PeerContext context, ulong node, PeerAddres
     private async Task<TransferResult?> ReadResponseAsync(
         FrameReader reader, FrameKind kind, SnapshotOffer offer, CancellationToken cancellationToken)
     {
-        if (!await reader.ReadAsync(TransferFrames.MaxResponseBytes, cancellationToken).ConfigureAwait(false))
+        if (!await reader.ReadAsync(TransferFrames.MaxResponseBytes, cancellationToken))
         {
             throw new PeerProtocolException(PeerFault.CutOff, "The receiver closed the stream.");
         }
@@ -179,7 +179,7 @@ internal sealed class TransferSender(PeerContext context, ulong node, PeerAddres
     {
         try
         {
-            return await read().ConfigureAwait(false);
+            return await read();
         }
         catch (IOException e)
         {

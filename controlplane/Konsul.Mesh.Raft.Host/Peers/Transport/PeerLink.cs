@@ -61,16 +61,16 @@ internal sealed class PeerLink : IAsyncDisposable
     /// <summary>Closes all streams; peers see the close immediately.</summary>
     public async ValueTask DisposeAsync()
     {
-        await _stopping.CancelAsync().ConfigureAwait(false);
-        await _running.ConfigureAwait(false);
-        await Calls.CompleteAsync().ConfigureAwait(false);
+        await _stopping.CancelAsync();
+        await _running;
+        await Calls.CompleteAsync();
         Task transferring;
         lock (_lock)
         {
             transferring = _transferring;
         }
 
-        await transferring.ConfigureAwait(false);
+        await transferring;
         _stopping.Dispose();
     }
 
@@ -92,11 +92,11 @@ internal sealed class PeerLink : IAsyncDisposable
 
     private async Task TransferAsync(Message message, Task before, CancellationTokenSource stopping)
     {
-        await before.ConfigureAwait(false);
+        await before;
         await Task.Yield();
         try
         {
-            var succeeded = await TransferAsync(message, stopping.Token).ConfigureAwait(false);
+            var succeeded = await TransferAsync(message, stopping.Token);
             if (succeeded)
             {
                 _refused.Reset();
@@ -104,7 +104,7 @@ internal sealed class PeerLink : IAsyncDisposable
             else
             {
                 // Reporting the failure triggers the next offer. Back off, or a peer with a full disk gets one per heartbeat.
-                await Task.Delay(_refused.Next(), _context.Time, stopping.Token).ConfigureAwait(false);
+                await Task.Delay(_refused.Next(), _context.Time, stopping.Token);
             }
 
             _context.Handler.OnSnapshotStatus(_node, succeeded);
@@ -133,7 +133,7 @@ internal sealed class PeerLink : IAsyncDisposable
         try
         {
             using var sender = new TransferSender(_context, _node, Address, message);
-            return await sender.RunAsync(stopping).ConfigureAwait(false);
+            return await sender.RunAsync(stopping);
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {

@@ -25,7 +25,7 @@ public sealed partial class PeerTransport
         {
             try
             {
-                var connection = await _listener.AcceptAsync(stopping).ConfigureAwait(false);
+                var connection = await _listener.AcceptAsync(stopping);
                 Interlocked.Increment(ref _serving);
                 _ = ServeAsync(connection, stopping);
             }
@@ -49,10 +49,10 @@ public sealed partial class PeerTransport
         await Task.Yield();
         try
         {
-            using var session = await AuthenticateAsync(connection, stopping).ConfigureAwait(false);
+            using var session = await AuthenticateAsync(connection, stopping);
             if (session is not null && _inbound.TryAdd(session))
             {
-                await UseAsync(session, stopping).ConfigureAwait(false);
+                await UseAsync(session, stopping);
             }
         }
         catch (Exception e)
@@ -75,7 +75,7 @@ public sealed partial class PeerTransport
         using var place = _gate.Enter(either);
         try
         {
-            return await _handshake.AcceptAsync(connection, either.Token).ConfigureAwait(false);
+            return await _handshake.AcceptAsync(connection, either.Token);
         }
         catch (PeerRefusedException e)
         {
@@ -109,7 +109,7 @@ public sealed partial class PeerTransport
         _parts.Metrics.Opened(peer.Class);
         try
         {
-            await RunAsync(session, stopping).ConfigureAwait(false);
+            await RunAsync(session, stopping);
         }
         catch (PeerProtocolException e) when (e.Fault != PeerFault.CutOff)
         {
@@ -145,7 +145,7 @@ public sealed partial class PeerTransport
     private async Task ServeCallsAsync(PeerSession session, CancellationToken stopping)
     {
         using var server = new CallServer(_context, session);
-        await server.RunAsync(stopping).ConfigureAwait(false);
+        await server.RunAsync(stopping);
     }
 
     private void Leave()

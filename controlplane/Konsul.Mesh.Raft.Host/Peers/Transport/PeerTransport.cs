@@ -137,7 +137,7 @@ public sealed partial class PeerTransport : IAsyncDisposable
     public async Task<ReadOnlyMemory<byte>> CallAsync(
         ulong node, ushort kind, ReadOnlyMemory<byte> body, TimeSpan timeout, CancellationToken cancellationToken = default) =>
         _links.TryGetValue(node, out var link)
-            ? await link.Calls.CallAsync(kind, body, timeout, cancellationToken).ConfigureAwait(false)
+            ? await link.Calls.CallAsync(kind, body, timeout, cancellationToken)
             : throw new PeerCallException(PeerCallError.Unreachable, $"No known address for server {node:x16}.");
 
     /// <summary>Identifies the server at an address with a full handshake.</summary>
@@ -145,7 +145,7 @@ public sealed partial class PeerTransport : IAsyncDisposable
     public async Task<PeerHello> HelloAsync(PeerAddress address, CancellationToken cancellationToken = default)
     {
         using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _stopping.Token);
-        using var session = await _context.Dialer.DialAsync(address, expected: 0, StreamClass.Call, either.Token).ConfigureAwait(false);
+        using var session = await _context.Dialer.DialAsync(address, expected: 0, StreamClass.Call, either.Token);
         return session.Peer;
     }
 
@@ -168,12 +168,12 @@ public sealed partial class PeerTransport : IAsyncDisposable
             _links = FrozenDictionary<ulong, PeerLink>.Empty;
         }
 
-        await _recheck.DisposeAsync().ConfigureAwait(false);
+        await _recheck.DisposeAsync();
         _listener.Dispose();
         _inbound.CloseAll();
-        await Task.WhenAll(closing).ConfigureAwait(false);
-        await _accepting.ConfigureAwait(false);
-        await _served.Task.ConfigureAwait(false);
+        await Task.WhenAll(closing);
+        await _accepting;
+        await _served.Task;
         _transfers.Dispose();
         _stopping.Dispose();
     }

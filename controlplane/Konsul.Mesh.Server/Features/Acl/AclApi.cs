@@ -46,30 +46,30 @@ internal sealed class AclApi(ReplicatedState state, BlockingQueries queries, IAc
     public async Task<AclView> ReadAsync(ApiContext context)
     {
         Require(context, AclAccess.Read);
-        return await queries.ReadAsync(context, [Topic.Acl], static view => new BlockingResult<AclView>(view.Acl.Index, view.Acl)).ConfigureAwait(false);
+        return await queries.ReadAsync(context, [Topic.Acl], static view => new BlockingResult<AclView>(view.Acl.Index, view.Acl));
     }
 
     /// <summary>A linearizable read of the ACL state before a write.</summary>
     public async Task<AclView> ReadConsistentAsync(ApiContext context)
     {
-        await state.BarrierAsync(context.Aborted).ConfigureAwait(false);
+        await state.BarrierAsync(context.Aborted);
         return state.View.Acl;
     }
 
     /// <returns>The ACL state after the write.</returns>
     public async Task<AclView> WriteAsync(ApiContext context, Command command)
     {
-        await state.ProposeAsync(command, context.Aborted).ConfigureAwait(false);
+        await state.ProposeAsync(command, context.Aborted);
         return state.View.Acl;
     }
 
     public async Task DeleteAsync(ApiContext context, AclKind kind, string what, Func<AclView, string, AclRecord?> find)
     {
         Require(context, AclAccess.Write);
-        if (find(await ReadConsistentAsync(context).ConfigureAwait(false), context.Parameter) is null)
+        if (find(await ReadConsistentAsync(context), context.Parameter) is null)
             throw ApiException.NotFound($"Cannot find {what} to delete");
-        await WriteAsync(context, new DeleteAcl { Kind = kind, Id = context.Parameter }).ConfigureAwait(false);
-        await context.BoolAsync(true).ConfigureAwait(false);
+        await WriteAsync(context, new DeleteAcl { Kind = kind, Id = context.Parameter });
+        await context.BoolAsync(true);
     }
 
     public static ApiException RecordNotFound(string what) =>

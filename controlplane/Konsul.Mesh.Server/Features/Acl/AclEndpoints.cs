@@ -31,16 +31,16 @@ internal sealed class AclEndpoints(
     private async Task BootstrapAsync(ApiContext context)
     {
         api.RequireEnabled();
-        var body = await context.BodyAsync().ConfigureAwait(false);
+        var body = await context.BodyAsync();
         var chosen = body.IsEmpty ? "" : BootstrapRequest.Shape.Decode(body.Span).BootstrapSecret;
         var token = InitialToken.Management(SecretIds.New(), AclApi.IdOrNew(chosen, "BootstrapSecret"), "Bootstrap Token (Global Management)", time.GetUtcNow());
-        var result = await state.TryProposeAsync(new BootstrapAcl { Token = token, ResetIndex = TakeResetIndex() }, context.Aborted).ConfigureAwait(false);
+        var result = await state.TryProposeAsync(new BootstrapAcl { Token = token, ResetIndex = TakeResetIndex() }, context.Aborted);
         if (!result.Success)
             throw new ApiException(result.Failure == ApplyFailure.Conflict ? 403 : 400, $"Permission denied: {result.Reason}");
         var acl = state.View.Acl;
 
         // Older clients read the secret from ID.
-        await context.JsonAsync(w => AclResponse.WriteToken(w, acl.Token(token.Id) ?? token, acl, secret: true, more => more.WriteString("ID", token.SecretId))).ConfigureAwait(false);
+        await context.JsonAsync(w => AclResponse.WriteToken(w, acl.Token(token.Id) ?? token, acl, secret: true, more => more.WriteString("ID", token.SecretId)));
     }
 
     /// <summary>0 without a file. The file is single-use: if kept, it would allow another bootstrap after a restore.</summary>
@@ -80,13 +80,13 @@ internal sealed class AclEndpoints(
             w.WriteString("LastError", "0001-01-01T00:00:00Z");
             w.WriteString("LastErrorMessage", "");
             w.WriteEndObject();
-        }).ConfigureAwait(false);
+        });
     }
 
     private async Task AuthorizeAsync(ApiContext context)
     {
         api.RequireEnabled();
-        var body = await context.BodyAsync().ConfigureAwait(false);
+        var body = await context.BodyAsync();
         var questions = AuthorizationRequest.Shape.DecodeList(
             body.Span, MaxAuthorizations, static _ =>
             ApiException.BadRequest($"Refusing to process more than {MaxAuthorizations} authorizations at once"));
@@ -100,6 +100,6 @@ internal sealed class AclEndpoints(
             w.WriteString("Access", question.Access);
             w.WriteBoolean("Allow", authorizer.Allows(question.AclResource, question.AclAccess, question.AclName));
             w.WriteEndObject();
-        })).ConfigureAwait(false);
+        }));
     }
 }

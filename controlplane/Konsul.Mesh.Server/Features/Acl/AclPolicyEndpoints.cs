@@ -24,21 +24,21 @@ internal sealed class AclPolicyEndpoints(AclApi api) : IEndpoints
 
     private async Task ListAsync(ApiContext context)
     {
-        var acl = await api.ReadAsync(context).ConfigureAwait(false);
-        await FilteredResponse.ListAsync(context, acl.Policies, AclResponse.WritePolicyHead).ConfigureAwait(false);
+        var acl = await api.ReadAsync(context);
+        await FilteredResponse.ListAsync(context, acl.Policies, AclResponse.WritePolicyHead);
     }
 
     private async Task GetAsync(ApiContext context, Func<AclView, string, AclPolicy?> find)
     {
-        var acl = await api.ReadAsync(context).ConfigureAwait(false);
+        var acl = await api.ReadAsync(context);
         var policy = find(acl, context.Parameter) ?? throw AclApi.RecordNotFound("policy");
-        await context.JsonAsync(w => AclResponse.WritePolicy(w, policy)).ConfigureAwait(false);
+        await context.JsonAsync(w => AclResponse.WritePolicy(w, policy));
     }
 
     private async Task PutAsync(ApiContext context)
     {
         api.Require(context, AclAccess.Write);
-        var written = (await context.DecodeAsync(AclPolicyRequest.Shape).ConfigureAwait(false)).Policy;
+        var written = (await context.DecodeAsync(AclPolicyRequest.Shape)).Policy;
         var id = AclApi.IdOf(context, written.Id, "Policy");
         AclApi.CheckName(written.Name, "Policy");
         try
@@ -51,8 +51,8 @@ internal sealed class AclPolicyEndpoints(AclApi api) : IEndpoints
         }
 
         var policy = written with { Id = id.Length > 0 ? id : SecretIds.New() };
-        var acl = await api.WriteAsync(context, new SetAcl<AclPolicy> { Record = policy, IsNew = id.Length == 0 }).ConfigureAwait(false);
-        await context.JsonAsync(w => AclResponse.WritePolicy(w, acl.Policy(policy.Id) ?? policy)).ConfigureAwait(false);
+        var acl = await api.WriteAsync(context, new SetAcl<AclPolicy> { Record = policy, IsNew = id.Length == 0 });
+        await context.JsonAsync(w => AclResponse.WritePolicy(w, acl.Policy(policy.Id) ?? policy));
     }
 
     private Task DeleteAsync(ApiContext context) => AclPolicy.BuiltIns.FirstOrDefault(p => p.Id == context.Parameter) is { } builtIn
@@ -62,27 +62,27 @@ internal sealed class AclPolicyEndpoints(AclApi api) : IEndpoints
     private async Task TemplatesAsync(ApiContext context)
     {
         api.Require(context, AclAccess.Read);
-        await FilteredResponse.MapAsync(context, AclTemplate.All.Values, static t => t.Name, AclResponse.WriteTemplate).ConfigureAwait(false);
+        await FilteredResponse.MapAsync(context, AclTemplate.All.Values, static t => t.Name, AclResponse.WriteTemplate);
     }
 
     private async Task TemplateAsync(ApiContext context)
     {
         api.Require(context, AclAccess.Read);
         var template = AclTemplate.All.GetValueOrDefault(context.Parameter) ?? throw AclApi.RecordNotFound("templated policy");
-        await context.JsonAsync(w => AclResponse.WriteTemplate(w, template)).ConfigureAwait(false);
+        await context.JsonAsync(w => AclResponse.WriteTemplate(w, template));
     }
 
     /// <summary>Renders a policy template with the name from the request body.</summary>
     private async Task PreviewAsync(ApiContext context)
     {
         api.Require(context, AclAccess.Read);
-        var body = await context.BodyAsync().ConfigureAwait(false);
+        var body = await context.BodyAsync();
 
         // Clients without variables send null.
         var name = body.IsEmpty || body.Span.SequenceEqual("null"u8) ? "" : AclLink.Decode(body.Span).Name;
         var templated = new AclTemplatedPolicy { TemplateName = context.Parameter, Name = name };
         AclGrantsRequest.CheckTemplate(templated);
         var policy = SyntheticPolicies.Of(new AclGrants { TemplatedPolicies = [templated.Canonical()] }).Single();
-        await context.JsonAsync(w => AclResponse.WritePolicy(w, policy)).ConfigureAwait(false);
+        await context.JsonAsync(w => AclResponse.WritePolicy(w, policy));
     }
 }

@@ -20,33 +20,33 @@ internal sealed class AclRoleEndpoints(AclApi api) : IEndpoints
 
     private async Task ListAsync(ApiContext context)
     {
-        var acl = await api.ReadAsync(context).ConfigureAwait(false);
+        var acl = await api.ReadAsync(context);
         var policy = context.Query.Value("policy");
         var roles = acl.Roles.Where(r => policy.Length == 0 || r.Grants.Policies.Contains(policy));
-        await FilteredResponse.ListAsync(context, roles, (w, role) => AclResponse.WriteRole(w, role, acl)).ConfigureAwait(false);
+        await FilteredResponse.ListAsync(context, roles, (w, role) => AclResponse.WriteRole(w, role, acl));
     }
 
     private async Task GetAsync(ApiContext context, Func<AclView, string, AclRole?> find)
     {
-        var acl = await api.ReadAsync(context).ConfigureAwait(false);
+        var acl = await api.ReadAsync(context);
         var role = find(acl, context.Parameter) ?? throw AclApi.RecordNotFound("role");
-        await context.JsonAsync(w => AclResponse.WriteRole(w, role, acl)).ConfigureAwait(false);
+        await context.JsonAsync(w => AclResponse.WriteRole(w, role, acl));
     }
 
     private async Task PutAsync(ApiContext context)
     {
         api.Require(context, AclAccess.Write);
-        var body = await context.DecodeAsync(AclRoleRequest.Shape).ConfigureAwait(false);
+        var body = await context.DecodeAsync(AclRoleRequest.Shape);
         var id = AclApi.IdOf(context, body.Id, "Role");
         var role = new AclRole
         {
             Id = id.Length > 0 ? id : SecretIds.New(),
             Name = AclApi.CheckName(body.Name, "Role"),
             Description = body.Description,
-            Grants = body.Grants.Resolve(await api.ReadConsistentAsync(context).ConfigureAwait(false)),
+            Grants = body.Grants.Resolve(await api.ReadConsistentAsync(context)),
         };
-        var acl = await api.WriteAsync(context, new SetAcl<AclRole> { Record = role, IsNew = id.Length == 0 }).ConfigureAwait(false);
-        await context.JsonAsync(w => AclResponse.WriteRole(w, acl.Role(role.Id) ?? role, acl)).ConfigureAwait(false);
+        var acl = await api.WriteAsync(context, new SetAcl<AclRole> { Record = role, IsNew = id.Length == 0 });
+        await context.JsonAsync(w => AclResponse.WriteRole(w, acl.Role(role.Id) ?? role, acl));
     }
 
     private Task DeleteAsync(ApiContext context) => api.DeleteAsync(context, AclKind.Role, "role", static (acl, id) => acl.Role(id));

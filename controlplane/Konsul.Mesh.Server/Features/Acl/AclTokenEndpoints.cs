@@ -26,7 +26,7 @@ internal sealed class AclTokenEndpoints(AclApi api, IAclResolver resolver, ApiSe
 
     private async Task ListAsync(ApiContext context)
     {
-        var acl = await api.ReadAsync(context).ConfigureAwait(false);
+        var acl = await api.ReadAsync(context);
         var (now, query) = (time.GetUtcNow(), context.Query);
         var (policy, role, method, service) = (query.Value("policy"), query.Value("role"), query.Value("authmethod"), query.Value("servicename"));
         if (new[] { policy, role, method, service }.Count(f => f.Length > 0) > 1)
@@ -37,43 +37,43 @@ internal sealed class AclTokenEndpoints(AclApi api, IAclResolver resolver, ApiSe
             && (method.Length == 0 || t.AuthMethod == method)
             && (service.Length == 0 || t.Grants.ServiceIdentities.Any(s => s.ServiceName == service)));
         var secrets = SeesSecrets(context);
-        await FilteredResponse.ListAsync(context, tokens, (w, token) => AclResponse.WriteToken(w, token, acl, secrets)).ConfigureAwait(false);
+        await FilteredResponse.ListAsync(context, tokens, (w, token) => AclResponse.WriteToken(w, token, acl, secrets));
     }
 
     private async Task SelfAsync(ApiContext context)
     {
         api.RequireEnabled();
-        var acl = await api.ReadConsistentAsync(context).ConfigureAwait(false);
+        var acl = await api.ReadConsistentAsync(context);
         context.SetReadHeaders(acl.Index);
         var token = acl.Token(context.Caller.AccessorId) ?? throw new ApiException(403, AclCaller.NotFound);
-        await SendAsync(context, token, acl).ConfigureAwait(false);
+        await SendAsync(context, token, acl);
     }
 
     private async Task GetAsync(ApiContext context)
     {
-        var acl = await api.ReadAsync(context).ConfigureAwait(false);
+        var acl = await api.ReadAsync(context);
         var token = Find(acl, context.Parameter);
         if (!context.Query.Has("expanded"))
         {
-            await context.JsonAsync(w => AclResponse.WriteToken(w, token, acl, SeesSecrets(context))).ConfigureAwait(false);
+            await context.JsonAsync(w => AclResponse.WriteToken(w, token, acl, SeesSecrets(context)));
             return;
         }
 
         await context.JsonAsync(w => AclResponse.WriteToken(
-            w, token, acl, SeesSecrets(context), more => AclResponse.WriteExpanded(more, token, acl, resolver, settings.Datacenter, node))).ConfigureAwait(false);
+            w, token, acl, SeesSecrets(context), more => AclResponse.WriteExpanded(more, token, acl, resolver, settings.Datacenter, node)));
     }
 
     private async Task CreateAsync(ApiContext context)
     {
         api.Require(context, AclAccess.Write);
-        var body = await context.DecodeAsync(AclTokenRequest.Shape).ConfigureAwait(false);
+        var body = await context.DecodeAsync(AclTokenRequest.Shape);
         if (!body.Local && settings.Primary is { } primary)
         {
-            await settings.ForwardToAsync(context, primary).ConfigureAwait(false);
+            await settings.ForwardToAsync(context, primary);
             return;
         }
 
-        var (acl, now) = (await api.ReadConsistentAsync(context).ConfigureAwait(false), time.GetUtcNow());
+        var (acl, now) = (await api.ReadConsistentAsync(context), time.GetUtcNow());
         var token = Filled(new AclToken(), body, acl) with
         {
             Id = AclApi.IdOrNew(body.AccessorId, "AccessorID"),
@@ -82,17 +82,17 @@ internal sealed class AclTokenEndpoints(AclApi api, IAclResolver resolver, ApiSe
             CreateTime = now,
             ExpirationTime = Expiration(body, now),
         };
-        await WriteAsync(context, token, isNew: true).ConfigureAwait(false);
+        await WriteAsync(context, token, isNew: true);
     }
 
     private async Task PutAsync(ApiContext context)
     {
         api.Require(context, AclAccess.Write);
-        var body = await context.DecodeAsync(AclTokenRequest.Shape).ConfigureAwait(false);
-        var acl = await api.ReadConsistentAsync(context).ConfigureAwait(false);
+        var body = await context.DecodeAsync(AclTokenRequest.Shape);
+        var acl = await api.ReadConsistentAsync(context);
         if (PrimaryOf(acl, context.Parameter) is { } primary)
         {
-            await settings.ForwardToAsync(context, primary).ConfigureAwait(false);
+            await settings.ForwardToAsync(context, primary);
             return;
         }
 
@@ -102,7 +102,7 @@ internal sealed class AclTokenEndpoints(AclApi api, IAclResolver resolver, ApiSe
             if (source.AuthMethod.Length > 0)
                 throw ApiException.BadRequest("Cannot clone a token created from an auth method");
             var clone = source with { Id = SecretIds.New(), SecretId = SecretIds.New(), CreateTime = time.GetUtcNow() };
-            await WriteAsync(context, body.Description.Length > 0 ? clone with { Description = body.Description } : clone, isNew: true).ConfigureAwait(false);
+            await WriteAsync(context, body.Description.Length > 0 ? clone with { Description = body.Description } : clone, isNew: true);
             return;
         }
 
@@ -113,7 +113,7 @@ internal sealed class AclTokenEndpoints(AclApi api, IAclResolver resolver, ApiSe
             throw ApiException.BadRequest($"Cannot toggle local mode of {old.Id}");
         if (body.ExpirationTtl > TimeSpan.Zero || (body.ExpirationTime is { } end && end != old.ExpirationTime))
             throw ApiException.BadRequest("Cannot change expiration time");
-        await WriteAsync(context, Filled(old, body, acl), isNew: false).ConfigureAwait(false);
+        await WriteAsync(context, Filled(old, body, acl), isNew: false);
     }
 
     private async Task DeleteAsync(ApiContext context)
@@ -123,13 +123,13 @@ internal sealed class AclTokenEndpoints(AclApi api, IAclResolver resolver, ApiSe
             throw ApiException.BadRequest("Delete operation not permitted on the anonymous token");
         if (context.Parameter == context.Caller.AccessorId)
             throw ApiException.BadRequest("Deletion of the request's authorization token is not permitted");
-        if (PrimaryOf(await api.ReadConsistentAsync(context).ConfigureAwait(false), context.Parameter) is { } primary)
+        if (PrimaryOf(await api.ReadConsistentAsync(context), context.Parameter) is { } primary)
         {
-            await settings.ForwardToAsync(context, primary).ConfigureAwait(false);
+            await settings.ForwardToAsync(context, primary);
             return;
         }
 
-        await api.DeleteAsync(context, AclKind.Token, "token", static (acl, id) => acl.Token(id)).ConfigureAwait(false);
+        await api.DeleteAsync(context, AclKind.Token, "token", static (acl, id) => acl.Token(id));
     }
 
     /// <summary>The datacenter that must handle a write to this token; null for local tokens and those from an auth method.</summary>
@@ -138,8 +138,8 @@ internal sealed class AclTokenEndpoints(AclApi api, IAclResolver resolver, ApiSe
 
     private async Task WriteAsync(ApiContext context, AclToken token, bool isNew)
     {
-        var acl = await api.WriteAsync(context, new SetAcl<AclToken> { Record = token, IsNew = isNew }).ConfigureAwait(false);
-        await SendAsync(context, acl.Token(token.Id) ?? token, acl).ConfigureAwait(false);
+        var acl = await api.WriteAsync(context, new SetAcl<AclToken> { Record = token, IsNew = isNew });
+        await SendAsync(context, acl.Token(token.Id) ?? token, acl);
     }
 
     private static Task SendAsync(ApiContext context, AclToken token, AclView acl) =>

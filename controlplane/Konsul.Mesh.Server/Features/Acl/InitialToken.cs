@@ -16,9 +16,9 @@ internal sealed class InitialToken(ReplicatedState state, AclSettings settings, 
         if (!settings.Enabled || settings.InitialToken is not { } secret || state.View.Acl.TokenBySecret(secret) is not null)
             return;
         var token = Management(SecretIds.New(), secret, "Initial Management Token", time.GetUtcNow());
-        var first = await state.TryProposeAsync(new BootstrapAcl { Token = token }, cancellationToken).ConfigureAwait(false);
+        var first = await state.TryProposeAsync(new BootstrapAcl { Token = token }, cancellationToken);
         if (first.Failure == ApplyFailure.Conflict)
-            await state.TryProposeAsync(new SetAcl<AclToken> { Record = token, IsNew = true }, cancellationToken).ConfigureAwait(false);
+            await state.TryProposeAsync(new SetAcl<AclToken> { Record = token, IsNew = true }, cancellationToken);
 
         // Another server may have created a token with the same secret first.
         log.LogInformation("The initial management token has accessor ID {Accessor}", state.View.Acl.TokenBySecret(secret)?.Id);

@@ -89,8 +89,8 @@ internal sealed class AgentEndpoints(
 
     private async Task ReloadAsync(ApiContext context)
     {
-        await reload(context.Aborted).ConfigureAwait(false);
-        await context.EmptyAsync().ConfigureAwait(false);
+        await reload(context.Aborted);
+        await context.EmptyAsync();
     }
 
     private void WriteStats(Utf8JsonWriter w)

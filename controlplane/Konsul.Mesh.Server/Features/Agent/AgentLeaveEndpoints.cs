@@ -11,7 +11,7 @@ internal sealed class AgentLeaveEndpoints(GracefulLeave leave, string ownNode) :
 
     private async Task LeaveAsync(ApiContext context)
     {
-        await leave.RequestAsync(context.Aborted).ConfigureAwait(false);
-        await context.EmptyAsync().ConfigureAwait(false);
+        await leave.RequestAsync(context.Aborted);
+        await context.EmptyAsync();
     }
 }

@@ -67,7 +67,7 @@ internal sealed class AuditWriter : IAsyncDisposable
     {
         try
         {
-            return written is not null && await written.WaitAsync(WriteTimeout, _time).ConfigureAwait(false);
+            return written is not null && await written.WaitAsync(WriteTimeout, _time);
         }
         catch (TimeoutException)
         {

@@ -28,7 +28,7 @@ internal sealed class GrpcAudit(AuditLog log) : Interceptor
         {
             if (request is SignRequest sign)
                 scope.Add($"instance:{sign.ProxyId}");
-            var response = await continuation(request, context).ConfigureAwait(false);
+            var response = await continuation(request, context);
             if (response is SignResponse signed)
                 scope.Add($"certificate:{SerialOf(signed)}");
             return response;
@@ -42,7 +42,7 @@ internal sealed class GrpcAudit(AuditLog log) : Interceptor
     /// <summary>For a stream, or for a part of one that can be denied without ending it.</summary>
     public Task RecordDenialAsync(ServerCallContext context, Func<Task> work) => RunAsync(context, wanted: false, async _ =>
     {
-        await work().ConfigureAwait(false);
+        await work();
         return true;
     });
 
@@ -58,7 +58,7 @@ internal sealed class GrpcAudit(AuditLog log) : Interceptor
         var status = StatusCode.OK;
         try
         {
-            return await work(scope).ConfigureAwait(false);
+            return await work(scope);
         }
         catch (Exception e)
         {

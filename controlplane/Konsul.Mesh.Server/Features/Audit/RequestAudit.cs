@@ -32,7 +32,7 @@ internal sealed class RequestAudit(AuditLog log, HttpContext http) : IRequestAud
         AuditScope.Current = audit._scope;
         try
         {
-            await next(http).ConfigureAwait(false);
+            await next(http);
         }
         finally
         {
@@ -75,7 +75,7 @@ internal sealed class RequestAudit(AuditLog log, HttpContext http) : IRequestAud
     public async ValueTask BeforeResponseAsync(int status)
     {
         // An error discloses no secret, and is recorded when the request ends.
-        if (status < StatusCodes.Status400BadRequest && !await TryFinishAsync(status).ConfigureAwait(false))
+        if (status < StatusCodes.Status400BadRequest && !await TryFinishAsync(status))
             throw Unavailable(_started ? "the response is withheld, and the request may have taken effect" : "the request is refused");
     }
 
@@ -97,13 +97,13 @@ internal sealed class RequestAudit(AuditLog log, HttpContext http) : IRequestAud
     private async Task GuardRawResponseAsync()
     {
         var status = http.Response.StatusCode;
-        if (!_started && status < StatusCodes.Status400BadRequest && !await TryFinishAsync(status).ConfigureAwait(false))
+        if (!_started && status < StatusCodes.Status400BadRequest && !await TryFinishAsync(status))
             http.Abort();
     }
 
     private async ValueTask StartAsync()
     {
-        if (!_started && !await log.TryWriteAsync(Record(AuditRecord.Started, null)).ConfigureAwait(false))
+        if (!_started && !await log.TryWriteAsync(Record(AuditRecord.Started, null)))
             throw Unavailable("the request is refused");
         _started = true;
     }
@@ -115,7 +115,7 @@ internal sealed class RequestAudit(AuditLog log, HttpContext http) : IRequestAud
         var read = BlockingRead(status);
         if (!IsRepeat(read))
         {
-            if (!await log.TryWriteAsync(Record(AuditRecord.Success, status)).ConfigureAwait(false))
+            if (!await log.TryWriteAsync(Record(AuditRecord.Success, status)))
                 return false;
             Remember(read);
         }

@@ -21,7 +21,7 @@ internal sealed class AutopilotEndpoints(ReplicatedState state, Func<Cancellatio
     private async Task ConfigurationAsync(ApiContext context)
     {
         if (context.Read.Consistency != "stale")
-            await state.BarrierAsync(context.Aborted).ConfigureAwait(false);
+            await state.BarrierAsync(context.Aborted);
         var config = state.View.Cluster.Autopilot;
         await context.JsonAsync(w =>
         {
@@ -36,19 +36,19 @@ internal sealed class AutopilotEndpoints(ReplicatedState state, Func<Cancellatio
             w.WriteString("UpgradeVersionTag", "");
             w.WriteIndexes(config.CreateIndex, config.ModifyIndex);
             w.WriteEndObject();
-        }).ConfigureAwait(false);
+        });
     }
 
     private async Task ConfigureAsync(ApiContext context)
     {
-        var body = await context.DecodeAsync(AutopilotRequest.Shape).ConfigureAwait(false);
-        var result = await state.ProposeAsync(new SetAutopilot { Config = body.Config, Cas = CasParameter.Of(context.Query) }, context.Aborted).ConfigureAwait(false);
-        await context.BoolAsync(result.CasHeld).ConfigureAwait(false);
+        var body = await context.DecodeAsync(AutopilotRequest.Shape);
+        var result = await state.ProposeAsync(new SetAutopilot { Config = body.Config, Cas = CasParameter.Of(context.Query) }, context.Aborted);
+        await context.BoolAsync(result.CasHeld);
     }
 
     private async Task HealthAsync(ApiContext context)
     {
-        var shown = await health(context.Aborted).ConfigureAwait(false);
+        var shown = await health(context.Aborted);
         await context.JsonAsync(w =>
         {
             w.WriteStartObject();
@@ -59,12 +59,12 @@ internal sealed class AutopilotEndpoints(ReplicatedState state, Func<Cancellatio
                 Write(w, server);
             w.WriteEndArray();
             w.WriteEndObject();
-        }, shown.IsHealthy ? 200 : 429).ConfigureAwait(false);
+        }, shown.IsHealthy ? 200 : 429);
     }
 
     private async Task StateAsync(ApiContext context)
     {
-        var shown = await health(context.Aborted).ConfigureAwait(false);
+        var shown = await health(context.Aborted);
         await context.JsonAsync(w =>
         {
             w.WriteStartObject();
@@ -82,7 +82,7 @@ internal sealed class AutopilotEndpoints(ReplicatedState state, Func<Cancellatio
 
             w.WriteEndObject();
             w.WriteEndObject();
-        }).ConfigureAwait(false);
+        });
     }
 
     /// <summary>Writes a server for the health endpoint.</summary>

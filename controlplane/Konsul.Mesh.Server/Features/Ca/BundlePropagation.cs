@@ -22,12 +22,12 @@ internal sealed class BundlePropagation(
     /// <summary>How many servers and connected proxies lack the roots of this index. Unreachable servers count as lacking them.</summary>
     public async Task<(int Servers, int Proxies)> MissingAsync(ulong index, CancellationToken cancellationToken)
     {
-        var reports = await CollectAsync(cancellationToken).ConfigureAwait(false);
+        var reports = await CollectAsync(cancellationToken);
         return (ServersOtherThan(reports.Count(r => r.Index >= index)), reports.Sum(r => r.Index >= index ? r.Behind : r.Proxies));
     }
 
     private int ServersOtherThan(int count) => Math.Max(Math.Max(state.View.Cluster.Servers.Count(), 1) - count, 0);
 
     private async Task<List<TrustReport>> CollectAsync(CancellationToken cancellationToken) =>
-        [Own(), .. (await queryPeers(cancellationToken).ConfigureAwait(false)).Select(TrustReport.TryRead).OfType<TrustReport>()];
+        [Own(), .. (await queryPeers(cancellationToken)).Select(TrustReport.TryRead).OfType<TrustReport>()];
 }

@@ -31,8 +31,8 @@ internal sealed class CaBootstrap(
     public async Task OpenAsync(CaManager holder, CancellationToken cancellationToken)
     {
         keys.Peers = queryPeers;
-        await WaitForCaAsync(cancellationToken).ConfigureAwait(false);
-        var (ca, kek) = await FetchAsync(cancellationToken).ConfigureAwait(false);
+        await WaitForCaAsync(cancellationToken);
+        var (ca, kek) = await FetchAsync(cancellationToken);
         try
         {
             holder.Open(CertificateAuthority.Open(CaManager.Sealed(ca), kek.Bytes), ca);
@@ -56,7 +56,7 @@ internal sealed class CaBootstrap(
                 continue;
             try
             {
-                if ((keys.Find(ca) ?? await keys.AcquireAsync(k => k.Opens(ca), cancellationToken).ConfigureAwait(false)) is not { } kek)
+                if ((keys.Find(ca) ?? await keys.AcquireAsync(k => k.Opens(ca), cancellationToken)) is not { } kek)
                     return false;
                 holder.Open(CertificateAuthority.Open(CaManager.Sealed(ca), kek.Bytes), ca);
                 log.LogWarning("No cluster leader: serving only stale reads until there is one");
@@ -77,8 +77,8 @@ internal sealed class CaBootstrap(
             using var watch = state.Watch(Topic.CaRoots);
             if (state.View.Ca is not null)
                 return;
-            if (state.Log.Status.Role != LogRole.Leader || !await TryCreateAsync(cancellationToken).ConfigureAwait(false))
-                await watch.WaitAsync(PollInterval, time, cancellationToken).ConfigureAwait(false);
+            if (state.Log.Status.Role != LogRole.Leader || !await TryCreateAsync(cancellationToken))
+                await watch.WaitAsync(PollInterval, time, cancellationToken);
         }
     }
 
@@ -93,7 +93,7 @@ internal sealed class CaBootstrap(
         {
             var view = state.View;
             var (ca, record) = (view.Ca!, DataKeys.Read(view));
-            if ((keys.Find(ca) ?? await keys.AcquireAsync(k => k.Opens(ca), cancellationToken).ConfigureAwait(false)) is { } kek)
+            if ((keys.Find(ca) ?? await keys.AcquireAsync(k => k.Opens(ca), cancellationToken)) is { } kek)
                 return (ca, kek);
             var missedRotation = keys.Stored.Any(k => record?.RetiredKekIds.Contains(k.Id) == true);
             if (!keys.UsesFile || isAlone() || !(keys.Stored.IsEmpty || missedRotation))
@@ -101,7 +101,7 @@ internal sealed class CaBootstrap(
             if (!said)
                 log.LogWarning("CA key-encryption key {File} not found; requesting it from the other servers", keys.SourceName);
             said = true;
-            await Task.Delay(PollInterval, time, cancellationToken).ConfigureAwait(false);
+            await Task.Delay(PollInterval, time, cancellationToken);
         }
     }
 
@@ -121,7 +121,7 @@ internal sealed class CaBootstrap(
     {
         try
         {
-            await CreateAsync(cancellationToken).ConfigureAwait(false);
+            await CreateAsync(cancellationToken);
             return true;
         }
         catch (ApiException e)
@@ -137,8 +137,8 @@ internal sealed class CaBootstrap(
     private async Task CreateAsync(CancellationToken cancellationToken)
     {
         var primary = primaryCa();
-        var trust = primary is null ? null : await primary.GetTrustAsync(cancellationToken).ConfigureAwait(false);
-        _firstKey ??= await keys.GetOrCreateAsync(cancellationToken).ConfigureAwait(false);
+        var trust = primary is null ? null : await primary.GetTrustAsync(cancellationToken);
+        _firstKey ??= await keys.GetOrCreateAsync(cancellationToken);
         var now = time.GetUtcNow();
         var made = CertificateAuthority.CreateRoot(
             trust?.ClusterId ?? Guid.NewGuid(), _firstKey.Bytes, now, settings().RootTtl, datacenter: primary?.Datacenter);
@@ -151,7 +151,7 @@ internal sealed class CaBootstrap(
             SealedKey = made.Key,
             Active = true,
             CreatedAt = now,
-            CrossSigned = primary is null ? null : await primary.CrossSignAsync(made.Certificate, cancellationToken).ConfigureAwait(false),
+            CrossSigned = primary is null ? null : await primary.CrossSignAsync(made.Certificate, cancellationToken),
         };
         var result = await state.TryProposeAsync(
             new InitializeCa
@@ -159,7 +159,7 @@ internal sealed class CaBootstrap(
                 ClusterId = made.ClusterId,
                 Roots = [root, .. trust?.ToRoots(primary!.Primary, now) ?? []],
             },
-            cancellationToken).ConfigureAwait(false);
+            cancellationToken);
         if (result.Success)
             log.LogInformation("Initialized the CA for trust domain {TrustDomain} with root {RootId}", made.TrustDomain, root.Id);
         else if (result.Failure != ApplyFailure.Conflict)

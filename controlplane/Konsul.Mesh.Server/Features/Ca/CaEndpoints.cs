@@ -37,16 +37,16 @@ internal sealed class CaEndpoints(
     private async Task ConfigurationAsync(ApiContext context)
     {
         if (context.Read.Consistency != "stale")
-            await state.BarrierAsync(context.Aborted).ConfigureAwait(false);
+            await state.BarrierAsync(context.Aborted);
         var ca = Ca;
-        await context.JsonAsync(w => RotationResponse.WriteConfiguration(w, Settings, ca)).ConfigureAwait(false);
+        await context.JsonAsync(w => RotationResponse.WriteConfiguration(w, Settings, ca));
     }
 
     /// <summary>Publishes the root first, so that a rejected root leaves the configuration unchanged.</summary>
     private async Task ConfigureAsync(ApiContext context)
     {
-        var body = await context.DecodeAsync(CaConfigRequest.Shape).ConfigureAwait(false);
-        await state.BarrierAsync(context.Aborted).ConfigureAwait(false);
+        var body = await context.DecodeAsync(CaConfigRequest.Shape);
+        await state.BarrierAsync(context.Aborted);
         var (ca, before) = (Ca, Settings);
         var config = body.Replace(ca.Config);
         var wanted = options.With(config);
@@ -55,13 +55,13 @@ internal sealed class CaEndpoints(
         if (imported is not null || (body.RootCert.Length == 0 && ChangesKey(body.Config, ca, before, wanted)))
         {
             var reason = imported is null ? "the key of the configuration changed" : "the configuration brought a root";
-            await roots.PublishAsync(wanted, reason, body.ForceWithoutCrossSigning, imported, context.Aborted).ConfigureAwait(false);
+            await roots.PublishAsync(wanted, reason, body.ForceWithoutCrossSigning, imported, context.Aborted);
         }
 
         await state.ProposeAsync(
             new SetCaConfig { Config = config, LeafCertTtlBefore = before.LeafTtl, Cas = Ca.Revision },
-            context.Aborted).ConfigureAwait(false);
-        await context.EmptyAsync().ConfigureAwait(false);
+            context.Aborted);
+        await context.EmptyAsync();
     }
 
     private static void Validate(CaConfigRequest body, CaSettings wanted)
@@ -103,29 +103,27 @@ internal sealed class CaEndpoints(
     private async Task RotationAsync(ApiContext context)
     {
         if (context.Read.Consistency != "stale")
-            await state.BarrierAsync(context.Aborted).ConfigureAwait(false);
+            await state.BarrierAsync(context.Aborted);
         var ca = Ca;
-        var missing = ca.Rotation is null ? (0, 0) : await propagation.MissingAsync(ca.Index, context.Aborted).ConfigureAwait(false);
+        var missing = ca.Rotation is null ? (0, 0) : await propagation.MissingAsync(ca.Index, context.Aborted);
         var status = _rotation.Read(ca, time.GetUtcNow());
-        await context.JsonAsync(w => RotationResponse.WriteRotation(w, ca, status, Settings.PolicyFor(ca.Active), missing))
-            .ConfigureAwait(false);
+        await context.JsonAsync(w => RotationResponse.WriteRotation(w, ca, status, Settings.PolicyFor(ca.Active), missing));
     }
 
     private async Task RotateAsync(ApiContext context)
     {
-        var body = (await context.BodyAsync().ConfigureAwait(false)) is { IsEmpty: false } given
+        var body = (await context.BodyAsync()) is { IsEmpty: false } given
             ? RotationRequest.Shape.Decode(given.Span)
             : new RotationRequest();
-        await state.BarrierAsync(context.Aborted).ConfigureAwait(false);
-        var id = await roots.PublishAsync(Settings, "an operator asked for it", body.ForceWithoutCrossSigning, null, context.Aborted)
-            .ConfigureAwait(false);
-        await RespondAsync(context, id).ConfigureAwait(false);
+        await state.BarrierAsync(context.Aborted);
+        var id = await roots.PublishAsync(Settings, "an operator asked for it", body.ForceWithoutCrossSigning, null, context.Aborted);
+        await RespondAsync(context, id);
     }
 
     private async Task AbortAsync(ApiContext context)
     {
-        await state.BarrierAsync(context.Aborted).ConfigureAwait(false);
-        await RespondAsync(context, await roots.AbortAsync(context.Aborted).ConfigureAwait(false)).ConfigureAwait(false);
+        await state.BarrierAsync(context.Aborted);
+        await RespondAsync(context, await roots.AbortAsync(context.Aborted));
     }
 
     private static Task RespondAsync(ApiContext context, string rootId) => context.JsonAsync(w =>

@@ -32,18 +32,17 @@ internal sealed class ConnectEndpoints(
 
     private async Task RootsAsync(ApiContext context)
     {
-        var ca = await queries.ReadAsync(context, [Topic.CaRoots], view => new BlockingResult<CaTable?>(view.Ca?.Index ?? 1, view.Ca))
-            .ConfigureAwait(false);
+        var ca = await queries.ReadAsync(context, [Topic.CaRoots], view => new BlockingResult<CaTable?>(view.Ca?.Index ?? 1, view.Ca));
         if (ca is null)
             throw ApiException.Failed("The CA is not ready yet");
         if (context.Query.Has("pem"))
         {
             var pem = string.Concat(ca.Roots.Select(r => RootDescription.FromDer(r.Certificate.Span).Pem));
-            await context.BytesAsync(200, "application/pem-certificate-chain", Encoding.ASCII.GetBytes(pem)).ConfigureAwait(false);
+            await context.BytesAsync(200, "application/pem-certificate-chain", Encoding.ASCII.GetBytes(pem));
             return;
         }
 
-        await context.JsonAsync(w => CaResponse.WriteRoots(w, ca)).ConfigureAwait(false);
+        await context.JsonAsync(w => CaResponse.WriteRoots(w, ca));
     }
 
     private async Task LeafAsync(ApiContext context)
@@ -54,16 +53,16 @@ internal sealed class ConnectEndpoints(
 
         // An older server would take the certificate for one of the default namespace.
         if (context.SingleNamespace.Length > 0)
-            await state.Features.RequireAsync(ServerFeatures.Namespaces, context.Aborted).ConfigureAwait(false);
-        var leaf = await leaves.GetAsync(context, context.Qualify(service)).ConfigureAwait(false);
+            await state.Features.RequireAsync(ServerFeatures.Namespaces, context.Aborted);
+        var leaf = await leaves.GetAsync(context, context.Qualify(service));
         AuditScope.Current?.Add($"certificate:{leaf.Issued.SerialNumber}");
         context.SetReadHeaders(leaf.Index);
-        await context.JsonAsync(w => CaResponse.WriteLeaf(w, leaf)).ConfigureAwait(false);
+        await context.JsonAsync(w => CaResponse.WriteLeaf(w, leaf));
     }
 
     private async Task AuthorizeAsync(ApiContext context)
     {
-        var body = await context.DecodeAsync(AuthorizeRequest.Shape).ConfigureAwait(false);
+        var body = await context.DecodeAsync(AuthorizeRequest.Shape);
         if (body.Target.Length == 0)
             throw ApiException.BadRequest("Target service must be specified");
         var target = QualifiedName.Resolve(context.NamespaceOr(body.Namespace), body.Target);
@@ -77,7 +76,7 @@ internal sealed class ConnectEndpoints(
             w.WriteBoolean("Authorized", allowed);
             w.WriteString("Reason", reason);
             w.WriteEndObject();
-        }).ConfigureAwait(false);
+        });
     }
 
     private (bool Allowed, string Reason) Decide(SpiffeId id, string target)

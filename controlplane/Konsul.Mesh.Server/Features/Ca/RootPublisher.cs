@@ -57,7 +57,7 @@ internal sealed class RootPublisher(
         if (ca.Roots.Any(r => r.Id == description.Id))
             throw new ApiException(409, $"Root {description.Id} is already trusted");
         if (NeedsExtendedCa(next) && !NeedsExtendedCa(CaManager.Sealed(ca)))
-            await state.Features.RequireAsync(ServerFeatures.ExtendedCa, cancellationToken, status: 409).ConfigureAwait(false);
+            await state.Features.RequireAsync(ServerFeatures.ExtendedCa, cancellationToken, status: 409);
         var root = new CaRoot
         {
             Id = description.Id,
@@ -65,14 +65,14 @@ internal sealed class RootPublisher(
             Certificate = next.Certificate,
             SealedKey = next.Key,
             Active = false,
-            CrossSigned = await CrossSignAsync(ca, primary, next, force, now, cancellationToken).ConfigureAwait(false),
+            CrossSigned = await CrossSignAsync(ca, primary, next, force, now, cancellationToken),
 
             // Read again: generating an RSA key can take longer than the minimum publication time, which counts from here.
             CreatedAt = time.GetUtcNow(),
         };
         var publish =
             new PublishRoot { Root = root, WaitUntil = root.CreatedAt + settings.PublishWait, Reason = reason, Cas = ca.Revision };
-        await state.ProposeAsync(publish, cancellationToken).ConfigureAwait(false);
+        await state.ProposeAsync(publish, cancellationToken);
         log.LogInformation("Published CA root {RootId} ({Reason}); it becomes active by {Until:u}", root.Id, reason, publish.WaitUntil);
         return root.Id;
     }
@@ -83,7 +83,7 @@ internal sealed class RootPublisher(
     {
         if (state.View.Ca is not { Rotation: { } rotation } ca)
             throw new ApiException(409, "No rotation is waiting for activation");
-        await state.ProposeAsync(new AbandonRoot { RootId = rotation.RootId, Cas = ca.Revision }, cancellationToken).ConfigureAwait(false);
+        await state.ProposeAsync(new AbandonRoot { RootId = rotation.RootId, Cas = ca.Revision }, cancellationToken);
         log.LogInformation("Aborted the rotation to CA root {RootId}", rotation.RootId);
         return rotation.RootId;
     }
@@ -110,7 +110,7 @@ internal sealed class RootPublisher(
         try
         {
             if (primary is not null)
-                return await primary.CrossSignAsync(next.Certificate, cancellationToken).ConfigureAwait(false);
+                return await primary.CrossSignAsync(next.Certificate, cancellationToken);
             var signer = authority.Authority;
             var issuer = RootDescription.FromDer(signer.Root.Certificate.Span).Id;
             if (issuer != ca.Active.Id && now >= RootDescription.FromDer(ca.Active.Certificate.Span).NotBefore)

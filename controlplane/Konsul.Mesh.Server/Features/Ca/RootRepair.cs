@@ -28,17 +28,17 @@ internal sealed class RootRepair(ReplicatedState state, CaManager authority, Roo
 
         var isFuture = status.Active.NotBefore > now;
         if (isFuture && authority.FallbackAt(now) is null)
-            return await TryReissueAsync(ca, now, cancellation).ConfigureAwait(false);
+            return await TryReissueAsync(ca, now, cancellation);
         if (!status.IsClockSteady)
             return false;
 
         var isGenerated = ca.Active.Name.StartsWith(AuthorityName.Root, StringComparison.Ordinal);
         if (status.Pending?.PublishedAt > horizon)
-            await roots.AbortAsync(cancellation).ConfigureAwait(false);
+            await roots.AbortAsync(cancellation);
         else if (status.Active.NotBefore > horizon && status.Pending is null && isGenerated)
-            await roots.PublishAsync(settings, "the active root is not valid yet", force: false, null, cancellation).ConfigureAwait(false);
+            await roots.PublishAsync(settings, "the active root is not valid yet", force: false, null, cancellation);
         else if (!isFuture && ca.Roots.FirstOrDefault(r => r.RotatedOutAt > horizon) is { } retired)
-            await ReplaceAsync(ca, retired, RetiredNow(retired, status, settings), cancellation).ConfigureAwait(false);
+            await ReplaceAsync(ca, retired, RetiredNow(retired, status, settings), cancellation);
         else
             return false;
         return true;
@@ -60,7 +60,7 @@ internal sealed class RootRepair(ReplicatedState state, CaManager authority, Roo
         var reissued = signer.Reissue(now, kek.Bytes);
         var id = RootDescription.FromDer(reissued.Certificate.Span).Id;
         var root = ca.Active with { Id = id, Certificate = reissued.Certificate, SealedKey = reissued.Key };
-        await ReplaceAsync(ca, ca.Active, root, cancellation).ConfigureAwait(false);
+        await ReplaceAsync(ca, ca.Active, root, cancellation);
         log.LogWarning(
             "CA root {OldId} was not valid before {NotBefore:u}; reissued it with the same key as {RootId}. Check the servers' clocks",
             ca.Active.Id, signer.NotBefore, id);
@@ -68,5 +68,5 @@ internal sealed class RootRepair(ReplicatedState state, CaManager authority, Roo
     }
 
     private async Task ReplaceAsync(CaTable ca, CaRoot old, CaRoot root, CancellationToken cancellation) =>
-        await state.ProposeAsync(new SetRoots { Roots = ca.Roots.Replace(old, root), Cas = ca.Index }, cancellation).ConfigureAwait(false);
+        await state.ProposeAsync(new SetRoots { Roots = ca.Roots.Replace(old, root), Cas = ca.Index }, cancellation);
 }

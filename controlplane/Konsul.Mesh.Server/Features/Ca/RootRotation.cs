@@ -59,8 +59,8 @@ internal sealed class RootRotation : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         _state.Changed -= OnChanged;
-        await _stopping.CancelAsync().ConfigureAwait(false);
-        await _loop.ConfigureAwait(false);
+        await _stopping.CancelAsync();
+        await _loop;
         _stopping.Dispose();
     }
 
@@ -80,10 +80,10 @@ internal sealed class RootRotation : IAsyncDisposable
             try
             {
                 if (_state.Log.Status.Role == LogRole.Leader && _authority.IsOpen && _state.View.Ca is { } ca)
-                    await AdvanceAsync(ca).ConfigureAwait(false);
+                    await AdvanceAsync(ca);
                 else
                     _clock.Read();
-                await woken.Task.WaitAsync(CheckInterval, _time, _stopping.Token).ConfigureAwait(false);
+                await woken.Task.WaitAsync(CheckInterval, _time, _stopping.Token);
                 Volatile.Write(ref _woken, NewSignal());
             }
             catch (Exception e) when (e is TimeoutException or OperationCanceledException || _stopping.IsCancellationRequested)
@@ -102,34 +102,32 @@ internal sealed class RootRotation : IAsyncDisposable
 
     private async Task AdvanceAsync(CaTable ca)
     {
-        var acknowledged = await IsAcknowledgedAsync(ca).ConfigureAwait(false);
+        var acknowledged = await IsAcknowledgedAsync(ca);
         var settings = _settings();
         var policy = settings.PolicyFor(ca.Active);
         var (now, steadyFor) = _clock.Read();
         var isClockSteady = steadyFor >= ClockProbation || steadyFor >= settings.LeafTtl;
         var status = _status.Read(ca, now, acknowledged) with { IsClockSteady = isClockSteady };
-        if (await _repair.TryRepairAsync(ca, status, settings, _stopping.Token).ConfigureAwait(false))
+        if (await _repair.TryRepairAsync(ca, status, settings, _stopping.Token))
             return;
         WarnOfExpiry(status, policy);
         var step = RotationPlanner.Next(status, policy);
         switch (step.Action)
         {
             case RotationAction.Publish:
-                await _roots.PublishAsync(settings, step.Reason, force: status.Now >= status.Active.NotAfter, null, _stopping.Token)
-                    .ConfigureAwait(false);
+                await _roots.PublishAsync(settings, step.Reason, force: status.Now >= status.Active.NotAfter, null, _stopping.Token);
                 break;
             case RotationAction.Activate:
                 var until = policy.TrustUntil(status.Active, status.Now);
                 await _state.ProposeAsync(
                     new ActivateRoot { RootId = step.RootId, At = status.Now, OldTrustedUntil = until, Cas = ca.Revision },
-                    _stopping.Token).ConfigureAwait(false);
+                    _stopping.Token);
                 _log.LogInformation(
                     "Activated CA root {RootId} ({Reason}); root {OldId} is trusted until {Until:u}",
                     step.RootId, step.Reason, ca.Active.Id, until);
                 break;
             case RotationAction.Remove:
-                await _state.ProposeAsync(new RemoveRoot { RootId = step.RootId, At = status.Now, Cas = ca.Revision }, _stopping.Token)
-                    .ConfigureAwait(false);
+                await _state.ProposeAsync(new RemoveRoot { RootId = step.RootId, At = status.Now, Cas = ca.Revision }, _stopping.Token);
                 _log.LogInformation("Removed CA root {RootId} from the trust bundle: {Reason}", step.RootId, step.Reason);
                 break;
         }
@@ -137,8 +135,8 @@ internal sealed class RootRotation : IAsyncDisposable
 
     private async Task<bool> IsAcknowledgedAsync(CaTable ca) =>
         ca.Roots.FirstOrDefault(r => r.Id == ca.Rotation?.RootId) is { } root
-        && await _propagation.MissingAsync(ca.Index, _stopping.Token).ConfigureAwait(false) is (0, 0)
-        && await _isTrustedRemotely(root.Id, !SealedRoot.ChainOf(root.SealedKey).IsEmpty, _stopping.Token).ConfigureAwait(false);
+        && await _propagation.MissingAsync(ca.Index, _stopping.Token) is (0, 0)
+        && await _isTrustedRemotely(root.Id, !SealedRoot.ChainOf(root.SealedKey).IsEmpty, _stopping.Token);
 
     private void WarnOfExpiry(RotationStatus status, RotationPolicy policy)
     {

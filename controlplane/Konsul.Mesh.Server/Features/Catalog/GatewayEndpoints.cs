@@ -26,8 +26,8 @@ internal sealed class GatewayEndpoints(BlockingQueries queries) : IEndpoints
             [Topic.Services, Topic.ConfigEntry(TerminatingGateway.KindWord, gateway), Topic.ConfigEntry(IngressGateway.KindWord, gateway)],
             view => new BlockingResult<List<GatewayLink>>(
                 Math.Max(view.Catalog.ServicesIndex, Math.Max(view.Config.IndexOf(TerminatingGateway.KindWord), view.Config.IndexOf(IngressGateway.KindWord))),
-                [.. GatewayLink.Of(view, gateway).Where(l => context.Sees.Service(gateway) && context.Sees.Service(l.Service))])).ConfigureAwait(false);
-        await context.JsonAsync(w => w.WriteList(links, Write)).ConfigureAwait(false);
+                [.. GatewayLink.Of(view, gateway).Where(l => context.Sees.Service(gateway) && context.Sees.Service(l.Service))]));
+        await context.JsonAsync(w => w.WriteList(links, Write));
     }
 
     private static void Write(Utf8JsonWriter w, GatewayLink link)

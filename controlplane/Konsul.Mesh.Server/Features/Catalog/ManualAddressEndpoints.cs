@@ -27,7 +27,7 @@ internal sealed class ManualAddressEndpoints(ReplicatedState state, BlockingQuer
         {
             var (index, all) = _list.Read(view);
             return new BlockingResult<IEnumerable<AssignManualAddresses>>(index, all);
-        }).ConfigureAwait(false);
+        });
         var shown = rows.Where(r => context.Includes(QualifiedName.NamespaceOf(r.Service)) && context.Sees.Service(r.Service)).ToList();
         await context.JsonAsync(w => w.WriteList(shown, static (item, row) =>
         {
@@ -36,18 +36,18 @@ internal sealed class ManualAddressEndpoints(ReplicatedState state, BlockingQuer
             item.WriteString("Namespace", QualifiedName.NamespaceOf(row.Service));
             item.WriteStrings("ManualVIPs", row.Addresses);
             item.WriteEndObject();
-        })).ConfigureAwait(false);
+        }));
     }
 
     private async Task AssignAsync(ApiContext context)
     {
-        var command = (await context.DecodeAsync(ManualAddressesRequest.Shape).ConfigureAwait(false)).ToCommand(context);
+        var command = (await context.DecodeAsync(ManualAddressesRequest.Shape)).ToCommand(context);
         var found = VirtualServices.AddressOf(state.View, command.Service) is not null;
 
         // A cluster IP exists before the pods behind it, and must be released after they are gone.
         var isStored = found || command.UsesNamespaces() || command.Addresses.IsEmpty
             || !state.View.Catalog.ManualAddresses(command.Service).IsEmpty;
-        var result = isStored ? await state.ProposeAsync(command, context.Aborted).ConfigureAwait(false) : null;
+        var result = isStored ? await state.ProposeAsync(command, context.Aborted) : null;
         await context.JsonAsync(w =>
         {
             w.WriteStartObject();
@@ -65,6 +65,6 @@ internal sealed class ManualAddressEndpoints(ReplicatedState state, BlockingQuer
                 item.WriteEndObject();
             });
             w.WriteEndObject();
-        }).ConfigureAwait(false);
+        });
     }
 }

@@ -35,16 +35,16 @@ internal sealed class UiEndpoints(BlockingQueries queries, ApiSettings settings)
                         static (w, e) => ServiceResponse.WriteJoined(w, e.Node, e.Service), _services)
                     .GroupBy(e => e.Service.QualifiedName, StringComparer.Ordinal).OrderBy(g => g.Key, StringComparer.Ordinal)
                     .Select(g => ServiceOverview.Of(view.Catalog, settings.Datacenter, g.Key, [.. g.Select(e => e.Service)])),
-            ])).ConfigureAwait(false);
-        await context.JsonAsync(w => w.WriteList(summaries, ServiceOverviewResponse.Write)).ConfigureAwait(false);
+            ]));
+        await context.JsonAsync(w => w.WriteList(summaries, ServiceOverviewResponse.Write));
     }
 
     private async Task NodesAsync(ApiContext context)
     {
         var filter = InstanceFilter.Parse(context.Query);
         var (view, nodes) = await queries.ReadAsync(context, [Topic.Services, Topic.Checks, Topic.Nodes], view => new BlockingResult<(CatalogView, List<Node>)>(
-            IndexOf(view.Catalog), (view.Catalog, [.. view.Catalog.Nodes.Where(n => context.Sees.Node(n.Name) && filter.Takes(n))]))).ConfigureAwait(false);
-        await FilteredResponse.ListAsync(context, nodes, (w, n) => WriteNode(w, context, view, n)).ConfigureAwait(false);
+            IndexOf(view.Catalog), (view.Catalog, [.. view.Catalog.Nodes.Where(n => context.Sees.Node(n.Name) && filter.Takes(n))])));
+        await FilteredResponse.ListAsync(context, nodes, (w, n) => WriteNode(w, context, view, n));
     }
 
     /// <summary>A node that is unknown is null, as in Consul.</summary>
@@ -55,20 +55,20 @@ internal sealed class UiEndpoints(BlockingQueries queries, ApiSettings settings)
         {
             var seen = view.Catalog.Node(name) is { } found && context.Sees.Node(name) ? found : null;
             return new BlockingResult<(CatalogView, Node?)>(view.Catalog.NodeIndex(name), (view.Catalog, seen), Missing: seen is null);
-        }).ConfigureAwait(false);
+        });
         await context.JsonAsync(w =>
         {
             if (node is null)
                 w.WriteNullValue();
             else
                 WriteNode(w, context, view, node);
-        }).ConfigureAwait(false);
+        });
     }
 
     private async Task OverviewAsync(ApiContext context)
     {
         var catalog = await queries.ReadAsync(
-            context, [Topic.Services, Topic.Checks, Topic.Nodes], view => new BlockingResult<CatalogView>(IndexOf(view.Catalog), view.Catalog)).ConfigureAwait(false);
+            context, [Topic.Services, Topic.Checks, Topic.Nodes], view => new BlockingResult<CatalogView>(IndexOf(view.Catalog), view.Catalog));
         await context.JsonAsync(w =>
         {
             w.WriteStartObject();
@@ -76,7 +76,7 @@ internal sealed class UiEndpoints(BlockingQueries queries, ApiSettings settings)
             Tally.Write(w, "Services", catalog.AllInstances.Select(i => catalog.StatusOf(i.Node, i.Id)));
             Tally.Write(w, "Checks", catalog.AllChecks.Select(c => c.Status));
             w.WriteEndObject();
-        }).ConfigureAwait(false);
+        });
     }
 
     private static ulong IndexOf(CatalogView catalog) => Math.Max(Math.Max(catalog.ServicesIndex, catalog.ChecksIndex), catalog.NodesIndex);

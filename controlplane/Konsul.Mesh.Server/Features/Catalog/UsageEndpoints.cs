@@ -20,7 +20,7 @@ internal sealed class UsageEndpoints(BlockingQueries queries, ApiSettings settin
     private async Task UsageAsync(ApiContext context)
     {
         var (catalog, index) = await queries.ReadAsync(context, [Topic.Services, Topic.Nodes], view => new BlockingResult<(CatalogView, ulong)>(
-            IndexOf(view.Catalog), (view.Catalog, IndexOf(view.Catalog)))).ConfigureAwait(false);
+            IndexOf(view.Catalog), (view.Catalog, IndexOf(view.Catalog))));
         await context.JsonAsync(w =>
         {
             w.WriteStartObject();
@@ -33,7 +33,7 @@ internal sealed class UsageEndpoints(BlockingQueries queries, ApiSettings settin
             w.WriteBoolean("KnownLeader", context.LeaderAge is not null);
             w.WriteString("ConsistencyLevel", context.Read.Consistency);
             w.WriteEndObject();
-        }).ConfigureAwait(false);
+        });
     }
 
     private static ulong IndexOf(CatalogView catalog) => Math.Max(catalog.ServicesIndex, catalog.NodesIndex);

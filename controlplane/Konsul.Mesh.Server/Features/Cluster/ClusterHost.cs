@@ -52,7 +52,7 @@ internal sealed class ClusterHost(
     {
         try
         {
-            await state.ProposeAsync(command, cancellationToken).ConfigureAwait(false);
+            await state.ProposeAsync(command, cancellationToken);
         }
         catch (ApiException e)
         {

@@ -29,11 +29,11 @@ internal sealed class GracefulLeave(ReplicatedState state, Drain drain, TimeSpan
     public async Task RequestAsync(CancellationToken cancellationToken)
     {
         var asked = time.GetTimestamp();
-        while (state.Consensus is { } consensus && await WhyNotAsync(consensus, cancellationToken).ConfigureAwait(false) is { } reason)
+        while (state.Consensus is { } consensus && await WhyNotAsync(consensus, cancellationToken) is { } reason)
         {
             if (time.GetElapsedTime(asked) >= PreconditionTimeout)
                 throw ApiException.Failed($"This server cannot leave: {reason}");
-            await Task.Delay(RetryEvery, time, cancellationToken).ConfigureAwait(false);
+            await Task.Delay(RetryEvery, time, cancellationToken);
         }
 
         _isRequested = true;
@@ -53,7 +53,7 @@ internal sealed class GracefulLeave(ReplicatedState state, Drain drain, TimeSpan
             {
                 try
                 {
-                    await node.LeaveAsync(forced).ConfigureAwait(false);
+                    await node.LeaveAsync(forced);
                     log.LogInformation("This server has left the cluster; its data directory can be deleted");
                     return;
                 }
@@ -62,7 +62,7 @@ internal sealed class GracefulLeave(ReplicatedState state, Drain drain, TimeSpan
                     refusal = e.Message;
                 }
 
-                await Task.Delay(RetryEvery, time, forced).ConfigureAwait(false);
+                await Task.Delay(RetryEvery, time, forced);
             }
         }
         catch (Exception e) when (e is LogStoppedException or OperationCanceledException)
@@ -78,7 +78,7 @@ internal sealed class GracefulLeave(ReplicatedState state, Drain drain, TimeSpan
             return null;
         try
         {
-            var status = await consensus.QueryLeaderAsync(cancellationToken).ConfigureAwait(false);
+            var status = await consensus.QueryLeaderAsync(cancellationToken);
             var rest = status.Members.Where(m => m.IsVoter && m.Id != consensus.Consensus.Self).ToList();
             var there = rest.Count(m => m.IsLeader || m.SinceContact < InContact);
             return rest.Count == 0 ? "there is no other voter"

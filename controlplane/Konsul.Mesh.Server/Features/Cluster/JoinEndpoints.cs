@@ -44,18 +44,18 @@ internal sealed class JoinEndpoints(ReplicatedState state, MemberList members) :
             throw ApiException.Failed($"agent: No node found with name '{JsonValues.Shown(name)}'");
         if (state.View.Catalog.Check(name, OwnRegistration.SerfHealth) is not { Status: CheckStatus.Critical })
         {
-            await context.EmptyAsync().ConfigureAwait(false);
+            await context.EmptyAsync();
             return;
         }
 
         if (state.Consensus is { } consensus)
         {
             foreach (var server in state.View.Cluster.Servers.Where(s => s.Name == name).ToList())
-                await RemoveAsync(consensus, server.Id, context.Aborted).ConfigureAwait(false);
+                await RemoveAsync(consensus, server.Id, context.Aborted);
         }
 
-        await state.ProposeAsync(new Deregister { Node = name }, context.Aborted).ConfigureAwait(false);
-        await context.EmptyAsync().ConfigureAwait(false);
+        await state.ProposeAsync(new Deregister { Node = name }, context.Aborted);
+        await context.EmptyAsync();
     }
 
     private static async Task RemoveAsync(IConsensus consensus, string id, CancellationToken cancellationToken)
@@ -63,7 +63,7 @@ internal sealed class JoinEndpoints(ReplicatedState state, MemberList members) :
         try
         {
             if (ServerId.TryParse(id, out var server))
-                await consensus.RemoveAsync(server, cancellationToken).ConfigureAwait(false);
+                await consensus.RemoveAsync(server, cancellationToken);
         }
         catch (ConsensusRefusedException e)
         {

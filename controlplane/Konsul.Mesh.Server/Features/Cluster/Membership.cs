@@ -71,10 +71,10 @@ internal sealed class Membership : IAsyncDisposable
         {
             try
             {
-                await OwnRegistration.EnsureAsync(_state, identity, Self(identity), cancellationToken).ConfigureAwait(false);
+                await OwnRegistration.EnsureAsync(_state, identity, Self(identity), cancellationToken);
                 _identity = identity;
-                await token.EnsureAsync(cancellationToken).ConfigureAwait(false);
-                await declared.EnsureAsync(cancellationToken).ConfigureAwait(false);
+                await token.EnsureAsync(cancellationToken);
+                await declared.EnsureAsync(cancellationToken);
                 return;
             }
             catch (ApiException e) when (e.Status < 500)
@@ -89,7 +89,7 @@ internal sealed class Membership : IAsyncDisposable
                     isLogged = true;
                 }
 
-                await Task.Delay(RetryEvery, _time, cancellationToken).ConfigureAwait(false);
+                await Task.Delay(RetryEvery, _time, cancellationToken);
             }
         }
     }
@@ -116,7 +116,7 @@ internal sealed class Membership : IAsyncDisposable
         {
             foreach (var kind in (ushort[])[PeerCallKind.GetKeyring, PeerCallKind.GetKeyEncryptionKey])
             {
-                var response = await RaftPeers.CallAsync(_node, member.Id, kind, default, cancellation).ConfigureAwait(false);
+                var response = await RaftPeers.CallAsync(_node, member.Id, kind, default, cancellation);
                 var keys = response.ToArray().Chunk(KeyEncryptionKey.Size).Where(k => k.Length == KeyEncryptionKey.Size)
                     .Select(k => new KeyEncryptionKey(k)).ToImmutableArray();
                 if (keys.Any(wanted))
@@ -133,8 +133,8 @@ internal sealed class Membership : IAsyncDisposable
         try
         {
             return _node is null
-                ? await EvaluateOnEtcdAsync(cancellationToken).ConfigureAwait(false)
-                : _evaluator.Evaluate(await _node.QueryLeaderAsync(cancellationToken).ConfigureAwait(false), _state.View.Cluster);
+                ? await EvaluateOnEtcdAsync(cancellationToken)
+                : _evaluator.Evaluate(await _node.QueryLeaderAsync(cancellationToken), _state.View.Cluster);
         }
         catch (ConsensusRefusedException)
         {
@@ -147,14 +147,14 @@ internal sealed class Membership : IAsyncDisposable
     {
         if (_state.View.Cluster.Server(id) is null)
             throw ApiException.Failed($"id \"{JsonValues.Shown(id)}\" was not found among the servers");
-        if ((await EvaluateOnEtcdAsync(cancellationToken).ConfigureAwait(false)).Servers.Any(s => s.Id == id && s.SinceContact is not null))
+        if ((await EvaluateOnEtcdAsync(cancellationToken)).Servers.Any(s => s.Id == id && s.SinceContact is not null))
             throw ApiException.Failed($"Server {id} is still running: with --log etcd, remove a server by stopping it");
-        await _state.ProposeAsync(new RemoveServer { Id = id, MayReturn = true }, cancellationToken).ConfigureAwait(false);
+        await _state.ProposeAsync(new RemoveServer { Id = id, MayReturn = true }, cancellationToken);
     }
 
     /// <exception cref="ApiException">etcd is unreachable.</exception>
     private async Task<ClusterHealth> EvaluateOnEtcdAsync(CancellationToken cancellationToken) =>
-        _evaluator.Evaluate(_state.Log.Status.Leader, await PresentAsync(cancellationToken).ConfigureAwait(false), _state.View.Cluster);
+        _evaluator.Evaluate(_state.Log.Status.Leader, await PresentAsync(cancellationToken), _state.View.Cluster);
 
     /// <summary>The servers with a live etcd lease.</summary>
     /// <exception cref="ApiException">etcd is unreachable.</exception>
@@ -162,7 +162,7 @@ internal sealed class Membership : IAsyncDisposable
     {
         try
         {
-            return await _etcd!.PresentAsync(cancellationToken).ConfigureAwait(false);
+            return await _etcd!.PresentAsync(cancellationToken);
         }
         catch (TimeoutException e)
         {
@@ -179,8 +179,8 @@ internal sealed class Membership : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         _state.Changed -= OnChanged;
-        await _stopping.CancelAsync().ConfigureAwait(false);
-        await Task.WhenAll(_loop, _advertising).ConfigureAwait(false);
+        await _stopping.CancelAsync();
+        await Task.WhenAll(_loop, _advertising);
         _stopping.Dispose();
     }
 
@@ -217,7 +217,7 @@ internal sealed class Membership : IAsyncDisposable
 
             try
             {
-                await _state.ProposeAsync(OwnRegistration.Of(identity), _stopping.Token).ConfigureAwait(false);
+                await _state.ProposeAsync(OwnRegistration.Of(identity), _stopping.Token);
             }
             catch (Exception e) when (e is ApiException or OperationCanceledException)
             {
@@ -232,9 +232,9 @@ internal sealed class Membership : IAsyncDisposable
         {
             try
             {
-                await Task.Delay(ReconcileInterval, _time, _stopping.Token).ConfigureAwait(false);
+                await Task.Delay(ReconcileInterval, _time, _stopping.Token);
                 if (cluster.Consensus.Leader == cluster.NodeId)
-                    await RunAutopilotAsync(cluster).ConfigureAwait(false);
+                    await RunAutopilotAsync(cluster);
                 else
                     _lastHealth = null;
             }
@@ -258,12 +258,12 @@ internal sealed class Membership : IAsyncDisposable
         if (plan.Remove is { } dead)
         {
             _log.LogWarning("Autopilot is removing dead server {Server} ({Name})", dead.Id, dead.Name);
-            await cluster.RemoveAsync(Parse(dead.Id), _stopping.Token).ConfigureAwait(false);
+            await cluster.RemoveAsync(Parse(dead.Id), _stopping.Token);
         }
         else if (plan.Promote is { } learner)
         {
             _log.LogInformation("Autopilot is promoting server {Server} ({Name}) to voter", learner.Id, learner.Name);
-            await cluster.PromoteAsync(Parse(learner.Id), _stopping.Token).ConfigureAwait(false);
+            await cluster.PromoteAsync(Parse(learner.Id), _stopping.Token);
         }
     }
 }

@@ -38,10 +38,10 @@ internal sealed class RaftEndpoints(ReplicatedState state, Func<string, Cancella
         var status = Consensus.Consensus;
         if (context.Read.Consistency != "stale")
         {
-            await state.BarrierAsync(context.Aborted).ConfigureAwait(false);
+            await state.BarrierAsync(context.Aborted);
             var asked = Consensus.QueryLeaderAsync(context.Aborted);
-            await RefusableAsync(asked).ConfigureAwait(false);
-            status = await asked.ConfigureAwait(false);
+            await RefusableAsync(asked);
+            status = await asked;
         }
 
         var cluster = state.View.Cluster;
@@ -56,7 +56,7 @@ internal sealed class RaftEndpoints(ReplicatedState state, Func<string, Cancella
             // The initial membership has no log entry here; in Consul it has index 1.
             w.WriteNumber("Index", Math.Max(status.ConfigurationIndex, 1));
             w.WriteEndObject();
-        }).ConfigureAwait(false);
+        });
     }
 
     private static void Write(Utf8JsonWriter w, MemberStatus member, ServerMember? known)
@@ -79,15 +79,15 @@ internal sealed class RaftEndpoints(ReplicatedState state, Func<string, Cancella
             throw ApiException.BadRequest("Must specify either ?id with the server's ID or ?address with IP:port of peer to remove");
         if (state.Consensus is null && state.HasLog)
         {
-            await forget(id.Length > 0 ? id : ServerAt(address).Id, context.Aborted).ConfigureAwait(false);
-            await context.EmptyAsync().ConfigureAwait(false);
+            await forget(id.Length > 0 ? id : ServerAt(address).Id, context.Aborted);
+            await context.EmptyAsync();
             return;
         }
 
         var server = Id(id.Length > 0 ? id : ServerAt(address).Id);
         CheckKnown(server);
-        await RefusableAsync(Consensus.RemoveAsync(server, context.Aborted)).ConfigureAwait(false);
-        await context.EmptyAsync().ConfigureAwait(false);
+        await RefusableAsync(Consensus.RemoveAsync(server, context.Aborted));
+        await context.EmptyAsync();
     }
 
     /// <summary>Not in Consul. Replaces a server atomically, so the number of voters never changes.</summary>
@@ -98,8 +98,8 @@ internal sealed class RaftEndpoints(ReplicatedState state, Func<string, Cancella
             throw ApiException.BadRequest("A server cannot replace itself");
         CheckKnown(old);
         CheckKnown(successor);
-        await RefusableAsync(Consensus.ReplaceAsync(old, successor, context.Aborted)).ConfigureAwait(false);
-        await context.JsonAsync(WriteSuccess).ConfigureAwait(false);
+        await RefusableAsync(Consensus.ReplaceAsync(old, successor, context.Aborted));
+        await context.JsonAsync(WriteSuccess);
     }
 
     /// <summary>
@@ -120,8 +120,8 @@ internal sealed class RaftEndpoints(ReplicatedState state, Func<string, Cancella
             throw ApiException.Failed("cannot transfer leadership to itself");
         if (!members.Any(m => m.IsVoter && !m.IsLeader))
             throw ApiException.Failed("cannot find peer");
-        await RefusableAsync(Consensus.TransferLeadershipAsync(target, context.Aborted)).ConfigureAwait(false);
-        await context.JsonAsync(WriteSuccess).ConfigureAwait(false);
+        await RefusableAsync(Consensus.TransferLeadershipAsync(target, context.Aborted));
+        await context.JsonAsync(WriteSuccess);
     }
 
     private static void WriteSuccess(Utf8JsonWriter w)
@@ -143,7 +143,7 @@ internal sealed class RaftEndpoints(ReplicatedState state, Func<string, Cancella
     {
         try
         {
-            await change.ConfigureAwait(false);
+            await change;
         }
         catch (ConsensusRefusedException e)
         {

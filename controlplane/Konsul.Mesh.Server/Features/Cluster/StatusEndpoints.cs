@@ -32,9 +32,9 @@ internal sealed class StatusEndpoints(ReplicatedState state, ServerIdentity iden
     private async Task PeersAsync(ApiContext context)
     {
         var peers = state.Consensus is null && state.HasLog
-            ? (await health(context.Aborted).ConfigureAwait(false)).Servers.Where(s => s.SinceContact is not null).Select(s => s.Address)
+            ? (await health(context.Aborted)).Servers.Where(s => s.SinceContact is not null).Select(s => s.Address)
             : VoterAddresses();
-        await context.JsonAsync(w => w.WriteList(peers, static (writer, peer) => writer.WriteStringValue(peer))).ConfigureAwait(false);
+        await context.JsonAsync(w => w.WriteList(peers, static (writer, peer) => writer.WriteStringValue(peer)));
     }
 
     /// <summary>A single server is the only voter.</summary>

@@ -27,13 +27,13 @@ internal sealed class ConfigEndpoints(ReplicatedState state, BlockingQueries que
 
     private async Task PutAsync(ApiContext context)
     {
-        var body = await context.BodyAsync().ConfigureAwait(false);
+        var body = await context.BodyAsync();
         var entry = Read(body.Span, context, ConfigPermissions.RequireWrite);
         var command = CommandOf(entry, time.GetUtcNow()) with { Cas = CasParameter.Of(context.Query) };
-        var result = await state.WriteAsync(context.Access, command, context.Aborted).ConfigureAwait(false);
+        var result = await state.WriteAsync(context.Access, command, context.Aborted);
         if (ConfigEntryReader.IsNamespaced(entry.Kind))
             NameWarnings.Add(context, state.View, EntryNamespaces.References(entry).Prepend(entry.Name));
-        await context.BoolAsync(result.CasHeld).ConfigureAwait(false);
+        await context.BoolAsync(result.CasHeld);
     }
 
     private Task GetAsync(ApiContext context)
@@ -46,9 +46,8 @@ internal sealed class ConfigEndpoints(ReplicatedState state, BlockingQueries que
     {
         var entries = await queries.ReadAsync(
             context, [Topic.ConfigEntries(kind)],
-            view => new BlockingResult<List<ConfigEntry>>(view.Config.IndexOf(kind), [.. view.Config.OfKind(kind).Where(IsListed)]))
-            .ConfigureAwait(false);
-        await FilteredResponse.ListAsync(context, entries, ConfigEntryWriter.Write).ConfigureAwait(false);
+            view => new BlockingResult<List<ConfigEntry>>(view.Config.IndexOf(kind), [.. view.Config.OfKind(kind).Where(IsListed)]));
+        await FilteredResponse.ListAsync(context, entries, ConfigEntryWriter.Write);
 
         // An entry for the whole mesh appears in every namespace.
         bool IsListed(ConfigEntry e) =>
@@ -64,10 +63,10 @@ internal sealed class ConfigEndpoints(ReplicatedState state, BlockingQueries que
         {
             var found = view.Config.Find(kind, name);
             return new BlockingResult<ConfigEntry?>(found?.ModifyIndex ?? view.Config.IndexOf(kind), found, Missing: found is null);
-        }).ConfigureAwait(false);
+        });
         if (entry is null)
             throw ApiException.NotFound($"Config entry not found for \"{kind}\" / \"{JsonValues.Shown(name)}\"");
-        await context.JsonAsync(w => ConfigEntryWriter.Write(w, entry)).ConfigureAwait(false);
+        await context.JsonAsync(w => ConfigEntryWriter.Write(w, entry));
     }
 
     private async Task DeleteAsync(ApiContext context)
@@ -77,11 +76,10 @@ internal sealed class ConfigEndpoints(ReplicatedState state, BlockingQueries que
         if (name.Length == 0)
             throw ApiException.BadRequest(Both);
         var cas = CasParameter.Of(context.Query);
-        var result = await state.WriteAsync(context.Access, new DeleteConfigEntry { Kind = kind, Name = name, Cas = cas }, context.Aborted)
-            .ConfigureAwait(false);
+        var result = await state.WriteAsync(context.Access, new DeleteConfigEntry { Kind = kind, Name = name, Cas = cas }, context.Aborted);
         if (cas is not null)
         {
-            await context.BoolAsync(result.CasHeld).ConfigureAwait(false);
+            await context.BoolAsync(result.CasHeld);
             return;
         }
 
@@ -89,7 +87,7 @@ internal sealed class ConfigEndpoints(ReplicatedState state, BlockingQueries que
         {
             w.WriteStartObject();
             w.WriteEndObject();
-        }).ConfigureAwait(false);
+        });
     }
 
     private static (string Kind, string Name) KeyOf(ApiContext context, string missing)

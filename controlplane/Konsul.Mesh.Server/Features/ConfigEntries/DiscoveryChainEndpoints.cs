@@ -27,7 +27,7 @@ internal sealed class DiscoveryChainEndpoints(BlockingQueries queries, ApiSettin
     [
         new ApiRoute("/v1/discovery-chain/", "Missing chain name") { AllNamespaces = true }
             .Get(RouteRule.Read(AclResource.Service), c => ChainAsync(c, new DiscoveryChainRequest()))
-            .Post(RouteRule.Read(AclResource.Service), async c => await ChainAsync(c, await c.DecodeAsync(DiscoveryChainRequest.Shape).ConfigureAwait(false)).ConfigureAwait(false)),
+            .Post(RouteRule.Read(AclResource.Service), async c => await ChainAsync(c, await c.DecodeAsync(DiscoveryChainRequest.Shape))),
     ];
 
     private async Task ChainAsync(ApiContext context, DiscoveryChainRequest body)
@@ -51,14 +51,14 @@ internal sealed class DiscoveryChainEndpoints(BlockingQueries queries, ApiSettin
             };
             var made = (Compile(view.Config, request), VirtualServices.AddressOf(view, service), view.Catalog.ManualAddresses(service));
             return new BlockingResult<(DiscoveryChain, IPAddress?, ImmutableArray<string>)>(Kinds.Max(view.Config.IndexOf), made);
-        }).ConfigureAwait(false);
+        });
         await context.JsonAsync(w =>
         {
             w.WriteStartObject();
             w.WritePropertyName("Chain");
             DiscoveryChainResponse.Write(w, chain, address, manual);
             w.WriteEndObject();
-        }).ConfigureAwait(false);
+        });
     }
 
     private static DiscoveryChain Compile(IConfigEntrySet entries, ChainRequest request)

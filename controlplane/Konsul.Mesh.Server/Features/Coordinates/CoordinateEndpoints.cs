@@ -45,8 +45,8 @@ internal sealed class CoordinateEndpoints(ReplicatedState state, BlockingQueries
     {
         var segment = context.Query.Has("segment") ? context.Query.Value("segment") : null;
         var found = await queries.ReadAsync(context, [Topic.Coordinates, Topic.Nodes], view => new BlockingResult<List<NetworkCoordinate>>(
-            IndexOf(view), [.. All(view).Where(c => context.Sees.Node(c.Node) && (segment is null || c.Segment == segment))])).ConfigureAwait(false);
-        await FilteredResponse.ListAsync(context, found, CoordinateResponse.Write, Schema).ConfigureAwait(false);
+            IndexOf(view), [.. All(view).Where(c => context.Sees.Node(c.Node) && (segment is null || c.Segment == segment))]));
+        await FilteredResponse.ListAsync(context, found, CoordinateResponse.Write, Schema);
     }
 
     private async Task NodeAsync(ApiContext context)
@@ -56,19 +56,19 @@ internal sealed class CoordinateEndpoints(ReplicatedState state, BlockingQueries
         {
             var own = All(view).Where(c => c.Node == node && context.Sees.Node(node)).ToList();
             return new BlockingResult<List<NetworkCoordinate>>(IndexOf(view), own, Missing: own.Count == 0);
-        }).ConfigureAwait(false);
+        });
         if (found.Count == 0)
-            await context.EmptyAsync(404).ConfigureAwait(false);
+            await context.EmptyAsync(404);
         else
-            await context.JsonAsync(w => w.WriteList(found, CoordinateResponse.Write)).ConfigureAwait(false);
+            await context.JsonAsync(w => w.WriteList(found, CoordinateResponse.Write));
     }
 
     private async Task UpdateAsync(ApiContext context)
     {
-        var body = await context.DecodeAsync(CoordinateRequest.Shape).ConfigureAwait(false);
+        var body = await context.DecodeAsync(CoordinateRequest.Shape);
         var coordinate = body.ToCoordinate();
-        await state.WriteAsync(context.Access, new UpdateCoordinates { Coordinates = [coordinate] }, context.Aborted).ConfigureAwait(false);
-        await context.EmptyAsync().ConfigureAwait(false);
+        await state.WriteAsync(context.Access, new UpdateCoordinates { Coordinates = [coordinate] }, context.Aborted);
+        await context.EmptyAsync();
     }
 
     private static ulong IndexOf(StateView view) => Math.Max(view.Network.CoordinatesIndex, view.Catalog.NodesIndex);

@@ -41,8 +41,8 @@ internal sealed class DatabaseEndpoints(ReplicatedState state, DatabaseStore sto
     {
         if (context.Parameter is not { Length: > 0 and <= 128 } name || !name.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_'))
             throw ApiException.BadRequest("The name must have 1 to 128 letters, digits, hyphens and underscores");
-        await change(context, name).ConfigureAwait(false);
-        await context.NoContentAsync().ConfigureAwait(false);
+        await change(context, name);
+        await context.NoContentAsync();
     });
 
     private static JsonObject? ShowRole(StateView view, string name) =>
@@ -61,10 +61,10 @@ internal sealed class DatabaseEndpoints(ReplicatedState state, DatabaseStore sto
     {
         var read = Admin(async context =>
         {
-            var view = await queries.ViewAsync(context).ConfigureAwait(false);
+            var view = await queries.ViewAsync(context);
             await (context.Parameter.Length == 0
                 ? context.KeysAsync(table.Ids(view))
-                : context.DataAsync(show(view, context.Parameter) ?? throw VaultApi.NotFound())).ConfigureAwait(false);
+                : context.DataAsync(show(view, context.Parameter) ?? throw VaultApi.NotFound()));
         });
         var rule = RouteRule.Handler;
         return
@@ -82,8 +82,7 @@ internal sealed class DatabaseEndpoints(ReplicatedState state, DatabaseStore sto
 
     private async Task WriteConnectionAsync(ApiContext context, string name)
     {
-        var request = await VaultRequest.ReadAsync(context, "connection_url", "username", "password", "plugin_name", "verify_connection")
-            .ConfigureAwait(false);
+        var request = await VaultRequest.ReadAsync(context, "connection_url", "username", "password", "plugin_name", "verify_connection");
         if (request.Text("plugin_name") is not (null or Plugin))
             throw ApiException.BadRequest($"The only plugin is {Plugin}");
 
@@ -91,13 +90,13 @@ internal sealed class DatabaseEndpoints(ReplicatedState state, DatabaseStore sto
         var connection = DatabaseConnection.Parse(request.Required("connection_url"), request.Text("username"), request.Text("password"));
         if (request.Flag("verify_connection") != false)
         {
-            await using var session = await PostgresSession.OpenAsync(connection, context.Aborted).ConfigureAwait(false);
-            if (!await session.CanCreateUsersAsync().ConfigureAwait(false))
+            await using var session = await PostgresSession.OpenAsync(connection, context.Aborted);
+            if (!await session.CanCreateUsersAsync())
                 throw ApiException.BadRequest("The database user lacks the CREATEROLE attribute");
         }
 
-        var encrypted = await store.EncryptAsync(name, connection, context.Aborted).ConfigureAwait(false);
-        await state.ProposeAsync(DatabaseStore.Connections.Write(name, encrypted, null), context.Aborted).ConfigureAwait(false);
+        var encrypted = await store.EncryptAsync(name, connection, context.Aborted);
+        await state.ProposeAsync(DatabaseStore.Connections.Write(name, encrypted, null), context.Aborted);
     }
 
     private Task DeleteConnectionAsync(ApiContext context, string name) => state.UpdateAsync(
@@ -114,7 +113,7 @@ internal sealed class DatabaseEndpoints(ReplicatedState state, DatabaseStore sto
 
     private async Task WriteRoleAsync(ApiContext context, string name)
     {
-        var request = await VaultRequest.ReadAsync(context, "db_name", "member_of", "default_ttl", "max_ttl").ConfigureAwait(false);
+        var request = await VaultRequest.ReadAsync(context, "db_name", "member_of", "default_ttl", "max_ttl");
         await state.UpdateAsync(
             view =>
             {
@@ -136,7 +135,7 @@ internal sealed class DatabaseEndpoints(ReplicatedState state, DatabaseStore sto
                     ? [DatabaseStore.Roles.Write(name, new DatabaseRole(connection, groups, ttl.Value, max.Value), index)]
                     : throw ApiException.BadRequest("default_ttl must not exceed max_ttl");
             },
-            context.Aborted).ConfigureAwait(false);
+            context.Aborted);
 
         TimeSpan? Positive(string field) => request.Duration(field) is { Ticks: > 0 } duration ? duration : null;
     }

@@ -22,12 +22,12 @@ internal sealed class DatabaseLeases(ReplicatedState state, DatabaseStore store,
 
     public async Task<(string Id, Lease Lease, string Password)> IssueAsync(string name, CancellationToken cancellation)
     {
-        await state.BarrierAsync(cancellation).ConfigureAwait(false);
+        await state.BarrierAsync(cancellation);
         if (DatabaseStore.Roles.Read(state.View, name) is not ({ } role, var index))
             throw ApiException.BadRequest($"unknown role: {name}");
 
         // Connecting first keeps an outage from filling the state with leases.
-        await using var session = await OpenAsync(role.Connection, cancellation).ConfigureAwait(false);
+        await using var session = await OpenAsync(role.Connection, cancellation);
         var (now, id) = (time.GetUtcNow(), $"{IdPrefix}{name}/{RandomNumberGenerator.GetString(Alphanumeric, 24)}");
         var username = $"konsul-{name[..Math.Min(name.Length, 32)]}-{RandomNumberGenerator.GetString(Lowercase, 16)}";
         var lease = new Lease(username, role, now, now + role.DefaultTtl);
@@ -37,14 +37,14 @@ internal sealed class DatabaseLeases(ReplicatedState state, DatabaseStore store,
             view => DatabaseStore.Roles.Read(view, name).Index == index
                 ? [DatabaseStore.Roles.Write(name, role, index), DatabaseStore.Leases.Write(id, lease, 0)]
                 : throw new ApiException(503, $"The role {name} changed during the request; retry"),
-            cancellation).ConfigureAwait(false);
+            cancellation);
 
         // The prefix satisfies password policies that require every character class.
         var password = "Aa1-" + RandomNumberGenerator.GetString(Alphanumeric, 28);
         try
         {
-            await session.CreateAsync(lease, password).ConfigureAwait(false);
-            await state.BarrierAsync(cancellation).ConfigureAwait(false);
+            await session.CreateAsync(lease, password);
+            await state.BarrierAsync(cancellation);
             if (DatabaseStore.Leases.Read(state.View, id).Value is { Revoked: false })
                 return (id, lease, password);
             throw new ApiException(503, "The lease ended before the database had created the user");
@@ -52,8 +52,7 @@ internal sealed class DatabaseLeases(ReplicatedState state, DatabaseStore store,
         catch (Exception e) when (e is ApiException or OperationCanceledException)
         {
             // Written even if the lease is gone by now: it may have been swept before the user existed.
-            await state.ProposeAsync(DatabaseStore.Leases.Write(id, lease with { Revoked = true }, null), CancellationToken.None)
-                .ConfigureAwait(false);
+            await state.ProposeAsync(DatabaseStore.Leases.Write(id, lease with { Revoked = true }, null), CancellationToken.None);
             throw;
         }
     }
@@ -72,12 +71,12 @@ internal sealed class DatabaseLeases(ReplicatedState state, DatabaseStore store,
                 renewed = lease with { Expires = wanted < latest ? wanted : latest };
 
                 // The database comes first here: if the log write is lost, the lease still ends at its recorded time.
-                await using var session = await OpenAsync(lease.Role.Connection, cancellation).ConfigureAwait(false);
-                if (!await session.TryExtendAsync(renewed).ConfigureAwait(false))
+                await using var session = await OpenAsync(lease.Role.Connection, cancellation);
+                if (!await session.TryExtendAsync(renewed))
                     throw InvalidLease();
                 return [DatabaseStore.Leases.Write(id, renewed, index)];
             },
-            cancellation).ConfigureAwait(false);
+            cancellation);
         return renewed!;
     }
 
@@ -95,14 +94,14 @@ internal sealed class DatabaseLeases(ReplicatedState state, DatabaseStore store,
     {
         if (DatabaseStore.Leases.Read(state.View, id) is not ({ Revoked: true } lease, var index))
             return;
-        if (!await session.DropAsync(lease).ConfigureAwait(false))
+        if (!await session.DropAsync(lease))
         {
             log.LogWarning(
                 "Disabled the database user {User} on {Connection} but cannot drop it: it owns objects or has privileges of its own",
                 lease.Username, lease.Role.Connection);
         }
 
-        await state.ProposeAsync(DatabaseStore.Leases.Delete(id, index), cancellation).ConfigureAwait(false);
+        await state.ProposeAsync(DatabaseStore.Leases.Delete(id, index), cancellation);
     }
 
     /// <summary>Removes a lease without dropping its user.</summary>

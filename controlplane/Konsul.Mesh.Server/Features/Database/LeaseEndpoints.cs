@@ -62,24 +62,23 @@ internal sealed class LeaseEndpoints(DatabaseLeases leases, BlockingQueries quer
 
     private async Task IssueAsync(ApiContext context)
     {
-        var (id, lease, password) = await leases.IssueAsync(context.Parameter, context.Aborted).ConfigureAwait(false);
+        var (id, lease, password) = await leases.IssueAsync(context.Parameter, context.Aborted);
         context.AuditResource($"database-user:{lease.Username}");
-        await LeaseAsync(context, id, lease, new JsonObject { ["username"] = lease.Username, ["password"] = password })
-            .ConfigureAwait(false);
+        await LeaseAsync(context, id, lease, new JsonObject { ["username"] = lease.Username, ["password"] = password });
     }
 
     private async Task RenewAsync(ApiContext context)
     {
-        var request = await VaultRequest.ReadAsync(context, "lease_id", "increment").ConfigureAwait(false);
+        var request = await VaultRequest.ReadAsync(context, "lease_id", "increment");
         var (id, increment) = (LeaseId(context, request), request.Duration("increment"));
-        var lease = await leases.RenewAsync(id, increment > TimeSpan.Zero ? increment : null, context.Aborted).ConfigureAwait(false);
-        await LeaseAsync(context, id, lease, null).ConfigureAwait(false);
+        var lease = await leases.RenewAsync(id, increment > TimeSpan.Zero ? increment : null, context.Aborted);
+        await LeaseAsync(context, id, lease, null);
     }
 
     private async Task LookupAsync(ApiContext context)
     {
-        var id = LeaseId(context, await VaultRequest.ReadAsync(context, "lease_id").ConfigureAwait(false));
-        var view = await queries.ViewAsync(context).ConfigureAwait(false);
+        var id = LeaseId(context, await VaultRequest.ReadAsync(context, "lease_id"));
+        var view = await queries.ViewAsync(context);
         var lease = DatabaseStore.Leases.Read(view, id).Value ?? throw DatabaseLeases.InvalidLease();
         await context.DataAsync(new JsonObject
         {
@@ -89,29 +88,29 @@ internal sealed class LeaseEndpoints(DatabaseLeases leases, BlockingQueries quer
             ["renewable"] = !lease.HasEnded(time.GetUtcNow()),
             ["ttl"] = SecondsLeft(lease),
             ["username"] = lease.Username,
-        }).ConfigureAwait(false);
+        });
     }
 
     private async Task ListAsync(ApiContext context)
     {
         var prefix = Prefix(context);
-        var view = await queries.ViewAsync(context).ConfigureAwait(false);
-        await context.KeysAsync(DatabaseStore.Leases.Ids(view, prefix, "/").Select(id => id[prefix.Length..])).ConfigureAwait(false);
+        var view = await queries.ViewAsync(context);
+        await context.KeysAsync(DatabaseStore.Leases.Ids(view, prefix, "/").Select(id => id[prefix.Length..]));
     }
 
     private async Task RevokeAsync(ApiContext context)
     {
-        var request = await VaultRequest.ReadAsync(context, "lease_id", "sync").ConfigureAwait(false);
-        await RevokeAsync(context, [LeaseId(context, request)], request.Flag("sync") != false).ConfigureAwait(false);
+        var request = await VaultRequest.ReadAsync(context, "lease_id", "sync");
+        await RevokeAsync(context, [LeaseId(context, request)], request.Flag("sync") != false);
     }
 
     private async Task RevokePrefixAsync(ApiContext context, bool force)
     {
         var prefix = Prefix(context);
-        var sync = (await VaultRequest.ReadAsync(context, "sync").ConfigureAwait(false)).Flag("sync") != false;
-        var view = await queries.ViewAsync(context).ConfigureAwait(false);
+        var sync = (await VaultRequest.ReadAsync(context, "sync")).Flag("sync") != false;
+        var view = await queries.ViewAsync(context);
         var ids = DatabaseStore.Leases.Ids(view, prefix.TrimEnd('/'), where: id => $"{id}/".StartsWith(prefix, StringComparison.Ordinal));
-        await RevokeAsync(context, [.. ids], sync || force, force).ConfigureAwait(false);
+        await RevokeAsync(context, [.. ids], sync || force, force);
     }
 
     /// <param name="sync">Drops the users before responding, instead of leaving that to the leader.</param>
@@ -119,21 +118,21 @@ internal sealed class LeaseEndpoints(DatabaseLeases leases, BlockingQueries quer
     private async Task RevokeAsync(ApiContext context, List<string> ids, bool sync, bool force = false)
     {
         foreach (var id in ids)
-            await leases.RevokeAsync(id, onlyIfEnded: false, context.Aborted).ConfigureAwait(false);
+            await leases.RevokeAsync(id, onlyIfEnded: false, context.Aborted);
         if (!sync)
         {
-            await context.EmptyAsync(StatusCodes.Status202Accepted).ConfigureAwait(false);
+            await context.EmptyAsync(StatusCodes.Status202Accepted);
             return;
         }
 
-        var view = await queries.ViewAsync(context).ConfigureAwait(false);
+        var view = await queries.ViewAsync(context);
         foreach (var group in ids.GroupBy(id => DatabaseStore.Leases.Read(view, id).Value?.Role.Connection).Where(g => g.Key is not null))
         {
             try
             {
-                await using var session = await leases.OpenAsync(group.Key!, context.Aborted).ConfigureAwait(false);
+                await using var session = await leases.OpenAsync(group.Key!, context.Aborted);
                 foreach (var id in group)
-                    await leases.DropAsync(session, id, context.Aborted).ConfigureAwait(false);
+                    await leases.DropAsync(session, id, context.Aborted);
             }
             catch (ApiException e) when (!force)
             {
@@ -142,10 +141,10 @@ internal sealed class LeaseEndpoints(DatabaseLeases leases, BlockingQueries quer
             catch (ApiException)
             {
                 foreach (var id in group)
-                    await leases.ForgetAsync(id, context.Aborted).ConfigureAwait(false);
+                    await leases.ForgetAsync(id, context.Aborted);
             }
         }
 
-        await context.NoContentAsync().ConfigureAwait(false);
+        await context.NoContentAsync();
     }
 }

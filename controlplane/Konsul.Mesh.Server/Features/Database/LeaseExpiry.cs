@@ -35,9 +35,9 @@ internal sealed class LeaseExpiry : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        await _scan.DisposeAsync().ConfigureAwait(false);
+        await _scan.DisposeAsync();
         foreach (var sweep in _sweeps.Values)
-            await sweep.DisposeAsync().ConfigureAwait(false);
+            await sweep.DisposeAsync();
     }
 
     private async Task ScanAsync(CancellationToken cancellation)
@@ -51,7 +51,7 @@ internal sealed class LeaseExpiry : IAsyncDisposable
 
         foreach (var name in _sweeps.Keys.Where(name => !_byConnection.Contains(name)).ToList())
         {
-            await _sweeps[name].DisposeAsync().ConfigureAwait(false);
+            await _sweeps[name].DisposeAsync();
             _sweeps.Remove(name);
         }
 
@@ -70,17 +70,16 @@ internal sealed class LeaseExpiry : IAsyncDisposable
 
         // One user that cannot be dropped must not block the others.
         ApiException? failure = null;
-        var session = await _leases.OpenAsync(connection, cancellation).ConfigureAwait(false);
-        await using (session.ConfigureAwait(false))
+        await using (var session = await _leases.OpenAsync(connection, cancellation))
         {
             // Both clocks must agree, or a step of this server's clock would drop every user.
-            var databaseNow = await session.GetTimeAsync().ConfigureAwait(false);
+            var databaseNow = await session.GetTimeAsync();
             foreach (var (id, _) in ended.Where(l => l.Lease.HasEnded(databaseNow)).TakeWhile(_ => session.IsOpen))
             {
                 try
                 {
-                    await _leases.RevokeAsync(id, onlyIfEnded: true, cancellation).ConfigureAwait(false);
-                    await _leases.DropAsync(session, id, cancellation).ConfigureAwait(false);
+                    await _leases.RevokeAsync(id, onlyIfEnded: true, cancellation);
+                    await _leases.DropAsync(session, id, cancellation);
                 }
                 catch (ApiException e)
                 {

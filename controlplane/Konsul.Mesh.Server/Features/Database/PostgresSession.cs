@@ -31,13 +31,13 @@ internal sealed class PostgresSession : IAsyncDisposable
         var connection = new NpgsqlConnection(database.ToConnectionString());
         try
         {
-            await connection.OpenAsync(cancellation).ConfigureAwait(false);
+            await connection.OpenAsync(cancellation);
             return new PostgresSession(connection, cancellation);
         }
         catch (Exception e) when (e is NpgsqlException or IOException or SocketException or TimeoutException or ArgumentException
             or CryptographicException or UnauthorizedAccessException)
         {
-            await connection.DisposeAsync().ConfigureAwait(false);
+            await connection.DisposeAsync();
             throw new ApiException(503, $"Cannot connect to {database}: {Reason(e)}");
         }
     }
@@ -45,10 +45,10 @@ internal sealed class PostgresSession : IAsyncDisposable
     public ValueTask DisposeAsync() => _connection.DisposeAsync();
 
     /// <summary>The database's clock, by which it enforces <c>VALID UNTIL</c>.</summary>
-    public async Task<DateTimeOffset> GetTimeAsync() => (DateTime)(await QueryAsync("SELECT now()").ConfigureAwait(false))!;
+    public async Task<DateTimeOffset> GetTimeAsync() => (DateTime)(await QueryAsync("SELECT now()"))!;
 
     public async Task<bool> CanCreateUsersAsync() =>
-        await QueryAsync("SELECT rolsuper OR rolcreaterole FROM pg_roles WHERE rolname = current_user").ConfigureAwait(false) is true;
+        await QueryAsync("SELECT rolsuper OR rolcreaterole FROM pg_roles WHERE rolname = current_user") is true;
 
     /// <summary>
     /// The password expires with the lease even if no server is left to drop the user. The managing user becomes a member, which it
@@ -59,7 +59,7 @@ internal sealed class PostgresSession : IAsyncDisposable
         var roles = string.Join(", ", lease.Role.MemberOf.Select(_ => "%I"));
         await ExecuteAsync(
             $"CREATE ROLE %I LOGIN PASSWORD %L VALID UNTIL %L IN ROLE {roles} ROLE CURRENT_USER",
-            [lease.Username, ScramVerifier(password), Timestamp(lease.Expires), .. lease.Role.MemberOf]).ConfigureAwait(false);
+            [lease.Username, ScramVerifier(password), Timestamp(lease.Expires), .. lease.Role.MemberOf]);
     }
 
     /// <summary>False if the user no longer exists.</summary>
@@ -74,7 +74,7 @@ internal sealed class PostgresSession : IAsyncDisposable
         {
             try
             {
-                return await DropOnceAsync(lease).ConfigureAwait(false);
+                return await DropOnceAsync(lease);
             }
             catch (ApiException) when (attempt < DropAttempts && IsOpen)
             {
@@ -86,24 +86,23 @@ internal sealed class PostgresSession : IAsyncDisposable
     private async Task<bool> DropOnceAsync(Lease lease)
     {
         var user = lease.Username;
-        if (!await ExistsAsync(user).ConfigureAwait(false))
+        if (!await ExistsAsync(user))
             return true;
 
         // A session that holds a lock on its own role would block the ALTER, and a new one may start before it.
-        await EndSessionsAsync(user).ConfigureAwait(false);
-        await ExecuteAsync("ALTER ROLE %I NOLOGIN", user).ConfigureAwait(false);
-        await EndSessionsAsync(user).ConfigureAwait(false);
+        await EndSessionsAsync(user);
+        await ExecuteAsync("ALTER ROLE %I NOLOGIN", user);
+        await EndSessionsAsync(user);
 
         // Not to the managing user, whose privileges a SECURITY DEFINER function would gain. Without an heir nothing is dropped.
         var heir = lease.Role.MemberOf[0];
-        if (await ExistsAsync(heir).ConfigureAwait(false)
-            && !await TryExecuteAsync(PostgresErrorCodes.InsufficientPrivilege, "REASSIGN OWNED BY %I TO %I", user, heir)
-                .ConfigureAwait(false))
+        if (await ExistsAsync(heir)
+            && !await TryExecuteAsync(PostgresErrorCodes.InsufficientPrivilege, "REASSIGN OWNED BY %I TO %I", user, heir))
         {
             return false;
         }
 
-        return await TryExecuteAsync(PostgresErrorCodes.DependentObjectsStillExist, "DROP ROLE IF EXISTS %I", user).ConfigureAwait(false);
+        return await TryExecuteAsync(PostgresErrorCodes.DependentObjectsStillExist, "DROP ROLE IF EXISTS %I", user);
     }
 
     /// <summary>RFC 5803. Sent instead of the password, which would appear in the database's statement log.</summary>
@@ -121,7 +120,7 @@ internal sealed class PostgresSession : IAsyncDisposable
     private static string Reason(Exception e) => e is PostgresException error ? error.MessageText : e.GetBaseException().Message;
 
     private async Task<bool> ExistsAsync(string role) =>
-        await QueryAsync("SELECT true FROM pg_roles WHERE rolname = $1", role).ConfigureAwait(false) is true;
+        await QueryAsync("SELECT true FROM pg_roles WHERE rolname = $1", role) is true;
 
     private Task<object?> EndSessionsAsync(string user) =>
         QueryAsync("SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE usename = $1", user);
@@ -131,10 +130,10 @@ internal sealed class PostgresSession : IAsyncDisposable
     /// <summary>False if the statement fails with this SQLSTATE.</summary>
     private async Task<bool> TryExecuteAsync(string? expected, string template, params string[] arguments)
     {
-        var statement = (string)(await QueryAsync("SELECT format($1, VARIADIC $2)", template, arguments).ConfigureAwait(false))!;
+        var statement = (string)(await QueryAsync("SELECT format($1, VARIADIC $2)", template, arguments))!;
         try
         {
-            await SendAsync(statement, []).ConfigureAwait(false);
+            await SendAsync(statement, []);
             return true;
         }
         catch (NpgsqlException e)
@@ -147,7 +146,7 @@ internal sealed class PostgresSession : IAsyncDisposable
     {
         try
         {
-            return await SendAsync(sql, parameters).ConfigureAwait(false);
+            return await SendAsync(sql, parameters);
         }
         catch (NpgsqlException e)
         {
@@ -164,6 +163,6 @@ internal sealed class PostgresSession : IAsyncDisposable
         foreach (var value in parameters)
             command.Parameters.Add(new NpgsqlParameter { Value = value });
         using var batch = new NpgsqlBatch(_connection) { BatchCommands = { command } };
-        return await batch.ExecuteScalarAsync(_cancellation).ConfigureAwait(false);
+        return await batch.ExecuteScalarAsync(_cancellation);
     }
 }

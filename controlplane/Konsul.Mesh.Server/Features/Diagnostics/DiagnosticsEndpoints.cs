@@ -31,14 +31,14 @@ internal sealed class DiagnosticsEndpoints(
 
     private async Task CheckAsync(ApiContext context)
     {
-        var hasLeader = await HasLeaderAsync(context).ConfigureAwait(false);
-        var facts = await FactsAsync(context).ConfigureAwait(false);
+        var hasLeader = await HasLeaderAsync(context);
+        var facts = await FactsAsync(context);
         var isScoped = context.Query.Has("ns") || context.Http.Request.Headers.ContainsKey("X-Consul-Namespace");
         var (cluster, services, config) = (new ClusterChecks(facts), new ServiceChecks(facts, Includes), new ConfigChecks(facts, Includes));
-        await ResolveAsync(facts, services.Upstreams.Select(u => u.Path), context.Aborted).ConfigureAwait(false);
+        await ResolveAsync(facts, services.Upstreams.Select(u => u.Path), context.Aborted);
 
         var isOperator = context.Access.Allows(AclResource.Operator, AclAccess.Read, "");
-        var servers = isOperator && hasLeader ? await health(context.Aborted).ConfigureAwait(false) : null;
+        var servers = isOperator && hasLeader ? await health(context.Aborted) : null;
         var readsAny = context.Sees.WholeCatalog || facts.View.Catalog.ServiceNames.Any(s => s != Names.ServerService && Includes(s));
         var leafTtl = ca.With(facts.View.Ca?.Config).LeafTtl;
         (string Category, string Id, string Description, List<Finding> Findings)[] checks =
@@ -80,7 +80,7 @@ internal sealed class DiagnosticsEndpoints(
                 w.WriteNumber("OmittedFindings", Math.Max(0, check.Findings.Count - MaxFindings));
             });
             w.WriteEndObject();
-        }).ConfigureAwait(false);
+        });
 
         bool Includes(string service) =>
             (!isScoped || context.Includes(QualifiedName.NamespaceOf(service))) && context.Sees.Service(service);
@@ -106,10 +106,10 @@ internal sealed class DiagnosticsEndpoints(
         if (path.Length > 0 && (path[0] != '/' || path.Any(c => char.IsControl(c) || c == ' ')))
             throw TrafficQuery.Invalid("path", path, "must start with / and contain no spaces");
 
-        await HasLeaderAsync(context).ConfigureAwait(false);
-        var facts = await FactsAsync(context).ConfigureAwait(false);
+        await HasLeaderAsync(context);
+        var facts = await FactsAsync(context);
         var call = new CallExplainer(facts, source, destination);
-        await ResolveAsync(facts, [call.Path], context.Aborted).ConfigureAwait(false);
+        await ResolveAsync(facts, [call.Path], context.Aborted);
         var steps = call.Explain(method, path, traffic.Snapshot(TimeSpan.FromMinutes(1))).ToList();
         var failed = steps.Where(s => s.Result.Status == Outcome.Error).Select(s => s.Name).FirstOrDefault();
         await context.JsonAsync(w =>
@@ -125,7 +125,7 @@ internal sealed class DiagnosticsEndpoints(
                 step.Result.Write(w);
             });
             w.WriteEndObject();
-        }).ConfigureAwait(false);
+        });
 
         string Required(string parameter) =>
             TrafficQuery.Service(context, parameter) ?? throw ApiException.BadRequest($"Missing {parameter}: name a service");
@@ -138,7 +138,7 @@ internal sealed class DiagnosticsEndpoints(
         using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, context.Aborted);
         try
         {
-            await state.BarrierAsync(either.Token).ConfigureAwait(false);
+            await state.BarrierAsync(either.Token);
             return true;
         }
         catch (Exception e) when (e is ApiException or OperationCanceledException && !context.Aborted.IsCancellationRequested)
@@ -149,7 +149,7 @@ internal sealed class DiagnosticsEndpoints(
 
     private async Task<MeshFacts> FactsAsync(ApiContext context)
     {
-        var servers = await statuses.CollectAsync(context.Aborted).ConfigureAwait(false);
+        var servers = await statuses.CollectAsync(context.Aborted);
         var view = state.View;
         return new MeshFacts(view, new UpstreamResolver(view, options), servers, traffic.Proxies, context.Sees)
         {
@@ -167,7 +167,7 @@ internal sealed class DiagnosticsEndpoints(
         using var following = links.Services.Follow(needs);
         var started = time.GetTimestamp();
         while (!needs.All(links.Services.View.Services.ContainsKey) && time.GetElapsedTime(started) < Timeout)
-            await Task.Delay(TimeSpan.FromMilliseconds(20), time, cancellation).ConfigureAwait(false);
+            await Task.Delay(TimeSpan.FromMilliseconds(20), time, cancellation);
         facts.Remote = links.Services.View;
     }
 }

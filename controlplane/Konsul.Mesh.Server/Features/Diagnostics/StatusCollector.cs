@@ -53,13 +53,13 @@ internal sealed class StatusCollector(
     /// <summary>If an update is in flight, asks twice. Afterwards <c>Sent</c> counts only what should have been acknowledged.</summary>
     public async Task<IReadOnlyList<ServerReport>> CollectAsync(CancellationToken cancellation)
     {
-        var first = await QueryAllAsync(cancellation).ConfigureAwait(false);
+        var first = await QueryAllAsync(cancellation);
         var waiting = first.SelectMany(s => s.Status?.Streams ?? []).Where(s => s.Sent > s.Responded)
             .ToLookup(s => (s.Node, s.ProxyId), s => s.Sent);
         if (waiting.Count == 0)
             return first;
-        await Task.Delay(AckTimeout, time, cancellation).ConfigureAwait(false);
-        var second = await QueryAllAsync(cancellation).ConfigureAwait(false);
+        await Task.Delay(AckTimeout, time, cancellation);
+        var second = await QueryAllAsync(cancellation);
         foreach (var stream in second.SelectMany(s => s.Status?.Streams ?? []))
             stream.Sent = Math.Min(stream.Sent, waiting[(stream.Node, stream.ProxyId)].FirstOrDefault());
         return second;
@@ -68,14 +68,14 @@ internal sealed class StatusCollector(
     private async Task<ServerReport[]> QueryAllAsync(CancellationToken cancellation)
     {
         var others = state.View.Cluster.Servers.Where(s => s.Name != state.NodeName).Select(s => QueryAsync(s, cancellation));
-        return [new ServerReport(state.NodeName, Own(), TimeSpan.Zero), .. await Task.WhenAll(others).ConfigureAwait(false)];
+        return [new ServerReport(state.NodeName, Own(), TimeSpan.Zero), .. await Task.WhenAll(others)];
     }
 
     private async Task<ServerReport> QueryAsync(ServerMember server, CancellationToken cancellation)
     {
         var sent = time.GetUtcNow().ToUnixTimeMilliseconds();
         var call = peers()?.CallAsync(server, PeerCallKind.GetStatus, default, cancellation);
-        if (call is null || await call.ConfigureAwait(false) is not { IsEmpty: false } body)
+        if (call is null || await call is not { IsEmpty: false } body)
             return new ServerReport(server.Name, null, TimeSpan.Zero);
         var received = Math.Max(sent, time.GetUtcNow().ToUnixTimeMilliseconds());
         var status = ServerStatus.Parser.ParseFrom(body.Span);

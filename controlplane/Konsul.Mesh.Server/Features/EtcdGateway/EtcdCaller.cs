@@ -16,7 +16,7 @@ internal sealed class EtcdCaller(IAclResolver acl)
     {
         try
         {
-            return await work(request, Admit(call), call.CancellationToken).ConfigureAwait(false);
+            return await work(request, Admit(call), call.CancellationToken);
         }
         catch (ApiException e)
         {

@@ -80,7 +80,7 @@ internal sealed class EtcdHistory(ReplicatedState state) : IAsyncDisposable
                 more = _more.Task;
             }
 
-            await more.WaitAsync(stop).ConfigureAwait(false);
+            await more.WaitAsync(stop);
         }
     }
 
@@ -104,7 +104,7 @@ internal sealed class EtcdHistory(ReplicatedState state) : IAsyncDisposable
         state.Changed -= OnChanged;
         _applied.Writer.TryComplete();
         if (_collecting is not null)
-            await _collecting.ConfigureAwait(false);
+            await _collecting;
     }
 
     /// <summary>Runs on the log's apply loop, so it only queues the change.</summary>
@@ -119,7 +119,7 @@ internal sealed class EtcdHistory(ReplicatedState state) : IAsyncDisposable
 
     private async Task CollectAsync()
     {
-        await foreach (var change in _applied.Reader.ReadAllAsync().ConfigureAwait(false))
+        await foreach (var change in _applied.Reader.ReadAllAsync())
         {
             var keys = change.Topics.Where(t => t.Kind == TopicKind.KvKey)
                 .Select(t => (Before: change.Before.Kv.Get(t.Key), After: change.After.Kv.Get(t.Key)))

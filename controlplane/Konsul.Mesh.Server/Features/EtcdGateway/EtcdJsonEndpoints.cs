@@ -44,9 +44,8 @@ internal sealed class EtcdJsonEndpoints(EtcdApi face, CancellationToken draining
         where TResponse : IMessage =>
         Route(path, async context =>
         {
-            var response = await work(await ReadAsync<TRequest>(context).ConfigureAwait(false), PrincipalOf(context), context.Aborted)
-                .ConfigureAwait(false);
-            await context.JsonAsync(Encoding.UTF8.GetBytes(Formatter.Format(response))).ConfigureAwait(false);
+            var response = await work(await ReadAsync<TRequest>(context), PrincipalOf(context), context.Aborted);
+            await context.JsonAsync(Encoding.UTF8.GetBytes(Formatter.Format(response)));
         }, rule);
 
     private static ApiRoute Route(string path, ApiHandler handler, RouteRule? rule = null) =>
@@ -59,22 +58,22 @@ internal sealed class EtcdJsonEndpoints(EtcdApi face, CancellationToken draining
     {
         try
         {
-            await handler(context).ConfigureAwait(false);
+            await handler(context);
         }
         catch (RpcException e)
         {
-            await RefuseAsync(context, e.Status).ConfigureAwait(false);
+            await RefuseAsync(context, e.Status);
         }
         catch (ApiException e) when (e.Status != 413)
         {
-            await RefuseAsync(context, EtcdErrors.Of(e).Status).ConfigureAwait(false);
+            await RefuseAsync(context, EtcdErrors.Of(e).Status);
         }
     };
 
     private static async Task<T> ReadAsync<T>(ApiContext context)
         where T : IMessage, new()
     {
-        var body = await context.BodyAsync().ConfigureAwait(false);
+        var body = await context.BodyAsync();
         try
         {
             return body.IsEmpty ? new T() : Parser.Parse<T>(Encoding.UTF8.GetString(body.Span));
@@ -87,19 +86,19 @@ internal sealed class EtcdJsonEndpoints(EtcdApi face, CancellationToken draining
 
     private async Task KeepAliveAsync(ApiContext context)
     {
-        var request = await ReadAsync<LeaseKeepAliveRequest>(context).ConfigureAwait(false);
-        var response = await face.Leases.KeepAliveAsync(request, PrincipalOf(context), context.Aborted).ConfigureAwait(false);
-        await context.JsonAsync(Line(response)).ConfigureAwait(false);
+        var request = await ReadAsync<LeaseKeepAliveRequest>(context);
+        var response = await face.Leases.KeepAliveAsync(request, PrincipalOf(context), context.Aborted);
+        await context.JsonAsync(Line(response));
     }
 
     private async Task WatchAsync(ApiContext context)
     {
-        var request = (await ReadAsync<WatchRequest>(context).ConfigureAwait(false)).CreateRequest ?? throw EtcdErrors.Invalid("create_request is missing");
+        var request = (await ReadAsync<WatchRequest>(context)).CreateRequest ?? throw EtcdErrors.Invalid("create_request is missing");
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(context.Aborted, draining);
         context.Blocked = true;
         try
         {
-            await face.Watcher.RunAsync(request, PrincipalOf(context), SendAsync, stop.Token).ConfigureAwait(false);
+            await face.Watcher.RunAsync(request, PrincipalOf(context), SendAsync, stop.Token);
         }
         catch (OperationCanceledException) when (!context.Aborted.IsCancellationRequested)
         {
@@ -110,8 +109,8 @@ internal sealed class EtcdJsonEndpoints(EtcdApi face, CancellationToken draining
         {
             if (!context.Http.Response.HasStarted)
                 context.Http.Response.ContentType = "application/json";
-            await context.Http.Response.Body.WriteAsync(Line(response), stop.Token).ConfigureAwait(false);
-            await context.Http.Response.Body.FlushAsync(stop.Token).ConfigureAwait(false);
+            await context.Http.Response.Body.WriteAsync(Line(response), stop.Token);
+            await context.Http.Response.Body.FlushAsync(stop.Token);
         }
     }
 

@@ -13,7 +13,7 @@ internal sealed class EtcdKeys(ReplicatedState state, EtcdStore store, EtcdHisto
         var range = KeyRange.Of(request.Key, request.RangeEnd);
         principal.Require(range, AclAccess.Read);
         if (!request.Serializable)
-            await state.BarrierAsync(stop).ConfigureAwait(false);
+            await state.BarrierAsync(stop);
         var view = state.View;
         if (request.Revision > 0 && (ulong)request.Revision > view.Index)
             throw EtcdErrors.FutureRevision();
@@ -26,7 +26,7 @@ internal sealed class EtcdKeys(ReplicatedState state, EtcdStore store, EtcdHisto
 
     public async Task<PutResponse> PutAsync(PutRequest request, EtcdPrincipal principal, CancellationToken stop)
     {
-        var done = await StepAsync(new RequestOp { RequestPut = request }, principal, stop).ConfigureAwait(false);
+        var done = await StepAsync(new RequestOp { RequestPut = request }, principal, stop);
         var response = done.Responses[0].ResponsePut;
         response.Header = done.Header;
         return response;
@@ -34,7 +34,7 @@ internal sealed class EtcdKeys(ReplicatedState state, EtcdStore store, EtcdHisto
 
     public async Task<DeleteRangeResponse> DeleteAsync(DeleteRangeRequest request, EtcdPrincipal principal, CancellationToken stop)
     {
-        var done = await StepAsync(new RequestOp { RequestDeleteRange = request }, principal, stop).ConfigureAwait(false);
+        var done = await StepAsync(new RequestOp { RequestDeleteRange = request }, principal, stop);
         var response = done.Responses[0].ResponseDeleteRange;
         response.Header = done.Header;
         return response;
@@ -47,7 +47,7 @@ internal sealed class EtcdKeys(ReplicatedState state, EtcdStore store, EtcdHisto
     public async Task<CompactionResponse> CompactAsync(CompactionRequest request, EtcdPrincipal principal, CancellationToken stop)
     {
         principal.Access.RequireBelow(AclResource.Key, AclAccess.Write, NamespacedKey.Of(principal.Namespace, ""));
-        await state.BarrierAsync(stop).ConfigureAwait(false);
+        await state.BarrierAsync(stop);
         var now = state.View.Index;
         if (request.Revision < 0 || (ulong)request.Revision > now)
             throw EtcdErrors.FutureRevision();

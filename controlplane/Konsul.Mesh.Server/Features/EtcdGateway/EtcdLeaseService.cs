@@ -24,8 +24,8 @@ internal sealed class EtcdLeaseService(EtcdApi face, EtcdCaller caller, Cancella
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken, draining);
         try
         {
-            while (await requestStream.MoveNext(stop.Token).ConfigureAwait(false))
-                await responseStream.WriteAsync(await caller.RunAsync(face.Leases.KeepAliveAsync, requestStream.Current, context).ConfigureAwait(false), stop.Token).ConfigureAwait(false);
+            while (await requestStream.MoveNext(stop.Token))
+                await responseStream.WriteAsync(await caller.RunAsync(face.Leases.KeepAliveAsync, requestStream.Current, context), stop.Token);
         }
         catch (OperationCanceledException) when (draining.IsCancellationRequested)
         {

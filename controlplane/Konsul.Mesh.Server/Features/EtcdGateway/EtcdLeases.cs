@@ -39,7 +39,7 @@ internal sealed class EtcdLeases(ReplicatedState state, EtcdStore store, Session
             Behavior = SessionBehavior.Delete,
             Ttl = TimeSpan.FromSeconds(ttl) / 2,
         };
-        var result = await state.TryWriteAsync(principal.Access, new CreateSession { Session = session }, stop).ConfigureAwait(false);
+        var result = await state.TryWriteAsync(principal.Access, new CreateSession { Session = session }, stop);
         if (result.Failure == ApplyFailure.Conflict)
             throw EtcdErrors.Of(StatusCode.FailedPrecondition, "etcdserver: lease already exists");
         return result.Success ? new LeaseGrantResponse { Header = store.Header(result.Index), ID = id, TTL = ttl } : throw EtcdErrors.Invalid(result.Reason);
@@ -48,21 +48,20 @@ internal sealed class EtcdLeases(ReplicatedState state, EtcdStore store, Session
     public async Task<LeaseRevokeResponse> RevokeAsync(LeaseRevokeRequest request, EtcdPrincipal principal, CancellationToken stop)
     {
         var session =
-            await FindAsync(request.ID, principal, AclAccess.Write, stop).ConfigureAwait(false) ?? throw EtcdErrors.LeaseNotFound();
+            await FindAsync(request.ID, principal, AclAccess.Write, stop) ?? throw EtcdErrors.LeaseNotFound();
         var result = await state.WriteAsync(
-            principal.Access, new DestroySession { Key = NamespacedKey.Of(session.Namespace, session.Id) }, stop)
-            .ConfigureAwait(false);
+            principal.Access, new DestroySession { Key = NamespacedKey.Of(session.Namespace, session.Id) }, stop);
         return new LeaseRevokeResponse { Header = store.Header(result.Index) };
     }
 
     /// <summary>One renewal. A lease that is gone has no TTL left.</summary>
     public async Task<LeaseKeepAliveResponse> KeepAliveAsync(LeaseKeepAliveRequest request, EtcdPrincipal principal, CancellationToken stop)
     {
-        var session = await FindAsync(request.ID, principal, AclAccess.Write, stop).ConfigureAwait(false);
+        var session = await FindAsync(request.ID, principal, AclAccess.Write, stop);
         try
         {
             if (session is not null)
-                await renewal.RenewAsync(NamespacedKey.Of(session.Namespace, session.Id), stop).ConfigureAwait(false);
+                await renewal.RenewAsync(NamespacedKey.Of(session.Namespace, session.Id), stop);
         }
         catch (ApiException e) when (e.Status == 404)
         {
@@ -76,7 +75,7 @@ internal sealed class EtcdLeases(ReplicatedState state, EtcdStore store, Session
     public async Task<LeaseTimeToLiveResponse> TimeToLiveAsync(
         LeaseTimeToLiveRequest request, EtcdPrincipal principal, CancellationToken stop)
     {
-        var session = await FindAsync(request.ID, principal, AclAccess.Read, stop).ConfigureAwait(false);
+        var session = await FindAsync(request.ID, principal, AclAccess.Read, stop);
         var view = state.View;
         var response = new LeaseTimeToLiveResponse { Header = store.Header(view.Index), ID = request.ID, TTL = session is null ? -1 : Granted(session), GrantedTTL = Granted(session) };
         if (session is not null && request.Keys)
@@ -87,7 +86,7 @@ internal sealed class EtcdLeases(ReplicatedState state, EtcdStore store, Session
 
     public async Task<LeaseLeasesResponse> ListAsync(LeaseLeasesRequest request, EtcdPrincipal principal, CancellationToken stop)
     {
-        await state.BarrierAsync(stop).ConfigureAwait(false);
+        await state.BarrierAsync(stop);
         var view = state.View;
         var response = new LeaseLeasesResponse { Header = store.Header(view.Index) };
         response.Leases.AddRange(view.Sessions.List(principal.Namespace).Where(principal.Access.Sees.Session).Select(s => LeaseId.Of(s.Id))
@@ -99,7 +98,7 @@ internal sealed class EtcdLeases(ReplicatedState state, EtcdStore store, Session
 
     private async Task<Session?> FindAsync(long id, EtcdPrincipal principal, AclAccess access, CancellationToken stop)
     {
-        await state.BarrierAsync(stop).ConfigureAwait(false);
+        await state.BarrierAsync(stop);
         var session = id > 0 ? state.View.Sessions.Get(principal.Namespace, LeaseId.ToSession(id)) : null;
         if (session is not null)
             principal.Access.Require(AclResource.Session, access, NamespacedKey.Of(principal.Namespace, session.Node));

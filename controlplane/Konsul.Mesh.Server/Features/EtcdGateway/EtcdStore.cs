@@ -32,7 +32,7 @@ internal sealed class EtcdStore(ReplicatedState state)
         var ns = principal.Namespace;
         for (var attempt = 0; attempt < Attempts; attempt++)
         {
-            await state.BarrierAsync(cancellationToken).ConfigureAwait(false);
+            await state.BarrierAsync(cancellationToken);
             var view = state.View;
             var succeeded = request.Compare.All(c => EtcdCondition.Holds(c, view.Kv.Get(Key(c))));
             var steps = succeeded ? request.Success : request.Failure;
@@ -52,7 +52,7 @@ internal sealed class EtcdStore(ReplicatedState state)
             var reads = operations.TrueForAll(o => o.IsRead);
             var result = reads
                 ? StateStore.Read(view, transaction)
-                : await state.TryWriteAsync(principal.Access, transaction, cancellationToken).ConfigureAwait(false);
+                : await state.TryWriteAsync(principal.Access, transaction, cancellationToken);
             if (result.Success)
             {
                 var revision = reads ? view.Index : result.Index;

@@ -11,12 +11,12 @@ internal sealed class EtcdWatchService(EtcdApi face, EtcdCaller caller, GrpcAudi
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken, draining);
         var stream = new EtcdWatchStream(AuditedAsync, responseStream, stop.Token);
-        await using (stream.ConfigureAwait(false))
+        await using (stream)
         {
             try
             {
-                while (await requestStream.MoveNext(stop.Token).ConfigureAwait(false))
-                    await stream.TakeAsync(requestStream.Current).ConfigureAwait(false);
+                while (await requestStream.MoveNext(stop.Token))
+                    await stream.TakeAsync(requestStream.Current);
             }
             catch (OperationCanceledException) when (draining.IsCancellationRequested)
             {

@@ -27,25 +27,25 @@ internal sealed class EtcdWatchStream(
         switch (request.RequestUnionCase)
         {
             case WatchRequest.RequestUnionOneofCase.CreateRequest:
-                await CreateAsync(request.CreateRequest).ConfigureAwait(false);
+                await CreateAsync(request.CreateRequest);
                 break;
             case WatchRequest.RequestUnionOneofCase.CancelRequest when _open.TryRemove(request.CancelRequest.WatchId, out var watch):
-                await EndAsync(watch).ConfigureAwait(false);
-                await SendAsync(new WatchResponse { Header = _latest, WatchId = request.CancelRequest.WatchId, Canceled = true }).ConfigureAwait(false);
+                await EndAsync(watch);
+                await SendAsync(new WatchResponse { Header = _latest, WatchId = request.CancelRequest.WatchId, Canceled = true });
                 break;
             case WatchRequest.RequestUnionOneofCase.ProgressRequest:
-                await SendAsync(new WatchResponse { Header = _latest, WatchId = -1 }).ConfigureAwait(false);
+                await SendAsync(new WatchResponse { Header = _latest, WatchId = -1 });
                 break;
         }
     }
 
     public async ValueTask DisposeAsync()
     {
-        await _ended.CancelAsync().ConfigureAwait(false);
+        await _ended.CancelAsync();
         foreach (var id in _open.Keys)
         {
             if (_open.TryRemove(id, out var watch))
-                await EndAsync(watch).ConfigureAwait(false);
+                await EndAsync(watch);
         }
 
         _ended.Dispose();
@@ -58,13 +58,13 @@ internal sealed class EtcdWatchStream(
             request.WatchId = NextId();
         else if (_open.ContainsKey(request.WatchId))
         {
-            await RefuseAsync("mvcc: duplicate watch ID provided on the WatchStream").ConfigureAwait(false);
+            await RefuseAsync("mvcc: duplicate watch ID provided on the WatchStream");
             return;
         }
 
         if (_open.Count >= MaxWatches)
         {
-            await RefuseAsync($"too many watches on this stream (limit {MaxWatches})").ConfigureAwait(false);
+            await RefuseAsync($"too many watches on this stream (limit {MaxWatches})");
             return;
         }
 
@@ -86,7 +86,7 @@ internal sealed class EtcdWatchStream(
         await Task.Yield();
         try
         {
-            await run(request, SendAsync, cancelled).ConfigureAwait(false);
+            await run(request, SendAsync, cancelled);
         }
         catch (Exception) when (cancelled.IsCancellationRequested)
         {
@@ -95,7 +95,7 @@ internal sealed class EtcdWatchStream(
         }
         catch (Exception e) when (e is RpcException or ApiException)
         {
-            await RefuseAsync((e as RpcException ?? EtcdErrors.Of((ApiException)e)).Status.Detail).ConfigureAwait(false);
+            await RefuseAsync((e as RpcException ?? EtcdErrors.Of((ApiException)e)).Status.Detail);
         }
 
         if (_open.TryRemove(request.WatchId, out var watch))
@@ -108,17 +108,17 @@ internal sealed class EtcdWatchStream(
 
     private static async Task EndAsync(OpenWatch watch)
     {
-        await watch.Stop.CancelAsync().ConfigureAwait(false);
-        await watch.Work.ConfigureAwait(false);
+        await watch.Stop.CancelAsync();
+        await watch.Work;
         watch.Stop.Dispose();
     }
 
     private async Task SendAsync(WatchResponse response)
     {
-        await _turn.WaitAsync(_ended.Token).ConfigureAwait(false);
+        await _turn.WaitAsync(_ended.Token);
         try
         {
-            await responses.WriteAsync(response, _ended.Token).ConfigureAwait(false);
+            await responses.WriteAsync(response, _ended.Token);
             _latest = response.Header;
         }
         finally

@@ -21,16 +21,16 @@ internal sealed class EtcdWatcher(ReplicatedState state, EtcdStore store, EtcdHi
     {
         var (range, ns) = (KeyRange.Of(request.Key, request.RangeEnd), principal.Namespace);
         principal.Require(range, AclAccess.Read);
-        await state.BarrierAsync(stop).ConfigureAwait(false);
+        await state.BarrierAsync(stop);
         var begin = (ulong)Math.Max(request.StartRevision, 0);
         var start = history.PositionOf(ns, ref begin, out _) ?? Unchanged(range, ns, begin);
-        await send(CreateResponse(request, Math.Min(state.View.Index, begin - 1), r => r.Created = true)).ConfigureAwait(false);
-        for (var position = start; position is { } at && await history.NextAsync(at, stop).ConfigureAwait(false) is { } change; position = at + 1)
+        await send(CreateResponse(request, Math.Min(state.View.Index, begin - 1), r => r.Created = true));
+        for (var position = start; position is { } at && await history.NextAsync(at, stop) is { } change; position = at + 1)
         {
             if (!principal.TryReauthorize())
             {
                 await send(CreateResponse(request, change.Revision - 1, r =>
-                    (r.Canceled, r.CancelReason) = (true, EtcdErrors.PermissionDenied))).ConfigureAwait(false);
+                    (r.Canceled, r.CancelReason) = (true, EtcdErrors.PermissionDenied)));
                 return;
             }
 
@@ -39,7 +39,7 @@ internal sealed class EtcdWatcher(ReplicatedState state, EtcdStore store, EtcdHi
             var events = change.Entries.Where(e => range.Holds((e.After ?? e.Before)!, ns) && !IsFiltered(request, e.After)).ToList();
             if (events.Count > 0)
                 await send(CreateResponse(request, change.Revision, r => r.Events.AddRange(
-                    events.Select(e => ToEvent(e.Before, e.After, request.PrevKv, change.Revision))))).ConfigureAwait(false);
+                    events.Select(e => ToEvent(e.Before, e.After, request.PrevKv, change.Revision)))));
         }
 
         // The history resumes after this revision. The client can read the current keys and watch from there.
@@ -49,7 +49,7 @@ internal sealed class EtcdWatcher(ReplicatedState state, EtcdStore store, EtcdHi
         {
             (r.Canceled, r.CompactRevision) = (true, (long)floor + 1);
             r.CancelReason = EtcdErrors.Compacted().Status.Detail;
-        })).ConfigureAwait(false);
+        }));
     }
 
     /// <summary>A watch may start before the history if its range has not changed since.</summary>

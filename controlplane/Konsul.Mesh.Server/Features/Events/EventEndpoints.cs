@@ -36,25 +36,25 @@ internal sealed class EventEndpoints(ReplicatedState state, BlockingQueries quer
         {
             Id = Guid.NewGuid().ToString("D"),
             Name = Short(context.Parameter, "name"),
-            Payload = await context.BodyAsync().ConfigureAwait(false),
+            Payload = await context.BodyAsync(),
             NodeFilter = Pattern(query.Value("node"), "node"),
             ServiceFilter = Pattern(query.Value("service"), "service"),
             TagFilter = Pattern(query.Value("tag"), "tag"),
         };
         if (fired.TagFilter.Length > 0 && fired.ServiceFilter.Length == 0)
             throw ApiException.BadRequest("Cannot provide tag filter without service filter");
-        await state.WriteAsync(context.Access, new FireEvent { Event = fired }, context.Aborted).ConfigureAwait(false);
-        await context.JsonAsync(w => Write(w, fired)).ConfigureAwait(false);
+        await state.WriteAsync(context.Access, new FireEvent { Event = fired }, context.Aborted);
+        await context.JsonAsync(w => Write(w, fired));
     }
 
     private async Task ListAsync(ApiContext context)
     {
         var (name, known) = (context.Query.Value("name"), context.Read.MinIndex);
-        var view = await queries.ViewAsync(context).ConfigureAwait(false);
+        var view = await queries.ViewAsync(context);
         var events = known == 0 ? Read(view)
-            : await queries.WaitForAsync(context, [Topic.UserEvents], () => Read(state.View), e => IndexOf(e) != known).ConfigureAwait(false);
+            : await queries.WaitForAsync(context, [Topic.UserEvents], () => Read(state.View), e => IndexOf(e) != known);
         context.SetReadHeaders(IndexOf(events));
-        await context.JsonAsync(w => w.WriteList(events, Write)).ConfigureAwait(false);
+        await context.JsonAsync(w => w.WriteList(events, Write));
 
         List<UserEvent> Read(StateView from) => [.. from.Network.Events.Where(e => context.Sees.Event(e.Name) && (name.Length == 0 || e.Name == name)
             && IsFor(context.AgentNode ?? state.NodeName, e, from))];

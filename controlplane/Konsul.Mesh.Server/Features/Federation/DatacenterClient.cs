@@ -44,7 +44,7 @@ internal sealed class DatacenterClient(DatacenterDirectory directory, ServerCert
             var request = make(server);
             try
             {
-                return await SendToAsync(datacenter, request, cancellationToken).ConfigureAwait(false);
+                return await SendToAsync(datacenter, request, cancellationToken);
             }
             catch (HttpRequestException e) when (request.Method == HttpMethod.Get || e.HttpRequestError is
                 HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError or HttpRequestError.SecureConnectionError)
@@ -78,10 +78,10 @@ internal sealed class DatacenterClient(DatacenterDirectory directory, ServerCert
     /// <exception cref="ApiException">The response has an error status.</exception>
     public static async Task<byte[]> ReadAsync(HttpResponseMessage response, CancellationToken cancellationToken)
     {
-        await response.Content.LoadIntoBufferAsync(MaxResponseBytes, cancellationToken).ConfigureAwait(false);
+        await response.Content.LoadIntoBufferAsync(MaxResponseBytes, cancellationToken);
         return response.IsSuccessStatusCode
-            ? await response.Content.ReadAsByteArrayAsync(cancellationToken).ConfigureAwait(false)
-            : throw ApiException.Failed($"{(int)response.StatusCode} {JsonValues.Shown(await response.Content.ReadAsStringAsync(cancellationToken).ConfigureAwait(false))}");
+            ? await response.Content.ReadAsByteArrayAsync(cancellationToken)
+            : throw ApiException.Failed($"{(int)response.StatusCode} {JsonValues.Shown(await response.Content.ReadAsStringAsync(cancellationToken))}");
     }
 
     /// <returns>The X-Consul-Index header; 0 if absent.</returns>

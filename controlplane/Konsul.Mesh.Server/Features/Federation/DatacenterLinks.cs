@@ -117,8 +117,7 @@ internal sealed class DatacenterLinks : IRemoteDatacenters, IAsyncDisposable
     public async Task<bool> TryReadGlobalAsync(ApiContext context, string primary)
     {
         var wantsCopy = context.Query.Has("stale");
-        if (!wantsCopy && Directory.Find(primary) is { MayBeReachable: true } && await _forwarder.TrySendAsync(context, primary)
-            .ConfigureAwait(false))
+        if (!wantsCopy && Directory.Find(primary) is { MayBeReachable: true } && await _forwarder.TrySendAsync(context, primary))
             return true;
         var (lag, config) = (Replication.Lag ?? default, Replication.Config);
         if (Replication.Progress is not { HasSynced: true })
@@ -138,7 +137,7 @@ internal sealed class DatacenterLinks : IRemoteDatacenters, IAsyncDisposable
     /// root is an imported intermediate, whose leaves carry no cross-signed certificate.
     /// </summary>
     public async Task<bool> IsTrustedRemotelyAsync(string rootId, bool isIntermediate, CancellationToken cancellation) =>
-        Role.Source is not null || (await Statuses.QueryAllAsync(rootId, cancellation).ConfigureAwait(false)).All(other =>
+        Role.Source is not null || (await Statuses.QueryAllAsync(rootId, cancellation)).All(other =>
             other.Status?.TrustsRoot ?? (other.Responds ? !isIntermediate : other.Name == Role.Recorded.Replaced));
 
     /// <summary>Before this server takes writes: recalls the other datacenters and, in the primary, asks whether it still is.</summary>
@@ -146,7 +145,7 @@ internal sealed class DatacenterLinks : IRemoteDatacenters, IAsyncDisposable
     {
         _store.Load();
         if (Role.Source is null)
-            await Statuses.QueryAllAsync("", cancellation).ConfigureAwait(false);
+            await Statuses.QueryAllAsync("", cancellation);
     }
 
     /// <summary>Forwards a DNS query.</summary>
@@ -158,8 +157,8 @@ internal sealed class DatacenterLinks : IRemoteDatacenters, IAsyncDisposable
             using var answer = await Client.SendAsync(
                 datacenter, server =>
                     new HttpRequestMessage(HttpMethod.Post, $"https://{server}{NamesPath}") { Content = new ReadOnlyMemoryContent(query) },
-                cancellationToken).ConfigureAwait(false);
-            return await DatacenterClient.ReadAsync(answer, cancellationToken).ConfigureAwait(false);
+                cancellationToken);
+            return await DatacenterClient.ReadAsync(answer, cancellationToken);
         }
         catch (Exception e) when (e is ApiException or HttpRequestException or IOException or OperationCanceledException)
         {
@@ -180,9 +179,9 @@ internal sealed class DatacenterLinks : IRemoteDatacenters, IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         foreach (var task in _tasks)
-            await task.DisposeAsync().ConfigureAwait(false);
+            await task.DisposeAsync();
         _store.Dispose();
-        await Services.DisposeAsync().ConfigureAwait(false);
+        await Services.DisposeAsync();
         Array.ForEach(_observed, o => o.Dispose());
         _signed.Dispose();
         Client.Dispose();

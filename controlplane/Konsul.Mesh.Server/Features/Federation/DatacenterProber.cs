@@ -36,7 +36,7 @@ internal sealed class DatacenterProber(
     {
         var known = directory.Others.SelectMany(d => d.Servers.Select(s => (d.Name, Server: s))).ToList();
         var unmet = seeds.Select(s => s.ToString()).Where(s => !known.Exists(k => k.Server == s)).Select(s => (Name: "", Server: s));
-        await Task.WhenAll(known.Concat(unmet).Select(t => ProbeAsync(t.Name, t.Server, cancellationToken))).ConfigureAwait(false);
+        await Task.WhenAll(known.Concat(unmet).Select(t => ProbeAsync(t.Name, t.Server, cancellationToken)));
         foreach (var datacenter in directory.Others)
         {
             if (datacenter.IsReachable && _reachable.Add(datacenter.Name))
@@ -56,8 +56,8 @@ internal sealed class DatacenterProber(
         try
         {
             using var request = new HttpRequestMessage(HttpMethod.Post, $"https://{server}{Path}") { Content = new ByteArrayContent(Write()) };
-            using var answer = await client.SendToAsync(datacenter, request, either.Token).ConfigureAwait(false);
-            Take(datacenter, await DatacenterClient.ReadAsync(answer, either.Token).ConfigureAwait(false));
+            using var answer = await client.SendToAsync(datacenter, request, either.Token);
+            Take(datacenter, await DatacenterClient.ReadAsync(answer, either.Token));
             directory.RecordResponse(datacenter, server, time.GetElapsedTime(started));
         }
         catch (Exception e) when (!cancellationToken.IsCancellationRequested && e is HttpRequestException or ApiException or IOException or InvalidDataException or OperationCanceledException)

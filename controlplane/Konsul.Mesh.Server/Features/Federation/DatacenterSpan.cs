@@ -36,14 +36,14 @@ internal sealed class DatacenterSpan(DatacenterDirectory directory, RequestForwa
         var missing = new List<string>();
         foreach (var (name, list) in calls.TakeWhile(_ => isAll || items.Count == 0))
         {
-            if (await list.ConfigureAwait(false) is { } found)
+            if (await list is { } found)
                 items.AddRange(found);
             else
                 missing.Add(name);
         }
 
-        await ended.CancelAsync().ConfigureAwait(false);
-        await Task.WhenAll(calls.Select(c => c.List)).ConfigureAwait(false);
+        await ended.CancelAsync();
+        await Task.WhenAll(calls.Select(c => c.List));
         if (missing.Count > 0)
         {
             context.Http.Response.Headers["X-Konsul-Missing-Datacenters"] = string.Join(',', missing);
@@ -58,7 +58,7 @@ internal sealed class DatacenterSpan(DatacenterDirectory directory, RequestForwa
         try
         {
             return directory.Find(datacenter) is { MayBeReachable: true }
-                ? Items(await forwarder.FetchAsync(context, datacenter, cancellation).ConfigureAwait(false))
+                ? Items(await forwarder.FetchAsync(context, datacenter, cancellation))
                 : null;
         }
         catch (Exception e) when (SignedClient.IsFailure(e))

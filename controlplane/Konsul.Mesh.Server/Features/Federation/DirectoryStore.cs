@@ -42,11 +42,11 @@ internal sealed class DirectoryStore(ReplicatedState state, DatacenterDirectory 
             {
                 Features = statuses.LastFeatures(datacenter.Name) ?? old?.Features,
             };
-            await FederationJson.Datacenters.SaveAsync(state, record, datacenter.Name, cancellation).ConfigureAwait(false);
+            await FederationJson.Datacenters.SaveAsync(state, record, datacenter.Name, cancellation);
         }
 
         foreach (var expired in _loaded.Where(name => directory.Find(name) is null))
-            await state.ProposeAsync(FederationJson.Datacenters.Delete(expired), cancellation).ConfigureAwait(false);
+            await state.ProposeAsync(FederationJson.Datacenters.Delete(expired), cancellation);
     }
 
     public void Dispose() => _following?.Dispose();

@@ -29,7 +29,7 @@ internal sealed class FederationEndpoints(
 
     private async Task AnnounceAsync(ApiContext context)
     {
-        var greeting = await context.BodyAsync().ConfigureAwait(false);
+        var greeting = await context.BodyAsync();
         try
         {
             prober.Take(context.Peer, greeting.Span);
@@ -39,39 +39,38 @@ internal sealed class FederationEndpoints(
             throw ApiException.BadRequest(e.Message);
         }
 
-        await context.BytesAsync(200, "text/plain; charset=utf-8", prober.Write()).ConfigureAwait(false);
+        await context.BytesAsync(200, "text/plain; charset=utf-8", prober.Write());
     }
 
     private async Task NamesAsync(ApiContext context)
     {
-        var query = await context.BodyAsync().ConfigureAwait(false);
-        var answer = (names() is { } dns ? await dns.AnswerAsync(query.ToArray()).ConfigureAwait(false) : null)
+        var query = await context.BodyAsync();
+        var answer = (names() is { } dns ? await dns.AnswerAsync(query.ToArray()) : null)
             ?? throw ApiException.Failed("this server cannot resolve the DNS query");
-        await context.BytesAsync(200, "application/dns-message", answer).ConfigureAwait(false);
+        await context.BytesAsync(200, "application/dns-message", answer);
     }
 
     private async Task RecordsAsync(ApiContext context)
     {
         var view = await queries.ReadAsync(context, ReplicatedRecords.Topics, view =>
-            new BlockingResult<StateView>(ReplicatedRecords.Index(view), view)).ConfigureAwait(false);
-        await context.JsonAsync(w => PrimaryReplicator.Write(w, view)).ConfigureAwait(false);
+            new BlockingResult<StateView>(ReplicatedRecords.Index(view), view));
+        await context.JsonAsync(w => PrimaryReplicator.Write(w, view));
     }
 
     private async Task KeysAsync(ApiContext context)
     {
-        var view = await queries.ViewAsync(context).ConfigureAwait(false);
+        var view = await queries.ViewAsync(context);
         if (context.Query.Has("digest"))
         {
             // A key that is marked meanwhile changes the digest, and the next request watches it.
             Topic[] topics = [Topic.KvPrefix(GlobalKeys.Marks), .. GlobalKeys.Marked(view).Select(Topic.KvKey)];
             var known = Number("digest");
             view = await queries.WaitForAsync(
-                context, topics, () => state.View, v => KeyChanges.DigestOf(KeyChanges.VersionsOf(v)) != known)
-                .ConfigureAwait(false);
+                context, topics, () => state.View, v => KeyChanges.DigestOf(KeyChanges.VersionsOf(v)) != known);
         }
 
         var changes = KeyChanges.Since(view, Number("after"), context.Query.Has("versions"));
-        await context.JsonAsync(JsonSerializer.SerializeToUtf8Bytes(changes, FederationJson.Default.KeyChanges)).ConfigureAwait(false);
+        await context.JsonAsync(JsonSerializer.SerializeToUtf8Bytes(changes, FederationJson.Default.KeyChanges));
 
         ulong Number(string name) => ulong.TryParse(context.Query.Value(name), NumberStyles.None, null, out var number)
             ? number
@@ -85,8 +84,7 @@ internal sealed class FederationEndpoints(
             new ServiceSubset { Filter = context.Query.Value("filter"), OnlyPassing = context.Query.Has("passing") });
         var endpoints = await queries.ReadAsync(
             context, ServiceExporter.Topics(asked),
-            view => new BlockingResult<byte[]>(ServiceExporter.Index(view, asked), ServiceExporter.Encode(view, asked)))
-            .ConfigureAwait(false);
-        await context.BytesAsync(200, "application/x-protobuf", endpoints).ConfigureAwait(false);
+            view => new BlockingResult<byte[]>(ServiceExporter.Index(view, asked), ServiceExporter.Encode(view, asked)));
+        await context.BytesAsync(200, "application/x-protobuf", endpoints);
     }
 }

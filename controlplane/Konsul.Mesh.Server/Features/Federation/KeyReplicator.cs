@@ -27,22 +27,22 @@ internal sealed class KeyReplicator(ReplicatedState state, DatacenterClient clie
         var known = _needsVersions ? "versions" : $"digest={KeyChanges.DigestOf(_versions)}&wait={IReplicator.Wait}";
         var target = string.Create(CultureInfo.InvariantCulture, $"{Path}?after={Index}&{known}");
         using var response = await client.SendAsync(
-            primary, server => new HttpRequestMessage(HttpMethod.Get, $"https://{server}{target}"), cancellation).ConfigureAwait(false);
+            primary, server => new HttpRequestMessage(HttpMethod.Get, $"https://{server}{target}"), cancellation);
         if (response.StatusCode == HttpStatusCode.NotFound)
         {
             // Release 0.1.0 has no global keys to replicate.
             lag.Received();
             lag.Applied();
-            await Task.Delay(RetryOldPrimary, time, cancellation).ConfigureAwait(false);
+            await Task.Delay(RetryOldPrimary, time, cancellation);
             return;
         }
 
-        var body = await DatacenterClient.ReadAsync(response, cancellation).ConfigureAwait(false);
+        var body = await DatacenterClient.ReadAsync(response, cancellation);
         var changes = JsonSerializer.Deserialize(body, FederationJson.Default.KeyChanges) ?? throw new InvalidDataException("No changes.");
         if (role.Latest.Name != primary)
             return;
         lag.Received();
-        await GlobalKeys.ApplyAsync(state, Commands(changes), cancellation).ConfigureAwait(false);
+        await GlobalKeys.ApplyAsync(state, Commands(changes), cancellation);
         foreach (var change in changes.Changed)
             (_versions[change.Key], Index) = (change.Index, change.Index);
         if (changes.Versions is { } all)

@@ -43,7 +43,7 @@ internal sealed class OperatorEndpoints(
 
     private async Task StatusAsync(ApiContext context)
     {
-        var others = await links.Statuses.QueryAllAsync("", context.Aborted).ConfigureAwait(false);
+        var others = await links.Statuses.QueryAllAsync("", context.Aborted);
         var claim = links.Role.Latest;
         await context.JsonAsync(w =>
         {
@@ -73,12 +73,12 @@ internal sealed class OperatorEndpoints(
                 WriteSeconds(w, "RoundTripSeconds", links.Directory.Find(name) is { IsReachable: true } known ? known.RoundTrip : null);
                 w.WriteEndObject();
             }
-        }).ConfigureAwait(false);
+        });
     }
 
     private async Task ConfigureAsync(ApiContext context)
     {
-        await state.BarrierAsync(context.Aborted).ConfigureAwait(false);
+        await state.BarrierAsync(context.Aborted);
         if (links.Role.Source is not { } primary)
             throw ApiException.BadRequest($"{links.Role.Own} is the primary datacenter and replicates from none; configure a secondary");
         if (context.Query.Value("source") is { Length: > 0 } source && source != primary)
@@ -88,7 +88,7 @@ internal sealed class OperatorEndpoints(
             : GoDuration.TryParse(text, out var parsed) && parsed >= TimeSpan.FromSeconds(2) ? parsed
             : throw ApiException.BadRequest($"Invalid lag-limit: \"{JsonValues.Shown(text)}\" must be a duration of at least 2s");
         var config = new ReplicationConfig(limit, Flag(context, "refuse-stale-reads") ?? old.RefuseStaleReads);
-        await FederationJson.Config.SaveAsync(state, config, "", context.Aborted).ConfigureAwait(false);
+        await FederationJson.Config.SaveAsync(state, config, "", context.Aborted);
         await context.JsonAsync(w =>
         {
             w.WriteStartObject();
@@ -97,7 +97,7 @@ internal sealed class OperatorEndpoints(
             WriteSeconds(w, "LagLimitSeconds", config.LagLimit);
             w.WriteBoolean("RefuseStaleReads", config.RefuseStaleReads);
             w.WriteEndObject();
-        }).ConfigureAwait(false);
+        });
     }
 
     private async Task FailoverAsync(ApiContext context)
@@ -105,13 +105,13 @@ internal sealed class OperatorEndpoints(
         var (from, isForced, isDryRun) = (context.Query.Value("from"), Flag(context, "force") ?? false, Flag(context, "dry-run") ?? false);
         if (from.Length == 0 || context.Query.Value("to") != links.Role.Own)
             throw ApiException.BadRequest($"Name the lost primary in from, and this datacenter, {links.Role.Own}, in to");
-        var risks = await promotion.CheckAsync(from, context.Aborted).ConfigureAwait(false);
+        var risks = await promotion.CheckAsync(from, context.Aborted);
         if (risks.Count > 0 && !isForced)
             throw Promotion.Refused($"{string.Join("; ", risks)}. Use --force to accept this");
         var progress = links.Replication.Progress;
         if (!isDryRun)
         {
-            await promotion.PromoteAsync(from, context.Aborted).ConfigureAwait(false);
+            await promotion.PromoteAsync(from, context.Aborted);
             log.LogWarning("Promoted this datacenter to primary in place of {Primary}", from);
         }
 
@@ -128,7 +128,7 @@ internal sealed class OperatorEndpoints(
             w.WriteStrings("NeverReplicated", NotReplicated);
             w.WriteStrings("AcceptedRisks", risks);
             w.WriteEndObject();
-        }).ConfigureAwait(false);
+        });
     }
 
     private async Task RemoveAsync(ApiContext context)
@@ -139,8 +139,8 @@ internal sealed class OperatorEndpoints(
         if (known.MayBeReachable || name == links.Role.Latest.Name)
             throw new ApiException(
                 409, known.MayBeReachable ? $"{name} still responds; stop its servers first" : $"{name} is the primary; fail over first");
-        await state.ProposeAsync(FederationJson.Datacenters.Delete(name), context.Aborted).ConfigureAwait(false);
+        await state.ProposeAsync(FederationJson.Datacenters.Delete(name), context.Aborted);
         links.Directory.Forget(name);
-        await context.BoolAsync(true).ConfigureAwait(false);
+        await context.BoolAsync(true);
     }
 }

@@ -23,7 +23,7 @@ internal sealed class PrimaryCaClient(string primary, DatacenterDirectory direct
     /// <exception cref="ApiException">The primary is unreachable or rejects the request.</exception>
     public async Task<CrossSignature> CrossSignAsync(ReadOnlyMemory<byte> root, CancellationToken cancellationToken)
     {
-        var trust = await RequestTrustAsync(root, cancellationToken).ConfigureAwait(false);
+        var trust = await RequestTrustAsync(root, cancellationToken);
         return new CrossSignature(trust.ActiveId, trust.CrossSigned);
     }
 
@@ -37,8 +37,7 @@ internal sealed class PrimaryCaClient(string primary, DatacenterDirectory direct
         {
             try
             {
-                var body = await client.QueryAsync(server, Path, new TrustRequest { Root = root }, Timeout, cancellation)
-                    .ConfigureAwait(false);
+                var body = await client.QueryAsync(server, Path, new TrustRequest { Root = root }, Timeout, cancellation);
                 var trust = PrimaryTrust.Shape.Decode(body ?? throw ApiException.Failed("it is not a Konsul server"));
                 return trust.Roots.IsEmpty ? throw ApiException.Failed("the response contains no CA roots")
                     : trust.Datacenter.Length > 0 && trust.Datacenter != primary ? throw ApiException.Failed($"it is in {trust.Datacenter}")

@@ -17,9 +17,9 @@ internal sealed class PrimaryFence(ReplicatedState state, PrimaryRole role, stri
             return;
         if (role.Latest is var claim && claim.Supersedes(role.Recorded))
         {
-            await state.BarrierAsync(cancellation).ConfigureAwait(false);
+            await state.BarrierAsync(cancellation);
             if (claim.Supersedes(role.Recorded))
-                await RecordAsync(claim, cancellation).ConfigureAwait(false);
+                await RecordAsync(claim, cancellation);
         }
 
         var view = state.View;
@@ -27,13 +27,13 @@ internal sealed class PrimaryFence(ReplicatedState state, PrimaryRole role, stri
         if (role.Source is null)
         {
             var copies = GlobalKeys.AllCopies(view).Select(copy => new KvDelete { Key = GlobalKeys.CopyOf(copy.Key) });
-            await GlobalKeys.ApplyAsync(state, claimed?.Name == role.Own ? copies : [], cancellation).ConfigureAwait(false);
+            await GlobalKeys.ApplyAsync(state, claimed?.Name == role.Own ? copies : [], cancellation);
 
             // The first deletion is a guard: the batch does nothing if the key has been written again.
             var orphans = GlobalKeys.Marked(view).Where(key => view.Kv.Get(key) is null).Take(128).SelectMany(
                 IEnumerable<Command> (key) => [new KvDelete { Key = key, Cas = 0 }, new KvDelete { Key = GlobalKeys.Marks + key }]);
             if (orphans.ToList() is [_, ..] some)
-                await state.CheckAndSetAsync(new Batch { Commands = [.. some] }, cancellation).ConfigureAwait(false);
+                await state.CheckAndSetAsync(new Batch { Commands = [.. some] }, cancellation);
         }
     }
 
@@ -43,7 +43,7 @@ internal sealed class PrimaryFence(ReplicatedState state, PrimaryRole role, stri
         {
             // Replication is about to overwrite whatever only this datacenter has.
             var path = Path.Combine(dataDirectory, $"fenced-{claim.Epoch}.snap");
-            await SnapshotFiles.SaveAsync(state, path, cancellation).ConfigureAwait(false);
+            await SnapshotFiles.SaveAsync(state, path, cancellation);
             log.LogWarning(
                 "Datacenter {Primary} has replaced this one as the primary. Changes that it never received are kept only in {Path}",
                 claim.Name, path);
@@ -51,8 +51,7 @@ internal sealed class PrimaryFence(ReplicatedState state, PrimaryRole role, stri
 
         // Its former global keys stay as local ones.
         Command[] unmark = claim.Name == role.Own ? [] : [new KvDelete { Key = GlobalKeys.Marks, Recurse = true }];
-        await state.ProposeAsync(new Batch { Commands = [FederationJson.Primary.Write(claim), .. unmark] }, cancellation)
-            .ConfigureAwait(false);
+        await state.ProposeAsync(new Batch { Commands = [FederationJson.Primary.Write(claim), .. unmark] }, cancellation);
         log.LogInformation("Datacenter {Primary} is the primary since failover {Epoch}", claim.Name, claim.Epoch);
     }
 }

@@ -27,8 +27,8 @@ internal sealed class PrimaryReplicator(ReplicatedState state, DatacenterClient 
     {
         var target = string.Create(CultureInfo.InvariantCulture, $"{Path}?index={Index}&wait={IReplicator.Wait}");
         using var answer = await client.SendAsync(
-            primary, server => new HttpRequestMessage(HttpMethod.Get, $"https://{server}{target}"), cancellation).ConfigureAwait(false);
-        var there = Read(await DatacenterClient.ReadAsync(answer, cancellation).ConfigureAwait(false));
+            primary, server => new HttpRequestMessage(HttpMethod.Get, $"https://{server}{target}"), cancellation);
+        var there = Read(await DatacenterClient.ReadAsync(answer, cancellation));
         if (role.Latest.Name != primary)
             return;
         lag.Received();
@@ -37,7 +37,7 @@ internal sealed class PrimaryReplicator(ReplicatedState state, DatacenterClient 
         {
             var refused = new List<(Command Change, string? Reason)>();
             foreach (var chunk in changes.Chunk(Concurrency))
-                refused.AddRange((await Task.WhenAll(chunk.Select(ApplyAsync)).ConfigureAwait(false)).Where(r => r.Reason is not null));
+                refused.AddRange((await Task.WhenAll(chunk.Select(ApplyAsync))).Where(r => r.Reason is not null));
             if (refused.Count == changes.Count)
                 throw ApiException.Failed($"{refused.Count} records from datacenter {primary} could not be applied: {refused[0].Reason}");
             changes = [.. refused.Select(r => r.Change)];
@@ -51,7 +51,7 @@ internal sealed class PrimaryReplicator(ReplicatedState state, DatacenterClient 
         async Task<(Command Change, string? Reason)> ApplyAsync(Command change) =>
             change.RequiredFeature() is { } feature && !state.Features.IsEnabled(feature)
             ? (change, $"not every server of this datacenter supports {feature} yet")
-            : (change, await state.TryProposeAsync(change, cancellation).ConfigureAwait(false) is { Success: false } r ? r.Reason : null);
+            : (change, await state.TryProposeAsync(change, cancellation) is { Success: false } r ? r.Reason : null);
     }
 
     /// <summary>Writes the format that <see cref="Read"/> parses.</summary>

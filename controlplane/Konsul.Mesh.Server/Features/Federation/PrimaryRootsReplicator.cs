@@ -18,7 +18,7 @@ internal sealed class PrimaryRootsReplicator(ReplicatedState state, Func<IPrimar
     {
         if (state.Log.Status.Role != LogRole.Leader || state.View.Ca is not { } ca || current() is not { } primary)
             return;
-        var trust = await primary.GetTrustAsync(cancellationToken).ConfigureAwait(false);
+        var trust = await primary.GetTrustAsync(cancellationToken);
         if (trust.ClusterId != ca.ClusterId)
             throw ApiException.Failed(
                 $"datacenter {primary.Datacenter} has a different trust domain: a secondary datacenter must start with empty data "
@@ -36,17 +36,17 @@ internal sealed class PrimaryRootsReplicator(ReplicatedState state, Func<IPrimar
                 return;
             foreach (var root in stale)
             {
-                var signed = await primary.CrossSignAsync(root.Certificate, cancellationToken).ConfigureAwait(false);
+                var signed = await primary.CrossSignAsync(root.Certificate, cancellationToken);
                 roots[roots.IndexOf(root)] = root with { CrossSigned = signed };
             }
         }
 
         if (current()?.Primary != primary.Primary)
             return;
-        await state.ProposeAsync(new SetRoots { Roots = [.. roots], Cas = ca.Index }, cancellationToken).ConfigureAwait(false);
+        await state.ProposeAsync(new SetRoots { Roots = [.. roots], Cas = ca.Index }, cancellationToken);
         log.LogInformation(
             "Trusting the CA roots of datacenter {Primary}: {Roots}",
             primary.Primary, string.Join(", ", roots.Where(r => r.Datacenter is not null).Select(r => r.Id)));
-        await FollowAsync(cancellationToken).ConfigureAwait(false);
+        await FollowAsync(cancellationToken);
     }
 }

@@ -16,8 +16,8 @@ internal sealed class Promotion(ReplicatedState state, DatacenterLinks links, bo
     /// <exception cref="ApiException">409 for an objection that cannot be overridden.</exception>
     public async Task<List<string>> CheckAsync(string from, CancellationToken cancellation)
     {
-        await state.BarrierAsync(cancellation).ConfigureAwait(false);
-        var others = await links.Statuses.QueryAllAsync("", cancellation).ConfigureAwait(false);
+        await state.BarrierAsync(cancellation);
+        var others = await links.Statuses.QueryAllAsync("", cancellation);
         var (own, primary) = (links.Role.Own, links.Role.Latest.Name);
         if (primary != from || primary == own)
             throw Refused(primary == own ? $"{own} is already the primary" : $"the primary is {primary}, not {DisplayText.Of(from)}");
@@ -58,11 +58,11 @@ internal sealed class Promotion(ReplicatedState state, DatacenterLinks links, bo
         var (view, claim) = (state.View, links.Role.Latest);
         var keys = GlobalKeys.AllCopies(view).SelectMany(
             IEnumerable<Command> (c) => [new KvSet { Key = c.Key, Value = c.Entry.Value, Flags = c.Entry.Flags }, GlobalKeys.Mark(c.Key)]);
-        await GlobalKeys.ApplyAsync(state, keys, cancellation).ConfigureAwait(false);
+        await GlobalKeys.ApplyAsync(state, keys, cancellation);
         var record = FederationJson.Primary.Write(new PrimaryClaim(links.Role.Own, claim.Epoch + 1, from));
         Command[] commands = [record with { Cas = view.Kv.Get(record.Key)?.ModifyIndex ?? 0 }, .. CloseBootstrap(view)];
         var batch = new Batch { Commands = [.. commands] };
-        if (claim.Name != from || !await state.CheckAndSetAsync(batch, cancellation).ConfigureAwait(false))
+        if (claim.Name != from || !await state.CheckAndSetAsync(batch, cancellation))
             throw Refused("another failover has just happened");
     }
 

@@ -55,14 +55,14 @@ internal sealed class RemoteServices(DatacenterDirectory directory, DatacenterCl
 
     public async ValueTask DisposeAsync()
     {
-        await _stopping.CancelAsync().ConfigureAwait(false);
+        await _stopping.CancelAsync();
         List<Task> loops;
         lock (_lock)
         {
             loops = [.. _followed.Values.Select(f => f.Loop)];
         }
 
-        await Task.WhenAll(loops).ConfigureAwait(false);
+        await Task.WhenAll(loops);
         _stopping.Dispose();
     }
 
@@ -75,7 +75,7 @@ internal sealed class RemoteServices(DatacenterDirectory directory, DatacenterCl
         {
             try
             {
-                index = await QueryAsync(service, index).ConfigureAwait(false);
+                index = await QueryAsync(service, index);
             }
             catch (Exception e) when (e is ApiException or HttpRequestException or IOException or InvalidDataException or OperationCanceledException)
             {
@@ -106,8 +106,8 @@ internal sealed class RemoteServices(DatacenterDirectory directory, DatacenterCl
         var query = string.Create(
             CultureInfo.InvariantCulture, $"?index={index}&wait={Wait}{(service.Subset.OnlyPassing ? "&passing" : "")}&filter={Uri.EscapeDataString(service.Subset.Filter)}");
         using var answer = await client.SendAsync(
-            service.Datacenter, server => new HttpRequestMessage(HttpMethod.Get, $"https://{server}{Path}{Uri.EscapeDataString(service.Service)}{query}"), _stopping.Token).ConfigureAwait(false);
-        Publish(service, ServiceExporter.Decode(service, await DatacenterClient.ReadAsync(answer, _stopping.Token).ConfigureAwait(false)));
+            service.Datacenter, server => new HttpRequestMessage(HttpMethod.Get, $"https://{server}{Path}{Uri.EscapeDataString(service.Service)}{query}"), _stopping.Token);
+        Publish(service, ServiceExporter.Decode(service, await DatacenterClient.ReadAsync(answer, _stopping.Token)));
         return DatacenterClient.IndexOf(answer);
     }
 

@@ -63,7 +63,7 @@ internal sealed class ReplicationControl
             return;
         var progress = Next(primary, Progress);
         if (progress is not null)
-            await FederationJson.Progress.SaveAsync(_state, progress, "", cancellation).ConfigureAwait(false);
+            await FederationJson.Progress.SaveAsync(_state, progress, "", cancellation);
         if (Lag > Config.LagLimit != _isOverLimit && (_isOverLimit = !_isOverLimit))
             _log.LogWarning("Replication from datacenter {Primary} is more than {Limit} behind", primary, Config.LagLimit);
     }
@@ -95,7 +95,7 @@ internal sealed class ReplicationControl
         if (primary is null)
         {
             // There is no hurry, and most servers never replicate.
-            await Task.Delay(Behind / 8, _time, cancellation).ConfigureAwait(false);
+            await Task.Delay(Behind / 8, _time, cancellation);
             return;
         }
 
@@ -103,7 +103,7 @@ internal sealed class ReplicationControl
         try
         {
             if (_directory.Find(primary) is not null)
-                await stream.Replicator.ReplicateAsync(primary, stream.Lag, cancellation).ConfigureAwait(false);
+                await stream.Replicator.ReplicateAsync(primary, stream.Lag, cancellation);
         }
         catch
         {

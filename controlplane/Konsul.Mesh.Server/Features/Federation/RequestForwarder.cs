@@ -24,7 +24,7 @@ internal sealed class RequestForwarder(DatacenterDirectory directory, Datacenter
     {
         try
         {
-            await SendAsync(context, datacenter, passesFaults: false).ConfigureAwait(false);
+            await SendAsync(context, datacenter, passesFaults: false);
             return true;
         }
         catch (ApiException) when (!context.Http.Response.HasStarted)
@@ -38,8 +38,8 @@ internal sealed class RequestForwarder(DatacenterDirectory directory, Datacenter
     /// <exception cref="ApiException">It cannot be reached, or refuses.</exception>
     public async Task<byte[]> FetchAsync(ApiContext context, string datacenter, CancellationToken cancellation)
     {
-        using var answer = await client.SendAsync(datacenter, Make, cancellation).ConfigureAwait(false);
-        return await DatacenterClient.ReadAsync(answer, cancellation).ConfigureAwait(false);
+        using var answer = await client.SendAsync(datacenter, Make, cancellation);
+        return await DatacenterClient.ReadAsync(answer, cancellation);
 
         HttpRequestMessage Make(string server)
         {
@@ -60,16 +60,16 @@ internal sealed class RequestForwarder(DatacenterDirectory directory, Datacenter
         if (passed.Split(',').Contains(directory.Own))
             throw ApiException.Failed($"{DatacenterClient.NoPath}: forwarding loop detected");
         if (context.Audit is { } audit)
-            await audit.BeforeForwardingAsync(datacenter).ConfigureAwait(false);
+            await audit.BeforeForwardingAsync(datacenter);
         if (context.Http.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } limit)
             limit.MaxRequestBodySize = null;
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(context.Aborted, closing);
         try
         {
-            using var answer = await client.SendAsync(datacenter, server => Copy(context, server, passed), ended.Token).ConfigureAwait(false);
+            using var answer = await client.SendAsync(datacenter, server => Copy(context, server, passed), ended.Token);
             if (!passesFaults && (int)answer.StatusCode >= 500)
                 throw ApiException.Failed(DatacenterClient.NoPath);
-            await ReturnAsync(answer, context.Http.Response, ended.Token).ConfigureAwait(false);
+            await ReturnAsync(answer, context.Http.Response, ended.Token);
         }
         catch (Exception e) when (!context.Aborted.IsCancellationRequested && e is HttpRequestException or IOException or OperationCanceledException)
         {
@@ -87,8 +87,8 @@ internal sealed class RequestForwarder(DatacenterDirectory directory, Datacenter
         }
 
         // Stream the body: some responses never end.
-        var body = await answer.Content.ReadAsStreamAsync(cancellationToken).ConfigureAwait(false);
-        await body.CopyToAsync(response.Body, cancellationToken).ConfigureAwait(false);
+        var body = await answer.Content.ReadAsStreamAsync(cancellationToken);
+        await body.CopyToAsync(response.Body, cancellationToken);
     }
 
     private HttpRequestMessage Copy(ApiContext context, string server, string passed, string without = "dc")

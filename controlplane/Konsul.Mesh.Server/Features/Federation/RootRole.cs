@@ -29,16 +29,16 @@ internal sealed class RootRole(ReplicatedState state, PrimaryRole role, RootPubl
         if (ca.Rotation is { } pending)
         {
             if (IsSecondaryRoot(ca.Roots.First(r => r.Id == pending.RootId)) != isSecondary)
-                await publisher.AbortAsync(cancellation).ConfigureAwait(false);
+                await publisher.AbortAsync(cancellation);
         }
         else if (IsSecondaryRoot(ca.Active) != isSecondary)
         {
-            await publisher.PublishAsync(settings(), $"failover to {claim.Name}", force: false, null, cancellation).ConfigureAwait(false);
+            await publisher.PublishAsync(settings(), $"failover to {claim.Name}", force: false, null, cancellation);
         }
         else if (!isSecondary && ca.Roots.Length > 1 && ca.Roots.Skip(1).All(r => r.Datacenter is not null))
         {
             // This datacenter's previous root has been removed, and so every leaf that chains to the former primary has expired too.
-            await state.ProposeAsync(new SetRoots { Roots = [ca.Active], Cas = ca.Index }, cancellation).ConfigureAwait(false);
+            await state.ProposeAsync(new SetRoots { Roots = [ca.Active], Cas = ca.Index }, cancellation);
         }
     }
 }

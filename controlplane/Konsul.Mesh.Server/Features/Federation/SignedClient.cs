@@ -49,10 +49,10 @@ internal sealed class SignedClient(string datacenter, TrustProof proof, TimeProv
             Content = new ReadOnlyMemoryContent(bytes.WrittenMemory),
             Headers = { { TrustProof.Header, asked }, { "Host", ServiceSni.Servers } },
         };
-        using var response = await _invoker.SendAsync(request, either.Token).ConfigureAwait(false);
+        using var response = await _invoker.SendAsync(request, either.Token);
         if (response.StatusCode == HttpStatusCode.NotFound)
             return null;
-        var body = await DatacenterClient.ReadAsync(response, either.Token).ConfigureAwait(false);
+        var body = await DatacenterClient.ReadAsync(response, either.Token);
         var proven = response.Headers.TryGetValues(TrustProof.Header, out var values) ? values.First() : "";
         return TrustProof.AreSame(proven, proof.OfResponse(asked, body))
             ? body

@@ -29,12 +29,12 @@ internal sealed class StatusClient(ReplicatedState state, DatacenterDirectory di
             // One server of a datacenter that responds, and every server of one that does not.
             var calls = datacenter.ServersByPreference.Take(datacenter.IsReachable ? 1 : int.MaxValue)
                 .Select(s => QueryAsync(datacenter.Name, s, rootId, cancellation));
-            await foreach (var call in Task.WhenEach(calls).ConfigureAwait(false))
+            await foreach (var call in Task.WhenEach(calls))
             {
-                if (await call.ConfigureAwait(false) is not (true, var status))
+                if (await call is not (true, var status))
                     continue;
                 _features[datacenter.Name] = status is null ? []
-                    : status.Features ?? await InferFeaturesAsync(datacenter, cancellation).ConfigureAwait(false);
+                    : status.Features ?? await InferFeaturesAsync(datacenter, cancellation);
                 return (datacenter.Name, true, status);
             }
 
@@ -45,7 +45,7 @@ internal sealed class StatusClient(ReplicatedState state, DatacenterDirectory di
     private async Task<string[]> InferFeaturesAsync(KnownDatacenter datacenter, CancellationToken cancellation)
     {
         var calls = datacenter.Servers.Except(datacenter.Silent).Select(server => QueryAsync(datacenter.Name, server, "", cancellation));
-        var responses = await Task.WhenAll(calls).ConfigureAwait(false);
+        var responses = await Task.WhenAll(calls);
         return responses.Any(response => response is (true, null)) ? [] : [.. ServerFeatures.ImpliedByNamespaces];
     }
 
@@ -55,7 +55,7 @@ internal sealed class StatusClient(ReplicatedState state, DatacenterDirectory di
         try
         {
             var question = new TrustRequest { RootId = rootId };
-            if (await client.QueryAsync(server, Path, question, Timeout, cancellation).ConfigureAwait(false) is not { } body)
+            if (await client.QueryAsync(server, Path, question, Timeout, cancellation) is not { } body)
                 return (true, null);
 
             // A datacenter that was set up again from nothing has another trust domain.

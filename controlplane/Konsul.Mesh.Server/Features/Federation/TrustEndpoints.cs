@@ -27,12 +27,12 @@ internal sealed class TrustEndpoints(
 
     private async Task TrustAsync(ApiContext context)
     {
-        var (asker, own) = (await ReadAsync(context).ConfigureAwait(false), links.Role.Own);
+        var (asker, own) = (await ReadAsync(context), links.Role.Own);
         if (links.PrimaryName is { } primary)
             throw ApiException.BadRequest($"datacenter {own} is not the primary datacenter; the primary is {primary}");
         if (asker.Datacenter == own || Names.CheckName(asker.Datacenter) is not null)
             throw ApiException.BadRequest($"\"{JsonValues.Shown(asker.Datacenter)}\" is not a valid name for a secondary datacenter");
-        await state.BarrierAsync(context.Aborted).ConfigureAwait(false);
+        await state.BarrierAsync(context.Aborted);
         var signer = authority.Authority;
         if (state.View.Ca is not { } ca || !signer.Root.Certificate.Span.SequenceEqual(ca.Active.Certificate.Span))
             throw ApiException.Failed("this server has not loaded the active CA root yet");
@@ -50,28 +50,27 @@ internal sealed class TrustEndpoints(
             Roots = [.. ca.Roots.OrderByDescending(r => isPromoting && r.Id == ca.Active.CrossSigned?.IssuerId)
                 .Select(r => r.Certificate.ToArray())],
             CrossSigned = asker.Root.IsEmpty ? default : CrossSign(signer, asker),
-        }.Write)).ConfigureAwait(false);
+        }.Write));
     }
 
     private async Task StatusAsync(ApiContext context)
     {
-        var asker = await ReadAsync(context).ConfigureAwait(false);
+        var asker = await ReadAsync(context);
         var ca = state.View.Ca ?? throw ApiException.Failed("The CA is not ready yet");
         var trustsRoot = ca.Roots.Any(r => r.Id == asker.RootId)
-            && await propagation.MissingAsync(ca.Index, context.Aborted).ConfigureAwait(false) is (0, 0);
+            && await propagation.MissingAsync(ca.Index, context.Aborted) is (0, 0);
         var status = new DatacenterStatus(
             links.Role.Own, ca.ClusterId, links.Role.Latest, [.. links.Directory.Others.Where(d => d.IsReachable).Select(d => d.Name)],
             [.. members()], trustsRoot, links.Replication.Progress, links.Replication.Lag, links.Replication.Config)
         {
             Features = [.. state.Features.Enabled],
         };
-        await RespondAsync(context, JsonSerializer.SerializeToUtf8Bytes(status, FederationJson.Default.DatacenterStatus))
-            .ConfigureAwait(false);
+        await RespondAsync(context, JsonSerializer.SerializeToUtf8Bytes(status, FederationJson.Default.DatacenterStatus));
     }
 
     private async Task<TrustRequest> ReadAsync(ApiContext context)
     {
-        var question = await context.BodyAsync().ConfigureAwait(false);
+        var question = await context.BodyAsync();
         if (!context.Http.Request.IsHttps || !links.Proof.Holds(context.Http, question.Span))
         {
             throw new ApiException(

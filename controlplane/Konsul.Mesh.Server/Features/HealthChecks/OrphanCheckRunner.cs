@@ -55,8 +55,8 @@ internal sealed class OrphanCheckRunner : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         _state.Log.LeadershipChanged -= OnLeadership;
-        await _stopping.CancelAsync().ConfigureAwait(false);
-        await _loop.ConfigureAwait(false);
+        await _stopping.CancelAsync();
+        await _loop;
         _stopping.Dispose();
     }
 
@@ -69,10 +69,10 @@ internal sealed class OrphanCheckRunner : IAsyncDisposable
         while (!_stopping.IsCancellationRequested)
         {
             var woken = Volatile.Read(ref _woken);
-            await SetAsync(Orphans()).ConfigureAwait(false);
+            await SetAsync(Orphans());
             try
             {
-                await woken.Task.WaitAsync(ReconcileInterval, _time, _stopping.Token).ConfigureAwait(false);
+                await woken.Task.WaitAsync(ReconcileInterval, _time, _stopping.Token);
                 Volatile.Write(ref _woken, NewSignal());
             }
             catch (Exception e) when (e is TimeoutException or OperationCanceledException)
@@ -81,7 +81,7 @@ internal sealed class OrphanCheckRunner : IAsyncDisposable
             }
         }
 
-        await SetAsync([]).ConfigureAwait(false);
+        await SetAsync([]);
     }
 
     /// <summary>Empty unless this server has been the leader for the grace period.</summary>
@@ -99,7 +99,7 @@ internal sealed class OrphanCheckRunner : IAsyncDisposable
         foreach (var (node, checks) in _adopted.Where(c => !orphans.Contains(c.Key)).ToList())
         {
             _adopted.TryRemove(node, out _);
-            await checks.DisposeAsync().ConfigureAwait(false);
+            await checks.DisposeAsync();
         }
 
         foreach (var node in orphans.Where(n => !_adopted.ContainsKey(n)))

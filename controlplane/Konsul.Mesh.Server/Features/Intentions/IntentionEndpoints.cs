@@ -38,9 +38,8 @@ internal sealed class IntentionEndpoints(ReplicatedState state, BlockingQueries 
     {
         var all = await queries.ReadAsync(
             context, [Topic.Intentions],
-            view => new BlockingResult<List<Intention>>(view.Intentions.Index, [.. view.Intentions.All.Where(IsListed)]))
-            .ConfigureAwait(false);
-        await FilteredResponse.ListAsync(context, all, IntentionResponse.Write).ConfigureAwait(false);
+            view => new BlockingResult<List<Intention>>(view.Intentions.Index, [.. view.Intentions.All.Where(IsListed)]));
+        await FilteredResponse.ListAsync(context, all, IntentionResponse.Write);
 
         // An intention belongs to its destination's namespace; one for every namespace appears in each.
         bool IsListed(Intention i) =>
@@ -50,14 +49,13 @@ internal sealed class IntentionEndpoints(ReplicatedState state, BlockingQueries 
 
     private async Task CreateAsync(ApiContext context)
     {
-        var body = await context.DecodeAsync(IntentionRequest.Shape).ConfigureAwait(false);
+        var body = await context.DecodeAsync(IntentionRequest.Shape);
         var unnamed = QualifiedName.Of(context.SingleNamespace, "");
         var (source, destination) = (body.Source(unnamed), body.Destination(unnamed));
         RequireWrite(context, destination);
         var intention = New(body, source, destination);
         var result = await state.TryWriteAsync(
-            context.Access, new UpsertIntention { Intention = intention, CreateOnly = true }, context.Aborted)
-            .ConfigureAwait(false);
+            context.Access, new UpsertIntention { Intention = intention, CreateOnly = true }, context.Aborted);
         if (result.Failure == ApplyFailure.Conflict)
             throw ApiException.Failed($"duplicate intention found: {source} to {destination}");
         if (!result.Success)
@@ -67,7 +65,7 @@ internal sealed class IntentionEndpoints(ReplicatedState state, BlockingQueries 
             w.WriteStartObject();
             w.WriteString("ID", result.IntentionId);
             w.WriteEndObject();
-        }).ConfigureAwait(false);
+        });
     }
 
     private Task GetExactAsync(ApiContext context)
@@ -80,21 +78,19 @@ internal sealed class IntentionEndpoints(ReplicatedState state, BlockingQueries 
     {
         var (source, destination) = Pair(context);
         RequireWrite(context, destination);
-        var body = await context.DecodeAsync(IntentionRequest.Shape).ConfigureAwait(false);
+        var body = await context.DecodeAsync(IntentionRequest.Shape);
         RequireSame("SourceName", body.Source(source), source);
         RequireSame("DestinationName", body.Destination(destination), destination);
-        await state.WriteAsync(context.Access, new UpsertIntention { Intention = New(body, source, destination) }, context.Aborted)
-            .ConfigureAwait(false);
+        await state.WriteAsync(context.Access, new UpsertIntention { Intention = New(body, source, destination) }, context.Aborted);
         NameWarnings.Add(context, state.View, [source, destination]);
-        await context.BoolAsync(true).ConfigureAwait(false);
+        await context.BoolAsync(true);
     }
 
     private async Task DeleteExactAsync(ApiContext context)
     {
         var (source, destination) = Pair(context);
-        await state.WriteAsync(context.Access, new DeleteIntention { SourceName = source, DestinationName = destination }, context.Aborted)
-            .ConfigureAwait(false);
-        await context.BoolAsync(true).ConfigureAwait(false);
+        await state.WriteAsync(context.Access, new DeleteIntention { SourceName = source, DestinationName = destination }, context.Aborted);
+        await context.BoolAsync(true);
     }
 
     private Task GetByIdAsync(ApiContext context)
@@ -106,23 +102,22 @@ internal sealed class IntentionEndpoints(ReplicatedState state, BlockingQueries 
     private async Task PutByIdAsync(ApiContext context)
     {
         var id = Id(context);
-        var body = await context.DecodeAsync(IntentionRequest.Shape).ConfigureAwait(false);
-        var view = await context.Access.ReadViewAsync(state, context.Aborted).ConfigureAwait(false);
+        var body = await context.DecodeAsync(IntentionRequest.Shape);
+        var view = await context.Access.ReadViewAsync(state, context.Aborted);
         var known = view.Intentions.ById(id) ?? throw ApiException.NotFound(NotFound);
         RequireWrite(context, known.DestinationName);
         var (source, destination) = (body.Source(known.SourceName), body.Destination(known.DestinationName));
         RequireWrite(context, destination);
         await state.WriteAsync(
-            context.Access, new UpsertIntention { Intention = New(body, source, destination) with { Id = id } }, context.Aborted)
-            .ConfigureAwait(false);
-        await context.BoolAsync(true).ConfigureAwait(false);
+            context.Access, new UpsertIntention { Intention = New(body, source, destination) with { Id = id } }, context.Aborted);
+        await context.BoolAsync(true);
     }
 
     private async Task DeleteByIdAsync(ApiContext context)
     {
         var id = Id(context);
-        await state.WriteAsync(context.Access, new DeleteIntention { Id = id }, context.Aborted).ConfigureAwait(false);
-        await context.BoolAsync(true).ConfigureAwait(false);
+        await state.WriteAsync(context.Access, new DeleteIntention { Id = id }, context.Aborted);
+        await context.BoolAsync(true);
     }
 
     private async Task MatchAsync(ApiContext context)
@@ -139,7 +134,7 @@ internal sealed class IntentionEndpoints(ReplicatedState state, BlockingQueries 
         foreach (var (_, name) in names)
             context.Access.Require(AclResource.Intention, AclAccess.Read, name);
         var topics = by == "source" ? [Topic.Intentions] : names.Select(n => Topic.IntentionsFor(n.Name)).ToList();
-        var view = await queries.ReadAsync(context, topics, v => new BlockingResult<StateView>(v.Intentions.Index, v)).ConfigureAwait(false);
+        var view = await queries.ReadAsync(context, topics, v => new BlockingResult<StateView>(v.Intentions.Index, v));
         await context.JsonAsync(w =>
         {
             w.WriteStartObject();
@@ -151,7 +146,7 @@ internal sealed class IntentionEndpoints(ReplicatedState state, BlockingQueries 
             }
 
             w.WriteEndObject();
-        }).ConfigureAwait(false);
+        });
     }
 
     private Task CheckAsync(ApiContext context)
@@ -175,12 +170,12 @@ internal sealed class IntentionEndpoints(ReplicatedState state, BlockingQueries 
         {
             var found = find(view);
             return new BlockingResult<Intention?>(found?.ModifyIndex ?? view.Intentions.Index, found, Missing: found is null);
-        }).ConfigureAwait(false);
+        });
         if (intention is null)
             throw ApiException.NotFound(NotFound);
         if (!context.Sees.Intention(intention))
             throw context.Access.Refused(AclResource.Intention, AclAccess.Read);
-        await context.JsonAsync(w => IntentionResponse.Write(w, intention)).ConfigureAwait(false);
+        await context.JsonAsync(w => IntentionResponse.Write(w, intention));
     }
 
     /// <summary>The destination decides who may call it.</summary>

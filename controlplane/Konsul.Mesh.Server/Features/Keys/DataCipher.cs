@@ -25,7 +25,7 @@ internal sealed class DataCipher(ReplicatedState state, Keyring keyring) : IData
 
     public async ValueTask<byte[]> EncryptAsync(ReadOnlyMemory<byte> plaintext, string context, CancellationToken cancellation)
     {
-        var keys = await GetOrCreateKeysAsync(cancellation).ConfigureAwait(false);
+        var keys = await GetOrCreateKeysAsync(cancellation);
         var result = new byte[HeaderSize + plaintext.Length];
         result[0] = Version;
         Convert.FromHexString(keys.Keys[^1].Id).CopyTo(result, 1);
@@ -67,7 +67,7 @@ internal sealed class DataCipher(ReplicatedState state, Keyring keyring) : IData
             // A server that loses the compare-and-set has applied the winner's record by the time it gets the result.
             var kek = keyring.InUse(view.Ca);
             var first = new DataKeys(kek.Id, [WrappedDataKey.Generate(kek.Bytes)]);
-            await state.CheckAndSetAsync(first.Replace(view), cancellation).ConfigureAwait(false);
+            await state.CheckAndSetAsync(first.Replace(view), cancellation);
         }
     }
 

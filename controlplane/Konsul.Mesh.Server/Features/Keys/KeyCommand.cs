@@ -22,7 +22,7 @@ internal sealed partial class KeyCommand(KekCommandSettings settings, TimeProvid
         using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellation);
         try
         {
-            return KeyEncryptionKey.Parse(await RunAsync(either.Token).ConfigureAwait(false));
+            return KeyEncryptionKey.Parse(await RunAsync(either.Token));
         }
         catch (FormatException e)
         {
@@ -51,14 +51,14 @@ internal sealed partial class KeyCommand(KekCommandSettings settings, TimeProvid
         {
             process.StandardInput.Close();
             var (output, error) = (ReadAsync(process.StandardOutput, cancellation), ReadAsync(process.StandardError, cancellation));
-            await process.WaitForExitAsync(cancellation).ConfigureAwait(false);
+            await process.WaitForExitAsync(cancellation);
             if (process.ExitCode != 0)
             {
-                var reason = Redact(await error.ConfigureAwait(false) ?? "");
+                var reason = Redact(await error ?? "");
                 throw new StartupException(ExitCode.Unavailable, $"{Name} exited with code {process.ExitCode}: {reason}".TrimEnd(':', ' '));
             }
 
-            return await output.ConfigureAwait(false) ?? throw new FormatException($"the output exceeds {MaxOutputLength / 1024} KiB");
+            return await output ?? throw new FormatException($"the output exceeds {MaxOutputLength / 1024} KiB");
         }
         finally
         {
@@ -72,8 +72,8 @@ internal sealed partial class KeyCommand(KekCommandSettings settings, TimeProvid
     {
         using var owned = reader;
         var buffer = new char[MaxOutputLength + 1];
-        var length = await reader.ReadBlockAsync(buffer, cancellation).ConfigureAwait(false);
-        await reader.BaseStream.CopyToAsync(Stream.Null, cancellation).ConfigureAwait(false);
+        var length = await reader.ReadBlockAsync(buffer, cancellation);
+        await reader.BaseStream.CopyToAsync(Stream.Null, cancellation);
         return length > MaxOutputLength ? null : new string(buffer, 0, length);
     }
 

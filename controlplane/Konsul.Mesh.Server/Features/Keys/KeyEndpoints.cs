@@ -17,11 +17,11 @@ internal sealed class KeyEndpoints(ReplicatedState state, Keyring keys, KeyRotat
     private async Task StatusAsync(ApiContext context)
     {
         if (context.Read.Consistency != "stale")
-            await state.BarrierAsync(context.Aborted).ConfigureAwait(false);
+            await state.BarrierAsync(context.Aborted);
         var view = state.View;
         var record = DataKeys.Read(view);
         var id = record?.KekId ?? keys.InUse(view.Ca).Id;
-        var servers = await rotation.CollectAsync(context.Aborted).ConfigureAwait(false);
+        var servers = await rotation.CollectAsync(context.Aborted);
         await context.JsonAsync(w =>
         {
             w.WriteStartObject();
@@ -44,12 +44,12 @@ internal sealed class KeyEndpoints(ReplicatedState state, Keyring keys, KeyRotat
 
             w.WriteEndArray();
             w.WriteEndObject();
-        }).ConfigureAwait(false);
+        });
     }
 
     private async Task RotateAsync(ApiContext context)
     {
-        var (previous, current, unreachable) = await rotation.RotateAsync(context.Aborted).ConfigureAwait(false);
+        var (previous, current, unreachable) = await rotation.RotateAsync(context.Aborted);
         context.AuditResource($"kek:{current}");
         await context.JsonAsync(w =>
         {
@@ -58,7 +58,7 @@ internal sealed class KeyEndpoints(ReplicatedState state, Keyring keys, KeyRotat
             w.WriteString("PreviousKeyID", previous);
             WriteStrings(w, "UnreachableServers", unreachable);
             w.WriteEndObject();
-        }).ConfigureAwait(false);
+        });
     }
 
     private static void WriteStrings(Utf8JsonWriter writer, string name, IEnumerable<string> values)

@@ -46,14 +46,14 @@ internal sealed class KeyFollower : IAsyncDisposable
 
     private async Task FollowAsync(CancellationToken cancellation)
     {
-        await _changes.Reader.ReadAsync(cancellation).ConfigureAwait(false);
+        await _changes.Reader.ReadAsync(cancellation);
         var reported = "";
-        while (await TryActivateAsync(cancellation).ConfigureAwait(false) is { } error)
+        while (await TryActivateAsync(cancellation) is { } error)
         {
             if (error != reported)
                 _log.LogError("Cannot switch to the key-encryption key in use, retrying: {Reason}", error);
             reported = error;
-            await Task.Delay(RetryAfter, _time, cancellation).ConfigureAwait(false);
+            await Task.Delay(RetryAfter, _time, cancellation);
         }
     }
 
@@ -64,11 +64,11 @@ internal sealed class KeyFollower : IAsyncDisposable
             return null;
         try
         {
-            if ((_keys.Find(ca) ?? await _keys.AcquireAsync(k => k.Opens(ca), cancellation).ConfigureAwait(false)) is not { } key)
+            if ((_keys.Find(ca) ?? await _keys.AcquireAsync(k => k.Opens(ca), cancellation)) is not { } key)
                 return $"{_keys.SourceName} does not have it";
             if (key.Id != _activeId)
             {
-                await _keys.ActivateAsync(key, cancellation).ConfigureAwait(false);
+                await _keys.ActivateAsync(key, cancellation);
                 _log.LogInformation("Using key-encryption key {KeyId} from {Source}", key.Id, _keys.SourceName);
                 _activeId = key.Id;
             }

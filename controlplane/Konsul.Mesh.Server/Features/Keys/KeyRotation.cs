@@ -34,11 +34,11 @@ internal sealed class KeyRotation(
     /// <exception cref="ApiException">409: there is no new key, or a server lacks it; 503: a server or the source is not ready.</exception>
     public async Task<(string Previous, string Current, List<string> Unreachable)> RotateAsync(CancellationToken cancellation)
     {
-        await state.BarrierAsync(cancellation).ConfigureAwait(false);
-        await state.Features.RequireAsync(ServerFeatures.KeyRotation, cancellation).ConfigureAwait(false);
+        await state.BarrierAsync(cancellation);
+        await state.Features.RequireAsync(ServerFeatures.KeyRotation, cancellation);
         var from = keys.InUse(state.View.Ca);
-        var to = await NextKeyAsync(from, cancellation).ConfigureAwait(false);
-        var reports = await QueryEachAsync(server => PrepareAsync(server, to.Id, cancellation)).ConfigureAwait(false);
+        var to = await NextKeyAsync(from, cancellation);
+        var reports = await QueryEachAsync(server => PrepareAsync(server, to.Id, cancellation));
         var unreachable = reports.Where(r => r.Report is null).Select(r => r.Name).ToList();
         var unready = reports.Where(r => r.Report is { } report && (report.Error.Length > 0 || !report.KeyIds.Contains(to.Id)))
             .Select(r => $"{r.Name}: {(r.Report!.Error.Length > 0 ? r.Report.Error : $"its key {r.Report.Source} does not have it")}");
@@ -48,7 +48,7 @@ internal sealed class KeyRotation(
             throw new ApiException(
                 503, $"A majority of servers must have the new key, but {string.Join(", ", unreachable)} did not respond");
 
-        while (!await TryCommitAsync(from, to, cancellation).ConfigureAwait(false))
+        while (!await TryCommitAsync(from, to, cancellation))
             log.LogDebug("The CA or the data keys changed during the rotation; retrying");
         log.LogInformation("Rotated the key-encryption key from {Previous} to {KeyId}", from.Id, to.Id);
         return (from.Id, to.Id, unreachable);
@@ -61,7 +61,7 @@ internal sealed class KeyRotation(
         bool IsNew(KeyEncryptionKey key) => key.Id != inUse.Id && !retired.Contains(key.Id);
         try
         {
-            await keys.ReloadAsync(cancellation).ConfigureAwait(false);
+            await keys.ReloadAsync(cancellation);
         }
         catch (StartupException e)
         {
@@ -76,7 +76,7 @@ internal sealed class KeyRotation(
         var next = _generated = _generated is { } unused && IsNew(unused) ? unused : KeyEncryptionKey.Generate();
         try
         {
-            await keys.AddAsync([next], cancellation).ConfigureAwait(false);
+            await keys.AddAsync([next], cancellation);
             return next;
         }
         catch (StartupException e)
@@ -90,8 +90,8 @@ internal sealed class KeyRotation(
         var view = state.View;
         if (view.Ca is null || !from.Opens(view.Ca))
             throw new ApiException(409, "Another rotation has replaced the key-encryption key");
-        await state.Features.RequireAsync(ServerFeatures.KeyRotation, cancellation).ConfigureAwait(false);
-        var result = await state.TryProposeAsync(Rewrap(view, from, to), cancellation).ConfigureAwait(false);
+        await state.Features.RequireAsync(ServerFeatures.KeyRotation, cancellation);
+        var result = await state.TryProposeAsync(Rewrap(view, from, to), cancellation);
         return result.Success || (result.Failure == ApplyFailure.Conflict ? false : throw ApiException.Failed(result.Reason));
     }
 
@@ -117,14 +117,14 @@ internal sealed class KeyRotation(
     private async Task<KeyReport?> PrepareAsync(ServerMember server, string keyId, CancellationToken cancellation)
     {
         async Task<KeyReport?> CallWithRetryAsync(string? prepare) =>
-            await CallAsync(server, prepare, cancellation).ConfigureAwait(false)
-            ?? await CallAsync(server, prepare, cancellation).ConfigureAwait(false);
+            await CallAsync(server, prepare, cancellation)
+            ?? await CallAsync(server, prepare, cancellation);
 
-        var report = await CallWithRetryAsync(keyId).ConfigureAwait(false);
+        var report = await CallWithRetryAsync(keyId);
         while (report is { Loading: true })
         {
-            await Task.Delay(PollInterval, time, cancellation).ConfigureAwait(false);
-            report = await CallWithRetryAsync(null).ConfigureAwait(false);
+            await Task.Delay(PollInterval, time, cancellation);
+            report = await CallWithRetryAsync(null);
         }
 
         return report;
@@ -135,14 +135,14 @@ internal sealed class KeyRotation(
         if (server.Name == state.NodeName)
             return prepare is null ? keys.Report() : keys.Prepare(prepare);
         var kind = prepare is null ? PeerCallKind.GetKeyReport : PeerCallKind.PrepareKey;
-        var response = await peers().CallAsync(server, kind, Encoding.ASCII.GetBytes(prepare ?? ""), cancellation).ConfigureAwait(false);
+        var response = await peers().CallAsync(server, kind, Encoding.ASCII.GetBytes(prepare ?? ""), cancellation);
         return response.IsEmpty ? null : JsonSerializer.Deserialize(response.Span, KeysJson.Default.KeyReport);
     }
 
     /// <summary>A replaced server stays a member, under the same name, until autopilot removes it; this one counts only once.</summary>
     private Task<(string Name, KeyReport? Report)[]> QueryEachAsync(Func<ServerMember, Task<KeyReport?>> query) => Task.WhenAll(
         Members(state.View).DistinctBy(s => s.Name == state.NodeName ? "" : s.Id)
-            .Select(async s => (s.Name, await query(s).ConfigureAwait(false))));
+            .Select(async s => (s.Name, await query(s))));
 
     /// <summary>A server without a version has no log yet, and gets the key in use when it starts.</summary>
     private static IEnumerable<ServerMember> Members(StateView view) =>

@@ -45,11 +45,11 @@ internal sealed class Keyring(IKeySource source) : IAsyncDisposable
     /// <summary>Reads the source again and, if it lacks the key, copies a peer's keys. Null if that does not help.</summary>
     public async Task<KeyEncryptionKey?> AcquireAsync(Func<KeyEncryptionKey, bool> wanted, CancellationToken cancellation)
     {
-        await ReloadAsync(cancellation).ConfigureAwait(false);
+        await ReloadAsync(cancellation);
         if (UsesFile && !Stored.Any(wanted) && Peers is { } peers
-            && await peers(wanted, cancellation).ConfigureAwait(false) is { IsEmpty: false } keys)
+            && await peers(wanted, cancellation) is { IsEmpty: false } keys)
         {
-            await AddAsync(keys, cancellation).ConfigureAwait(false);
+            await AddAsync(keys, cancellation);
         }
 
         return Stored.FirstOrDefault(wanted);
@@ -59,7 +59,7 @@ internal sealed class Keyring(IKeySource source) : IAsyncDisposable
     public async Task<KeyEncryptionKey> GetOrCreateAsync(CancellationToken cancellation)
     {
         var before = Stored;
-        await UpdateAsync(file => file.CreateIfMissing(), cancellation).ConfigureAwait(false);
+        await UpdateAsync(file => file.CreateIfMissing(), cancellation);
         var key = Stored[0];
 
         // A command that generates a key instead of decrypting one would work until the first restart.
@@ -97,11 +97,11 @@ internal sealed class Keyring(IKeySource source) : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        await _stopping.CancelAsync().ConfigureAwait(false);
+        await _stopping.CancelAsync();
         Task preparing;
         lock (_lock)
             preparing = _preparing;
-        await preparing.ConfigureAwait(false);
+        await preparing;
         _stopping.Dispose();
         _loading.Dispose();
     }
@@ -117,12 +117,12 @@ internal sealed class Keyring(IKeySource source) : IAsyncDisposable
     private async Task UpdateAsync(Action<KeyFile>? change, CancellationToken cancellation)
     {
         var added = false;
-        await _loading.WaitAsync(cancellation).ConfigureAwait(false);
+        await _loading.WaitAsync(cancellation);
         try
         {
             if (source is KeyFile file)
                 change?.Invoke(file);
-            var keys = await source.LoadAsync(cancellation).ConfigureAwait(false);
+            var keys = await source.LoadAsync(cancellation);
             foreach (var key in keys)
                 added |= _seen.TryAdd(key.Id, key);
             (Stored, _error) = (keys, "");

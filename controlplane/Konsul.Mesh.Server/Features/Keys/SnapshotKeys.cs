@@ -23,10 +23,10 @@ internal sealed class SnapshotKeys(ReplicatedState state, Keyring keys)
             return snapshot;
         try
         {
-            await state.BarrierAsync(cancellation).ConfigureAwait(false);
+            await state.BarrierAsync(cancellation);
             var from = keys.InUse(state.View.Ca);
             if (!from.Opens(ca))
-                from = await keys.AcquireAsync(k => k.Opens(ca), cancellation).ConfigureAwait(false) ?? throw Missing(snapshot);
+                from = await keys.AcquireAsync(k => k.Opens(ca), cancellation) ?? throw Missing(snapshot);
             return Rewrap(snapshot, from);
         }
         catch (StartupException e)

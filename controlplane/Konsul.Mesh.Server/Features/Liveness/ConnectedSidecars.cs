@@ -28,7 +28,7 @@ internal sealed class ConnectedSidecars(
     /// <returns>Null while a server that may have proxies does not report them.</returns>
     public async Task<IReadOnlySet<ProxyKey>?> CollectAsync(CancellationToken cancellationToken)
     {
-        var answers = await peers.CallEachAsync(PeerCallKind.ListConnected, default, cancellationToken).ConfigureAwait(false);
+        var answers = await peers.CallEachAsync(PeerCallKind.ListConnected, default, cancellationToken);
         foreach (var (server, answer) in answers)
         {
             if (!answer.IsEmpty)

@@ -58,8 +58,8 @@ internal sealed class LivenessMonitor : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        await _stopping.CancelAsync().ConfigureAwait(false);
-        await _loop.ConfigureAwait(false);
+        await _stopping.CancelAsync();
+        await _loop;
         _stopping.Dispose();
     }
 
@@ -67,12 +67,12 @@ internal sealed class LivenessMonitor : IAsyncDisposable
     {
         try
         {
-            await WarmUpAsync().ConfigureAwait(false);
+            await WarmUpAsync();
             while (true)
             {
-                await Task.Delay(ReconcileInterval, _time, _stopping.Token).ConfigureAwait(false);
+                await Task.Delay(ReconcileInterval, _time, _stopping.Token);
                 if (_tenure.Elapsed() is not null)
-                    await ReconcileAsync().ConfigureAwait(false);
+                    await ReconcileAsync();
                 else
                     _lastObserved = null;
             }
@@ -90,7 +90,7 @@ internal sealed class LivenessMonitor : IAsyncDisposable
     /// <summary>A dry run for JIT warm-up. The slow first pass would otherwise delay a new leader's clients.</summary>
     private async Task WarmUpAsync()
     {
-        if (await _connected(_stopping.Token).ConfigureAwait(false) is { } connected)
+        if (await _connected(_stopping.Token) is { } connected)
             _sidecars.Evaluate(_state.View.Catalog, connected, TimeSpan.Zero);
         _sidecars.Forget();
     }
@@ -98,11 +98,11 @@ internal sealed class LivenessMonitor : IAsyncDisposable
     private async Task ReconcileAsync()
     {
         var before = _state.View.Catalog;
-        var connected = await _connected(_stopping.Token).ConfigureAwait(false);
+        var connected = await _connected(_stopping.Token);
         if (_tenure.Elapsed() >= _grace)
         {
             var catalog = _state.View.Catalog;
-            await _reporter.ReportAsync([.. NodeLiveness.Stale(catalog, _servers.In(catalog), _alive())], _stopping.Token).ConfigureAwait(false);
+            await _reporter.ReportAsync([.. NodeLiveness.Stale(catalog, _servers.In(catalog), _alive())], _stopping.Token);
         }
 
         if (connected is null || _tenure.Elapsed() is not { } led)
@@ -123,16 +123,16 @@ internal sealed class LivenessMonitor : IAsyncDisposable
             _log.LogInformation("Reaping {ServiceId} on node {Node}: no heartbeat", dead.ServiceIds[0], dead.Node);
         var (failed, gone) = _agents.Evaluate(before, connected);
         foreach (var some in reaped.Concat(gone).Concat(_workloads.EmptyNodes(_state.View.Catalog)).Chunk(MaxChecksPerCommand))
-            await _reporter.ProposeAsync(new Batch { Commands = [.. some] }, _stopping.Token).ConfigureAwait(false);
+            await _reporter.ProposeAsync(new Batch { Commands = [.. some] }, _stopping.Token);
 
         var (missing, stale) = _sidecars.Evaluate(_state.View.Catalog, connected, _time.GetElapsedTime(_observingSince));
         var registrations = missing.GroupBy(c => c.Node, StringComparer.Ordinal)
             .SelectMany(node => node.Chunk(MaxChecksPerCommand).Select(some => Registration(node.Key, some)));
         foreach (var some in registrations.Chunk(MaxChecksPerCommand))
-            await Task.WhenAll(some.Select(r => _reporter.ProposeAsync(r, _stopping.Token))).ConfigureAwait(false);
+            await Task.WhenAll(some.Select(r => _reporter.ProposeAsync(r, _stopping.Token)));
 
         foreach (var some in stale.Concat(critical).Concat(failed).Chunk(MaxChecksPerCommand))
-            await _reporter.ReportAsync(some, _stopping.Token).ConfigureAwait(false);
+            await _reporter.ReportAsync(some, _stopping.Token);
     }
 
     private static Register Registration(string node, HealthCheck[] checks) => new()

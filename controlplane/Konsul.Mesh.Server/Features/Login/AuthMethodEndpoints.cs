@@ -25,41 +25,41 @@ internal sealed class AuthMethodEndpoints(AclApi api, Authenticator authenticato
 
     private async Task ListAsync(ApiContext context)
     {
-        var acl = await api.ReadAsync(context).ConfigureAwait(false);
-        await FilteredResponse.ListAsync(context, acl.AuthMethods, AuthMethodResponse.WriteStub).ConfigureAwait(false);
+        var acl = await api.ReadAsync(context);
+        await FilteredResponse.ListAsync(context, acl.AuthMethods, AuthMethodResponse.WriteStub);
     }
 
     private async Task GetAsync(ApiContext context)
     {
-        var acl = await api.ReadAsync(context).ConfigureAwait(false);
+        var acl = await api.ReadAsync(context);
         var method = acl.AuthMethod(context.Parameter) ?? throw AclApi.RecordNotFound("auth method");
-        await context.JsonAsync(w => AuthMethodResponse.Write(w, method, context.Caller.Authorizer.Allows(AclResource.Acl, AclAccess.Write))).ConfigureAwait(false);
+        await context.JsonAsync(w => AuthMethodResponse.Write(w, method, context.Caller.Authorizer.Allows(AclResource.Acl, AclAccess.Write)));
     }
 
     /// <summary>Creates or updates: the name is the ID, and clients send create requests for existing methods.</summary>
     private async Task PutAsync(ApiContext context)
     {
         api.Require(context, AclAccess.Write);
-        var method = (await context.DecodeAsync(AclAuthMethodRequest.Shape).ConfigureAwait(false)).Method;
+        var method = (await context.DecodeAsync(AclAuthMethodRequest.Shape)).Method;
         if (context.Parameter.Length > 0 && method.Id.Length > 0 && method.Id != context.Parameter)
             throw ApiException.BadRequest("AuthMethod Name in URL and payload do not match");
         method = method with { Id = AclApi.CheckName(context.Parameter.Length > 0 ? context.Parameter : method.Id, "Auth Method") };
         if (method.TokenLocality is not ("local" or "global" or ""))
             throw ApiException.BadRequest("Invalid Auth Method: TokenLocality should be one of 'local' or 'global'");
         Checked("Auth Method", () => AuthMethodTypes.Sample(method));
-        var old = (await api.ReadConsistentAsync(context).ConfigureAwait(false)).AuthMethod(method.Id);
+        var old = (await api.ReadConsistentAsync(context)).AuthMethod(method.Id);
         if (old is not null && old.Type != method.Type)
             throw ApiException.BadRequest("Changing an auth method's type is not permitted");
-        method = await PrepareAsync(context, method, old).ConfigureAwait(false);
-        var acl = await api.WriteAsync(context, new SetAcl<AclAuthMethod> { Record = method, IsNew = old is null }).ConfigureAwait(false);
-        await context.JsonAsync(w => AuthMethodResponse.Write(w, acl.AuthMethod(method.Id) ?? method, secrets: true)).ConfigureAwait(false);
+        method = await PrepareAsync(context, method, old);
+        var acl = await api.WriteAsync(context, new SetAcl<AclAuthMethod> { Record = method, IsNew = old is null });
+        await context.JsonAsync(w => AuthMethodResponse.Write(w, acl.AuthMethod(method.Id) ?? method, secrets: true));
     }
 
     private async Task<AclAuthMethod> PrepareAsync(ApiContext context, AclAuthMethod method, AclAuthMethod? old)
     {
         try
         {
-            return await authenticator.PrepareAsync(method, old, context.Aborted).ConfigureAwait(false);
+            return await authenticator.PrepareAsync(method, old, context.Aborted);
         }
         catch (Exception e) when (e is FormatException or IdentityProviderException)
         {
@@ -72,29 +72,29 @@ internal sealed class AuthMethodEndpoints(AclApi api, Authenticator authenticato
 
     private async Task RulesAsync(ApiContext context)
     {
-        var acl = await api.ReadAsync(context).ConfigureAwait(false);
+        var acl = await api.ReadAsync(context);
         var method = context.Query.Value("authmethod");
-        await FilteredResponse.ListAsync(context, acl.BindingRules.Where(r => method.Length == 0 || r.AuthMethod == method), AuthMethodResponse.WriteRule).ConfigureAwait(false);
+        await FilteredResponse.ListAsync(context, acl.BindingRules.Where(r => method.Length == 0 || r.AuthMethod == method), AuthMethodResponse.WriteRule);
     }
 
     private async Task RuleAsync(ApiContext context)
     {
-        var acl = await api.ReadAsync(context).ConfigureAwait(false);
+        var acl = await api.ReadAsync(context);
         var rule = acl.BindingRule(context.Parameter) ?? throw AclApi.RecordNotFound("binding rule");
-        await context.JsonAsync(w => AuthMethodResponse.WriteRule(w, rule)).ConfigureAwait(false);
+        await context.JsonAsync(w => AuthMethodResponse.WriteRule(w, rule));
     }
 
     private async Task PutRuleAsync(ApiContext context)
     {
         api.Require(context, AclAccess.Write);
-        var written = (await context.DecodeAsync(AclBindingRuleRequest.Shape).ConfigureAwait(false)).Rule;
+        var written = (await context.DecodeAsync(AclBindingRuleRequest.Shape)).Rule;
         var id = AclApi.IdOf(context, written.Id, "BindingRule");
         var rule = written with { Id = id.Length > 0 ? id : SecretIds.New() };
-        var method = (await api.ReadConsistentAsync(context).ConfigureAwait(false)).AuthMethod(rule.AuthMethod) ??
+        var method = (await api.ReadConsistentAsync(context)).AuthMethod(rule.AuthMethod) ??
             throw ApiException.BadRequest($"cannot find auth method with name \"{JsonValues.Shown(rule.AuthMethod)}\"");
         Checked("Binding Rule", () => Bindings.Check(rule, AuthMethodTypes.Sample(method)));
-        var acl = await api.WriteAsync(context, new SetAcl<AclBindingRule> { Record = rule, IsNew = id.Length == 0 }).ConfigureAwait(false);
-        await context.JsonAsync(w => AuthMethodResponse.WriteRule(w, acl.BindingRule(rule.Id) ?? rule)).ConfigureAwait(false);
+        var acl = await api.WriteAsync(context, new SetAcl<AclBindingRule> { Record = rule, IsNew = id.Length == 0 });
+        await context.JsonAsync(w => AuthMethodResponse.WriteRule(w, acl.BindingRule(rule.Id) ?? rule));
     }
 
     private Task DeleteRuleAsync(ApiContext context) => api.DeleteAsync(context, AclKind.BindingRule, "binding rule", static (acl, id) => acl.BindingRule(id));

@@ -33,7 +33,7 @@ internal sealed class Authenticator(
             var bindPassword = ldap.BindPassword.Length == 0
                 ? ""
                 : Encoding.UTF8.GetString(cipher.Decrypt(Convert.FromBase64String(ldap.BindPassword), CipherContext(method)));
-            var user = await _ldap.VerifyAsync(ldap, bindPassword, request.Username, request.Password, cancellation).ConfigureAwait(false);
+            var user = await _ldap.VerifyAsync(ldap, bindPassword, request.Username, request.Password, cancellation);
             return (user, $"{user["user"]!["name"]}");
         }
 
@@ -42,14 +42,14 @@ internal sealed class Authenticator(
         if (method.Type == AuthMethodTypes.Kubernetes)
         {
             var review = new KubernetesReview(KubernetesConfig.Parse(method.Config), kubernetes);
-            var account = await review.VerifyAsync(request.BearerToken, cancellation).ConfigureAwait(false);
+            var account = await review.VerifyAsync(request.BearerToken, cancellation);
             return (account, $"{account["serviceaccount"]!["namespace"]}/{account["serviceaccount"]!["name"]}");
         }
 
         var config = JwtConfig.Parse(method.Config);
         var claims = config.Remote is null
             ? JwtVerifier.Verify(request.BearerToken, config, time.GetUtcNow())
-            : await JwtVerifier.VerifyAsync(request.BearerToken, config, _keys, time, cancellation).ConfigureAwait(false);
+            : await JwtVerifier.VerifyAsync(request.BearerToken, config, _keys, time, cancellation);
         return (claims, JwtValidator.ReadSubject(request.BearerToken));
     }
 
@@ -63,17 +63,17 @@ internal sealed class Authenticator(
     {
         if (method.Type == AuthMethodTypes.Ldap)
         {
-            await gate.RequireAsync(ServerFeatures.LoginMethods, cancellation).ConfigureAwait(false);
-            return await PrepareLdapAsync(method, old, cancellation).ConfigureAwait(false);
+            await gate.RequireAsync(ServerFeatures.LoginMethods, cancellation);
+            return await PrepareLdapAsync(method, old, cancellation);
         }
 
         if (method.Type == AuthMethodTypes.Jwt && JwtConfig.Parse(method.Config) is { Remote: { } remote } config)
         {
-            await gate.RequireAsync(ServerFeatures.LoginMethods, cancellation).ConfigureAwait(false);
+            await gate.RequireAsync(ServerFeatures.LoginMethods, cancellation);
             if (remote.IsDiscovery && (old is null || JwtConfig.Parse(old.Config) is var before
                 && (before.Remote, before.Rules.Issuer) != (remote, config.Rules.Issuer)))
             {
-                config.RequirementsFor(await JwksFetcher.FetchAsync(remote, time).ConfigureAwait(false));
+                config.RequirementsFor(await JwksFetcher.FetchAsync(remote, time));
             }
         }
 
@@ -101,7 +101,7 @@ internal sealed class Authenticator(
         else
         {
             stored = Convert.ToBase64String(await cipher
-                .EncryptAsync(Encoding.UTF8.GetBytes(config.BindPassword), CipherContext(method), cancellation).ConfigureAwait(false));
+                .EncryptAsync(Encoding.UTF8.GetBytes(config.BindPassword), CipherContext(method), cancellation));
         }
 
         var json = JsonNode.Parse(method.Config)!.AsObject();

@@ -41,7 +41,7 @@ internal sealed class JwksCache(TimeProvider time, ILogger log)
             fetch = entry.Fetch;
         }
 
-        await fetch.WaitAsync(cancellation).ConfigureAwait(false);
+        await fetch.WaitAsync(cancellation);
         lock (entry)
         {
             return Usable(entry) is { } keys && (!refresh || entry.Error is null)
@@ -57,7 +57,7 @@ internal sealed class JwksCache(TimeProvider time, ILogger log)
     {
         try
         {
-            var keys = await JwksFetcher.FetchAsync(location, time).ConfigureAwait(false);
+            var keys = await JwksFetcher.FetchAsync(location, time);
             lock (entry)
                 (entry.Keys, entry.Error, entry.FetchedAt, entry.AttemptedAt) = (keys, null, time.GetTimestamp(), time.GetTimestamp());
         }

@@ -28,9 +28,9 @@ internal static class JwksFetcher
         try
         {
             var (keys, issuer) = location.IsDiscovery
-                ? await DiscoverAsync(client, location.Url.TrimEnd('/'), timeout.Token).ConfigureAwait(false)
+                ? await DiscoverAsync(client, location.Url.TrimEnd('/'), timeout.Token)
                 : (new Uri(location.Url), "");
-            return new RemoteKeys(JwtKeySet.Parse(await GetAsync(client, keys, timeout.Token).ConfigureAwait(false)), issuer);
+            return new RemoteKeys(JwtKeySet.Parse(await GetAsync(client, keys, timeout.Token)), issuer);
         }
         catch (OperationCanceledException)
         {
@@ -48,7 +48,7 @@ internal static class JwksFetcher
         JsonElement document;
         try
         {
-            document = JsonElement.Parse(await GetAsync(client, url, cancellation).ConfigureAwait(false));
+            document = JsonElement.Parse(await GetAsync(client, url, cancellation));
         }
         catch (JsonException)
         {
@@ -69,9 +69,9 @@ internal static class JwksFetcher
 
     private static async Task<string> GetAsync(HttpClient client, Uri url, CancellationToken cancellation)
     {
-        using var response = await client.GetAsync(url, cancellation).ConfigureAwait(false);
+        using var response = await client.GetAsync(url, cancellation);
         return response.IsSuccessStatusCode
-            ? Encoding.UTF8.GetString(await response.Content.ReadAsByteArrayAsync(cancellation).ConfigureAwait(false)).TrimStart('\uFEFF')
+            ? Encoding.UTF8.GetString(await response.Content.ReadAsByteArrayAsync(cancellation)).TrimStart('\uFEFF')
             : throw new HttpRequestException($"{url} responded {(int)response.StatusCode} {response.StatusCode}");
     }
 }

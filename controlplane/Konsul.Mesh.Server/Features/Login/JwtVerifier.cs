@@ -22,13 +22,13 @@ internal static class JwtVerifier
     {
         async Task<JwtResult> ValidateAsync(bool refresh)
         {
-            var remote = await cache.GetAsync(config.Remote!, refresh, cancellation).ConfigureAwait(false);
+            var remote = await cache.GetAsync(config.Remote!, refresh, cancellation);
             return JwtValidator.Validate(token, remote.Keys, config.RequirementsFor(remote), time.GetUtcNow());
         }
 
-        var result = await ValidateAsync(refresh: false).ConfigureAwait(false);
+        var result = await ValidateAsync(refresh: false);
         if (result.HasUnknownKeyId)
-            result = await ValidateAsync(refresh: true).ConfigureAwait(false);
+            result = await ValidateAsync(refresh: true);
         return Accept(result, config);
     }
 

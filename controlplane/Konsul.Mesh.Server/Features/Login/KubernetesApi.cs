@@ -31,7 +31,7 @@ internal sealed class KubernetesApi(
             using var request = new HttpRequestMessage(body is null ? HttpMethod.Get : HttpMethod.Post, host.TrimEnd('/') + path);
             request.Headers.Authorization = new AuthenticationHeaderValue("Bearer", token.Trim());
             request.Content = body is null ? null : new StringContent(body.ToJsonString(), Encoding.UTF8, "application/json");
-            using var response = await ClientFor(roots).SendAsync(request, cancellationToken).ConfigureAwait(false);
+            using var response = await ClientFor(roots).SendAsync(request, cancellationToken);
             if (body is null && response.StatusCode == HttpStatusCode.NotFound)
                 return null;
             if (!response.IsSuccessStatusCode)
@@ -40,7 +40,7 @@ internal sealed class KubernetesApi(
                     $"the Kubernetes API server responded {(int)response.StatusCode} {response.StatusCode} to {request.Method} {path}");
             }
 
-            var bytes = await response.Content.ReadAsByteArrayAsync(cancellationToken).ConfigureAwait(false);
+            var bytes = await response.Content.ReadAsByteArrayAsync(cancellationToken);
             return JsonNode.Parse(bytes) as JsonObject ?? throw new JsonException("The response is not a JSON object.");
         }
         catch (Exception e) when (e is HttpRequestException or JsonException or CryptographicException

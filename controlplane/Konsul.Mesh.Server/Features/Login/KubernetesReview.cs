@@ -20,10 +20,10 @@ internal sealed class KubernetesReview(KubernetesConfig config, KubernetesApi ap
     {
         try
         {
-            var user = await AuthenticateAsync(token, cancellationToken).ConfigureAwait(false);
+            var user = await AuthenticateAsync(token, cancellationToken);
             if (Text(user?["username"]).Split(':') is not ["system", "serviceaccount", var ns, var account])
                 throw new LoginRefusedException("the bearer token is not a service account token");
-            var pod = config.VerifyPod ? await VerifyPodAsync(ns, account, user!["extra"], cancellationToken).ConfigureAwait(false) : null;
+            var pod = config.VerifyPod ? await VerifyPodAsync(ns, account, user!["extra"], cancellationToken) : null;
             return Identity(ns, account, Text(user!["uid"]), pod);
         }
         catch (Exception e) when (e is InvalidOperationException or ArgumentException)
@@ -58,7 +58,7 @@ internal sealed class KubernetesReview(KubernetesConfig config, KubernetesApi ap
         if (!config.Audiences.IsEmpty)
             spec["audiences"] = new JsonArray([.. config.Audiences.Select(audience => (JsonNode)audience)]);
         var review = new JsonObject { ["apiVersion"] = "authentication.k8s.io/v1", ["kind"] = "TokenReview", ["spec"] = spec };
-        var status = (await api.SendAsync(config, ReviewPath, review, cancellationToken).ConfigureAwait(false))!["status"];
+        var status = (await api.SendAsync(config, ReviewPath, review, cancellationToken))!["status"];
         if ((bool?)status?["authenticated"] != true)
         {
             var detail = Text(status?["error"]) is { Length: > 0 } error ? $": {error}" : "";
@@ -78,13 +78,13 @@ internal sealed class KubernetesReview(KubernetesConfig config, KubernetesApi ap
         var uid = Text(extra?["authentication.kubernetes.io/pod-uid"]?[0]);
         if (name.Length == 0 || uid.Length == 0)
             throw new LoginRefusedException("the bearer token is not bound to a pod; use a projected service account token");
-        var pod = await GetAsync(ns, $"pods/{Uri.EscapeDataString(name)}", cancellationToken).ConfigureAwait(false);
+        var pod = await GetAsync(ns, $"pods/{Uri.EscapeDataString(name)}", cancellationToken);
         if (Text(pod?["metadata"]?["uid"]) != uid || Text(pod?["status"]?["phase"]) is "Succeeded" or "Failed")
             throw new LoginRefusedException($"pod {ns}/{name} was deleted or has finished");
         var (service, node) = (AnnotatedName(pod), Text(pod?["spec"]?["nodeName"]));
         if (service.Length == 0)
             return Pod(name, uid, node, "");
-        if (await RefusalAsync(ns, account, service, cancellationToken).ConfigureAwait(false) is { } reason)
+        if (await RefusalAsync(ns, account, service, cancellationToken) is { } reason)
             throw new LoginRefusedException($"pod {ns}/{name} cannot claim the service \"{JsonValues.Shown(service)}\": {reason}");
         return Pod(name, uid, node, QualifiedName.Of(ns, service));
     }
@@ -98,11 +98,11 @@ internal sealed class KubernetesReview(KubernetesConfig config, KubernetesApi ap
             return null;
         if (account != DefaultAccount)
         {
-            var own = await GetAsync(ns, $"serviceaccounts/{Uri.EscapeDataString(account)}", cancellationToken).ConfigureAwait(false);
+            var own = await GetAsync(ns, $"serviceaccounts/{Uri.EscapeDataString(account)}", cancellationToken);
             return Owns(own, service) ? null : $"it runs as the service account \"{account}\"";
         }
 
-        var accounts = await GetAsync(ns, "serviceaccounts", cancellationToken).ConfigureAwait(false)
+        var accounts = await GetAsync(ns, "serviceaccounts", cancellationToken)
             ?? throw new KubernetesApiException("the Kubernetes API server did not list the service accounts");
         var owners = accounts["items"]?.AsArray().Where(a => Owns(a, service)).Select(a => Text(a!["metadata"]!["name"])).ToList();
         return owners is [var owner, ..] && !owners.Contains(DefaultAccount) ? $"it belongs to the service account \"{owner}\"" : null;

@@ -18,8 +18,8 @@ internal static class LdapTunnel
     public static async Task<T> RunAsync<T>(Uri url, LdapConfig config, Func<int, T> session, CancellationToken cancellation)
     {
         using var server = new TcpClient { NoDelay = true };
-        await server.ConnectAsync(url.IdnHost, url.Port > 0 ? url.Port : 636, cancellation).ConfigureAwait(false);
-        using var upstream = await SecureAsync(server.GetStream(), url, config, cancellation).ConfigureAwait(false);
+        await server.ConnectAsync(url.IdnHost, url.Port > 0 ? url.Port : 636, cancellation);
+        using var upstream = await SecureAsync(server.GetStream(), url, config, cancellation);
 
         // The port stays bound until libldap has finished, so that no other process can take it and pose as the server.
         using var listener = new TcpListener(IPAddress.Loopback, 0);
@@ -30,12 +30,11 @@ internal static class LdapTunnel
         var relay = RelayAsync(listener, upstream, stop.Token, finished.Token);
         try
         {
-            return await Task.Factory.StartNew(() => session(port), cancellation, TaskCreationOptions.LongRunning, TaskScheduler.Default)
-                .ConfigureAwait(false);
+            return await Task.Factory.StartNew(() => session(port), cancellation, TaskCreationOptions.LongRunning, TaskScheduler.Default);
         }
         finally
         {
-            await finished.CancelAsync().ConfigureAwait(false);
+            await finished.CancelAsync();
             await relay.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
@@ -45,15 +44,15 @@ internal static class LdapTunnel
     {
         // If an accept fails, libldap must not be left waiting in the backlog.
         using var _ = listener;
-        using (var client = await listener.AcceptTcpClientAsync(finished).ConfigureAwait(false))
+        using (var client = await listener.AcceptTcpClientAsync(finished))
         {
             client.NoDelay = true;
             var stream = client.GetStream();
-            await Task.WhenAny(CopyAsync(stream, upstream, stop), CopyAsync(upstream, stream, stop)).ConfigureAwait(false);
+            await Task.WhenAny(CopyAsync(stream, upstream, stop), CopyAsync(upstream, stream, stop));
         }
 
         while (true)
-            (await listener.AcceptSocketAsync(finished).ConfigureAwait(false)).Dispose();
+            (await listener.AcceptSocketAsync(finished)).Dispose();
     }
 
     private static async Task CopyAsync(Stream source, Stream destination, CancellationToken stop) =>
@@ -65,7 +64,7 @@ internal static class LdapTunnel
         {
             if (!config.StartTls)
                 return stream;
-            await StartTlsAsync(stream, cancellation).ConfigureAwait(false);
+            await StartTlsAsync(stream, cancellation);
         }
 
         var tls = new SslStream(stream);
@@ -76,12 +75,12 @@ internal static class LdapTunnel
                 TargetHost = url.IdnHost,
                 CertificateChainPolicy = TrustedRoots.Parse(config.CaCertificate),
             };
-            await tls.AuthenticateAsClientAsync(options, cancellation).ConfigureAwait(false);
+            await tls.AuthenticateAsClientAsync(options, cancellation);
             return tls;
         }
         catch
         {
-            await tls.DisposeAsync().ConfigureAwait(false);
+            await tls.DisposeAsync();
             throw;
         }
     }
@@ -97,11 +96,11 @@ internal static class LdapTunnel
                 request.WriteOctetString(System.Text.Encoding.ASCII.GetBytes(StartTlsOid), new Asn1Tag(TagClass.ContextSpecific, 0));
         }
 
-        await stream.WriteAsync(request.Encode(), cancellation).ConfigureAwait(false);
+        await stream.WriteAsync(request.Encode(), cancellation);
         var (buffer, length) = (new byte[MaxStartTlsResponse], 0);
         while (!AsnDecoder.TryReadEncodedValue(buffer.AsSpan(0, length), AsnEncodingRules.BER, out _, out _, out _, out _))
         {
-            var read = length < buffer.Length ? await stream.ReadAsync(buffer.AsMemory(length), cancellation).ConfigureAwait(false) : 0;
+            var read = length < buffer.Length ? await stream.ReadAsync(buffer.AsMemory(length), cancellation) : 0;
             length += read > 0 ? read : throw new IOException("the server sent no StartTLS response");
         }
 

@@ -43,7 +43,7 @@ internal sealed class LdapVerifier(TimeProvider time, ILogger log)
                 throw new IdentityProviderException("too many LDAP logins are in progress");
             foreach (var url in config.Urls)
             {
-                if (await TryAsync(url, config, Authenticate, cancellation).ConfigureAwait(false) is { } identity)
+                if (await TryAsync(url, config, Authenticate, cancellation) is { } identity)
                     return identity;
             }
 
@@ -67,7 +67,7 @@ internal sealed class LdapVerifier(TimeProvider time, ILogger log)
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellation);
         try
         {
-            return await LdapTunnel.RunAsync(url, config, session, linked.Token).ConfigureAwait(false);
+            return await LdapTunnel.RunAsync(url, config, session, linked.Token);
         }
         catch (Exception e) when (e is DirectoryException or SocketException or IOException or AuthenticationException
             or AsnContentException or OperationCanceledException)

@@ -16,9 +16,9 @@ internal sealed class LoginEndpoints(AclApi api, LoginService logins) : IEndpoin
     private async Task LoginAsync(ApiContext context)
     {
         api.RequireEnabled();
-        var body = await context.DecodeAsync(LoginRequest.Shape).ConfigureAwait(false);
-        var (token, acl) = await logins.LoginAsync(context, body).ConfigureAwait(false);
-        await context.JsonAsync(w => AclResponse.WriteToken(w, token, acl, secret: true)).ConfigureAwait(false);
+        var body = await context.DecodeAsync(LoginRequest.Shape);
+        var (token, acl) = await logins.LoginAsync(context, body);
+        await context.JsonAsync(w => AclResponse.WriteToken(w, token, acl, secret: true));
     }
 
     private async Task LogoutAsync(ApiContext context)
@@ -26,7 +26,7 @@ internal sealed class LoginEndpoints(AclApi api, LoginService logins) : IEndpoin
         api.RequireEnabled();
         if (context.Caller.IsAnonymous)
             throw new ApiException(401, "Supplied token does not exist");
-        await logins.LogoutAsync(context).ConfigureAwait(false);
-        await context.BoolAsync(true).ConfigureAwait(false);
+        await logins.LogoutAsync(context);
+        await context.BoolAsync(true);
     }
 }

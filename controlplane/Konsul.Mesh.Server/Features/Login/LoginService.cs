@@ -22,12 +22,12 @@ internal sealed class LoginService(
         context.AuditResource($"auth_method:{JsonValues.Shown(request.AuthMethod)}");
         if (request.Username.Length > 0)
             context.AuditResource($"user:{JsonValues.Shown(request.Username)}");
-        var acl = await api.ReadConsistentAsync(context).ConfigureAwait(false);
+        var acl = await api.ReadConsistentAsync(context);
         var method = acl.AuthMethod(request.AuthMethod)
             ?? throw new ApiException(403, $"auth method \"{JsonValues.Shown(request.AuthMethod)}\" not found: {AclCaller.NotFound}");
-        var (identity, rights) = await VerifyAsync(context, acl, method, request).ConfigureAwait(false);
+        var (identity, rights) = await VerifyAsync(context, acl, method, request);
         var token = NewToken(method, rights, Metadata(request, identity));
-        acl = await api.WriteAsync(context, new SetAcl<AclToken> { Record = token, IsNew = true }).ConfigureAwait(false);
+        acl = await api.WriteAsync(context, new SetAcl<AclToken> { Record = token, IsNew = true });
         context.AuditResource($"token:{token.Id}");
         return (acl.Token(token.Id) ?? token, acl);
     }
@@ -53,10 +53,10 @@ internal sealed class LoginService(
     /// <summary>Deletes the caller's token, which must come from a login.</summary>
     public async Task LogoutAsync(ApiContext context)
     {
-        var acl = await api.ReadConsistentAsync(context).ConfigureAwait(false);
+        var acl = await api.ReadConsistentAsync(context);
         if (acl.Token(context.Caller.AccessorId) is not { AuthMethod.Length: > 0 })
             throw new ApiException(403, "Permission denied: token was not created via login");
-        await api.WriteAsync(context, new DeleteAcl { Kind = AclKind.Token, Id = context.Caller.AccessorId }).ConfigureAwait(false);
+        await api.WriteAsync(context, new DeleteAcl { Kind = AclKind.Token, Id = context.Caller.AccessorId });
     }
 
     /// <summary>The verified pod replaces the client's claims: konsul-controller deletes the token when that pod is gone.</summary>
@@ -79,7 +79,7 @@ internal sealed class LoginService(
     {
         try
         {
-            var (identity, subject) = await authenticator.VerifyAsync(method, request, context.Aborted).ConfigureAwait(false);
+            var (identity, subject) = await authenticator.VerifyAsync(method, request, context.Aborted);
             if (subject.Length > 0 && subject != request.Username)
                 context.AuditResource($"user:{JsonValues.Shown(subject)}");
             var rights = Bindings.Of(acl, method, identity, datacenter);

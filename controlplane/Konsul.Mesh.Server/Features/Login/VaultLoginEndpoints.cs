@@ -22,25 +22,25 @@ internal sealed class VaultLoginEndpoints(AclApi api, LoginService logins, Vault
         if (context.Parameter.Split("/login/", 2) is not [var method, var username])
             throw ApiException.NotFound("unsupported path");
         api.RequireEnabled();
-        var body = await VaultRequest.ReadAsync(context, "password").ConfigureAwait(false);
+        var body = await VaultRequest.ReadAsync(context, "password");
         var request = new LoginRequest { AuthMethod = method, Username = username, Password = body.Text("password") ?? "" };
-        var (token, acl) = await logins.LoginAsync(context, request).ConfigureAwait(false);
-        await auth.SendAsync(context, token, acl, new JsonObject { ["username"] = username }).ConfigureAwait(false);
+        var (token, acl) = await logins.LoginAsync(context, request);
+        await auth.SendAsync(context, token, acl, new JsonObject { ["username"] = username });
     }
 
     private async Task LookupAsync(ApiContext context)
     {
-        await RequireTokenAsync(context).ConfigureAwait(false);
-        var acl = await api.ReadConsistentAsync(context).ConfigureAwait(false);
+        await RequireTokenAsync(context);
+        var acl = await api.ReadConsistentAsync(context);
         var token = acl.Token(context.Caller.AccessorId) ?? throw new ApiException(403, AclCaller.NotFound);
-        await context.DataAsync(auth.Describe(token, acl)).ConfigureAwait(false);
+        await context.DataAsync(auth.Describe(token, acl));
     }
 
     private async Task RevokeAsync(ApiContext context)
     {
-        await RequireTokenAsync(context).ConfigureAwait(false);
-        await logins.LogoutAsync(context).ConfigureAwait(false);
-        await context.NoContentAsync().ConfigureAwait(false);
+        await RequireTokenAsync(context);
+        await logins.LogoutAsync(context);
+        await context.NoContentAsync();
     }
 
     /// <summary>The server's default token does not count.</summary>
@@ -49,6 +49,6 @@ internal sealed class VaultLoginEndpoints(AclApi api, LoginService logins, Vault
         api.RequireEnabled();
         if (PresentedToken.Of(context) is null || context.Caller.IsAnonymous)
             throw new ApiException(403, "Permission denied: missing client token");
-        await VaultRequest.ReadAsync(context).ConfigureAwait(false);
+        await VaultRequest.ReadAsync(context);
     }
 }

@@ -25,7 +25,7 @@ internal sealed class AgentRegistry(ReplicatedState state, Heartbeats heartbeats
     public async Task<SyncResponse> SyncAsync(SyncRequest request, CancellationToken cancellation)
     {
         var node = NodeOf(request);
-        await _barrier.WaitAsync(cancellation).ConfigureAwait(false);
+        await _barrier.WaitAsync(cancellation);
         var catalog = state.View.Catalog;
         var (known, alive) = (catalog.Node(node.Name), catalog.Check(node.Name, LivenessChecks.NodeCheckId));
         ThrowIfTaken(known, alive, node, request.Predecessor);
@@ -46,7 +46,7 @@ internal sealed class AgentRegistry(ReplicatedState state, Heartbeats heartbeats
 
         // A check that was removed meanwhile fails the batch; the manifest tells the agent.
         if (commands.Count > 0)
-            await state.TryProposeAsync(new Batch { Commands = [.. commands] }, cancellation).ConfigureAwait(false);
+            await state.TryProposeAsync(new Batch { Commands = [.. commands] }, cancellation);
         var view = state.View;
         var manifest = ManifestOf(view.Catalog, node.Name);
         var version = CheckDigest.Hash(JsonSerializer.SerializeToUtf8Bytes(manifest, AgentProtocol.Default.NodeManifest));

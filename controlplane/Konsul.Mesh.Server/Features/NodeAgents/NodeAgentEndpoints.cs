@@ -25,15 +25,15 @@ internal sealed class NodeAgentEndpoints(
 
     private async Task ClusterAsync(ApiContext context)
     {
-        await queries.ReadAsync(context, [Topic.Servers], _ => new BlockingResult<bool>(1, true)).ConfigureAwait(false);
+        await queries.ReadAsync(context, [Topic.Servers], _ => new BlockingResult<bool>(1, true));
         var info = new ClusterInfo(settings.Datacenter, settings.Primary ?? settings.Datacenter, acl.Enabled, acl.AllowsByDefault);
-        await context.JsonAsync(JsonSerializer.SerializeToUtf8Bytes(info, AgentProtocol.Default.ClusterInfo)).ConfigureAwait(false);
+        await context.JsonAsync(JsonSerializer.SerializeToUtf8Bytes(info, AgentProtocol.Default.ClusterInfo));
     }
 
     private async Task TokenAsync(ApiContext context)
     {
-        var grants = await queries.ReadAsync(context, AclTopics.All, Read).ConfigureAwait(false);
-        await context.JsonAsync(JsonSerializer.SerializeToUtf8Bytes(grants, AgentProtocol.Default.TokenGrants)).ConfigureAwait(false);
+        var grants = await queries.ReadAsync(context, AclTopics.All, Read);
+        await context.JsonAsync(JsonSerializer.SerializeToUtf8Bytes(grants, AgentProtocol.Default.TokenGrants));
 
         BlockingResult<TokenGrants> Read(StateView view)
         {
@@ -45,7 +45,7 @@ internal sealed class NodeAgentEndpoints(
 
     private async Task SyncAsync(ApiContext context)
     {
-        var body = await context.BodyAsync().ConfigureAwait(false);
+        var body = await context.BodyAsync();
         SyncRequest request;
         try
         {
@@ -57,17 +57,17 @@ internal sealed class NodeAgentEndpoints(
         }
 
         context.Access.Require(AclResource.Node, AclAccess.Write, request.Node);
-        var response = await registry.SyncAsync(request, context.Aborted).ConfigureAwait(false);
-        await context.JsonAsync(JsonSerializer.SerializeToUtf8Bytes(response, AgentProtocol.Default.SyncResponse)).ConfigureAwait(false);
+        var response = await registry.SyncAsync(request, context.Aborted);
+        await context.JsonAsync(JsonSerializer.SerializeToUtf8Bytes(response, AgentProtocol.Default.SyncResponse));
     }
 
     private async Task DnsAsync(ApiContext context)
     {
         context.Access.Require(AclResource.Node, AclAccess.Write, context.AgentNode ?? "");
-        var query = await context.BodyAsync().ConfigureAwait(false);
+        var query = await context.BodyAsync();
         var server = dns() ?? throw new ApiException(503, "DNS is disabled on this server");
-        var response = await server.ResolveAsync(query.ToArray(), context.Query.Has("udp")).ConfigureAwait(false)
+        var response = await server.ResolveAsync(query.ToArray(), context.Query.Has("udp"))
             ?? throw ApiException.BadRequest("The body is not a DNS query");
-        await context.BytesAsync(200, "application/dns-message", response).ConfigureAwait(false);
+        await context.BytesAsync(200, "application/dns-message", response);
     }
 }

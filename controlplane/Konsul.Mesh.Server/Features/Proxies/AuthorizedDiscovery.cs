@@ -17,7 +17,7 @@ internal sealed class AuthorizedDiscovery(DiscoveryService inner, CallerIdentity
     public override async Task StreamDeltas(
         IAsyncStreamReader<DeltaRequest> requestStream, IServerStreamWriter<DeltaResponse> responseStream, ServerCallContext context)
     {
-        if (!await requestStream.MoveNext(context.CancellationToken).ConfigureAwait(false))
+        if (!await requestStream.MoveNext(context.CancellationToken))
             return;
         var first = requestStream.Current;
         first.Node ??= new ProxyNode();
@@ -26,8 +26,7 @@ internal sealed class AuthorizedDiscovery(DiscoveryService inner, CallerIdentity
         var caller = callers.Authorize(context, proxy, node);
         (AclCaller Token, ReadAccess? Reads)? known = null;
         await inner.ServeAsync(
-            new Replayed(first, requestStream), responseStream, context, new EndpointVisibility(AclTopics.All, CurrentAccess))
-            .ConfigureAwait(false);
+            new Replayed(first, requestStream), responseStream, context, new EndpointVisibility(AclTopics.All, CurrentAccess));
 
         // Reuse the object while the token's rules are unchanged, so that another pod's login does not trigger a translation.
         ReadAccess? CurrentAccess()

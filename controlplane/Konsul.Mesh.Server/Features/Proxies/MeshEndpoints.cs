@@ -21,11 +21,11 @@ internal sealed class MeshEndpoints(
     private async Task ProxiesAsync(ApiContext context)
     {
         var only = context.Query.Value("proxy");
-        var lists = await queryPeers(Encoding.UTF8.GetBytes(only), context.Aborted).ConfigureAwait(false);
+        var lists = await queryPeers(Encoding.UTF8.GetBytes(only), context.Aborted);
         var proxies = lists.Prepend(ConnectedProxyResponse.ToJson(discovery, only)).SelectMany(Elements)
             .Where(p => Sees(context, p.GetProperty("Node").GetString()!, p.GetProperty("Service").GetString()!, resources: only.Length > 0))
             .OrderBy(p => p.GetProperty("ProxyID").GetString(), StringComparer.Ordinal);
-        await context.JsonAsync(w => w.WriteList(proxies, static (writer, proxy) => proxy.WriteTo(writer))).ConfigureAwait(false);
+        await context.JsonAsync(w => w.WriteList(proxies, static (writer, proxy) => proxy.WriteTo(writer)));
     }
 
     /// <summary>Resources name other services: they are for those who may read the whole namespace, or open that stream.</summary>

@@ -32,7 +32,7 @@ internal sealed class DnsQuerySources(
             };
             return PreparedQueries.Resolve(view, name, asked, random) is not { } answer ? null
                 : !RemoteQueries.FailsOver(answer) || !links.Directory.Others.Any() ? Of(answer)
-                : Of(answer) with { Failover = async c => Of(await remote.FailOverAsync(answer, asked, tokens.Dns, c).ConfigureAwait(false)) };
+                : Of(answer) with { Failover = async c => Of(await remote.FailOverAsync(answer, asked, tokens.Dns, c)) };
         }
         catch (FormatException)
         {

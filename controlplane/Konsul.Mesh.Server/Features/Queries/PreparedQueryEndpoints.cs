@@ -34,40 +34,38 @@ internal sealed class PreparedQueryEndpoints(
     {
         var all = await queries.ReadAsync(
             context, [Topic.PreparedQueries], view => new BlockingResult<List<PreparedQuery>>(
-                view.Queries.Index, [.. view.Queries.All.Where(q => QueryPermissions.Sees(context.Access, q)).Select(q => QueryPermissions.Shown(context.Access, q))])).ConfigureAwait(false);
-        await FilteredResponse.ListAsync(context, all, PreparedQueryResponse.Write).ConfigureAwait(false);
+                view.Queries.Index, [.. view.Queries.All.Where(q => QueryPermissions.Sees(context.Access, q)).Select(q => QueryPermissions.Shown(context.Access, q))]));
+        await FilteredResponse.ListAsync(context, all, PreparedQueryResponse.Write);
     }
 
     private async Task CreateAsync(ApiContext context)
     {
-        var query = await ReadAsync(context).ConfigureAwait(false);
+        var query = await ReadAsync(context);
         if (query.Id.Length > 0)
             throw ApiException.BadRequest("ID must be empty when creating a new prepared query");
         var id = Guid.NewGuid().ToString("D");
-        await state.WriteAsync(context.Access, new SetPreparedQuery { Query = query with { Id = id } }, context.Aborted)
-            .ConfigureAwait(false);
+        await state.WriteAsync(context.Access, new SetPreparedQuery { Query = query with { Id = id } }, context.Aborted);
         await context.JsonAsync(w =>
         {
             w.WriteStartObject();
             w.WriteString("ID", id);
             w.WriteEndObject();
-        }).ConfigureAwait(false);
+        });
     }
 
     private async Task UpdateAsync(ApiContext context)
     {
         var id = IdOf(context.Parameter);
-        var query = await ReadAsync(context).ConfigureAwait(false);
-        await state.WriteAsync(context.Access, new SetPreparedQuery { Query = query with { Id = id }, UpdateOnly = true }, context.Aborted)
-            .ConfigureAwait(false);
-        await context.EmptyAsync().ConfigureAwait(false);
+        var query = await ReadAsync(context);
+        await state.WriteAsync(context.Access, new SetPreparedQuery { Query = query with { Id = id }, UpdateOnly = true }, context.Aborted);
+        await context.EmptyAsync();
     }
 
     private async Task DeleteAsync(ApiContext context)
     {
         var id = IdOf(context.Parameter);
-        await state.WriteAsync(context.Access, new DeletePreparedQuery { Id = id }, context.Aborted).ConfigureAwait(false);
-        await context.EmptyAsync().ConfigureAwait(false);
+        await state.WriteAsync(context.Access, new DeletePreparedQuery { Id = id }, context.Aborted);
+        await context.EmptyAsync();
     }
 
     private Task GetAsync(ApiContext context)
@@ -84,9 +82,9 @@ internal sealed class PreparedQueryEndpoints(
         {
             var query = view.Queries.ById(id);
             return new BlockingResult<PreparedQuery?>(query?.ModifyIndex ?? view.Queries.Index, query, Missing: query is null);
-        }).ConfigureAwait(false);
+        });
         var query = QueryPermissions.Read(context.Access, found ?? throw ApiException.NotFound(NotFound));
-        await context.JsonAsync(w => w.WriteList([query], PreparedQueryResponse.Write)).ConfigureAwait(false);
+        await context.JsonAsync(w => w.WriteList([query], PreparedQueryResponse.Write));
     }
 
     private async Task ExecuteAsync(ApiContext context, string idOrName)
@@ -109,20 +107,19 @@ internal sealed class PreparedQueryEndpoints(
             var found = PreparedQueries.Resolve(view, idOrName, asked with { IsVisible = sees.Instance }, random);
             context.Sees.Note(!sees.LeftOut);
             return found;
-        }).ConfigureAwait(false);
-        answer = await remote.FailOverAsync(answer, asked, PresentedToken.Of(context) ?? settings.Tokens.Default, context.Aborted)
-            .ConfigureAwait(false);
-        await context.JsonAsync(w => PreparedQueryResponse.WriteResult(w, answer, answer.Datacenter, context.Sees)).ConfigureAwait(false);
+        });
+        answer = await remote.FailOverAsync(answer, asked, PresentedToken.Of(context) ?? settings.Tokens.Default, context.Aborted);
+        await context.JsonAsync(w => PreparedQueryResponse.WriteResult(w, answer, answer.Datacenter, context.Sees));
     }
 
     private async Task ExecuteForPeerAsync(ApiContext context)
     {
-        var query = RemoteQueries.ReadQuery((await context.BodyAsync().ConfigureAwait(false)).Span);
-        var view = await queries.ViewAsync(context).ConfigureAwait(false);
+        var query = RemoteQueries.ReadQuery((await context.BodyAsync()).Span);
+        var view = await queries.ViewAsync(context);
         var sees = RequestAccess.Of(acl, query.Token.Length > 0 ? query.Token : null).Sees;
         var found =
             PreparedQueries.Execute(view, query, new QueryRequest { Datacenter = settings.Datacenter, IsVisible = sees.Instance }, random);
-        await context.JsonAsync(w => RemoteQueries.WriteInstances(w, found, sees)).ConfigureAwait(false);
+        await context.JsonAsync(w => RemoteQueries.WriteInstances(w, found, sees));
     }
 
     private async Task ExplainAsync(ApiContext context, string idOrName)
@@ -130,14 +127,14 @@ internal sealed class PreparedQueryEndpoints(
         var query = await EvaluateAsync(
             context, idOrName, view => view.Queries.ByIdOrName(idOrName) is { } found
                 ? PreparedQueries.Fill(QueryPermissions.Read(context.Access, found), idOrName)
-                : null).ConfigureAwait(false);
+                : null);
         await context.JsonAsync(w =>
         {
             w.WriteStartObject();
             w.WritePropertyName("Query");
             PreparedQueryResponse.Write(w, query);
             w.WriteEndObject();
-        }).ConfigureAwait(false);
+        });
     }
 
     /// <summary>Never blocks, because a query result has no index of its own.</summary>
@@ -150,7 +147,7 @@ internal sealed class PreparedQueryEndpoints(
         {
             // The maximum index makes the read return immediately.
             var found = await queries.ReadAsync(
-                context, [Topic.PreparedQueries], view => new BlockingResult<T?>(ulong.MaxValue, evaluate(view))).ConfigureAwait(false);
+                context, [Topic.PreparedQueries], view => new BlockingResult<T?>(ulong.MaxValue, evaluate(view)));
             context.SetReadHeaders(state.View.Index);
             return found ?? throw ApiException.NotFound(NotFound);
         }
@@ -162,7 +159,7 @@ internal sealed class PreparedQueryEndpoints(
 
     private static async Task<PreparedQuery> ReadAsync(ApiContext context)
     {
-        var body = await context.BodyAsync().ConfigureAwait(false);
+        var body = await context.BodyAsync();
         try
         {
             var query = PreparedQueryReader.Read(body.Span, read => QueryPermissions.RequireWrite(context.Access, read));

@@ -61,7 +61,7 @@ internal sealed class RemoteQueries(DatacenterLinks links, TimeProvider time)
         foreach (var datacenter in Order(service.Failover!))
         {
             tried++;
-            if (await QueryAsync(datacenter, body, cancellation).ConfigureAwait(false) is { IsEmpty: false } found)
+            if (await QueryAsync(datacenter, body, cancellation) is { IsEmpty: false } found)
             {
                 var instances = asked.Limit > 0 ? [.. found.Take(asked.Limit)] : found;
                 return local with { Instances = instances, Datacenter = datacenter, Failovers = tried };
@@ -91,8 +91,8 @@ internal sealed class RemoteQueries(DatacenterLinks links, TimeProvider time)
             using var response = await links.Client.SendAsync(
                 datacenter, server =>
                     new HttpRequestMessage(HttpMethod.Post, $"https://{server}{Path}") { Content = new ByteArrayContent(query) },
-                either.Token).ConfigureAwait(false);
-            var list = JsonElement.Parse(await DatacenterClient.ReadAsync(response, either.Token).ConfigureAwait(false));
+                either.Token);
+            var list = JsonElement.Parse(await DatacenterClient.ReadAsync(response, either.Token));
             var instances = list.EnumerateArray().Select(item => CommandCodec.Decode(item.GetBytesFromBase64())).OfType<Register>();
             return [.. instances.Select(found => new QueryInstance(found.Node, found.Services[0], found.Checks))];
         }

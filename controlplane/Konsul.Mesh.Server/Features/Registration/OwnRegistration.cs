@@ -26,10 +26,9 @@ internal static class OwnRegistration
     public static async Task EnsureAsync(
         ReplicatedState state, ServerIdentity identity, ServerMember member, CancellationToken cancellationToken)
     {
-        await state.ProposeAsync(new Batch { Commands = [new RegisterServer { Server = member }, Of(identity)] }, cancellationToken)
-            .ConfigureAwait(false);
+        await state.ProposeAsync(new Batch { Commands = [new RegisterServer { Server = member }, Of(identity)] }, cancellationToken);
         if (!state.View.Catalog.AssignsVirtualAddresses)
-            await state.ProposeAsync(new AssignVirtualAddresses(), cancellationToken).ConfigureAwait(false);
+            await state.ProposeAsync(new AssignVirtualAddresses(), cancellationToken);
     }
 
     public static Register Of(ServerIdentity identity)

@@ -29,10 +29,10 @@ internal sealed class RehearsalEndpoints(
         // Any intention:read satisfies this; it keeps other callers from uploading a large body.
         context.Access.Require(AclResource.Intention, AclAccess.Read, Intention.Everything);
         var asked = TrafficQuery.Window(context);
-        var proposal = Proposal.Read((await context.BodyAsync().ConfigureAwait(false)).Span, context);
+        var proposal = Proposal.Read((await context.BodyAsync()).Span, context);
         if (proposal.Entries.Any(EntryNamespaces.AreUsedBy))
-            await state.Features.RequireAsync(ServerFeatures.Namespaces, context.Aborted).ConfigureAwait(false);
-        var (view, notes) = (await queries.ViewAsync(context).ConfigureAwait(false), new List<string>());
+            await state.Features.RequireAsync(ServerFeatures.Namespaces, context.Aborted);
+        var (view, notes) = (await queries.ViewAsync(context), new List<string>());
         var before = new MeshPolicy(view, defaultAction == IntentionAction.Allow);
         var after = new MeshPolicy(proposal.ApplyTo(view, notes), proposal.DefaultAllow ?? before.DefaultAllow);
 
@@ -60,7 +60,7 @@ internal sealed class RehearsalEndpoints(
             w.WriteList(changes, CallChange.Write);
             w.WriteStrings("Notes", notes);
             w.WriteEndObject();
-        }).ConfigureAwait(false);
+        });
     }
 
     private async Task SuggestAsync(ApiContext context)
@@ -69,7 +69,7 @@ internal sealed class RehearsalEndpoints(
         context.Access.Require(AclResource.Intention, AclAccess.Read, only ?? Intention.Everything);
         var l7 = TrafficQuery.Flag(context, "l7");
 
-        var view = await queries.ViewAsync(context).ConfigureAwait(false);
+        var view = await queries.ViewAsync(context);
         var (window, calls) = traffic.Calls(TrafficQuery.Window(context));
         var observed = new Observation(calls, view, context.Access);
         var identities = only is null ? [] : new ServiceAliases(view).Behind(only, context.Sees);
@@ -97,7 +97,7 @@ internal sealed class RehearsalEndpoints(
             });
             w.WriteStrings("Notes", suggestion.Notes);
             w.WriteEndObject();
-        }).ConfigureAwait(false);
+        });
 
         bool IsRequested(string destination) => only is null
             ? context.Includes(QualifiedName.NamespaceOf(destination))

@@ -32,7 +32,7 @@ internal sealed class DeliveryEndpoints(
 
         // Most tokens have no secret rule. Their sidecars then sleep through changes to other services' secrets.
         var folder = context.Access.IsChecked && context.Caller.Authorizer.AllowsAny(AclResource.Secret, AclAccess.Read) ? "" : own;
-        var view = await queries.ReadAsync<StateView>(context, [Topic.KvPrefix(table.KeyOf(folder))], Evaluate).ConfigureAwait(false);
+        var view = await queries.ReadAsync<StateView>(context, [Topic.KvPrefix(table.KeyOf(folder))], Evaluate);
 
         var secrets = new JsonArray();
         foreach (var path in table.Ids(view, where: IsDelivered))
@@ -45,7 +45,7 @@ internal sealed class DeliveryEndpoints(
         }
 
         context.Http.Response.Headers.CacheControl = "no-store";
-        await context.JsonAsync(writer => secrets.WriteTo(writer)).ConfigureAwait(false);
+        await context.JsonAsync(writer => secrets.WriteTo(writer));
 
         bool IsDelivered(string path) =>
             (prefixes.Count == 0 || prefixes.Exists(prefix => path.StartsWith(prefix, StringComparison.Ordinal)))

@@ -11,9 +11,9 @@ internal static class OptimisticWrites
     {
         while (true)
         {
-            await state.BarrierAsync(cancellation).ConfigureAwait(false);
-            var batch = new Batch { Commands = [.. await build(state.View).ConfigureAwait(false)] };
-            if (batch.Commands.IsEmpty || await state.CheckAndSetAsync(batch, cancellation).ConfigureAwait(false))
+            await state.BarrierAsync(cancellation);
+            var batch = new Batch { Commands = [.. await build(state.View)] };
+            if (batch.Commands.IsEmpty || await state.CheckAndSetAsync(batch, cancellation))
                 return;
         }
     }

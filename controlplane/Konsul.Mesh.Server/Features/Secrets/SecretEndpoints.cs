@@ -43,8 +43,8 @@ internal sealed class SecretEndpoints(SecretStore store, BlockingQueries queries
 
     private static async Task DoneAsync(ApiContext context, Task change)
     {
-        await change.ConfigureAwait(false);
-        await context.NoContentAsync().ConfigureAwait(false);
+        await change;
+        await context.NoContentAsync();
     }
 
     /// <summary><c>vault kv</c> asks for the engine's version before every command.</summary>
@@ -73,58 +73,57 @@ internal sealed class SecretEndpoints(SecretStore store, BlockingQueries queries
         async context =>
         {
             var path = Writable(context);
-            var request = await VaultRequest.ReadAsync(context, "versions").ConfigureAwait(false);
+            var request = await VaultRequest.ReadAsync(context, "versions");
             var versions = request.Numbers("versions") is [_, ..] given
                 ? given
                 : throw ApiException.BadRequest("No version number provided");
-            await DoneAsync(context, change(path, versions, context.Aborted)).ConfigureAwait(false);
+            await DoneAsync(context, change(path, versions, context.Aborted));
         });
 
     private async Task<(StateView View, SecretMetadata Metadata)> FindAsync(ApiContext context)
     {
         var key = SecretStore.Metadata.KeyOf(SecretGuard.Require(context, AclAccess.Read, context.Parameter));
         var view = await queries.ReadAsync<StateView>(
-            context, [Topic.KvKey(key)], view => new(view.Kv.EntryIndex(key), view, Missing: view.Kv.Get(key) is null))
-                .ConfigureAwait(false);
+            context, [Topic.KvKey(key)], view => new(view.Kv.EntryIndex(key), view, Missing: view.Kv.Get(key) is null));
         return (view, SecretStore.Metadata.Read(view, context.Parameter).Value ?? throw VaultApi.NotFound());
     }
 
     /// <summary>A deleted or destroyed version is a 404 that still has its metadata.</summary>
     private async Task ReadAsync(ApiContext context, string name, Func<JsonObject, JsonObject> show)
     {
-        var (view, metadata) = await FindAsync(context).ConfigureAwait(false);
+        var (view, metadata) = await FindAsync(context);
         var version = Number(context, "version") is > 0 and var asked ? asked : metadata.Current;
         if (!metadata.Versions.ContainsKey(version))
             throw VaultApi.NotFound();
         var fields = store.Read(view, context.Parameter, metadata, version);
         await context.DataAsync(
             new JsonObject { [name] = fields is null ? null : show(fields), ["metadata"] = SecretResponse.Version(metadata, version) },
-            fields is null ? StatusCodes.Status404NotFound : StatusCodes.Status200OK).ConfigureAwait(false);
+            fields is null ? StatusCodes.Status404NotFound : StatusCodes.Status200OK);
     }
 
     private async Task ReadMetadataAsync(ApiContext context)
     {
-        var (_, metadata) = await FindAsync(context).ConfigureAwait(false);
-        await context.DataAsync(SecretResponse.Metadata(metadata)).ConfigureAwait(false);
+        var (_, metadata) = await FindAsync(context);
+        await context.DataAsync(SecretResponse.Metadata(metadata));
     }
 
     private async Task ListAsync(ApiContext context)
     {
         SecretGuard.RequireAny(context, AclResource.Secret);
         var folder = context.Parameter.Length == 0 ? "" : context.Parameter.TrimEnd('/') + "/";
-        var view = await queries.ViewAsync(context).ConfigureAwait(false);
+        var view = await queries.ViewAsync(context);
         var paths = SecretStore.Metadata.Ids(view, folder, "/", path => context.Access.Allows(AclResource.Secret, AclAccess.Read, path));
-        await context.KeysAsync(paths.Select(path => path[folder.Length..])).ConfigureAwait(false);
+        await context.KeysAsync(paths.Select(path => path[folder.Length..]));
     }
 
     private async Task WriteAsync(ApiContext context)
     {
         var path = Writable(context);
-        var request = await VaultRequest.ReadAsync(context, "data", "options").ConfigureAwait(false);
+        var request = await VaultRequest.ReadAsync(context, "data", "options");
         var data = JsonObject.Create(request.Object("data") ?? throw ApiException.BadRequest("No data provided"))!;
         var cas = request.Nested("options", "cas").Number("cas");
-        var metadata = await store.PutAsync(path, cas, Fields, context.Aborted).ConfigureAwait(false);
-        await context.DataAsync(SecretResponse.Version(metadata, metadata.Current)).ConfigureAwait(false);
+        var metadata = await store.PutAsync(path, cas, Fields, context.Aborted);
+        await context.DataAsync(SecretResponse.Version(metadata, metadata.Current));
 
         JsonObject Fields(Func<JsonObject?> current)
         {
@@ -140,13 +139,12 @@ internal sealed class SecretEndpoints(SecretStore store, BlockingQueries queries
     private async Task ConfigureAsync(ApiContext context)
     {
         var (path, isPatch) = (Writable(context), HttpMethods.IsPatch(context.Http.Request.Method));
-        var request = await VaultRequest.ReadAsync(context, "max_versions", "cas_required", "custom_metadata", "delete_version_after")
-            .ConfigureAwait(false);
+        var request = await VaultRequest.ReadAsync(context, "max_versions", "cas_required", "custom_metadata", "delete_version_after");
         if (request.Duration("delete_version_after") > TimeSpan.Zero)
             throw ApiException.BadRequest("delete_version_after is not supported; use max_versions");
         if (request.Number("max_versions") > SecretStore.MaxVersions)
             throw ApiException.BadRequest($"max_versions must be at most {SecretStore.MaxVersions}");
-        await DoneAsync(context, store.ConfigureAsync(path, mustExist: isPatch, Change, context.Aborted)).ConfigureAwait(false);
+        await DoneAsync(context, store.ConfigureAsync(path, mustExist: isPatch, Change, context.Aborted));
 
         void Change(SecretMetadata metadata)
         {

@@ -31,7 +31,7 @@ internal sealed class SecretStore(ReplicatedState state, IDataCipher cipher, Tim
         string path, int? cas, Func<Func<JsonObject?>, JsonObject> fields, CancellationToken cancellation)
     {
         SecretMetadata? written = null;
-        await state.UpdateAsync(BuildAsync, cancellation).ConfigureAwait(false);
+        await state.UpdateAsync(BuildAsync, cancellation);
         return written!;
 
         async Task<Command[]> BuildAsync(StateView view)
@@ -49,7 +49,7 @@ internal sealed class SecretStore(ReplicatedState state, IDataCipher cipher, Tim
             var keep = metadata.MaxVersions > 0 ? metadata.MaxVersions : SecretMetadata.DefaultMaxVersions;
             var dropped = metadata.Versions.Keys.Where(old => old <= version - keep).ToList();
             dropped.ForEach(old => metadata.Versions.Remove(old));
-            var value = await cipher.EncryptAsync(plaintext, CipherContext(path, version), cancellation).ConfigureAwait(false);
+            var value = await cipher.EncryptAsync(plaintext, CipherContext(path, version), cancellation);
             written = metadata;
             var store = new KvSet { Key = ValueKey(path, version), Value = value };
             return [Metadata.Write(path, metadata, index), store, .. Drop(path, dropped)];

@@ -68,8 +68,8 @@ internal sealed class DeadlineService : IAsyncDisposable
     {
         _state.Changed -= OnChanged;
         _state.Log.LeadershipChanged -= OnLeadership;
-        await _stopping.CancelAsync().ConfigureAwait(false);
-        await _loop.ConfigureAwait(false);
+        await _stopping.CancelAsync();
+        await _loop;
         _scheduler.Dispose();
         _stopping.Dispose();
     }
@@ -93,7 +93,7 @@ internal sealed class DeadlineService : IAsyncDisposable
     {
         try
         {
-            await foreach (var status in _leadership.Reader.ReadAllAsync(_stopping.Token).ConfigureAwait(false))
+            await foreach (var status in _leadership.Reader.ReadAllAsync(_stopping.Token))
                 Follow(status);
         }
         catch (OperationCanceledException)
@@ -157,11 +157,11 @@ internal sealed class DeadlineService : IAsyncDisposable
         {
             try
             {
-                await _due.Reader.WaitToReadAsync(_stopping.Token).ConfigureAwait(false);
+                await _due.Reader.WaitToReadAsync(_stopping.Token);
                 due.Clear();
                 while (due.Count < Expire.MaxDue && _due.Reader.TryRead(out var next))
                     due.Add(next);
-                await EndAsync(due).ConfigureAwait(false);
+                await EndAsync(due);
             }
             catch (OperationCanceledException)
             {
@@ -180,10 +180,10 @@ internal sealed class DeadlineService : IAsyncDisposable
         try
         {
             // The barrier keeps a deposed leader from expiring sessions that were renewed on its successor.
-            await _state.BarrierAsync(_stopping.Token).ConfigureAwait(false);
+            await _state.BarrierAsync(_stopping.Token);
             if (_state.Log.Status.Role != LogRole.Leader)
                 return;
-            await _state.TryProposeAsync(new Expire { Due = [.. Current(due).Select(d => d.Deadline)] }, _stopping.Token).ConfigureAwait(false);
+            await _state.TryProposeAsync(new Expire { Due = [.. Current(due).Select(d => d.Deadline)] }, _stopping.Token);
         }
         catch (ApiException e)
         {

@@ -30,18 +30,17 @@ internal sealed class SessionEndpoints(ReplicatedState state, BlockingQueries qu
 
     private async Task CreateAsync(ApiContext context)
     {
-        var bytes = await context.BodyAsync().ConfigureAwait(false);
+        var bytes = await context.BodyAsync();
         var body = bytes.IsEmpty ? new SessionRequest() : SessionRequest.Shape.Decode(bytes.Span);
         if (settings.IsRemoteDatacenter(body.Datacenter))
         {
-            await settings.ForwardToAsync(context, body.Datacenter).ConfigureAwait(false);
+            await settings.ForwardToAsync(context, body.Datacenter);
             return;
         }
 
         var session = SessionTranslator.Translate(
             body, Guid.NewGuid().ToString("D"), context.Namespace, context.AgentNode ?? state.NodeName, state.View.Catalog);
-        var result = await state.TryWriteAsync(context.Access, new CreateSession { Session = session }, context.Aborted)
-            .ConfigureAwait(false);
+        var result = await state.TryWriteAsync(context.Access, new CreateSession { Session = session }, context.Aborted);
         if (!result.Success)
             throw ApiException.Failed(result.Reason);
         await context.JsonAsync(w =>
@@ -49,24 +48,24 @@ internal sealed class SessionEndpoints(ReplicatedState state, BlockingQueries qu
             w.WriteStartObject();
             w.WriteString("ID", session.Id);
             w.WriteEndObject();
-        }).ConfigureAwait(false);
+        });
     }
 
     private async Task DestroyAsync(ApiContext context)
     {
-        await state.WriteAsync(context.Access, new DestroySession { Key = KeyOf(context) }, context.Aborted).ConfigureAwait(false);
-        await context.BoolAsync(true).ConfigureAwait(false);
+        await state.WriteAsync(context.Access, new DestroySession { Key = KeyOf(context) }, context.Aborted);
+        await context.BoolAsync(true);
     }
 
     private async Task RenewAsync(ApiContext context)
     {
-        var view = await queries.ViewAsync(context).ConfigureAwait(false);
+        var view = await queries.ViewAsync(context);
         if (view.Sessions.Get(context.Namespace, context.Parameter) is not { } session)
             throw ApiException.NotFound($"Session id '{JsonValues.Shown(context.Parameter)}' not found");
         context.Access.Require(AclResource.Session, AclAccess.Write, NamespacedKey.Of(session.Namespace, session.Node));
-        await renewal.RenewAsync(KeyOf(context), context.Aborted).ConfigureAwait(false);
+        await renewal.RenewAsync(KeyOf(context), context.Aborted);
         context.SetReadHeaders(session.ModifyIndex);
-        await context.JsonAsync(w => w.WriteList([session], SessionResponse.Write)).ConfigureAwait(false);
+        await context.JsonAsync(w => w.WriteList([session], SessionResponse.Write));
     }
 
     private Task InfoAsync(ApiContext context) => ReadAsync(context, Topic.Session(KeyOf(context)), view =>
@@ -83,8 +82,8 @@ internal sealed class SessionEndpoints(ReplicatedState state, BlockingQueries qu
 
     private async Task ReadAsync(ApiContext context, Topic topic, Func<StateView, BlockingResult<List<Session>>> read)
     {
-        var sessions = await queries.ReadAsync(context, [topic], read).ConfigureAwait(false);
-        await FilteredResponse.ListAsync(context, sessions, SessionResponse.Write).ConfigureAwait(false);
+        var sessions = await queries.ReadAsync(context, [topic], read);
+        await FilteredResponse.ListAsync(context, sessions, SessionResponse.Write);
     }
 
     /// <summary>Session IDs never contain the namespace marker, so an ID that does is invalid.</summary>

@@ -24,7 +24,7 @@ internal sealed class SessionRenewal(ReplicatedState state, DeadlineService dead
     {
         if (state.Consensus is not ClusterNode node)
         {
-            await state.ProposeAsync(new RenewSession { Key = key }, cancellationToken).ConfigureAwait(false);
+            await state.ProposeAsync(new RenewSession { Key = key }, cancellationToken);
             return;
         }
 
@@ -32,9 +32,9 @@ internal sealed class SessionRenewal(ReplicatedState state, DeadlineService dead
         {
             var leader = node.Consensus.Leader;
             if (leader == node.NodeId ? deadlines.Renew(key) : leader != 0
-                && await RenewOnLeaderAsync(node, leader, key, cancellationToken).ConfigureAwait(false))
+                && await RenewOnLeaderAsync(node, leader, key, cancellationToken))
                 return;
-            await Task.Delay(RetryEvery, time, cancellationToken).ConfigureAwait(false);
+            await Task.Delay(RetryEvery, time, cancellationToken);
         }
 
         throw ApiException.Failed(ReplicatedState.NoLeader);
@@ -48,7 +48,7 @@ internal sealed class SessionRenewal(ReplicatedState state, DeadlineService dead
     {
         try
         {
-            var answer = await node.CallAsync(leader, PeerCallKind.RenewSession, Encoding.UTF8.GetBytes(key), CallTimeout, cancellationToken).ConfigureAwait(false);
+            var answer = await node.CallAsync(leader, PeerCallKind.RenewSession, Encoding.UTF8.GetBytes(key), CallTimeout, cancellationToken);
             return answer.Length == 1 && answer.Span[0] == Renewed;
         }
         catch (PeerCallException)

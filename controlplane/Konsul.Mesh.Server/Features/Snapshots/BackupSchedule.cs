@@ -59,7 +59,7 @@ internal sealed class BackupSchedule : IAsyncDisposable
             return;
 
         // Without a quorum, copies of one stale state would replace the good snapshots.
-        await _state.BarrierAsync(cancellation).ConfigureAwait(false);
+        await _state.BarrierAsync(cancellation);
         var (started, now, cluster) = (_time.GetTimestamp(), _time.GetUtcNow(), _state.View.Ca!.ClusterId);
         var path = Path.Combine(_settings.Directory!, $"{_prefix}{now.ToString(TimeFormat, CultureInfo.InvariantCulture)}.snap");
 
@@ -69,13 +69,13 @@ internal sealed class BackupSchedule : IAsyncDisposable
         try
         {
             Directory.CreateDirectory(_settings.Directory!);
-            await SnapshotFiles.SaveAsync(_state, path, cancellation).ConfigureAwait(false);
+            await SnapshotFiles.SaveAsync(_state, path, cancellation);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             // The message names a new file each time, and a full disk is not worth filling every second.
             _log.LogError("Failed to save the snapshot {Path}: {Reason}", path, e.Message);
-            await Task.Delay(TimeSpan.FromMinutes(1), _time, cancellation).ConfigureAwait(false);
+            await Task.Delay(TimeSpan.FromMinutes(1), _time, cancellation);
             return;
         }
 

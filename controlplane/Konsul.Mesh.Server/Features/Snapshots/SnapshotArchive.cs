@@ -34,22 +34,19 @@ internal static class SnapshotArchive
     /// <param name="scratch">Directory for a file as large as the state.</param>
     public static async Task WriteAsync(StateView view, ulong term, string version, string scratch, Stream destination, CancellationToken cancellation)
     {
-        var file = ScratchFile(scratch);
-        await using var owned = file.ConfigureAwait(false);
-        await Task.Run(() => StateStore.WriteSnapshot(view, file), cancellation).ConfigureAwait(false);
+        await using var file = ScratchFile(scratch);
+        await Task.Run(() => StateStore.WriteSnapshot(view, file), cancellation);
         file.Position = 0;
         var meta = MetaOf(view, term, version, file.Length);
         var sums = $"{Convert.ToHexStringLower(SHA256.HashData(meta))}  {Meta}\n"
-            + $"{Convert.ToHexStringLower(await SHA256.HashDataAsync(file, cancellation).ConfigureAwait(false))}  {State}\n";
+            + $"{Convert.ToHexStringLower(await SHA256.HashDataAsync(file, cancellation))}  {State}\n";
         file.Position = 0;
 
-        var zipped = new GZipStream(destination, CompressionLevel.Fastest, leaveOpen: true);
-        await using var zip = zipped.ConfigureAwait(false);
-        var tar = new TarWriter(zipped, TarEntryFormat.Pax, leaveOpen: true);
-        await using var tared = tar.ConfigureAwait(false);
-        await tar.WriteEntryAsync(Entry(Meta, new MemoryStream(meta)), cancellation).ConfigureAwait(false);
-        await tar.WriteEntryAsync(Entry(State, file), cancellation).ConfigureAwait(false);
-        await tar.WriteEntryAsync(Entry(Sums, new MemoryStream(Encoding.ASCII.GetBytes(sums))), cancellation).ConfigureAwait(false);
+        await using var zipped = new GZipStream(destination, CompressionLevel.Fastest, leaveOpen: true);
+        await using var tar = new TarWriter(zipped, TarEntryFormat.Pax, leaveOpen: true);
+        await tar.WriteEntryAsync(Entry(Meta, new MemoryStream(meta)), cancellation);
+        await tar.WriteEntryAsync(Entry(State, file), cancellation);
+        await tar.WriteEntryAsync(Entry(Sums, new MemoryStream(Encoding.ASCII.GetBytes(sums))), cancellation);
     }
 
     /// <summary>Unpacks and verifies an archive.</summary>
@@ -62,29 +59,26 @@ internal static class SnapshotArchive
         string? sums = null;
         try
         {
-            var zip = new GZipStream(archive, CompressionMode.Decompress, leaveOpen: true);
-            await using var unzipped = zip.ConfigureAwait(false);
-            var bounded = new SizeLimitedStream(zip) { Budget = MaxSmallEntry };
-            await using var spent = bounded.ConfigureAwait(false);
-            var tar = new TarReader(bounded, leaveOpen: true);
-            await using var untared = tar.ConfigureAwait(false);
-            while (await tar.GetNextEntryAsync(copyData: false, cancellation).ConfigureAwait(false) is { } entry)
+            await using var zip = new GZipStream(archive, CompressionMode.Decompress, leaveOpen: true);
+            await using var bounded = new SizeLimitedStream(zip) { Budget = MaxSmallEntry };
+            await using var tar = new TarReader(bounded, leaveOpen: true);
+            while (await tar.GetNextEntryAsync(copyData: false, cancellation) is { } entry)
             {
                 bounded.Budget = entry.Name == State ? maxBytes + MaxSmallEntry : MaxSmallEntry;
                 switch (entry)
                 {
                     case { Name: State, DataStream: { } data } when state is null:
                         state = ScratchFile(scratch);
-                        found[State] = await CopyAsync(data, state, maxBytes, cancellation).ConfigureAwait(false);
+                        found[State] = await CopyAsync(data, state, maxBytes, cancellation);
                         break;
                     case { Name: Meta, DataStream: { } data } when !found.ContainsKey(Meta):
                         using (var text = new MemoryStream())
-                            found[Meta] = await CopyAsync(data, text, MaxSmallEntry, cancellation).ConfigureAwait(false);
+                            found[Meta] = await CopyAsync(data, text, MaxSmallEntry, cancellation);
                         break;
                     case { Name: Sums, DataStream: { } data } when sums is null:
                         using (var text = new MemoryStream())
                         {
-                            await CopyAsync(data, text, MaxSmallEntry, cancellation).ConfigureAwait(false);
+                            await CopyAsync(data, text, MaxSmallEntry, cancellation);
                             sums = Encoding.ASCII.GetString(text.ToArray());
                         }
 
@@ -98,7 +92,7 @@ internal static class SnapshotArchive
 
             Verify(found, sums);
             var verified = state!;
-            await RejectConsulStateAsync(verified, cancellation).ConfigureAwait(false);
+            await RejectConsulStateAsync(verified, cancellation);
             verified.Position = 0;
             state = null;
             return verified;
@@ -110,7 +104,7 @@ internal static class SnapshotArchive
         finally
         {
             if (state is not null)
-                await state.DisposeAsync().ConfigureAwait(false);
+                await state.DisposeAsync();
         }
     }
 
@@ -135,7 +129,7 @@ internal static class SnapshotArchive
     {
         var header = new byte[ConsulHeader.Length];
         state.Position = 0;
-        await state.ReadAtLeastAsync(header, header.Length, throwOnEndOfStream: false, cancellation).ConfigureAwait(false);
+        await state.ReadAtLeastAsync(header, header.Length, throwOnEndOfStream: false, cancellation);
         if (header.AsSpan().SequenceEqual(ConsulHeader))
         {
             throw new SnapshotRefusedException(
@@ -165,13 +159,13 @@ internal static class SnapshotArchive
         {
             long total = 0;
             int read;
-            while ((read = await source.ReadAsync(buffer, cancellation).ConfigureAwait(false)) > 0)
+            while ((read = await source.ReadAsync(buffer, cancellation)) > 0)
             {
                 total += read;
                 if (total > maxBytes)
                     throw new SnapshotRefusedException($"an entry is larger than {maxBytes} bytes");
                 hash.AppendData(buffer, 0, read);
-                await destination.WriteAsync(buffer.AsMemory(0, read), cancellation).ConfigureAwait(false);
+                await destination.WriteAsync(buffer.AsMemory(0, read), cancellation);
             }
 
             return Convert.ToHexStringLower(hash.GetHashAndReset());

@@ -20,12 +20,12 @@ internal sealed class SnapshotEndpoints(ReplicatedState state, SnapshotRestore r
     private async Task SaveAsync(ApiContext context)
     {
         if (context.Read.Consistency != "stale")
-            await state.BarrierAsync(context.Aborted).ConfigureAwait(false);
+            await state.BarrierAsync(context.Aborted);
         var view = state.View;
         var response = context.Http.Response;
         response.ContentType = "application/x-gzip";
         context.SetReadHeaders(view.Index);
-        await SnapshotArchive.WriteAsync(view, state.Log.Status.Term, version, scratch, response.Body, context.Aborted).ConfigureAwait(false);
+        await SnapshotArchive.WriteAsync(view, state.Log.Status.Term, version, scratch, response.Body, context.Aborted);
     }
 
     private async Task RestoreAsync(ApiContext context)
@@ -34,15 +34,14 @@ internal sealed class SnapshotEndpoints(ReplicatedState state, SnapshotRestore r
             limit.MaxRequestBodySize = null;
         try
         {
-            var snapshot = await SnapshotArchive.ReadAsync(context.Http.Request.Body, scratch, MaxState, context.Aborted).ConfigureAwait(false);
-            await using var owned = snapshot.ConfigureAwait(false);
-            await restore.RunAsync(snapshot, context.Aborted).ConfigureAwait(false);
+            await using var snapshot = await SnapshotArchive.ReadAsync(context.Http.Request.Body, scratch, MaxState, context.Aborted);
+            await restore.RunAsync(snapshot, context.Aborted);
         }
         catch (SnapshotRefusedException e)
         {
             throw ApiException.BadRequest($"The snapshot was rejected and nothing was restored: {e.Message}");
         }
 
-        await context.EmptyAsync().ConfigureAwait(false);
+        await context.EmptyAsync();
     }
 }

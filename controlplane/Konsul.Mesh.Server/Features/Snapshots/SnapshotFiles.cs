@@ -15,12 +15,10 @@ internal static class SnapshotFiles
             options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
         try
         {
-            var file = new FileStream(partial, options);
-            await using (file.ConfigureAwait(false))
+            await using (var file = new FileStream(partial, options))
             {
                 await SnapshotArchive.WriteAsync(
-                    state.View, state.Log.Status.Term, ServerOptions.ProgramVersion, folder, file, cancellation)
-                    .ConfigureAwait(false);
+                    state.View, state.Log.Status.Term, ServerOptions.ProgramVersion, folder, file, cancellation);
                 file.Flush(flushToDisk: true);
             }
 

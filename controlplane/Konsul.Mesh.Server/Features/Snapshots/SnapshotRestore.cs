@@ -18,23 +18,23 @@ internal sealed class SnapshotRestore(ReplicatedState state, Func<StateView, Can
 
     public async Task RunAsync(Stream snapshot, CancellationToken cancellation)
     {
-        await PrepareAsync(snapshot, cancellation).ConfigureAwait(false);
+        await PrepareAsync(snapshot, cancellation);
         var upload = Guid.NewGuid().ToString("N");
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         var buffer = new byte[PieceBytes];
         var pieces = 0;
         while (true)
         {
-            var read = await snapshot.ReadAtLeastAsync(buffer, buffer.Length, throwOnEndOfStream: false, cancellation).ConfigureAwait(false);
+            var read = await snapshot.ReadAtLeastAsync(buffer, buffer.Length, throwOnEndOfStream: false, cancellation);
             if (read == 0)
                 break;
             hash.AppendData(buffer, 0, read);
-            await state.ProposeAsync(new StagePiece { Upload = upload, Number = pieces, Bytes = buffer.AsMemory(0, read) }, cancellation).ConfigureAwait(false);
+            await state.ProposeAsync(new StagePiece { Upload = upload, Number = pieces, Bytes = buffer.AsMemory(0, read) }, cancellation);
             pieces++;
         }
 
         var sum = Convert.ToHexStringLower(hash.GetHashAndReset());
-        await state.ProposeAsync(new RestoreStaged { Upload = upload, Pieces = pieces, Sha256 = sum }, cancellation).ConfigureAwait(false);
+        await state.ProposeAsync(new RestoreStaged { Upload = upload, Pieces = pieces, Sha256 = sum }, cancellation);
     }
 
     /// <summary>Overwrites the stream, a scratch file, if the state to restore differs from the snapshot's.</summary>
@@ -51,10 +51,10 @@ internal sealed class SnapshotRestore(ReplicatedState state, Func<StateView, Can
         }
 
         foreach (var sample in SnapshotFeatures.Samples(store.View))
-            await state.Features.RequireAsync(sample, cancellation).ConfigureAwait(false);
-        var prepared = await prepare(store.View, cancellation).ConfigureAwait(false);
+            await state.Features.RequireAsync(sample, cancellation);
+        var prepared = await prepare(store.View, cancellation);
         if (store.View.Ca is { } ca && RootPublisher.NeedsExtendedCa(CaManager.Sealed(ca)))
-            await state.Features.RequireAsync(ServerFeatures.ExtendedCa, cancellation).ConfigureAwait(false);
+            await state.Features.RequireAsync(ServerFeatures.ExtendedCa, cancellation);
         if (!ReferenceEquals(prepared, store.View))
         {
             snapshot.SetLength(0);

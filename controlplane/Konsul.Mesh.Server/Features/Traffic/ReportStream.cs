@@ -48,7 +48,7 @@ internal sealed class ReportStream(string node, string proxyId, string service, 
 
     /// <summary>Waits for something to send. Changes coalesce, so a slow reader holds no queue.</summary>
     public async ValueTask<ReportControl?> NextAsync(CancellationToken cancellationToken) =>
-        await _due.Reader.WaitToReadAsync(cancellationToken).ConfigureAwait(false) && _due.Reader.TryRead(out _)
+        await _due.Reader.WaitToReadAsync(cancellationToken) && _due.Reader.TryRead(out _)
             ? new ReportControl { Acknowledged = Volatile.Read(ref _acknowledged), Taps = Interlocked.Exchange(ref _taps, null) }
             : null;
 }

@@ -113,7 +113,7 @@ internal sealed class TapEndpoints(
         {
             var proxies = new ConcurrentDictionary<string, uint>();
             bool IsServed() => hub.StreamsOf(service) > 0 || proxies.Any(p => p.Value > 0);
-            await Task.WhenAll(peers.Others.Select(s => PollAsync(s, tap, proxies, context.Aborted))).ConfigureAwait(false);
+            await Task.WhenAll(peers.Others.Select(s => PollAsync(s, tap, proxies, context.Aborted)));
             if (!IsServed())
             {
                 throw state.View.Catalog.HasService(service) || state.View.Catalog.ConnectInstances(service).Any()
@@ -123,13 +123,13 @@ internal sealed class TapEndpoints(
 
             polling = KeepPollingAsync(tap, proxies, stop.Token);
             (context.Blocked, context.Http.Response.ContentType) = (true, "application/x-ndjson");
-            var error = await StreamAsync(context, tap, IsServed, stop.Token).ConfigureAwait(false);
+            var error = await StreamAsync(context, tap, IsServed, stop.Token);
             WriteLine(context.Http.Response.BodyWriter, w => w.WriteString("Error", error));
         }
         finally
         {
             hub.Close(tap);
-            await stop.CancelAsync().ConfigureAwait(false);
+            await stop.CancelAsync();
             await polling.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
@@ -153,9 +153,9 @@ internal sealed class TapEndpoints(
                     keepalive = Task.Delay(KeepaliveEvery, time, stop);
                 }
 
-                await body.FlushAsync(stop).ConfigureAwait(false);
+                await body.FlushAsync(stop);
                 arrived = arrived.IsCompleted ? tap.Events.WaitToReadAsync(stop).AsTask() : arrived;
-                await Task.WhenAny(arrived, keepalive).ConfigureAwait(false);
+                await Task.WhenAny(arrived, keepalive);
                 stop.ThrowIfCancellationRequested();
             }
 
@@ -176,7 +176,7 @@ internal sealed class TapEndpoints(
         var polls = new Dictionary<string, Task>();
         while (true)
         {
-            await Task.Delay(PollEvery, time, stop).ConfigureAwait(false);
+            await Task.Delay(PollEvery, time, stop);
             foreach (var server in peers.Others.Where(s => polls.GetValueOrDefault(s.Name) is not { IsCompleted: false }))
                 polls[server.Name] = PollAsync(server, tap, proxies, stop);
         }
@@ -185,7 +185,7 @@ internal sealed class TapEndpoints(
     private async Task PollAsync(ServerMember server, Tap tap, ConcurrentDictionary<string, uint> proxies, CancellationToken stop)
     {
         var poll = new TapPoll { Service = tap.Service, Tap = tap.Request };
-        var batch = await peers.CallAsync(server, PeerCallKind.PollTap, poll, TapBatch.Parser, stop).ConfigureAwait(false);
+        var batch = await peers.CallAsync(server, PeerCallKind.PollTap, poll, TapBatch.Parser, stop);
         proxies[server.Name] = batch?.Proxies ?? 0;
         foreach (var e in batch?.Events ?? [])
             tap.Offer(e.ProxyId, e.Event);

@@ -54,7 +54,7 @@ internal sealed class TrafficReplicator(TrafficStore store, ReplicatedState stat
     public async ValueTask DisposeAsync()
     {
         if (_loop is not null)
-            await _loop.DisposeAsync().ConfigureAwait(false);
+            await _loop.DisposeAsync();
         await Task.WhenAll(_peers.Values.Select(p => p.Pulling)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
@@ -64,7 +64,7 @@ internal sealed class TrafficReplicator(TrafficStore store, ReplicatedState stat
     {
         var response = _transport is null
             ? default
-            : await _transport.CallAsync(server, kind, request.ToByteArray(), stop).ConfigureAwait(false);
+            : await _transport.CallAsync(server, kind, request.ToByteArray(), stop);
         return response.IsEmpty ? null : parser.ParseFrom(response.Span);
     }
 
@@ -138,7 +138,7 @@ internal sealed class TrafficReplicator(TrafficStore store, ReplicatedState stat
             started.SetResult();
         }
 
-        await Task.WhenAll(finished).ConfigureAwait(false);
+        await Task.WhenAll(finished);
     }
 
     private async Task PullAsync(ServerMember server, Peer peer, CancellationToken stop)
@@ -150,8 +150,7 @@ internal sealed class TrafficReplicator(TrafficStore store, ReplicatedState stat
                 (peer.Copies, peer.Run) = (copies, 0);
             var request = new TrafficPullRequest { Server = state.NodeName, Run = peer.Run, Cursor = peer.Cursor };
             var sent = store.Now;
-            var response = await CallAsync(server, PeerCallKind.PullTraffic, request, TrafficPullResponse.Parser, stop)
-                .ConfigureAwait(false);
+            var response = await CallAsync(server, PeerCallKind.PullTraffic, request, TrafficPullResponse.Parser, stop);
             store.SetUnreachable(server.Name, response is null ? peer.RespondedAt : null);
             if (response is null)
                 return;
@@ -163,7 +162,7 @@ internal sealed class TrafficReplicator(TrafficStore store, ReplicatedState stat
                 store.Apply(entry, offset);
             (peer.Run, peer.Cursor, peer.RespondedAt, more) = (response.Run, response.Cursor, store.Now, response.More);
             if (response.SinceMs + offset < store.Since - (_copies == 0 ? 0 : OlderByMs) && Interlocked.Exchange(ref _copying, 1) == 0)
-                more |= await TryCopyAsync(server, offset, stop).ConfigureAwait(false);
+                more |= await TryCopyAsync(server, offset, stop);
         }
     }
 
@@ -175,7 +174,7 @@ internal sealed class TrafficReplicator(TrafficStore store, ReplicatedState stat
             var request = new TrafficCopyRequest { Server = state.NodeName };
             do
             {
-                var page = await CallAsync(server, PeerCallKind.CopyTraffic, request, TrafficCopyPage.Parser, stop).ConfigureAwait(false);
+                var page = await CallAsync(server, PeerCallKind.CopyTraffic, request, TrafficCopyPage.Parser, stop);
                 if (page is null)
                     return false;
                 (copy ??= new TrafficState(store.Settings, page.SinceMs + offset)).Import(page, offset);

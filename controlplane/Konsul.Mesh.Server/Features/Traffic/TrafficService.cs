@@ -45,8 +45,8 @@ internal sealed class TrafficService : Wire.V1.Traffic.TrafficBase, IAsyncDispos
 
     public async ValueTask DisposeAsync()
     {
-        await _stopping.CancelAsync().ConfigureAwait(false);
-        await _upkeep.DisposeAsync().ConfigureAwait(false);
+        await _stopping.CancelAsync();
+        await _upkeep.DisposeAsync();
     }
 
     public override async Task Report(
@@ -55,8 +55,8 @@ internal sealed class TrafficService : Wire.V1.Traffic.TrafficBase, IAsyncDispos
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken, _stopping.Token);
         try
         {
-            if (await requestStream.MoveNext(ended.Token).ConfigureAwait(false))
-                await ServeAsync(requestStream, responseStream, context, ended).ConfigureAwait(false);
+            if (await requestStream.MoveNext(ended.Token))
+                await ServeAsync(requestStream, responseStream, context, ended);
         }
         catch (Exception e) when (e is OperationCanceledException or IOException
             || (e is InvalidOperationException && context.CancellationToken.IsCancellationRequested))
@@ -81,14 +81,14 @@ internal sealed class TrafficService : Wire.V1.Traffic.TrafficBase, IAsyncDispos
         try
         {
             ReportControl? control = new() { IntervalMs = (uint)_store.Settings.ReportInterval.TotalMilliseconds };
-            for (; control is not null; control = await stream.NextAsync(ended.Token).ConfigureAwait(false))
-                await controls.WriteAsync(control, ended.Token).ConfigureAwait(false);
+            for (; control is not null; control = await stream.NextAsync(ended.Token))
+                await controls.WriteAsync(control, ended.Token);
         }
         finally
         {
             _hub.Remove(stream);
-            await ended.CancelAsync().ConfigureAwait(false);
-            await reading.ConfigureAwait(false);
+            await ended.CancelAsync();
+            await reading;
         }
     }
 
@@ -120,9 +120,9 @@ internal sealed class TrafficService : Wire.V1.Traffic.TrafficBase, IAsyncDispos
 
                 (debt, paidAt) = (Math.Max(0, debt - (_time.GetElapsedTime(paidAt, now).TotalSeconds * BytesPerSecond)) + cost, now);
                 if (debt > BurstBytes)
-                    await Task.Delay(TimeSpan.FromSeconds((debt - BurstBytes) / BytesPerSecond), _time, stop).ConfigureAwait(false);
+                    await Task.Delay(TimeSpan.FromSeconds((debt - BurstBytes) / BytesPerSecond), _time, stop);
             }
-            while (await reports.MoveNext(stop).ConfigureAwait(false));
+            while (await reports.MoveNext(stop));
             stream.End(null);
         }
         catch (Exception e)

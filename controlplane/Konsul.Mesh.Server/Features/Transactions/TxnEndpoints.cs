@@ -23,35 +23,34 @@ internal sealed class TxnEndpoints(ReplicatedState state, BlockingQueries querie
 
     private async Task RunAsync(ApiContext context)
     {
-        var body = await context.BodyAsync().ConfigureAwait(false);
+        var body = await context.BodyAsync();
         var bodies = TransactionRequest.Shape.DecodeList(body.Span, Transaction.MaxOperations, TooMany);
         var transaction = new Transaction { Operations = [.. bodies.Select(b => TxnTranslator.Translate(b, context.Namespace, settings.Datacenter))] };
-        var view = await context.Access.ReadViewAsync(state, context.Aborted).ConfigureAwait(false);
+        var view = await context.Access.ReadViewAsync(state, context.Aborted);
         var refusals = TransactionPermissions.Refusals(context.Access, view.Catalog, transaction);
         if (!refusals.IsEmpty)
         {
-            await context.JsonAsync(w => TransactionResponse.Write(w, null, refusals, context.Sees), StatusCodes.Status409Conflict)
-                .ConfigureAwait(false);
+            await context.JsonAsync(w => TransactionResponse.Write(w, null, refusals, context.Sees), StatusCodes.Status409Conflict);
             return;
         }
 
         var written = transaction.Operations.Where(o => context.IsGlobal && o is { Subject: TxnSubject.Key, IsRead: false, Key.Length: > 0 });
         var marks = written.Select(o => GlobalKeys.Mark(o.Key)).ToList();
         var result = transaction.Operations.All(o => o.IsRead)
-            ? await ReadAsync(context, transaction).ConfigureAwait(false)
-            : await state.TryWriteAsync(context.Access, transaction, context.Aborted, Tombstones.Add).ConfigureAwait(false);
+            ? await ReadAsync(context, transaction)
+            : await state.TryWriteAsync(context.Access, transaction, context.Aborted, Tombstones.Add);
         if (!result.Success && result.Errors.IsEmpty)
             throw ApiException.Failed(result.Reason);
-        await GlobalKeys.ApplyAsync(state, result.Success ? marks : [], context.Aborted).ConfigureAwait(false);
+        await GlobalKeys.ApplyAsync(state, result.Success ? marks : [], context.Aborted);
         var seen = result.Results.Where(r => TransactionPermissions.Sees(context.Sees, r)).ToList();
         await context.JsonAsync(
             w => TransactionResponse.Write(w, seen, result.Errors, context.Sees),
-            result.Success ? StatusCodes.Status200OK : StatusCodes.Status409Conflict).ConfigureAwait(false);
+            result.Success ? StatusCodes.Status200OK : StatusCodes.Status409Conflict);
     }
 
     private async Task<ApplyResult> ReadAsync(ApiContext context, Transaction transaction)
     {
-        var view = await queries.ViewAsync(context).ConfigureAwait(false);
+        var view = await queries.ViewAsync(context);
         context.SetReadHeaders(view.Index);
         return StateStore.Read(view, transaction);
     }

@@ -63,11 +63,11 @@ internal static class VaultApi
         {
             if (UnsupportedHeaders.FirstOrDefault(name => context.Http.Request.Headers[name].ToString().Length > 0) is { } header)
                 throw ApiException.BadRequest($"The header {header} is not supported");
-            await handler(context).ConfigureAwait(false);
+            await handler(context);
         }
         catch (ApiException e) when (!context.Http.Response.HasStarted)
         {
-            await context.JsonAsync(writer => WriteError(writer, e.Message), e.Status).ConfigureAwait(false);
+            await context.JsonAsync(writer => WriteError(writer, e.Message), e.Status);
         }
     };
 

@@ -32,7 +32,7 @@ internal sealed class VaultRequest
     /// <exception cref="ApiException">400: the body is not a JSON object, or has a field other than these.</exception>
     public static async Task<VaultRequest> ReadAsync(ApiContext context, params string[] fields)
     {
-        var bytes = (await context.BodyAsync().ConfigureAwait(false)).Span;
+        var bytes = (await context.BodyAsync()).Span;
         bytes = bytes.StartsWith("\uFEFF"u8) ? bytes[3..] : bytes;
         var trimmed = bytes.Trim(" \t\r\n"u8);
         try

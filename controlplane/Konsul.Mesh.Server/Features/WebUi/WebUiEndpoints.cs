@@ -61,7 +61,7 @@ internal sealed class WebUiEndpoints(bool isEnabled, string? directory) : IEndpo
             throw ApiException.NotFound("The web UI is disabled on this server (--no-ui)\n");
         var isAsset = context.Parameter.StartsWith(Assets, StringComparison.Ordinal);
         var name = isAsset ? context.Parameter : Index;
-        var body = await ReadAsync(name, context.Aborted).ConfigureAwait(false) ?? throw ApiException.NotFound(
+        var body = await ReadAsync(name, context.Aborted) ?? throw ApiException.NotFound(
             isAsset ? "No such file\n" : "This server was built without the web UI, which needs Node.js 18 or later\n");
 
         // The names of assets contain a hash of their content.
@@ -73,7 +73,7 @@ internal sealed class WebUiEndpoints(bool isEnabled, string? directory) : IEndpo
         headers.Vary = "Accept-Encoding";
         var type = ContentTypes.TryGetContentType(name, out var known) ? known : "application/octet-stream";
         type = type.StartsWith("text/", StringComparison.Ordinal) ? $"{type}; charset=utf-8" : type;
-        await BodyCompression.SendAsync(context.Http, StatusCodes.Status200OK, type, body).ConfigureAwait(false);
+        await BodyCompression.SendAsync(context.Http, StatusCodes.Status200OK, type, body);
     }
 
     private async Task<byte[]?> ReadAsync(string name, CancellationToken cancellationToken)
@@ -82,7 +82,7 @@ internal sealed class WebUiEndpoints(bool isEnabled, string? directory) : IEndpo
             return Embedded.Value.GetValueOrDefault(name);
         var path = Path.Combine(directory, name);
         return !name.Split('/').Contains("..") && File.Exists(path)
-            ? await File.ReadAllBytesAsync(path, cancellationToken).ConfigureAwait(false)
+            ? await File.ReadAllBytesAsync(path, cancellationToken)
             : null;
     }
 }

@@ -29,9 +29,9 @@ internal sealed class ConnectionLimit(int maxPerClient, ProtectionMetrics metric
             try
             {
                 if (_open.AddOrUpdate(client, 1, static (_, open) => open + 1) > maxPerClient)
-                    await RefuseAsync(connection).ConfigureAwait(false);
+                    await RefuseAsync(connection);
                 else
-                    await next(connection).ConfigureAwait(false);
+                    await next(connection);
             }
             finally
             {
@@ -48,8 +48,8 @@ internal sealed class ConnectionLimit(int maxPerClient, ProtectionMetrics metric
         using var late = new CancellationTokenSource(Lingering, time);
         try
         {
-            await connection.Transport.Output.WriteAsync(Refusal, late.Token).ConfigureAwait(false);
-            while (await connection.Transport.Input.ReadAsync(late.Token).ConfigureAwait(false) is { IsCompleted: false } read)
+            await connection.Transport.Output.WriteAsync(Refusal, late.Token);
+            while (await connection.Transport.Input.ReadAsync(late.Token) is { IsCompleted: false } read)
                 connection.Transport.Input.AdvanceTo(read.Buffer.End);
         }
         catch (Exception e) when (e is OperationCanceledException or IOException or ConnectionAbortedException)

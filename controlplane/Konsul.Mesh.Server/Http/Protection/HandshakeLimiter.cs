@@ -23,7 +23,7 @@ internal sealed class HandshakeLimiter(int limit, TimeProvider time)
     public async Task EnterAsync(ConnectionContext connection, CancellationToken cancellationToken)
     {
         using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, connection.ConnectionClosed);
-        var permit = await AcquireAsync(either.Token).ConfigureAwait(false);
+        var permit = await AcquireAsync(either.Token);
         connection.Items[this] = permit;
         connection.ConnectionClosed.Register(permit.Dispose);
     }
@@ -41,7 +41,7 @@ internal sealed class HandshakeLimiter(int limit, TimeProvider time)
         }
 
         using (cancellationToken.Register(() => Cancel(node, cancellationToken)))
-            await turn.Task.ConfigureAwait(false);
+            await turn.Task;
         return new Permit(this, time);
     }
 

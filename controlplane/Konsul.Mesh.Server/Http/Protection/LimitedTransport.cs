@@ -22,7 +22,7 @@ internal sealed class LimitedTransport(
     private readonly SocketTransportFactory _factory = new(sockets, loggers);
 
     public async ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default) => new Listener(
-        await _factory.BindAsync(endpoint, cancellationToken).ConfigureAwait(false),
+        await _factory.BindAsync(endpoint, cancellationToken),
         options.MaxConnections, metrics, new TokenBucket(1, time), loggers.CreateLogger<LimitedTransport>());
 
     private sealed class Listener(IConnectionListener inner, int maxConnections, ProtectionMetrics metrics, TokenBucket logRate, ILogger log)
@@ -35,7 +35,7 @@ internal sealed class LimitedTransport(
 
         public async ValueTask<ConnectionContext?> AcceptAsync(CancellationToken cancellationToken = default)
         {
-            while (await inner.AcceptAsync(cancellationToken).ConfigureAwait(false) is { } connection)
+            while (await inner.AcceptAsync(cancellationToken) is { } connection)
             {
                 if (Admits(connection.Features.Get<IConnectionSocketFeature>()!.Socket))
                 {
@@ -45,7 +45,7 @@ internal sealed class LimitedTransport(
                 }
 
                 connection.Abort();
-                await connection.DisposeAsync().ConfigureAwait(false);
+                await connection.DisposeAsync();
             }
 
             return null;

@@ -81,6 +81,6 @@ internal sealed class RequestGate(ProtectionOptions options, Func<bool> leads, P
         http.Response.StatusCode = status;
         http.Response.ContentType = "text/plain; charset=utf-8";
         http.Response.ContentLength = Encoding.UTF8.GetByteCount(text);
-        await http.Response.WriteAsync(text, http.RequestAborted).ConfigureAwait(false);
+        await http.Response.WriteAsync(text, http.RequestAborted);
     }
 }

@@ -40,7 +40,7 @@ internal static class ConnectReply
         {
             for (var limit = timeout.Token; reply[0] == Pending; limit = cancellation)
             {
-                if (await stream.ReadAsync(reply, limit).ConfigureAwait(false) == 0)
+                if (await stream.ReadAsync(reply, limit) == 0)
                 {
                     return false;
                 }

@@ -98,9 +98,9 @@ internal sealed class GatewayState(string authority, TimeProvider time)
         try
         {
             using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { LingerState = new LingerOption(true, 0) };
-            await socket.ConnectAsync(Address, timeout.Token).ConfigureAwait(false);
-            await socket.SendAsync(NotTls, timeout.Token).ConfigureAwait(false);
-            await socket.ReceiveAsync(new byte[1], timeout.Token).ConfigureAwait(false);
+            await socket.ConnectAsync(Address, timeout.Token);
+            await socket.SendAsync(NotTls, timeout.Token);
+            await socket.ReceiveAsync(new byte[1], timeout.Token);
         }
         catch (SocketException e) when (e.SocketErrorCode is SocketError.ConnectionRefused or SocketError.ConnectionReset)
         {

@@ -36,7 +36,7 @@ internal sealed class MeshDialer(
     {
         if (target.Gateways.Length == 0)
         {
-            return await ConnectAsync(target, credentials, protocol, preferred, sendsFirst, null, cancellation).ConfigureAwait(false);
+            return await ConnectAsync(target, credentials, protocol, preferred, sendsFirst, null, cancellation);
         }
 
         var (started, order) = (time.GetTimestamp(), gateways!.InOrder(target.Gateways));
@@ -47,8 +47,7 @@ internal sealed class MeshDialer(
             try
             {
                 var through = target with { Address = gateway.Address };
-                return await ConnectAsync(through, credentials, protocol, preferred, sendsFirst, gateway, attempt.Token)
-                    .ConfigureAwait(false);
+                return await ConnectAsync(through, credentials, protocol, preferred, sendsFirst, gateway, attempt.Token);
             }
             catch (Exception e) when (e is DialException or OperationCanceledException && !cancellation.IsCancellationRequested)
             {
@@ -81,7 +80,7 @@ internal sealed class MeshDialer(
             var connecting = sendsFirst && target.Address is IPEndPoint && EventLoop.Current is { } loop
                 ? LoopStream.ConnectAsync(loop, target.Address, either.Token, sendsFirst)
                 : sockets.ConnectAsync(target.Address, either.Token);
-            plain = await connecting.ConfigureAwait(false);
+            plain = await connecting;
             gateway?.Track(plain);
             SocketTuning.Apply(plain);
             SocketTuning.DetectVanishedPeer(plain, ackTimeout);
@@ -98,14 +97,14 @@ internal sealed class MeshDialer(
 
             if (target.Outside is not null)
             {
-                return await outside!.SecureAsync(plain, target, protocol, either.Token).ConfigureAwait(false);
+                return await outside!.SecureAsync(plain, target, protocol, either.Token);
             }
 
             validator = new PeerCertificateValidator(credentials.Bundle, SvidUsage.Server, target.Accepted, time);
             tls = new PeerStream(plain, target, credentials.Identity, closed => _open.TryRemove(closed, out _));
             var rules =
                 TlsRules.Client(credentials, target.Sni, preferred is { } first ? [first, protocol] : [protocol], validator.Validate);
-            await tls.AuthenticateAsClientAsync(rules, either.Token).ConfigureAwait(false);
+            await tls.AuthenticateAsClientAsync(rules, either.Token);
 
             // Envoy and Consul's built-in proxy select no protocol for a TCP service.
             if (tls.NegotiatedApplicationProtocol != default)
@@ -122,7 +121,7 @@ internal sealed class MeshDialer(
         {
             if (tls is not null)
             {
-                await tls.DisposeAsync().ConfigureAwait(false);
+                await tls.DisposeAsync();
             }
 
             plain?.Dispose();

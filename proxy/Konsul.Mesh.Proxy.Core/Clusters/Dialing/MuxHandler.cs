@@ -16,18 +16,18 @@ internal sealed class MuxHandler(MuxLinks links, HttpMessageInvoker streams, Fun
 
     private async Task<HttpResponseMessage> ConnectAndSendAsync(HttpRequestMessage request, CancellationToken cancellation)
     {
-        if ((!links.LacksKmux && await links.ConnectAsync(cancellation).ConfigureAwait(false)) || (links.IsOpaque && !IsGrpc(request)))
+        if ((!links.LacksKmux && await links.ConnectAsync(cancellation)) || (links.IsOpaque && !IsGrpc(request)))
         {
-            return await streams.SendAsync(request, cancellation).ConfigureAwait(false);
+            return await streams.SendAsync(request, cancellation);
         }
 
         try
         {
-            return await http2().SendAsync(request, cancellation).ConfigureAwait(false);
+            return await http2().SendAsync(request, cancellation);
         }
         catch (HttpRequestException e) when (ExceptionChain.Find<PeerUpgradedException>(e) is not null)
         {
-            return await streams.SendAsync(request, cancellation).ConfigureAwait(false);
+            return await streams.SendAsync(request, cancellation);
         }
     }
 

@@ -91,7 +91,7 @@ internal sealed class MuxLinks : IDisposable
                 return whole;
             }
 
-            if (!await ConnectAsync(slot, link, cancellation).ConfigureAwait(false) && !_isOpaque)
+            if (!await ConnectAsync(slot, link, cancellation) && !_isOpaque)
             {
                 throw new UnprocessedException("The peer no longer supports kmux.");
             }
@@ -120,7 +120,7 @@ internal sealed class MuxLinks : IDisposable
                 return stream;
             }
 
-            if (await ConnectAsync(cancellation).ConfigureAwait(false))
+            if (await ConnectAsync(cancellation))
             {
                 throw new PeerUpgradedException();
             }
@@ -169,7 +169,7 @@ internal sealed class MuxLinks : IDisposable
             await _sockets.SwitchToLoop(slot.Index);
         }
 
-        var stream = await _dial(CancellationToken.None).ConfigureAwait(false);
+        var stream = await _dial(CancellationToken.None);
         _isOpaque = stream is PeerStream { IsOpaque: true };
         _lacksKmux = stream is not SslStream tls || TlsRules.ProtocolOf(tls) != _protocol;
         if (_lacksKmux)

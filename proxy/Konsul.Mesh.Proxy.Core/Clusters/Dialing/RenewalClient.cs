@@ -59,17 +59,17 @@ internal sealed class RenewalClient(MeshDialer dialer, TimeProvider time, ILogge
 
             // A link carries its own announcement: behind a mesh gateway, a new connection may reach another instance.
             var stream = link?.TryOpen(MuxStream.Renewal)
-                ?? await dialer.DialAsync(target, current, TlsRules.Renewal, null, timeout.Token).ConfigureAwait(false);
-            await using var owned = stream.ConfigureAwait(false);
+                ?? await dialer.DialAsync(target, current, TlsRules.Renewal, null, timeout.Token);
+            await using var owned = stream;
             if (stream is SslStream tls && tls.NegotiatedApplicationProtocol != TlsRules.Renewal)
             {
                 throw new IOException("The peer does not support renewal.");
             }
 
             var message = RenewalMessage.Encode(current.Identity, connections.Select(c => c.Id!.Value));
-            await stream.WriteAsync(message, timeout.Token).ConfigureAwait(false);
+            await stream.WriteAsync(message, timeout.Token);
             var accepted = new byte[connections.Length];
-            await stream.ReadExactlyAsync(accepted, timeout.Token).ConfigureAwait(false);
+            await stream.ReadExactlyAsync(accepted, timeout.Token);
             lock (_lock)
             {
                 foreach (var connection in connections.Where((_, i) => accepted[i] == 1))

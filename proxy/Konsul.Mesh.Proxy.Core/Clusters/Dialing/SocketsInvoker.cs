@@ -18,7 +18,7 @@ internal static class SocketsInvoker
             ConnectCallback = async (_, cancellation) =>
             {
                 // The handler takes an idle connection for open unless a read completes synchronously.
-                var stream = await connect(cancellation).ConfigureAwait(false);
+                var stream = await connect(cancellation);
                 (((stream as TlsStream)?.Transport ?? stream) as LoopStream)?.DisableReadBatching();
                 return stream;
             },

@@ -34,14 +34,14 @@ internal sealed class TlsOrigination(FileSecrets files)
                     RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
                         (refusal = Validate(certificate as X509Certificate2, chain, errors, name)).Length == 0,
                 },
-                cancellation).ConfigureAwait(false);
+                cancellation);
             return protocol != SslApplicationProtocol.Http2 || tls.NegotiatedApplicationProtocol == protocol
                 ? tls
                 : throw new DialException($"{target} did not negotiate HTTP/2.") { Reason = "HTTP/2 was not negotiated" };
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {
-            await tls.DisposeAsync().ConfigureAwait(false);
+            await tls.DisposeAsync();
             if (e is DialException)
             {
                 throw;

@@ -75,14 +75,14 @@ internal sealed partial class FastPathRequest
                 {
                     _isWriting = true;
                     _idle.Touch();
-                    await client.WriteAsync(Message, isEnd: false).ConfigureAwait(false);
+                    await client.WriteAsync(Message, isEnd: false);
                     _isWriting = false;
                     Message.Clear();
                 }
 
                 try
                 {
-                    await more.ConfigureAwait(false);
+                    await more;
                     if (exchange.HasEnded)
                     {
                         Message.BeginTrailers(isChunked);
@@ -90,7 +90,7 @@ internal sealed partial class FastPathRequest
                         break;
                     }
 
-                    var count = await exchange.ReadAsync(Message.GetBodyMemory(exchange.SizeHint, isChunked)).ConfigureAwait(false);
+                    var count = await exchange.ReadAsync(Message.GetBodyMemory(exchange.SizeHint, isChunked));
 
                     // An HTTP/2 app may send data after HEAD, 204 or 304, which an HTTP/1.1 client would take for its next response.
                     count = framing == BodyFraming.None ? 0 : count;
@@ -111,7 +111,7 @@ internal sealed partial class FastPathRequest
 
             Message.EndTrailers(isChunked);
             _isWriting = true;
-            await client.WriteAsync(Message, isEnd: true).ConfigureAwait(false);
+            await client.WriteAsync(Message, isEnd: true);
             isAborted = false;
         }
         catch (Exception e) when (IsFailure(e))

@@ -118,10 +118,10 @@ internal sealed partial class FastPathRequest(
             // 1.
             var isUpload = body is null && !Plain.Head.IsGrpc;
             _progress.Reason = FallbackReason.Rejected;
-            _progress.HasBuffers = await options.Buffers.Admission.EnterAsync(isUpload, client.Aborted).ConfigureAwait(false);
+            _progress.HasBuffers = await options.Buffers.Admission.EnterAsync(isUpload, client.Aborted);
             if (_progress.HasBuffers is true)
             {
-                await upstream.BeginAsync(_request, _progress, client.Aborted).ConfigureAwait(false);
+                await upstream.BeginAsync(_request, _progress, client.Aborted);
             }
 
             _request.EndEdits(KeepsEdits);
@@ -131,7 +131,7 @@ internal sealed partial class FastPathRequest(
                 {
                     Message.Append(whole.Span);
                     _progress.BytesReceived = whole.Length;
-                    await exchange.WriteAsync(Message, isEnd: true).ConfigureAwait(false);
+                    await exchange.WriteAsync(Message, isEnd: true);
                     exchange.EndRequest(isComplete: true);
                     Message.Clear();
                 }
@@ -144,7 +144,7 @@ internal sealed partial class FastPathRequest(
                 bool? isRelayed = null;
                 while (isRelayed is null)
                 {
-                    isRelayed = TryRelay(exchange, await exchange.ReceiveAsync().ConfigureAwait(false));
+                    isRelayed = TryRelay(exchange, await exchange.ReceiveAsync());
                 }
 
                 if (isRelayed.Value)

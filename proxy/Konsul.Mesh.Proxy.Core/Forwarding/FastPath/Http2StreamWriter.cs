@@ -14,7 +14,7 @@ internal static class Http2StreamWriter
 
     private static async ValueTask WriteTrailersAsync(Http2Stream stream, ValueTask writing, ReadOnlyMemory<byte> trailers)
     {
-        await writing.ConfigureAwait(false);
+        await writing;
         stream.WriteTrailers(trailers.Span);
     }
 }

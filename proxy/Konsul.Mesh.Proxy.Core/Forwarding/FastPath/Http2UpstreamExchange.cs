@@ -45,10 +45,10 @@ internal sealed class Http2UpstreamExchange : IUpstreamExchange
     {
         if (_hasHead)
         {
-            return await _stream.ReadAsync(Memory<byte>.Empty).ConfigureAwait(false);
+            return await _stream.ReadAsync(Memory<byte>.Empty);
         }
 
-        await _stream.WaitForHeadAsync().ConfigureAwait(false);
+        await _stream.WaitForHeadAsync();
         _hasHead = true;
         return 0;
     }

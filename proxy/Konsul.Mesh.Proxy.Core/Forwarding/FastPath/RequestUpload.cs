@@ -93,7 +93,7 @@ internal sealed class RequestUpload(
                     writing = _message.Count > 0 || _hasEnded ? upstream.WriteAsync(_message, _hasEnded) : default;
                 }
 
-                await writing.ConfigureAwait(false);
+                await writing;
                 _message.Clear();
                 if (_hasEnded)
                 {
@@ -109,7 +109,7 @@ internal sealed class RequestUpload(
                     waiting = _isStopped ? default : Wait();
                 }
 
-                await waiting.ConfigureAwait(false);
+                await waiting;
             }
         }
         catch (Exception e) when (e is OperationCanceledException || Http1Exchange.IsConnectionFailure(e))

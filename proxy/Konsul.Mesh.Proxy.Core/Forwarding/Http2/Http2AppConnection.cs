@@ -43,7 +43,7 @@ internal sealed class Http2AppConnection : IConnectionLifetimeNotificationFeatur
     {
         // A connection that arrives after the drain has begun gets a GOAWAY before any of its requests is read.
         using var closing = ConnectionClosedRequested.UnsafeRegister(static c => ((Http2AppConnection)c!).RequestClose(), this);
-        await _connection.RunAsync().ConfigureAwait(false);
+        await _connection.RunAsync();
 
         // The connection still discards input. Closing with requests on their way would reset it, and the client might never see the
         // GOAWAY that lets it retry them.

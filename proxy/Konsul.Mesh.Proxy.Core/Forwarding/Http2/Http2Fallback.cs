@@ -33,7 +33,7 @@ internal sealed class Http2Fallback(
             var response = new Http2ResponseFeature(stream, lifetime, time);
             using var request = new Http2RequestFeature(stream, isResumed: progress?.Body is not null, response, lifetime);
             var context = application.CreateContext(CreateFeatures(request, response, lifetime, progress));
-            var error = await ProcessAsync(context, response, lifetime).ConfigureAwait(false);
+            var error = await ProcessAsync(context, response, lifetime);
             application.DisposeContext(context, error);
         }
         catch (Exception e)
@@ -53,13 +53,13 @@ internal sealed class Http2Fallback(
         Exception? error = null;
         try
         {
-            await application.ProcessRequestAsync(context).ConfigureAwait(false);
+            await application.ProcessRequestAsync(context);
             if (!lifetime.IsAborted)
             {
-                await response.CompleteAsync().ConfigureAwait(false);
+                await response.CompleteAsync();
             }
 
-            await response.RunCompletedCallbacksAsync().ConfigureAwait(false);
+            await response.RunCompletedCallbacksAsync();
         }
         catch (Exception e) when (e is IOException or OperationCanceledException && lifetime.IsAborted)
         {

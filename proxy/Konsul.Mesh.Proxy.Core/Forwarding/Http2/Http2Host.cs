@@ -52,7 +52,7 @@ internal sealed class Http2Host(ProxyEngineOptions options, RequestReporter repo
     /// <param name="closing">Starts a graceful shutdown.</param>
     public async Task ServeAsync(Http2Socket socket, ConnectionState state, FastPathUpstream upstream, CancellationToken closing)
     {
-        var application = await _application.Task.WaitAsync(closing).ConfigureAwait(false);
+        var application = await _application.Task.WaitAsync(closing);
 
         // The connection's timer belongs to the loop that creates it.
         await new LoopSwitch(socket.Loop);
@@ -68,7 +68,7 @@ internal sealed class Http2Host(ProxyEngineOptions options, RequestReporter repo
 
         try
         {
-            await connection.RunAsync().ConfigureAwait(false);
+            await connection.RunAsync();
         }
         finally
         {

@@ -66,7 +66,7 @@ internal sealed class Http2RequestFeature
     /// <summary>Sends the response headers of an extended CONNECT (RFC 8441).</summary>
     public async ValueTask<Stream> AcceptAsync()
     {
-        await _response.StartAsync().ConfigureAwait(false);
+        await _response.StartAsync();
         return _body;
     }
 
@@ -84,13 +84,13 @@ internal sealed class Http2RequestFeature
     {
         if (_expectsContinue && _stream is { HasPeerEnded: false, Available: 0 })
         {
-            await _response.SendAsync(StatusCodes.Status100Continue, []).ConfigureAwait(false);
+            await _response.SendAsync(StatusCodes.Status100Continue, []);
         }
 
         _expectsContinue = false;
         try
         {
-            var count = await _stream.ReadAsync(buffer, cancellation).ConfigureAwait(false);
+            var count = await _stream.ReadAsync(buffer, cancellation);
             if (count == 0 && !buffer.IsEmpty)
             {
                 _trailers ??= FieldText.Parse(_stream.Trailers.Span);

@@ -78,10 +78,10 @@ internal sealed class Http2ResponseFeature(Http2ServerStream stream, Http2Lifeti
 
         if (_writer is not null)
         {
-            await _writer.CompleteAsync().ConfigureAwait(false);
+            await _writer.CompleteAsync();
         }
 
-        await PrepareAsync().ConfigureAwait(false);
+        await PrepareAsync();
         if (_remaining > 0)
         {
             throw new InvalidOperationException($"The response body is {_remaining} bytes shorter than its Content-Length.");
@@ -120,7 +120,7 @@ internal sealed class Http2ResponseFeature(Http2ServerStream stream, Http2Lifeti
     {
         while (callbacks is not null && callbacks.TryPop(out var next))
         {
-            await next.Callback(next.State).ConfigureAwait(false);
+            await next.Callback(next.State);
         }
     }
 
@@ -132,7 +132,7 @@ internal sealed class Http2ResponseFeature(Http2ServerStream stream, Http2Lifeti
             return;
         }
 
-        await RunAsync(_onStarting).ConfigureAwait(false);
+        await RunAsync(_onStarting);
         _remaining = OmitsBody ? null : Headers.ContentLength;
     }
 
@@ -167,7 +167,7 @@ internal sealed class Http2ResponseFeature(Http2ServerStream stream, Http2Lifeti
     private async ValueTask WriteAsync(ReadOnlyMemory<byte> data, CancellationToken cancellation)
     {
         cancellation.ThrowIfCancellationRequested();
-        await PrepareAsync().ConfigureAwait(false);
+        await PrepareAsync();
         data = _isHead ? default : data;
         if (!data.IsEmpty && (data.Length > _remaining || ForbidsBody || _hasEnded))
         {
@@ -196,7 +196,7 @@ internal sealed class Http2ResponseFeature(Http2ServerStream stream, Http2Lifeti
             using var reset = write.IsCompleted
                 ? default
                 : cancellation.UnsafeRegister(static f => ((Http2LifetimeFeature)f!).Abort(), lifetime);
-            await write.ConfigureAwait(false);
+            await write;
         }
         catch (IOException)
         {

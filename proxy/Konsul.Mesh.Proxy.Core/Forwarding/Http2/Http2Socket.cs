@@ -32,7 +32,7 @@ internal sealed class Http2Socket(SocketStream client, Stream? input) : DuplexSt
 
         try
         {
-            var count = await _input.ReadAsync(buffer, cancellationToken).ConfigureAwait(false);
+            var count = await _input.ReadAsync(buffer, cancellationToken);
             if (count == 0 && !buffer.IsEmpty)
             {
                 _inputEnded.TrySetResult();

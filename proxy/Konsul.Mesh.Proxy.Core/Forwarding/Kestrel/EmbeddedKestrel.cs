@@ -79,7 +79,7 @@ internal sealed class EmbeddedKestrel : IAsyncDisposable
         connection.Features.Set(affinity);
         connection.Transport = isHttp2 ? connection : new RequestLineReader(connection);
         var isAccepted = (isHttp2 ? _transport.Http2 : _transport.Http1).TryEnqueue(connection);
-        await (isAccepted ? connection.Done : connection.DisposeAsync().AsTask()).ConfigureAwait(false);
+        await (isAccepted ? connection.Done : connection.DisposeAsync().AsTask());
     }
 
     /// <summary>Waits for the open connections, and aborts those that are left at <paramref name="limit"/>.</summary>
@@ -102,6 +102,6 @@ internal sealed class EmbeddedKestrel : IAsyncDisposable
         var lifetime = connection.Features.GetRequiredFeature<IConnectionLifetimeNotificationFeature>();
         var serving = serve(connection);
         using var closing = _closing.UnsafeRegister(static l => ((IConnectionLifetimeNotificationFeature)l!).RequestClose(), lifetime);
-        await serving.ConfigureAwait(false);
+        await serving;
     }
 }

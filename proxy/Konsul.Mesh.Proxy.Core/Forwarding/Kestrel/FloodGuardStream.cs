@@ -11,7 +11,7 @@ internal sealed class FloodGuardStream(Stream stream, Http2FloodGuard guard, Cou
     /// <exception cref="IOException">The client exceeded a flood limit, or the stream failed.</exception>
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
-        var count = await stream.ReadAsync(buffer, cancellationToken).ConfigureAwait(false);
+        var count = await stream.ReadAsync(buffer, cancellationToken);
         if (guard.Accepts(buffer.Span[..count]))
         {
             return count;

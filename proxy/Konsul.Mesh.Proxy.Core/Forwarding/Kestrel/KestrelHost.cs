@@ -73,13 +73,13 @@ internal sealed class KestrelHost : IAsyncDisposable
         using var lane = isHttp2 || upstream is null || !FastPathRequest.IsEnabled(_options) ? null
             : new FastPathConnection(connection, state, upstream, _fastPathOnly.Add(), _options, _drain, _reporter, _time);
         connection.Interceptor = lane;
-        if (!_closing.IsCancellationRequested && (lane is null || await NeedsKestrelAsync(connection).ConfigureAwait(false)))
+        if (!_closing.IsCancellationRequested && (lane is null || await NeedsKestrelAsync(connection)))
         {
-            await _kestrel.ServeAsync(connection, state, isHttp2).ConfigureAwait(false);
+            await _kestrel.ServeAsync(connection, state, isHttp2);
             return;
         }
 
-        await connection.DisposeAsync().ConfigureAwait(false);
+        await connection.DisposeAsync();
     }
 
     /// <summary>Serves an HTTP/2 connection of the local app, without Kestrel, until it is over.</summary>
@@ -101,7 +101,7 @@ internal sealed class KestrelHost : IAsyncDisposable
             link.Leave();
         }
 
-        await link.RunAsync().ConfigureAwait(false);
+        await link.RunAsync();
         lock (_links)
         {
             _links.Remove(link);
@@ -124,11 +124,11 @@ internal sealed class KestrelHost : IAsyncDisposable
         LeaveLinks();
         var began = _time.GetTimestamp();
         await WhileAsync(() => _time.GetElapsedTime(began) is var waited
-            && ((_http1.Count > 0 && waited < IdleAfter) || (_pending.Count > 0 && waited < FirstRequestTimeout))).ConfigureAwait(false);
-        await _closing.CancelAsync().ConfigureAwait(false);
-        await WhileAsync(() => _fastPathOnly.Count > 0).ConfigureAwait(false);
-        await _aborting.CancelAsync().ConfigureAwait(false);
-        await Task.WhenAll(_kestrel.StopAsync(limit), _http2.StopAsync(limit)).ConfigureAwait(false);
+            && ((_http1.Count > 0 && waited < IdleAfter) || (_pending.Count > 0 && waited < FirstRequestTimeout)));
+        await _closing.CancelAsync();
+        await WhileAsync(() => _fastPathOnly.Count > 0);
+        await _aborting.CancelAsync();
+        await Task.WhenAll(_kestrel.StopAsync(limit), _http2.StopAsync(limit));
 
         async Task WhileAsync(Func<bool> waits)
         {
@@ -147,7 +147,7 @@ internal sealed class KestrelHost : IAsyncDisposable
         using var cutting = _aborting.Token.UnsafeRegister(static c => ((StreamConnection)c!).Abort(), connection);
         try
         {
-            var unread = (await connection.Input.ReadAsync().ConfigureAwait(false)).Buffer;
+            var unread = (await connection.Input.ReadAsync()).Buffer;
             if (!unread.IsEmpty)
             {
                 connection.Input.AdvanceTo(unread.Start);
@@ -177,7 +177,7 @@ internal sealed class KestrelHost : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        await StopAsync(new CancellationToken(canceled: true)).ConfigureAwait(false);
-        await _kestrel.DisposeAsync().ConfigureAwait(false);
+        await StopAsync(new CancellationToken(canceled: true));
+        await _kestrel.DisposeAsync();
     }
 }

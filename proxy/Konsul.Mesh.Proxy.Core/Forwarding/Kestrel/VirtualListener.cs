@@ -17,7 +17,7 @@ internal sealed class VirtualListener(EndPoint endPoint) : IConnectionListener
 
     public async ValueTask<ConnectionContext?> AcceptAsync(CancellationToken cancellationToken = default)
     {
-        while (await _accepted.Reader.WaitToReadAsync(cancellationToken).ConfigureAwait(false))
+        while (await _accepted.Reader.WaitToReadAsync(cancellationToken))
         {
             if (_accepted.Reader.TryRead(out var connection))
             {

@@ -21,9 +21,9 @@ internal sealed class HttpSniffer(Stream client, TimeProvider time)
     {
         using var deadline = new CancellationTokenSource(timeout, time);
         while (_protocol is null && ProtocolDetector.Classify(Input.Peeked.Span) is null
-            && await Input.WaitAsync(deadline.Token).ConfigureAwait(false))
+            && await Input.WaitAsync(deadline.Token))
         {
-            await PeekAsync().ConfigureAwait(false);
+            await PeekAsync();
         }
     }
 
@@ -31,7 +31,7 @@ internal sealed class HttpSniffer(Stream client, TimeProvider time)
     /// <exception cref="IOException">The client stayed silent.</exception>
     public async Task<bool> IsHttp2Async(TimeSpan timeout)
     {
-        await ReadAsync(timeout).ConfigureAwait(false);
+        await ReadAsync(timeout);
         return Input is { Peeked.IsEmpty: true, HasEnded: false }
             ? throw new IOException("The client sent no request.")
             : _protocol == DetectedProtocol.Http2;
@@ -45,28 +45,28 @@ internal sealed class HttpSniffer(Stream client, TimeProvider time)
         while (_protocol is null)
         {
             var unsent = Input.Peeked[sent..];
-            if (!unsent.IsEmpty && !await TrySendAsync(upstream, unsent, pace).ConfigureAwait(false))
+            if (!unsent.IsEmpty && !await TrySendAsync(upstream, unsent, pace))
             {
                 break;
             }
 
             traffic?.AddReceived(unsent.Length);
             sent += unsent.Length;
-            if (!await IsClientNextAsync(server).ConfigureAwait(false))
+            if (!await IsClientNextAsync(server))
             {
-                await server.PeekAsync().ConfigureAwait(false);
+                await server.PeekAsync();
                 _isHttp2Server = IsSettingsFrame(server.Peeked.Span);
                 break;
             }
 
-            await PeekAsync().ConfigureAwait(false);
+            await PeekAsync();
         }
 
         if (!IsHttp)
         {
             traffic?.IsAbandoned = Input is { HasEnded: true, Peeked.IsEmpty: true };
             Input.Skip(sent);
-            return sent + await TcpRelay.BetweenAsync(Input, server, traffic, default, pace).ConfigureAwait(false);
+            return sent + await TcpRelay.BetweenAsync(Input, server, traffic, default, pace);
         }
 
         if (sent > 0)
@@ -86,12 +86,12 @@ internal sealed class HttpSniffer(Stream client, TimeProvider time)
     {
         if (pace is not null)
         {
-            await pace(bytes.Length, default).ConfigureAwait(false);
+            await pace(bytes.Length, default);
         }
 
         try
         {
-            await upstream.WriteAsync(bytes).ConfigureAwait(false);
+            await upstream.WriteAsync(bytes);
             return true;
         }
         catch (Exception e) when (RelayEnd.IsConnectionError(e))
@@ -104,15 +104,15 @@ internal sealed class HttpSniffer(Stream client, TimeProvider time)
     {
         using var decided = new CancellationTokenSource();
         var (fromClient, fromServer) = (Input.WaitAsync(decided.Token), server.WaitAsync(decided.Token));
-        await Task.WhenAny(fromClient, fromServer).ConfigureAwait(false);
-        await decided.CancelAsync().ConfigureAwait(false);
-        await fromServer.ConfigureAwait(false);
-        return await fromClient.ConfigureAwait(false);
+        await Task.WhenAny(fromClient, fromServer);
+        await decided.CancelAsync();
+        await fromServer;
+        return await fromClient;
     }
 
     private async Task PeekAsync()
     {
-        await Input.PeekAsync().ConfigureAwait(false);
+        await Input.PeekAsync();
         _protocol = Input.HasEnded
             ? DetectedProtocol.Unknown
             : RequestLine.Classify(Input.Peeked.Span, isFull: Input.Peeked.Length == PeekableStream.Capacity);

@@ -27,7 +27,7 @@ internal sealed class PeekableStream(Stream inner) : DuplexStream
     {
         try
         {
-            await inner.ReadAsync(Memory<byte>.Empty, cancellation).ConfigureAwait(false);
+            await inner.ReadAsync(Memory<byte>.Empty, cancellation);
         }
         catch (OperationCanceledException)
         {
@@ -47,7 +47,7 @@ internal sealed class PeekableStream(Stream inner) : DuplexStream
         try
         {
             _buffer ??= ArrayPool<byte>.Shared.Rent(Capacity);
-            var count = HasEnded ? 0 : await inner.ReadAsync(_buffer.AsMemory(_end, Capacity - _end)).ConfigureAwait(false);
+            var count = HasEnded ? 0 : await inner.ReadAsync(_buffer.AsMemory(_end, Capacity - _end));
             (_end, HasEnded) = (_end + count, count == 0);
         }
         catch (Exception e) when (e is IOException or ObjectDisposedException)

@@ -33,7 +33,7 @@ internal static class ProtocolDetector
         {
             for (var pause = FirstRecheck; ; pause = pause < LastRecheck ? pause * 2 : pause)
             {
-                await client.ReadAsync(Memory<byte>.Empty, limit.Token).ConfigureAwait(false);
+                await client.ReadAsync(Memory<byte>.Empty, limit.Token);
                 if (Classify(client) is { } found)
                 {
                     return found;
@@ -41,7 +41,7 @@ internal static class ProtocolDetector
 
                 // A partial method keeps the socket readable, so poll for the rest. Back off, so that stalled clients cannot keep the proxy
                 // busy.
-                await Task.Delay(pause, time, limit.Token).ConfigureAwait(false);
+                await Task.Delay(pause, time, limit.Token);
             }
         }
         catch (OperationCanceledException)

@@ -53,8 +53,8 @@ internal sealed class RelayEnd(Stream stream)
         try
         {
             // Bypass Kestrel, which discards the peer's input after a failed write.
-            await FlushAsync(cancellation).ConfigureAwait(false);
-            await source.WriteToAsync(_carrier, cancellation).ConfigureAwait(false);
+            await FlushAsync(cancellation);
+            await source.WriteToAsync(_carrier, cancellation);
             return true;
         }
         catch (Exception e) when (IsConnectionError(e))
@@ -74,10 +74,10 @@ internal sealed class RelayEnd(Stream stream)
         _isWriting = true;
         try
         {
-            await FlushAsync(cancellation).ConfigureAwait(false);
+            await FlushAsync(cancellation);
             (_carrier as MuxStream)?.End();
             (_carrier as SocketStream)?.ShutdownSend();
-            await ((_carrier as SslStream)?.ShutdownAsync() ?? Task.CompletedTask).ConfigureAwait(false);
+            await ((_carrier as SslStream)?.ShutdownAsync() ?? Task.CompletedTask);
         }
         catch (Exception e) when (IsConnectionError(e))
         {
@@ -109,7 +109,7 @@ internal sealed class RelayEnd(Stream stream)
     {
         try
         {
-            await FlushAsync(cancellation).ConfigureAwait(false);
+            await FlushAsync(cancellation);
             var (last, pause) = (long.MaxValue, FirstPoll);
             while (Connection is { } connection && TcpInfo.Of(connection) is { IsClosed: false, Backlog: > 0 and var backlog })
             {
@@ -118,7 +118,7 @@ internal sealed class RelayEnd(Stream stream)
                     progressed();
                 }
 
-                await Task.Delay(pause, TimeProvider.System, cancellation).ConfigureAwait(false);
+                await Task.Delay(pause, TimeProvider.System, cancellation);
                 (last, pause) = (backlog, pause < LastPoll ? pause * 2 : pause);
             }
         }

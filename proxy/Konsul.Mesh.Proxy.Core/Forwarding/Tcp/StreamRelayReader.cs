@@ -26,7 +26,7 @@ internal sealed class StreamRelayReader(Stream source) : IRelayReader
 
         if (_waiting is not null || !IsReadable(cancellation))
         {
-            await _waiting!.Value.ConfigureAwait(false);
+            await _waiting!.Value;
         }
 
         var size = Math.Min(IRelayReader.MaxCopiedChunk, BufferBudget.Shared.ChunkSize);
@@ -35,7 +35,7 @@ internal sealed class StreamRelayReader(Stream source) : IRelayReader
         {
             do
             {
-                var read = await source.ReadAsync(buffer[_count..], cancellation).ConfigureAwait(false);
+                var read = await source.ReadAsync(buffer[_count..], cancellation);
                 (_count, _hasEnded) = (_count + read, read == 0);
             }
             while (!_hasEnded && IsReadable(cancellation) && _count < buffer.Length);

@@ -33,8 +33,8 @@ internal sealed class TcpProxy(
         traffic.Flag = ResponseFlag.RL;
         try
         {
-            await ConnectReply.SendAsync(replyTo, ConnectReply.Pending).ConfigureAwait(false);
-            if (caller is not null && !await rateLimiter.AdmitAsync(caller).ConfigureAwait(false))
+            await ConnectReply.SendAsync(replyTo, ConnectReply.Pending);
+            if (caller is not null && !await rateLimiter.AdmitAsync(caller))
             {
                 return;
             }
@@ -43,14 +43,14 @@ internal sealed class TcpProxy(
             if (!cluster.Circuit.TryConnection())
             {
                 traffic.Flag = ResponseFlag.UO;
-                await ConnectReply.SendAsync(replyTo, ConnectReply.Failed).ConfigureAwait(false);
+                await ConnectReply.SendAsync(replyTo, ConnectReply.Failed);
                 return;
             }
 
             try
             {
                 var pace = caller is null ? null : rateLimiter.PaceOf(caller);
-                traffic.Flag = await RelayAsync(cluster, client, traffic, pace, read, sniffer, pinned, replyTo).ConfigureAwait(false);
+                traffic.Flag = await RelayAsync(cluster, client, traffic, pace, read, sniffer, pinned, replyTo);
             }
             finally
             {
@@ -66,7 +66,7 @@ internal sealed class TcpProxy(
     /// <summary>Opens a connection to any endpoint and closes it.</summary>
     public async Task<bool> CanConnectAsync(ClusterState cluster)
     {
-        var (endpoint, stream, _) = await DialAsync(cluster, null, null, sendsFirst: false).ConfigureAwait(false);
+        var (endpoint, stream, _) = await DialAsync(cluster, null, null, sendsFirst: false);
         using var owned = stream;
         endpoint?.Load.End();
         return endpoint is not null;
@@ -78,30 +78,30 @@ internal sealed class TcpProxy(
         Stream? replyTo)
     {
         var (endpoint, upstream, noEndpoint) =
-            await DialAsync(cluster, traffic, pinned, sendsFirst: !read.IsEmpty).ConfigureAwait(false);
+            await DialAsync(cluster, traffic, pinned, sendsFirst: !read.IsEmpty);
         if (endpoint is null || upstream is null)
         {
-            await ConnectReply.SendAsync(replyTo, ConnectReply.Failed).ConfigureAwait(false);
+            await ConnectReply.SendAsync(replyTo, ConnectReply.Failed);
             return noEndpoint;
         }
 
-        await using var owned = upstream.ConfigureAwait(false);
+        await using var owned = upstream;
         traffic.Endpoint = endpoint;
         var active = endpoint.Cluster.Upstream.Active;
         active.Inc();
         try
         {
-            await ConnectReply.SendAsync(replyTo, ConnectReply.Connected).ConfigureAwait(false);
+            await ConnectReply.SendAsync(replyTo, ConnectReply.Connected);
             if (!read.IsEmpty)
             {
                 (upstream as LoopStream)?.StaysOnLoop = true;
-                await upstream.WriteAsync(read).ConfigureAwait(false);
+                await upstream.WriteAsync(read);
                 traffic.AddReceived(read.Length);
             }
 
             traffic.Flag = ResponseFlag.None;
             var relay = sniffer?.RelayAsync(upstream, traffic, pace) ?? TcpRelay.BetweenAsync(client, upstream, traffic, default, pace);
-            endpoint.Volume.Ended(await relay.ConfigureAwait(false));
+            endpoint.Volume.Ended(await relay);
             return traffic.Flag;
         }
         finally
@@ -119,14 +119,14 @@ internal sealed class TcpProxy(
         endpoint.Reachability.Watch();
         try
         {
-            stream = await link.ConnectTcpAsync(endpoint.Volume.IsLarge, default).ConfigureAwait(false);
-            var isConfirmed = await ConnectReply.ReceiveAsync(stream, time).ConfigureAwait(false);
+            stream = await link.ConnectTcpAsync(endpoint.Volume.IsLarge, default);
+            var isConfirmed = await ConnectReply.ReceiveAsync(stream, time);
             traffic?.MayBeDenied = !isConfirmed;
             return stream;
         }
         catch (DialException) when (stream is not null)
         {
-            await stream.DisposeAsync().ConfigureAwait(false);
+            await stream.DisposeAsync();
             endpoint.Cluster.Upstream.ConnectFailures.Inc();
             endpoint.BackOff(time.GetTimestamp());
             throw;
@@ -156,8 +156,8 @@ internal sealed class TcpProxy(
             try
             {
                 var stream = endpoint.Target.Outside is null
-                    ? await ConnectAsync(endpoint, credentials, traffic).ConfigureAwait(false)
-                    : await endpoint.DialAsync(credentials, TlsRules.KonsulTcp, default, sendsFirst: sendsFirst).ConfigureAwait(false);
+                    ? await ConnectAsync(endpoint, credentials, traffic)
+                    : await endpoint.DialAsync(credentials, TlsRules.KonsulTcp, default, sendsFirst: sendsFirst);
                 var now = time.GetTimestamp();
                 if (stream is not MuxStream)
                 {

@@ -37,14 +37,14 @@ internal sealed class TcpRelay : IDisposable
         near.StayOnLoop();
         far.StayOnLoop();
         var (there, back) = (relay.CopyAsync(near, far, traffic), relay.CopyAsync(far, near, traffic));
-        await Task.WhenAll(there, (Task)back).ConfigureAwait(false);
+        await Task.WhenAll(there, (Task)back);
         if (relay._isAborted || (!relay._ended.IsCancellationRequested && (near.HasWriteFailed || far.HasWriteFailed)))
         {
             // Even if Abort has begun: the caller must not close either side with a FIN before it is done.
-            await relay.AbortAfterDrainAsync(near.HasWriteFailed ? far : near).ConfigureAwait(false);
+            await relay.AbortAfterDrainAsync(near.HasWriteFailed ? far : near);
         }
 
-        return await there.ConfigureAwait(false) + await back.ConfigureAwait(false);
+        return await there + await back;
     }
 
     public void Dispose()
@@ -65,14 +65,14 @@ internal sealed class TcpRelay : IDisposable
         {
             // A rate limit would turn large chunks into long pauses.
             using var reader = from.CreateReader(to, isClient: from == _client, maySplice: _pace is null);
-            while (await reader.ReadAsync(cancellation).ConfigureAwait(false) is > 0 and var count)
+            while (await reader.ReadAsync(cancellation) is > 0 and var count)
             {
                 if (_pace is not null)
                 {
-                    await _pace(count, _ended.Token).ConfigureAwait(false);
+                    await _pace(count, _ended.Token);
                 }
 
-                if (!await to.TryWriteAsync(reader, cancellation).ConfigureAwait(false))
+                if (!await to.TryWriteAsync(reader, cancellation))
                 {
                     break;
                 }
@@ -93,7 +93,7 @@ internal sealed class TcpRelay : IDisposable
                 }
             }
 
-            isReset = !to.HasWriteFailed && await from.WasResetAsync().ConfigureAwait(false);
+            isReset = !to.HasWriteFailed && await from.WasResetAsync();
         }
         catch (Exception e) when (RelayEnd.IsConnectionError(e))
         {
@@ -107,7 +107,7 @@ internal sealed class TcpRelay : IDisposable
                 traffic?.RecordUpstreamReset();
             }
 
-            await (isReset ? AbortAfterDrainAsync(to) : FinishAsync(to)).ConfigureAwait(false);
+            await (isReset ? AbortAfterDrainAsync(to) : FinishAsync(to));
         }
 
         return total;
@@ -118,13 +118,13 @@ internal sealed class TcpRelay : IDisposable
         if (!to.CanHalfClose)
         {
             // Without half-close, the end of one direction ends both.
-            await _ended.CancelAsync().ConfigureAwait(false);
+            await _ended.CancelAsync();
             return;
         }
 
         if (!to.HasWriteFailed)
         {
-            await to.ShutdownAsync(_ended.Token).ConfigureAwait(false);
+            await to.ShutdownAsync(_ended.Token);
         }
 
         if (to.HasWriteFailed)
@@ -139,7 +139,7 @@ internal sealed class TcpRelay : IDisposable
         if (!_isAborted)
         {
             RestartDrainTimeout();
-            await survivor.DrainAsync(RestartDrainTimeout, _ended.Token).ConfigureAwait(false);
+            await survivor.DrainAsync(RestartDrainTimeout, _ended.Token);
         }
 
         Abort();

@@ -14,7 +14,7 @@ internal sealed class UpgradedStream(Stream input, Stream output, Stream below, 
     {
         // .NET's client cancels a read by closing its connection, which it does not own here.
         using var cut = cancellationToken.UnsafeRegister(static s => ((Stream)s!).Dispose(), below);
-        return await input.ReadAsync(buffer, cancellationToken).ConfigureAwait(false);
+        return await input.ReadAsync(buffer, cancellationToken);
     }
 
     public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default) => output.WriteAsync(buffer, cancellationToken);

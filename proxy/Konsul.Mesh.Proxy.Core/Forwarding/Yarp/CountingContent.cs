@@ -9,7 +9,7 @@ namespace Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 internal sealed class CountingContent(RequestContext context, HttpContent content) : StreamedContent<HttpContent>(content)
 {
     protected override async Task<Stream> CreateContentReadStreamAsync(CancellationToken cancellationToken) =>
-        new Body(context, await Source.ReadAsStreamAsync(cancellationToken).ConfigureAwait(false));
+        new Body(context, await Source.ReadAsStreamAsync(cancellationToken));
 
     protected override Task SerializeToStreamAsync(Stream stream, TransportContext? context) => throw new NotSupportedException();
 
@@ -18,7 +18,7 @@ internal sealed class CountingContent(RequestContext context, HttpContent conten
         [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
         public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
         {
-            var count = await inner.ReadAsync(buffer, cancellationToken).ConfigureAwait(false);
+            var count = await inner.ReadAsync(buffer, cancellationToken);
             context.BytesRelayed += count;
             return count;
         }

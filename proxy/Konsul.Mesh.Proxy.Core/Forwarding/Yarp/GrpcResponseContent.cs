@@ -18,7 +18,7 @@ internal sealed class GrpcResponseContent(RequestContext context, HttpResponseMe
         context.IsGrpc && HeaderRules.WantsTrailers(context.RequestHeaders) && response.StatusCode == HttpStatusCode.OK;
 
     protected override async Task<Stream> CreateContentReadStreamAsync(CancellationToken cancellationToken) =>
-        new Body(context, response, await Source.ReadAsStreamAsync(cancellationToken).ConfigureAwait(false));
+        new Body(context, response, await Source.ReadAsStreamAsync(cancellationToken));
 
     protected override Task SerializeToStreamAsync(Stream stream, TransportContext? context) => throw new NotSupportedException();
 
@@ -31,7 +31,7 @@ internal sealed class GrpcResponseContent(RequestContext context, HttpResponseMe
         {
             try
             {
-                return _hasFailed ? 0 : await inner.ReadAsync(buffer, cancellationToken).ConfigureAwait(false);
+                return _hasFailed ? 0 : await inner.ReadAsync(buffer, cancellationToken);
             }
             catch (Exception e) when (e is IOException or OperationCanceledException && CanSendStatus)
             {

@@ -11,7 +11,7 @@ namespace Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 internal sealed class HeaderFlushingContent(HttpContent content, HttpResponse response) : StreamedContent<HttpContent>(content)
 {
     protected override async Task<Stream> CreateContentReadStreamAsync(CancellationToken cancellationToken) =>
-        new HeaderFlushingStream(await Source.ReadAsStreamAsync(cancellationToken).ConfigureAwait(false), response);
+        new HeaderFlushingStream(await Source.ReadAsStreamAsync(cancellationToken), response);
 
     protected override Task SerializeToStreamAsync(Stream stream, TransportContext? context) => Source.CopyToAsync(stream, context);
 }

@@ -33,7 +33,7 @@ internal sealed class HeaderFlushingStream(Stream inner, HttpResponse response) 
 
     private async ValueTask<int> SendHeadAsync(Task<int> read, CancellationToken cancellationToken)
     {
-        await response.Body.FlushAsync(cancellationToken).ConfigureAwait(false);
-        return await read.ConfigureAwait(false);
+        await response.Body.FlushAsync(cancellationToken);
+        return await read;
     }
 }

@@ -101,8 +101,8 @@ internal sealed class ReplayableBody(int limit) : ReadOnlyStream
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     private async ValueTask<int> ReadAfterAsync(WriteBehindStream output, Memory<byte> buffer, CancellationToken cancellation)
     {
-        var size = await output.WaitAsync().ConfigureAwait(false);
-        return await ReadNowAsync(buffer[..Math.Min(buffer.Length, size)], cancellation).ConfigureAwait(false);
+        var size = await output.WaitAsync();
+        return await ReadNowAsync(buffer[..Math.Min(buffer.Length, size)], cancellation);
     }
 
     private ValueTask<int> ReadNowAsync(Memory<byte> buffer, CancellationToken cancellationToken)
@@ -144,18 +144,18 @@ internal sealed class ReplayableBody(int limit) : ReadOnlyStream
     {
         if (!sent.HasEnded)
         {
-            await sent.Pending.WaitAsync(cancellation).ConfigureAwait(false);
+            await sent.Pending.WaitAsync(cancellation);
         }
 
         for (var hasFiller = sent.HasFiller; hasFiller;)
         {
-            var bytes = (await _body!.ReadAsync(CancellationToken.None).ConfigureAwait(false)).Buffer;
+            var bytes = (await _body!.ReadAsync(CancellationToken.None)).Buffer;
             hasFiller = bytes.IsEmpty;
             _body.AdvanceTo(bytes.GetPosition(hasFiller ? 0 : 1));
         }
 
         _resumed = null;
-        return await ReadNowAsync(buffer, cancellation).ConfigureAwait(false);
+        return await ReadNowAsync(buffer, cancellation);
     }
 
     /// <summary>
@@ -171,7 +171,7 @@ internal sealed class ReplayableBody(int limit) : ReadOnlyStream
             ReadResult result;
             using (cancellation.UnsafeRegister(static b => ((PipeReader)b!).CancelPendingRead(), body))
             {
-                result = await read.ConfigureAwait(false);
+                result = await read;
             }
 
             if (!HasNothing(result))

@@ -71,7 +71,7 @@ internal sealed partial class RequestContext
         TrailingGrpcStatus = IsGrpc ? GrpcStatus.OfTrailers(proxyResponse) : null;
         if (HttpProtocol.IsHttp2(Protocol))
         {
-            await base.TransformResponseTrailersAsync(httpContext, proxyResponse, cancellationToken).ConfigureAwait(false);
+            await base.TransformResponseTrailersAsync(httpContext, proxyResponse, cancellationToken);
         }
 
         var upload = (proxyResponse as ParsedResponse)?.Upload ?? Task.CompletedTask;
@@ -79,7 +79,7 @@ internal sealed partial class RequestContext
         {
             // The client gets its response now, and may close right after its last byte without canceling the upload.
             _carrier?.BeginRequest(grace: TimeSpan.MaxValue);
-            await httpContext.Response.CompleteAsync().ConfigureAwait(false);
+            await httpContext.Response.CompleteAsync();
 
             // YARP waits only for the content. The last chunk follows it, and ending the request first could abort the upstream.
             await upload.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

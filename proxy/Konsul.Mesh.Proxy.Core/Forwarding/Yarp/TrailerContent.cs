@@ -38,7 +38,7 @@ internal sealed class TrailerContent(HttpResponseMessage response, HttpContent c
     }
 
     protected override async Task<Stream> CreateContentReadStreamAsync(CancellationToken cancellationToken) =>
-        new ChunkingStream(await Source.ReadAsStreamAsync(cancellationToken).ConfigureAwait(false), () => response.TrailingHeaders);
+        new ChunkingStream(await Source.ReadAsStreamAsync(cancellationToken), () => response.TrailingHeaders);
 
     protected override Task SerializeToStreamAsync(Stream stream, TransportContext? context) => throw new NotSupportedException();
 }

@@ -83,10 +83,10 @@ internal static class Upgrade
         var (isHttp2, uploaded, bothWays) = (IsWebSocketOverHttp2(http), context.Body.Count, (long)upstream.Received.Length);
         try
         {
-            var client = await (isHttp2 ? AcceptStreamAsync(http) : SwitchProtocolsAsync(context)).ConfigureAwait(false);
+            var client = await (isHttp2 ? AcceptStreamAsync(http) : SwitchProtocolsAsync(context));
             context.EndResponse();
-            await client.WriteAsync(upstream.Received, either.Token).ConfigureAwait(false);
-            await TcpRelay.BetweenAsync(client, upstream.Connection, null, either.Token, ResetIdleAsync).ConfigureAwait(false);
+            await client.WriteAsync(upstream.Received, either.Token);
+            await TcpRelay.BetweenAsync(client, upstream.Connection, null, either.Token, ResetIdleAsync);
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)
         {
@@ -117,7 +117,7 @@ internal static class Upgrade
         http.Response.Headers.Remove("Upgrade");
         http.Response.Headers.Remove("Sec-WebSocket-Accept");
         http.Response.StatusCode = StatusCodes.Status200OK;
-        return await http.Features.GetRequiredFeature<IHttpExtendedConnectFeature>().AcceptAsync().ConfigureAwait(false);
+        return await http.Features.GetRequiredFeature<IHttpExtendedConnectFeature>().AcceptAsync();
     }
 
     /// <summary>Does not use <see cref="IHttpUpgradeFeature"/>, which Kestrel refuses for a request with a body.</summary>
@@ -127,7 +127,7 @@ internal static class Upgrade
         var carrier = context.Http.Features.GetRequiredFeature<StreamConnection>();
         carrier.BeginTunnel();
         response.Headers.Connection = "Upgrade";
-        await response.Body.FlushAsync().ConfigureAwait(false);
+        await response.Body.FlushAsync();
         context.Body.ContinueWith(carrier.Input);
         return new UpgradedStream(context.Body, response.Body, carrier.Stream, () => carrier.Written);
     }

@@ -19,7 +19,7 @@ internal sealed class WriteBehindContent : StreamedContent<HttpContent>
         : base(content) => (_replaced, response.Body) = (response, _output = new WriteBehindStream(response.Body, budget));
 
     protected override async Task<Stream> CreateContentReadStreamAsync(CancellationToken cancellationToken) =>
-        new Body(this, await Source.ReadAsStreamAsync(cancellationToken).ConfigureAwait(false));
+        new Body(this, await Source.ReadAsStreamAsync(cancellationToken));
 
     protected override Task SerializeToStreamAsync(Stream stream, TransportContext? context) => throw new NotSupportedException();
 
@@ -46,8 +46,8 @@ internal sealed class WriteBehindContent : StreamedContent<HttpContent>
         public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
         {
             content.Restore();
-            var size = await content._output.WaitAsync().ConfigureAwait(false);
-            return await inner.ReadAsync(buffer[..Math.Min(buffer.Length, size)], cancellationToken).ConfigureAwait(false);
+            var size = await content._output.WaitAsync();
+            return await inner.ReadAsync(buffer[..Math.Min(buffer.Length, size)], cancellationToken);
         }
 
         protected override void Dispose(bool disposing)

@@ -27,7 +27,7 @@ internal sealed class WriteBehindStream(Stream inner, BufferBudget budget) : Wri
     {
         try
         {
-            await _write.ConfigureAwait(false);
+            await _write;
         }
         catch (Exception e)
         {

@@ -14,7 +14,7 @@ internal sealed class WriteBehindUpload(HttpContent content, ReplayableBody body
     {
         try
         {
-            await content.CopyToAsync(body.Output = new WriteBehindStream(stream, budget), cancellationToken).ConfigureAwait(false);
+            await content.CopyToAsync(body.Output = new WriteBehindStream(stream, budget), cancellationToken);
         }
         catch (Exception e) when (ExceptionChain.Find<WriteBehindStream.WriteException>(e) is not null)
         {

@@ -56,7 +56,7 @@ internal sealed class CacheExchange(RequestContext request, CacheFill fill, Cach
         store.Begin(fill);
         try
         {
-            await forward().ConfigureAwait(false);
+            await forward();
         }
         finally
         {

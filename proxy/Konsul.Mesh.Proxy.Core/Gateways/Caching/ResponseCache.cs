@@ -82,7 +82,7 @@ internal sealed class ResponseCache : IDisposable
     {
         var http = context.Http;
         var fill = new CacheFill(CacheKey.OfResource(context, authority, plan, scope), HostName.Of(authority), context.Path);
-        var (key, lease) = await CollapseAsync(context, fill.Resource).ConfigureAwait(false);
+        var (key, lease) = await CollapseAsync(context, fill.Resource);
         using var held = lease;
         if (http.RequestAborted.IsCancellationRequested)
         {
@@ -97,7 +97,7 @@ internal sealed class ResponseCache : IDisposable
         http.SetEndpoint(new Endpoint(null, new EndpointMetadataCollection(exchange), null));
         try
         {
-            await _middleware(http).ConfigureAwait(false);
+            await _middleware(http);
         }
         finally
         {
@@ -129,7 +129,7 @@ internal sealed class ResponseCache : IDisposable
 
                 lease.Dispose();
             }
-            else if (++waits > MaxWaits || !await _collapser.WaitAsync(key, context.Http.RequestAborted).ConfigureAwait(false))
+            else if (++waits > MaxWaits || !await _collapser.WaitAsync(key, context.Http.RequestAborted))
             {
                 return (key, null);
             }

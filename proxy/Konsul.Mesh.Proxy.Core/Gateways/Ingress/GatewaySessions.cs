@@ -30,7 +30,7 @@ internal sealed class GatewaySessions(RedisLink redis, TimeSpan life, SessionMet
         if (id is not null)
         {
             var (succeeded, data) = await redis.ExecuteAsync(Kind, HashedName.Of(id), (d, key) =>
-                d.StringGetSetExpiryAsync(key, life)).ConfigureAwait(false);
+                d.StringGetSetExpiryAsync(key, life));
             (data.HasValue ? metrics.Continued : succeeded ? metrics.Unknown : metrics.Unreachable).Inc();
             if (data.HasValue)
             {
@@ -60,7 +60,7 @@ internal sealed class GatewaySessions(RedisLink redis, TimeSpan life, SessionMet
         {
             if (id is not null)
             {
-                await redis.ExecuteAsync(Kind, HashedName.Of(id), (d, key) => d.KeyDeleteAsync(key)).ConfigureAwait(false);
+                await redis.ExecuteAsync(Kind, HashedName.Of(id), (d, key) => d.KeyDeleteAsync(key));
                 response.Cookies.Delete(Cookie, options);
                 metrics.Ended.Inc();
             }
@@ -69,8 +69,7 @@ internal sealed class GatewaySessions(RedisLink redis, TimeSpan life, SessionMet
         }
 
         var kept = id ?? Base64Url.EncodeToString(RandomNumberGenerator.GetBytes(IdBytes));
-        var saved = await redis.ExecuteAsync(Kind, HashedName.Of(kept), (d, key) => d.StringSetAsync(key, data, life))
-            .ConfigureAwait(false);
+        var saved = await redis.ExecuteAsync(Kind, HashedName.Of(kept), (d, key) => d.StringSetAsync(key, data, life));
         if (saved.Succeeded && id is null)
         {
             response.Cookies.Append(Cookie, kept, options);

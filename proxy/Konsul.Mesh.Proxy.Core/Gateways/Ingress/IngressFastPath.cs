@@ -18,7 +18,7 @@ internal sealed class IngressFastPath(OutboundFastPath peers, IngressPolicy poli
             return;
         }
 
-        (var service, progress.Rejection) = await policy.AdmitAsync(request, ingress, isCounted: false).ConfigureAwait(false);
+        (var service, progress.Rejection) = await policy.AdmitAsync(request, ingress, isCounted: false);
         progress.IsAdmitted = true;
         if (service is null || service.RequestHeaders is { IsVerbatim: false } || service.ResponseHeaders is { IsVerbatim: false }
             || (hasCache && CacheRules.IsCacheable(request, service)))
@@ -28,7 +28,7 @@ internal sealed class IngressFastPath(OutboundFastPath peers, IngressPolicy poli
 
         policy.EditHeaders(request, service);
         progress.ResponseHeaders = service.ResponseHeaders;
-        await peers.BeginAsync(request, service.Cluster, progress, aborted).ConfigureAwait(false);
+        await peers.BeginAsync(request, service.Cluster, progress, aborted);
     }
 
     public override bool Accepts(FastPathProgress progress, in PlainResponse response) => peers.Accepts(progress, response);

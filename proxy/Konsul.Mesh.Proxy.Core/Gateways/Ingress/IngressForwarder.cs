@@ -10,22 +10,22 @@ internal sealed class IngressForwarder(OutboundForwarder peers, IngressPolicy po
 {
     public async Task ForwardAsync(RequestContext context, IngressModel ingress)
     {
-        var (service, reject) = await policy.AdmitAsync(context, ingress, context.FastPath is { IsAdmitted: true }).ConfigureAwait(false);
+        var (service, reject) = await policy.AdmitAsync(context, ingress, context.FastPath is { IsAdmitted: true });
         reject = context.FastPath is { Plan: null, Rejection: { } earlier } ? earlier : reject;
         if (service is null || reject is not null)
         {
-            await reject!(context).ConfigureAwait(false);
+            await reject!(context);
             return;
         }
 
         var filter = cache?.FilterFor(context, service);
         if (sessions is not null)
         {
-            await sessions.EnterAsync(context.Http, ingress.Tls is not null).ConfigureAwait(false);
+            await sessions.EnterAsync(context.Http, ingress.Tls is not null);
         }
 
         policy.EditHeaders(context, service);
         service.ResponseHeaders?.ApplyAtStart(context.Http.Response);
-        await peers.ForwardAsync(context, service.Cluster, filter).ConfigureAwait(false);
+        await peers.ForwardAsync(context, service.Cluster, filter);
     }
 }

@@ -26,7 +26,7 @@ internal sealed class IngressHandler(OutboundHandler outbound, IdentityState ide
         SocketTuning.DetectVanishedPeer(client, options.PeerAckTimeout);
         if (listener.Model is not { Ingress: { Tls: not null } ingress } model)
         {
-            await outbound.HandleAsync(listener, client, pending).ConfigureAwait(false);
+            await outbound.HandleAsync(listener, client, pending);
             return;
         }
 
@@ -34,16 +34,15 @@ internal sealed class IngressHandler(OutboundHandler outbound, IdentityState ide
         {
             // A client that sends nothing reserves nothing.
             using var timeout = new CancellationTokenSource(options.HandshakeTimeout, time);
-            await client.ReadAsync(Memory<byte>.Empty, timeout.Token).ConfigureAwait(false);
-            await _backpressure.BeginHandshakeAsync(pending.WhenDisposed()).ConfigureAwait(false);
+            await client.ReadAsync(Memory<byte>.Empty, timeout.Token);
+            await _backpressure.BeginHandshakeAsync(pending.WhenDisposed());
         }
 
-        var tls = await HandshakeAsync(ingress, model.IsHttp, client).ConfigureAwait(false);
-        await using var owned = tls.ConfigureAwait(false);
+        await using var tls = await HandshakeAsync(ingress, model.IsHttp, client);
         var protocol = !model.IsHttp ? DetectedProtocol.Unknown
             : tls.NegotiatedApplicationProtocol == SslApplicationProtocol.Http2 ? DetectedProtocol.Http2 : DetectedProtocol.Http1;
         await LoopAffinity.Enter(client);
-        await outbound.ServeAsync(listener, client, tls, protocol, pending).ConfigureAwait(false);
+        await outbound.ServeAsync(listener, client, tls, protocol, pending);
     }
 
     public void Dispose()
@@ -55,7 +54,7 @@ internal sealed class IngressHandler(OutboundHandler outbound, IdentityState ide
     private async Task<SslStream> HandshakeAsync(IngressModel ingress, bool isHttp, SocketStream client)
     {
         using var limit = new CancellationTokenSource(options.HandshakeTimeout, time);
-        using var place = await _handshakes.AcquireAsync(client, limit.Token).ConfigureAwait(false);
+        using var place = await _handshakes.AcquireAsync(client, limit.Token);
         var own = identity.Current ?? throw new AuthenticationException("No workload certificate has been issued yet.");
         var tls = new TlsStream(client) { Throttle = options.Buffers.IsLimited ? _backpressure.ThrottleAsync : null };
         try
@@ -63,12 +62,12 @@ internal sealed class IngressHandler(OutboundHandler outbound, IdentityState ide
             await tls.AuthenticateAsServerAsync(
                 (_, hello, _, _) => ValueTask.FromResult(ingress.Tls!.Options(own.Identity.Handshake, ingress.CertificateOf(hello.ServerName), isHttp)),
                 null,
-                limit.Token).ConfigureAwait(false);
+                limit.Token);
             return tls;
         }
         catch
         {
-            await tls.DisposeAsync().ConfigureAwait(false);
+            await tls.DisposeAsync();
             throw;
         }
     }

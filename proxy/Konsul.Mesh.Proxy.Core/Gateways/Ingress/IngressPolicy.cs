@@ -40,7 +40,7 @@ internal sealed class IngressPolicy(RateLimiter rateLimiter, TokenProviders toke
 
         var client = (request.Connection.Remote as IPEndPoint)?.Address ?? IPAddress.None;
         ForwardedHeaders.Apply(request.EditHeaders(), client, ingress.Tls is not null, trustedHops);
-        return !isCounted && await rateLimiter.TakeAsync(request).ConfigureAwait(false) is { } denial
+        return !isCounted && await rateLimiter.TakeAsync(request) is { } denial
             ? (null, RateLimitReply.For(denial))
             : (service, null);
     }

@@ -31,11 +31,11 @@ internal sealed class SniPassthroughHandler(
 
         try
         {
-            var (name, hello) = await ReadAsync(client).ConfigureAwait(false);
+            var (name, hello) = await ReadAsync(client);
             pending.Dispose();
             if (listener.Model.SniRoutes?.Find(name) is { } cluster && TryPin(cluster, name, out var pinned))
             {
-                await tcp.RelayAsync(listener, cluster, client, client.RemoteEndPoint, read: hello, pinned: pinned).ConfigureAwait(false);
+                await tcp.RelayAsync(listener, cluster, client, client.RemoteEndPoint, read: hello, pinned: pinned);
             }
             else
             {
@@ -70,7 +70,7 @@ internal sealed class SniPassthroughHandler(
         var buffer = block.Memory[..ClientHello.MaxLength];
         for (var length = 0; length < buffer.Length;)
         {
-            var count = await client.ReadAsync(buffer[length..], deadline.Token).ConfigureAwait(false);
+            var count = await client.ReadAsync(buffer[length..], deadline.Token);
             if (count == 0)
             {
                 throw new InvalidDataException("The client disconnected during the ClientHello.");

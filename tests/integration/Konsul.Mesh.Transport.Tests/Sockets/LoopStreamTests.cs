@@ -27,7 +27,7 @@ public sealed class LoopStreamTests
 
         async Task<bool> ReadAsync()
         {
-            await stream.ReadAsync(new byte[10]).ConfigureAwait(false);
+            await stream.ReadAsync(new byte[10]);
             return stream.Loop.IsCurrent;
         }
     }
@@ -68,7 +68,7 @@ public sealed class LoopStreamTests
             // So little at a time that there is always more.
             var buffer = new byte[64];
             var total = 0L;
-            while (await stream.ReadAsync(buffer).ConfigureAwait(false) is var count and > 0)
+            while (await stream.ReadAsync(buffer) is var count and > 0)
             {
                 total += count;
             }

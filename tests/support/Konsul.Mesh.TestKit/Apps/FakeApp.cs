@@ -59,7 +59,7 @@ public sealed class FakeApp : IAsyncDisposable
         var app = builder.Build();
         app.UseWebSockets();
         app.Run(handle);
-        await app.StartAsync().ConfigureAwait(false);
+        await app.StartAsync();
         return new FakeApp(app);
     }
 
@@ -70,8 +70,8 @@ public sealed class FakeApp : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         using var now = new CancellationTokenSource();
-        await now.CancelAsync().ConfigureAwait(false);
-        await _app.StopAsync(now.Token).ConfigureAwait(false);
-        await _app.DisposeAsync().ConfigureAwait(false);
+        await now.CancelAsync();
+        await _app.StopAsync(now.Token);
+        await _app.DisposeAsync();
     }
 }

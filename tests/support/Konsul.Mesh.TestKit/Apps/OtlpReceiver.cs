@@ -33,8 +33,7 @@ public sealed class OtlpReceiver : IAsyncDisposable
     {
         var receiver = new OtlpReceiver();
         receiver._app = await FakeApp.StartAsync(
-            http => receiver.ReceiveAsync(http, usesGrpc), usesGrpc ? HttpProtocols.Http2 : HttpProtocols.Http1, certificate: certificate)
-            .ConfigureAwait(false);
+            http => receiver.ReceiveAsync(http, usesGrpc), usesGrpc ? HttpProtocols.Http2 : HttpProtocols.Http1, certificate: certificate);
         receiver.Endpoint = new Uri($"{(certificate is null ? "http://127.0.0.1" : "https://localhost")}:{receiver._app.Port}");
         return receiver;
     }
@@ -85,7 +84,7 @@ public sealed class OtlpReceiver : IAsyncDisposable
         }
 
         using var body = new MemoryStream();
-        await http.Request.Body.CopyToAsync(body).ConfigureAwait(false);
+        await http.Request.Body.CopyToAsync(body);
         Authorization = http.Request.Headers.Authorization;
         foreach (var resource in Decode(body.ToArray()[(usesGrpc ? 5 : 0)..])[1].Select(Decode))
         {
@@ -103,7 +102,7 @@ public sealed class OtlpReceiver : IAsyncDisposable
         http.Response.ContentType = type;
         if (usesGrpc)
         {
-            await http.Response.Body.WriteAsync(new byte[5]).ConfigureAwait(false);
+            await http.Response.Body.WriteAsync(new byte[5]);
             http.Response.AppendTrailer("grpc-status", "0");
         }
     }

@@ -29,10 +29,10 @@ public sealed class Hosts : IAsyncDisposable
     /// <summary>Each is known as NAME.test.</summary>
     public static async Task<Hosts> CreateAsync(params string[] names)
     {
-        var hosts = new Hosts(await NetworkNamespaces.CreateAsync(names.Length).ConfigureAwait(false), names);
+        var hosts = new Hosts(await NetworkNamespaces.CreateAsync(names.Length), names);
         Directory.CreateDirectory(hosts.PathOf("bin"));
-        await File.WriteAllTextAsync(hosts.PathOf("nsswitch.conf"), "hosts: files\n").ConfigureAwait(false);
-        await NetworkNamespaces.OutputAsync("chown", ["65534", hosts._folder.Path]).ConfigureAwait(false);
+        await File.WriteAllTextAsync(hosts.PathOf("nsswitch.conf"), "hosts: files\n");
+        await NetworkNamespaces.OutputAsync("chown", ["65534", hosts._folder.Path]);
         foreach (var name in names)
             hosts.SetRecords($"{name}.test", hosts[name].Address);
         return hosts;
@@ -91,10 +91,10 @@ public sealed class Hosts : IAsyncDisposable
         foreach (var process in _started)
         {
             process.Send(Signal.Kill);
-            await process.DisposeAsync().ConfigureAwait(false);
+            await process.DisposeAsync();
         }
 
-        await Network.DisposeAsync().ConfigureAwait(false);
+        await Network.DisposeAsync();
         _folder.Dispose();
     }
 }

@@ -44,12 +44,12 @@ public sealed class NetworkNamespaces : IAsyncDisposable
         var made = new NetworkNamespaces(sites, FreeNetwork());
         try
         {
-            await made.SetUpAsync().ConfigureAwait(false);
+            await made.SetUpAsync();
             return made;
         }
         catch
         {
-            await made.DisposeAsync().ConfigureAwait(false);
+            await made.DisposeAsync();
             throw;
         }
     }
@@ -79,13 +79,13 @@ public sealed class NetworkNamespaces : IAsyncDisposable
         List<string> failures = [];
         foreach (var made in NetworkInterface.GetAllNetworkInterfaces().Select(i => i.Name).Where(n => n.Contains(_word, StringComparison.Ordinal)))
         {
-            await TryAsync(["link", "delete", made]).ConfigureAwait(false);
+            await TryAsync(["link", "delete", made]);
         }
 
-        var there = await OutputAsync("ip", ["netns", "list"]).ConfigureAwait(false);
+        var there = await OutputAsync("ip", ["netns", "list"]);
         foreach (var name in Enumerable.Range(0, Sites.Count).Select(Namespace).Where(n => there.Contains(n, StringComparison.Ordinal)))
         {
-            await TryAsync(["netns", "delete", name]).ConfigureAwait(false);
+            await TryAsync(["netns", "delete", name]);
         }
 
         if (failures.Count > 0)
@@ -97,7 +97,7 @@ public sealed class NetworkNamespaces : IAsyncDisposable
         {
             try
             {
-                await OutputAsync("ip", arguments).ConfigureAwait(false);
+                await OutputAsync("ip", arguments);
             }
             catch (InvalidOperationException e)
             {
@@ -119,14 +119,14 @@ public sealed class NetworkNamespaces : IAsyncDisposable
             commands.Append(CultureInfo.InvariantCulture, $"link set kmv{_word}{i} master {Bridge} up\n");
         }
 
-        await OutputAsync("ip", ["-batch", "-"], commands.ToString()).ConfigureAwait(false);
+        await OutputAsync("ip", ["-batch", "-"], commands.ToString());
         for (var i = 0; i < Sites.Count; i++)
         {
             var inside = $"address add {Sites[i].Address}/24 dev eth0\nlink set lo up\nlink set eth0 up\n";
-            await OutputAsync("ip", ["-n", Namespace(i), "-batch", "-"], inside).ConfigureAwait(false);
+            await OutputAsync("ip", ["-n", Namespace(i), "-batch", "-"], inside);
         }
 
-        await HealAsync().ConfigureAwait(false);
+        await HealAsync();
     }
 
     private Task FilterAsync(IEnumerable<Link> links, string verdict)
@@ -163,10 +163,9 @@ public sealed class NetworkNamespaces : IAsyncDisposable
 
         try
         {
-            var probe = await CreateAsync(1).ConfigureAwait(false);
-            await using (probe.ConfigureAwait(false))
+            await using (var probe = await CreateAsync(1))
             {
-                await probe.LoseAsync(50, new Link(0, 0)).ConfigureAwait(false);
+                await probe.LoseAsync(50, new Link(0, 0));
             }
 
             return null;
@@ -207,10 +206,9 @@ public sealed class NetworkNamespaces : IAsyncDisposable
 
     internal static async Task<string> OutputAsync(string tool, string[] arguments, string? input = null)
     {
-        var run = ProgramProcess.Start(tool, Tool(tool), arguments, input: input);
-        await using (run.ConfigureAwait(false))
+        await using (var run = ProgramProcess.Start(tool, Tool(tool), arguments, input: input))
         {
-            var code = await run.WaitForExitAsync().ConfigureAwait(false);
+            var code = await run.WaitForExitAsync();
             return code == 0 ? run.Output : throw new InvalidOperationException($"{tool} {string.Join(' ', arguments)}: {code}, {run.Output.ReplaceLineEndings(" ")}");
         }
     }

@@ -27,14 +27,13 @@ public sealed class WideAreaNetwork : IAsyncDisposable
     {
         var (wan, sites) = (new WideAreaNetwork(network, openPorts), Enumerable.Range(0, network.Sites.Count).ToList());
         var links = sites.SelectMany(from => sites.Where(to => to != from).Select(to => new Link(from, to))).ToList();
-        await network.CutAsync(links).ConfigureAwait(false);
+        await network.CutAsync(links);
         foreach (var site in sites)
         {
             var name = wan.DeviceName(site);
             wan._devices.Add(new TunDevice(name));
-            await NetworkNamespaces.OutputAsync("ip", ["link", "set", name, "netns", network.Namespace(site)]).ConfigureAwait(false);
-            await wan.IpAsync(site, $"address add {AddressOf(site)}/24 dev {name}\nlink set {name} txqueuelen 10000 up\n")
-                .ConfigureAwait(false);
+            await NetworkNamespaces.OutputAsync("ip", ["link", "set", name, "netns", network.Namespace(site)]);
+            await wan.IpAsync(site, $"address add {AddressOf(site)}/24 dev {name}\nlink set {name} txqueuelen 10000 up\n");
         }
 
         links.ForEach(link => wan._paths[link] = new Path(wan._devices[link.To], roundTrip(link) / 2));
@@ -54,9 +53,9 @@ public sealed class WideAreaNetwork : IAsyncDisposable
     {
         // Deleting a device ends the read that waits on it.
         foreach (var site in Enumerable.Range(0, _devices.Count))
-            await IpAsync(site, $"link delete {DeviceName(site)}\n").ConfigureAwait(false);
-        await Task.WhenAll(_receivers).ConfigureAwait(false);
-        await Task.WhenAll(_paths.Values.Select(path => path.CloseAsync())).ConfigureAwait(false);
+            await IpAsync(site, $"link delete {DeviceName(site)}\n");
+        await Task.WhenAll(_receivers);
+        await Task.WhenAll(_paths.Values.Select(path => path.CloseAsync()));
         _devices.ForEach(device => device.Dispose());
     }
 

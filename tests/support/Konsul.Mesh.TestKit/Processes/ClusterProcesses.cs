@@ -50,20 +50,20 @@ public sealed class ClusterProcesses : IAsyncDisposable
             cluster.Etcd = cluster.Engine switch
             {
                 LogEngine.Raft => [],
-                LogEngine.Etcd => await EtcdMember.StartAsync(cluster._sites[0]).ConfigureAwait(false),
-                _ => await EtcdMember.StartAsync(cluster._sites).ConfigureAwait(false),
+                LogEngine.Etcd => await EtcdMember.StartAsync(cluster._sites[0]),
+                _ => await EtcdMember.StartAsync(cluster._sites),
             };
             foreach (var server in cluster.All())
             {
                 cluster.Start(server);
             }
 
-            await cluster.AreReadyAsync().ConfigureAwait(false);
+            await cluster.AreReadyAsync();
             return cluster;
         }
         catch
         {
-            await cluster.DisposeAsync().ConfigureAwait(false);
+            await cluster.DisposeAsync();
             throw;
         }
     }
@@ -89,10 +89,10 @@ public sealed class ClusterProcesses : IAsyncDisposable
     {
         foreach (var server in All())
         {
-            await WaitUntilReadyAsync(server).ConfigureAwait(false);
+            await WaitUntilReadyAsync(server);
         }
 
-        await LeaderAsync().ConfigureAwait(false);
+        await LeaderAsync();
     }
 
     /// <summary>Waits until all servers, but for those <paramref name="away"/>, name the same leader, which is not one of those.</summary>
@@ -101,32 +101,32 @@ public sealed class ClusterProcesses : IAsyncDisposable
         var leader = -1;
         await Eventually.HoldsAsync("the servers agree on a leader", async () =>
         {
-            var named = await Task.WhenAll(All().Except(away).Select(NamedLeaderAsync)).ConfigureAwait(false);
+            var named = await Task.WhenAll(All().Except(away).Select(NamedLeaderAsync));
             leader = Array.FindIndex(_sites, s => s.At(LeaderPort) == named[0]);
             return leader >= 0 && !away.Contains(leader) && named.Distinct().Count() == 1 ? null : string.Join(' ', named);
-        }).ConfigureAwait(false);
+        });
         return leader;
     }
 
     /// <summary>The address that a server names as the leader's, of Raft or, on an etcd, of the HTTP API; empty if it knows of none.</summary>
     public async Task<string> NamedLeaderAsync(int server) =>
-        (await _probe.GetStringAsync(new Uri(HttpAddress(server), "/v1/status/leader")).ConfigureAwait(false)).Trim('"');
+        (await _probe.GetStringAsync(new Uri(HttpAddress(server), "/v1/status/leader"))).Trim('"');
 
     /// <summary>The site where writes are ordered: that of the leading server, or of the leading etcd member.</summary>
     public async Task<int> OrderingSiteAsync()
     {
         if (Engine == LogEngine.Raft)
         {
-            return await LeaderAsync().ConfigureAwait(false);
+            return await LeaderAsync();
         }
 
         var at = -1;
         await Eventually.HoldsAsync("etcd has a leader", async () =>
         {
-            var leads = await Task.WhenAll(Etcd.Select(e => e.IsLeaderAsync())).ConfigureAwait(false);
+            var leads = await Task.WhenAll(Etcd.Select(e => e.IsLeaderAsync()));
             at = Array.IndexOf(leads, true);
             return at >= 0 && leads.Count(l => l) == 1;
-        }).ConfigureAwait(false);
+        });
         return at;
     }
 
@@ -135,7 +135,7 @@ public sealed class ClusterProcesses : IAsyncDisposable
     {
         _killed.Add(server);
         Process(server).Send(Signal.Kill);
-        await Process(server).WaitForExitAsync().ConfigureAwait(false);
+        await Process(server).WaitForExitAsync();
     }
 
     /// <summary>Sends SIGTERM and returns the exit code.</summary>
@@ -149,14 +149,14 @@ public sealed class ClusterProcesses : IAsyncDisposable
     /// <summary>Starts again one that has ended; returns when it is ready.</summary>
     public async Task StartAgainAsync(int server)
     {
-        await LaunchAgainAsync(server).ConfigureAwait(false);
-        await WaitUntilReadyAsync(server).ConfigureAwait(false);
+        await LaunchAgainAsync(server);
+        await WaitUntilReadyAsync(server);
     }
 
     /// <summary>Starts again one that has ended, and does not wait for it.</summary>
     public async Task LaunchAgainAsync(int server)
     {
-        await Process(server).DisposeAsync().ConfigureAwait(false);
+        await Process(server).DisposeAsync();
         Start(server);
     }
 
@@ -174,8 +174,8 @@ public sealed class ClusterProcesses : IAsyncDisposable
     {
         _probe.Dispose();
         Array.ForEach(_processes, process => process?.Abort());
-        await Task.WhenAll(_processes.OfType<ProgramProcess>().Select(p => p.DisposeAsync().AsTask())).ConfigureAwait(false);
-        await Task.WhenAll(Etcd.Select(e => e.DisposeAsync().AsTask())).ConfigureAwait(false);
+        await Task.WhenAll(_processes.OfType<ProgramProcess>().Select(p => p.DisposeAsync().AsTask()));
+        await Task.WhenAll(Etcd.Select(e => e.DisposeAsync().AsTask()));
         _folder.Dispose();
     }
 
@@ -190,8 +190,8 @@ public sealed class ClusterProcesses : IAsyncDisposable
                 ended.ThrowIfEnded();
             }
 
-            using var answer = await _probe.GetAsync(new Uri(HttpAddress(server), "/health/ready")).ConfigureAwait(false);
-            return answer.IsSuccessStatusCode ? null : await answer.Content.ReadAsStringAsync().ConfigureAwait(false) + Process(server).StateText();
+            using var answer = await _probe.GetAsync(new Uri(HttpAddress(server), "/health/ready"));
+            return answer.IsSuccessStatusCode ? null : await answer.Content.ReadAsStringAsync() + Process(server).StateText();
         });
 
     private void Start(int server)

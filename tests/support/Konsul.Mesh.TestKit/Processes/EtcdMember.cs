@@ -36,14 +36,14 @@ public sealed class EtcdMember : IAsyncDisposable
             Array.ForEach(members, m => m.Start());
             foreach (var member in members)
             {
-                await member.WaitUntilReadyAsync().ConfigureAwait(false);
+                await member.WaitUntilReadyAsync();
             }
 
             return members;
         }
         catch
         {
-            await Task.WhenAll(members.Select(m => m.DisposeAsync().AsTask())).ConfigureAwait(false);
+            await Task.WhenAll(members.Select(m => m.DisposeAsync().AsTask()));
             throw;
         }
     }
@@ -51,8 +51,8 @@ public sealed class EtcdMember : IAsyncDisposable
     /// <summary>Whether it believes to lead the others.</summary>
     public async Task<bool> IsLeaderAsync()
     {
-        using var answer = await _http.PostAsJsonAsync($"{Endpoint}/v3/maintenance/status", new { }).ConfigureAwait(false);
-        var status = await answer.Content.ReadFromJsonAsync<JsonElement>().ConfigureAwait(false);
+        using var answer = await _http.PostAsJsonAsync($"{Endpoint}/v3/maintenance/status", new { });
+        var status = await answer.Content.ReadFromJsonAsync<JsonElement>();
         return status.TryGetProperty("leader", out var leader) && leader.GetString() == status.GetProperty("header").GetProperty("member_id").GetString();
     }
 
@@ -60,15 +60,15 @@ public sealed class EtcdMember : IAsyncDisposable
     public async Task KillAsync()
     {
         Process.Send(Signal.Kill);
-        await Process.WaitForExitAsync().ConfigureAwait(false);
+        await Process.WaitForExitAsync();
     }
 
     /// <summary>After <see cref="KillAsync"/>, on what is durable; returns when it serves.</summary>
     public async Task StartAgainAsync()
     {
-        await Process.DisposeAsync().ConfigureAwait(false);
+        await Process.DisposeAsync();
         Start();
-        await WaitUntilReadyAsync().ConfigureAwait(false);
+        await WaitUntilReadyAsync();
     }
 
     public async ValueTask DisposeAsync()
@@ -77,7 +77,7 @@ public sealed class EtcdMember : IAsyncDisposable
         if (_process is not null)
         {
             _process.Abort();
-            await _process.DisposeAsync().ConfigureAwait(false);
+            await _process.DisposeAsync();
         }
 
         _data.Dispose();

@@ -25,12 +25,12 @@ public sealed class MeshHarness : IAsyncDisposable
         var mesh = new MeshHarness();
         try
         {
-            mesh.Server = mesh.Keep(await ServerProcess.StartAsync(mesh.Folder, serverOptions).ConfigureAwait(false));
+            mesh.Server = mesh.Keep(await ServerProcess.StartAsync(mesh.Folder, serverOptions));
             return mesh;
         }
         catch
         {
-            await mesh.DisposeAsync().ConfigureAwait(false);
+            await mesh.DisposeAsync();
             throw;
         }
     }
@@ -52,9 +52,9 @@ public sealed class MeshHarness : IAsyncDisposable
                 "--service-port", appPort.ToString(CultureInfo.InvariantCulture),
                 "--outbound-addr", "127.0.0.1:0",
                 .. options,
-            ]).ConfigureAwait(false));
+            ]));
         _sidecars[id] = sidecar;
-        await sidecar.WaitUntilReadyAsync().ConfigureAwait(false);
+        await sidecar.WaitUntilReadyAsync();
         return sidecar;
     }
 
@@ -62,8 +62,8 @@ public sealed class MeshHarness : IAsyncDisposable
     public async Task<SidecarProcess> AddGatewayAsync(string kind, string service, params string[] options)
     {
         var gateway = Keep(await SidecarProcess.StartGatewayAsync(
-            $"gateway-{service}", Folder, Server.GrpcAddress, ["--kind", kind, "--service", service, "--listen", "127.0.0.1:0", .. options]).ConfigureAwait(false));
-        await gateway.WaitUntilReadyAsync().ConfigureAwait(false);
+            $"gateway-{service}", Folder, Server.GrpcAddress, ["--kind", kind, "--service", service, "--listen", "127.0.0.1:0", .. options]));
+        await gateway.WaitUntilReadyAsync();
         return gateway;
     }
 
@@ -88,7 +88,7 @@ public sealed class MeshHarness : IAsyncDisposable
             try
             {
                 (program as SidecarProcess)?.Process.Abort();
-                await program.DisposeAsync().ConfigureAwait(false);
+                await program.DisposeAsync();
             }
             catch (Exception e)
             {

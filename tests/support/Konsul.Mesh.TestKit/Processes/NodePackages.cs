@@ -15,7 +15,7 @@ public static class NodePackages
         }
 
         folder = Path.GetFullPath(folder);
-        using var turn = await TakeTurnAsync(Path.Combine(Path.GetTempPath(), $"npm{folder.Replace(Path.DirectorySeparatorChar, '-')}.lock")).ConfigureAwait(false);
+        using var turn = await TakeTurnAsync(Path.Combine(Path.GetTempPath(), $"npm{folder.Replace(Path.DirectorySeparatorChar, '-')}.lock"));
 
         // npm writes this file last.
         if (File.Exists(Path.Combine(folder, "node_modules", ".package-lock.json")))
@@ -24,7 +24,7 @@ public static class NodePackages
         }
 
         await using var install = ProgramProcess.Start("npm", "npm", ["ci", "--ignore-scripts", "--no-audit", "--no-fund"], workingDirectory: folder);
-        return await install.WaitForExitAsync(InstallTimeout).ConfigureAwait(false) == 0 ? null : $"the npm packages of {folder} cannot be installed: {install.Output}";
+        return await install.WaitForExitAsync(InstallTimeout) == 0 ? null : $"the npm packages of {folder} cannot be installed: {install.Output}";
     }
 
     /// <summary>An open file that is not shared is a lock between processes, and ends with its process.</summary>
@@ -38,7 +38,7 @@ public static class NodePackages
                 file = new FileStream(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
                 return Task.FromResult(true);
             },
-            2 * InstallTimeout).ConfigureAwait(false);
+            2 * InstallTimeout);
         return file!;
     }
 }

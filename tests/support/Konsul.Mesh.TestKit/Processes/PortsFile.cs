@@ -19,9 +19,9 @@ public static class PortsFile
                     return process.StateText();
                 }
 
-                ports = JsonSerializer.Deserialize<Dictionary<string, int>>(await File.ReadAllTextAsync(path).ConfigureAwait(false)) ?? [];
+                ports = JsonSerializer.Deserialize<Dictionary<string, int>>(await File.ReadAllTextAsync(path)) ?? [];
                 return keys.All(ports.ContainsKey) ? null : $"{path} holds {string.Join(", ", ports.Keys)}";
-            }).ConfigureAwait(false);
+            });
         return ports;
     }
 }

@@ -31,14 +31,14 @@ public sealed class PostgresProcess : IAsyncDisposable
     {
         var postgres = new PostgresProcess(site);
         var folder = postgres._folder;
-        await File.WriteAllTextAsync(folder.File("password"), SuperuserPassword).ConfigureAwait(false);
+        await File.WriteAllTextAsync(folder.File("password"), SuperuserPassword);
         if (Environment.IsPrivilegedProcess)
-            await OutputAsync(ProgramProcess.Start("chown", "/bin/chown", ["-R", "postgres:", folder.Path])).ConfigureAwait(false);
+            await OutputAsync(ProgramProcess.Start("chown", "/bin/chown", ["-R", "postgres:", folder.Path]));
         await OutputAsync(postgres.Run(
             "initdb", "-D", folder.File("data"), "-U", "postgres", "--pwfile", folder.File("password"), "-A", "scram-sha-256", "-E", "UTF8",
-            "--locale=C", "--no-sync")).ConfigureAwait(false);
-        await File.WriteAllTextAsync(folder.File("data/pg_hba.conf"), "host all all samenet scram-sha-256\n").ConfigureAwait(false);
-        await postgres.StartAsync().ConfigureAwait(false);
+            "--locale=C", "--no-sync"));
+        await File.WriteAllTextAsync(folder.File("data/pg_hba.conf"), "host all all samenet scram-sha-256\n");
+        await postgres.StartAsync();
         return postgres;
     }
 
@@ -56,8 +56,8 @@ public sealed class PostgresProcess : IAsyncDisposable
             return;
         if (!_process.HasExited)
             _process.Send(Signal.Interrupt);
-        await _process.WaitForExitAsync().ConfigureAwait(false);
-        await _process.DisposeAsync().ConfigureAwait(false);
+        await _process.WaitForExitAsync();
+        await _process.DisposeAsync();
         _process = null;
     }
 
@@ -70,11 +70,11 @@ public sealed class PostgresProcess : IAsyncDisposable
             new Dictionary<string, string> { ["PGPASSWORD"] = password, ["PGCLIENTENCODING"] = "UTF8" }));
 
     public async Task<bool> HasUserAsync(string user) =>
-        (await QueryAsync("SELECT rolname FROM pg_roles").ConfigureAwait(false)).Split('\n').Contains(user);
+        (await QueryAsync("SELECT rolname FROM pg_roles")).Split('\n').Contains(user);
 
     public async ValueTask DisposeAsync()
     {
-        await StopAsync().ConfigureAwait(false);
+        await StopAsync();
         _folder.Dispose();
     }
 
@@ -89,9 +89,9 @@ public sealed class PostgresProcess : IAsyncDisposable
 
     private static async Task<string> OutputAsync(ProgramProcess process)
     {
-        await using (process.ConfigureAwait(false))
+        await using (process)
         {
-            return await process.WaitForExitAsync().ConfigureAwait(false) == 0
+            return await process.WaitForExitAsync() == 0
                 ? process.StandardOutput
                 : throw new InvalidOperationException($"{process.Name} failed: {process.Output}");
         }

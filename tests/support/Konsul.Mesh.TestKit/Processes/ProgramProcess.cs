@@ -120,7 +120,7 @@ public sealed partial class ProgramProcess : IAsyncDisposable
         using var deadline = new CancellationTokenSource(timeout ?? Eventually.DefaultTimeout);
         try
         {
-            await _process.WaitForExitAsync(deadline.Token).ConfigureAwait(false);
+            await _process.WaitForExitAsync(deadline.Token);
         }
         catch (OperationCanceledException)
         {
@@ -138,7 +138,7 @@ public sealed partial class ProgramProcess : IAsyncDisposable
                 if (_process.HasExited)
                 {
                     // Wait for the remaining output.
-                    await _process.WaitForExitAsync().ConfigureAwait(false);
+                    await _process.WaitForExitAsync();
                 }
 
                 if (_lines.Any(l => l.Contains(text, StringComparison.Ordinal)))
@@ -175,12 +175,12 @@ public sealed partial class ProgramProcess : IAsyncDisposable
             using var deadline = new CancellationTokenSource(StopTimeout);
             try
             {
-                await _process.WaitForExitAsync(deadline.Token).ConfigureAwait(false);
+                await _process.WaitForExitAsync(deadline.Token);
             }
             catch (OperationCanceledException)
             {
                 _ = Kill(_process.Id, (int)Signal.Kill);
-                await _process.WaitForExitAsync(CancellationToken.None).ConfigureAwait(false);
+                await _process.WaitForExitAsync(CancellationToken.None);
             }
         }
 

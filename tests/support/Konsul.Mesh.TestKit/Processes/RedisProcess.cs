@@ -36,7 +36,7 @@ public sealed class RedisProcess : IAsyncDisposable
     public static async Task<RedisProcess> StartAsync(params string[] options)
     {
         var redis = new RedisProcess(FreePorts.Next(), options);
-        await redis._process.WaitForLineAsync("Ready to accept connections").ConfigureAwait(false);
+        await redis._process.WaitForLineAsync("Ready to accept connections");
         return redis;
     }
 
@@ -44,7 +44,7 @@ public sealed class RedisProcess : IAsyncDisposable
     public static async Task<RedisProcess> StartSentinelAsync(string config)
     {
         var sentinel = new RedisProcess(FreePorts.Next(), [], config);
-        await sentinel._process.WaitForLineAsync("+monitor").ConfigureAwait(false);
+        await sentinel._process.WaitForLineAsync("+monitor");
         return sentinel;
     }
 
@@ -52,20 +52,20 @@ public sealed class RedisProcess : IAsyncDisposable
     public async Task KillAsync()
     {
         _process.Send(Signal.Kill);
-        await _process.WaitForExitAsync().ConfigureAwait(false);
+        await _process.WaitForExitAsync();
     }
 
     /// <summary>After <see cref="KillAsync"/>, empty.</summary>
     public async Task StartAgainAsync()
     {
-        await _process.DisposeAsync().ConfigureAwait(false);
+        await _process.DisposeAsync();
         _process = Start();
-        await _process.WaitForLineAsync("Ready to accept connections").ConfigureAwait(false);
+        await _process.WaitForLineAsync("Ready to accept connections");
     }
 
     public async ValueTask DisposeAsync()
     {
-        await _process.DisposeAsync().ConfigureAwait(false);
+        await _process.DisposeAsync();
         _folder.Dispose();
     }
 

@@ -34,9 +34,9 @@ public sealed class ServerProcess : IAsyncDisposable
     {
         // Ports that it finds free again when it is started again.
         var process = Launch(folder, FreePorts.Next(), FreePorts.Next(), FreePorts.Next(), options);
-        var ports = await PortsFile.ReadAsync(PortsPath(folder), process, "http", "grpc", "dns").ConfigureAwait(false);
+        var ports = await PortsFile.ReadAsync(PortsPath(folder), process, "http", "grpc", "dns");
         var server = new ServerProcess(folder, options, process, ports);
-        await server.WaitUntilReadyAsync().ConfigureAwait(false);
+        await server.WaitUntilReadyAsync();
         return server;
     }
 
@@ -46,30 +46,30 @@ public sealed class ServerProcess : IAsyncDisposable
             async () =>
             {
                 _process.ThrowIfEnded();
-                using var answer = await Http.GetAsync("/health/ready").ConfigureAwait(false);
-                return answer.IsSuccessStatusCode ? null : await answer.Content.ReadAsStringAsync().ConfigureAwait(false);
+                using var answer = await Http.GetAsync("/health/ready");
+                return answer.IsSuccessStatusCode ? null : await answer.Content.ReadAsStringAsync();
             });
 
     /// <summary>kill -9.</summary>
     public async Task KillAsync()
     {
         _process.Send(Signal.Kill);
-        await _process.WaitForExitAsync().ConfigureAwait(false);
+        await _process.WaitForExitAsync();
     }
 
     /// <summary>Starts again on the same data directory and the same ports.</summary>
     public async Task StartAgainAsync()
     {
-        await _process.DisposeAsync().ConfigureAwait(false);
+        await _process.DisposeAsync();
         File.Delete(PortsPath(_folder));
         _process = Launch(_folder, HttpPort, GrpcPort, DnsPort, _options);
-        await WaitUntilReadyAsync().ConfigureAwait(false);
+        await WaitUntilReadyAsync();
     }
 
     public async Task PutAsync(string path, object? body = null)
     {
-        using var answer = await Http.PutAsJsonAsync(path, body ?? new { }).ConfigureAwait(false);
-        await ThrowUnlessGoodAsync(path, answer).ConfigureAwait(false);
+        using var answer = await Http.PutAsJsonAsync(path, body ?? new { });
+        await ThrowUnlessGoodAsync(path, answer);
     }
 
     /// <summary>Writes the intention <paramref name="source"/> → <paramref name="destination"/>: "allow" or "deny".</summary>
@@ -79,21 +79,21 @@ public sealed class ServerProcess : IAsyncDisposable
     public async Task DeleteIntentionAsync(string source, string destination)
     {
         var path = $"/v1/connect/intentions/exact?source={source}&destination={destination}";
-        using var answer = await Http.DeleteAsync(path).ConfigureAwait(false);
-        await ThrowUnlessGoodAsync(path, answer).ConfigureAwait(false);
+        using var answer = await Http.DeleteAsync(path);
+        await ThrowUnlessGoodAsync(path, answer);
     }
 
     public async ValueTask DisposeAsync()
     {
         Http.Dispose();
-        await _process.DisposeAsync().ConfigureAwait(false);
+        await _process.DisposeAsync();
     }
 
     private static async Task ThrowUnlessGoodAsync(string path, HttpResponseMessage answer)
     {
         if (!answer.IsSuccessStatusCode)
         {
-            throw new InvalidOperationException($"{path}: {(int)answer.StatusCode} {await answer.Content.ReadAsStringAsync().ConfigureAwait(false)}");
+            throw new InvalidOperationException($"{path}: {(int)answer.StatusCode} {await answer.Content.ReadAsStringAsync()}");
         }
     }
 

@@ -50,7 +50,7 @@ public sealed class SidecarProcess : IAsyncDisposable
                 "--ports-file", portsFile,
                 .. options,
             ]);
-        return new SidecarProcess(process, await PortsFile.ReadAsync(portsFile, process, ports).ConfigureAwait(false));
+        return new SidecarProcess(process, await PortsFile.ReadAsync(portsFile, process, ports));
     }
 
     public Task WaitUntilReadyAsync() =>
@@ -59,22 +59,22 @@ public sealed class SidecarProcess : IAsyncDisposable
             async () =>
             {
                 Process.ThrowIfEnded();
-                using var answer = await Admin.GetAsync("/ready").ConfigureAwait(false);
+                using var answer = await Admin.GetAsync("/ready");
                 return answer.IsSuccessStatusCode
                     ? null
-                    : await answer.Content.ReadAsStringAsync().ConfigureAwait(false) + "\n" + Process.StateText();
+                    : await answer.Content.ReadAsStringAsync() + "\n" + Process.StateText();
             });
 
     /// <summary>SIGTERM, and wait for the end: drained and deregistered.</summary>
     public async Task<int> StopAsync()
     {
         Process.Send(Signal.Terminate);
-        return await Process.WaitForExitAsync(TimeSpan.FromSeconds(60)).ConfigureAwait(false);
+        return await Process.WaitForExitAsync(TimeSpan.FromSeconds(60));
     }
 
     public async ValueTask DisposeAsync()
     {
         Admin.Dispose();
-        await Process.DisposeAsync().ConfigureAwait(false);
+        await Process.DisposeAsync();
     }
 }

@@ -18,14 +18,14 @@ public sealed class SmallDisk : IAsyncDisposable
     public static async Task<(SmallDisk? Disk, string? Obstacle)> MountAsync(int megabytes)
     {
         var disk = new SmallDisk();
-        var failure = await disk.RunAsync("mount", "-t", "tmpfs", "-o", $"size={megabytes}m", "tmpfs", disk.Path).ConfigureAwait(false);
+        var failure = await disk.RunAsync("mount", "-t", "tmpfs", "-o", $"size={megabytes}m", "tmpfs", disk.Path);
         if (failure is null)
         {
             disk._mounted = true;
             return (disk, null);
         }
 
-        await disk.DisposeAsync().ConfigureAwait(false);
+        await disk.DisposeAsync();
         return (null, $"a small disk cannot be mounted here: {failure}");
     }
 
@@ -52,7 +52,7 @@ public sealed class SmallDisk : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        if (_mounted && await RunAsync("umount", Path).ConfigureAwait(false) is { } failure)
+        if (_mounted && await RunAsync("umount", Path) is { } failure)
         {
             throw new InvalidOperationException(failure);
         }
@@ -67,10 +67,9 @@ public sealed class SmallDisk : IAsyncDisposable
             return $"{tool} is not installed";
         }
 
-        var run = ProgramProcess.Start(tool, program, arguments);
-        await using (run.ConfigureAwait(false))
+        await using (var run = ProgramProcess.Start(tool, program, arguments))
         {
-            return await run.WaitForExitAsync().ConfigureAwait(false) == 0 ? null : $"{tool}: {run.Output}";
+            return await run.WaitForExitAsync() == 0 ? null : $"{tool}: {run.Output}";
         }
     }
 }

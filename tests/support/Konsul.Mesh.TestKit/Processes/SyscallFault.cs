@@ -19,12 +19,12 @@ public static class SyscallFault
             "strace", strace, ["-f", "-o", "/dev/null", "-p", $"{target.Id}", "-e", $"trace={call}", "-e", $"inject={call}:error={error}:when=1"]);
         try
         {
-            await tracer.WaitForLineAsync("attached").ConfigureAwait(false);
+            await tracer.WaitForLineAsync("attached");
             return (tracer, null);
         }
         catch (ProgramEndedException e)
         {
-            await tracer.DisposeAsync().ConfigureAwait(false);
+            await tracer.DisposeAsync();
             return (null, $"strace is not permitted here: {e.Message.ReplaceLineEndings(" ")}");
         }
     }

@@ -35,14 +35,14 @@ public sealed class WanDatacenter(Hosts hosts, string name) : IDisposable
     /// <summary>Retries until nothing is thrown, slowly enough to leave the programs their CPU.</summary>
     public static Task<TimeSpan> UntilAsync(string what, Func<Task> assertion) => Eventually.HoldsAsync(what, async () =>
     {
-        await assertion().ConfigureAwait(false);
+        await assertion();
         return true;
     });
 
     public async Task KillAsync(params string[] units)
     {
         Array.ForEach(units, unit => this[unit].Send(Signal.Kill));
-        await Task.WhenAll(units.Select(unit => this[unit].WaitForExitAsync())).ConfigureAwait(false);
+        await Task.WhenAll(units.Select(unit => this[unit].WaitForExitAsync()));
     }
 
     /// <summary>Starts those of the units that have exited; all such if none is named.</summary>
@@ -72,9 +72,8 @@ public sealed class WanDatacenter(Hosts hosts, string name) : IDisposable
             ["PATH"] = $"{hosts.Dist}:{Environment.GetEnvironmentVariable("PATH")}",
             ["KONSUL_TOKEN"] = RootToken,
         };
-        var shell = hosts[name].Start(command, "env", ["-C", hosts.PathOf(""), "sh", "-c", command], environment);
-        await using (shell.ConfigureAwait(false))
-            return (await shell.WaitForExitAsync().ConfigureAwait(false), shell.Output);
+        await using (var shell = hosts[name].Start(command, "env", ["-C", hosts.PathOf(""), "sh", "-c", command], environment))
+            return (await shell.WaitForExitAsync(), shell.Output);
     }
 
     /// <summary>A request that the app of web passes to its sidecar.</summary>
@@ -83,8 +82,8 @@ public sealed class WanDatacenter(Hosts hosts, string name) : IDisposable
     {
         try
         {
-            using var response = await _http.GetAsync(new Uri($"http://{hosts[name].At((int)route + 100)}")).ConfigureAwait(false);
-            var body = await response.Content.ReadAsStringAsync().ConfigureAwait(false);
+            using var response = await _http.GetAsync(new Uri($"http://{hosts[name].At((int)route + 100)}"));
+            var body = await response.Content.ReadAsStringAsync();
             return response.IsSuccessStatusCode ? body : $"failed with {(int)response.StatusCode}: {body.ReplaceLineEndings(" ")}";
         }
         catch (Exception e) when (e is HttpRequestException or TaskCanceledException)
@@ -97,14 +96,14 @@ public sealed class WanDatacenter(Hosts hosts, string name) : IDisposable
     public Task<TimeSpan> UntilReachesAsync(WanRoute route, params string[] instances) => Eventually.HoldsAsync(
         $"{name} reaches {string.Join(", ", instances)}", async () =>
         {
-            var found = await Task.WhenAll(Enumerable.Range(0, 2 * instances.Length).Select(_ => CallAsync(route))).ConfigureAwait(false);
+            var found = await Task.WhenAll(Enumerable.Range(0, 2 * instances.Length).Select(_ => CallAsync(route)));
             return found.Distinct().Order(StringComparer.Ordinal).SequenceEqual(instances) ? null : string.Join("; ", found);
         });
 
     /// <summary>Until this datacenter sees all three, but for a lost one, as reachable and up to date.</summary>
     public Task<TimeSpan> UntilReplicatingAsync(string? lost = null) => Eventually.HoldsAsync($"{name} sees all replicate", async () =>
     {
-        var status = await GetAsync("/v1/operator/replication").ConfigureAwait(false);
+        var status = await GetAsync("/v1/operator/replication");
         var current = status["Datacenters"]!.AsArray().Count(d => (string?)d!["State"] == "ok");
         return current == (lost is null ? 3 : 2) ? null : status.ToJsonString();
     });
@@ -145,9 +144,9 @@ public sealed class WanDatacenter(Hosts hosts, string name) : IDisposable
         await UntilAsync($"{name} has a gateway", async () =>
         {
             this["gateway0"].ThrowIfEnded();
-            if ((await GetAsync("/v1/health/service/border?passing").ConfigureAwait(false)).AsArray().Count != Gateways)
+            if ((await GetAsync("/v1/health/service/border?passing")).AsArray().Count != Gateways)
                 throw new InvalidOperationException(this["gateway0"].StateText());
-        }).ConfigureAwait(false);
+        });
         foreach (var (i, unit) in services.Index())
         {
             var service = unit.TrimEnd("0123".ToCharArray());
@@ -164,8 +163,8 @@ public sealed class WanDatacenter(Hosts hosts, string name) : IDisposable
 
     private static async Task<JsonNode> ReadAsync(Task<HttpResponseMessage> sent, string path)
     {
-        using var response = await sent.ConfigureAwait(false);
-        var text = await response.Content.ReadAsStringAsync().ConfigureAwait(false);
+        using var response = await sent;
+        var text = await response.Content.ReadAsStringAsync();
         return response.IsSuccessStatusCode
             ? JsonNode.Parse(text.Length > 0 ? text : "{}")!
             : throw new HttpRequestException($"{path}: {(int)response.StatusCode} {text}", null, response.StatusCode);

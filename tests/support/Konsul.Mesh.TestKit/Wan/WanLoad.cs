@@ -42,23 +42,23 @@ public sealed class WanLoad : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         _timer.Dispose();
-        await _running.ConfigureAwait(false);
+        await _running;
     }
 
     private async Task RunAsync(WanDatacenter from, WanRoute route, int maxInFlight)
     {
         List<Task> calls = [];
-        while (await _timer.WaitForNextTickAsync().ConfigureAwait(false))
+        while (await _timer.WaitForNextTickAsync())
         {
             if (calls.Count - _calls.Count < maxInFlight)
                 calls.Add(CallAsync(Now));
         }
 
-        await Task.WhenAll(calls).ConfigureAwait(false);
+        await Task.WhenAll(calls);
 
         async Task CallAsync(TimeSpan sent)
         {
-            var result = await from.CallAsync(route).ConfigureAwait(false);
+            var result = await from.CallAsync(route);
             _calls.Enqueue((sent, Now, result));
         }
     }

@@ -37,25 +37,25 @@ public sealed class WanMesh : IAsyncDisposable
     public static async Task<string?> WhyNotAsync() =>
         Programs.Find("nginx") is null ? "nginx is not installed"
         : !File.Exists("/dev/net/tun") ? "there is no /dev/net/tun"
-        : await NetworkNamespaces.WhyNotAsync().ConfigureAwait(false);
+        : await NetworkNamespaces.WhyNotAsync();
 
     /// <param name="log">Receives the last lines of each program at disposal.</param>
     /// <param name="programs">Their folder; by default that of <see cref="Programs"/>.</param>
     public static async Task<WanMesh> StartAsync(Action<string>? log = null, string? programs = null)
     {
-        var hosts = await Hosts.CreateAsync("dc1", "dc2", "dc3").ConfigureAwait(false);
+        var hosts = await Hosts.CreateAsync("dc1", "dc2", "dc3");
         (hosts.Log, hosts.Dist) = (log, programs ?? hosts.Dist);
         var network = await WideAreaNetwork.CreateAsync(
-            hosts.Network, link => TimeSpan.FromMilliseconds(link.From + link.To == 1 ? 60 : 40), 8443, 8444).ConfigureAwait(false);
+            hosts.Network, link => TimeSpan.FromMilliseconds(link.From + link.To == 1 ? 60 : 40), 8443, 8444);
         var mesh = new WanMesh(hosts, network);
         try
         {
-            await mesh.SetUpAsync().ConfigureAwait(false);
+            await mesh.SetUpAsync();
             return mesh;
         }
         catch
         {
-            await mesh.DisposeAsync().ConfigureAwait(false);
+            await mesh.DisposeAsync();
             throw;
         }
     }
@@ -71,35 +71,34 @@ public sealed class WanMesh : IAsyncDisposable
     {
         foreach (var datacenter in All)
         {
-            await datacenter.UntilReplicatingAsync().ConfigureAwait(false);
-            await datacenter.UntilReachesAsync(WanRoute.Database, $"{datacenter.DatabaseIn}-db").ConfigureAwait(false);
+            await datacenter.UntilReplicatingAsync();
+            await datacenter.UntilReachesAsync(WanRoute.Database, $"{datacenter.DatabaseIn}-db");
         }
 
-        await Dc1.UntilReachesAsync(WanRoute.Api, "dc1-api0").ConfigureAwait(false);
-        await Dc1.UntilReachesAsync(WanRoute.ApiInDc2, "dc2-api0", "dc2-api1", "dc2-api2", "dc2-api3").ConfigureAwait(false);
+        await Dc1.UntilReachesAsync(WanRoute.Api, "dc1-api0");
+        await Dc1.UntilReachesAsync(WanRoute.ApiInDc2, "dc2-api0", "dc2-api1", "dc2-api2", "dc2-api3");
     }
 
     /// <summary>Until the primary's new root is active and has signed the roots of both secondaries.</summary>
     public async Task RotateRootAsync(WanDatacenter primary)
     {
-        var old = (string?)(await primary.GetAsync("/v1/connect/ca/roots").ConfigureAwait(false))["ActiveRootID"];
-        if (await primary.ShellAsync("konsulctl ca rotate --timeout 100s").ConfigureAwait(false) is { Code: not 0 } failed)
+        var old = (string?)(await primary.GetAsync("/v1/connect/ca/roots"))["ActiveRootID"];
+        if (await primary.ShellAsync("konsulctl ca rotate --timeout 100s") is { Code: not 0 } failed)
             throw new InvalidOperationException(failed.Output);
         await Eventually.HoldsAsync(
             "the new root is active",
-            async () => (string?)(await primary.GetAsync("/v1/connect/ca/roots").ConfigureAwait(false))["ActiveRootID"] != old)
-                .ConfigureAwait(false);
+            async () => (string?)(await primary.GetAsync("/v1/connect/ca/roots"))["ActiveRootID"] != old);
         foreach (var secondary in All.Where(d => d != primary))
-            await UntilSignedByAsync(primary, secondary).ConfigureAwait(false);
+            await UntilSignedByAsync(primary, secondary);
     }
 
     /// <summary>Until a new leaf of the secondary verifies against the primary's active root alone.</summary>
     public static Task<TimeSpan> UntilSignedByAsync(WanDatacenter primary, WanDatacenter secondary) => Eventually.HoldsAsync(
         $"{secondary.Name} chains to {primary.Name}", async () =>
         {
-            await Task.Delay(200).ConfigureAwait(false);
-            var roots = (await primary.GetAsync("/v1/connect/ca/roots").ConfigureAwait(false))["Roots"]!.AsArray();
-            var leaf = await secondary.GetAsync($"/v1/agent/connect/ca/leaf/probe-{Guid.NewGuid():N}").ConfigureAwait(false);
+            await Task.Delay(200);
+            var roots = (await primary.GetAsync("/v1/connect/ca/roots"))["Roots"]!.AsArray();
+            var leaf = await secondary.GetAsync($"/v1/agent/connect/ca/leaf/probe-{Guid.NewGuid():N}");
             X509Certificate2Collection sent = [];
             sent.ImportFromPem((string)leaf["CertPEM"]!);
             using var chain = new X509Chain();
@@ -115,8 +114,8 @@ public sealed class WanMesh : IAsyncDisposable
     {
         foreach (var datacenter in All)
             datacenter.Dispose();
-        await _network.DisposeAsync().ConfigureAwait(false);
-        await _hosts.DisposeAsync().ConfigureAwait(false);
+        await _network.DisposeAsync();
+        await _hosts.DisposeAsync();
     }
 
     private async Task SetUpAsync()
@@ -126,9 +125,9 @@ public sealed class WanMesh : IAsyncDisposable
         {
             _hosts.SetRecords($"s{site}.internal", $"10.0.0.1{site}");
             _hosts.SetRecords($"{datacenter.Name}.wan.test", WideAreaNetwork.AddressOf(site));
-            await _network.AddLocalSubnetAsync(site, "10.0.0.1/24").ConfigureAwait(false);
+            await _network.AddLocalSubnetAsync(site, "10.0.0.1/24");
             var key = Convert.ToBase64String(RandomNumberGenerator.GetBytes(32));
-            await File.WriteAllTextAsync(_hosts.PathOf($"{datacenter.Name}.kek"), key).ConfigureAwait(false);
+            await File.WriteAllTextAsync(_hosts.PathOf($"{datacenter.Name}.kek"), key);
             datacenter.StartServers();
         }
 
@@ -145,17 +144,16 @@ public sealed class WanMesh : IAsyncDisposable
             """{"Kind":"service-intentions","Name":"db","Sources":[{"Name":"web","Action":"allow"}]}""",
         ];
         foreach (var entry in entries)
-            await WanDatacenter.UntilAsync("dc1 takes writes", () => Dc1.PutAsync("/v1/config", entry)).ConfigureAwait(false);
+            await WanDatacenter.UntilAsync("dc1 takes writes", () => Dc1.PutAsync("/v1/config", entry));
         var tokens = new Dictionary<string, string>();
         foreach (var service in (string[])["border", "web", "api", "db"])
         {
-            var token = await Dc1.PutAsync("/v1/acl/token", $$"""{"ServiceIdentities":[{"ServiceName":"{{service}}"}]}""")
-                .ConfigureAwait(false);
+            var token = await Dc1.PutAsync("/v1/acl/token", $$"""{"ServiceIdentities":[{"ServiceName":"{{service}}"}]}""");
             tokens[service] = (string)token["SecretID"]!;
         }
 
         foreach (var datacenter in All)
-            await datacenter.StartProxiesAsync(tokens).ConfigureAwait(false);
-        await UntilServingAsync().ConfigureAwait(false);
+            await datacenter.StartProxiesAsync(tokens);
+        await UntilServingAsync();
     }
 }

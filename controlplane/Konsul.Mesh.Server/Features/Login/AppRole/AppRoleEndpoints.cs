@@ -79,8 +79,8 @@ internal sealed class AppRoleEndpoints(AclApi api, ReplicatedState state, IDataC
     private async Task HandleAsync(ApiContext context)
     {
         api.RequireEnabled();
-        await state.Features.RequireAsync(ServerFeatures.LoginMethods, context.Aborted).ConfigureAwait(false);
-        await state.BarrierAsync(context.Aborted).ConfigureAwait(false);
+        await state.Features.RequireAsync(ServerFeatures.LoginMethods, context.Aborted);
+        await state.BarrierAsync(context.Aborted);
         var method = context.Http.Request.Method switch
         {
             "GET" or "LIST" => context.IsList() ? "LIST" : "GET",
@@ -89,7 +89,7 @@ internal sealed class AppRoleEndpoints(AclApi api, ReplicatedState state, IDataC
         };
         if (method == "LIST" && context.Parameter.Length == 0)
         {
-            await context.KeysAsync(AppRoleJson.Roles.Ids(state.View)).ConfigureAwait(false);
+            await context.KeysAsync(AppRoleJson.Roles.Ids(state.View));
             return;
         }
 
@@ -110,12 +110,12 @@ internal sealed class AppRoleEndpoints(AclApi api, ReplicatedState state, IDataC
             ("POST" or "DELETE", ["secret-id" or "secret-id-accessor", "destroy"]) =>
                 _secrets.DestroyAsync(context, Role(), path[1] != "secret-id"),
             _ => throw new ApiException(405, "unsupported operation"),
-        }).ConfigureAwait(false);
+        });
     }
 
     private async Task WriteAsync(ApiContext context, string name)
     {
-        var body = await VaultRequest.ReadAsync(context, [.. Fields, .. Fixed.Select(f => f.Field)]).ConfigureAwait(false);
+        var body = await VaultRequest.ReadAsync(context, [.. Fields, .. Fixed.Select(f => f.Field)]);
         foreach (var (field, values) in Fixed)
         {
             if (body.List(field)?.Except(values, StringComparer.OrdinalIgnoreCase).Any() == true)
@@ -131,8 +131,8 @@ internal sealed class AppRoleEndpoints(AclApi api, ReplicatedState state, IDataC
             var set = AppRoleJson.Roles.Write(Update(old, body, view.Acl), name) with { Cas = index };
             write = new Batch { Commands = [set, AppRoleJson.RoleNames.Write(name, old.RoleId)] };
         }
-        while (!await state.CheckAndSetAsync(write, context.Aborted).ConfigureAwait(false));
-        await context.NoContentAsync().ConfigureAwait(false);
+        while (!await state.CheckAndSetAsync(write, context.Aborted));
+        await context.NoContentAsync();
     }
 
     private async Task DeleteAsync(ApiContext context, string name)
@@ -148,10 +148,10 @@ internal sealed class AppRoleEndpoints(AclApi api, ReplicatedState state, IDataC
                     AppRoleJson.Secrets.Delete($"{role.RoleId}/") with { Recurse = true },
                 ],
             };
-            if (await state.CheckAndSetAsync(delete, context.Aborted).ConfigureAwait(false))
+            if (await state.CheckAndSetAsync(delete, context.Aborted))
                 break;
         }
 
-        await context.NoContentAsync().ConfigureAwait(false);
+        await context.NoContentAsync();
     }
 }

@@ -29,9 +29,9 @@ internal sealed class AppRoleLoginEndpoints(
     {
         api.RequireEnabled();
         context.AuditResource($"auth_method:{MethodName}");
-        var body = await VaultRequest.ReadAsync(context, "role_id", "secret_id").ConfigureAwait(false);
+        var body = await VaultRequest.ReadAsync(context, "role_id", "secret_id");
         var (roleId, secretId) = (body.Required("role_id").Trim(), body.Required("secret_id").Trim());
-        await state.BarrierAsync(context.Aborted).ConfigureAwait(false);
+        await state.BarrierAsync(context.Aborted);
         var name = AppRoleJson.RoleNames.Read(state.View, roleId) ?? throw Invalid();
         context.AuditResource($"approle:{name}");
 
@@ -62,11 +62,11 @@ internal sealed class AppRoleLoginEndpoints(
                     ],
                 },
             };
-            if (await state.CheckAndSetAsync(command, context.Aborted).ConfigureAwait(false))
+            if (await state.CheckAndSetAsync(command, context.Aborted))
             {
                 context.AuditResource($"approle_secret_id:{secret.Accessor}");
                 context.AuditResource($"token:{token.Id}");
-                await auth.SendAsync(context, token, view.Acl, Metadata(name, secret)).ConfigureAwait(false);
+                await auth.SendAsync(context, token, view.Acl, Metadata(name, secret));
                 return;
             }
         }

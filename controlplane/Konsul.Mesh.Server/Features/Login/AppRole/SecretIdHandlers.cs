@@ -16,7 +16,7 @@ internal sealed class SecretIdHandlers(ReplicatedState state, IDataCipher cipher
 
     public async Task GenerateAsync(ApiContext context, StoredRole role)
     {
-        var body = await VaultRequest.ReadAsync(context, "ttl", "num_uses", "metadata").ConfigureAwait(false);
+        var body = await VaultRequest.ReadAsync(context, "ttl", "num_uses", "metadata");
         var (ttl, uses) = (body.Duration("ttl") ?? role.SecretIdTtl, body.Number("num_uses") ?? role.SecretIdUses);
         if (role.SecretIdTtl > TimeSpan.Zero && (ttl == TimeSpan.Zero || ttl > role.SecretIdTtl))
             throw ApiException.BadRequest("ttl must not be longer than the role's secret_id_ttl");
@@ -25,14 +25,14 @@ internal sealed class SecretIdHandlers(ReplicatedState state, IDataCipher cipher
 
         var (value, now, metadata) = (SecretIds.New(), time.GetUtcNow(), ParseMetadata(body.Text("metadata")));
         var key = AppRoleJson.SecretKey(role, value);
-        var seal = await cipher.EncryptAsync(default, StoredSecretId.SealContext(key), context.Aborted).ConfigureAwait(false);
+        var seal = await cipher.EncryptAsync(default, StoredSecretId.SealContext(key), context.Aborted);
         var secret = new StoredSecretId(SecretIds.New(), now, ttl > TimeSpan.Zero ? now + ttl : null, uses, metadata, seal);
         context.AuditResource($"approle_secret_id:{secret.Accessor}");
         var write = AppRoleJson.Secrets.Write(secret, key) with { Ttl = ttl };
-        await state.ProposeAsync(write, context.Aborted).ConfigureAwait(false);
+        await state.ProposeAsync(write, context.Aborted);
         var data = Summary(secret);
         data["secret_id"] = value;
-        await context.DataAsync(data).ConfigureAwait(false);
+        await context.DataAsync(data);
     }
 
     public Task ListAsync(ApiContext context, StoredRole role) =>
@@ -40,22 +40,22 @@ internal sealed class SecretIdHandlers(ReplicatedState state, IDataCipher cipher
 
     public async Task LookupAsync(ApiContext context, StoredRole role, bool byAccessor)
     {
-        var (_, secret) = await FindAsync(context, role, byAccessor).ConfigureAwait(false) ?? throw NotFound();
+        var (_, secret) = await FindAsync(context, role, byAccessor) ?? throw NotFound();
         var data = Summary(secret);
         data["creation_time"] = secret.Created.UtcDateTime;
         data["expiration_time"] = (secret.Expires ?? default).UtcDateTime;
         data["metadata"] = JsonSerializer.SerializeToNode(secret.Metadata, AppRoleJson.Default.DictionaryStringString);
-        await context.DataAsync(data).ConfigureAwait(false);
+        await context.DataAsync(data);
     }
 
     /// <summary>As in Vault, an unknown secret ID is not an error, but an unknown accessor is.</summary>
     public async Task DestroyAsync(ApiContext context, StoredRole role, bool byAccessor)
     {
-        if (await FindAsync(context, role, byAccessor).ConfigureAwait(false) is var (key, _))
-            await state.ProposeAsync(AppRoleJson.Secrets.Delete(key), context.Aborted).ConfigureAwait(false);
+        if (await FindAsync(context, role, byAccessor) is var (key, _))
+            await state.ProposeAsync(AppRoleJson.Secrets.Delete(key), context.Aborted);
         else if (byAccessor)
             throw NotFound();
-        await context.NoContentAsync().ConfigureAwait(false);
+        await context.NoContentAsync();
     }
 
     private static ApiException NotFound() => ApiException.NotFound("The role has no such secret ID");
@@ -87,7 +87,7 @@ internal sealed class SecretIdHandlers(ReplicatedState state, IDataCipher cipher
     private async Task<(string Key, StoredSecretId Secret)?> FindAsync(ApiContext context, StoredRole role, bool byAccessor)
     {
         var field = byAccessor ? "secret_id_accessor" : "secret_id";
-        var value = (await VaultRequest.ReadAsync(context, field).ConfigureAwait(false)).Required(field).Trim();
+        var value = (await VaultRequest.ReadAsync(context, field)).Required(field).Trim();
         var key = byAccessor ? All(role).FirstOrDefault(entry => entry.Secret.Accessor == value).Key : AppRoleJson.SecretKey(role, value);
         if (key is null || Read(key) is not { } secret)
             return null;
