@@ -88,7 +88,7 @@ public abstract partial class Http2Connection
             if (buffer is null)
             {
                 await new LoopSwitch(_loop);
-                await _stream.ReadAsync(Memory<byte>.Empty);
+                _ = await _stream.ReadAsync(Memory<byte>.Empty);
                 buffer = ArrayPool<byte>.Shared.Rent(ReadSize);
             }
 

@@ -17,7 +17,7 @@ internal sealed class HandshakeLimiter(ProxyEngineOptions options, TimeProvider 
     public async ValueTask<Permit> AcquireAsync(Stream client, CancellationToken limit)
     {
         // A silent client waits here without holding a permit.
-        await client.ReadAsync(Memory<byte>.Empty, limit);
+        _ = await client.ReadAsync(Memory<byte>.Empty, limit);
         await _queue.WaitAsync(limit);
         try
         {

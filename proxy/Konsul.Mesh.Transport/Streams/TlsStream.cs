@@ -63,7 +63,7 @@ public class TlsStream : SslStream
         if (_isDrained && !_records.HasUnread)
         {
             // Waiting here spares the base class two suspended methods per read, and a shutdown the interruption.
-            await Transport.ReadAsync(Memory<byte>.Empty, cancellationToken);
+            _ = await Transport.ReadAsync(Memory<byte>.Empty, cancellationToken);
             await _records.FillAsync(cancellationToken);
         }
 

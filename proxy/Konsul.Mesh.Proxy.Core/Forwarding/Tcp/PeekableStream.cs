@@ -27,7 +27,7 @@ internal sealed class PeekableStream(Stream inner) : DuplexStream
     {
         try
         {
-            await inner.ReadAsync(Memory<byte>.Empty, cancellation);
+            _ = await inner.ReadAsync(Memory<byte>.Empty, cancellation);
         }
         catch (OperationCanceledException)
         {

@@ -33,7 +33,7 @@ internal static class ProtocolDetector
         {
             for (var pause = FirstRecheck; ; pause = pause < LastRecheck ? pause * 2 : pause)
             {
-                await client.ReadAsync(Memory<byte>.Empty, limit.Token);
+                _ = await client.ReadAsync(Memory<byte>.Empty, limit.Token);
                 if (Classify(client) is { } found)
                 {
                     return found;

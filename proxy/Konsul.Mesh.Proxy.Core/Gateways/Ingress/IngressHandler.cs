@@ -34,7 +34,7 @@ internal sealed class IngressHandler(OutboundHandler outbound, IdentityState ide
         {
             // A client that sends nothing reserves nothing.
             using var timeout = new CancellationTokenSource(options.HandshakeTimeout, time);
-            await client.ReadAsync(Memory<byte>.Empty, timeout.Token);
+            _ = await client.ReadAsync(Memory<byte>.Empty, timeout.Token);
             await _backpressure.BeginHandshakeAsync(pending.WhenDisposed());
         }
 
