@@ -16,7 +16,7 @@ internal sealed class ExposedPathForwarder(IHttpForwarder forwarder, AppPool app
         var path = context.Target.Path;
         if (context.Connection.Listener.Model.Exposed.FirstOrDefault(e => e.Path == path).App is not { } open)
         {
-            await LocalReply.WriteAsync(context, StatusCodes.Status404NotFound, ResponseFlag.NR, "path is not exposed");
+            await context.ReplyAsync(new(StatusCodes.Status404NotFound, ResponseFlag.NR, "path is not exposed"));
             return;
         }
 

@@ -2,6 +2,7 @@ using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Proxy.Core.Authorization;
 using Konsul.Mesh.Proxy.Core.Clusters.Dialing;
 using Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
+using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 using Konsul.Mesh.Proxy.Core.HttpRules;
 using Konsul.Mesh.Proxy.Core.Jwt;
@@ -21,8 +22,8 @@ internal sealed class InboundFastPath(
 {
     public override async ValueTask BeginAsync(FastPathRequestView request, FastPathProgress progress, CancellationToken aborted)
     {
-        progress.Reason = peer.ExternalService is null ? FallbackReason.Rejected : FallbackReason.Endpoint;
-        if (peer is not { ExternalService: null, App: { } inbound } || !IsAllowed(request))
+        progress.Reason = FallbackReason.Endpoint;
+        if (peer is not { ExternalService: null, App: { } inbound } || (progress.Rejection = Authorize(request)) is not null)
         {
             return;
         }
@@ -30,7 +31,7 @@ internal sealed class InboundFastPath(
         progress.IsAdmitted = true;
         if (await rateLimiter.TakeAsync(request) is { } denial)
         {
-            progress.Rejection = RateLimitReply.For(denial);
+            progress.Rejection = LocalReply.RateLimited(denial);
             return;
         }
 
@@ -50,17 +51,9 @@ internal sealed class InboundFastPath(
         request.EndHead();
         progress.Timeouts = RequestTimeouts.Of(inbound.RequestTimeout, TimeSpan.Zero, time.OnCurrentLoop());
         var limit = progress.Timeouts?.Begin() ?? default;
-        try
-        {
-            progress.Reason = FallbackReason.Endpoint;
-            progress.Exchange = isHttp2
-                ? await BeginHttp2Async(request, inbound, limit, aborted)
-                : await BeginHttp1Async(request, inbound, limit, aborted);
-        }
-        catch (DialException e)
-        {
-            (progress.Rejection, progress.Reason) = (UpstreamErrorReply.Unreachable(e, "the app"), FallbackReason.UpstreamFailure);
-        }
+        progress.Exchange = isHttp2
+            ? await BeginHttp2Async(request, inbound, limit, aborted)
+            : await BeginHttp1Async(request, inbound, limit, aborted);
     }
 
     private async ValueTask<IStartedExchange?> BeginHttp1Async(
@@ -84,21 +77,16 @@ internal sealed class InboundFastPath(
         return new Http2UpstreamExchange(stream, endStream, limit, aborted);
     }
 
-    /// <returns>False counts nothing: the general path evaluates the request again, and says why it is denied.</returns>
-    private bool IsAllowed(FastPathRequestView request)
+    private LocalReply? Authorize(FastPathRequestView request)
     {
         var decision = peer.Decision!;
         if (decision.Allowed)
         {
-            return true;
+            return null;
         }
 
-        if (decision.Permissions is not { } permissions || !request.Authorize(permissions))
-        {
-            return false;
-        }
-
-        RequestAuthorizer.Count(metrics, peer, decision, isAllowed: true);
-        return true;
+        var isAllowed = decision.Permissions is { } permissions && request.Authorize(permissions);
+        RequestAuthorizer.Count(metrics, peer, decision, isAllowed);
+        return isAllowed ? null : InboundForwarder.Denied(request, decision);
     }
 }

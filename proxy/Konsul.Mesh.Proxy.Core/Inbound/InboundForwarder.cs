@@ -1,11 +1,13 @@
 using Konsul.Mesh.Model.Authorization;
 using Konsul.Mesh.Proxy.Core.Authorization;
 using Konsul.Mesh.Proxy.Core.Configuration;
+using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 using Konsul.Mesh.Proxy.Core.HttpRules;
 using Konsul.Mesh.Proxy.Core.Networking;
 using Konsul.Mesh.Proxy.Core.Outbound;
 using Konsul.Mesh.Proxy.Core.RateLimiting;
+using Konsul.Mesh.Proxy.Core.Requests;
 using Konsul.Mesh.Proxy.Core.Resilience;
 using Konsul.Mesh.Telemetry.Families;
 using Microsoft.AspNetCore.Http;
@@ -29,15 +31,13 @@ internal sealed class InboundForwarder(
         var decision = connection.Decision!;
         if (!decision.Allowed && !IsAllowed(context, decision))
         {
-            var cause = decision is { IntentionId: "", Permissions: null } ? ": no intention matches, and the default is deny" : "";
-            await AuthorizationReply.WriteAsync(
-                context, $"access denied: {connection.Peer!.QualifiedService} may not call {connection.Service}{cause}");
+            await context.ReplyAsync(Denied(context, decision));
             return;
         }
 
         if (context.FastPath is not { IsAdmitted: true } && await rateLimiter.TakeAsync(context) is { } denial)
         {
-            await RateLimitReply.WriteAsync(context, denial);
+            await context.ReplyAsync(LocalReply.RateLimited(denial));
             return;
         }
 
@@ -49,8 +49,8 @@ internal sealed class InboundForwarder(
 
         if (connection.App is not { } inbound)
         {
-            await LocalReply.WriteAsync(
-                context, StatusCodes.Status404NotFound, ResponseFlag.NR, "the service was removed from this proxy");
+            await context.ReplyAsync(new(
+                StatusCodes.Status404NotFound, ResponseFlag.NR, "the service was removed from this proxy"));
             return;
         }
 
@@ -92,6 +92,13 @@ internal sealed class InboundForwarder(
 
             context.Reset();
         }
+    }
+
+    public static LocalReply Denied(IRequestView request, IntentionDecision decision)
+    {
+        var (source, destination) = (request.Connection.Peer!.QualifiedService, request.Connection.Service);
+        var cause = decision is { IntentionId: "", Permissions: null } ? ": no intention matches, and the default is deny" : "";
+        return LocalReply.Denied(request, $"access denied: {source} may not call {destination}{cause}");
     }
 
     /// <summary>Authorizes one request on a connection that is not allowed as a whole.</summary>

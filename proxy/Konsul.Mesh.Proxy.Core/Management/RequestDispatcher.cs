@@ -1,5 +1,6 @@
 using Konsul.Mesh.Proxy.Core.AccessLogs;
 using Konsul.Mesh.Proxy.Core.Configuration;
+using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 using Konsul.Mesh.Proxy.Core.Gateways.Ingress;
 using Konsul.Mesh.Proxy.Core.HttpRules;
@@ -25,9 +26,6 @@ internal sealed class RequestDispatcher(
     InboundForwarder inbound, OutboundForwarder outbound, IngressForwarder ingress, ExposedPathForwarder exposed,
     RequestReporter reporter, Tracer? tracer, BufferBudget buffers, int trustedHops, TimeProvider time) : IHttpApplication<RequestContext>
 {
-    /// <summary>Lets a response leave before its connection is reset.</summary>
-    private static readonly TimeSpan CloseDelay = TimeSpan.FromMilliseconds(100);
-
     public RequestContext CreateContext(IFeatureCollection contextFeatures)
     {
         RequestContext? context;
@@ -62,10 +60,9 @@ internal sealed class RequestDispatcher(
         {
             admission.Enter();
         }
-        else if (decided is false
-            || !await admission.EnterAsync(context.Body.Exists && !context.IsGrpc, context.Http.RequestAborted))
+        else if ( !await admission.EnterAsync(context.Body.Exists && !context.IsGrpc, context.Http.RequestAborted))
         {
-            await ShedAsync(context);
+            await context.ReplyAsync(LocalReply.Overloaded(context, context.Body.Exists, buffers));
             return;
         }
 
@@ -79,36 +76,18 @@ internal sealed class RequestDispatcher(
         }
     }
 
-    private async Task ShedAsync(RequestContext context)
-    {
-        // Kestrel would drain an upload for 5 s, and its connection would keep its buffers.
-        var closes = !context.Body.IsReceived && !context.Connection.IsLink && !HttpProtocol.IsHttp2(context.Protocol);
-        if (closes)
-        {
-            context.Http.Response.Headers.Connection = "close";
-        }
-
-        await LocalReply.WriteAsync(context, StatusCodes.Status503ServiceUnavailable, ResponseFlag.OM, "the proxy is short of memory");
-        if (closes && buffers.IsOverdrawn)
-        {
-            await context.Http.Response.CompleteAsync();
-            await Task.Delay(CloseDelay, time);
-            context.Http.Abort();
-        }
-    }
-
     private Task DispatchAsync(RequestContext context)
     {
         if (HttpMethods.IsConnect(context.Method) && !Upgrade.IsWebSocketOverHttp2(context.Http))
         {
-            return LocalReply.WriteAsync(
-                context, StatusCodes.Status405MethodNotAllowed, ResponseFlag.DPE,
-                "CONNECT is supported only for WebSocket over HTTP/2; use protocol tcp for tunnels");
+            return context.ReplyAsync(new(
+                StatusCodes.Status405MethodNotAllowed, ResponseFlag.DPE,
+                "CONNECT is supported only for WebSocket over HTTP/2; use protocol tcp for tunnels"));
         }
 
         if (context.Target.Error is { } refusal)
         {
-            return LocalReply.WriteAsync(context, StatusCodes.Status400BadRequest, ResponseFlag.DPE, refusal);
+            return context.ReplyAsync(new(StatusCodes.Status400BadRequest, ResponseFlag.DPE, refusal));
         }
 
         if (context.Target.IsRedirect)
@@ -116,12 +95,6 @@ internal sealed class RequestDispatcher(
             context.Http.Response.Headers.Location = context.Target.Text;
             context.Http.Response.StatusCode = StatusCodes.Status307TemporaryRedirect;
             return Task.CompletedTask;
-        }
-
-        // Other requests get their rejection from their forwarder, after the header edits that apply to it.
-        if (context is { Connection.Peer: not null, FastPath.Rejection: { } reject })
-        {
-            return reject(context);
         }
 
         if (trustedHops > 0 && context.Connection.Peer is null)

@@ -23,8 +23,13 @@ internal sealed class OutboundFastPath(
 {
     public override ValueTask BeginAsync(FastPathRequestView request, FastPathProgress progress, CancellationToken aborted)
     {
-        progress.Reason = FallbackReason.Rejected;
-        return router.Plan(request) is { } plan ? BeginAsync(request, plan, progress, aborted) : default;
+        if (router.Plan(request) is { } plan)
+        {
+            return BeginAsync(request, plan, progress, aborted);
+        }
+
+        progress.Rejection = OutboundForwarder.Unroutable(request);
+        return default;
     }
 
     /// <summary>For a request whose destination is known.</summary>
@@ -62,15 +67,15 @@ internal sealed class OutboundFastPath(
             return default;
         }
 
-        progress.Reason = FallbackReason.Rejected;
         if (identity.Current is not { } credentials)
         {
+            progress.Rejection = OutboundForwarder.NoIdentity;
             return default;
         }
 
         if (!plan.Cluster.Circuit.TryRequest())
         {
-            progress.Rejection = RetryingForwarder.RefuseRequestAsync;
+            progress.Rejection = RetryingForwarder.Overflow(request, plan.Cluster, "requests");
             return default;
         }
 
@@ -118,6 +123,7 @@ internal sealed class OutboundFastPath(
         progress.Endpoint = plan.Cluster.Pick(progress.Hash.Value, [], request.Plain.Head.IsChunked ? null : request.Plain.Head.Length);
         if (progress.Endpoint is not { } endpoint)
         {
+            progress.Rejection = RetryingForwarder.NoEndpoint(request, plan.Cluster);
             return false;
         }
 

@@ -1,5 +1,7 @@
+using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 using Konsul.Mesh.Proxy.Core.Identity;
+using Konsul.Mesh.Proxy.Core.Requests;
 using Konsul.Mesh.Proxy.Core.Routing;
 using Konsul.Mesh.Telemetry.Families;
 using Microsoft.AspNetCore.Connections.Features;
@@ -16,20 +18,19 @@ internal sealed class OutboundForwarder(
     {
         return (context.FastPath?.Plan ?? router.Plan(context)) is { } plan
             ? ForwardAsync(context, plan, filter: null)
-            : context.Connection.Destination is not null ? RejectStaleAsync(context)
-            : LocalReply.WriteAsync(context, StatusCodes.Status404NotFound, ResponseFlag.NR, "no route for this host");
+            : context.ReplyAsync(Unroutable(context));
     }
 
     /// <summary>For a request whose destination is known.</summary>
     public Task ForwardAsync(RequestContext context, RoutedCluster cluster, SendFilter? filter = null) =>
         ForwardAsync(context, context.FastPath?.Plan ?? router.Plan(context, cluster), filter);
 
-    /// <summary>The captured address has left the mesh. Closing the connection lets the client's next one pass through.</summary>
-    private static Task RejectStaleAsync(RequestContext context)
-    {
-        context.Http.Features.Get<IConnectionLifetimeNotificationFeature>()?.RequestClose();
-        return LocalReply.WriteAsync(context, StatusCodes.Status503ServiceUnavailable, ResponseFlag.UH, "no healthy upstream");
-    }
+    public static LocalReply NoIdentity { get; } = LocalReply.Unavailable(ResponseFlag.NI, "the proxy has no certificate yet");
+
+    /// <summary>If a captured address has left the mesh, closing the connection lets the client's next one pass through.</summary>
+    public static LocalReply Unroutable(IRequestView request) => request.Connection.Destination is null
+        ? LocalReply.NoRoute
+        : LocalReply.Unavailable(ResponseFlag.UH, "no healthy upstream") with { ClosesConnection = true };
 
     private Task ForwardAsync(RequestContext context, RequestPlan plan, SendFilter? filter)
     {
@@ -75,9 +76,8 @@ internal sealed class OutboundForwarder(
     private Task FilterAsync(RequestContext context, RequestPlan plan, SendFilter filter) => filter(plan, () => SendAsync(context, plan));
 
     private Task SendAsync(RequestContext context, RequestPlan plan) =>
-        context.FastPath?.Rejection is { } reject ? reject(context)
-        : identity.Current is { } credentials ? attempts.RunAsync(context, plan, credentials)
-        : LocalReply.WriteAsync(context, StatusCodes.Status503ServiceUnavailable, ResponseFlag.NI, "the proxy has no certificate yet");
+        identity.Current is { } credentials ? attempts.RunAsync(context, plan, credentials)
+        : context.ReplyAsync(NoIdentity);
 
     /// <returns>True when the request has ended.</returns>
     private async ValueTask<bool> InjectFaultAsync(RequestContext context, FaultStep fault)
@@ -97,7 +97,7 @@ internal sealed class OutboundForwarder(
             return false;
         }
 
-        await LocalReply.WriteAsync(context, status, ResponseFlag.FI, "aborted by fault injection");
+        await context.ReplyAsync(new(status, ResponseFlag.FI, "aborted by fault injection"));
         return true;
     }
 }

@@ -3,8 +3,10 @@ using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Proxy.Core.Clusters;
 using Konsul.Mesh.Proxy.Core.Clusters.Dialing;
 using Konsul.Mesh.Proxy.Core.Configuration;
+using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 using Konsul.Mesh.Proxy.Core.Identity;
+using Konsul.Mesh.Proxy.Core.Requests;
 using Konsul.Mesh.Proxy.Core.Resilience;
 using Konsul.Mesh.Proxy.Core.Routing;
 using Konsul.Mesh.Telemetry.Families;
@@ -22,29 +24,32 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, ForwarderConfi
         var circuit = plan.Cluster.Circuit;
         if (context.FastPath?.Link is null && !circuit.TryRequest())
         {
-            return RefuseRequestAsync(context);
+            return context.ReplyAsync(Overflow(context, plan.Cluster, "requests"));
         }
 
         var upgrade = Upgrade.IsRequested(context);
         if (upgrade && !circuit.TryConnection())
         {
             circuit.EndRequest();
-            return RefuseAsync(context, plan.Cluster, "connections");
+            return context.ReplyAsync(Overflow(context, plan.Cluster, "connections"));
         }
 
         return TryAllAsync(context, plan.Cluster, plan.Policy, credentials, upgrade);
     }
 
-    /// <summary>Rejects a request that exceeds its cluster's concurrency limit.</summary>
-    public static Task RefuseRequestAsync(RequestContext context) => RefuseAsync(context, context.Cluster!, "requests");
+    public static LocalReply Overflow(IRequestView request, ClusterState cluster, string what) =>
+        LocalReply.Unavailable(ResponseFlag.UO, $"circuit breaker open: too many {what} to {NameOf(request, cluster)}");
 
-    private static Task RefuseAsync(RequestContext context, ClusterState cluster, string what) => LocalReply.WriteAsync(
-        context, StatusCodes.Status503ServiceUnavailable, ResponseFlag.UO,
-        $"circuit breaker open: too many {what} to {NameOf(context, cluster)}");
+    public static LocalReply NoEndpoint(IRequestView request, ClusterState cluster)
+    {
+        var reason = cluster.ReportEmpty();
+        return LocalReply.Unavailable(
+            ResponseFlag.UH, request.Connection.Listener.Model.Ingress is null ? reason : "no healthy upstream for the service");
+    }
 
     /// <summary>Hides internal service names from ingress clients.</summary>
-    private static string NameOf(RequestContext context, ClusterState cluster) =>
-        context.Connection.Listener.Model.Ingress is null ? cluster.Model.Config.Name : "the service";
+    private static string NameOf(IRequestView request, ClusterState cluster) =>
+        request.Connection.Listener.Model.Ingress is null ? cluster.Model.Config.Name : "the service";
 
     private async Task TryAllAsync(RequestContext context, ClusterState cluster, RoutePolicy policy, PeerCredentials credentials, bool upgrade)
     {
@@ -53,10 +58,7 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, ForwarderConfi
         {
             if (!attempts.TryBegin(cluster, policy))
             {
-                var message = cluster.ReportEmpty();
-                await LocalReply.WriteAsync(
-                    context, StatusCodes.Status503ServiceUnavailable, ResponseFlag.UH,
-                    context.Connection.Listener.Model.Ingress is null ? message : "no healthy upstream for the service");
+                await context.ReplyAsync(NoEndpoint(context, cluster));
                 return;
             }
 

@@ -7,6 +7,7 @@ using Konsul.Mesh.Proxy.Core.Networking;
 using Konsul.Mesh.Proxy.Core.Requests;
 using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Connections;
+using Konsul.Mesh.Transport.Loops;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
 
@@ -18,6 +19,9 @@ internal sealed class FastPathConnection : IRequestInterceptor, IFastPathClient,
 {
     /// <summary>After this, an incomplete head goes to Kestrel, which enforces the header timeout.</summary>
     private static readonly TimeSpan GatherTimeout = TimeSpan.FromMilliseconds(10);
+
+    /// <summary>How long the rest of an unwanted request body is read. Kestrel allows as long.</summary>
+    private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(5);
 
     private readonly StreamConnection _client;
     private readonly PendingConnections.Entry _alone;
@@ -116,9 +120,9 @@ internal sealed class FastPathConnection : IRequestInterceptor, IFastPathClient,
         return _body;
     }
 
-    void IFastPathClient.EditResponseHead(MessageBuffer head)
+    void IFastPathClient.EditResponseHead(MessageBuffer head, bool closes)
     {
-        _isLast = _request.Plain.Head.Closes || _drain.ClosesConnections;
+        _isLast = closes || _request.Plain.Head.Closes || _drain.ClosesConnections;
         head.Append(_isLast ? "Connection: close\r\n"u8 : default);
     }
 
@@ -147,9 +151,31 @@ internal sealed class FastPathConnection : IRequestInterceptor, IFastPathClient,
         _client.DeclineIntercepted(consumed);
     }
 
-    void IFastPathClient.Complete(bool isAborted, long now)
+    void IFastPathClient.Complete(bool isAborted, Task? upload, long now)
     {
-        // Only a gRPC response can end before its request, whose client may never end it.
+        if (_isStreaming && !_body!.HasEnded && !isAborted && upload is not null)
+        {
+            _ = DrainAsync(upload);
+        }
+        else
+        {
+            Complete(isAborted, now);
+        }
+    }
+
+    private async Detached DrainAsync(Task upload)
+    {
+        var timers = _time.OnCurrentLoop();
+        using (timers.CreateTimer(static c => ((StreamConnection)c!).Abort(), _client, DrainTimeout, Timeout.InfiniteTimeSpan))
+        {
+            await _body!.DrainAsync(upload).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        Complete(isAborted: false, _time.GetTimestamp());
+    }
+
+    private void Complete(bool isAborted, long now)
+    {
         var isLast = _isLast || isAborted || (_isStreaming && !_body!.HasEnded);
         var unconsumed = _isStreaming || isAborted ? 0 : _request.Plain.Head.Read + _request.Plain.BodyLength;
         EndRequest();

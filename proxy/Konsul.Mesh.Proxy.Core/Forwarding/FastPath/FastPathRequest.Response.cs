@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text.Unicode;
 using Konsul.Mesh.Http.Http1;
 using Konsul.Mesh.Http.Messages;
+using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 using Konsul.Mesh.Proxy.Core.Requests;
 using Konsul.Mesh.Telemetry.Families;
@@ -154,9 +155,6 @@ internal sealed partial class FastPathRequest
             Message.Replace(PlainResponse.ReasonAt, PlainResponse.ReasonAt, ReasonPhrases.GetReasonPhrase(response.Status));
         }
 
-        _progress.Hash.SetCookies(Message);
-        _progress.Plan?.Steps?.ResponseHeaders?.Apply(Message);
-        _progress.ResponseHeaders?.Apply(Message);
         if (exchange.IsHttp2 && !client.IsHttp2 && response.Head.Length >= 0 && (head.IsGrpc || response.Head.AnnouncesTrailers)
             && Plain.Method != "HEAD" && response.Status != StatusCodes.Status304NotModified)
         {
@@ -177,21 +175,56 @@ internal sealed partial class FastPathRequest
             Message.Append("Transfer-Encoding: chunked\r\n"u8);
         }
 
-        if (!response.Head.HasDate)
-        {
-            Utf8.TryWrite(Message.GetSpan(DateLineLength), CultureInfo.InvariantCulture, $"Date: {time.GetUtcNow():R}\r\n", out var count);
-            Message.Advance(count);
-        }
-
         if (response.Head.IsEventStream)
         {
             _idle.Start(options.StreamIdleTimeout, time.GetTimestamp());
         }
 
-        client.EditResponseHead(Message);
+        EndHead(response.Head.HasDate, closes: false);
+        return (framing, sendsTrailers);
+    }
+
+    private void EndHead(bool hasDate, bool closes)
+    {
+        _progress.Hash.SetCookies(Message);
+        _progress.Plan?.Steps?.ResponseHeaders?.Apply(Message);
+        _progress.ResponseHeaders?.Apply(Message);
+        if (!hasDate)
+        {
+            Utf8.TryWrite(Message.GetSpan(DateLineLength), CultureInfo.InvariantCulture, $"Date: {time.GetUtcNow():R}\r\n", out var count);
+            Message.Advance(count);
+        }
+
+        client.EditResponseHead(Message, closes);
         Message.EndHead();
         _request.ResponseHead = reporter.IsLogging ? Message.Written.ToArray() : null;
-        return (framing, sendsTrailers);
+    }
+
+    private async Detached ReplyAsync(LocalReply reply, Task? upload)
+    {
+        // A client whose requests are all rejected at once would otherwise grow the stack with each of them.
+        await new LoopYield();
+        var (status, isAborted) = (reply.HttpStatus(Plain.Head.IsGrpc), reply.AbortsConnection);
+        Message.AppendStatusLine(status);
+        var body = reply.Render(Message, Plain.Head.IsGrpc);
+        var grpcStatus = GrpcStatus.Parse(Message.Header(GrpcStatus.Header).ToString());
+        Message.Append("Content-Length", body.Length.ToString(CultureInfo.InvariantCulture));
+        EndHead(hasDate: false, reply.ClosesConnection);
+        Message.Append(body = Plain.Method == "HEAD" ? [] : body);
+        try
+        {
+            _isWriting = true;
+            await client.WriteAsync(Message, isEnd: true);
+            await Task.Delay(isAborted ? LocalReply.AbortDelay : TimeSpan.Zero, time);
+        }
+        catch (Exception e) when (IsFailure(e))
+        {
+            isAborted = true;
+        }
+
+        _isWriting = false;
+        Message.Clear();
+        End(status, body.Length, grpcStatus, reply.Flag, isAborted, upload);
     }
 
     /// <returns>The gRPC status among them.</returns>

@@ -1,6 +1,7 @@
 using Konsul.Mesh.Model.Authorization;
 using Konsul.Mesh.Proxy.Core.AccessLogs;
 using Konsul.Mesh.Proxy.Core.Configuration;
+using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 using Konsul.Mesh.Proxy.Core.Requests;
 using Konsul.Mesh.Proxy.Core.Tracing;
@@ -117,11 +118,14 @@ internal sealed partial class FastPathRequest(
         {
             // 1.
             var isUpload = body is null && !Plain.Head.IsGrpc;
-            _progress.Reason = FallbackReason.Rejected;
             _progress.HasBuffers = await options.Buffers.Admission.EnterAsync(isUpload, client.Aborted);
             if (_progress.HasBuffers is true)
             {
                 await upstream.BeginAsync(_request, _progress, client.Aborted);
+            }
+            else
+            {
+                _progress.Rejection = LocalReply.Overloaded(_request, Plain.HasBody, options.Buffers);
             }
 
             _request.EndEdits(KeepsEdits);
@@ -163,7 +167,7 @@ internal sealed partial class FastPathRequest(
         // 3.
         _request.EndEdits(KeepsEdits);
         Message.Clear();
-        FallBack();
+        FallBack(isStreamed: body is null);
     }
 
     private void StartUpload(IUpstreamExchange exchange)
@@ -173,7 +177,7 @@ internal sealed partial class FastPathRequest(
         _upload.Start(Message);
     }
 
-    private void FallBack()
+    private void FallBack(bool isStreamed)
     {
         _progress.Body = _upload?.Suspend();
         var failure = _upload?.ClientFailure;
@@ -187,12 +191,18 @@ internal sealed partial class FastPathRequest(
 
         if (isMalformed)
         {
-            _progress.Rejection = UpstreamErrorReply.WriteMalformedBodyAsync;
+            _progress.Rejection = new(StatusCodes.Status400BadRequest, ResponseFlag.DPE, "malformed request") { ClosesConnection = true };
         }
 
-        if (_progress is { Rejection: not null, Reason: not FallbackReason.UpstreamFailure } || isMalformed)
+        if (_progress.Rejection is { } reply)
         {
-            _progress.Reason = FallbackReason.Rejected;
+            if (isStreamed && _upload is null)
+            {
+                client.BeginBody();
+            }
+
+            _ = ReplyAsync(reply, isMalformed ? null : Task.CompletedTask);
+            return;
         }
 
         Leave();
@@ -201,7 +211,7 @@ internal sealed partial class FastPathRequest(
         client.FallBack(progress);
     }
 
-    private void End(int status, long length, int? grpcStatus, ResponseFlag flag, bool isAborted = true)
+    private void End(int status, long length, int? grpcStatus, ResponseFlag flag, bool isAborted = true, Task? upload = null)
     {
         _upload?.Stop();
         if (isAborted)
@@ -216,7 +226,8 @@ internal sealed partial class FastPathRequest(
             _progress.Endpoint!.ObserveGrpcEnd(grpcStatus, flag, hasData: length > 0, now);
         }
 
-        var ended = new CompletedRequest(_request, Lane.Fast, time.GetElapsedTime(_progress.Started, now), status, flag)
+        var lane = _progress is { Rejection: not null, IsSent: false } ? Lane.Reject : Lane.Fast;
+        var ended = new CompletedRequest(_request, lane, time.GetElapsedTime(_progress.Started, now), status, flag)
         {
             BytesReceived = _upload?.Count ?? _progress.BytesReceived,
             BytesSent = length,
@@ -229,7 +240,7 @@ internal sealed partial class FastPathRequest(
         Leave();
         _progress.Release();
         connection.RequestEnded(isCanceled: flag == ResponseFlag.DC);
-        client.Complete(isAborted, now);
+        client.Complete(isAborted, upload, now);
     }
 
     private void Leave()

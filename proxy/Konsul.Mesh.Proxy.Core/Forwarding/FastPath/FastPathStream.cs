@@ -59,9 +59,12 @@ internal sealed class FastPathStream : IFastPathClient, IRequestBodyReader
 
     public ValueTask<int> WaitAsync() => _stream!.ReadAsync(Memory<byte>.Empty);
 
-    public void EditResponseHead(MessageBuffer head)
+    public void EditResponseHead(MessageBuffer head, bool closes)
     {
-        // HTTP/2 announces the end of a connection with GOAWAY.
+        if (closes)
+        {
+            _owner.RequestClose();
+        }
     }
 
     public ValueTask WriteAsync(MessageBuffer message, bool isEnd)
@@ -79,7 +82,7 @@ internal sealed class FastPathStream : IFastPathClient, IRequestBodyReader
 
     public void FallBack(FastPathProgress progress) => _owner.FallBack(Leave(), progress);
 
-    public void Complete(bool isAborted, long now) => Leave().Dispose();
+    public void Complete(bool isAborted, Task? upload, long now) => Leave().Dispose();
 
     private Http2ServerStream Leave()
     {

@@ -29,6 +29,9 @@ internal sealed class FastPathStreams : IDisposable
     /// <summary>Gives a stream to the general path, which then owns it.</summary>
     public required Action<Http2ServerStream, FastPathProgress> FallBack { get; init; }
 
+    /// <summary>Sends GOAWAY.</summary>
+    public required Action RequestClose { get; init; }
+
     public void Serve(Http2ServerStream stream)
     {
         FallbackReason? reason = !FastPathRequest.IsEnabled(_options) ? FallbackReason.Connection

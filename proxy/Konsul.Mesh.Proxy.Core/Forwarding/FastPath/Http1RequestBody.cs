@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Globalization;
 using System.Text;
 using Konsul.Mesh.Http.Http1;
+using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Connections;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
@@ -75,6 +76,19 @@ internal sealed class Http1RequestBody(StreamConnection connection) : IRequestBo
     }
 
     public ValueTask<int> WaitAsync() => connection.WaitInterceptedAsync();
+
+    /// <summary>Discards the rest of the body, so that it is not taken for the next request.</summary>
+    /// <param name="reading">Completes when the last reader has stopped.</param>
+    public async Task DrainAsync(Task reading)
+    {
+        await reading;
+        while (!HasEnded)
+        {
+            await WaitAsync();
+            using var scratch = BlockPool.Instance.Rent(BlockPool.SmallBlock);
+            Read(scratch.Memory);
+        }
+    }
 
     /// <summary>Appends framing that brings Kestrel's parser to the same body position, after one filler byte.</summary>
     /// <param name="head">The request's head without its empty line.</param>

@@ -14,7 +14,8 @@ internal interface IFastPathClient
     IRequestBodyReader BeginBody();
 
     /// <summary>Adds the connection's own headers to the response.</summary>
-    void EditResponseHead(MessageBuffer head);
+    /// <param name="closes">Whether the connection takes no further requests.</param>
+    void EditResponseHead(MessageBuffer head, bool closes);
 
     /// <exception cref="IOException">The client has gone.</exception>
     ValueTask WriteAsync(MessageBuffer message, bool isEnd);
@@ -26,5 +27,6 @@ internal interface IFastPathClient
     void FallBack(FastPathProgress progress);
 
     /// <summary>Ends the request after its response, or after <see cref="Abort"/>.</summary>
-    void Complete(bool isAborted, long now);
+    /// <param name="upload">Completes when the body is no longer being read. Null if its rest is not worth waiting for.</param>
+    void Complete(bool isAborted, Task? upload, long now);
 }

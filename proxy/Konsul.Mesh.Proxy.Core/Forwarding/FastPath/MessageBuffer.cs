@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text;
 using Konsul.Mesh.Proxy.Core.HttpRules;
 using Konsul.Mesh.Transport.Buffers;
+using Microsoft.AspNetCore.WebUtilities;
 using Microsoft.Extensions.Primitives;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
@@ -74,6 +75,10 @@ internal sealed class MessageBuffer : IHeaderEditor
             Count += bytes.Length;
         }
     }
+
+    /// <param name="reason">Null for the standard phrase.</param>
+    public void AppendStatusLine(int status, string? reason = null) =>
+        Append(Encoding.ASCII.GetBytes($"HTTP/1.1 {status} {reason ?? ReasonPhrases.GetReasonPhrase(status)}\r\n"));
 
     public StringValues Header(string name) => MayContain(name) ? FieldLines.OfHead(Written.Span).Find(name) : default;
 

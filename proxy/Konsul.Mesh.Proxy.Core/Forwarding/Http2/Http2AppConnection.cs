@@ -31,6 +31,7 @@ internal sealed class Http2AppConnection : IConnectionLifetimeNotificationFeatur
         _fastPath = new FastPathStreams(state, upstream, options, reporter, time)
         {
             FallBack = (stream, progress) => _ = _fallback.RunAsync(stream, progress),
+            RequestClose = RequestClose,
         };
         _connection = new Http2ServerConnection(socket, Http2Host.LimitsOf(options), time, Accept);
     }

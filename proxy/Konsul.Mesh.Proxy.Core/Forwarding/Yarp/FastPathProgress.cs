@@ -1,4 +1,5 @@
 using Konsul.Mesh.Proxy.Core.Clusters;
+using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.Jwt;
 using Konsul.Mesh.Proxy.Core.LoadBalancing;
 using Konsul.Mesh.Proxy.Core.Requests;
@@ -35,7 +36,7 @@ internal sealed class FastPathProgress
     public RequestTrace? Trace { get; set; }
 
     /// <summary>Set when it must not be forwarded.</summary>
-    public Rejection? Rejection { get; set; }
+    public LocalReply? Rejection { get; set; }
 
     public RequestPlan? Plan { get; set; }
 

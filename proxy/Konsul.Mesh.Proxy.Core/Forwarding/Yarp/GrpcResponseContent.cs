@@ -2,6 +2,7 @@ using System.Net;
 using System.Runtime.CompilerServices;
 using Konsul.Mesh.Http.Messages;
 using Konsul.Mesh.Http.Streams;
+using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.HttpRules;
 using Konsul.Mesh.Telemetry.Families;
 

@@ -3,6 +3,7 @@ using System.Net;
 using Konsul.Mesh.Http.Http1;
 using Konsul.Mesh.Http.Messages;
 using Konsul.Mesh.Proxy.Core.Clusters.Dialing;
+using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.HttpRules;
 using Konsul.Mesh.Proxy.Core.Jwt;
 using Konsul.Mesh.Telemetry.Families;

@@ -6,6 +6,7 @@ using Konsul.Mesh.Model.Text;
 using Konsul.Mesh.Proxy.Core.Authorization;
 using Konsul.Mesh.Proxy.Core.Clusters;
 using Konsul.Mesh.Proxy.Core.Configuration;
+using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.HttpRules;
 using Konsul.Mesh.Proxy.Core.Jwt;
 using Konsul.Mesh.Proxy.Core.Listeners;
@@ -15,6 +16,7 @@ using Konsul.Mesh.Proxy.Core.Tracing;
 using Konsul.Mesh.Telemetry.Families;
 using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Connections;
+using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Primitives;
@@ -287,6 +289,40 @@ internal sealed partial class RequestContext : HttpTransformer, IActiveRequest, 
     }
 
     public void EndResponse() => IsResponseComplete = true;
+
+    /// <summary>Once the response has started, only the reply's flag is recorded.</summary>
+    public async Task ReplyAsync(LocalReply reply)
+    {
+        var response = Http.Response;
+        Flag = Flag == ResponseFlag.None ? reply.Flag : Flag;
+        if (response.HasStarted)
+        {
+            return;
+        }
+
+        if (reply.ClosesConnection && HttpProtocol.IsHttp2(Protocol))
+        {
+            Http.Features.Get<IConnectionLifetimeNotificationFeature>()?.RequestClose();
+        }
+        else if (reply.ClosesConnection)
+        {
+            response.Headers.Connection = "close";
+        }
+
+        var body = reply.Render(new HeaderDictionaryEditor(response.Headers), IsGrpc);
+        (response.StatusCode, response.ContentLength) = (reply.HttpStatus(IsGrpc), body.Length);
+        if (body.Length > 0 && !HttpMethods.IsHead(Method))
+        {
+            await response.Body.WriteAsync(body);
+        }
+
+        if (reply.AbortsConnection)
+        {
+            await response.CompleteAsync();
+            await Task.Delay(LocalReply.AbortDelay, _time);
+            Http.Abort();
+        }
+    }
 
     private void ForgetResponse() => (ResponseStarted, IsResponseComplete, PeerFlag, BytesRelayed) = (0, false, ResponseFlag.None, null);
 }

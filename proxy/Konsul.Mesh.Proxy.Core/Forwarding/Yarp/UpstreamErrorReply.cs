@@ -1,5 +1,6 @@
 using Konsul.Mesh.Http.Messages;
 using Konsul.Mesh.Proxy.Core.Clusters.Dialing;
+using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Telemetry.Families;
 using Microsoft.AspNetCore.Http;
 using Yarp.ReverseProxy.Forwarder;
@@ -16,16 +17,6 @@ internal static class UpstreamErrorReply
     /// <param name="timedOut">Whether a route timeout expired.</param>
     public static Task WriteAsync(RequestContext context, ForwarderError error, string upstream, bool timedOut = false) =>
         WriteAsync(context, error, ExceptionOf(context), upstream, timedOut);
-
-    /// <summary>For a request that found no connection before it came to the forwarder.</summary>
-    public static Rejection Unreachable(DialException cause, string upstream) => context => WriteAsync(context, ForwarderError.Request, cause, upstream, timedOut: false);
-
-    /// <summary>For a request whose body the fast path could not decode. Nothing after it on the connection can be trusted.</summary>
-    public static Task WriteMalformedBodyAsync(RequestContext context)
-    {
-        context.Http.Response.Headers.Connection = "close";
-        return LocalReply.WriteAsync(context, StatusCodes.Status400BadRequest, ResponseFlag.DPE, "malformed request");
-    }
 
     private static Task WriteAsync(RequestContext context, ForwarderError error, Exception? cause, string upstream, bool timedOut)
     {
@@ -74,6 +65,6 @@ internal static class UpstreamErrorReply
         }
 
         context.Clear();
-        return LocalReply.WriteAsync(context, status, flag, reason, flag == ResponseFlag.UC ? GrpcStatus.OfReset(cause) : null);
+        return context.ReplyAsync(new(status, flag, reason) { GrpcCode = flag == ResponseFlag.UC ? GrpcStatus.OfReset(cause) : null });
     }
 }

@@ -3,6 +3,7 @@ using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 using Konsul.Mesh.Proxy.Core.Gateways.Caching;
 using Konsul.Mesh.Proxy.Core.Outbound;
 using Konsul.Mesh.Proxy.Core.Requests;
+using Konsul.Mesh.Proxy.Core.Routing;
 
 namespace Konsul.Mesh.Proxy.Core.Gateways.Ingress;
 
@@ -20,6 +21,12 @@ internal sealed class IngressFastPath(OutboundFastPath peers, IngressPolicy poli
 
         (var service, progress.Rejection) = await policy.AdmitAsync(request, ingress, isCounted: false);
         progress.IsAdmitted = true;
+        if (progress.Rejection is not null)
+        {
+            progress.Plan = service is null ? null : new RequestPlan(service.Cluster, RoutePolicy.Default);
+            return;
+        }
+
         if (service is null || service.RequestHeaders is { IsVerbatim: false } || service.ResponseHeaders is { IsVerbatim: false }
             || (hasCache && CacheRules.IsCacheable(request, service)))
         {

@@ -11,10 +11,10 @@ internal sealed class IngressForwarder(OutboundForwarder peers, IngressPolicy po
     public async Task ForwardAsync(RequestContext context, IngressModel ingress)
     {
         var (service, reject) = await policy.AdmitAsync(context, ingress, context.FastPath is { IsAdmitted: true });
-        reject = context.FastPath is { Plan: null, Rejection: { } earlier } ? earlier : reject;
         if (service is null || reject is not null)
         {
-            await reject!(context);
+            context.Cluster = service?.Cluster;
+            await context.ReplyAsync(reject!);
             return;
         }
 

@@ -1,4 +1,5 @@
 using System.Net;
+using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 using Konsul.Mesh.Proxy.Core.HttpRules;
 using Konsul.Mesh.Proxy.Core.Jwt;
@@ -18,30 +19,30 @@ internal sealed class IngressPolicy(RateLimiter rateLimiter, TokenProviders toke
     /// <param name="ingress">The port that received it.</param>
     /// <param name="isCounted">Whether the fast path has already counted it against the rate limits.</param>
     /// <returns>The service to forward to, or else the reply.</returns>
-    public async ValueTask<(IngressService? Service, Rejection? Rejection)> AdmitAsync(
+    public async ValueTask<(IngressService? Service, LocalReply? Rejection)> AdmitAsync(
         IForwardedRequest request, IngressModel ingress, bool isCounted)
     {
         if (ingress.Hosts.Find(HostName.Of(request.Header("Host"))) is not { } service)
         {
-            return (null, static c => LocalReply.WriteAsync(c, StatusCodes.Status404NotFound, ResponseFlag.NR, "no route for this host"));
+            return (null, LocalReply.NoRoute);
         }
 
         // Otherwise a client could reach a different host from the one that a proxy in front authorized by SNI.
         if (request.Connection.ServerName is { Length: > 0 } sni && !ReferenceEquals(ingress.Hosts.Find(HostName.Of(sni)), service))
         {
-            return (null, static c => LocalReply.WriteAsync(
-                c, StatusCodes.Status421MisdirectedRequest, ResponseFlag.NR, "the request host does not match the TLS server name (SNI)"));
+            return (null, new(
+                 StatusCodes.Status421MisdirectedRequest, ResponseFlag.NR, "the request host does not match the TLS server name (SNI)"));
         }
 
         if (service.Permissions is { } permissions && !request.Authorize(permissions))
         {
-            return (null, Deny(service));
+            return (service, LocalReply.Denied(request, "access denied"));
         }
 
         var client = (request.Connection.Remote as IPEndPoint)?.Address ?? IPAddress.None;
         ForwardedHeaders.Apply(request.EditHeaders(), client, ingress.Tls is not null, trustedHops);
         return !isCounted && await rateLimiter.TakeAsync(request) is { } denial
-            ? (null, RateLimitReply.For(denial))
+            ? (null, LocalReply.RateLimited(denial))
             : (service, null);
     }
 
@@ -52,10 +53,4 @@ internal sealed class IngressPolicy(RateLimiter rateLimiter, TokenProviders toke
         RequestTokens.Apply(tokens, request.Tokens, headers);
         service.RequestHeaders?.Apply(headers);
     }
-
-    private static Rejection Deny(IngressService service) => context =>
-    {
-        context.Cluster = service.Cluster;
-        return AuthorizationReply.WriteAsync(context, "access denied");
-    };
 }

@@ -1,9 +1,10 @@
 using System.Globalization;
+using System.Text;
 using Konsul.Mesh.Http.Messages;
 using Konsul.Mesh.Telemetry.Families;
 using Microsoft.AspNetCore.Http;
 
-namespace Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
+namespace Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 
 /// <summary>Values of the grpc-status field, and how HTTP statuses and stream resets map to them (gRPC's PROTOCOL-HTTP2.md).</summary>
 internal static class GrpcStatus
@@ -31,6 +32,10 @@ internal static class GrpcStatus
 
     public static int Parse(string text) =>
         int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var code) ? code : Unknown;
+
+    /// <summary>Percent-encodes a grpc-message, which may quote names from the configuration.</summary>
+    public static string EncodeMessage(string text) => !text.AsSpan().ContainsAnyExceptInRange(' ', '~') && !text.Contains('%') ? text
+        : string.Concat(Encoding.UTF8.GetBytes(text).Select(b => b is < 0x20 or > 0x7E or (byte)'%' ? $"%{b:X2}" : $"{(char)b}"));
 
     /// <summary>The trailers that end a response whose upstream failed or timed out after the headers.</summary>
     public static (ResponseFlag Flag, string Status, string Message) OfBrokenResponse(Exception failure, bool isTimedOut) => isTimedOut

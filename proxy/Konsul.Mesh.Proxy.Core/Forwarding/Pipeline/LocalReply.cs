@@ -1,0 +1,98 @@
+using System.Globalization;
+using System.Text;
+using Konsul.Mesh.Http.Messages;
+using Konsul.Mesh.Proxy.Core.HttpRules;
+using Konsul.Mesh.Proxy.Core.RateLimiting;
+using Konsul.Mesh.Proxy.Core.Requests;
+using Konsul.Mesh.Telemetry.Families;
+using Konsul.Mesh.Transport.Buffers;
+using Microsoft.AspNetCore.Http;
+
+namespace Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
+
+/// <summary>A response that the proxy generates: a one-line reason and the response flag. A gRPC call gets only trailers.</summary>
+internal sealed record LocalReply(int Status, ResponseFlag Flag, string Reason)
+{
+    /// <summary>Lets a reply leave before its connection is aborted.</summary>
+    public static readonly TimeSpan AbortDelay = TimeSpan.FromMilliseconds(100);
+
+    public static LocalReply NoRoute { get; } = new(StatusCodes.Status404NotFound, ResponseFlag.NR, "no route for this host");
+
+    public IReadOnlyList<HeaderField> Headers { get; init; } = [];
+
+    /// <summary>Null derives it from <see cref="Status"/>.</summary>
+    public string? GrpcCode { get; init; }
+
+    /// <summary>Whether the client's connection takes no further requests.</summary>
+    public bool ClosesConnection { get; init; }
+
+    /// <summary>Whether the connection is aborted after the reply, instead of reading the rest of the request body.</summary>
+    public bool AbortsConnection { get; init; }
+
+    public static LocalReply Unavailable(ResponseFlag flag, string reason) => new(StatusCodes.Status503ServiceUnavailable, flag, reason);
+
+    /// <summary>401 if a valid JWT could change the result, otherwise 403.</summary>
+    public static LocalReply Denied(IRequestView request, string reason) => request.Tokens?.Refusal is { } missing
+        ? new(StatusCodes.Status401Unauthorized, ResponseFlag.INT, $"{reason}: {missing}") { Headers = [new("WWW-Authenticate", "Bearer")] }
+        : new(StatusCodes.Status403Forbidden, ResponseFlag.INT, reason);
+
+    /// <summary>
+    /// 429 (RFC 6585 section 4) with the fields of draft-ietf-httpapi-ratelimit-headers-07; 503 if the limit fails closed.
+    /// </summary>
+    public static LocalReply RateLimited(RateLimitDenial denial)
+    {
+        var (limit, verdict) = denial;
+        var (name, wait) = ($"{limit.Config.Name} of {limit.Service}", Seconds(verdict.Wait));
+        if (verdict.IsUnknown)
+        {
+            var reply = Unavailable(ResponseFlag.RL, $"rate limit {name} cannot be checked: Redis is unavailable");
+            return reply with { Headers = [new("Retry-After", wait)] };
+        }
+
+        var quota = limit.Config.Limit.ToString(CultureInfo.InvariantCulture);
+        return new(StatusCodes.Status429TooManyRequests, ResponseFlag.RL, $"too many requests: limit {name}")
+        {
+            Headers =
+            [
+                new("Retry-After", wait), new("RateLimit-Limit", quota), new("RateLimit-Remaining", "0"), new("RateLimit-Reset", wait),
+                new("RateLimit-Policy", $"{quota};w={Seconds(limit.Config.Window.TotalSeconds)}"),
+            ],
+        };
+
+        static string Seconds(double value) => Math.Max(1, Math.Ceiling(value)).ToString(CultureInfo.InvariantCulture);
+    }
+
+    /// <summary>The buffer budget has no room. An upload would keep its connection's buffers while it is drained.</summary>
+    public static LocalReply Overloaded(IRequestView request, bool hasBody, BufferBudget buffers)
+    {
+        var closes = hasBody && !request.Connection.IsLink && !HttpProtocol.IsHttp2(request.Protocol);
+        return Unavailable(ResponseFlag.OM, "the proxy is short of memory") with
+        {
+            ClosesConnection = closes,
+            AbortsConnection = closes && buffers.IsOverdrawn,
+        };
+    }
+
+    public int HttpStatus(bool isGrpc) => isGrpc ? StatusCodes.Status200OK : Status;
+
+    /// <summary>Adds the headers, except Content-Length.</summary>
+    /// <returns>The body.</returns>
+    public byte[] Render(IHeaderEditor response, bool isGrpc)
+    {
+        foreach (var (name, value) in Headers)
+        {
+            response.Append(name, value);
+        }
+
+        response.Append(HeaderRules.ResponseFlags, Flag.ToString());
+        response.Append("Content-Type", isGrpc ? "application/grpc" : "text/plain; charset=utf-8");
+        if (!isGrpc)
+        {
+            return Encoding.UTF8.GetBytes($"{Reason} ({Flag})\n");
+        }
+
+        response.Append(GrpcStatus.Header, GrpcCode ?? GrpcStatus.OfHttpStatus(Status));
+        response.Append(GrpcStatus.MessageHeader, GrpcStatus.EncodeMessage($"{Reason} ({Flag})"));
+        return [];
+    }
+}
