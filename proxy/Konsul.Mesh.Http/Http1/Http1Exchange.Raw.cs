@@ -20,6 +20,17 @@ public sealed partial class Http1Exchange
         connection.BeginRequest(onlyOnce);
     }
 
+    /// <summary>Parses the final response head into <see cref="Http1Connection.Head"/>, and consumes it.</summary>
+    /// <param name="interim">Gets the 1xx responses; null discards them.</param>
+    public ValueTask ParseHeadAsync(IInformationalResponseWriter? interim)
+    {
+        _interim = interim;
+        return ReadHeadAsync();
+    }
+
+    /// <summary>Keeps the connection open after a complete response, until <see cref="RequestEnded"/>.</summary>
+    public void KeepUploading() => _finishesUpload = true;
+
     /// <summary>The caller has consumed the whole response.</summary>
     public void EndWhole(bool keepsAlive)
     {

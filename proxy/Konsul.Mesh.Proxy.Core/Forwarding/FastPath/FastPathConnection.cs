@@ -128,8 +128,10 @@ internal sealed class FastPathConnection : IRequestInterceptor, IFastPathClient,
 
     ValueTask IFastPathClient.WriteAsync(MessageBuffer message, bool isEnd) =>
         message.Count == 0 ? default
-        : isEnd && _isLast ? _client.WriteLastAsync(message.Written)
+        : isEnd && _isLast && !(_isStreaming && !_body!.HasEnded) ? _client.WriteLastAsync(message.Written)
         : _client.Stream.WriteAsync(message.Written);
+
+    void IFastPathClient.AllowHalfClose() => _client.BeginRequest(grace: TimeSpan.MaxValue);
 
     void IFastPathClient.Abort() => _client.Abort();
 

@@ -26,46 +26,36 @@ internal sealed partial class FastPathRequest
 
     private bool IsClientGone => client.Aborted.IsCancellationRequested || _upload?.ClientFailure is not null;
 
-    /// <returns>True when the response is being relayed; null when more of it must arrive first; false to fall back.</returns>
-    private bool? TryRelay(IUpstreamExchange exchange, int received)
+    /// <returns>Null when more of the head must arrive first.</returns>
+    private bool? TryCopyHead(IUpstreamExchange exchange, int received, out PlainResponse response)
     {
         var bytes = exchange.Received(received);
         var limit = Math.Min(options.MaxResponseHeadBytes, PlainResponse.MaxHeadBytes);
         var isPlain = PlainResponse.TryCopy(
-            bytes[..Math.Min(bytes.Length, limit)], Plain.Method == "HEAD", exchange.IsHttp2, Message, out var response);
-        _progress.Reason = FallbackReason.Response;
-        if (isPlain is true && !Plain.Head.IsGrpc && _upload is { IsComplete: false })
+            bytes[..Math.Min(bytes.Length, limit)], Plain.Method == "HEAD", exchange.IsHttp2, Message, out response);
+        if (isPlain is not true)
         {
-            (isPlain, _progress.Reason) = (false, FallbackReason.EarlyResponse);
-        }
-        else if (isPlain is true)
-        {
-            _progress.Timeouts?.ResponseStarted();
-            isPlain = exchange.CanBeginBody(response);
-        }
-        else if (bytes.Length >= limit)
-        {
-            isPlain = false;
+            Message.Clear();
         }
 
-        if (isPlain is true && upstream.Accepts(_progress, response))
-        {
-            _upload?.StopBuffering();
-            _ = RelayAsync(exchange, response);
-            return true;
-        }
-
-        _progress.Reason = isPlain is true ? FallbackReason.Retry : _progress.Reason;
-        Message.Clear();
-        return isPlain is null ? null : false;
+        return isPlain is null && bytes.Length >= limit ? false : isPlain;
     }
 
     private async Detached RelayAsync(IUpstreamExchange exchange, PlainResponse response)
     {
         var (flag, isAborted, grpcStatus, length) = (ResponseFlag.None, true, response.Head.GrpcStatus, 0L);
+        Exception? unsent = null;
+        var hasStarted = false;
         var limit = _progress.Timeouts?.Attempt.UnsafeRegister(static r => ((FastPathRequest)r!).Interrupt(), this) ?? default;
         try
         {
+            // An error means that the upstream does not want the rest. A gRPC call ends with its response.
+            var upload = _upload is { IsComplete: false } && response.Status < 400 && !Plain.Head.IsGrpc ? _upload : null;
+            if (upload is not null)
+            {
+                exchange.KeepUploading();
+            }
+
             exchange.BeginBody(response);
             var more = exchange.ReadAsync(Memory<byte>.Empty);
             var (framing, sendsTrailers) = EndResponseHead(response, exchange, more.IsCompletedSuccessfully && exchange.HasEnded);
@@ -74,7 +64,7 @@ internal sealed partial class FastPathRequest
             {
                 if (Message.Count > 0 && (!more.IsCompleted || Message.IsFull))
                 {
-                    _isWriting = true;
+                    hasStarted = _isWriting = true;
                     _idle.Touch();
                     await client.WriteAsync(Message, isEnd: false);
                     _isWriting = false;
@@ -99,7 +89,8 @@ internal sealed partial class FastPathRequest
                     length += count;
                     more = exchange.ReadAsync(Memory<byte>.Empty);
                 }
-                catch (Exception e) when (IsFailure(e) && framing == BodyFraming.Chunked && CanSendGrpcStatus(response))
+                catch (Exception e) when (IsFailure(e) && (hasStarted || length > 0) && framing == BodyFraming.Chunked
+                    && CanSendGrpcStatus(response))
                 {
                     (flag, var status, var message) = GrpcStatus.OfBrokenResponse(e, IsTimedOut);
                     Message.BeginTrailers(isChunked);
@@ -111,9 +102,20 @@ internal sealed partial class FastPathRequest
             }
 
             Message.EndTrailers(isChunked);
-            _isWriting = true;
+            if (upload is not null)
+            {
+                client.AllowHalfClose();
+            }
+
+            hasStarted = _isWriting = true;
             await client.WriteAsync(Message, isEnd: true);
+            Message.Clear();
+            await (upload?.WhenFinished() ?? Task.CompletedTask);
             isAborted = false;
+        }
+        catch (Exception e) when (IsFailure(e) && !hasStarted && length == 0)
+        {
+            unsent = e;
         }
         catch (Exception e) when (IsFailure(e))
         {
@@ -124,7 +126,15 @@ internal sealed partial class FastPathRequest
             _isWriting = false;
             limit.Unregister();
             Message.Clear();
-            End(response.Status, length, grpcStatus, flag, isAborted);
+            if (unsent is null)
+            {
+                End(response.Status, length, grpcStatus, flag, isAborted, Plain.Head.IsGrpc ? null : _upload?.WhenFinished());
+            }
+            else
+            {
+                (_progress.Failure, _progress.Reason) = (unsent, FallbackReason.UpstreamFailure);
+                FallBack(isStreamed: _upload is not null);
+            }
         }
     }
 
@@ -149,7 +159,7 @@ internal sealed partial class FastPathRequest
     /// <summary>Applies the header edits, and adds what Kestrel would: a missing reason or date, and the framing.</summary>
     private (BodyFraming Framing, bool SendsTrailers) EndResponseHead(in PlainResponse response, IUpstreamExchange exchange, bool isEmpty)
     {
-        var (framing, head) = (response.Framing, Plain.Head);
+        var (framing, head) = (response.Framing == BodyFraming.UntilClose ? BodyFraming.Chunked : response.Framing, Plain.Head);
         if (Message.Written.Span[PlainResponse.ReasonAt] == '\r' && !client.IsHttp2)
         {
             Message.Replace(PlainResponse.ReasonAt, PlainResponse.ReasonAt, ReasonPhrases.GetReasonPhrase(response.Status));
@@ -180,7 +190,8 @@ internal sealed partial class FastPathRequest
             _idle.Start(options.StreamIdleTimeout, time.GetTimestamp());
         }
 
-        EndHead(response.Head.HasDate, closes: false);
+        // While an upload outlasts its response, another client's request on the same kmux stream would wait behind it.
+        EndHead(response.Head.HasDate, closes: connection.IsLink && _upload is { IsReceived: false } && !head.IsGrpc);
         return (framing, sendsTrailers);
     }
 

@@ -145,15 +145,28 @@ internal sealed partial class FastPathRequest(
                 }
 
                 // 2.
-                bool? isRelayed = null;
-                while (isRelayed is null)
+                bool? isPlain;
+                PlainResponse response;
+                while ((isPlain = TryCopyHead(exchange, await exchange.ReceiveAsync(), out response)) is null)
                 {
-                    isRelayed = TryRelay(exchange, await exchange.ReceiveAsync());
                 }
 
-                if (isRelayed.Value)
+                _progress.Reason = isPlain.Value ? FallbackReason.Retry : FallbackReason.Response;
+                if (isPlain.Value || (connection.Peer is not null && !Plain.Head.Navigates))
                 {
-                    return;
+                    response = isPlain.Value ? response : (await exchange.ParseHeadAsync(Plain.Method == "HEAD")).CopyTo(Message, false);
+                    _progress.Timeouts?.ResponseStarted();
+                    while (response.WaitsForBody && !exchange.HasBodyBegun(response))
+                    {
+                        exchange.Received(await exchange.ReceiveAsync());
+                    }
+
+                    if (upstream.Accepts(_progress, response))
+                    {
+                        _upload?.StopBuffering();
+                        _ = RelayAsync(exchange, response);
+                        return;
+                    }
                 }
             }
         }

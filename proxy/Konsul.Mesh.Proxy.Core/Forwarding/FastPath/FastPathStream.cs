@@ -78,6 +78,11 @@ internal sealed class FastPathStream : IFastPathClient, IRequestBodyReader
         return endsWithHead ? default : _stream!.WriteBodyAsync(message, isEnd);
     }
 
+    public void AllowHalfClose()
+    {
+        // END_STREAM cannot be mistaken for a disconnect.
+    }
+
     public void Abort() => _stream?.Reset(Http2ErrorCode.Internal);
 
     public void FallBack(FastPathProgress progress) => _owner.FallBack(Leave(), progress);

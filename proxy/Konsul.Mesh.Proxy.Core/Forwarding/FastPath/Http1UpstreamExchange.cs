@@ -1,5 +1,6 @@
 using System.Buffers;
 using Konsul.Mesh.Http.Http1;
+using Konsul.Mesh.Http.Messages;
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
@@ -7,13 +8,13 @@ namespace Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
 /// <summary>A fast path request on a kmux stream or on an HTTP/1.1 connection to the app.</summary>
 internal sealed class Http1UpstreamExchange : IUpstreamExchange
 {
-    private static readonly SearchValues<byte> HexDigits = SearchValues.Create("0123456789abcdefABCDEF"u8);
     private readonly Http1Exchange _exchange;
 
     /// <summary>Null when the whole body arrived with the head, as it usually does.</summary>
     private ResponseBody? _body;
     private int _buffered;
     private bool _keepsAlive;
+    private bool _keepsUploading;
 
     /// <param name="exchange">Not begun yet.</param>
     /// <param name="onlyOnce">Whether the request cannot simply be sent again.</param>
@@ -23,6 +24,9 @@ internal sealed class Http1UpstreamExchange : IUpstreamExchange
         _exchange = exchange;
         exchange.Begin(onlyOnce, limit);
     }
+
+    /// <summary>Gets the 1xx responses; null discards them.</summary>
+    public IInformationalResponseWriter? Hints { get; init; }
 
     public bool IsHttp2 => false;
 
@@ -44,17 +48,19 @@ internal sealed class Http1UpstreamExchange : IUpstreamExchange
         return _exchange.Connection.Unread;
     }
 
-    public bool? CanBeginBody(in PlainResponse response)
+    public async ValueTask<ParsedHead> ParseHeadAsync(bool isHeadRequest)
     {
-        var body = _exchange.Connection.Unread[response.Head.Read..];
-        if (body.IsEmpty)
-        {
-            return response.WaitsForBody ? null : true;
-        }
+        await _exchange.ParseHeadAsync(Hints);
+        var head = _exchange.Connection.Head;
+        return new ParsedHead(head.Status, head.Reason, head.CopyFields(), head.Framing(isHeadRequest), head.Length, head.KeepsAlive);
+    }
 
-        // A body that is malformed from its start gets a 502, for which it is too late once the head has been sent.
-        var digits = body.IndexOfAnyExcept(HexDigits);
-        return response.Framing != BodyFraming.Chunked || (digits is > 0 and <= 8 && body[digits..].StartsWith("\r\n"u8));
+    public bool HasBodyBegun(in PlainResponse response) => _exchange.Connection.Unread.Length > response.Head.Read;
+
+    public void KeepUploading()
+    {
+        _keepsUploading = true;
+        _exchange.KeepUploading();
     }
 
     public void BeginBody(in PlainResponse response)
@@ -62,7 +68,7 @@ internal sealed class Http1UpstreamExchange : IUpstreamExchange
         _exchange.Connection.Consume(response.Head.Read);
         _keepsAlive = !response.Head.Closes;
         var length = response.Framing == BodyFraming.Length ? response.Head.Length : 0;
-        if (response.Framing == BodyFraming.Chunked || length > _exchange.Connection.Unread.Length)
+        if (response.Framing is BodyFraming.Chunked or BodyFraming.UntilClose || length > _exchange.Connection.Unread.Length)
         {
             _body = _exchange.Body(response.Framing, length, _keepsAlive);
         }
@@ -105,5 +111,12 @@ internal sealed class Http1UpstreamExchange : IUpstreamExchange
         Http1ConnectionPool.Resume(request, _exchange, progress.Failure);
     }
 
-    public void Release() => _exchange.ResponseEnded(whole: false);
+    public void Release()
+    {
+        _exchange.ResponseEnded(whole: false);
+        if (_keepsUploading)
+        {
+            _exchange.RequestEnded(whole: false);
+        }
+    }
 }

@@ -1,6 +1,10 @@
+using System.Globalization;
 using System.Runtime.CompilerServices;
+using System.Text;
 using Konsul.Mesh.Http.Frames;
+using Konsul.Mesh.Http.Http1;
 using Konsul.Mesh.Http.Http2;
+using Konsul.Mesh.Http.Messages;
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
@@ -55,8 +59,27 @@ internal sealed class Http2UpstreamExchange : IUpstreamExchange
 
     public ReadOnlySpan<byte> Received(int count) => _stream.Head.Span;
 
-    public bool? CanBeginBody(in PlainResponse response) =>
-        _stream.HasFailed ? false : response.WaitsForBody && _stream is { Available: 0, HasPeerEnded: false } ? null : true;
+    public ValueTask<ParsedHead> ParseHeadAsync(bool isHeadRequest)
+    {
+        var fields = new FieldList(0);
+        for (var lines = FieldLines.OfHead(_stream.Head.Span); lines.MoveNext();)
+        {
+            fields.Add(Encoding.Latin1.GetString(lines.Name), Encoding.Latin1.GetString(lines.Value));
+        }
+
+        var length = long.Parse(fields.ValueOf("Content-Length") ?? "-1", CultureInfo.InvariantCulture);
+        var framing = isHeadRequest || _stream.Status is 204 or 304 || length == 0 ? BodyFraming.None
+            : length > 0 ? BodyFraming.Length
+            : BodyFraming.Chunked;
+        return new(new ParsedHead(_stream.Status, Reason: null, fields, framing, length, KeepsAlive: true));
+    }
+
+    public bool HasBodyBegun(in PlainResponse response) => _stream.Available > 0 || _stream.HasPeerEnded;
+
+    public void KeepUploading()
+    {
+        // The two directions of a stream end independently.
+    }
 
     public void BeginBody(in PlainResponse response)
     {

@@ -20,6 +20,9 @@ internal interface IFastPathClient
     /// <exception cref="IOException">The client has gone.</exception>
     ValueTask WriteAsync(MessageBuffer message, bool isEnd);
 
+    /// <summary>Lets the client close its side after the last byte of an upload whose response it already has.</summary>
+    void AllowHalfClose();
+
     /// <summary>Aborts the response. Thread-safe.</summary>
     void Abort();
 

@@ -25,8 +25,14 @@ internal interface IUpstreamExchange : IStartedExchange
     /// <returns>The start of the response, with its head in text form.</returns>
     ReadOnlySpan<byte> Received(int count);
 
-    /// <returns>Null when more must be received first; false when the body is already known to be broken.</returns>
-    bool? CanBeginBody(in PlainResponse response);
+    /// <summary>Reads a response head that is not plain with the general path's parser, after any 1xx responses.</summary>
+    ValueTask<ParsedHead> ParseHeadAsync(bool isHeadRequest);
+
+    /// <summary>Whether a read of the body would return or fail at once.</summary>
+    bool HasBodyBegun(in PlainResponse response);
+
+    /// <summary>Lets the request body outlast the response. Call it before <see cref="BeginBody"/>.</summary>
+    void KeepUploading();
 
     /// <summary>Consumes the head. From here on, the general path cannot resume the exchange.</summary>
     void BeginBody(in PlainResponse response);

@@ -6,8 +6,7 @@ using Konsul.Mesh.Proxy.Core.HttpRules;
 namespace Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
 
 /// <summary>A response head that the fast path can copy: a final status, unambiguous framing and no hop-by-hop semantics.</summary>
-/// <param name="Status">From 200 to 599.</param>
-/// <param name="Framing">Never until close. A body of unknown length counts as chunked, in HTTP/2 too.</param>
+/// <param name="Framing">The upstream's. An HTTP/2 body of unknown length counts as chunked.</param>
 internal readonly record struct PlainResponse(int Status, BodyFraming Framing, PlainHead Head)
 {
     public const int MaxHeadBytes = 16 * 1024;
@@ -28,6 +27,9 @@ internal readonly record struct PlainResponse(int Status, BodyFraming Framing, P
         (FieldAction.Connection, ["connection"]),
         (FieldAction.Dropped, ["keep-alive"]),
         (FieldAction.Special, [.. HeaderRules.HopByHopNames, HeaderRules.ResponseFlags]));
+
+    /// <summary>Set in a peer's local reply.</summary>
+    public string? Flags { get; init; }
 
     /// <summary>
     /// Whether the head is held back until the body begins or ends: a failure until then can be retried, and a trailers-only response must

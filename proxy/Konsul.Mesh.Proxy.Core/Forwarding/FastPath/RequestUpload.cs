@@ -29,11 +29,23 @@ internal sealed class RequestUpload(
     /// <summary>Whether the upstream has taken the whole body.</summary>
     public bool IsComplete => _isComplete;
 
+    /// <summary>Whether the client has sent the whole body.</summary>
+    public bool IsReceived => Volatile.Read(ref _hasEnded);
+
     /// <summary>Body bytes read so far, without framing. Final after <see cref="Stop"/>.</summary>
     public long Count => _count;
 
     /// <summary>Why the body could not be read. The upstream has been aborted, so that it does not accept a truncated body.</summary>
     public Exception? ClientFailure { get; private set; }
+
+    /// <summary>Completes when nothing more is read or written. It never fails.</summary>
+    public Task WhenFinished()
+    {
+        lock (_lock)
+        {
+            return _isFinished ? Task.CompletedTask : (_finishing ??= new TaskCompletionSource()).Task;
+        }
+    }
 
     /// <param name="head">Left empty. It goes out with the first bytes of the body, or alone if none have arrived.</param>
     public void Start(MessageBuffer head)

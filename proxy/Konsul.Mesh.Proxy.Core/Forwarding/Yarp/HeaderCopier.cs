@@ -62,12 +62,16 @@ internal static class HeaderCopier
     public static void AddTo(HttpRequestMessage message, string name, StringValues values) =>
         RequestTransform.AddHeader(new RequestTransformContext { ProxyRequest = message }, name, values);
 
+    /// <summary>Whether a response field reaches the client.</summary>
+    public static bool IsForwarded(string name, int status) => !HeaderRules.IsHopByHop(name)
+        || (status is StatusCodes.Status101SwitchingProtocols or StatusCodes.Status426UpgradeRequired
+            && HttpSyntax.IsSameName(name, "Upgrade"));
+
     public static void CopyResponse(FieldList fields, int status, IHeaderDictionary headers)
     {
-        var keepsUpgrade = status is StatusCodes.Status101SwitchingProtocols or StatusCodes.Status426UpgradeRequired;
         foreach (var (name, value) in fields.AsSpan())
         {
-            if (!HeaderRules.IsHopByHop(name) || (keepsUpgrade && HttpSyntax.IsSameName(name, "Upgrade")))
+            if (IsForwarded(name, status))
             {
                 headers[name] = StringValues.Concat(headers[name], value);
             }

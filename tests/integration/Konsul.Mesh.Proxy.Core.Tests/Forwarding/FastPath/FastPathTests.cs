@@ -25,7 +25,7 @@ public sealed class FastPathTests
     [InlineData("GET /a/../b HTTP/1.1\r\nHost: x\r\n\r\n", Ok, Lane.Fast)]
     [InlineData("POST / HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n", Ok, Lane.Fast)]
     [InlineData(Get, Failing, Lane.Fast)]
-    [InlineData(Get, Unusual, Lane.Pipeline)]
+    [InlineData(Get, Unusual, Lane.Fast)]
     [InlineData("PROPFIND / HTTP/1.1\r\nHost: x\r\n\r\n", Ok, Lane.Pipeline)]
     public async Task FirstRequestOfAConnection_TakesTheFastestLaneThatCanCarryIt(string request, string answer, Lane lane)
     {
