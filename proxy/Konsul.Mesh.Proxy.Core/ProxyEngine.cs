@@ -7,6 +7,7 @@ using Konsul.Mesh.Proxy.Core.Authorization;
 using Konsul.Mesh.Proxy.Core.Clusters.Dialing;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Forwarding.Kestrel;
+using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.Forwarding.Tcp;
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 using Konsul.Mesh.Proxy.Core.Gateways.Caching;
@@ -119,24 +120,25 @@ public sealed partial class ProxyEngine : IAsyncDisposable
         _sockets = SocketTransport.Create(options.EventLoops > 0 ? loops : null, log);
 
         var (drain, pending, reporter) = (new DrainState(options.Buffers), new PendingConnections(), _reporter);
-        var router = new RequestRouter(
-            host => _model.Route(host), new RoutePolicy { RequestTimeout = options.RequestTimeout, Retry = options.Retry });
         var tcp = new TcpProxy(_identity, _rateLimiter, reporter, options.MaxAttempts, clock, log);
         _services = ForwarderServices();
         _app = new AppPool(options, _sockets, clock);
         _exposed = new AppPool(options, _sockets, clock);
-        _http = new KestrelHost(options, drain, pending, reporter, clock, loggers);
-        var ingress = new IngressPolicy(_rateLimiter, _tokens, options.TrustedHops);
-        _dispatcher = CreateDispatcher(router, ingress, drain, reporter, rng);
+        _http = new KestrelHost(options, drain, pending, clock, loggers);
+        var forwarding = new ForwardingServices(options, _tokens, _tracer, reporter, metrics.Retries, drain, clock, rng);
+        var mirrors = new RequestMirror(_identity, metrics.Mirrors, clock, log);
+        var sessions = HasSessions ? new GatewaySessions(_redis!, options.SessionLifetime, metrics.Sessions) : null;
+        var outbound = new OutboundPipeline(forwarding, host => _model.Route(host), new RetryingSender(_identity, clock), mirrors);
+        var inbound = new InboundPipeline(forwarding, _rateLimiter, _app, outbound, metrics.Authorization);
+        var ingress = new IngressPipeline(forwarding, _rateLimiter, sessions, _responseCache, outbound);
+        var yarp = new YarpSender(_services.GetRequiredService<IHttpForwarder>(), options, clock);
+        _dispatcher = new RequestDispatcher(forwarding, yarp, inbound, outbound, ingress, new ExposedPathForwarder(_exposed));
 
         var passthrough = new OriginalDestinationProxy(options.PassthroughConnectTimeout, clock, log);
-        var fastPath = new OutboundFastPath(router, _identity, _tokens, _tracer, clock);
-        var ingressFastPath = new IngressFastPath(fastPath, ingress, HasSessions, hasCache: _responseCache is not null);
-        _outbound = new OutboundHandler(_http, fastPath, ingressFastPath, tcp, passthrough, _relays, options, metrics.Bounds, clock, log);
+        _outbound = new OutboundHandler(_http, outbound, ingress, tcp, passthrough, _relays, options, metrics.Bounds, clock, log);
         _inboundTls = new InboundTls(_identity, outside, options, metrics.Bounds, clock, log);
         _inbound = new InboundHandler(
-            _inboundTls, _authorizer, _rateLimiter, _identity, _http,
-            peer => new InboundFastPath(peer, _app, _tokens, _rateLimiter, metrics.Authorization, _tracer, clock),
+            _inboundTls, _authorizer, _rateLimiter, _identity, _http, inbound,
             _app, tcp, new PermissiveInbound(_app, _relays, reporter, metrics), reporter, options, metrics, clock);
         _ingress = new IngressHandler(_outbound, _identity, options, clock);
         _sniPassthrough = new SniPassthroughHandler(tcp, _relays, options.HandshakeTimeout, clock, log);
@@ -266,23 +268,6 @@ public sealed partial class ProxyEngine : IAsyncDisposable
         await _services.DisposeAsync();
         _tracer?.Dispose();
         _writer.Dispose();
-    }
-
-    private RequestDispatcher CreateDispatcher(
-        RequestRouter router, IngressPolicy ingress, DrainState drain, RequestReporter reporter, IRandom random)
-    {
-        var forwarder = _services.GetRequiredService<IHttpForwarder>();
-        var config = new ForwarderConfigs(_options.RequestIdleTimeout);
-        var mirrors = new RequestMirror(_identity, _metrics.Mirrors, _time, _log);
-        var outbound = new OutboundForwarder(router, new RetryingForwarder(forwarder, config, _options, _time), mirrors, _identity, _time);
-        var sessions = HasSessions ? new GatewaySessions(_redis!, _options.SessionLifetime, _metrics.Sessions) : null;
-        return new RequestDispatcher(
-            features => new RequestContext(features, _options, _tokens, drain, _metrics.Retries, _time, random),
-            new InboundForwarder(forwarder, config, _app, outbound, _rateLimiter, _options, _metrics.Authorization, _time),
-            outbound,
-            new IngressForwarder(outbound, ingress, sessions, _responseCache),
-            new ExposedPathForwarder(forwarder, _exposed, config),
-            reporter, _tracer, _options.Buffers, _options.TrustedHops, _time);
     }
 
     /// <summary>Registers only YARP's forwarder. It gets no log provider, because it would format a line per request.</summary>

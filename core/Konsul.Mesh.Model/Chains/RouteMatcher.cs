@@ -22,6 +22,8 @@ public sealed class RouteMatcher
         _query = [.. _match.QueryParam.Select(q => TextMatcher.Of(exact: q.Exact, pattern: q.Regex))];
     }
 
+    public bool UsesHeaders => _headers.Length > 0;
+
     /// <summary>The first route that takes the request; there is always one, since a router's last route takes everything.</summary>
     public static int Find(RouterNode router, IRoutedRequest request)
     {

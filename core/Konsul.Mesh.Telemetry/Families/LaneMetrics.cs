@@ -15,7 +15,7 @@ public sealed class LaneMetrics
             "konsul.proxy.lane.requests", "{request}", "HTTP requests by forwarding path: fast, pipeline, reject. direct is always 0.",
             "lane");
         _fallbacks = registry.Counter(
-            "konsul.proxy.fast_path.fallbacks", "{request}", "HTTP requests that the fast path did not finish, by reason.", "reason");
+            "konsul.proxy.fast_path.fallbacks", "{request}", "HTTP requests that the fast path did not take, by reason.", "reason");
     }
 
     /// <param name="lane">Its name in lower case.</param>

@@ -40,14 +40,6 @@ public sealed class ChunkedDecoder(ResponseHead trailers)
     /// <summary>The trailers as field lines. Valid at the end, until the next message begins.</summary>
     public byte[] TrailerText() => LastChunk.FieldLines(trailers.Fields);
 
-    /// <summary>A chunked body whose only data is <paramref name="filler"/> and that stops where this one has got to.</summary>
-    public string Resumption(char filler) => _state switch
-    {
-        State.Data or State.DataEnd => string.Create(CultureInfo.InvariantCulture, $"{DataLeft + 1:x}\r\n{filler}"),
-        State.Size => $"1\r\n{filler}\r\n",
-        _ => $"1\r\n{filler}\r\n0\r\n",
-    };
-
     /// <summary>Skips framing up to the next data, the end of the body or the end of the input.</summary>
     /// <returns>How many bytes to skip. The rest begins with data if <see cref="DataLeft"/> is not 0.</returns>
     /// <exception cref="HttpIOException">It is malformed or too large.</exception>

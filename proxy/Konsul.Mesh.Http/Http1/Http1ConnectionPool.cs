@@ -20,7 +20,6 @@ public sealed class Http1ConnectionPool : HttpMessageHandler
     /// this, so requests that are unsafe to resend skip connections that were idle for longer.
     /// </summary>
     private static readonly TimeSpan SafeReuseWindow = TimeSpan.FromSeconds(1);
-    private static readonly HttpRequestOptionsKey<(Http1Exchange? Exchange, Exception? Failure)> BegunKey = new("konsul.begun");
     private static readonly HttpRequestOptionsKey<ConnectionPin> PinKey = new("konsul.pin");
     private readonly HttpPoolOptions _options;
     private readonly Func<CancellationToken, ValueTask<Stream>> _dial;
@@ -58,9 +57,7 @@ public sealed class Http1ConnectionPool : HttpMessageHandler
     /// <summary>Closes idle connections whose upstream is draining.</summary>
     public void CloseStale() => _idle.Sweep();
 
-    /// <summary>Makes the message continue an exchange that has already begun, and take its response or failure.</summary>
-    public static void Resume(HttpRequestMessage request, Http1Exchange begun, Exception? failure) =>
-        request.Options.Set(BegunKey, (begun, failure));
+    internal void CloseIdle() => _idle.Clear();
 
     /// <summary>Sends the request on the pin's connection, or on a new one that becomes the pin's.</summary>
     public static void Pin(HttpRequestMessage request, ConnectionPin pin) => request.Options.Set(PinKey, pin);
@@ -75,13 +72,11 @@ public sealed class Http1ConnectionPool : HttpMessageHandler
         : TryOpen?.Invoke() is { } stream ? Begin(new Http1Connection(stream, _options.MaxResponseHeadBytes), cancellation)
         : null;
 
-    /// <summary>Begins a raw exchange on a new connection.</summary>
-    /// <returns>Null if the pool has a connection limit.</returns>
+    /// <summary>Begins a raw exchange on a new connection. The pool must have no connection limit.</summary>
     /// <exception cref="IOException">The connection failed.</exception>
-    public async ValueTask<Http1Exchange?> DialAsync(CancellationToken dialing, CancellationToken cancellation) =>
-        _permits is null
-            ? Begin(new Http1Connection(await _dial(dialing), _options.MaxResponseHeadBytes), cancellation)
-            : null;
+    public async ValueTask<Http1Exchange> DialAsync(CancellationToken dialing, CancellationToken cancellation) => _permits is null
+        ? Begin(new Http1Connection(await _dial(dialing), _options.MaxResponseHeadBytes), cancellation)
+        : throw new InvalidOperationException("A raw exchange does not count against the connection limit.");
 
     public void Return(Http1Connection connection)
     {
@@ -114,32 +109,19 @@ public sealed class Http1ConnectionPool : HttpMessageHandler
     {
         var fresh = false;
         var options = request.GetSendOptions();
-        var (begun, failure) = request.Options.TryGetValue(BegunKey, out var resumed) ? resumed : default;
         while (true)
         {
-            var exchange = begun
-                ?? new Http1Exchange(this, await TakeAsync(request, fresh, cancellationToken), cancellationToken);
+            var exchange = new Http1Exchange(this, await TakeAsync(request, fresh, cancellationToken), cancellationToken);
             try
             {
-                if (begun is null)
+                await exchange.BeginAsync(request, options, _time);
+                if (exchange.EndBegin())
                 {
-                    await exchange.BeginAsync(request, options, _time);
-                    if (exchange.EndBegin())
-                    {
-                        // Waiting here lets HeadAsync complete without allocating a state machine.
-                        exchange.Received(await exchange.Connection.ReceiveAsync());
-                    }
+                    // Waiting here lets HeadAsync complete without allocating a state machine.
+                    exchange.Received(await exchange.Connection.ReceiveAsync());
+                }
 
-                    await exchange.HeadAsync();
-                }
-                else if (failure is null)
-                {
-                    await exchange.ResumeAsync(request, cancellationToken);
-                }
-                else
-                {
-                    ExceptionDispatchInfo.Throw(failure);
-                }
+                await exchange.HeadAsync();
 
                 return exchange.Connection.Head.Status == 101
                     ? await exchange.SwitchProtocolsAsync(request, options)
@@ -153,24 +135,16 @@ public sealed class Http1ConnectionPool : HttpMessageHandler
                     throw;
                 }
 
-                if (!fresh && exchange.Connection.IsReused && CanRetry(request, exchange) && !cancellationToken.IsCancellationRequested)
+                if (!fresh && exchange.CanResend(request.Method) && !cancellationToken.IsCancellationRequested)
                 {
-                    (fresh, begun) = (true, null);
+                    fresh = true;
                     continue;
                 }
 
                 cancellationToken.ThrowIfCancellationRequested();
-                var told = exchange.Translate(e);
-                if (told is HttpIOException && exchange.Connection.IsUnprocessed && !exchange.HasResponseStarted)
-                {
-                    // An upstream that closed one idle connection has closed the others too, or is about to.
-                    _idle.Clear();
-                    throw new HttpRequestException(
-                        HttpRequestError.ConnectionError, told.Message,
-                        new UnprocessedException("The upstream closed the connection before receiving the request.", told));
-                }
-
-                throw told is HttpIOException io ? new HttpRequestException(io.HttpRequestError, io.Message, io) : told;
+                var failure = exchange.TranslateBeforeResponse(e);
+                var error = (failure as HttpIOException)?.HttpRequestError ?? HttpRequestError.ConnectionError;
+                throw failure is IOException ? new HttpRequestException(error, failure.Message, failure) : failure;
             }
         }
     }
@@ -184,10 +158,6 @@ public sealed class Http1ConnectionPool : HttpMessageHandler
 
         base.Dispose(disposing);
     }
-
-    private static bool CanRetry(HttpRequestMessage request, Http1Exchange exchange) =>
-        !exchange.HasResponseStarted && !exchange.IsContentTouched
-        && (exchange.Connection.IsUnprocessed || (HttpSyntax.IsIdempotent(request.Method) && !exchange.Connection.ReportsUnprocessed));
 
     private Http1Exchange Begin(Http1Connection connection, CancellationToken cancellation) => new(this, connection, cancellation);
 

@@ -2,14 +2,10 @@ using Konsul.Mesh.Http.Messages;
 
 namespace Konsul.Mesh.Http.Http1;
 
-/// <summary>
-/// For a caller that writes the request and parses the response head itself. Until it consumes that head, it can leave the rest to
-/// <see cref="Http1ConnectionPool.Resume"/>.
-/// </summary>
+/// <summary>For a caller that writes the request and reads the response head itself.</summary>
 public sealed partial class Http1Exchange
 {
     private bool _isAborted;
-    private bool _isBodyOpen;
 
     /// <summary>The caller then writes to <see cref="Connection"/>, and calls <see cref="RequestEnded"/>.</summary>
     /// <param name="onlyOnce">Whether the request cannot simply be sent again.</param>
@@ -59,27 +55,5 @@ public sealed partial class Http1Exchange
         }
 
         connection.Abort();
-    }
-
-    /// <summary>The caller has streamed a part of the body. The content of the resumed request is the rest.</summary>
-    /// <param name="hasEnded">Whether that part is all of it. The caller then still ends the request.</param>
-    /// <param name="pending">Completes with the caller's last write.</param>
-    public void SuspendBody(bool hasEnded, Task pending) => (_isBodyOpen, _upload) = (!hasEnded, pending);
-
-    internal async ValueTask ResumeAsync(HttpRequestMessage request, CancellationToken resumed)
-    {
-        using var registration = AbortAt(resumed);
-        _interim = request.GetInformationalWriter();
-        if (request.Content is { } content && !_isBodyOpen)
-        {
-            // It has been sent, but its reader must see the end, and keeps a copy for retries.
-            await content.CopyToAsync(Stream.Null, resumed);
-        }
-        else if (request.GetBody() is { } rest && _request == RequestPart.Going)
-        {
-            StartBody(rest, null, 0, FramingOf(request));
-        }
-
-        await HeadAsync();
     }
 }

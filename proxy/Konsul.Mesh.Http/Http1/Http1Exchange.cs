@@ -243,6 +243,24 @@ public sealed partial class Http1Exchange(Http1ConnectionPool pool, Http1Connect
         };
     }
 
+    /// <summary>Like <see cref="Translate"/>, but tells when the request did not reach the upstream.</summary>
+    public Exception TranslateBeforeResponse(Exception e)
+    {
+        var failure = Translate(e);
+        if (failure is not HttpIOException || !connection.IsUnprocessed || HasResponseStarted)
+        {
+            return failure;
+        }
+
+        // An upstream that closed one idle connection has closed the others too, or is about to.
+        pool.CloseIdle();
+        return new UnprocessedException("The upstream closed the connection before receiving the request.", failure);
+    }
+
+    /// <summary>Whether a failed request met the close of a reused connection, and is safe to send on a new one.</summary>
+    public bool CanResend(HttpMethod method) => connection.IsReused && !HasResponseStarted && !IsContentTouched
+        && (connection.IsUnprocessed || (HttpSyntax.IsIdempotent(method) && !connection.ReportsUnprocessed));
+
     /// <summary>Trailers can only follow chunks.</summary>
     private static (long? Length, Func<byte[]>? LastChunk) FramingOf(HttpRequestMessage request) =>
         request.GetTrailers() is { } trailers ? (null, () => LastChunk.Of(trailers())) : (request.Content?.Headers.ContentLength, null);

@@ -103,15 +103,6 @@ internal sealed class Http2ClientConnection : Http2Connection
         }
     }
 
-    /// <summary>Keeps the 1xx responses that arrive from now on.</summary>
-    public void KeepInterim(Http2ClientStream stream)
-    {
-        lock (Sync)
-        {
-            stream.Interim ??= [];
-        }
-    }
-
     public (int Status, List<HeaderField> Fields)? TakeInterim(Http2ClientStream stream)
     {
         lock (Sync)

@@ -51,6 +51,17 @@ public sealed class Http2ClientStream : Http2Stream
         : failure is null ? ValueTask.CompletedTask
         : ValueTask.FromException(failure);
 
+    /// <summary>Also passes on the 1xx responses, if the stream keeps them.</summary>
+    public async ValueTask WaitForHeadAsync(IInformationalResponseWriter interim)
+    {
+        await WaitForHeadAsync();
+        while (Client.TakeInterim(this) is { } hints)
+        {
+            await interim.SendAsync(hints.Status, hints.Fields);
+            await WaitForHeadAsync();
+        }
+    }
+
     /// <summary>Resets the stream on cancellation; reads then throw an <see cref="OperationCanceledException"/>.</summary>
     internal CancellationTokenRegistration CancelOn(CancellationToken cancellation) => cancellation.UnsafeRegister(
         static (state, token) =>

@@ -16,7 +16,6 @@ namespace Konsul.Mesh.Http.Http2;
 /// </remarks>
 public sealed class Http2ConnectionPool : HttpMessageHandler
 {
-    private const string ResumedKey = "konsul.http2-stream";
     private readonly HttpPoolOptions _options;
     private readonly Func<CancellationToken, ValueTask<Stream>> _dial;
     private readonly TimeProvider _time;
@@ -52,21 +51,12 @@ public sealed class Http2ConnectionPool : HttpMessageHandler
             : own.ConnectAsync(connections, ConnectAsync).WaitAsync(cancellation);
     }
 
-    /// <summary>Makes the next <c>SendAsync</c> of the request continue a stream, which it then owns, instead of opening one.</summary>
-    /// <param name="request">Its content, if any, yields only the body bytes that were not sent yet.</param>
-    /// <param name="stream">None of the response body was read. Only the write that ends the request may be pending.</param>
-    /// <param name="failure">
-    /// An exception from an earlier operation on the stream, handled as if it had occurred in <c>SendAsync</c>.
-    /// </param>
-    /// <param name="hasRequestEnded">Whether the request's last write was made. The content is then consumed and discarded.</param>
-    public static void Resume(HttpRequestMessage request, Http2ClientStream stream, Exception? failure, bool hasRequestEnded) =>
-        request.Options.Set(new HttpRequestOptionsKey<Resumed>(ResumedKey), new Resumed(stream, failure, hasRequestEnded));
-
     /// <summary>Sends a request head on a connection of the calling event loop.</summary>
     /// <param name="headText">A request line, <c>Name: value</c> lines and an empty line. Connection-specific fields are dropped.</param>
     /// <param name="endStream">Whether neither a body nor trailers follow.</param>
+    /// <param name="keepsInterim">Whether 1xx responses are kept for the caller.</param>
     /// <returns>Null if no connection takes a stream at present.</returns>
-    public Http2ClientStream? TryBegin(ReadOnlySpan<byte> headText, bool endStream)
+    public Http2ClientStream? TryBegin(ReadOnlySpan<byte> headText, bool endStream, bool keepsInterim = false)
     {
         if (Own.Connections is not [_, ..] connections)
         {
@@ -75,7 +65,8 @@ public sealed class Http2ConnectionPool : HttpMessageHandler
 
         var block = HpackWriter.Begin();
         block.WriteRequest(headText);
-        return TryOpen(connections, new Http2ClientStream(MethodOf(headText), hasRequestBody: !endStream), block);
+        var stream = new Http2ClientStream(MethodOf(headText), hasRequestBody: !endStream) { Interim = keepsInterim ? [] : null };
+        return TryOpen(connections, stream, block);
     }
 
     /// <summary>Like <see cref="TryBegin"/>, but opens a connection if needed. The dial function's exceptions pass through.</summary>
@@ -83,10 +74,9 @@ public sealed class Http2ConnectionPool : HttpMessageHandler
     /// <param name="endStream">Whether neither a body nor trailers follow.</param>
     /// <param name="cancellation">Cancels only the wait for a connection.</param>
     /// <exception cref="IOException">The upstream closed the new connection, takes no streams, or does not speak HTTP/2.</exception>
-    public ValueTask<Http2ClientStream> BeginAsync(ReadOnlyMemory<byte> headText, bool endStream, CancellationToken cancellation) =>
-        TryBegin(headText.Span, endStream) is { } stream
-            ? new ValueTask<Http2ClientStream>(stream)
-            : OpenAsync(static (pool, s) => pool.TryBegin(s.headText.Span, s.endStream), (headText, endStream), cancellation);
+    public ValueTask<Http2ClientStream> BeginAsync(
+        ReadOnlyMemory<byte> headText, bool endStream, bool keepsInterim, CancellationToken cancellation) => OpenAsync(
+        static (pool, s) => pool.TryBegin(s.headText.Span, s.endStream, s.keepsInterim), (headText, endStream, keepsInterim), cancellation);
 
     protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
@@ -97,17 +87,15 @@ public sealed class Http2ConnectionPool : HttpMessageHandler
         // Empty content may only be there to carry headers such as Content-Type.
         var sentLength = length == 0 && !declaresLength ? null : length;
         var outgoing = new Outgoing(request, length == 0 ? null : request.GetBody(), sentLength, trailers);
-        ((IDictionary<string, object?>)request.Options).Remove(ResumedKey, out var option);
-        var resumed = option as Resumed;
         try
         {
             try
             {
-                return await SendAsync(outgoing, resumed, cancellationToken);
+                return await SendAsync(outgoing, cancellationToken);
             }
-            catch (UnprocessedException) when (outgoing.Content is null && resumed is not { Stream.HasRequestBody: true })
+            catch (UnprocessedException) when (outgoing.Content is null)
             {
-                return await SendAsync(outgoing, resumed: null, cancellationToken);
+                return await SendAsync(outgoing, cancellationToken);
             }
         }
         catch (IOException e)
@@ -149,49 +137,19 @@ public sealed class Http2ConnectionPool : HttpMessageHandler
         return null;
     }
 
-    private async Task<HttpResponseMessage> SendAsync(Outgoing outgoing, Resumed? resumed, CancellationToken cancellation)
+    private async Task<HttpResponseMessage> SendAsync(Outgoing outgoing, CancellationToken cancellation)
     {
         var (request, content, _, trailers) = outgoing;
         var interim = request.GetInformationalWriter();
-        var stream = resumed?.Stream ?? TryOpen(outgoing)
+        var stream = TryOpen(outgoing)
             ?? await OpenAsync(static (pool, o) => pool.TryOpen(o), outgoing, cancellation);
         var body = new Http2ResponseBody(stream, cancellation);
-        content = resumed is { HasRequestEnded: true } ? request.Content : content;
         var upload = content is null ? null : new Http2RequestBody(stream);
         var sending = Task.CompletedTask;
         try
         {
-            // An upstream may refuse the rest of the request after a complete response.
-            if (resumed?.Failure is { } failure && !(failure is IOException && stream is { HasPeerEnded: true, IsClosed: true }))
-            {
-                // A write fails with a wrapper; the stream knows whether the request was processed.
-                ExceptionDispatchInfo.Throw(
-                    failure is IOException { InnerException: { } cause } && cause == stream.Failure ? cause : failure);
-            }
-
-            if (resumed is not null && interim is not null)
-            {
-                stream.Client.KeepInterim(stream);
-            }
-
-            if (upload is not null)
-            {
-                sending = resumed is { HasRequestEnded: true }
-                    ? upload.DrainAsync(content!)
-                    : upload.RunAsync(content!, trailers, _options.ContinueTimeout, _time);
-            }
-            else if (resumed is { HasRequestEnded: false })
-            {
-                stream.WriteTrailers(default);
-            }
-
-            await stream.WaitForHeadAsync();
-            while (interim is not null && stream.Client.TakeInterim(stream) is { } hints)
-            {
-                await interim.SendAsync(hints.Status, hints.Fields);
-                await stream.WaitForHeadAsync();
-            }
-
+            sending = upload?.RunAsync(content!, trailers, _options.ContinueTimeout, _time) ?? sending;
+            await (interim is null ? stream.WaitForHeadAsync() : stream.WaitForHeadAsync(interim));
             return body.CreateResponse(request);
         }
         catch
@@ -258,8 +216,6 @@ public sealed class Http2ConnectionPool : HttpMessageHandler
         await connection.BeginAsync();
         return connection;
     }
-
-    private sealed record Resumed(Http2ClientStream Stream, Exception? Failure, bool HasRequestEnded);
 
     /// <param name="Content">Null when it has no bytes.</param>
     /// <param name="Length">Null if unknown.</param>

@@ -42,14 +42,6 @@ internal sealed class Http2RequestBody(Http2ClientStream stream) : WriteOnlyStre
         }
     }
 
-    /// <summary>Consumes the content of a request whose last write was already made. Never throws.</summary>
-    public async Task DrainAsync(HttpContent content)
-    {
-        // The last write may still wait for flow control, and must outlive a complete response like any upload.
-        stream.Client.TryBeginUpload(stream, this);
-        await content.CopyToAsync(Null, null, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-    }
-
     public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
     {
         var writing = buffer.IsEmpty ? ValueTask.CompletedTask : stream.WriteAsync(buffer, endStream: false);

@@ -2,6 +2,7 @@ using System.Net;
 using System.Text.Json;
 using Konsul.Mesh.Proxy.Core.Authorization;
 using Konsul.Mesh.Proxy.Core.Configuration;
+using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.Listeners;
 using Konsul.Mesh.Proxy.Core.Requests;
 using Konsul.Mesh.Proxy.Core.Traffic;
@@ -27,8 +28,9 @@ internal sealed class RequestReporter
         _fallbacks =
             [.. Enum.GetNames<FallbackReason>().Select(JsonNamingPolicy.SnakeCaseLower.ConvertName).Select(metrics.Lanes.Fallbacks)];
 
-        // Queries written for 0.1.0 may need this series.
+        // Queries written for earlier releases may need these series.
         metrics.Lanes.Requests("direct");
+        Array.ForEach(["rejected", "upstream_failure", "retry", "response", "early_response"], reason => metrics.Lanes.Fallbacks(reason));
     }
 
     /// <summary>Null when traffic is not reported.</summary>

@@ -26,7 +26,7 @@ internal sealed class PeerLink
     private readonly MuxLinks? _tcp;
     private readonly Http1ConnectionPool? _streams;
     private readonly HttpMessageInvoker? _muxed;
-    private readonly Lazy<HttpMessageInvoker> _http2;
+    private readonly Lazy<(Http2ConnectionPool Pool, HttpMessageInvoker Invoker)> _http2;
     private readonly Lazy<HttpMessageInvoker> _http1;
     private readonly Lazy<HttpMessageInvoker> _external;
     private int _references = 1;
@@ -49,15 +49,14 @@ internal sealed class PeerLink
                 TryOpen = links.TryOpenNearest,
             };
             links.Leaving = streams.CloseStale;
-            ResumeInvoker = new HttpMessageInvoker(streams);
             _streams = streams;
-            _muxed = Counted(new MuxHandler(links, ResumeInvoker, () => Http2));
+            _muxed = Counted(new MuxHandler(links, new HttpMessageInvoker(streams), () => Http2));
             var tcp = Links(options.ConnectionsPerPeer, TlsRules.KmuxTcp, fallback: TlsRules.KonsulTcp);
             (_links, _tcp) = (links, tcp);
         }
 
         var lifetime = endpoint.Target.Outside is null ? Timeout.InfiniteTimeSpan : options.ExternalConnectionLifetime;
-        _http2 = new Lazy<HttpMessageInvoker>(() =>
+        _http2 = new(() =>
         {
             var handler = new Http2ConnectionPool(
                 pool, options.ConnectionsPerPeer, c => _links?.ConnectFallbackAsync(c) ?? DialAsync(SslApplicationProtocol.Http2, c), time)
@@ -65,7 +64,7 @@ internal sealed class PeerLink
                 IdleTimeout = options.PeerIdleTimeout,
                 Lifetime = lifetime,
             };
-            return _links is null ? Counted(handler) : new HttpMessageInvoker(handler);
+            return (handler, _links is null ? Counted(handler) : new HttpMessageInvoker(handler));
         });
         _external = new Lazy<HttpMessageInvoker>(() => SocketsInvoker.Create(options, ConnectHttp1Async));
         _http1 = new Lazy<HttpMessageInvoker>(() =>
@@ -86,12 +85,6 @@ internal sealed class PeerLink
     /// <summary>The pool of kmux streams; null while no link is open.</summary>
     public Http1ConnectionPool? Direct => _links is { IsOpen: true } ? _streams : null;
 
-    /// <summary>Resumes requests that were started on <see cref="Direct"/>.</summary>
-    public HttpMessageInvoker? ResumeInvoker { get; }
-
-    /// <summary>False for an external service, and for a peer that is known to lack kmux.</summary>
-    public bool MayUseKmux => _links is { IsOpen: true } or { LacksKmux: false };
-
     /// <summary>For ordinary requests: kmux/1 or HTTP/2.</summary>
     public HttpMessageInvoker Streams => _muxed ?? Http2;
 
@@ -101,7 +94,7 @@ internal sealed class PeerLink
     /// <summary>For ordinary HTTP/1.1 requests to a service outside the mesh.</summary>
     public HttpMessageInvoker External => _external.Value;
 
-    private HttpMessageInvoker Http2 => _http2.Value;
+    private HttpMessageInvoker Http2 => _http2.Value.Invoker;
 
     /// <summary>
     /// Opens a kmux stream for a TCP connection, or a dedicated connection if the peer lacks kmux or bulk traffic is expected.
@@ -128,40 +121,18 @@ internal sealed class PeerLink
         return await DialAsync(TlsRules.KonsulTcp, cancellation);
     }
 
-    /// <summary>Waits for a link, within the pending request limit, and begins an exchange on it.</summary>
-    /// <param name="dialing">Ends the wait.</param>
-    /// <param name="cancellation">Aborts the exchange.</param>
-    /// <returns>Null when the peer turns out to lack kmux.</returns>
-    /// <exception cref="DialException">The peer cannot be reached, or too many requests are waiting.</exception>
-    public async ValueTask<Http1Exchange?> ConnectAsync(CancellationToken dialing, CancellationToken cancellation)
-    {
-        var (loop, isPending) = (EventLoop.Current, !IsOpen);
-        if (isPending && !_circuit.TryWait())
-        {
-            throw PendingRequestLimiter.Overflow();
-        }
+    /// <summary>Counts a request as pending if the endpoint has no open connection.</summary>
+    /// <returns>The circuit breaker on which to end the wait; null if the request is not counted.</returns>
+    /// <exception cref="DialException">Too many requests are waiting.</exception>
+    public CircuitBreaker? BeginWait() =>
+        IsOpen ? null
+        : _circuit.TryWait() ? _circuit
+        : throw new DialException("Too many requests are pending a connection.") { IsOverflow = true };
 
-        try
-        {
-            if (!await _links!.ConnectAsync(dialing))
-            {
-                return null;
-            }
-
-            // Each loop has its own link.
-            await new LoopSwitch(loop);
-            var exchange = await _streams!.DialAsync(dialing, cancellation);
-            await new LoopSwitch(loop);
-            return exchange;
-        }
-        finally
-        {
-            if (isPending)
-            {
-                _circuit.EndWait();
-            }
-        }
-    }
+    /// <summary>The pool behind <see cref="Streams"/>. Connects if the peer's protocol is not known yet.</summary>
+    /// <exception cref="DialException">The peer cannot be reached.</exception>
+    public async ValueTask<HttpMessageHandler> SelectPoolAsync(bool isGrpc, CancellationToken cancellation) =>
+        _links is not null && await _links.CarriesAsync(isGrpc, cancellation) ? _streams! : _http2.Value.Pool;
 
     public bool TryAcquire()
     {
@@ -190,7 +161,8 @@ internal sealed class PeerLink
         _muxed?.Dispose();
         _links?.Dispose();
         _tcp?.Dispose();
-        foreach (var invoker in new[] { _http2, _external, _http1 }.Where(i => i.IsValueCreated))
+        (_http2.IsValueCreated ? Http2 : null)?.Dispose();
+        foreach (var invoker in new[] { _external, _http1 }.Where(i => i.IsValueCreated))
         {
             invoker.Value.Dispose();
         }
@@ -201,7 +173,7 @@ internal sealed class PeerLink
     private ValueTask<Stream> ConnectHttp1Async(CancellationToken cancellation) =>
         _links?.TryOpen() is { } stream ? new(stream) : DialAsync(SslApplicationProtocol.Http11, cancellation);
 
-    private HttpMessageInvoker Counted(HttpMessageHandler handler) => new(new PendingRequestLimiter(handler, this, _circuit));
+    private HttpMessageInvoker Counted(HttpMessageHandler handler) => new(new PendingRequestLimiter(handler, this));
 
     private async ValueTask<Stream> DialAsync(
         SslApplicationProtocol protocol, CancellationToken cancellation, SslApplicationProtocol? preferred = null)

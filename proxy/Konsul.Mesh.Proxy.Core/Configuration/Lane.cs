@@ -2,7 +2,7 @@ namespace Konsul.Mesh.Proxy.Core.Configuration;
 
 /// <summary>
 /// The data paths of an HTTP request (docs/internals/data-paths.md). They differ only in cost, not in behavior that apps or clients may
-/// rely on. A request that needs more features falls back to a slower path and keeps its progress.
+/// rely on. The path is chosen from the request's head, before any policy runs.
 /// </summary>
 public enum Lane
 {

@@ -6,6 +6,7 @@ using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Proxy.Core.Clusters.Dialing;
 using Konsul.Mesh.Proxy.Core.Configuration;
+using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.Networking;
 using Konsul.Mesh.Transport.Sockets;
 
@@ -29,15 +30,9 @@ internal sealed class AppPool(ProxyEngineOptions options, SocketTransport socket
     /// <summary>For connections that are opened from now on.</summary>
     public TimeSpan ConnectTimeout { get; set; } = options.LocalConnectTimeout;
 
-    public HttpMessageInvoker Http11(InboundListener inbound) => For(inbound).Http11;
+    public AppClient Http11(InboundListener inbound) => For(inbound).Http11;
 
-    /// <summary>The pool behind <see cref="Http11"/>.</summary>
-    public Http1ConnectionPool Http1Pool(InboundListener inbound) => For(inbound).Http1Pool;
-
-    public HttpMessageInvoker Http2(InboundListener inbound) => For(inbound).Http2;
-
-    /// <summary>The pool behind <see cref="Http2"/>.</summary>
-    public Http2ConnectionPool Http2Pool(InboundListener inbound) => For(inbound).Http2Pool;
+    public AppClient Http2(InboundListener inbound) => For(inbound).Http2;
 
     /// <summary>Whether a request reaches the app over HTTP/2. Without a declared protocol, the app may be probed.</summary>
     public ValueTask<bool> UsesHttp2Async(InboundListener inbound, bool isGrpc, bool isFromHttp2, CancellationToken cancellation) =>
@@ -146,10 +141,10 @@ internal sealed class AppPool(ProxyEngineOptions options, SocketTransport socket
         {
             (Address, Port) = (address, port);
             Http1Pool = new Http1ConnectionPool(options.ToPoolOptions(), DialAsync, time);
-            Http11 = new HttpMessageInvoker(Http1Pool);
+            Http11 = new AppClient(Http1Pool);
             var idle = options.LocalIdleTimeout;
             Http2Pool = new Http2ConnectionPool(options.ToPoolOptions(), options.EventLoops, DialAsync, time) { IdleTimeout = idle };
-            Http2 = new HttpMessageInvoker(Http2Pool);
+            Http2 = new AppClient(Http2Pool);
             Http2Probe = new Http2Probe(Http2Pool, time);
 
             async ValueTask<Stream> DialAsync(CancellationToken cancellation) =>
@@ -164,9 +159,9 @@ internal sealed class AppPool(ProxyEngineOptions options, SocketTransport socket
 
         public Http2ConnectionPool Http2Pool { get; }
 
-        public HttpMessageInvoker Http11 { get; }
+        public AppClient Http11 { get; }
 
-        public HttpMessageInvoker Http2 { get; }
+        public AppClient Http2 { get; }
 
         public Http2Probe Http2Probe { get; }
 

@@ -1,5 +1,6 @@
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Proxy.Core.Configuration;
+using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 using Konsul.Mesh.Telemetry.Families;
 using Microsoft.AspNetCore.Http;
@@ -9,27 +10,19 @@ namespace Konsul.Mesh.Proxy.Core.Inbound;
 
 /// <summary>Forwards requests for the paths that are exposed without mTLS, such as health probes and metrics.</summary>
 /// <param name="app">A dedicated pool, because exposed paths may use different ports from mesh traffic.</param>
-internal sealed class ExposedPathForwarder(IHttpForwarder forwarder, AppPool app, ForwarderConfigs config)
+internal sealed class ExposedPathForwarder(AppPool app)
 {
-    public async Task ForwardAsync(RequestContext context)
+    public async ValueTask<LocalReply?> ForwardAsync(RequestContext context)
     {
         var path = context.Target.Path;
         if (context.Connection.Listener.Model.Exposed.FirstOrDefault(e => e.Path == path).App is not { } open)
         {
-            await context.ReplyAsync(new(StatusCodes.Status404NotFound, ResponseFlag.NR, "path is not exposed"));
-            return;
+            return new LocalReply(StatusCodes.Status404NotFound, ResponseFlag.NR, "path is not exposed");
         }
 
         // A tunnel would expose more than the path.
         context.Http.Request.Headers.Remove("Upgrade");
-        context.Lane = Lane.Pipeline;
-        var isHttp2 = open.Protocol == ServiceProtocol.Http2;
-        var error = await forwarder.SendAsync(
-            context.Http, RequestTarget.AppPrefix, isHttp2 ? app.Http2(open) : app.Http11(open), isHttp2 ? config.Http2 : config.Http11,
-            context);
-        if (error != ForwarderError.None)
-        {
-            await UpstreamErrorReply.WriteAsync(context, AttemptFailure.Attribute(context, error), "the app");
-        }
+        var result = await context.SendAsync(open.Protocol == ServiceProtocol.Http2 ? app.Http2(open) : app.Http11(open), timeouts: null);
+        return result.Finish(context, "the app", timeouts: null);
     }
 }

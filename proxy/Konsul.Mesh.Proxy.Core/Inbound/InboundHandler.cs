@@ -28,7 +28,7 @@ namespace Konsul.Mesh.Proxy.Core.Inbound;
 /// <summary>Handles connections from peers: mTLS handshake, authorization, then HTTP or TCP to the local app.</summary>
 internal sealed class InboundHandler(
     InboundTls handshakes, ConnectionAuthorizer authorizer, RateLimiter rateLimiter, IdentityState identity,
-    KestrelHost http, Func<ConnectionState, FastPathUpstream> createLane, AppPool app, TcpProxy tcp, PermissiveInbound permissive,
+    KestrelHost http, InboundPipeline pipeline, AppPool app, TcpProxy tcp, PermissiveInbound permissive,
     RequestReporter reporter, ProxyEngineOptions options, MeshMetrics metrics, TimeProvider time) : IConnectionHandler
 {
     private readonly ConcurrentDictionary<(SpiffeId Peer, string Service, ServiceProtocol Protocol), TrafficRecorders> _traffic = new();
@@ -91,7 +91,7 @@ internal sealed class InboundHandler(
         state = StateOf(peer, isHttp: true, link.Dispose, isLink: true);
         using var registration = authorizer.Register(state, peer.Session);
         Count(state);
-        await link.ServeAsync(state, createLane(state));
+        await link.ServeAsync(state, pipeline);
     }
 
     private async Task ServeTcpLinkAsync(Peer peer, Stream tls)

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
 using Konsul.Mesh.Proxy.Core.Forwarding.Kestrel;
+using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.Requests;
 using Konsul.Mesh.Transport.Connections;
 using Konsul.Mesh.Transport.Mux;
@@ -17,7 +18,7 @@ internal sealed class MuxHttpServer : IDisposable
     private readonly string _id;
     private readonly MuxConnection _link;
     private ConnectionState? _peer;
-    private FastPathUpstream? _lane;
+    private RequestPipeline? _pipeline;
     private int _streams;
 
     /// <param name="socket">Not owned.</param>
@@ -36,9 +37,9 @@ internal sealed class MuxHttpServer : IDisposable
     /// <summary>Aborts the link.</summary>
     public void Dispose() => _link.Dispose();
 
-    public Task ServeAsync(ConnectionState peer, FastPathUpstream lane)
+    public Task ServeAsync(ConnectionState peer, RequestPipeline pipeline)
     {
-        (_peer, _lane) = (peer, lane);
+        (_peer, _pipeline) = (peer, pipeline);
         return _http.ServeAsync(_link);
     }
 
@@ -52,6 +53,6 @@ internal sealed class MuxHttpServer : IDisposable
         }
 
         var connection = new StreamConnection(stream, _socket, string.Create(CultureInfo.InvariantCulture, $"{_id}-{++_streams}"), _time);
-        _ = _http.ServeAsync(connection, _peer, isHttp2: false, _lane);
+        _ = _http.ServeAsync(connection, _peer, isHttp2: false, _pipeline);
     }
 }

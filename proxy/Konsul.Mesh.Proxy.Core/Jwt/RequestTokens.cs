@@ -1,6 +1,7 @@
 using Konsul.Mesh.Jwt;
 using Konsul.Mesh.Model.Authorization;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
+using Konsul.Mesh.Model.Headers;
 using Konsul.Mesh.Proxy.Core.HttpRules;
 
 namespace Konsul.Mesh.Proxy.Core.Jwt;
@@ -14,9 +15,6 @@ internal sealed class RequestTokens(TokenProviders providers, IHeaderReader requ
 
     /// <summary>Why a required JWT was rejected, for the caller; null if none was.</summary>
     public string? Refusal { get; private set; }
-
-    /// <summary>The same tokens for the general path's view of the request, so that none is verified and counted twice.</summary>
-    public RequestTokens For(IHeaderReader resumed) => new(providers, resumed, target) { _read = _read, Refusal = Refusal };
 
     public TokenReading Of(string provider)
     {

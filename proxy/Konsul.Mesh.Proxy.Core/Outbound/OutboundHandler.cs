@@ -6,6 +6,7 @@ using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
 using Konsul.Mesh.Proxy.Core.Forwarding.Http2;
 using Konsul.Mesh.Proxy.Core.Forwarding.Kestrel;
+using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.Forwarding.Tcp;
 using Konsul.Mesh.Proxy.Core.Listeners;
 using Konsul.Mesh.Proxy.Core.Networking;
@@ -20,7 +21,7 @@ namespace Konsul.Mesh.Proxy.Core.Outbound;
 
 /// <summary>Handles connections from the local app: detects the protocol and serves them as HTTP or TCP.</summary>
 internal sealed class OutboundHandler(
-    KestrelHost http, OutboundFastPath lane, FastPathUpstream ingress, TcpProxy tcp, OriginalDestinationProxy passthrough,
+    KestrelHost http, OutboundPipeline outbound, RequestPipeline ingress, TcpProxy tcp, OriginalDestinationProxy passthrough,
     OpenTcpConnections relays, ProxyEngineOptions options, BoundMetrics bounds, TimeProvider time, ILogger log) : IConnectionHandler
 {
     private long _lastId;
@@ -146,7 +147,7 @@ internal sealed class OutboundHandler(
         if (isHttp2 && BypassesKestrel(listener.Model))
         {
             var socket = new Http2Socket(LoopAffinity.Stay(client), input);
-            return http.ServeAsync(socket, CreateState(socket.Abort), lane);
+            return http.ServeAsync(socket, CreateState(socket.Abort), outbound);
         }
 
         var id = string.Create(CultureInfo.InvariantCulture, $"out-{Interlocked.Increment(ref _lastId)}");
@@ -156,7 +157,7 @@ internal sealed class OutboundHandler(
             : input;
         var connection = new StreamConnection(client, stream, id, isHttp2, time, guarded);
         var state = CreateState(connection.Abort);
-        return http.ServeAsync(connection, state, isHttp2, !listener.Model.Exposed.IsEmpty ? null : isFromOutside ? ingress : lane);
+        return http.ServeAsync(connection, state, isHttp2, !listener.Model.Exposed.IsEmpty ? null : isFromOutside ? ingress : outbound);
 
         ConnectionState CreateState(Action abort) => new(listener, client.RemoteEndPoint, isHttp: true, abort)
         {

@@ -1,6 +1,8 @@
+using Konsul.Mesh.Proxy.Core.Forwarding.Tcp;
+
 namespace Konsul.Mesh.Proxy.Core.Requests;
 
-/// <summary>Why the fast path did not finish a request. In snake case, each name is a metric label value.</summary>
+/// <summary>Why the fast path did not take a request. In snake case, each name is a metric label value.</summary>
 internal enum FallbackReason
 {
     /// <summary>The connection has no fast path: public HTTP/2, a peer without kmux, an exposed path, or it is switched off.</summary>
@@ -27,21 +29,6 @@ internal enum FallbackReason
     /// <summary>The route or listener uses a feature that only YARP's path has.</summary>
     Route,
 
-    /// <summary>The proxy sends its own response.</summary>
-    Rejected,
-
-    /// <summary>The endpoint is external, lacks kmux, is being probed or has a connection limit.</summary>
+    /// <summary>The upstream is an external service, or an app with a connection limit.</summary>
     Endpoint,
-
-    /// <summary>The upstream could not be reached, failed or timed out before responding.</summary>
-    UpstreamFailure,
-
-    /// <summary>A retry rule names the response's status.</summary>
-    Retry,
-
-    /// <summary>An informational or unusual response, or a peer's local reply.</summary>
-    Response,
-
-    /// <summary>The response to a request other than gRPC began before the upload had ended.</summary>
-    EarlyResponse,
 }

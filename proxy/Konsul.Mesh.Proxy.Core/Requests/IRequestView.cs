@@ -37,7 +37,7 @@ internal interface IRequestView : IRoutedRequest, IHeaderReader
     StringValues ResponseHeader(string name);
 
     /// <summary>The path without the query. A view that has no string for it may write it to <paramref name="scratch"/>.</summary>
-    ReadOnlySpan<char> GetPath(Span<char> scratch) => Target.Text.AsSpan(0, Target.Text.Length - Target.Query.Length);
+    ReadOnlySpan<char> GetPath(Span<char> scratch);
 
     string? IRoutedRequest.HeaderValue(string name) => Header(name) is { Count: > 0 } values ? values.ToString() : null;
 }

@@ -46,12 +46,12 @@ internal sealed class RetryRules
 
     public static RetryRules Of(RetryPolicy policy) => new(policy);
 
-    public static Idempotency Of(HttpRequest request) => request.Method switch
+    public static Idempotency Of(string method, IHeaderReader request, bool isGrpc) => method switch
     {
         "GET" or "HEAD" or "OPTIONS" or "TRACE" => Idempotency.Safe,
         "PUT" or "DELETE" => Idempotency.Idempotent,
-        _ when request.Headers.ContainsKey(IdempotencyKey) => Idempotency.Idempotent,
-        _ => HeaderRules.IsGrpc(request.Headers) ? Idempotency.Grpc : Idempotency.Never,
+        _ when request.Header(IdempotencyKey).Count > 0 => Idempotency.Idempotent,
+        _ => isGrpc ? Idempotency.Grpc : Idempotency.Never,
     };
 
     public bool Allow(AttemptOutcome outcome, Idempotency request) => outcome switch
@@ -74,10 +74,10 @@ internal sealed class RetryRules
 
     /// <summary>Classifies a response by its headers.</summary>
     /// <returns><see cref="AttemptOutcome.Final"/> if the response should be forwarded.</returns>
-    public AttemptOutcome Classify(int status, FieldList response, Idempotency request)
+    public AttemptOutcome Classify(int status, string? flags, int? grpcStatus, Idempotency request)
     {
-        // Only the peer's sidecar can set this header: it is stripped from app responses.
-        if (response.ValueOf(HeaderRules.ResponseFlags) is { } flags)
+        // Only the peer's sidecar can set the flags: they are stripped from app responses.
+        if (flags is not null)
         {
             return flags switch
             {
@@ -91,7 +91,7 @@ internal sealed class RetryRules
         return request switch
         {
             Idempotency.Grpc =>
-                IsRetriableGrpcStatus(GrpcStatusOf(response)) ? AttemptOutcome.RetriableResponse : AttemptOutcome.Final,
+                IsRetriableGrpcStatus(grpcStatus) ? AttemptOutcome.RetriableResponse : AttemptOutcome.Final,
             Idempotency.Never => AttemptOutcome.Final,
             _ => IsRetriableStatus(status) ? AttemptOutcome.RetriableResponse : AttemptOutcome.Final,
         };

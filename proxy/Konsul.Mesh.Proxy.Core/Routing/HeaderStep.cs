@@ -67,15 +67,5 @@ internal sealed class HeaderStep
         }
     }
 
-    /// <summary>Applies the edits when the response starts.</summary>
-    public void ApplyAtStart(HttpResponse response) => response.OnStarting(
-        static state =>
-        {
-            var (edits, started) = ((HeaderStep, HttpResponse))state;
-            edits.Apply(new HeaderDictionaryEditor(started.Headers));
-            return Task.CompletedTask;
-        },
-        (this, response));
-
     private static bool MayChange(string name) => name[0] != ':' && !Framing.Contains(name);
 }

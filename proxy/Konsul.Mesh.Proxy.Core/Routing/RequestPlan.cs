@@ -7,6 +7,6 @@ namespace Konsul.Mesh.Proxy.Core.Routing;
 /// <param name="Steps">Additional route actions; null if the request is only forwarded.</param>
 internal readonly record struct RequestPlan(ClusterState Cluster, RoutePolicy Policy, RouteSteps? Steps = null)
 {
-    /// <summary>The fastest lane that can apply its steps and its policy.</summary>
-    public Lane Lane => Steps is null or { IsVerbatim: true } ? Policy.Lane : Lane.Pipeline;
+    /// <summary>Whether the fast path supports its steps and its policy. It has no idle timeout per route.</summary>
+    public bool IsFast => Steps is null or { IsVerbatim: true } && Policy.IdleTimeout <= TimeSpan.Zero;
 }

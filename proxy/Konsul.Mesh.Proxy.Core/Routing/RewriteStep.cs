@@ -1,3 +1,4 @@
+using Konsul.Mesh.Http.Messages;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
 using Konsul.Mesh.Model.Text;
 
@@ -7,6 +8,9 @@ namespace Konsul.Mesh.Proxy.Core.Routing;
 internal sealed class RewriteStep(ServiceRouteHttpMatch? match, string with)
 {
     private readonly string _matched = match is null ? "" : match.PathExact.Length > 0 ? match.PathExact : match.PathPrefix;
+
+    /// <summary>Whether the result is always a valid request target.</summary>
+    public bool IsVerbatim => HttpSyntax.IsValidTarget(with);
 
     /// <param name="target">The target as it was matched. Its query is preserved.</param>
     public string Apply(string target)

@@ -22,9 +22,6 @@ internal sealed record RoutePolicy
         init => (field, Rules) = (value, RetryRules.Of(value));
     } = RetryPolicy.Default;
 
-    /// <summary>The fastest lane that supports the policy. Hedging and per-route idle timeouts need the general path.</summary>
-    public Lane Lane => IdleTimeout > TimeSpan.Zero || Retry.HedgeDelay > TimeSpan.Zero ? Lane.Pipeline : Lane.Fast;
-
     /// <summary>Compiled from <see cref="Retry"/>.</summary>
     public RetryRules Rules { get; private init; } = RetryRules.Of(RetryPolicy.Default);
 

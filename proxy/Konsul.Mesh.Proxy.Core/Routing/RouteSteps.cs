@@ -18,7 +18,7 @@ internal sealed record RouteSteps
 
     public MirrorStep? Mirror { get; init; }
 
-    /// <summary>Whether they only edit the text of the heads, which the fast path can do.</summary>
-    public bool IsVerbatim => (Fault, Response, Mirror) is (null, null, null)
+    /// <summary>Whether the fast path can apply them all.</summary>
+    public bool IsVerbatim => (Response, Mirror) is (null, null) && Rewrite is not { IsVerbatim: false }
         && RequestHeaders is not { IsVerbatim: false } && ResponseHeaders is not { IsVerbatim: false };
 }

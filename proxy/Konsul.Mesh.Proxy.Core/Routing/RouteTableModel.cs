@@ -6,7 +6,27 @@ namespace Konsul.Mesh.Proxy.Core.Routing;
 /// <summary>A compiled route table, replaced as a whole on change. The last rule is the catch-all.</summary>
 internal sealed class RouteTableModel(RuleModel[] rules)
 {
-    public RequestPlan Plan(IRoutedRequest request) => Match(request).Next();
+    private bool? _isAlwaysFast;
+
+    /// <summary>Whether the fast path supports every rule that may take the request.</summary>
+    /// <param name="areHeadersFinal">False when the request's headers may be edited before it is routed.</param>
+    public bool IsFast(IRoutedRequest request, bool areHeadersFinal)
+    {
+        if (_isAlwaysFast ??= Array.TrueForAll(rules, static r => r.IsFast))
+        {
+            return true;
+        }
+
+        foreach (var rule in rules)
+        {
+            if (!areHeadersFinal && rule.Matcher.UsesHeaders ? !rule.IsFast : rule.Matcher.Matches(request))
+            {
+                return rule.IsFast;
+            }
+        }
+
+        return rules[^1].IsFast;
+    }
 
     public RuleModel Match(IRoutedRequest request)
     {

@@ -10,6 +10,8 @@ internal sealed class RuleModel(RouteMatcher matcher, (int UpTo, RequestPlan Pla
 
     public RouteMatcher Matcher => matcher;
 
+    public bool IsFast => Array.TrueForAll(shares, static s => s.Plan.IsFast);
+
     /// <summary>The first share that satisfies the condition, whatever the weights.</summary>
     public RequestPlan? Find(Predicate<RequestPlan> condition) =>
         Array.FindIndex(shares, s => condition(s.Plan)) is >= 0 and var index ? shares[index].Plan : null;

@@ -30,22 +30,18 @@ public sealed class AdmissionQueue(BufferBudget budget)
     /// <returns>Whether it was admitted. If so, <see cref="Leave"/> must follow.</returns>
     public ValueTask<bool> EnterAsync(bool holdsData, CancellationToken cancellation)
     {
-        if (!budget.IsLimited || (holdsData ? !budget.IsOverdrawn : Count == 0 && HasRoom))
+        if (!budget.IsLimited)
         {
-            Enter();
+            return new ValueTask<bool>(true);
+        }
+
+        if (holdsData ? !budget.IsOverdrawn : Count == 0 && HasRoom)
+        {
+            budget.AddStarting(1);
             return new ValueTask<bool>(true);
         }
 
         return holdsData || Count >= Capacity ? new ValueTask<bool>(false) : WaitAsync(cancellation);
-    }
-
-    /// <summary>Enters without waiting, for work that was admitted before.</summary>
-    public void Enter()
-    {
-        if (budget.IsLimited)
-        {
-            budget.AddStarting(1);
-        }
     }
 
     public void Leave()

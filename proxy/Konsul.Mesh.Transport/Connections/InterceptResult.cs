@@ -6,10 +6,7 @@ public enum InterceptResult
     /// <summary>Kestrel handles the request.</summary>
     Declined,
 
-    /// <summary>
-    /// <see cref="StreamConnection.CompleteIntercepted"/> or <see cref="StreamConnection.DeclineIntercepted"/> follows, once, perhaps
-    /// before the interceptor returns.
-    /// </summary>
+    /// <summary><see cref="StreamConnection.CompleteIntercepted"/> follows, once, perhaps before the interceptor returns.</summary>
     Accepted,
 
     /// <summary>

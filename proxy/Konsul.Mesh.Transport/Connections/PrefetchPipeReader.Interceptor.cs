@@ -113,8 +113,7 @@ internal sealed partial class PrefetchPipeReader
     }
 
     /// <summary>Passes the intercepted request to the parser.</summary>
-    /// <param name="consumed">Replaces the bytes that the interceptor consumed; the parser reads this first.</param>
-    public void DeclineIntercepted(ReadOnlySpan<byte> consumed = default)
+    private void DeclineIntercepted()
     {
         ReadResult result;
         Exception? error;
@@ -123,11 +122,6 @@ internal sealed partial class PrefetchPipeReader
         {
             wasWaiting = _more?.TryEnd() is true;
             _unread.Expected = 0;
-            if (!consumed.IsEmpty)
-            {
-                _unread.Prepend(consumed);
-                _allExamined = false;
-            }
 
             _isTaken = _waiting = _isBetweenRequests = false;
             result = new ReadResult(_unread.Bytes, _canceled, IsCompleted);

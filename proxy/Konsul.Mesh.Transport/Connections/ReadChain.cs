@@ -47,21 +47,6 @@ internal sealed class ReadChain(BlockPool pool)
         return taken;
     }
 
-    public void Prepend(ReadOnlySpan<byte> bytes)
-    {
-        var first = new ReadSegment();
-        first.Use(pool.Rent(bytes.Length));
-        bytes.CopyTo(first.Free.Span);
-        first.Grow(bytes.Length);
-        _head?.Skip(_offset);
-        for (var (last, next) = (first, _head); next is not null; (last, next) = (next, next.Following))
-        {
-            last.Append(next);
-        }
-
-        (_head, _offset, _tail) = (first, 0, _tail ?? first);
-    }
-
     public void MakeRoom()
     {
         if (_tail is { Free.Length: >= MinFree })

@@ -222,10 +222,6 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
     /// <returns>False while the interceptor is examining bytes; call again later.</returns>
     public bool TryStopGathering() => _input.TryStopGathering();
 
-    /// <summary>Passes the intercepted request to Kestrel.</summary>
-    /// <param name="consumed">Replaces the bytes that the interceptor consumed; Kestrel reads this first.</param>
-    public void DeclineIntercepted(ReadOnlySpan<byte> consumed) => _input.DeclineIntercepted(consumed);
-
     /// <inheritdoc cref="PrefetchPipeReader.PeekIntercepted"/>
     public ReadOnlySequence<byte> PeekIntercepted() => _input.PeekIntercepted();
 

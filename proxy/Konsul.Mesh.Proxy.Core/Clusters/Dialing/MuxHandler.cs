@@ -16,7 +16,7 @@ internal sealed class MuxHandler(MuxLinks links, HttpMessageInvoker streams, Fun
 
     private async Task<HttpResponseMessage> ConnectAndSendAsync(HttpRequestMessage request, CancellationToken cancellation)
     {
-        if ((!links.LacksKmux && await links.ConnectAsync(cancellation)) || (links.IsOpaque && !IsGrpc(request)))
+        if (await links.CarriesAsync(IsGrpc(request), cancellation))
         {
             return await streams.SendAsync(request, cancellation);
         }

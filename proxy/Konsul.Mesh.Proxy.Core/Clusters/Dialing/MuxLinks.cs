@@ -106,6 +106,11 @@ internal sealed class MuxLinks : IDisposable
         return slot.IsOpen ? Task.FromResult(true) : ConnectAsync(slot, slot.Link, cancellation);
     }
 
+    /// <summary>Whether a request goes over <see cref="OpenAsync"/> as HTTP/1.1, instead of over HTTP/2.</summary>
+    /// <exception cref="DialException">The peer is unreachable.</exception>
+    public async ValueTask<bool> CarriesAsync(bool isGrpc, CancellationToken cancellation) =>
+        IsOpen || (!LacksKmux && await ConnectAsync(cancellation)) || (IsOpaque && !isGrpc);
+
     /// <returns>The connection on which the peer declined kmux. Only the first caller gets it.</returns>
     public Stream? TakeFallback() => Interlocked.Exchange(ref _fallback, null);
 

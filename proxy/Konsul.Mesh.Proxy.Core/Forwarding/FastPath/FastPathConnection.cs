@@ -1,6 +1,7 @@
 using System.Buffers;
 using Konsul.Mesh.Proxy.Core.AccessLogs;
 using Konsul.Mesh.Proxy.Core.Configuration;
+using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 using Konsul.Mesh.Proxy.Core.Listeners;
 using Konsul.Mesh.Proxy.Core.Networking;
@@ -12,10 +13,10 @@ using Konsul.Mesh.Transport.Loops;
 namespace Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
 
 /// <summary>
-/// The fast path of one HTTP/1.1 connection. It sees each request before Kestrel does, and leaves the bytes of one that falls back for
-/// Kestrel to parse again.
+/// The fast path of one HTTP/1.1 connection. It sees each request before Kestrel does, and leaves the bytes of one that it declines for
+/// Kestrel.
 /// </summary>
-internal sealed class FastPathConnection : IRequestInterceptor, IFastPathClient, IFastPathHandoff, IDisposable
+internal sealed class FastPathConnection : IRequestInterceptor, IFastPathClient, IDisposable
 {
     /// <summary>After this, an incomplete head goes to Kestrel, which enforces the header timeout.</summary>
     private static readonly TimeSpan GatherTimeout = TimeSpan.FromMilliseconds(10);
@@ -33,7 +34,6 @@ internal sealed class FastPathConnection : IRequestInterceptor, IFastPathClient,
     private readonly ITimer _timer;
     private ITimer? _gathering;
     private Http1RequestBody? _body;
-    private FastPathProgress? _forKestrel;
     private FallbackReason _declined = FallbackReason.Pipelined;
 
     /// <summary>A copy of a head that spans blocks, or that is consumed before the request ends.</summary>
@@ -46,11 +46,11 @@ internal sealed class FastPathConnection : IRequestInterceptor, IFastPathClient,
 
     /// <summary><paramref name="alone"/> counts the connection until Kestrel has it or it ends.</summary>
     public FastPathConnection(
-        StreamConnection client, ConnectionState connection, FastPathUpstream upstream, PendingConnections.Entry alone,
-        ProxyEngineOptions options, DrainState drain, RequestReporter reporter, TimeProvider time)
+        StreamConnection client, ConnectionState connection, RequestPipeline pipeline, PendingConnections.Entry alone)
     {
-        (_client, _alone, _options, _drain, _time) = (client, alone, options, drain, time);
-        _request = new FastPathRequest(this, connection, upstream, options, reporter, time);
+        var (options, time) = (pipeline.Services.Options, pipeline.Services.Time);
+        (_client, _alone, _options, _drain, _time) = (client, alone, options, pipeline.Services.Drain, time);
+        _request = new FastPathRequest(this, connection, pipeline);
         _keepAlive = new IdleTimer(time);
         _keepAlive.Start(options.ClientKeepAlive, time.GetTimestamp());
         _timer = time.OnCurrentLoop().CreateTimer(
@@ -93,15 +93,16 @@ internal sealed class FastPathConnection : IRequestInterceptor, IFastPathClient,
         return InterceptResult.Accepted;
     }
 
-    public FastPathProgress TakeProgress()
+    /// <summary>Called whenever Kestrel begins a request on the connection.</summary>
+    /// <returns>Why the fast path did not take it.</returns>
+    public FallbackReason OnKestrelRequest()
     {
         StopTimers();
         _alone.Dispose();
         var now = _time.GetTimestamp();
         _kestrelDeadline = now + (long)(_options.ClientKeepAlive.TotalSeconds / 20 * _time.TimestampFrequency);
-        var progress = Interlocked.Exchange(ref _forKestrel, null) ?? new() { Started = now, Reason = _declined };
-        _declined = FallbackReason.Pipelined;
-        return progress;
+        (var reason, _declined) = (_declined, FallbackReason.Pipelined);
+        return reason;
     }
 
     /// <summary>The connection has ended.</summary>
@@ -110,7 +111,6 @@ internal sealed class FastPathConnection : IRequestInterceptor, IFastPathClient,
         StopTimers();
         _timer.Dispose();
         _alone.Dispose();
-        Interlocked.Exchange(ref _forKestrel, null)?.Release();
     }
 
     IRequestBodyReader IFastPathClient.BeginBody()
@@ -134,24 +134,6 @@ internal sealed class FastPathConnection : IRequestInterceptor, IFastPathClient,
     void IFastPathClient.AllowHalfClose() => _client.BeginRequest(grace: TimeSpan.MaxValue);
 
     void IFastPathClient.Abort() => _client.Abort();
-
-    void IFastPathClient.FallBack(FastPathProgress progress)
-    {
-        byte[]? consumed = null;
-        if (_isStreaming)
-        {
-            var resumption = new MessageBuffer();
-            resumption.Append(_head!.Memory.Span[..(_request.Plain.Head.Read - 2)]);
-            _body!.AppendResumption(resumption);
-            consumed = resumption.Written.ToArray();
-            resumption.Clear();
-            progress.Body = progress.Body! with { HasFiller = true };
-        }
-
-        EndRequest();
-        _forKestrel = progress;
-        _client.DeclineIntercepted(consumed);
-    }
 
     void IFastPathClient.Complete(bool isAborted, Task? upload, long now)
     {

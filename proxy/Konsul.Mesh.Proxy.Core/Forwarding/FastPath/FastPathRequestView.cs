@@ -1,9 +1,11 @@
 using System.Net;
 using System.Text;
+using Konsul.Mesh.Http.Http1;
 using Konsul.Mesh.Model.Authorization;
 using Konsul.Mesh.Model.Text;
 using Konsul.Mesh.Proxy.Core.Authorization;
 using Konsul.Mesh.Proxy.Core.Clusters;
+using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.HttpRules;
 using Konsul.Mesh.Proxy.Core.Jwt;
 using Konsul.Mesh.Proxy.Core.Requests;
@@ -12,9 +14,9 @@ using Microsoft.Extensions.Primitives;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
 
-/// <summary>The current fast path request as policy sees it. Strings are made from its bytes only when they are asked for.</summary>
-internal sealed class FastPathRequestView(ConnectionState connection, TokenProviders providers, bool isHttp2, int trustedHops)
-    : IForwardedRequest
+/// <summary>The head of a fast path request. Strings are made from its bytes only when they are asked for.</summary>
+internal abstract class FastPathRequestView(ConnectionState connection, ForwardingServices services, bool isHttp2)
+    : ProxyRequest(connection, services)
 {
     private PlainRequest _plain;
     private ReadOnlyMemory<byte> _head;
@@ -22,36 +24,36 @@ internal sealed class FastPathRequestView(ConnectionState connection, TokenProvi
     private IPAddress? _trustedClient;
     private bool _isEdited;
 
+    /// <summary>The head as the pipeline has left it, for retries and reports. Empty if it made no edits.</summary>
+    private MessageBuffer? _edited;
+
     public ref readonly PlainRequest Plain => ref _plain;
 
-    /// <summary>The upstream message. Unlike edits through <see cref="EditHeaders"/>, direct edits do not show in this view.</summary>
+    /// <summary>The request head on its way upstream, and later the response on its way to the client.</summary>
     public MessageBuffer Message { get; } = new();
 
     /// <summary>The head that the client was sent; null while there is no access log.</summary>
     public byte[]? ResponseHead { get; set; }
 
-    public ConnectionState Connection => connection;
+    public override string Method => _plain.Method;
 
-    public string Method => _plain.Method;
+    public override NormalizedTarget Target => new(_target ??= Encoding.ASCII.GetString(RawTarget));
 
-    public NormalizedTarget Target => new(_target ??= Encoding.ASCII.GetString(RawTarget));
+    public override string Protocol => isHttp2 ? "HTTP/2" : "HTTP/1.1";
 
-    public string Path => Target.Path;
+    public override string Scheme => "http";
 
-    public string Protocol => isHttp2 ? "HTTP/2" : "HTTP/1.1";
+    public override IPAddress? Client => _trustedClient ?? (Connection.Remote as IPEndPoint)?.Address;
 
-    public string Scheme => "http";
+    public override bool IsGrpc => _plain.Head.IsGrpc;
 
-    public IPAddress? Client => _trustedClient ?? (connection.Remote as IPEndPoint)?.Address;
+    public override bool IsUpgrade => false;
 
-    public RequestTokens? Tokens { get; private set; }
+    public override bool IsFromHttp2 => _plain.Head.IsFromHttp2;
 
-    /// <summary>Null while tracing is off.</summary>
-    public RequestTrace? Trace { get; set; }
+    public override long? BodyLength => _plain.Head.IsChunked ? null : _plain.BodyLength;
 
-    public string? TraceId => Trace is null ? TraceHeaders.Read(this).TraceIdText : Trace.TraceId;
-
-    public IEnumerable<KeyValuePair<string, StringValues>> Headers
+    public override IEnumerable<KeyValuePair<string, StringValues>> Headers
     {
         get
         {
@@ -65,26 +67,28 @@ internal sealed class FastPathRequestView(ConnectionState connection, TokenProvi
         }
     }
 
-    private FieldLines Fields => FieldLines.OfHead(_isEdited ? Message.Written.Span : _head.Span);
+    private FieldLines Fields =>
+        FieldLines.OfHead((_isEdited ? Message.Written : _edited is { Count: > 0 } ? _edited.Written : _head).Span);
 
     private ReadOnlySpan<byte> RawTarget => _head.Span.Slice(Method.Length + 1, _plain.TargetLength);
 
-    /// <summary>Begins a request whose head is in <see cref="Message"/>, and normalizes its target.</summary>
+    /// <summary>Takes a request whose head is in <see cref="Message"/>, and normalizes its target.</summary>
     /// <param name="head">As received; valid until the request ends.</param>
     /// <returns>Null, unless the normalization rules need the general path.</returns>
-    public FallbackReason? Begin(in PlainRequest plain, ReadOnlyMemory<byte> head)
+    protected FallbackReason? Load(in PlainRequest plain, ReadOnlyMemory<byte> head)
     {
-        (_plain, _head, _target, _isEdited, Tokens, ResponseHead) = (plain, head, null, false, null, null);
-        _trustedClient = trustedHops > 0 && connection.Peer is null
+        (_plain, _head, _target, _isEdited, ResponseHead) = (plain, head, null, false, null);
+        var trustedHops = Services.Options.TrustedHops;
+        _trustedClient = trustedHops > 0 && Connection.Peer is null
             ? ForwardedHeaders.CallerOf(Header(ForwardedHeaders.For), trustedHops)
             : null;
-        var normalizer = connection.Listener.Model.Normalizer;
+        var normalizer = Connection.Listener.Model.Normalizer;
         return plain.Head.HasUnderscores && !normalizer.AllowsUnderscores ? FallbackReason.RequestHeaders
             : PathNormalizer.IsAlwaysNormal(RawTarget) || TryNormalize(normalizer) ? null
             : FallbackReason.RequestLine;
     }
 
-    public ReadOnlySpan<char> GetPath(Span<char> scratch)
+    public override ReadOnlySpan<char> GetPath(Span<char> scratch)
     {
         if (_target is not null)
         {
@@ -95,48 +99,67 @@ internal sealed class FastPathRequestView(ConnectionState connection, TokenProvi
         return Encoding.ASCII.TryGetChars(path, scratch, out var length) ? scratch[..length] : Path;
     }
 
-    public StringValues Header(string name) => Fields.Find(name);
+    public override StringValues Header(string name) => Fields.Find(name);
 
-    public StringValues ResponseHeader(string name) => FieldLines.OfHead(ResponseHead).Find(name);
+    public override StringValues ResponseHeader(string name) => FieldLines.OfHead(ResponseHead).Find(name);
 
-    public string? QueryValue(string name) => QueryText.First(Target.Query, name);
+    public override string? QueryValue(string name) => QueryText.First(Target.Query, name);
 
-    public bool Authorize(RequestPermissions permissions) => RequestAuthorizer.Allows(permissions, this, Tokens = NewTokens());
-
-    /// <summary>Like <see cref="Authorize"/>, but from any thread and without changing the request.</summary>
-    public bool IsAllowedBy(RequestPermissions permissions) => RequestAuthorizer.Allows(permissions, this, NewTokens());
-
-    public IHeaderEditor EditHeaders()
+    public override IHeaderEditor EditHeaders()
     {
         _isEdited = true;
         return Message;
     }
 
-    public bool NeedsHttp2Hint(ClusterState cluster) => isHttp2 && Http2Hint.IsNeeded(cluster.Model.Config.Protocol, _plain.Head.IsGrpc);
-
-    /// <summary>Adds the trace context and the framing for the next hop, and ends the head.</summary>
-    public void EndHead()
+    public override void RewriteTarget(string target)
     {
-        Trace?.Inject(Message);
-        Message.Append(_plain.Head.IsChunked ? "Transfer-Encoding: chunked\r\n"u8
-            : _plain.Head.Length < 0 && _plain.NeedsLength ? "Content-Length: 0\r\n"u8
-            : default);
-        Message.EndHead();
+        _isEdited = true;
+        Message.SetTarget(target);
     }
 
-    /// <summary>Detaches from <see cref="Message"/>, which is about to be sent.</summary>
-    /// <param name="keepsEdits">Whether the access log or a span will ask for the edited headers.</param>
-    public void EndEdits(bool keepsEdits)
+    /// <summary>Writes the head of one attempt.</summary>
+    /// <param name="to"><see cref="Message"/> as the pipeline has left it, or an empty buffer.</param>
+    public void WriteHead(MessageBuffer to)
     {
-        if (_isEdited && keepsEdits)
+        if (to.Count == 0)
         {
-            (_target, _head) = (Target.Text, Message.Written.ToArray());
+            Restore(to);
         }
 
-        _isEdited = false;
+        AddOwnHeaders(to);
+        to.Append(_plain.Head.IsChunked ? "Transfer-Encoding: chunked\r\n"u8
+            : _plain.Head.Length < 0 && _plain.NeedsLength ? "Content-Length: 0\r\n"u8
+            : default);
+        to.EndHead();
     }
 
-    private RequestTokens NewTokens() => new(providers, this, Target.Text);
+    /// <summary>Frees the edited head. The view then shows the headers as they were received.</summary>
+    public void ForgetEdits() => _edited?.Clear();
+
+    /// <summary>Detaches from <see cref="Message"/>, which is about to be sent or reused.</summary>
+    protected void EndEdits()
+    {
+        if (_isEdited)
+        {
+            (_edited ??= new MessageBuffer()).Append(Message.Written.Span);
+            _isEdited = false;
+        }
+    }
+
+    /// <summary>Parsing again for a retry saves all other requests from holding a second buffer while they wait.</summary>
+    private void Restore(MessageBuffer to)
+    {
+        if (_edited is { Count: > 0 })
+        {
+            to.Append(_edited.Written.Span);
+            to.HasUnderscores = true;
+        }
+        else
+        {
+            PlainRequest.TryCopy(_head.Span, isHttp2 && _plain.HasBody, to, out _, out _);
+            to.SetTarget(Target.Text);
+        }
+    }
 
     private bool TryNormalize(PathNormalizer normalizer)
     {

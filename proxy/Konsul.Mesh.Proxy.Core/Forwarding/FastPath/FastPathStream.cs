@@ -85,8 +85,6 @@ internal sealed class FastPathStream : IFastPathClient, IRequestBodyReader
 
     public void Abort() => _stream?.Reset(Http2ErrorCode.Internal);
 
-    public void FallBack(FastPathProgress progress) => _owner.FallBack(Leave(), progress);
-
     public void Complete(bool isAborted, Task? upload, long now) => Leave().Dispose();
 
     private Http2ServerStream Leave()

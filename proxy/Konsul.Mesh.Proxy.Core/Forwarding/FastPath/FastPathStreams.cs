@@ -1,6 +1,7 @@
 using Konsul.Mesh.Http.Http2;
 using Konsul.Mesh.Proxy.Core.AccessLogs;
 using Konsul.Mesh.Proxy.Core.Configuration;
+using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 using Konsul.Mesh.Proxy.Core.Requests;
 
@@ -12,27 +13,22 @@ internal sealed class FastPathStreams : IDisposable
     private readonly Lock _lock = new();
     private readonly Stack<FastPathStream> _unused = new();
     private readonly ConnectionState _connection;
-    private readonly FastPathUpstream _upstream;
+    private readonly RequestPipeline _pipeline;
     private readonly ProxyEngineOptions _options;
-    private readonly RequestReporter _reporter;
-    private readonly TimeProvider _time;
     private readonly ITimer _timer;
 
-    public FastPathStreams(
-        ConnectionState connection, FastPathUpstream upstream, ProxyEngineOptions options, RequestReporter reporter, TimeProvider time)
+    public FastPathStreams(ConnectionState connection, RequestPipeline pipeline, Action requestClose)
     {
-        (_connection, _upstream, _options, _reporter, _time) = (connection, upstream, options, reporter, time);
-        _timer = time.CreateTimer(
-            static s => ((FastPathStreams)s!).CheckTimeouts(), this, IdleTimer.CheckInterval(options), Timeout.InfiniteTimeSpan);
+        (_connection, _pipeline, _options, RequestClose) = (connection, pipeline, pipeline.Services.Options, requestClose);
+        _timer = pipeline.Services.Time.CreateTimer(
+            static s => ((FastPathStreams)s!).CheckTimeouts(), this, IdleTimer.CheckInterval(_options), Timeout.InfiniteTimeSpan);
     }
 
-    /// <summary>Gives a stream to the general path, which then owns it.</summary>
-    public required Action<Http2ServerStream, FastPathProgress> FallBack { get; init; }
-
     /// <summary>Sends GOAWAY.</summary>
-    public required Action RequestClose { get; init; }
+    public Action RequestClose { get; }
 
-    public void Serve(Http2ServerStream stream)
+    /// <returns>False when the stream is left to the general path.</returns>
+    public bool TryServe(Http2ServerStream stream)
     {
         FallbackReason? reason = !FastPathRequest.IsEnabled(_options) ? FallbackReason.Connection
             : stream.Scheme != "http" ? FallbackReason.RequestLine
@@ -44,11 +40,13 @@ internal sealed class FastPathStreams : IDisposable
 
         if (reason is not null)
         {
-            FallBack(stream, new FastPathProgress { Started = _time.GetTimestamp(), Reason = reason.Value });
+            _pipeline.Services.Reporter.RecordFallback(reason.Value);
         }
+
+        return reason is null;
     }
 
-    public FastPathRequest CreateRequest(FastPathStream stream) => new(stream, _connection, _upstream, _options, _reporter, _time);
+    public FastPathRequest CreateRequest(FastPathStream stream) => new(stream, _connection, _pipeline);
 
     public void Return(FastPathStream stream)
     {

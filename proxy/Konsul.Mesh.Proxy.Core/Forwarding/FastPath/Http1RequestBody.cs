@@ -90,25 +90,6 @@ internal sealed class Http1RequestBody(StreamConnection connection) : IRequestBo
         }
     }
 
-    /// <summary>Appends framing that brings Kestrel's parser to the same body position, after one filler byte.</summary>
-    /// <param name="head">The request's head without its empty line.</param>
-    public void AppendResumption(MessageBuffer head)
-    {
-        if (!_isChunked)
-        {
-            head.Remove("Content-Length");
-            head.Append("Content-Length", (_left + 1).ToString(CultureInfo.InvariantCulture));
-        }
-
-        head.EndHead();
-        head.Append(_isChunked ? Encoding.ASCII.GetBytes(_chunks!.Resumption('-')) : "-"u8);
-        if (_isChunked && HasEnded)
-        {
-            head.Append(Trailers);
-            head.Append("\r\n"u8);
-        }
-    }
-
     private void Took(int count)
     {
         if (_isChunked)

@@ -5,7 +5,7 @@ using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
 
-/// <summary>A fast path request on a kmux stream or on an HTTP/1.1 connection to the app.</summary>
+/// <summary>A fast path request on a kmux stream or an HTTP/1.1 connection.</summary>
 internal sealed class Http1UpstreamExchange : IUpstreamExchange
 {
     private readonly Http1Exchange _exchange;
@@ -38,6 +38,8 @@ internal sealed class Http1UpstreamExchange : IUpstreamExchange
 
     public ValueTask WriteAsync(MessageBuffer message, bool isEnd) => _exchange.Connection.SendAsync(message.Written);
 
+    public ValueTask WriteWholeAsync(MessageBuffer message) => WriteAsync(message, isEnd: true);
+
     public void EndRequest(bool isComplete) => _exchange.RequestEnded(isComplete);
 
     public ValueTask<int> ReceiveAsync() => _exchange.Connection.ReceiveAsync();
@@ -57,14 +59,13 @@ internal sealed class Http1UpstreamExchange : IUpstreamExchange
 
     public bool HasBodyBegun(in PlainResponse response) => _exchange.Connection.Unread.Length > response.Head.Read;
 
-    public void KeepUploading()
+    public void BeginBody(in PlainResponse response, bool keepsUploading)
     {
-        _keepsUploading = true;
-        _exchange.KeepUploading();
-    }
+        if (_keepsUploading = keepsUploading)
+        {
+            _exchange.KeepUploading();
+        }
 
-    public void BeginBody(in PlainResponse response)
-    {
         _exchange.Connection.Consume(response.Head.Read);
         _keepsAlive = !response.Head.Closes;
         var length = response.Framing == BodyFraming.Length ? response.Head.Length : 0;
@@ -101,17 +102,11 @@ internal sealed class Http1UpstreamExchange : IUpstreamExchange
 
     public void Abort() => _exchange.Abort();
 
-    public void Resume(HttpRequestMessage request, FastPathProgress progress)
-    {
-        if (progress.Body is { } sent)
-        {
-            _exchange.SuspendBody(sent.HasEnded, sent.Pending);
-        }
+    public bool CanResend(Exception failure, HttpMethod method) => _exchange.CanResend(method);
 
-        Http1ConnectionPool.Resume(request, _exchange, progress.Failure);
-    }
+    public Exception Translate(Exception failure) => _exchange.TranslateBeforeResponse(failure);
 
-    public void Release()
+    public void Dispose()
     {
         _exchange.ResponseEnded(whole: false);
         if (_keepsUploading)

@@ -6,10 +6,11 @@ using Konsul.Mesh.Http.Http1;
 using Konsul.Mesh.Http.Http2;
 using Konsul.Mesh.Http.Messages;
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
+using Konsul.Mesh.Transport.Loops;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
 
-/// <summary>A fast path request on an HTTP/2 stream to the app. Its head was sent when the stream was opened.</summary>
+/// <summary>A fast path request on an HTTP/2 stream. Its head was sent when the stream was opened.</summary>
 internal sealed class Http2UpstreamExchange : IUpstreamExchange
 {
     private readonly Http2ClientStream _stream;
@@ -29,6 +30,9 @@ internal sealed class Http2UpstreamExchange : IUpstreamExchange
         _aborted = aborted.UnsafeRegister(static e => ((Http2UpstreamExchange)e!).Abort(), this);
     }
 
+    /// <summary>Gets the 1xx responses; null discards them.</summary>
+    public IInformationalResponseWriter? Hints { get; init; }
+
     public bool IsHttp2 => true;
 
     public long SizeHint => _stream.Available;
@@ -39,12 +43,24 @@ internal sealed class Http2UpstreamExchange : IUpstreamExchange
 
     public ValueTask WriteAsync(MessageBuffer message, bool isEnd) => _hasNoBody ? default : _stream.WriteBodyAsync(message, isEnd);
 
+    public async ValueTask WriteWholeAsync(MessageBuffer message)
+    {
+        try
+        {
+            await WriteAsync(message, isEnd: true);
+        }
+        catch (IOException)
+        {
+            // The upstream may have refused the body after a complete response.
+        }
+    }
+
     public void EndRequest(bool isComplete)
     {
         // The stream has seen the outcome of every write.
     }
 
-    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    [AsyncMethodBuilder(typeof(PooledTaskBuilder<>))]
     public async ValueTask<int> ReceiveAsync()
     {
         if (_hasHead)
@@ -52,7 +68,7 @@ internal sealed class Http2UpstreamExchange : IUpstreamExchange
             return await _stream.ReadAsync(Memory<byte>.Empty);
         }
 
-        await _stream.WaitForHeadAsync();
+        await (Hints is null ? _stream.WaitForHeadAsync() : _stream.WaitForHeadAsync(Hints));
         _hasHead = true;
         return 0;
     }
@@ -76,24 +92,20 @@ internal sealed class Http2UpstreamExchange : IUpstreamExchange
 
     public bool HasBodyBegun(in PlainResponse response) => _stream.Available > 0 || _stream.HasPeerEnded;
 
-    public void KeepUploading()
+    public void BeginBody(in PlainResponse response, bool keepsUploading)
     {
-        // The two directions of a stream end independently.
-    }
-
-    public void BeginBody(in PlainResponse response)
-    {
-        // The head is not part of what the stream reads.
+        // The head is not part of what the stream reads, and its two directions end independently.
     }
 
     public ValueTask<int> ReadAsync(Memory<byte> buffer) => _stream.ReadAsync(buffer);
 
     public void Abort() => _stream.Reset(Http2ErrorCode.Cancel);
 
-    public void Resume(HttpRequestMessage request, FastPathProgress progress) =>
-        Http2ConnectionPool.Resume(request, _stream, progress.Failure, hasRequestEnded: progress.Body?.HasEnded ?? true);
+    public bool CanResend(Exception failure, HttpMethod method) => failure is UnprocessedException && _hasNoBody;
 
-    public void Release()
+    public Exception Translate(Exception failure) => failure;
+
+    public void Dispose()
     {
         _limit.Unregister();
         _aborted.Unregister();

@@ -26,9 +26,6 @@ internal interface IFastPathClient
     /// <summary>Aborts the response. Thread-safe.</summary>
     void Abort();
 
-    /// <summary>Ends the request by giving it to the general path.</summary>
-    void FallBack(FastPathProgress progress);
-
     /// <summary>Ends the request after its response, or after <see cref="Abort"/>.</summary>
     /// <param name="upload">Completes when the body is no longer being read. Null if its rest is not worth waiting for.</param>
     void Complete(bool isAborted, Task? upload, long now);

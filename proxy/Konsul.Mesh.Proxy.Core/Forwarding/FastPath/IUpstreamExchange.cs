@@ -3,8 +3,11 @@ using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 namespace Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
 
 /// <summary>The upstream side of a fast path request. Failures surface as <see cref="IOException"/> or a cancellation.</summary>
-internal interface IUpstreamExchange : IStartedExchange
+/// <remarks>Disposing frees the connection or stream, and aborts whatever has not ended.</remarks>
+internal interface IUpstreamExchange : IDisposable
 {
+    bool IsHttp2 { get; }
+
     /// <summary>About how many bytes of the response body the next read may return.</summary>
     long SizeHint { get; }
 
@@ -15,6 +18,9 @@ internal interface IUpstreamExchange : IStartedExchange
     ReadOnlySpan<byte> Trailers { get; }
 
     ValueTask WriteAsync(MessageBuffer message, bool isEnd);
+
+    /// <summary>Writes a request that fits one message. A failure may be left for <see cref="ReceiveAsync"/> to report.</summary>
+    ValueTask WriteWholeAsync(MessageBuffer message);
 
     /// <summary>The last write has completed, or a write has failed.</summary>
     void EndRequest(bool isComplete);
@@ -31,15 +37,19 @@ internal interface IUpstreamExchange : IStartedExchange
     /// <summary>Whether a read of the body would return or fail at once.</summary>
     bool HasBodyBegun(in PlainResponse response);
 
-    /// <summary>Lets the request body outlast the response. Call it before <see cref="BeginBody"/>.</summary>
-    void KeepUploading();
-
-    /// <summary>Consumes the head. From here on, the general path cannot resume the exchange.</summary>
-    void BeginBody(in PlainResponse response);
+    /// <summary>Consumes the head.</summary>
+    /// <param name="keepsUploading">Whether the request body may outlast the response.</param>
+    void BeginBody(in PlainResponse response, bool keepsUploading);
 
     /// <summary>Reads the response body. An empty buffer waits for data or the end.</summary>
     ValueTask<int> ReadAsync(Memory<byte> buffer);
 
     /// <summary>Fails whatever is pending. From any thread, and harmless once the exchange has ended.</summary>
     void Abort();
+
+    /// <summary>Whether the request met the close of a reused connection, and is safe to send on a new one.</summary>
+    bool CanResend(Exception failure, HttpMethod method);
+
+    /// <returns>An <see cref="UnprocessedException"/> if the upstream is known not to have acted on the request.</returns>
+    Exception Translate(Exception failure);
 }

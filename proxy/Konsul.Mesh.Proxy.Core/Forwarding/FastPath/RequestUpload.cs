@@ -1,25 +1,33 @@
 using System.Text;
 using Konsul.Mesh.Http.Http1;
+using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 using Konsul.Mesh.Transport.Loops;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
 
 /// <summary>
-/// Streams one request body upstream while the response is awaited, keeping a copy of its start for retries. Available data is coalesced
+/// Streams a request body for one attempt while the response is awaited, keeping its start for retries. Available data is coalesced
 /// into one write, and no buffer is held while the client is silent.
 /// </summary>
 /// <remarks>
-/// Reading and starting the write are one step under the lock. After <see cref="Stop"/>, every byte that was read has therefore been given
-/// to the upstream, and the general path can continue with the next one.
+/// Reading and starting the write are one step under the lock. After <see cref="Stop"/>, every byte that was read has therefore been
+/// counted and copied, and the next attempt can continue behind it.
 /// </remarks>
 internal sealed class RequestUpload(
-    IRequestBodyReader body, IUpstreamExchange upstream, long contentLength, string? announcedTrailers, int retryLimit, IdleTimer idle)
+    IRequestBodyReader body, long contentLength, string? announcedTrailers, ReplayBuffer replay, IdleTimer idle)
 {
     private readonly Lock _lock = new();
     private readonly MessageBuffer _message = new();
-    private readonly ReplayBuffer _replay = new(retryLimit);
     private TaskCompletionSource? _finishing;
+
+    /// <summary>The previous attempt's upload, which may still be waiting for the client.</summary>
+    private Task _previous = Task.CompletedTask;
+    private IUpstreamExchange _upstream = null!;
+
+    /// <summary>Bytes at the end of the replay buffer that this attempt has yet to send.</summary>
+    private int _toReplay;
+    private bool _isReceived;
     private long _count;
     private bool _hasEnded;
     private bool _isStopped;
@@ -30,7 +38,9 @@ internal sealed class RequestUpload(
     public bool IsComplete => _isComplete;
 
     /// <summary>Whether the client has sent the whole body.</summary>
-    public bool IsReceived => Volatile.Read(ref _hasEnded);
+    public bool IsReceived => Volatile.Read(ref _isReceived);
+
+    public bool CanReplay => !replay.IsStopped && ClientFailure is null;
 
     /// <summary>Body bytes read so far, without framing. Final after <see cref="Stop"/>.</summary>
     public long Count => _count;
@@ -48,18 +58,23 @@ internal sealed class RequestUpload(
     }
 
     /// <param name="head">Left empty. It goes out with the first bytes of the body, or alone if none have arrived.</param>
-    public void Start(MessageBuffer head)
+    public void Start(IUpstreamExchange exchange, MessageBuffer head)
     {
+        _upstream = exchange;
         _message.TakeFrom(head);
         _ = RunAsync();
     }
 
-    /// <summary>The response has begun, so the request will not be retried.</summary>
+    /// <summary>The request will not be retried. A replay in progress keeps the buffer until a call after <see cref="Stop"/>.</summary>
     public void StopBuffering()
     {
         lock (_lock)
         {
-            _replay.Release();
+            replay.Stop();
+            if (_toReplay == 0 || _isStopped)
+            {
+                replay.Release();
+            }
         }
     }
 
@@ -69,21 +84,20 @@ internal sealed class RequestUpload(
         lock (_lock)
         {
             _isStopped = true;
-            _replay.Release();
         }
     }
 
-    /// <summary>Like <see cref="Stop"/>, for the general path to continue.</summary>
-    public SentBody Suspend()
-    {
-        lock (_lock)
+    /// <summary>After <see cref="Stop"/>: the upload of the next attempt.</summary>
+    /// <exception cref="IOException">The buffer overflowed after the retry had been decided.</exception>
+    public RequestUpload Retry() => !CanReplay
+        ? throw new IOException("The request body is no longer buffered.")
+        : new(body, contentLength, announcedTrailers, replay, idle)
         {
-            _isStopped = true;
-            _finishing = _isFinished ? null : new TaskCompletionSource();
-            var pending = _finishing?.Task ?? Task.CompletedTask;
-            return new SentBody(_replay, _count, contentLength < 0 ? null : contentLength, _hasEnded, pending);
-        }
-    }
+            _previous = WhenFinished(),
+            _toReplay = replay.Count,
+            _count = _count,
+            _isReceived = _isReceived,
+        };
 
     private async Detached RunAsync()
     {
@@ -102,18 +116,24 @@ internal sealed class RequestUpload(
 
                     Fill();
                     isReading = false;
-                    writing = _message.Count > 0 || _hasEnded ? upstream.WriteAsync(_message, _hasEnded) : default;
+                    writing = _message.Count > 0 || _hasEnded ? _upstream.WriteAsync(_message, _hasEnded) : default;
                 }
 
                 await writing;
                 _message.Clear();
                 if (_hasEnded)
                 {
-                    upstream.EndRequest(isComplete: true);
+                    _upstream.EndRequest(isComplete: true);
                     _isComplete = true;
                     return;
                 }
 
+                if (_toReplay > 0)
+                {
+                    continue;
+                }
+
+                await _previous;
                 ValueTask<int> waiting;
                 lock (_lock)
                 {
@@ -131,6 +151,7 @@ internal sealed class RequestUpload(
         finally
         {
             _message.Clear();
+            await _previous;
             Finish();
         }
     }
@@ -143,11 +164,25 @@ internal sealed class RequestUpload(
 
     private void Fill()
     {
-        var isChunked = contentLength < 0 && !upstream.IsHttp2;
-        var isMoved = _message.Count == 0 && body.TryMoveTo(_message);
+        var isChunked = contentLength < 0 && !_upstream.IsHttp2;
+        while (_toReplay > 0 && !_message.IsFull)
+        {
+            var space = _message.GetBodyMemory(_toReplay, isChunked).Span;
+            var count = Math.Min(space.Length, _toReplay);
+            replay.Bytes[^_toReplay..][..count].CopyTo(space);
+            _message.AdvanceBody(count, isChunked);
+            _toReplay -= count;
+        }
+
+        if (_toReplay > 0 || !(_isReceived || _previous.IsCompleted))
+        {
+            return;
+        }
+
+        var isMoved = !_isReceived && _message.Count == 0 && body.TryMoveTo(_message);
         if (isMoved)
         {
-            _replay.Append(_message.Written.Span);
+            replay.Append(_message.Written.Span);
             _count += _message.Count;
         }
 
@@ -155,13 +190,13 @@ internal sealed class RequestUpload(
         {
             var space = _message.GetBodyMemory(available, isChunked);
             var count = body.Read(space);
-            _replay.Append(space.Span[..count]);
+            replay.Append(space.Span[..count]);
             _message.AdvanceBody(count, isChunked);
             _count += count;
         }
 
         // An HTTP/2 client may end its stream some time after the last byte that it declared.
-        _hasEnded = _count == contentLength || body.HasEnded;
+        _isReceived = _hasEnded = _count == contentLength || body.HasEnded;
         if (!_hasEnded)
         {
             return;
@@ -184,7 +219,7 @@ internal sealed class RequestUpload(
         if (!isReading)
         {
             // The upstream may have responded without wanting the rest, so the response decides.
-            upstream.EndRequest(isComplete: false);
+            _upstream.EndRequest(isComplete: false);
             return;
         }
 
@@ -198,7 +233,7 @@ internal sealed class RequestUpload(
             ClientFailure = failure;
         }
 
-        upstream.Abort();
+        _upstream.Abort();
     }
 
     private void Finish()

@@ -2,6 +2,7 @@ using Konsul.Mesh.Http.Http2;
 using Konsul.Mesh.Proxy.Core.AccessLogs;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
+using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 using Konsul.Mesh.Proxy.Core.Requests;
 using Microsoft.AspNetCore.Connections.Features;
@@ -23,16 +24,13 @@ internal sealed class Http2AppConnection : IConnectionLifetimeNotificationFeatur
     private readonly FastPathStreams _fastPath;
 
     public Http2AppConnection(
-        Http2Socket socket, ConnectionState state, FastPathUpstream upstream, IHttpApplication<RequestContext> application,
-        ProxyEngineOptions options, RequestReporter reporter, TimeProvider time, ILogger log)
+        Http2Socket socket, ConnectionState state, RequestPipeline pipeline, IHttpApplication<RequestContext> application,
+        ILogger log)
     {
+        var (options, time) = (pipeline.Services.Options, pipeline.Services.Time);
         (_socket, _state, _time) = (socket, state, time);
         _fallback = new Http2Fallback(application, state, this, time, log);
-        _fastPath = new FastPathStreams(state, upstream, options, reporter, time)
-        {
-            FallBack = (stream, progress) => _ = _fallback.RunAsync(stream, progress),
-            RequestClose = RequestClose,
-        };
+        _fastPath = new FastPathStreams(state, pipeline, RequestClose);
         _connection = new Http2ServerConnection(socket, Http2Host.LimitsOf(options), time, Accept);
     }
 
@@ -66,6 +64,9 @@ internal sealed class Http2AppConnection : IConnectionLifetimeNotificationFeatur
     private void Accept(Http2ServerStream stream)
     {
         _state.Pending.Dispose();
-        _fastPath.Serve(stream);
+        if (!_fastPath.TryServe(stream))
+        {
+            _ = _fallback.RunAsync(stream);
+        }
     }
 }

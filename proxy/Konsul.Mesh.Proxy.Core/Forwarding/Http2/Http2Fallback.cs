@@ -1,6 +1,7 @@
 using System.Net;
 using Konsul.Mesh.Http.Http2;
 using Konsul.Mesh.Http.Messages;
+using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 using Konsul.Mesh.Proxy.Core.Requests;
 using Konsul.Mesh.Telemetry.Logging;
@@ -23,16 +24,14 @@ internal sealed class Http2Fallback(
     private readonly ConnectionAffinity _affinity = new(time);
 
     /// <summary>Serves the request and disposes the stream. Never throws.</summary>
-    /// <param name="stream">Nothing of its response has been written.</param>
-    /// <param name="progress">The fast path's progress on the request; null if there is none.</param>
-    public async Task RunAsync(Http2ServerStream stream, FastPathProgress? progress)
+    public async Task RunAsync(Http2ServerStream stream)
     {
         try
         {
             using var lifetime = new Http2LifetimeFeature(stream);
             var response = new Http2ResponseFeature(stream, lifetime, time);
-            using var request = new Http2RequestFeature(stream, isResumed: progress?.Body is not null, response, lifetime);
-            var context = application.CreateContext(CreateFeatures(request, response, lifetime, progress));
+            using var request = new Http2RequestFeature(stream, response, lifetime);
+            var context = application.CreateContext(CreateFeatures(request, response, lifetime));
             var error = await ProcessAsync(context, response, lifetime);
             application.DisposeContext(context, error);
         }
@@ -81,7 +80,7 @@ internal sealed class Http2Fallback(
     }
 
     private FeatureCollection CreateFeatures(
-        Http2RequestFeature request, Http2ResponseFeature response, Http2LifetimeFeature lifetime, FastPathProgress? progress) =>
+        Http2RequestFeature request, Http2ResponseFeature response, Http2LifetimeFeature lifetime) =>
         new(FeatureCapacity)
         {
             [typeof(IHttpRequestFeature)] = request,
@@ -94,7 +93,6 @@ internal sealed class Http2Fallback(
             [typeof(IHttpResponseTrailersFeature)] = response,
             [typeof(IInformationalResponseWriter)] = response,
             [typeof(IHttpRequestLifetimeFeature)] = lifetime,
-            [typeof(IFastPathHandoff)] = new Handoff(progress),
             [typeof(IConnectionLifetimeNotificationFeature)] = connection,
             [typeof(ConnectionState)] = state,
             [typeof(ConnectionAffinity)] = _affinity,
@@ -110,9 +108,4 @@ internal sealed class Http2Fallback(
         };
 
     private void LogUnhandled(Exception e) => log.LogError(e, "Listener {Listener}: unhandled request error", state.Listener.Model.Name);
-
-    private sealed class Handoff(FastPathProgress? progress) : IFastPathHandoff
-    {
-        public FastPathProgress? TakeProgress() => progress;
-    }
 }

@@ -2,6 +2,7 @@ using Konsul.Mesh.Http.Http2;
 using Konsul.Mesh.Proxy.Core.AccessLogs;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
+using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 using Konsul.Mesh.Proxy.Core.Requests;
 using Konsul.Mesh.Transport.Loops;
@@ -11,7 +12,7 @@ using Microsoft.Extensions.Logging;
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Http2;
 
 /// <summary>Serves the local app's HTTP/2 connections, and waits for them or aborts them when the proxy stops.</summary>
-internal sealed class Http2Host(ProxyEngineOptions options, RequestReporter reporter, TimeProvider time, ILogger log)
+internal sealed class Http2Host(ILogger log)
 {
     /// <summary>More than a sidecar adds to a request, pseudo-headers included.</summary>
     private const int OwnFields = 16;
@@ -48,15 +49,14 @@ internal sealed class Http2Host(ProxyEngineOptions options, RequestReporter repo
 
     /// <summary>Completes when the connection is over.</summary>
     /// <param name="socket">Owned.</param>
-    /// <param name="upstream">Where the fast path sends its requests.</param>
     /// <param name="closing">Starts a graceful shutdown.</param>
-    public async Task ServeAsync(Http2Socket socket, ConnectionState state, FastPathUpstream upstream, CancellationToken closing)
+    public async Task ServeAsync(Http2Socket socket, ConnectionState state, RequestPipeline pipeline, CancellationToken closing)
     {
         var application = await _application.Task.WaitAsync(closing);
 
         // The connection's timer belongs to the loop that creates it.
         await new LoopSwitch(socket.Loop);
-        using var connection = new Http2AppConnection(socket, state, upstream, application, options, reporter, time, log)
+        using var connection = new Http2AppConnection(socket, state, pipeline, application, log)
         {
             ConnectionClosedRequested = closing,
         };

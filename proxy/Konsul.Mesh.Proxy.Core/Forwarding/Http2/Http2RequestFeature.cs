@@ -8,7 +8,7 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Http2;
 
-/// <summary>The request of an HTTP/2 stream. Its body is whatever has not been read from the stream yet.</summary>
+/// <summary>The request of an HTTP/2 stream.</summary>
 internal sealed class Http2RequestFeature
     : HttpRequestFeature, IRequestBodyPipeFeature, IHttpRequestBodyDetectionFeature, IHttpRequestTrailersFeature,
         IHttpExtendedConnectFeature, IDisposable
@@ -25,10 +25,9 @@ internal sealed class Http2RequestFeature
     private bool _expectsContinue;
 
     /// <param name="stream">Not owned.</param>
-    /// <param name="isResumed">Whether the fast path has started the request, and so may have read its body.</param>
     /// <param name="response">Sends 100 (Continue), and one direction of a tunnel.</param>
     /// <param name="lifetime">Notified when a read fails.</param>
-    public Http2RequestFeature(Http2ServerStream stream, bool isResumed, Http2ResponseFeature response, Http2LifetimeFeature lifetime)
+    public Http2RequestFeature(Http2ServerStream stream, Http2ResponseFeature response, Http2LifetimeFeature lifetime)
     {
         (_stream, _response, _lifetime) = (stream, response, lifetime);
         var head = stream.Head.Span;
@@ -46,7 +45,7 @@ internal sealed class Http2RequestFeature
         }
 
         // Some clients end even a GET with an empty DATA frame.
-        var isEmpty = !isResumed && stream is { HasPeerEnded: true, Available: 0 } && Headers.Trailer.Count == 0;
+        var isEmpty = stream is { HasPeerEnded: true, Available: 0 } && Headers.Trailer.Count == 0;
         CanHaveBody = stream.HasBody && !isEmpty && !IsExtendedConnect;
         _expectsContinue = string.Equals(Headers.Expect, "100-continue", StringComparison.OrdinalIgnoreCase);
     }

@@ -2,6 +2,7 @@ using Konsul.Mesh.Proxy.Core.AccessLogs;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
 using Konsul.Mesh.Proxy.Core.Forwarding.Http2;
+using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 using Konsul.Mesh.Proxy.Core.Listeners;
 using Konsul.Mesh.Proxy.Core.Requests;
@@ -31,7 +32,6 @@ internal sealed class KestrelHost : IAsyncDisposable
     private readonly ProxyEngineOptions _options;
     private readonly DrainState _drain;
     private readonly PendingConnections _pending;
-    private readonly RequestReporter _reporter;
     private readonly TimeProvider _time;
     private readonly PendingConnections _http1 = new();
 
@@ -47,12 +47,12 @@ internal sealed class KestrelHost : IAsyncDisposable
     private int _stopped;
 
     public KestrelHost(
-        ProxyEngineOptions options, DrainState drain, PendingConnections pending, RequestReporter reporter, TimeProvider time,
+        ProxyEngineOptions options, DrainState drain, PendingConnections pending, TimeProvider time,
         ILoggerFactory loggers)
     {
-        (_options, _drain, _pending, _reporter, _time) = (options, drain, pending, reporter, time);
+        (_options, _drain, _pending, _time) = (options, drain, pending, time);
         _kestrel = new EmbeddedKestrel(options, time, loggers, _closing.Token);
-        _http2 = new Http2Host(options, reporter, time, loggers.CreateLogger<Http2Host>());
+        _http2 = new Http2Host(loggers.CreateLogger<Http2Host>());
     }
 
     public Task StartAsync(IHttpApplication<RequestContext> application, CancellationToken cancellation)
@@ -63,15 +63,15 @@ internal sealed class KestrelHost : IAsyncDisposable
 
     /// <summary>Completes when the connection is over.</summary>
     /// <param name="connection">Owned.</param>
-    /// <param name="upstream">
+    /// <param name="pipeline">
     /// Enables the fast path. Kestrel then gets the connection only when a request falls back, which saves most connections 5 KB and two
     /// thread switches.
     /// </param>
-    public async Task ServeAsync(StreamConnection connection, ConnectionState state, bool isHttp2, FastPathUpstream? upstream = null)
+    public async Task ServeAsync(StreamConnection connection, ConnectionState state, bool isHttp2, RequestPipeline? pipeline = null)
     {
         using var counted = isHttp2 ? null : _http1.Add();
-        using var lane = isHttp2 || upstream is null || !FastPathRequest.IsEnabled(_options) ? null
-            : new FastPathConnection(connection, state, upstream, _fastPathOnly.Add(), _options, _drain, _reporter, _time);
+        using var lane = isHttp2 || pipeline is null || !FastPathRequest.IsEnabled(_options) ? null
+            : new FastPathConnection(connection, state, pipeline, _fastPathOnly.Add());
         connection.Interceptor = lane;
         if (!_closing.IsCancellationRequested && (lane is null || await NeedsKestrelAsync(connection)))
         {
@@ -83,8 +83,8 @@ internal sealed class KestrelHost : IAsyncDisposable
     }
 
     /// <summary>Serves an HTTP/2 connection of the local app, without Kestrel, until it is over.</summary>
-    public Task ServeAsync(Http2Socket socket, ConnectionState state, FastPathUpstream upstream) =>
-        _http2.ServeAsync(socket, state, upstream, _closing.Token);
+    public Task ServeAsync(Http2Socket socket, ConnectionState state, RequestPipeline pipeline) =>
+        _http2.ServeAsync(socket, state, pipeline, _closing.Token);
 
     /// <summary>
     /// Runs a peer's kmux link until it closes; its streams are served separately. The peer is notified when the engine stops.

@@ -41,7 +41,7 @@ internal sealed class InformationalResponseWriter : IInformationalResponseWriter
         return bytes.Length <= FrameHeader.Size + FrameHeader.MaxLength ? _connection.InterjectAsync(bytes) : ValueTask.CompletedTask;
     }
 
-    private static byte[] Text(int status, IEnumerable<HeaderField> fields)
+    public static byte[] Text(int status, IEnumerable<HeaderField> fields)
     {
         var text = new StringBuilder($"HTTP/1.1 {status} {(status == 103 ? "Early Hints" : ReasonPhrases.GetReasonPhrase(status))}\r\n");
         foreach (var (name, value) in fields)

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.IO.Pipelines;
 using System.Runtime.CompilerServices;
 using Konsul.Mesh.Http.Streams;
+using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 
@@ -15,9 +16,8 @@ namespace Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 internal sealed class ReplayableBody(int limit) : ReadOnlyStream
 {
     private readonly Lock _lock = new();
-    private ReplayBuffer _replay = new(limit);
+    private readonly ReplayBuffer _replay = new(limit);
     private PipeReader? _body;
-    private SentBody? _resumed;
     private int _position;
     private bool _ended;
 
@@ -49,16 +49,13 @@ internal sealed class ReplayableBody(int limit) : ReadOnlyStream
     public void Begin(HttpContext http)
     {
         _replay.Restart();
-        (_ended, _position, _resumed, Count) = (false, 0, null, 0);
+        (_ended, _position, Count) = (false, 0, 0);
         if (http.Features.Get<IHttpRequestBodyDetectionFeature>() is { CanHaveBody: true })
         {
             _body = http.Request.BodyReader;
             http.Request.Body = this;
         }
     }
-
-    /// <summary>Continues behind what the fast path has sent, which only a <see cref="Rewind"/> reads again.</summary>
-    public void Resume(SentBody sent) => (_replay, _position, _resumed, Count) = (sent.Replay, sent.Replay.Count, sent, sent.Count);
 
     /// <summary>After a 101, reads what follows the request on its connection.</summary>
     public void ContinueWith(PipeReader connection) => (_body, _ended, Output) = (connection, false, null);
@@ -125,11 +122,6 @@ internal sealed class ReplayableBody(int limit) : ReadOnlyStream
             return new ValueTask<int>(0);
         }
 
-        if (_resumed is { } resumed)
-        {
-            return ResumeAsync(resumed, buffer, cancellationToken);
-        }
-
         var read = _body!.ReadAsync(CancellationToken.None);
         if (!read.IsCompletedSuccessfully)
         {
@@ -138,24 +130,6 @@ internal sealed class ReplayableBody(int limit) : ReadOnlyStream
 
         var result = read.Result;
         return HasNothing(result) ? WaitAsync(new(result), buffer, cancellationToken) : new(Take(result, buffer.Span));
-    }
-
-    private async ValueTask<int> ResumeAsync(SentBody sent, Memory<byte> buffer, CancellationToken cancellation)
-    {
-        if (!sent.HasEnded)
-        {
-            await sent.Pending.WaitAsync(cancellation);
-        }
-
-        for (var hasFiller = sent.HasFiller; hasFiller;)
-        {
-            var bytes = (await _body!.ReadAsync(CancellationToken.None)).Buffer;
-            hasFiller = bytes.IsEmpty;
-            _body.AdvanceTo(bytes.GetPosition(hasFiller ? 0 : 1));
-        }
-
-        _resumed = null;
-        return await ReadNowAsync(buffer, cancellation);
     }
 
     /// <summary>

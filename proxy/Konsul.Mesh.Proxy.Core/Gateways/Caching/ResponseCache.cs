@@ -41,7 +41,7 @@ internal sealed class ResponseCache : IDisposable
     /// <returns>Null for a request that bypasses the cache.</returns>
     public SendFilter? FilterFor(RequestContext context, IngressService service)
     {
-        if (context is not { FastPath: null or { Plan: null }, Affinity: null, OriginalTarget: null, Body.Exists: false }
+        if (context is not { Affinity: null, OriginalTarget: null, Body.Exists: false }
             || !CacheRules.IsCacheable(context, service))
         {
             return null;

@@ -1,5 +1,5 @@
-using Konsul.Mesh.Http.Messages;
 using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Proxy.Core.HttpRules;
 using Konsul.Mesh.Proxy.Core.Resilience;
 using Microsoft.AspNetCore.Http;
 
@@ -21,7 +21,8 @@ public sealed class RetryRulesTests
         (request.Method, request.ContentType) = (method, type);
         request.Headers["Idempotency-Key"] = key;
 
-        Assert.Equal(expected, RetryRules.Of(request).ToString());
+        var headers = new HeaderDictionaryEditor(request.Headers);
+        Assert.Equal(expected, RetryRules.Of(method, headers, HeaderRules.IsGrpc(request.Headers)).ToString());
     }
 
     /// <summary>No rule lets a POST go twice that may have been acted on.</summary>
@@ -49,7 +50,7 @@ public sealed class RetryRulesTests
     [InlineData("retriable-4xx", 409, "Safe Idempotent")]
     public void Judge_Status_DependsOnTheRule(string on, int status, string expected)
     {
-        Assert.Equal(expected, Those(r => Rules(on).Classify(status, new FieldList(0), r) == AttemptOutcome.RetriableResponse));
+        Assert.Equal(expected, Those(r => Rules(on).Classify(status, null, null, r) == AttemptOutcome.RetriableResponse));
     }
 
     [Theory]
@@ -61,9 +62,7 @@ public sealed class RetryRulesTests
     [InlineData("UT", "")]
     public void Judge_WhatThePeersSidecarSays_DecidesWithoutARule(string flag, string expected)
     {
-        var fields = new FieldList(1) { { "x-konsul-response-flags", flag } };
-
-        Assert.Equal(expected, Those(r => Rules("").Classify(503, fields, r) != AttemptOutcome.Final));
+        Assert.Equal(expected, Those(r => Rules("").Classify(503, flag, null, r) != AttemptOutcome.Final));
     }
 
     [Fact]

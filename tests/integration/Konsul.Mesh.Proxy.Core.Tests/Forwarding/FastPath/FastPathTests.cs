@@ -9,7 +9,7 @@ using static Konsul.Mesh.Proxy.Core.Tests.Forwarding.FastPath.LanePair;
 
 namespace Konsul.Mesh.Proxy.Core.Tests.Forwarding.FastPath;
 
-/// <summary>Which lane a request takes, and that rules hold in each, once, also when it changes lanes on its way.</summary>
+/// <summary>Which lane a request takes, and that rules hold in each, once.</summary>
 public sealed class FastPathTests
 {
     private const string Failing = "HTTP/1.1 500 Oh\r\nContent-Length: 0\r\n\r\n";
@@ -41,6 +41,37 @@ public sealed class FastPathTests
     }
 
     [Fact]
+    public async Task DenialsRetriesAndFailures_StayOnTheFastPath()
+    {
+        var attempts = 0;
+        await using var pair = await StartAsync(_certs, Options(Lane.Fast), (request, sidecar) => sidecar.WriteAsync(request["a"] switch
+        {
+            "/retried" when Interlocked.Increment(ref attempts) == 1 => Failing,
+            "/broken" => "not HTTP\r\n\r\n",
+            _ => Ok,
+        }));
+        await pair.RouteAsync(
+            new() { Match = new() { PathExact = "/fault" }, Shares = [All], Fault = new() { AbortPercent = 100, AbortStatus = 418 } },
+            new RouteRule { Shares = [All], Retry = new RetryPolicy { NumRetries = 1, OnStatusCodes = [500] } });
+        await pair.DenyAsync(new IntentionHttpMatch { PathPrefix = "/admin" });
+
+        Assert.Equal((403, 418), (await PutAsync("/admin"), await PutAsync("/fault")));
+        Assert.Equal((200, 502), (await PutAsync("/retried"), await PutAsync("/broken")));
+        await pair.LimitAsync(Limit(1));
+        Assert.Equal((200, 429), (await PutAsync("/"), await PutAsync("/")));
+
+        // A request that overtakes the end of the previous one on another thread counts as pipelined.
+        var fallbacks = new[] { pair.Web, pair.Api }.SelectMany(s => s.MetricLines("konsul_proxy_fast_path_fallbacks_total"));
+        Assert.All(fallbacks.Where(l => !l.Contains("pipelined")), line => Assert.EndsWith(" 0", line, StringComparison.Ordinal));
+
+        async Task<int> PutAsync(string path)
+        {
+            using var client = await pair.ConnectAsync();
+            return (await client.RequestAsync($"PUT {path} HTTP/1.1\r\nHost: x\r\nA: {path}\r\nContent-Length: 2\r\n\r\nhi"))!.Status;
+        }
+    }
+
+    [Fact]
     public async Task Fallback_IsCountedOnceByItsReason()
     {
         await using var pair = await StartAsync(_certs, Options(Lane.Fast), (request, sidecar) => sidecar.WriteAsync(request["a"] switch
@@ -54,11 +85,10 @@ public sealed class FastPathTests
             new RouteRule { Shares = [All], Retry = new RetryPolicy { NumRetries = 1, OnStatusCodes = [409] } });
         (string Reason, string Start)[] cases =
         [
-            ("request_headers", "GET / HTTP/1.1\r\nX-Odd: \u00e4"), ("request_line", "PURGE / HTTP/1.1"), ("response", "GET / HTTP/1.1"),
-            ("retry", "GET / HTTP/1.1"), ("route", "GET /route HTTP/1.1"),
+            ("request_headers", "GET / HTTP/1.1\r\nX-Odd: \u00e4"), ("request_line", "PURGE / HTTP/1.1"), ("route", "GET /route HTTP/1.1"),
         ];
 
-        foreach (var (reason, start) in cases)
+        foreach (var (reason, start) in cases.Prepend(("response", "GET / HTTP/1.1")).Prepend(("retry", "GET / HTTP/1.1")))
         {
             using var client = await pair.ConnectAsync();
             await client.RequestAsync($"{start}\r\nHost: x\r\nA: {reason}\r\n\r\n");
@@ -128,7 +158,7 @@ public sealed class FastPathTests
     }
 
     [Fact]
-    public async Task Request_FallsBack_CountsOnceAgainstItsLimit()
+    public async Task Request_WithAnUnusualResponse_CountsOnceAgainstItsLimit()
     {
         await using var pair = await SayingAsync(Options(Lane.Fast), Unusual);
         await pair.LimitAsync(Limit(2));

@@ -107,7 +107,7 @@ public sealed class GrpcComparisonTests
     });
 
     [Fact]
-    public Task AppResetsOrCrashes_BeforeItsResponse() => LaneComparison.RunAsync(Grpc with { AllowsFallbacks = true }, async run =>
+    public Task AppResetsOrCrashes_BeforeItsResponse() => LaneComparison.RunAsync(Grpc, async run =>
     {
         foreach (var (code, status) in new[] { (2, "13"), (8, "1"), (11, "8"), (-1, "14") })
         {
@@ -146,7 +146,7 @@ public sealed class GrpcComparisonTests
     [InlineData(false)]
     [InlineData(true)]
     public Task RequestTimeout_EndsTheCallWithDeadlineExceeded(bool hasResponded) =>
-        LaneComparison.RunAsync(Grpc with { AllowsFallbacks = !hasResponded, SourceAborts = true }, async run =>
+        LaneComparison.RunAsync(Grpc with { SourceAborts = true }, async run =>
         {
             await run.Pair.RouteAsync(new RouteRule { Shares = [LanePair.All with { RequestTimeout = Second }] });
             var client = await run.SendAsync(Call, "ping");

@@ -59,12 +59,11 @@ public sealed class IngressComparisonTests
         Assert.Equal(200, await run.StatusAsync("GET / | host: eu.api.example.com"));
     });
 
-    /// <summary>The general path takes the request over after the gateway's policy has been applied to it.</summary>
     [Fact]
     public Task Retry_AppliesThePolicyOnce()
     {
         var (token, keys) = (Token(Issuer), KeysOf(Issuer));
-        var setup = new LaneSetup { UsesRealTime = true, AllowsFallbacks = true, Options = o => o with { TrustedHops = 1 } };
+        var setup = new LaneSetup { UsesRealTime = true, Options = o => o with { TrustedHops = 1 } };
         return LaneComparison.RunAsync(setup, async run =>
         {
             var edits = Edits(add: "x-edit");
@@ -90,6 +89,20 @@ public sealed class IngressComparisonTests
             Assert.Equal(429, await run.StatusAsync(request, "hello"));
         });
     }
+
+    /// <summary>The path is chosen before the edit, and a fixed response needs the general one.</summary>
+    [Fact]
+    public Task Route_ThatMatchesAHeaderAddedByTheGateway_Applies() => LaneComparison.RunAsync(new(), async run =>
+    {
+        await OpenAsync(run, usesTls: false, [Api with { RequestHeaders = Edits(add: "x-edit") }]);
+        await run.Pair.RouteAsync(
+            new RouteRule { Match = new() { PathExact = "/fast" }, Shares = [LanePair.All] },
+            new() { Match = new() { Header = [new() { Name = "x-edit", Exact = "added" }] }, Response = new() { StatusCode = 418 } },
+            new RouteRule { Shares = [LanePair.All] });
+
+        Assert.Equal(200, await run.StatusAsync("GET /fast | host: api.example.com"));
+        Assert.Equal(418, await run.StatusAsync("GET / | host: api.example.com"));
+    });
 
     [Fact]
     public Task TokensAndRateLimits()

@@ -41,12 +41,11 @@ public sealed class MessageComparisonTests
         await run.ForwardAsync("DELETE /a | content-length: #", "{}");
         await run.ForwardAsync("HEAD /", response: "200 OK | content-length: 5", responseBody: "");
 
-        // Early hints from an HTTP/2 app, several HTTP/1.1 Cookie headers and a HEAD response without a length need the general path.
-        run.AllowFallback(inSource: false, inDestination: app == 2);
         await run.ForwardAsync("GET / | sec-fetch-mode: navigate | upgrade-insecure-requests: 1 | sec-ch-ua: \"A\";v=\"1\"");
+
+        // Several HTTP/1.1 Cookie headers need the general path.
         run.AllowFallback(inSource: client == 1, inDestination: false);
         await run.ForwardAsync("GET / | cookie: a=1 | cookie: b=2");
-        run.AllowFallback();
         await run.ForwardAsync("HEAD /", response: "200 OK", responseBody: "");
     });
 
@@ -92,7 +91,6 @@ public sealed class MessageComparisonTests
     {
         foreach (var mode in new[] { "navigate", "cors" })
         {
-            run.AllowFallback();
             var browser = await run.SendAsync($"GET / | sec-fetch-mode: {mode}");
             var app = await run.AcceptAsync(browser);
             app.Send("103 Early Hints | link: </a.css>; rel=preload");

@@ -205,6 +205,7 @@ public sealed class PolicyComparisonTests
             var (_, seen) = await run.ForwardAsync(cases[1].Request);
             Assert.Equal((good.Split('.')[1], null, null), (seen.Head!["x-claims"], seen.Head["x_claims"], seen.Head["authorization"]));
 
+            run.AllowFallback(inDestination: false);
             Assert.Equal(401, await run.StatusAsync($"GET / | authorization: Bearer {good} | authorization: Bearer {shortLived}"));
 
             // A cached verification ends with its token, and with its key.

@@ -40,7 +40,7 @@ public sealed class Http2StreamTests : IDisposable
             var random = new Random(seed);
             var body = new byte[seed % 8 == 0 ? 1_500_000 : random.Next(40_000)];
             random.NextBytes(body);
-            using var stream = await _pool.BeginAsync(Post, endStream: false, default);
+            using var stream = await _pool.BeginAsync(Post, endStream: false, keepsInterim: false, default);
             var sending = SendAsync(stream, body, random);
 
             await stream.WaitForHeadAsync();
@@ -92,7 +92,7 @@ public sealed class Http2StreamTests : IDisposable
     [Fact]
     public async Task ClientStream_ResetOrDisposed_TellsTheOtherEnd()
     {
-        using var reset = await _pool.BeginAsync(Post, endStream: false, default);
+        using var reset = await _pool.BeginAsync(Post, endStream: false, keepsInterim: false, default);
         var disposed = _pool.TryBegin(Post, endStream: true)!;
         using var first = await AcceptAsync();
         using var second = await AcceptAsync();
@@ -105,63 +105,20 @@ public sealed class Http2StreamTests : IDisposable
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => Task.Delay(Limit, second.Aborted));
     }
 
-    [Theory]
-    [InlineData(true, "sent", "")]
-    [InlineData(false, "sentrest", "x-sum: 1|")]
-    public async Task Resume_ContinuesTheStream(bool hasEnded, string body, string trailers)
-    {
-        _accept = stream => _ = EchoAsync(stream);
-        var stream = await _pool.BeginAsync(Post, endStream: false, default);
-        await stream.WriteAsync("sent"u8.ToArray(), hasEnded);
-        await stream.WaitForHeadAsync();
-        var rest = new MemoryStream([.. "rest"u8]);
-        using var request = new HttpRequestMessage(HttpMethod.Post, "http://app/") { Content = new StreamContent(rest) };
-        request.SetSendOptions(new SendOptions { Trailers = () => [("x-sum", "1")] });
-
-        Http2ConnectionPool.Resume(request, stream, failure: null, hasEnded);
-        using var response = await _invoker.SendAsync(request, default);
-
-        Assert.Equal(body, await response.Content.ReadAsStringAsync());
-        Assert.Equal(trailers, string.Concat(response.TrailingHeaders.Select(h => $"{h.Key}: {h.Value.Single()}|")));
-        Assert.Equal(("text/plain", 4), (response.Content.Headers.ContentType!.MediaType, rest.Position));
-    }
-
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public async Task Resume_AfterARefusal_RepeatsOnlyARequestWithoutABody(bool hasBody)
-    {
-        _accept = refused =>
-        {
-            _accept = stream => _ = EchoAsync(stream);
-            refused.Reset(Http2ErrorCode.RefusedStream);
-            refused.Dispose();
-        };
-        var stream = await _pool.BeginAsync(Post, endStream: !hasBody, default);
-        var failure = await Assert.ThrowsAsync<UnprocessedException>(async () => await stream.WaitForHeadAsync());
-        using var request = new HttpRequestMessage(HttpMethod.Post, "http://app/");
-
-        Http2ConnectionPool.Resume(request, stream, failure, hasRequestEnded: true);
-        var error = await Record.ExceptionAsync(async () => (await _invoker.SendAsync(request, default)).Dispose());
-
-        Assert.Same(hasBody ? failure : null, error?.InnerException ?? error);
-    }
-
     [Fact]
-    public async Task Resume_AfterAWriteThatAnEarlyResponseCutOff_ReturnsTheResponse()
+    public async Task ClientStream_AfterAWriteThatAnEarlyResponseCutOff_ReturnsTheResponse()
     {
-        var stream = await _pool.BeginAsync(Post, endStream: false, default);
+        using var stream = await _pool.BeginAsync(Post, endStream: false, keepsInterim: false, default);
         var writing = stream.WriteAsync(new byte[300_000], endStream: true).AsTask();
         using (var served = await AcceptAsync())
         {
             served.WriteHead("HTTP/1.1 413 \r\n\r\n"u8, endStream: true);
         }
 
-        using var request = new HttpRequestMessage(HttpMethod.Post, "http://app/");
-        Http2ConnectionPool.Resume(request, stream, await Assert.ThrowsAsync<IOException>(() => writing), hasRequestEnded: false);
-        using var response = await _invoker.SendAsync(request, default);
+        await Assert.ThrowsAsync<IOException>(() => writing);
+        await stream.WaitForHeadAsync();
 
-        Assert.Equal(HttpStatusCode.RequestEntityTooLarge, response.StatusCode);
+        Assert.Equal(413, stream.Status);
     }
 
     [Theory]
@@ -172,7 +129,7 @@ public sealed class Http2StreamTests : IDisposable
         const int Half = Http2ClientConnection.StreamWindow / 2;
         var (client, server) = Connect();
         using var pool = PoolOf(() => client);
-        var beginning = pool.BeginAsync(Post, endStream: true, default).AsTask();
+        var beginning = pool.BeginAsync(Post, endStream: true, keepsInterim: false, default).AsTask();
         _time.Advance(TimeSpan.FromMilliseconds(milliseconds));
         using var wire = await Http2Wire.AcceptAsync(new System.Net.Sockets.TcpClient(), server);
         using var stream = await beginning;

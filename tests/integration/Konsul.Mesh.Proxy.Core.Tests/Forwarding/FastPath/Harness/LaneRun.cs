@@ -67,15 +67,15 @@ internal sealed class LaneRun : IAsyncDisposable
     }
 
     /// <summary>
-    /// Two fallbacks depend on timing, so a few are tolerated: a request that arrives while another thread is finishing the previous one
-    /// is taken for pipelined, and a response that arrives while another thread is finishing the upload is taken for early.
+    /// One fallback depends on timing, so it is tolerated: a request that arrives while another thread is finishing the previous one is
+    /// taken for pipelined.
     /// </summary>
     /// <returns>Null unless more requests than allowed finished on the general path.</returns>
     public static string? UnexpectedFallbacks(Sidecar sidecar, long allowed)
     {
         var general = sidecar.RequestsIn(Lane.Pipeline);
         var reasons = sidecar.MetricLines("konsul_proxy_fast_path_fallbacks_total").FindAll(l => l[^2..] != " 0");
-        var excess = general - allowed - Math.Min(Count("pipelined"), sidecar.RequestsIn(Lane.Fast)) - Math.Min(Count("early_response"), 2);
+        var excess = general - allowed - Math.Min(Count("pipelined"), sidecar.RequestsIn(Lane.Fast));
         return excess > 0 ? $"{excess} too many left the fast path of {sidecar.Service}: {string.Join(", ", reasons)}" : null;
 
         int Count(string reason) => reasons.Where(l => l.Contains(reason)).Sum(l => int.Parse(l.Split(' ')[^1]));
@@ -180,11 +180,9 @@ internal sealed class LaneRun : IAsyncDisposable
     /// <summary>The sidecars in which more requests than permitted finished on the general path.</summary>
     public IEnumerable<string> UnexpectedFallbacks()
     {
-        // The source's general path judges the destination's local replies.
-        var ofDestination = _requests.Count(r => r.Client.Head?["x-konsul-response-flags"] is not null) - Pair.Web.RequestsIn(Lane.Reject);
         string?[] problems =
         [
-            Source == Lane.Fast ? UnexpectedFallbacks(Pair.Web, _allowedFallbacks.Web + Math.Max(0, ofDestination)) : null,
+            Source == Lane.Fast ? UnexpectedFallbacks(Pair.Web, _allowedFallbacks.Web) : null,
             Destination == Lane.Fast ? UnexpectedFallbacks(Pair.Api, _allowedFallbacks.Api) : null,
         ];
         return _setup.AllowsFallbacks ? [] : problems.OfType<string>();
@@ -195,8 +193,6 @@ internal sealed class LaneRun : IAsyncDisposable
     {
         Array.ForEach(clocks, clock => clock.Advance(time));
 
-        // An endpoint that has been silent with a request pending is probed on the general path.
-        AllowFallback(inDestination: false);
         if (_setup.Client == 1)
         {
             Reconnect();

@@ -1,11 +1,12 @@
 using Konsul.Mesh.Http.Http1;
 using Konsul.Mesh.Proxy.Core.Clusters;
 using Konsul.Mesh.Proxy.Core.HttpRules;
+using Konsul.Mesh.Proxy.Core.Routing;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Primitives;
 
-namespace Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
+namespace Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 
 /// <summary>
 /// Ties a downstream connection that has sent NTLM or Negotiate credentials to its endpoints and upstream connections. Each request is
@@ -46,6 +47,8 @@ internal sealed class ConnectionAffinity(TimeProvider time) : IDisposable
             return _endpoints.GetValueOrDefault(cluster) is { IsGone: false } endpoint ? endpoint : null;
         }
     }
+
+    public bool IsPinnedTo(RequestPlan share) => EndpointIn(share.Cluster) is not null;
 
     public void Remember(ClusterState cluster, EndpointState endpoint)
     {

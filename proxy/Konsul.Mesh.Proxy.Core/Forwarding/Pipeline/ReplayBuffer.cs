@@ -1,7 +1,7 @@
 using System.Buffers;
 using Konsul.Mesh.Transport.Buffers;
 
-namespace Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
+namespace Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 
 /// <summary>A copy of the start of a request body for retries, up to <paramref name="limit"/> bytes. Not thread-safe.</summary>
 internal sealed class ReplayBuffer(int limit)

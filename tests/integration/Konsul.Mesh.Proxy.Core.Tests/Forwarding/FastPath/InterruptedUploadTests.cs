@@ -11,11 +11,11 @@ using static Konsul.Mesh.Proxy.Core.Tests.Forwarding.FastPath.Harness.LaneRun;
 namespace Konsul.Mesh.Proxy.Core.Tests.Forwarding.FastPath;
 
 /// <summary>
-/// Requests that leave the fast path halfway, mostly during an upload. The tests run alone, because they count the blocks of the
+/// Failures, retries and responses in the middle of an upload. The tests run alone, because they count the blocks of the
 /// process-wide pool.
 /// </summary>
 [Collection(nameof(Floods))]
-public sealed class FallbackTests
+public sealed class InterruptedUploadTests
 {
     private const int Buffered = 20_000;
     private const int Beyond = 25_000;
@@ -106,6 +106,8 @@ public sealed class FallbackTests
     {
         foreach (var (framing, sent) in Framings.SelectMany(f => new[] { (f, 1000), (f, Beyond) }))
         {
+            // Trailers after a declared length need the general path.
+            run.AllowFallback(inSource: framing.Length > 0, inDestination: false);
             var (client, app) = await BeginAsync(run, $"POST /{framing} | trailer: x-sum", sent);
             app.Begin("200 OK", "one");
             await client.ReceiveAsync("one");
@@ -223,7 +225,7 @@ public sealed class FallbackTests
         });
 
     [Fact]
-    public Task PipelinedRequests_BehindUploadsAndFallbacks() => CompareAsync(new(), async run =>
+    public Task PipelinedRequests_BehindUploadsAndFallbacks() => CompareAsync(new() { AllowsFallbacks = true }, async run =>
     {
         var lookalike = "GET /smuggled HTTP/1.1\r\nHost: x\r\n\r\n";
         (string Head, string Body)[] requests =
@@ -309,7 +311,6 @@ public sealed class FallbackTests
         {
             Options = o => o with { RetryBufferBytes = Buffered },
             UsesRealTime = usesRealTime,
-            AllowsFallbacks = true,
             SourceAborts = true,
         };
 

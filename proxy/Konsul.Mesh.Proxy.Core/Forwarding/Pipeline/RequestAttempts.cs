@@ -10,28 +10,29 @@ using Konsul.Mesh.Proxy.Core.Resilience;
 using Konsul.Mesh.Proxy.Core.Routing;
 using Konsul.Mesh.Telemetry.Families;
 
-namespace Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
+namespace Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 
 /// <summary>
 /// The retry state of one request: the current endpoint, the endpoints already tried and the timeouts. Once <see cref="TryRetry"/> has
 /// returned true the next attempt is certain, so the current response may be discarded.
 /// </summary>
-internal sealed class RequestAttempts(RequestContext context, int maxAttempts, RetryMetrics metrics, TimeProvider time, IRandom random)
+internal sealed class RequestAttempts(ProxyRequest request, int maxAttempts, RetryMetrics metrics, TimeProvider time, IRandom random)
 {
     private readonly List<EndpointLoad?> _tried = [];
     private ulong? _hash;
     private ClusterState? _cluster;
-    private RetryRules _rules = RoutePolicy.Default.Rules;
-    private Idempotency _request;
-    private PeerLink? _link;
     private int _dials;
     private bool _holdsRetrySlot;
     private bool _isFirstTurn;
 
+    public RoutePolicy Policy { get; private set; } = RoutePolicy.Default;
+
     public EndpointState Endpoint { get; private set; } = null!;
 
-    /// <summary>The fast path's progress, which the first attempt resumes.</summary>
-    public FastPathProgress? FastPath { get; set; }
+    public PeerLink Link { get; private set; } = null!;
+
+    /// <summary>Null unless the attempt may be hedged.</summary>
+    public RequestHedge? Hedge { get; private set; }
 
     /// <summary>The timestamp at which the attempt began.</summary>
     public long Started { get; private set; }
@@ -54,15 +55,22 @@ internal sealed class RequestAttempts(RequestContext context, int maxAttempts, R
     /// <summary>The backoff before the next attempt.</summary>
     public TimeSpan Pause { get; private set; }
 
+    private RetryRules Rules => Policy.Rules;
+
+    private Idempotency Idempotency => RetryRules.Of(request.Method, request, request.IsGrpc);
+
     /// <returns>False when the cluster has no available endpoint.</returns>
     public bool TryBegin(ClusterState cluster, RoutePolicy policy)
     {
-        _cluster = cluster;
-        _rules = policy.Rules;
-        _request = RetryRules.Of(context.Http.Request);
-        Timeouts = FastPath?.Timeouts ?? policy.StartTimeouts(time.OnCurrentLoop());
-        Pause = TimeSpan.Zero;
-        _hash = context.Hash(cluster);
+        (_cluster, Policy, Pause) = (cluster, policy, TimeSpan.Zero);
+        Timeouts = policy.StartTimeouts(time.OnCurrentLoop());
+        var hash = cluster.Model.Hash is null ? default : cluster.HashOf(request, request.Target.Query, request.Client);
+        if (hash.Cookies.Count > 0)
+        {
+            request.EditResponse(hash.SetCookies);
+        }
+
+        _hash = hash.Value;
         return TryPick(allowRepeat: false);
     }
 
@@ -72,13 +80,13 @@ internal sealed class RequestAttempts(RequestContext context, int maxAttempts, R
         Timeouts?.Dispose();
         Timeouts = null;
         _cluster = null;
-        _link = null;
+        (Link, Hedge) = (null!, null);
         Retries = Math.Max(0, _tried.Count - 1);
         _tried.Clear();
     }
 
     /// <summary>Only the first attempt of a safe request without a body may be hedged.</summary>
-    public bool MayHedge => _tried.Count == 1 && _request == Idempotency.Safe && !context.Body.Exists;
+    private bool MayHedge => _tried.Count == 1 && Idempotency == Idempotency.Safe && request.BodyLength == 0;
 
     /// <returns>The hedge's endpoint, now marked as tried; null if there is none or the retry budget is exhausted.</returns>
     public EndpointState? TryHedge()
@@ -113,28 +121,29 @@ internal sealed class RequestAttempts(RequestContext context, int maxAttempts, R
             Endpoint.Load.RecordResponse(now - Started, now);
         }
 
-        (Endpoint, _link, _dials, Started) = (other, link, dials, started);
+        (Endpoint, Link, _dials, Started) = (other, link, dials, started);
         metrics.HedgesWon(_cluster!.Model.Config.Name).Inc();
     }
 
-    /// <summary>Begins an attempt. The caller calls <see cref="EndpointState.EndRequest"/> and releases the link.</summary>
-    public PeerLink Start(PeerCredentials credentials)
+    /// <summary>Begins an attempt. The caller ends the request on the endpoint, releases the link and disposes the hedge.</summary>
+    public void Start(PeerCredentials credentials)
     {
-        var now = time.GetTimestamp();
-        IsResponseDiscarded = false;
-        _link = FastPath?.Link ?? Endpoint.AcquireLink(credentials);
-        _dials = FastPath?.Link is null ? _link.Dials : FastPath.Dials;
-        Started = FastPath?.Started ?? now;
-        FastPath = null;
-        IsProbe = Endpoint.BeginRequest(now);
-        return _link;
+        Link = Endpoint.AcquireLink(credentials);
+        (Started, _dials, IsResponseDiscarded) = (time.GetTimestamp(), Link.Dials, false);
+        IsProbe = Endpoint.BeginRequest(Started);
+        Timeouts?.Begin();
+
+        // Hedge a probe, so that the caller does not wait for an endpoint that is probably hung.
+        var delay = Policy.Retry.HedgeDelay == TimeSpan.Zero && IsProbe ? Endpoint.Load.ResponseDeadline : Policy.Retry.HedgeDelay;
+        Hedge = delay > TimeSpan.Zero && MayHedge ? new RequestHedge(this, credentials, delay, time) : null;
     }
 
     /// <summary>Evaluates the response headers.</summary>
     /// <returns>False when the response is discarded for a retry.</returns>
-    public bool Accepts(int status, FieldList fields, long now)
+    public bool Accepts(int status, string? flags, int? grpcStatus)
     {
-        if (fields.ValueOf(HeaderRules.ResponseFlags) is "UF" or "UH" or "OM")
+        var now = time.GetTimestamp();
+        if (flags is "UF" or "UH" or "OM")
         {
             Endpoint.BackOff(now);
         }
@@ -143,9 +152,11 @@ internal sealed class RequestAttempts(RequestContext context, int maxAttempts, R
             Endpoint.RecordLatency(Latency(now), now);
         }
 
-        AwaitsGrpcStatus = Endpoint.ObserveHead(status, context.IsGrpc, RetryRules.GrpcStatusOf(fields), now);
+        AwaitsGrpcStatus = Endpoint.ObserveHead(status, request.IsGrpc, grpcStatus, now);
 
-        var outcome = _rules.Classify(status, fields, _request);
+        var outcome = flags is null && !Rules.IsRetriableStatus(status) && !Rules.IsRetriableGrpcStatus(grpcStatus)
+            ? AttemptOutcome.Final
+            : Rules.Classify(status, flags, grpcStatus, Idempotency);
         if (outcome != AttemptOutcome.Final && TryRetry(outcome))
         {
             IsResponseDiscarded = true;
@@ -161,10 +172,10 @@ internal sealed class RequestAttempts(RequestContext context, int maxAttempts, R
     {
         var nothingDone = outcome is AttemptOutcome.Unsent or AttemptOutcome.Unprocessed;
         var own = maxAttempts - 1;
-        var retries = nothingDone ? Math.Max(own, _rules.MaxRetries ?? 0) : _rules.MaxRetries ?? own;
+        var retries = nothingDone ? Math.Max(own, Rules.MaxRetries ?? 0) : Rules.MaxRetries ?? own;
         ReleaseRetry();
         var isExtra = _tried.Count > retries;
-        if ((isExtra && !nothingDone) || !_rules.Allow(outcome, _request) || !context.Body.CanRewind)
+        if ((isExtra && !nothingDone) || !Rules.Allow(outcome, Idempotency) || !request.CanReplay)
         {
             return false;
         }
@@ -197,8 +208,8 @@ internal sealed class RequestAttempts(RequestContext context, int maxAttempts, R
     private bool TryPick(bool allowRepeat)
     {
         var tried = CollectionsMarshal.AsSpan(_tried);
-        var picked = FastPath?.Endpoint ?? (tried.IsEmpty ? context.Affinity?.EndpointIn(_cluster!) : null)
-            ?? _cluster!.Pick(_hash, tried, context.Body.Exists ? context.RequestHeaders.ContentLength : 0);
+        var picked = (tried.IsEmpty ? request.Affinity?.EndpointIn(_cluster!) : null)
+            ?? _cluster!.Pick(_hash, tried, request.BodyLength);
         if (allowRepeat)
         {
             picked ??= _cluster!.Pick(_hash, tried[^1..]) ?? _cluster.Pick(_hash, []);
@@ -215,14 +226,14 @@ internal sealed class RequestAttempts(RequestContext context, int maxAttempts, R
         }
 
         Endpoint = picked;
-        context.Affinity?.Remember(_cluster!, picked);
-        _isFirstTurn = !_tried.Contains(picked.Load);
+        request.Affinity?.Remember(_cluster!, picked);
+        _isFirstTurn = _tried.Count == 0 || !_tried.Contains(picked.Load);
         _tried.Add(picked.Load);
         return true;
     }
 
     /// <returns>Null when the request had to wait for a handshake.</returns>
-    private long? Latency(long now) => _link!.Dials == _dials ? now - Started : null;
+    private long? Latency(long now) => Link.Dials == _dials ? now - Started : null;
 
     private void ReleaseRetry()
     {

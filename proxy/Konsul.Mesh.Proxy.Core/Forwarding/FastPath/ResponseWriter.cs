@@ -1,0 +1,253 @@
+using System.Buffers.Text;
+using System.Globalization;
+using System.Runtime.CompilerServices;
+using System.Text.Unicode;
+using Konsul.Mesh.Http.Http1;
+using Konsul.Mesh.Http.Messages;
+using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
+using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
+using Konsul.Mesh.Proxy.Core.HttpRules;
+using Konsul.Mesh.Telemetry.Families;
+using Konsul.Mesh.Transport.Loops;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.WebUtilities;
+
+namespace Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
+
+/// <summary>
+/// Writes a fast path response to the client. Available data is coalesced into one write, nothing waits for more, and no buffer is held
+/// while the upstream is silent.
+/// </summary>
+internal sealed class ResponseWriter(FastPathRequest request, IFastPathClient client) : IInformationalResponseWriter
+{
+    private const int DateLineLength = 37;
+
+    private volatile bool _isWaitingForClient;
+
+    public bool IsWaitingForClient => _isWaitingForClient;
+
+    public Action<IHeaderEditor>? Edits { get; set; }
+
+    public int Status { get; private set; } = StatusCodes.Status499ClientClosedRequest;
+
+    public int? HeadGrpcStatus { get; private set; }
+
+    /// <summary>Whether the whole response has been written. Otherwise the client must be aborted.</summary>
+    public bool IsComplete { get; private set; }
+
+    private MessageBuffer Message => request.Message;
+
+    private FastPathSender Sender => request.Sender;
+
+    private TimeProvider Time => request.Services.Time;
+
+    public static bool IsFailure(Exception e) => e is OperationCanceledException || Http1Exchange.IsConnectionFailure(e);
+
+    public void Reset() => (Edits, Status, HeadGrpcStatus, IsComplete, _isWaitingForClient) =
+        (null, StatusCodes.Status499ClientClosedRequest, null, false, false);
+
+    public async ValueTask SendAsync(int status, IEnumerable<HeaderField> fields)
+    {
+        Message.Append(InformationalResponseWriter.Text(status, InformationalResponseWriter.Forwardable(fields)).AsSpan(..^2));
+        Message.EndHead();
+        await WriteAsync(isEnd: false);
+        EndWrite();
+    }
+
+    public async ValueTask ReplyAsync(LocalReply reply)
+    {
+        Message.Clear();
+        Message.AppendStatusLine(Status = reply.HttpStatus(request.IsGrpc));
+        var body = reply.Render(Message, request.IsGrpc);
+        HeadGrpcStatus = request.IsGrpc ? GrpcStatus.Parse(Message.Header(GrpcStatus.Header).ToString()) : null;
+        Message.Append("Content-Length", body.Length.ToString(CultureInfo.InvariantCulture));
+
+        // Nothing that follows a malformed body on its connection can be trusted.
+        EndHead(hasDate: false, reply.ClosesConnection || (Sender.Upload?.ClientFailure is not null && !client.IsHttp2));
+        Message.Append(request.Method == "HEAD" ? default : body);
+        request.BytesRelayed = Message.Body.Length;
+        await WriteAsync(isEnd: true);
+        await request.DelayAsync(reply.AbortsConnection ? LocalReply.AbortDelay : TimeSpan.Zero);
+        IsComplete = !reply.AbortsConnection;
+    }
+
+    /// <summary>Relays a response whose head is in the request's buffer, and flags the request if it breaks after it has started.</summary>
+    /// <returns>The upstream's failure if the client can still get a local reply instead.</returns>
+    [AsyncMethodBuilder(typeof(PooledTaskBuilder<>))]
+    public async ValueTask<Exception?> RelayAsync(IUpstreamExchange exchange, PlainResponse response)
+    {
+        var (hasStarted, length) = (false, 0L);
+
+        // An error means that the upstream does not want the rest. A gRPC call ends with its response.
+        var upload = Sender.Upload is { IsComplete: false } && response.Status < 400 && !request.IsGrpc ? Sender.Upload : null;
+        try
+        {
+            exchange.BeginBody(response, keepsUploading: upload is not null);
+            var more = exchange.ReadAsync(Memory<byte>.Empty);
+            var (framing, sendsTrailers) = EndResponseHead(response, exchange, more.IsCompletedSuccessfully && exchange.HasEnded);
+            var isChunked = framing == BodyFraming.Chunked && !client.IsHttp2;
+            while (true)
+            {
+                if (Message.Count > 0 && (!more.IsCompleted || Message.IsFull))
+                {
+                    hasStarted = true;
+                    request.Idle.Touch();
+                    await WriteAsync(isEnd: false);
+                    EndWrite();
+                }
+
+                try
+                {
+                    await more;
+                    if (exchange.HasEnded)
+                    {
+                        Message.BeginTrailers(isChunked);
+                        request.TrailingGrpcStatus = CopyTrailers(exchange.Trailers, sendsTrailers);
+                        break;
+                    }
+
+                    var count = await exchange.ReadAsync(Message.GetBodyMemory(exchange.SizeHint, isChunked));
+
+                    // An HTTP/2 app may send data after HEAD, 204 or 304, which an HTTP/1.1 client would take for its next response.
+                    count = framing == BodyFraming.None ? 0 : count;
+                    Message.AdvanceBody(count, isChunked);
+                    (length, hasStarted) = (length + count, hasStarted || count > 0);
+                    more = exchange.ReadAsync(Memory<byte>.Empty);
+                }
+                catch (Exception e) when (IsFailure(e) && hasStarted && framing == BodyFraming.Chunked && CanSendGrpcStatus(response))
+                {
+                    (request.Flag, var status, var message) = GrpcStatus.OfBrokenResponse(e, Sender.IsTimedOut);
+                    Message.BeginTrailers(isChunked);
+                    Message.Append(GrpcStatus.Header, status);
+                    Message.Append(GrpcStatus.MessageHeader, message);
+                    request.TrailingGrpcStatus = GrpcStatus.Parse(status);
+                    break;
+                }
+            }
+
+            Message.EndTrailers(isChunked);
+            if (upload is not null)
+            {
+                client.AllowHalfClose();
+            }
+
+            hasStarted = true;
+            await WriteAsync(isEnd: true);
+            Message.Clear();
+            await (upload?.WhenFinished() ?? Task.CompletedTask);
+            IsComplete = true;
+        }
+        catch (Exception e) when (IsFailure(e))
+        {
+            if (!hasStarted)
+            {
+                return e;
+            }
+
+            var isClientFault = _isWaitingForClient || Sender.IsClientGone || Sender.Upload?.ClientFailure is not null;
+            request.Fail(Sender.IsTimedOut ? ResponseFlag.UT : isClientFault ? ResponseFlag.DC : ResponseFlag.UC);
+        }
+
+        (Status, HeadGrpcStatus, request.BytesRelayed, _isWaitingForClient) = (response.Status, response.Head.GrpcStatus, length, false);
+        return null;
+    }
+
+    private ValueTask WriteAsync(bool isEnd)
+    {
+        _isWaitingForClient = true;
+        return client.WriteAsync(Message, isEnd);
+    }
+
+    private void EndWrite()
+    {
+        _isWaitingForClient = false;
+        Message.Clear();
+    }
+
+    /// <summary>Whether a broken response ends with the status that a direct client would see, instead of a reset.</summary>
+    private bool CanSendGrpcStatus(in PlainResponse response) =>
+        request.Plain.Head is { IsGrpc: true, WantsTrailers: true } && request.Flag == ResponseFlag.None
+        && response is { Status: StatusCodes.Status200OK, Head.GrpcStatus: null }
+        && !client.Aborted.IsCancellationRequested && Sender.Upload?.ClientFailure is null;
+
+    private void EndHead(bool hasDate, bool closes)
+    {
+        Edits?.Invoke(Message);
+        if (!hasDate)
+        {
+            Utf8.TryWrite(Message.GetSpan(DateLineLength), CultureInfo.InvariantCulture, $"Date: {Time.GetUtcNow():R}\r\n", out var count);
+            Message.Advance(count);
+        }
+
+        client.EditResponseHead(Message, closes);
+        Message.EndHead();
+        if (request.Services.Reporter.IsLogging)
+        {
+            request.ResponseHead = Message.Written.ToArray();
+        }
+        else if (request.Trace is not { IsSampled: true })
+        {
+            request.ForgetEdits();
+        }
+    }
+
+    /// <summary>Applies the header edits, and adds what Kestrel would: a missing reason or date, and the framing.</summary>
+    private (BodyFraming Framing, bool SendsTrailers) EndResponseHead(in PlainResponse response, IUpstreamExchange exchange, bool isEmpty)
+    {
+        var (framing, head) = (response.Framing == BodyFraming.UntilClose ? BodyFraming.Chunked : response.Framing, request.Plain.Head);
+        if (Message.Written.Span[PlainResponse.ReasonAt] == '\r' && !client.IsHttp2)
+        {
+            Message.Replace(PlainResponse.ReasonAt, PlainResponse.ReasonAt, ReasonPhrases.GetReasonPhrase(response.Status));
+        }
+
+        if (exchange.IsHttp2 && !client.IsHttp2 && response.Head.Length >= 0 && (head.IsGrpc || response.Head.AnnouncesTrailers)
+            && request.Plain.Method != "HEAD" && response.Status != StatusCodes.Status304NotModified)
+        {
+            // HTTP/2 allows both a Content-Length and trailers. HTTP/1.1 does not, and the trailers matter more.
+            Message.Remove("Content-Length");
+            framing = BodyFraming.Chunked;
+        }
+
+        var sendsTrailers = client.IsHttp2 || (framing == BodyFraming.Chunked
+            && TrailerContent.AreWanted(
+                response.Head.AnnouncesTrailers, head.WantsTrailers, request.Connection.IsLink && head.IsFromHttp2));
+        if (framing == BodyFraming.Chunked && isEmpty && (client.IsHttp2 || !sendsTrailers))
+        {
+            Message.Append("Content-Length: 0\r\n"u8);
+            framing = BodyFraming.None;
+        }
+        else if (framing == BodyFraming.Chunked && !client.IsHttp2)
+        {
+            Message.Append("Transfer-Encoding: chunked\r\n"u8);
+        }
+
+        if (response.Head.IsEventStream)
+        {
+            request.Idle.Start(request.Services.Options.StreamIdleTimeout, Time.GetTimestamp());
+        }
+
+        // While an upload outlasts its response, another client's request on the same kmux stream would wait behind it.
+        EndHead(response.Head.HasDate, closes: request.Connection.IsLink && Sender.Upload is { IsReceived: false } && !head.IsGrpc);
+        return (framing, sendsTrailers);
+    }
+
+    /// <returns>The gRPC status among them.</returns>
+    private int? CopyTrailers(ReadOnlySpan<byte> trailers, bool sendsTrailers)
+    {
+        int? grpcStatus = null;
+        for (var fields = new FieldLines(trailers); fields.MoveNext();)
+        {
+            if (fields.Name.SequenceEqual("grpc-status"u8) && Utf8Parser.TryParse(fields.Value, out int code, out _))
+            {
+                grpcStatus = code;
+            }
+
+            if (sendsTrailers && !HttpSyntax.IsFraming(fields.Name))
+            {
+                Message.Append(fields.Line);
+            }
+        }
+
+        return grpcStatus;
+    }
+}

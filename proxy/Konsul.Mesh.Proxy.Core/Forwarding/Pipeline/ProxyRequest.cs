@@ -1,0 +1,213 @@
+using System.Net;
+using Konsul.Mesh.Model.Authorization;
+using Konsul.Mesh.Proxy.Core.Authorization;
+using Konsul.Mesh.Proxy.Core.Clusters;
+using Konsul.Mesh.Proxy.Core.Configuration;
+using Konsul.Mesh.Proxy.Core.HttpRules;
+using Konsul.Mesh.Proxy.Core.Jwt;
+using Konsul.Mesh.Proxy.Core.Requests;
+using Konsul.Mesh.Proxy.Core.Resilience;
+using Konsul.Mesh.Proxy.Core.Tracing;
+using Konsul.Mesh.Telemetry.Families;
+using Konsul.Mesh.Transport.Loops;
+using Microsoft.Extensions.Primitives;
+
+namespace Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
+
+/// <summary>
+/// A request as a <see cref="RequestPipeline"/> sees it. Each data path derives from it to read, edit and send the request, and reuses
+/// the object for later requests on the same connection or stream slot.
+/// </summary>
+internal abstract class ProxyRequest(ConnectionState connection, ForwardingServices services) : IRequestView, IActiveRequest
+{
+    public ConnectionState Connection => connection;
+
+    public ForwardingServices Services => services;
+
+    int IActiveRequest.Slot { get; set; }
+
+    /// <summary>The timestamp at which the request arrived.</summary>
+    public long Started { get; private set; }
+
+    public RequestDestination Destination { get; set; }
+
+    /// <summary>Set once the request has been routed; null for a request to the local app.</summary>
+    public ClusterState? Cluster { get; set; }
+
+    /// <summary>Used for a request that has a <see cref="Cluster"/>.</summary>
+    public RequestAttempts Attempts => field ??= new(this, services.Options.MaxAttempts, services.Retries, services.Time, services.Random);
+
+    /// <summary><see cref="Lane.Reject"/> until the first attempt.</summary>
+    public Lane Lane { get; protected set; }
+
+    /// <summary>The proxy's own response flag; none when the response is the upstream's.</summary>
+    public ResponseFlag Flag { get; set; }
+
+    /// <summary>
+    /// The flag of a response that the peer's sidecar or gateway generated. It is only reported: unlike <see cref="Flag"/>, it does not
+    /// mean that this proxy has ended the request.
+    /// </summary>
+    public ResponseFlag PeerFlag { get; set; }
+
+    /// <summary>Bytes read from the upstream's response body; null until a response is relayed.</summary>
+    public long? BytesRelayed { get; set; }
+
+    /// <summary>The gRPC status among the trailers of the upstream's response.</summary>
+    public int? TrailingGrpcStatus { get; set; }
+
+    /// <summary>The X-Forwarded-Client-Cert value for the app. Inbound only.</summary>
+    public string? ClientCertificateHeader { get; set; }
+
+    /// <summary>The request's JWTs; set once its permissions have been evaluated.</summary>
+    public RequestTokens? Tokens { get; private set; }
+
+    /// <summary>Null while tracing is off, and for exposed paths.</summary>
+    public RequestTrace? Trace { get; set; }
+
+    public string? TraceId => Trace is null ? TraceHeaders.Read(this).TraceIdText : Trace.TraceId;
+
+    /// <summary>Set when the request must not share its upstream connection with other clients.</summary>
+    public ConnectionAffinity? Affinity { get; protected set; }
+
+    public abstract string Method { get; }
+
+    public abstract NormalizedTarget Target { get; }
+
+    public string Path => Target.Path;
+
+    public abstract string Protocol { get; }
+
+    public abstract string Scheme { get; }
+
+    public abstract IPAddress? Client { get; }
+
+    public abstract IEnumerable<KeyValuePair<string, StringValues>> Headers { get; }
+
+    public abstract bool IsGrpc { get; }
+
+    public abstract bool IsUpgrade { get; }
+
+    /// <summary>Whether a peer says that its client spoke HTTP/2.</summary>
+    public abstract bool IsFromHttp2 { get; }
+
+    /// <summary>In bytes; null if unknown.</summary>
+    public abstract long? BodyLength { get; }
+
+    /// <summary>Whether the body has yet to be read from the client.</summary>
+    public abstract bool IsStreamed { get; }
+
+    /// <summary>Whether the request can be sent again from its first byte.</summary>
+    public abstract bool CanReplay { get; }
+
+    /// <summary>Canceled when the client has gone.</summary>
+    public abstract CancellationToken Aborted { get; }
+
+    public abstract StringValues Header(string name);
+
+    public abstract StringValues ResponseHeader(string name);
+
+    public abstract string? QueryValue(string name);
+
+    public virtual ReadOnlySpan<char> GetPath(Span<char> scratch) => Target.Text.AsSpan(0, Target.Text.Length - Target.Query.Length);
+
+    /// <summary>The headers to forward. Later stages and the access log see the edits.</summary>
+    public abstract IHeaderEditor EditHeaders();
+
+    /// <summary>Replaces the target that is forwarded, but not <see cref="Target"/>.</summary>
+    public abstract void RewriteTarget(string target);
+
+    /// <summary>Edits the headers of the response, whether it is relayed or local. The edit that was added last runs first.</summary>
+    public abstract void EditResponse(Action<IHeaderEditor> edit);
+
+    /// <summary>Makes one attempt, and relays its response unless <see cref="AcceptResponse"/> discards it.</summary>
+    /// <param name="app">Null sends it to the current endpoint of <see cref="Attempts"/>.</param>
+    /// <param name="timeouts">Already running; null if there are none.</param>
+    public abstract ValueTask<AttemptResult> SendAsync(AppClient? app, RequestTimeouts? timeouts);
+
+    /// <summary>Evaluates the permissions, and keeps the JWTs that they asked for in <see cref="Tokens"/>.</summary>
+    public bool Authorize(RequestPermissions permissions) => RequestAuthorizer.Allows(permissions, this, Tokens = NewTokens());
+
+    /// <summary>Adds the headers that the proxy itself sends to the next hop.</summary>
+    public void AddOwnHeaders(IHeaderEditor headers)
+    {
+        Trace?.Inject(headers);
+        if (ClientCertificateHeader is not null)
+        {
+            HeaderRules.Set(headers, HeaderRules.ForwardedClientCertificate, ClientCertificateHeader);
+            RequestTokens.Apply(services.Tokens, Tokens, headers);
+        }
+        else if (Cluster is not null && Protocol is "HTTP/2" && connection.Listener.Model.Ingress is null
+            && Attempts.Endpoint.Target.Outside is null && Http2Hint.IsNeeded(Cluster.Model.Config.Protocol, IsGrpc))
+        {
+            Http2Hint.AddTo(headers);
+        }
+    }
+
+    /// <summary>Records the head of an upstream's response.</summary>
+    /// <param name="flags">Those of a peer's local reply. A flag that only a newer peer knows counts as none.</param>
+    /// <returns>False when it is discarded for a retry.</returns>
+    public bool AcceptResponse(int status, string? flags, int? grpcStatus)
+    {
+        if (Cluster is not null && !Attempts.Accepts(status, flags, grpcStatus))
+        {
+            return false;
+        }
+
+        PeerFlag = flags is not null && Enum.TryParse(flags, out ResponseFlag flag) && Enum.GetName(flag) == flags ? flag : default;
+        return true;
+    }
+
+    /// <summary>Sets <see cref="Flag"/> unless the request has already failed for another reason.</summary>
+    public void Fail(ResponseFlag flag) => Flag = Flag == ResponseFlag.None ? flag : Flag;
+
+    /// <summary>Ends early when the client goes.</summary>
+    public async ValueTask DelayAsync(TimeSpan delay)
+    {
+        // On another thread, the request would use or open another loop's link.
+        var loop = EventLoop.Current;
+        await Task.Delay(delay, services.Time, Aborted).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await new LoopSwitch(loop);
+    }
+
+    (IRequestView Request, long Started, bool IsGrpc) IActiveRequest.Describe() => (this, Started, IsGrpc);
+
+    /// <summary>Thread-safe while the request runs: the state that it reads no longer changes.</summary>
+    bool IActiveRequest.IsAllowedBy(RequestPermissions permissions) => RequestAuthorizer.Allows(permissions, this, NewTokens());
+
+    void IActiveRequest.Abort()
+    {
+        Flag = ResponseFlag.INT;
+        AbortClient();
+    }
+
+    protected abstract void AbortClient();
+
+    /// <summary>Registers the request before its peer's authorization is read, so that a later denial finds it.</summary>
+    protected void Begin()
+    {
+        (Started, Lane, Flag, PeerFlag) = (services.Time.GetTimestamp(), Lane.Reject, ResponseFlag.None, ResponseFlag.None);
+        (Cluster, Tokens, BytesRelayed, TrailingGrpcStatus) = (null, null, null, null);
+        connection.Requests.Enter(this);
+        connection.Pending.Dispose();
+    }
+
+    /// <summary>Reports the request and unregisters it.</summary>
+    /// <param name="grpcStatus">The one in the response headers.</param>
+    protected void End(int status, int? grpcStatus, long bytesReceived, long bytesSent, long now)
+    {
+        var flag = Flag == ResponseFlag.None ? PeerFlag : Flag;
+        var ended = new CompletedRequest(this, Lane, services.Time.GetElapsedTime(Started, now), status, flag)
+        {
+            BytesReceived = bytesReceived,
+            BytesSent = bytesSent,
+            GrpcStatus = IsGrpc ? TrailingGrpcStatus ?? grpcStatus ?? GrpcStatus.Unknown : null,
+            Cluster = Cluster,
+            Endpoint = Cluster is null || Lane == Lane.Reject ? null : Attempts.Endpoint,
+        };
+        Trace?.End(ended, ended.Endpoint is null ? 0 : Attempts.Retries);
+        services.Reporter.Record(ended);
+        connection.Requests.Leave(this);
+    }
+
+    private RequestTokens NewTokens() => new(services.Tokens, this, Target.Text);
+}

@@ -1,0 +1,47 @@
+using System.Runtime.CompilerServices;
+using Konsul.Mesh.Proxy.Core.Requests;
+using Konsul.Mesh.Transport.Loops;
+
+namespace Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
+
+/// <summary>
+/// The policy of one direction, for both data paths. A front end calls <see cref="Resolve"/> and then <see cref="ProcessAsync"/>. In
+/// between, the fast path may leave the request to Kestrel; after that, a request never changes path.
+/// </summary>
+internal abstract class RequestPipeline(ForwardingServices services)
+{
+    public ForwardingServices Services => services;
+
+    /// <summary>Has no side effects.</summary>
+    public abstract RequestDestination Resolve(ProxyRequest request);
+
+    /// <summary>Has no side effects.</summary>
+    /// <returns>Null when the fast path supports every stage that may apply to the request.</returns>
+    public abstract FallbackReason? NeedsGeneralPath(ProxyRequest request);
+
+    /// <returns>The reply for the front end to send; null when the client has its response or is gone.</returns>
+    public ValueTask<LocalReply?> ProcessAsync(ProxyRequest request) =>
+        services.Options.Buffers.IsLimited ? AdmitAsync(request) : RunAsync(request);
+
+    /// <summary>Runs the stages in order. One that rejects the request returns its reply.</summary>
+    public abstract ValueTask<LocalReply?> RunAsync(ProxyRequest request);
+
+    [AsyncMethodBuilder(typeof(PooledTaskBuilder<>))]
+    private async ValueTask<LocalReply?> AdmitAsync(ProxyRequest request)
+    {
+        var buffers = services.Options.Buffers;
+        if (!await buffers.Admission.EnterAsync(request.IsStreamed && !request.IsGrpc, request.Aborted))
+        {
+            return LocalReply.Overloaded(request, request.BodyLength != 0, buffers);
+        }
+
+        try
+        {
+            return await RunAsync(request);
+        }
+        finally
+        {
+            buffers.Admission.Leave();
+        }
+    }
+}

@@ -1,0 +1,75 @@
+using System.Runtime.CompilerServices;
+using Konsul.Mesh.Http.Http1;
+using Konsul.Mesh.Http.Messages;
+using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Proxy.Core.Clusters;
+using Konsul.Mesh.Proxy.Core.Configuration;
+using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
+using Konsul.Mesh.Transport.Loops;
+using Yarp.ReverseProxy.Forwarder;
+
+namespace Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
+
+/// <summary>The general path's sender: makes one attempt with YARP's forwarder, and runs the tunnel after an upgrade.</summary>
+internal sealed class YarpSender(IHttpForwarder forwarder, ProxyEngineOptions options, TimeProvider time)
+{
+    private readonly ForwarderConfigs _configs = new(options.RequestIdleTimeout);
+
+    [AsyncMethodBuilder(typeof(PooledTaskBuilder<>))]
+    public async ValueTask<AttemptResult> SendAsync(RequestContext context, AppClient? app, CancellationToken limit)
+    {
+        var (http, prefix) = (context.Http, app is null ? PeerLink.PeerPrefix : RequestTarget.AppPrefix);
+        var (invoker, isHttp1) = app is null ? SelectClient(context) : (app, app.Pool is Http1ConnectionPool);
+        var idleTimeout = app is null ? context.Attempts.Policy.IdleTimeout : TimeSpan.Zero;
+        var config = _configs.For(context.RequestHeaders, isHttp1, options, idleTimeout);
+        var error = await forwarder.SendAsync(http, prefix, invoker, config, context.Transformer, limit);
+        if (context.Tunnel is { } tunnel)
+        {
+            await Upgrade.RelayAsync(context, tunnel, idleTimeout > TimeSpan.Zero ? idleTimeout : options.StreamIdleTimeout, time);
+        }
+
+        if (error == ForwarderError.None)
+        {
+            return new AttemptResult(error) { HasResponse = true };
+        }
+
+        var cause = http.Features.Get<IForwarderErrorFeature>()?.Exception;
+        return new AttemptResult(Attribute(error, cause), cause)
+        {
+            HasResponse = context.HasResponse,
+            HasStarted = http.Response.HasStarted,
+            IsComplete = context.IsResponseComplete,
+            IsClientGone = http.RequestAborted.IsCancellationRequested,
+        };
+    }
+
+    /// <summary>An external service or a pinned connection gets HTTP/2 only if the service declares it or the request is gRPC.</summary>
+    private static (HttpMessageInvoker Invoker, bool IsHttp1) SelectClient(RequestContext context)
+    {
+        var (endpoint, link) = (context.Attempts.Endpoint, context.Attempts.Link);
+        var isHttp1 = context.IsUpgrade || ((endpoint.Target.Outside is not null || context.Affinity is not null)
+            && endpoint.Cluster.Model.Config.Protocol is not (ServiceProtocol.Http2 or ServiceProtocol.Grpc) && !context.IsGrpc);
+        var invoker = isHttp1 ? (context.IsOrdinary ? link.External : link.Http1)
+            : context.Attempts.Hedge is { } hedge && context.IsOrdinary ? new HttpMessageInvoker(new HedgingHandler(hedge))
+            : link.Streams;
+        return (invoker, isHttp1);
+    }
+
+    /// <summary>
+    /// YARP blames a failed read on the side that it reads from. But a failing upstream cancels the pending read of the request body, and
+    /// <see cref="WriteBehindStream"/> reports a failed write on the next read.
+    /// </summary>
+    private static ForwarderError Attribute(ForwarderError error, Exception? cause) => error switch
+    {
+        ForwarderError.RequestBodyClient when cause is AggregateException
+        {
+            InnerExceptions:
+                [OperationCanceledException { CancellationToken.IsCancellationRequested: true }, not OperationCanceledException],
+        } => ForwarderError.Request,
+        ForwarderError.RequestBodyClient when HasWriteFailed(cause) => ForwarderError.RequestBodyDestination,
+        ForwarderError.ResponseBodyDestination when HasWriteFailed(cause) => ForwarderError.ResponseBodyClient,
+        _ => error,
+    };
+
+    private static bool HasWriteFailed(Exception? cause) => ExceptionChain.Find<WriteBehindStream.WriteException>(cause) is not null;
+}

@@ -1,0 +1,94 @@
+using System.Runtime.CompilerServices;
+using Konsul.Mesh.Proxy.Core.Authorization;
+using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
+using Konsul.Mesh.Proxy.Core.HttpRules;
+using Konsul.Mesh.Proxy.Core.Networking;
+using Konsul.Mesh.Proxy.Core.Outbound;
+using Konsul.Mesh.Proxy.Core.RateLimiting;
+using Konsul.Mesh.Proxy.Core.Requests;
+using Konsul.Mesh.Proxy.Core.Resilience;
+using Konsul.Mesh.Telemetry.Families;
+using Konsul.Mesh.Transport.Loops;
+using Microsoft.AspNetCore.Http;
+using Yarp.ReverseProxy.Forwarder;
+
+namespace Konsul.Mesh.Proxy.Core.Inbound;
+
+/// <summary>Requests from peers: authorize, rate limit, then send to the local app or a terminating gateway's external service.</summary>
+internal sealed class InboundPipeline(
+    ForwardingServices services, RateLimiter rateLimiter, AppPool apps, OutboundPipeline outbound, AuthorizationMetrics metrics)
+    : RequestPipeline(services)
+{
+    private const int MaxAttempts = 3;
+
+    public override RequestDestination Resolve(ProxyRequest request) => new(request.Connection.ExternalService);
+
+    public override FallbackReason? NeedsGeneralPath(ProxyRequest request) =>
+        request.Destination.Cluster is not null || (Services.Options.MaxLocalConnections != int.MaxValue && !request.IsGrpc)
+            ? FallbackReason.Endpoint
+            : null;
+
+    [AsyncMethodBuilder(typeof(PooledTaskBuilder<>))]
+    public override async ValueTask<LocalReply?> RunAsync(ProxyRequest request)
+    {
+        if (Authorize(request) is { } denied)
+        {
+            return denied;
+        }
+
+        if (await rateLimiter.TakeAsync(request) is { } limited)
+        {
+            return LocalReply.RateLimited(limited);
+        }
+
+        if (request.Destination.Cluster is not null)
+        {
+            return await outbound.RunAsync(request);
+        }
+
+        if (request.Connection.App is not { } port)
+        {
+            return new LocalReply(StatusCodes.Status404NotFound, ResponseFlag.NR, "the service was removed from this proxy");
+        }
+
+        IdentifyPeer(request);
+        var isHttp2 = !request.IsUpgrade && await apps.UsesHttp2Async(port, request.IsGrpc, request.IsFromHttp2, request.Aborted);
+        var app = isHttp2 ? apps.Http2(port) : apps.Http11(port);
+        using var timeouts = RequestTimeouts.Of(request.IsUpgrade ? default : port.RequestTimeout, default, Services.Time.OnCurrentLoop());
+        timeouts?.Begin();
+        for (var attempt = 1; ; attempt++)
+        {
+            // Retry only a request that raced with the app closing an idle connection. Other retries are left to the caller's sidecar,
+            // which can try other instances.
+            var result = await request.SendAsync(app, timeouts);
+            if (result.Error == ForwarderError.None || attempt == MaxAttempts || !request.CanReplay
+                || result.Classify(timeouts) != AttemptOutcome.Unprocessed)
+            {
+                return result.Finish(request, "the app", timeouts);
+            }
+        }
+    }
+
+    /// <summary>The handshake identified the peer, so without L7 permissions this is one volatile read.</summary>
+    private LocalReply? Authorize(ProxyRequest request)
+    {
+        var (connection, decision) = (request.Connection, request.Connection.Decision!);
+        if (decision.Allowed)
+        {
+            return null;
+        }
+
+        var isAllowed = decision.Permissions is { } permissions && request.Authorize(permissions);
+        RequestAuthorizer.Count(metrics, connection, decision, isAllowed);
+        var cause = decision is { IntentionId: "", Permissions: null } ? ": no intention matches, and the default is deny" : "";
+        return isAllowed
+            ? null
+            : LocalReply.Denied(request, $"access denied: {connection.Peer!.QualifiedService} may not call {connection.Service}{cause}");
+    }
+
+    private void IdentifyPeer(ProxyRequest request)
+    {
+        var trusted = Services.Options.CertificateHops == 0 ? "" : request.Header(HeaderRules.ForwardedClientCertificate).ToString();
+        request.ClientCertificateHeader = ForwardedClientCert.Append(trusted, request.Connection.ClientCertificateHeader!);
+    }
+}

@@ -1,0 +1,113 @@
+using System.Runtime.CompilerServices;
+using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
+using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
+using Konsul.Mesh.Proxy.Core.HttpRules;
+using Konsul.Mesh.Proxy.Core.Requests;
+using Konsul.Mesh.Proxy.Core.Routing;
+using Konsul.Mesh.Telemetry.Families;
+using Konsul.Mesh.Transport.Loops;
+
+namespace Konsul.Mesh.Proxy.Core.Outbound;
+
+/// <summary>Requests to a service: route, inject faults, edit, then send with retries. Gateways end with these stages too.</summary>
+/// <param name="byHost">The cluster of a normalized host.</param>
+internal sealed class OutboundPipeline(
+    ForwardingServices services, Func<string, RoutedCluster?> byHost, RetryingSender sender, RequestMirror mirrors)
+    : RequestPipeline(services)
+{
+    private readonly RoutePolicy _defaultPolicy =
+        new() { RequestTimeout = services.Options.RequestTimeout, Retry = services.Options.Retry };
+
+    /// <summary>By the original destination, the listener or the Host header.</summary>
+    public override RequestDestination Resolve(ProxyRequest request)
+    {
+        var listener = request.Connection.Listener.Model;
+        return new(request.Connection.Destination is { } address
+            ? listener.Capture?.Find(address)
+            : listener.Cluster ?? byHost(HostName.Of(request.Header("Host"))));
+    }
+
+    public override FallbackReason? NeedsGeneralPath(ProxyRequest request) =>
+        request.Destination.Routes?.IsFast(request, areHeadersFinal: true) is false ? FallbackReason.Route : null;
+
+    public override ValueTask<LocalReply?> RunAsync(ProxyRequest request) => RunAsync(request, filter: null);
+
+    /// <param name="filter">Only on the general path.</param>
+    public ValueTask<LocalReply?> RunAsync(ProxyRequest request, SendFilter? filter)
+    {
+        if (request.Destination.Cluster is not { } cluster)
+        {
+            return new(Unroutable(request));
+        }
+
+        var plan = request.Destination.Routes is { } routes ? Split(routes.Match(request), request.Affinity) : new(cluster, _defaultPolicy);
+        request.Cluster = plan.Cluster;
+        return plan.Steps is null && filter is null ? sender.SendAsync(request, plan.Policy) : RunStepsAsync(request, plan, filter);
+    }
+
+    [AsyncMethodBuilder(typeof(PooledTaskBuilder<>))]
+    private async ValueTask<LocalReply?> RunStepsAsync(ProxyRequest request, RequestPlan plan, SendFilter? filter)
+    {
+        var steps = plan.Steps ?? RouteSteps.None;
+        if (steps.Fault?.NextDelay() is { } delay)
+        {
+            await request.DelayAsync(delay);
+            if (request.Aborted.IsCancellationRequested)
+            {
+                request.Fail(ResponseFlag.DC);
+                return null;
+            }
+        }
+
+        if (steps.Fault?.NextAbort() is { } status)
+        {
+            return new LocalReply(status, ResponseFlag.FI, "aborted by fault injection");
+        }
+
+        if (steps.Response is { } response)
+        {
+            await response.WriteAsync(((RequestContext)request).Http);
+            return null;
+        }
+
+        if (steps.Rewrite is { } rewrite)
+        {
+            request.RewriteTarget(rewrite.Apply(request.Target.Text));
+        }
+
+        steps.RequestHeaders?.Apply(request.EditHeaders());
+        if (steps.ResponseHeaders is { } edits)
+        {
+            request.EditResponse(edits.Apply);
+        }
+
+        if (steps.Mirror is null && filter is null)
+        {
+            return await sender.SendAsync(request, plan.Policy);
+        }
+
+        await FilterAndMirrorAsync((RequestContext)request, plan, filter);
+        return null;
+    }
+
+    private async Task FilterAndMirrorAsync(RequestContext context, RequestPlan plan, SendFilter? filter)
+    {
+        using var copy = plan.Steps?.Mirror is { } mirror ? mirrors.Begin(context, mirror) : null;
+        await (filter is null ? ForwardAsync() : filter(plan, ForwardAsync));
+        if (copy is not null)
+        {
+            context.Trace?.Inject(context.EditHeaders());
+            await copy.SendAsync(context.Http, context.TraceId);
+        }
+
+        Task ForwardAsync() => context.RespondAsync(sender.SendAsync(context, plan.Policy));
+    }
+
+    private static RequestPlan Split(RuleModel rule, ConnectionAffinity? affinity) =>
+        (affinity is null ? null : rule.Find(affinity.IsPinnedTo)) ?? rule.Next();
+
+    /// <summary>If a captured address has left the mesh, closing the connection lets the client's next one pass through.</summary>
+    private static LocalReply Unroutable(ProxyRequest request) => request.Connection.Destination is null
+        ? LocalReply.NoRoute
+        : LocalReply.Unavailable(ResponseFlag.UH, "no healthy upstream") with { ClosesConnection = true };
+}
