@@ -1,11 +1,12 @@
 using Grpc.Core;
+using Konsul.Mesh.ApiClient;
 
 namespace Konsul.Mesh.Proxy.Control;
 
 /// <summary>The token in use, or the lack of one, from when it is set until it is replaced.</summary>
 internal sealed class AclCredential(string? secret)
 {
-    public const string Header = "X-Consul-Token";
+    public const string Header = ApiCall.TokenHeader;
 
     private readonly TaskCompletionSource _rejected = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _replaced = new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -1,6 +1,6 @@
 using System.Net;
-using System.Net.Http.Headers;
 using System.Text.Json.Nodes;
+using Konsul.Mesh.ApiClient;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Wire.Streaming;
@@ -105,9 +105,8 @@ internal sealed class ServerApi(ServerPool servers, string ns, TimeProvider time
     private async Task<ApiResult> PutAsync(
         string server, string target, JsonObject? body, RegistrationVersion version, CancellationToken cancellation)
     {
-        using var request = new HttpRequestMessage(HttpMethod.Put, (Uri?)null);
+        using var request = ApiCall.Request(HttpMethod.Put, null, ApiCall.Json(body));
         request.Headers.Add(RegistrationVersion.Header, version.ToString());
-        request.Content = ContentOf(body);
 
         var link = servers.Link(server);
         var result = await SendAsync(link, request, Scoped(target), isBlocking: false, cancellation);
@@ -122,18 +121,12 @@ internal sealed class ServerApi(ServerPool servers, string ns, TimeProvider time
         return result;
     }
 
-    private static StringContent? ContentOf(JsonObject? body) =>
-        body is null ? null : new StringContent(body.ToJsonString(), new MediaTypeHeaderValue("application/json"));
-
-    private string Scoped(string target) =>
-        NamespacedKey.IsDefault(ns) ? target : $"{target}{(target.Contains('?', StringComparison.Ordinal) ? '&' : '?')}ns={ns}";
+    private string Scoped(string target) => NamespacedKey.IsDefault(ns) ? target : ApiCall.WithQuery(target, $"ns={ns}");
 
     private async Task<ApiResult> PostAsync(string target, string? secret, JsonObject? body, CancellationToken cancellation)
     {
-        using var request = new HttpRequestMessage(HttpMethod.Post, (Uri?)null) { Content = ContentOf(body) };
+        using var request = ApiCall.Request(HttpMethod.Post, secret, ApiCall.Json(body));
         request.Options.Set(ServerPool.OwnToken, true);
-        if (secret is not null)
-            request.Headers.Add(AclCredential.Header, secret);
         return await SendSlowAsync(request, target, cancellation);
     }
 
@@ -152,36 +145,31 @@ internal sealed class ServerApi(ServerPool servers, string ns, TimeProvider time
     {
         var (started, timeout) = (time.GetTimestamp(), _isExiting ? ExitTimeout : servers.Timeouts.Scale(RequestTimeout));
         var credential = request.Options.TryGetValue(ServerPool.OwnToken, out _) ? null : servers.Credential;
-        using var deadline = new CancellationTokenSource(timeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellation);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         await using var silence =
             isBlocking ? null : link.Activity.CancelOnSilence(either, servers.Timeouts.Scale(ServerLink.SilenceTimeout));
         try
         {
-            using var response = await servers.SendAsync(link, request, target, either.Token);
-            if (response.StatusCode == HttpStatusCode.Forbidden)
+            var response = await ApiCall.SendAsync(limit => servers.SendAsync(link, request, target, limit), timeout, time, either.Token);
+            if (response.Status == HttpStatusCode.Forbidden)
                 credential?.Reject();
-            var text = await response.Content.ReadAsStringAsync(either.Token);
-            var reason =
-                response.IsSuccessStatusCode ? "" : $"{(int)response.StatusCode} {text[..Math.Min(text.Length, MaxReason)]}".Trim();
-            return new ApiResult(response.StatusCode, reason)
+            var text = response.Text;
+            var reason = response.IsSuccess ? "" : $"{(int)response.Status} {text[..Math.Min(text.Length, MaxReason)]}".Trim();
+            return new ApiResult(response.Status, reason)
             {
                 Body = text,
-                Index = Header(response, "X-Consul-Index"),
-                Node = Header(response, RegistrationVersion.NodeHeader),
-                Version = RegistrationVersion.Parse(Header(response, RegistrationVersion.Header)),
+                Index = response.Header(ServerResponse.IndexHeader),
+                Node = response.Header(RegistrationVersion.NodeHeader),
+                Version = RegistrationVersion.Parse(response.Header(RegistrationVersion.Header)),
             };
         }
         catch (Exception e) when (e is HttpRequestException or IOException)
         {
             return new ApiResult(null, $"{link.Address} is unreachable: {e.Message}");
         }
-        catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
+        catch (Exception e) when (e is TimeoutException or OperationCanceledException && !cancellation.IsCancellationRequested)
         {
             return new ApiResult(null, $"no response from {link.Address} within {time.GetElapsedTime(started).TotalSeconds:0} s");
         }
     }
-
-    private static string? Header(HttpResponseMessage response, string name) =>
-        response.Headers.TryGetValues(name, out var values) ? values.First() : null;
 }

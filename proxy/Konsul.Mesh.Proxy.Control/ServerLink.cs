@@ -6,6 +6,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Grpc.Core;
 using Grpc.Net.Client;
+using Konsul.Mesh.ApiClient;
 using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Proxy.Control;
@@ -86,8 +87,7 @@ internal sealed class ServerLink : IDisposable
     /// <param name="rawTarget">The exact path and query; '%2F' is preserved.</param>
     public async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, string rawTarget, CancellationToken cancellation)
     {
-        request.RequestUri = new Uri(
-            $"https://{Address}{rawTarget}", new UriCreationOptions { DangerousDisablePathAndQueryCanonicalization = true });
+        request.RequestUri = ApiCall.ExactUri($"https://{Address}{rawTarget}");
         request.Version = HttpVersion.Version20;
         request.VersionPolicy = HttpVersionPolicy.RequestVersionExact;
         try

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using System.Text.Json.Serialization;
+using Konsul.Mesh.ApiClient;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 
@@ -10,8 +11,6 @@ namespace Konsul.Mesh.Proxy.NodeAgent.Servers;
 /// <param name="Index">X-Consul-Index; 0 without one.</param>
 internal sealed record BufferedResponse(int Status, byte[] Body, ulong Index, Dictionary<string, string> Headers)
 {
-    private const string IndexHeader = "X-Consul-Index";
-
     private static readonly string[] Kept =
     [
         "Content-Type", "Content-Security-Policy", "X-Content-Type-Options", "X-Consul-Results-Filtered-By-ACLs",
@@ -30,7 +29,7 @@ internal sealed record BufferedResponse(int Status, byte[] Body, ulong Index, Di
     public string Text => Encoding.UTF8.GetString(Body);
 
     public static BufferedResponse Of(int status, byte[] body, Func<string, string?> header) => new(
-        status, body, ulong.TryParse(header(IndexHeader), CultureInfo.InvariantCulture, out var index) ? index : 0,
+        status, body, ulong.TryParse(header(ServerResponse.IndexHeader), CultureInfo.InvariantCulture, out var index) ? index : 0,
         Kept.Where(name => header(name) is not null).ToDictionary(name => name, name => header(name)!));
 
     public static BufferedResponse Error(int status, string text) =>
@@ -45,7 +44,7 @@ internal sealed record BufferedResponse(int Status, byte[] Body, ulong Index, Di
         using var output = new MemoryStream();
         var http = new DefaultHttpContext { Request = { Method = method, Body = new MemoryStream(body) }, Response = { Body = output } };
         http.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget = target;
-        http.Request.Headers["X-Consul-Token"] = token;
+        http.Request.Headers[ApiCall.TokenHeader] = token;
         await handler(http);
         return Of(http.Response.StatusCode, output.ToArray(), name => http.Response.Headers[name]);
     }
@@ -56,7 +55,7 @@ internal sealed record BufferedResponse(int Status, byte[] Body, ulong Index, Di
         foreach (var (name, value) in Headers)
             response.Headers[name] = value;
         if (Index > 0)
-            response.Headers[IndexHeader] = Index.ToString(CultureInfo.InvariantCulture);
+            response.Headers[ServerResponse.IndexHeader] = Index.ToString(CultureInfo.InvariantCulture);
         await response.Body.WriteAsync(Body);
     }
 }

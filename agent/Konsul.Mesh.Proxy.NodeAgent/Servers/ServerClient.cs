@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.IO.Compression;
 using Konsul.Mesh.Api.Http;
+using Konsul.Mesh.ApiClient;
 using Konsul.Mesh.Proxy.Control;
 
 namespace Konsul.Mesh.Proxy.NodeAgent.Servers;
@@ -78,35 +79,31 @@ internal sealed class ServerClient(ServerPool pool, string node, TimeProvider ti
         HttpMethod method, string target, string? token, byte[]? body, TimeSpan timeout, CancellationToken cancellation,
         ServerLink? link = null)
     {
-        using var request = new HttpRequestMessage(method, (Uri?)null) { Content = body is null ? null : new ByteArrayContent(body) };
+        if (token.AsSpan().ContainsAnyExceptInRange(' ', '~'))
+            return BufferedResponse.Error(403, Api.Authorization.AclCaller.NotFound);
+        using var request = ApiCall.Request(method, token is "" ? null : token, body is null ? null : new ByteArrayContent(body));
         request.Options.Set(ServerPool.OwnToken, true);
         request.Headers.TryAddWithoutValidation(ApiContext.AgentHeader, node);
         request.Headers.TryAddWithoutValidation("Accept-Encoding", "gzip");
-        if (token is { Length: > 0 } && !token.AsSpan().ContainsAnyExceptInRange(' ', '~'))
-            request.Headers.TryAddWithoutValidation(AclCredential.Header, token);
-        else if (token is { Length: > 0 })
-            return BufferedResponse.Error(403, Api.Authorization.AclCaller.NotFound);
-        using var deadline = new CancellationTokenSource(timeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellation);
         try
         {
-            using var response = await (link?.SendAsync(request, target, either.Token) ?? pool.SendAsync(request, target, either.Token));
-            return await ReadAsync(response, either.Token);
+            return Decode(await ApiCall.SendAsync(
+                limit => link?.SendAsync(request, target, limit) ?? pool.SendAsync(request, target, limit), timeout, time, cancellation));
         }
-        catch (Exception e) when (e is HttpRequestException or IOException or OperationCanceledException or ObjectDisposedException)
+        catch (Exception e) when (e is HttpRequestException or IOException or TimeoutException or ObjectDisposedException)
         {
             cancellation.ThrowIfCancellationRequested();
-            return BufferedResponse.Unreachable(deadline.IsCancellationRequested ? $"timeout after {timeout.TotalSeconds:0} s" : e.Message);
+            return BufferedResponse.Unreachable(e.Message);
         }
     }
 
     public Task<BufferedResponse> GetAsync(string target, string? token, CancellationToken cancellation) =>
         SendAsync(HttpMethod.Get, target, token, null, Timeout, cancellation);
 
-    private async Task<BufferedResponse> ReadAsync(HttpResponseMessage response, CancellationToken cancellation)
+    private BufferedResponse Decode(ServerResponse response)
     {
-        var body = await response.Content.ReadAsByteArrayAsync(cancellation);
-        if (response.Content.Headers.ContentEncoding.Contains("gzip"))
+        var body = response.Body;
+        if (response.Header("Content-Encoding") == "gzip")
         {
             using var plain = new MemoryStream();
             using (var gzip = new GZipStream(new MemoryStream(body), CompressionMode.Decompress))
@@ -114,11 +111,7 @@ internal sealed class ServerClient(ServerPool pool, string node, TimeProvider ti
             body = plain.ToArray();
         }
 
-        var read = BufferedResponse.Of((int)response.StatusCode, body, name =>
-            response.Headers.NonValidated.TryGetValues(name, out var value)
-                || response.Content.Headers.NonValidated.TryGetValues(name, out value)
-                ? value.ToString()
-                : null);
+        var read = BufferedResponse.Of((int)response.Status, body, response.Header);
         Index = Math.Max(Index, read.Index);
         return read;
     }

@@ -49,7 +49,7 @@ internal static class CommandHandler
         using var timeout = new CancellationTokenSource(settings.Timeout, environment.Time);
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation, timeout.Token);
         void Progress() => timeout.CancelAfter(settings.Timeout);
-        using var api = new ApiClient(settings.Address, settings, environment);
+        using var api = new HttpApi(settings.Address, settings, environment);
         CommandResult result;
         try
         {

@@ -8,7 +8,7 @@ namespace Konsul.Mesh.Cli.Commands;
 /// <param name="Progress">Restarts --timeout. Commands that transfer a lot of data call it for each block.</param>
 /// <param name="Cancellation">Signaled on timeout or interrupt.</param>
 internal sealed record Invocation(
-    ParseResult Parse, Settings Settings, CliEnvironment Environment, ApiClient Api, Action Progress, CancellationToken Cancellation)
+    ParseResult Parse, Settings Settings, CliEnvironment Environment, HttpApi Api, Action Progress, CancellationToken Cancellation)
 {
     public T? Value<T>(Option<T> option) => Parse.GetValue(option);
 

@@ -1,8 +1,7 @@
-using System.Globalization;
-using System.Net;
 using System.Net.Http.Json;
 using System.Security.Cryptography.X509Certificates;
 using System.Text.Json.Nodes;
+using Konsul.Mesh.ApiClient;
 using Konsul.Mesh.Kubernetes.Configuration;
 using Konsul.Mesh.Net;
 
@@ -48,7 +47,7 @@ internal sealed class ServerClient(HttpMessageHandler handler, Uri address, Func
 
     /// <summary>A blocking query: returns once the index passes <paramref name="index"/>, or after 30 s. 0 does not wait.</summary>
     public Task<(JsonNode? Body, ulong Index)> WatchAsync(string path, ulong index, CancellationToken cancellationToken) => SendAsync(
-        HttpMethod.Get, $"{path}{(path.Contains('?', StringComparison.Ordinal) ? '&' : '?')}index={index}&wait={WaitSeconds}s", null,
+        HttpMethod.Get, ApiCall.WithQuery(path, $"index={index}&wait={WaitSeconds}s"), null,
         RequestTimeout + TimeSpan.FromSeconds(WaitSeconds), cancellationToken);
 
     public async Task<JsonNode?> PutAsync(string path, JsonNode body, CancellationToken cancellationToken) =>
@@ -63,25 +62,17 @@ internal sealed class ServerClient(HttpMessageHandler handler, Uri address, Func
     private async Task<(JsonNode? Body, ulong Index)> SendAsync(
         HttpMethod method, string path, JsonNode? body, TimeSpan timeout, CancellationToken cancellationToken)
     {
-        using var deadline = new CancellationTokenSource(timeout, time);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellationToken);
-        using var request = new HttpRequestMessage(method, path) { Content = body is null ? null : JsonContent.Create(body) };
-        if (token() is { } secret)
-            request.Headers.Add("X-Consul-Token", secret);
+        using var request = ApiCall.Request(method, token(), body is null ? null : JsonContent.Create(body), new(path, UriKind.Relative));
         try
         {
-            using var response = await _http.SendAsync(request, linked.Token);
-            var index = response.Headers.TryGetValues("X-Consul-Index", out var values)
-                ? ulong.Parse(values.First(), CultureInfo.InvariantCulture)
-                : 0;
-            if (response.StatusCode == HttpStatusCode.NotFound && method != HttpMethod.Put)
-                return (null, index);
-            if (!response.IsSuccessStatusCode)
-                throw new ServerException((int)response.StatusCode, (await response.Content.ReadAsStringAsync(linked.Token)).Trim());
-            var content = await response.Content.ReadAsByteArrayAsync(linked.Token);
-            return (content.Length == 0 ? null : JsonNode.Parse(content), index);
+            var response = await ApiCall.SendAsync(limit => _http.SendAsync(request, limit), timeout, time, cancellationToken);
+            if (!response.IsFound && method != HttpMethod.Put)
+                return (null, response.Index);
+            if (!response.IsSuccess)
+                throw new ServerException((int)response.Status, response.Text);
+            return (response.Body.Length == 0 ? null : JsonNode.Parse(response.Body), response.Index);
         }
-        catch (OperationCanceledException e) when (!cancellationToken.IsCancellationRequested)
+        catch (TimeoutException e)
         {
             throw new HttpRequestException($"{method} {path.Split('?')[0]} timed out", e);
         }

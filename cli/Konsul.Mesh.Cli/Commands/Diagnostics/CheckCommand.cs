@@ -37,7 +37,7 @@ internal static class CheckCommand
         }
 
         var problems = checks.Where(c => c.Text("Status") != "ok").ToList();
-        var isPartial = response.Headers?.Contains("X-Consul-Results-Filtered-By-ACLs") == true;
+        var isPartial = response.Header("X-Consul-Results-Filtered-By-ACLs") is not null;
         var summary = string.Join(", ", ((string[])["ok", "warning", "error", "skipped"])
             .Where(counts.ContainsKey).Select(s => $"{counts[s]} {s}"));
         return new CommandResult

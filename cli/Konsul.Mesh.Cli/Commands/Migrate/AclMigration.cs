@@ -95,7 +95,7 @@ internal sealed class AclMigration(Migration migration)
     }
 
     /// <summary>Lists leave out a policy's rules, an auth method's configuration and, in older Consul releases, a token's secret.</summary>
-    private async Task<JsonObject?> ReadAsync(ApiClient api, string kind, string name, JsonObject listed, string idField)
+    private async Task<JsonObject?> ReadAsync(HttpApi api, string kind, string name, JsonObject listed, string idField)
     {
         if (kind == Role || (listed.ContainsKey("SecretID") && !listed.IsTrue("Legacy")))
         {

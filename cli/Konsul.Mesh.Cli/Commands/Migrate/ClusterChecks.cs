@@ -54,7 +54,7 @@ internal sealed class ClusterChecks(Migration migration, Settings source)
     }
 
     /// <summary>An empty listing is a 404, so without this any web server would pass for an empty cluster.</summary>
-    private async Task RequireApiAsync(ApiClient api, string what)
+    private async Task RequireApiAsync(HttpApi api, string what)
     {
         var (response, error) = await migration.GetAsync(api, "/v1/status/leader");
         if (response is not { IsFound: true, Text: ['"', .., '"'] })

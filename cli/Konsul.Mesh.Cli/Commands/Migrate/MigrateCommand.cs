@@ -50,7 +50,7 @@ internal static class MigrateCommand
         }
 
         var settings = SourceSettings(run);
-        using var source = new ApiClient(settings.Address, settings, run.Environment);
+        using var source = new HttpApi(settings.Address, settings, run.Environment);
         var migration = new Migration(run, source, run.Value(DryRun), run.Value(Overwrite));
         await new ClusterChecks(migration, settings).RunAsync(parts);
         if (parts.Contains("kv"))

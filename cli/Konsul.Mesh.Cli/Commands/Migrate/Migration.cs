@@ -9,11 +9,11 @@ namespace Konsul.Mesh.Cli.Commands.Migrate;
 /// The two clusters of one run. The source only ever gets GET requests. A request that either side rejects ends up in the report;
 /// an unreachable server or a timeout ends the run.
 /// </summary>
-internal sealed class Migration(Invocation run, ApiClient source, bool dryRun, bool overwrite)
+internal sealed class Migration(Invocation run, HttpApi source, bool dryRun, bool overwrite)
 {
-    public ApiClient Source => source;
+    public HttpApi Source => source;
 
-    public ApiClient Target => run.Api;
+    public HttpApi Target => run.Api;
 
     public Uri TargetAddress => run.Settings.Address;
 
@@ -34,7 +34,7 @@ internal sealed class Migration(Invocation run, ApiClient source, bool dryRun, b
     public string EntriesPath(string kind) => $"/v1/config/{kind}{(HasNamespaces && ConfigEntryReader.IsNamespaced(kind) ? "?ns=*" : "")}";
 
     /// <summary>Has no size limit, and restarts the timeout whenever data arrives.</summary>
-    public async Task<(ApiResponse? Response, string? Error)> GetAsync(ApiClient api, string path)
+    public async Task<(ApiResponse? Response, string? Error)> GetAsync(HttpApi api, string path)
     {
         try
         {
@@ -50,7 +50,7 @@ internal sealed class Migration(Invocation run, ApiClient source, bool dryRun, b
     }
 
     /// <summary>For optional endpoints: null unless the request succeeds.</summary>
-    public async Task<JsonNode?> ProbeAsync(ApiClient api, string path) =>
+    public async Task<JsonNode?> ProbeAsync(HttpApi api, string path) =>
         await GetAsync(api, path) is ({ IsFound: true } response, _) ? response.Json() : null;
 
     /// <summary>Lists objects at the source, and reports it if the list fails or is incomplete.</summary>

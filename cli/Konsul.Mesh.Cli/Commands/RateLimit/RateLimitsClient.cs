@@ -26,7 +26,8 @@ internal static class RateLimitsClient
         return pages;
     }
 
-    public static ApiClient Client(Invocation run, string address) => new(Settings.AddressOf(address), run.Settings with { Token = null }, run.Environment);
+    public static HttpApi Client(Invocation run, string address) =>
+        new(Settings.AddressOf(address), run.Settings with { Token = null }, run.Environment);
 
     private static ApiResponse Must(string address, ApiResponse response) => response.IsFound
         ? response

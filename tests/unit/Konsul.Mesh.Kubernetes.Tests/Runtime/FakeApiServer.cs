@@ -30,7 +30,7 @@ internal sealed class FakeApiServer(FakeApp app) : IAsyncDisposable
 
     public void Run(Func<IKubernetes, CancellationToken, Task> work, TimeProvider time, TimeSpan? keepAlive = null)
     {
-        var client = ApiClient.Create(new() { Host = $"https://{Relay.Address}", SkipTlsVerify = true }, time, keepAlive);
+        var client = ClientFactory.Create(new() { Host = $"https://{Relay.Address}", SkipTlsVerify = true }, time, keepAlive);
         _running.Add((client, work(client, _stop.Token)));
     }
 

@@ -4,7 +4,7 @@ using k8s;
 namespace Konsul.Mesh.Kubernetes.Runtime;
 
 /// <summary>Creates the Kubernetes client, with the health checks and retries of client-go's transport.</summary>
-internal static class ApiClient
+internal static class ClientFactory
 {
     /// <param name="config">Modified.</param>
     /// <param name="keepAlive">A connection gets an HTTP/2 ping after this much silence, and has as long to reply. Default 10 s.</param>

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
+using Konsul.Mesh.ApiClient;
 using Konsul.Mesh.Cli.Output;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Net;
@@ -9,7 +10,7 @@ using Konsul.Mesh.Net;
 namespace Konsul.Mesh.Cli.Api;
 
 /// <summary>Sends requests to one HTTP address, and maps failures to exit codes and messages.</summary>
-internal sealed class ApiClient : IDisposable
+internal sealed class HttpApi : IDisposable
 {
     private const int MaxResponseBytes = 64 << 20;
 
@@ -22,7 +23,7 @@ internal sealed class ApiClient : IDisposable
     private string? _datacenter;
     private bool _isGlobal;
 
-    public ApiClient(Uri address, Settings settings, CliEnvironment environment)
+    public HttpApi(Uri address, Settings settings, CliEnvironment environment)
     {
         _address = address;
         _settings = settings;
@@ -70,12 +71,8 @@ internal sealed class ApiClient : IDisposable
     public Task<ApiResponse> PutAsync(string pathAndQuery, byte[] body, CancellationToken cancellation) =>
         SendAsync(HttpMethod.Put, pathAndQuery, new ByteArrayContent(body), cancellation);
 
-    public Task<ApiResponse> PutAsync(string pathAndQuery, JsonObject body, CancellationToken cancellation)
-    {
-        var content = new StringContent(body.ToJsonString());
-        content.Headers.ContentType = new("application/json");
-        return SendAsync(HttpMethod.Put, pathAndQuery, content, cancellation);
-    }
+    public Task<ApiResponse> PutAsync(string pathAndQuery, JsonObject body, CancellationToken cancellation) =>
+        SendAsync(HttpMethod.Put, pathAndQuery, ApiCall.Json(body), cancellation);
 
     public Task<ApiResponse> PostAsync(string pathAndQuery, byte[] body, CancellationToken cancellation) =>
         SendAsync(HttpMethod.Post, pathAndQuery, new ByteArrayContent(body), cancellation);
@@ -105,21 +102,11 @@ internal sealed class ApiClient : IDisposable
 
         if (_datacenter is { } datacenter)
         {
-            pathAndQuery += $"{(pathAndQuery.Contains('?', StringComparison.Ordinal) ? '&' : '?')}dc={Uri.EscapeDataString(datacenter)}";
-            pathAndQuery += _isGlobal ? "&global" : "";
+            pathAndQuery = ApiCall.WithQuery(pathAndQuery, $"dc={Uri.EscapeDataString(datacenter)}{(_isGlobal ? "&global" : "")}");
         }
 
-        // Keys may hold ".." and "%2F": the path must arrive as it was written.
-        var exact = new UriCreationOptions { DangerousDisablePathAndQueryCanonicalization = true };
-        using var request = new HttpRequestMessage(method, new Uri(_address.GetLeftPart(UriPartial.Authority) + pathAndQuery, exact))
-        {
-            Content = content,
-        };
-        if (_settings.Token is { } token)
-        {
-            request.Headers.Add("X-Consul-Token", token);
-        }
-
+        var uri = ApiCall.ExactUri(_address.GetLeftPart(UriPartial.Authority) + pathAndQuery);
+        using var request = ApiCall.Request(method, _settings.Token, content, uri);
         if (_settings.Namespace is { } ns)
         {
             request.Headers.Add("X-Consul-Namespace", ns);
@@ -146,7 +133,7 @@ internal sealed class ApiClient : IDisposable
             {
                 ShowIfVerbose(request, response, "streamed body");
                 await download(await response.Content.ReadAsStreamAsync(cancellation));
-                return new ApiResponse(response.StatusCode, []) { Headers = response.Headers };
+                return new ApiResponse(response, []);
             }
 
             await response.Content.LoadIntoBufferAsync(MaxResponseBytes, cancellation);
@@ -157,7 +144,7 @@ internal sealed class ApiClient : IDisposable
                 Renderer.WriteError(_environment.Error, $"konsulctl: warning: {Line(warning)}\n");
             }
 
-            return EnsureSuccess(new ApiResponse(response.StatusCode, body) { Headers = response.Headers });
+            return EnsureSuccess(new ApiResponse(response, body));
         }
         catch (OperationCanceledException e)
         {
@@ -202,7 +189,7 @@ internal sealed class ApiClient : IDisposable
             throw new CliException(CliExit.PermissionDenied, response.Text.Length > 0 ? Line(response.Text) : "permission denied");
         }
 
-        if (status is (< 200 or >= 300) and not 404)
+        if (!response.IsSuccess && response.IsFound)
         {
             throw new CliException(
                 CliExit.Failed,

@@ -1,0 +1,44 @@
+using System.Net.Http.Headers;
+using System.Text.Json.Nodes;
+
+namespace Konsul.Mesh.ApiClient;
+
+/// <summary>Builds and sends a request to the HTTP API.</summary>
+public static class ApiCall
+{
+    public const string TokenHeader = "X-Consul-Token";
+
+    public static HttpRequestMessage Request(HttpMethod method, string? token, HttpContent? content, Uri? uri = null)
+    {
+        var request = new HttpRequestMessage(method, uri) { Content = content };
+        if (token is not null)
+            request.Headers.Add(TokenHeader, token);
+        return request;
+    }
+
+    public static StringContent? Json(JsonNode? body) =>
+        body is null ? null : new StringContent(body.ToJsonString(), new MediaTypeHeaderValue("application/json"));
+
+    public static string WithQuery(string target, string query) =>
+        $"{target}{(target.Contains('?', StringComparison.Ordinal) ? '&' : '?')}{query}";
+
+    /// <summary>Keys may hold ".." and "%2F": the path must arrive as it was written.</summary>
+    public static Uri ExactUri(string url) => new(url, new UriCreationOptions { DangerousDisablePathAndQueryCanonicalization = true });
+
+    /// <exception cref="TimeoutException">The whole response did not arrive in time, or the handler timed out.</exception>
+    public static async Task<ServerResponse> SendAsync(
+        Func<CancellationToken, Task<HttpResponseMessage>> send, TimeSpan timeout, TimeProvider time, CancellationToken cancellation)
+    {
+        using var deadline = new CancellationTokenSource(timeout, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellation);
+        try
+        {
+            using var response = await send(either.Token);
+            return new ServerResponse(response, await response.Content.ReadAsByteArrayAsync(either.Token));
+        }
+        catch (OperationCanceledException e) when (!cancellation.IsCancellationRequested)
+        {
+            throw new TimeoutException($"timeout after {timeout.TotalSeconds:0} s", e);
+        }
+    }
+}
