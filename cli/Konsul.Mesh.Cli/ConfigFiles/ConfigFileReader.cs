@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using Konsul.Mesh.Formats;
 using Konsul.Mesh.Model.ConfigFiles;
 using Konsul.Mesh.Model.Text;
 

@@ -1,3 +1,5 @@
+using Konsul.Mesh.Formats;
+
 namespace Konsul.Mesh.Cli.Snapshots;
 
 /// <summary>A snapshot file that was verified when opened.</summary>
@@ -15,7 +17,7 @@ internal sealed record SnapshotFile(FileStream Stream, SnapshotMeta Meta) : IAsy
                 throw new InvalidDataException("not a regular file");
             }
 
-            var meta = await SnapshotArchive.VerifyAsync(stream, progress, cancellation);
+            var meta = await VerifyAsync(stream, progress, cancellation);
             stream.Position = 0;
             var whole = new SnapshotFile(stream, meta);
             stream = null;
@@ -38,5 +40,38 @@ internal sealed record SnapshotFile(FileStream Stream, SnapshotMeta Meta) : IAsy
         }
     }
 
+    /// <param name="archive">Seekable, and positioned at its start.</param>
+    /// <exception cref="InvalidDataException">Not a snapshot, incomplete, or altered. The message never quotes the content.</exception>
+    public static async Task<SnapshotMeta> VerifyAsync(Stream archive, Action progress, CancellationToken cancellation)
+    {
+        try
+        {
+            var reader = new SnapshotArchive(archive, Error) { VerifiesEnd = true, Progress = progress };
+            var (json, size, isConsul) = await reader.ReadAsync(System.IO.Stream.Null, cancellation);
+            var meta = SnapshotMeta.Parse(json) with { IsConsul = isConsul };
+            return meta.Size == size
+                ? meta
+                : throw new InvalidDataException($"the size of {SnapshotArchive.State} does not match {SnapshotArchive.Meta}");
+        }
+        catch (Exception e) when (e is EndOfStreamException or FormatException or ArgumentException or InvalidOperationException
+            or OverflowException)
+        {
+            throw new InvalidDataException("not a gzipped tar archive, or truncated");
+        }
+        catch (OutOfMemoryException)
+        {
+            // TarReader allocates the size that an extended header declares before it reads any of it.
+            throw Error(ArchiveFault.HeaderTooLarge, "");
+        }
+    }
+
     public ValueTask DisposeAsync() => Stream.DisposeAsync();
+
+    private static InvalidDataException Error(ArchiveFault fault, string entry) => new(fault switch
+    {
+        ArchiveFault.UnexpectedEntry => $"unexpected or duplicate archive entry; expected {SnapshotArchive.Entries}",
+        ArchiveFault.MissingEntry => $"missing archive entry; expected {SnapshotArchive.Entries}",
+        ArchiveFault.ChecksumMismatch => $"checksum mismatch for {entry}",
+        _ => "an archive entry is too large",
+    });
 }

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Konsul.Mesh.Formats;
 
 namespace Konsul.Mesh.Cli.Snapshots;
 

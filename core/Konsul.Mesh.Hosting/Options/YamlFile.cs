@@ -1,7 +1,5 @@
+using Konsul.Mesh.Formats;
 using Konsul.Mesh.Hosting.Lifecycle;
-using YamlDotNet.Core;
-using YamlDotNet.Core.Events;
-using YamlDotNet.RepresentationModel;
 
 namespace Konsul.Mesh.Hosting.Options;
 
@@ -9,10 +7,6 @@ namespace Konsul.Mesh.Hosting.Options;
 internal static class YamlFile
 {
     private const int MaxBytes = 1 << 20;
-    private const int MaxDepth = ConfigNode.MaxDepth;
-
-    /// <summary>Each alias can add another <see cref="MaxDepth"/> levels, which the loader hashes recursively.</summary>
-    private const int MaxAliases = 64;
 
     /// <param name="options">The current verb's options.</param>
     /// <param name="others">Other verbs' options: accepted but ignored, so that programs can share a file.</param>
@@ -32,10 +26,9 @@ internal static class YamlFile
         // A file does not name another file.
         byKey.Remove(CommonOptions.Config);
         var values = new Dictionary<string, string>(StringComparer.Ordinal);
-        foreach (var (key, node) in Root(path).SelectMany(entry => Flatten(entry, byKey)))
+        foreach (var (name, node) in Root(path).SelectMany(entry => Flatten(entry.Name, entry.Value, byKey)))
         {
-            var where = $"{path} line {key.Start.Line}";
-            var name = (key as YamlScalarNode)?.Value ?? throw new StartupException(ExitCode.BadFile, $"{where}: keys must be strings");
+            var where = $"{path} line {node.Line}";
             if (!byKey.TryGetValue(name, out var option))
             {
                 throw new StartupException(ExitCode.Usage, $"{where}: unknown key {name}{Suggestion.For(name, byKey.Values.Select(o => o.Key))}");
@@ -45,7 +38,7 @@ internal static class YamlFile
             if (option.IsEmpty(value))
             {
                 // [] is a deliberate value.
-                if (node is not YamlSequenceNode { Children.Count: 0 })
+                if (node.Items is not [])
                 {
                     empty[option.Name] = $"{where}: {name}";
                 }
@@ -67,107 +60,36 @@ internal static class YamlFile
         return values;
     }
 
-    private static IEnumerable<KeyValuePair<YamlNode, YamlNode>> Flatten(
-        KeyValuePair<YamlNode, YamlNode> entry, Dictionary<string, OptionSpec> options)
+    private static IEnumerable<(string, ConfigNode)> Flatten(string name, ConfigNode node, Dictionary<string, OptionSpec> options) =>
+        node.Members is null || options.ContainsKey(name) || !options.Keys.Any(key => key.StartsWith(name + "_", StringComparison.Ordinal))
+            ? [(name, node)]
+            : node.Members.Select(member => ($"{name}_{member.Name}", member.Value));
+
+    private static string ValueOf(ConfigNode node, OptionSpec option, string where) => node switch
     {
-        if (entry is not { Key: YamlScalarNode { Value: { } name }, Value: YamlMappingNode block } || options.ContainsKey(name)
-            || !options.Keys.Any(key => key.StartsWith(name + "_", StringComparison.Ordinal)))
-        {
-            return [entry];
-        }
-
-        foreach (var key in block.Children.Keys.OfType<YamlScalarNode>().ToList())
-        {
-            key.Value = $"{name}_{key.Value}";
-        }
-
-        return block.Children;
-    }
-
-    private static string ValueOf(YamlNode node, OptionSpec option, string where) => node switch
-    {
-        YamlScalarNode scalar => IsNull(scalar) ? "" : scalar.Value ?? "",
-        YamlSequenceNode list when option.Kind == OptionKind.List && list.Children.All(c => c is YamlScalarNode) =>
-            string.Join(',', list.Children.Cast<YamlScalarNode>().Select(c => c.Value)),
+        { Text: { } text } => IsNull(node) ? "" : text,
+        { Items: { } items } when option.Kind == OptionKind.List && items.All(item => item.Text is not null) =>
+            string.Join(',', items.Select(item => item.Text)),
         _ => throw new StartupException(
             ExitCode.Usage, $"{where}: {option.Key} must be {(option.Kind == OptionKind.List ? "a list of strings" : "a single value")}"),
     };
 
-    /// <summary>The loader has no limits, and the scanner reports some syntax errors without a position.</summary>
-    private static void CheckSyntax(string text)
+    private static bool IsNull(ConfigNode node) => node is { IsString: false, Text: "" or "~" or "null" or "Null" or "NULL" };
+
+    private static IReadOnlyList<(string Name, ConfigNode Value)> Root(string path)
     {
-        var (parser, position) = (new Parser(new StringReader(text)), Mark.Empty);
-        var open = new Stack<(AnchorName Anchor, long Start)>();
-        var sizes = new Dictionary<AnchorName, long>();
-        var (size, aliased, aliases) = (0L, 0L, 0);
-        try
-        {
-            while (parser.MoveNext())
-            {
-                position = parser.Current!.Start;
-                switch (parser.Current)
-                {
-                    case Scalar scalar:
-                        size += sizes[scalar.Anchor] = scalar.Value.Length + 1;
-                        break;
-                    case NodeEvent collection:
-                        open.Push((collection.Anchor, size++));
-                        break;
-                    case MappingEnd or SequenceEnd:
-                        var (anchor, start) = open.Pop();
-                        sizes[anchor] = size - start;
-                        break;
-                    case AnchorAlias alias when open.Any(o => o.Anchor == alias.Value):
-                        throw new YamlException(position, position, "an alias refers to itself");
-                    case AnchorAlias alias:
-                        size += sizes.GetValueOrDefault(alias.Value);
-                        aliased += sizes.GetValueOrDefault(alias.Value);
-                        aliases++;
-                        break;
-                }
-
-                if (open.Count > MaxDepth)
-                {
-                    throw new YamlException(position, position, $"more than {MaxDepth} levels of nesting");
-                }
-
-                if (aliases > MaxAliases || aliased > MaxBytes)
-                {
-                    throw new YamlException(position, position, $"more than {MaxAliases} aliases, or aliases that expand to over 1 MiB");
-                }
-            }
-        }
-        catch (Exception e) when (e is not YamlException)
-        {
-            throw new YamlException(position, position, "syntax error; look for an unclosed bracket or quote", e);
-        }
-    }
-
-    private static bool IsNull(YamlScalarNode scalar) => scalar.Style == ScalarStyle.Plain
-        && scalar.Value is "" or "~" or "null" or "Null" or "NULL";
-
-    private static IEnumerable<KeyValuePair<YamlNode, YamlNode>> Root(string path)
-    {
-        var text = "";
         try
         {
             using var file = File.OpenRead(path);
-            text = ConfigText.Read(file, MaxBytes)
+            var text = ConfigText.Read(file, MaxBytes)
                 ?? throw new StartupException(ExitCode.BadFile, $"the configuration file {path} is larger than {MaxBytes} bytes");
-            CheckSyntax(text);
-            var yaml = new YamlStream();
-            yaml.Load(new StringReader(text));
-            return yaml.Documents.Count switch
+            return YamlDocuments.Parse(text, isOptionFile: true) switch
             {
-                0 => [],
-                1 when yaml.Documents[0].RootNode is YamlMappingNode mapping => mapping.Children,
-                1 when yaml.Documents[0].RootNode is YamlScalarNode scalar && IsNull(scalar) => [],
+                [] => [],
+                [{ Members: { } members }] => members,
+                [var only] when IsNull(only) => [],
                 _ => throw new StartupException(ExitCode.BadFile, $"the configuration file {path} must contain a single YAML mapping"),
             };
-        }
-        catch (YamlException e)
-        {
-            throw new StartupException(ExitCode.BadFile, $"{path} {YamlError.Of(text, e.Start.Line, e.Message).Message}");
         }
         catch (ConfigFileException e)
         {

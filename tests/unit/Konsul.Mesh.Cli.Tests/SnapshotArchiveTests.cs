@@ -12,7 +12,8 @@ public sealed class SnapshotArchiveTests
     {
         var blocks = 0;
 
-        Assert.Equal(Meta, await SnapshotArchive.VerifyAsync(new MemoryStream(TestSnapshot.Whole), () => blocks++, TestContext.Current.CancellationToken));
+        Assert.Equal(Meta, await SnapshotFile.VerifyAsync(
+            new MemoryStream(TestSnapshot.Whole), () => blocks++, TestContext.Current.CancellationToken));
         Assert.Equal(1, blocks);
     }
 
@@ -104,7 +105,7 @@ public sealed class SnapshotArchiveTests
         var state = new byte[1_000_000];
         var blocks = 0;
 
-        await SnapshotArchive.VerifyAsync(
+        await SnapshotFile.VerifyAsync(
             new MemoryStream(TestSnapshot.Zip(TestSnapshot.Tar(TestSnapshot.Parts(TestSnapshot.Meta.Replace(":5}", ":1000000}", StringComparison.Ordinal), state)))),
             () => blocks++,
             TestContext.Current.CancellationToken);
@@ -113,7 +114,7 @@ public sealed class SnapshotArchiveTests
     }
 
     private static Task<SnapshotMeta> VerifyAsync(byte[] archive) =>
-        SnapshotArchive.VerifyAsync(new MemoryStream(archive), () => { }, TestContext.Current.CancellationToken);
+        SnapshotFile.VerifyAsync(new MemoryStream(archive), () => { }, TestContext.Current.CancellationToken);
 
     private static async Task<string> RefusedAsync(byte[] archive) =>
         (await Assert.ThrowsAsync<InvalidDataException>(() => VerifyAsync(archive))).Message;

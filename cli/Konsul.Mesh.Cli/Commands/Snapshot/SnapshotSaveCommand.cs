@@ -95,7 +95,7 @@ internal static class SnapshotSaveCommand
         file.Position = 0;
         try
         {
-            return await SnapshotArchive.VerifyAsync(file, run.Progress, run.Cancellation);
+            return await SnapshotFile.VerifyAsync(file, run.Progress, run.Cancellation);
         }
         catch (InvalidDataException e)
         {

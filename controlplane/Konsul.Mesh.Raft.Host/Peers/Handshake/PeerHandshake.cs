@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Net.Security;
 using System.Security.Cryptography;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Raft.Host.Peers.Codec;
 using Konsul.Mesh.Raft.Host.Peers.Network;
 using Microsoft.Extensions.Logging;
@@ -97,7 +98,8 @@ internal sealed class PeerHandshake(
     private async Task<PeerSession> RunAsync(
         IPeerConnection connection, PeerRole role, Func<HelloExchange, Task<PeerHello>> exchange, CancellationToken cancellationToken)
     {
-        var limited = new LimitedStream(connection.Stream, options.MaxBytesBeforeProof);
+        var limited = new LimitedStream(connection.Stream, options.MaxBytesBeforeProof, () => new PeerProtocolException(
+            PeerFault.TooMuchBeforeProof, $"The peer sent more than {options.MaxBytesBeforeProof} bytes before authenticating."));
         var tls = new SslStream(limited);
         PeerCertificates? theirs = null;
         var reader = new FrameReader(tls);
@@ -107,7 +109,7 @@ internal sealed class PeerHandshake(
             theirs = await PeerTls.AuthenticateAsync(tls, role, certificate ?? Ephemeral, cancellationToken);
             using var state = new HelloExchange(this, connection, role, certificate, theirs, tls, reader);
             var peer = await state.RunAsync(exchange);
-            limited.Lift();
+            limited.Remaining = long.MaxValue;
             var session = new PeerSession(peer, role, connection, tls, reader, theirs, s => _open.TryRemove(s, out _));
             _open[session] = true;
 

@@ -45,7 +45,7 @@ internal sealed class BackupSchedule : IAsyncDisposable
     /// <summary>An emptied secondary datacenter keeps its cluster ID, so an index that falls also marks a new cluster.</summary>
     private static IEnumerable<string> NewestPerCluster(IEnumerable<string> oldestFirst)
     {
-        var all = oldestFirst.Select(path => (File: new FileInfo(path), Origin: SnapshotArchive.ReadOrigin(path)))
+        var all = oldestFirst.Select(path => (File: new FileInfo(path), Origin: StateArchive.ReadOrigin(path)))
             .Where(s => s.File.Exists).ToList();
         return all.Where((s, i) => i == all.Count - 1
                 || all[i + 1].Origin.Cluster != s.Origin.Cluster || all[i + 1].Origin.Index < s.Origin.Index)

@@ -25,7 +25,7 @@ internal sealed class SnapshotEndpoints(ReplicatedState state, SnapshotRestore r
         var response = context.Http.Response;
         response.ContentType = "application/x-gzip";
         context.SetReadHeaders(view.Index);
-        await SnapshotArchive.WriteAsync(view, state.Log.Status.Term, version, scratch, response.Body, context.Aborted);
+        await StateArchive.WriteAsync(view, state.Log.Status.Term, version, scratch, response.Body, context.Aborted);
     }
 
     private async Task RestoreAsync(ApiContext context)
@@ -34,7 +34,7 @@ internal sealed class SnapshotEndpoints(ReplicatedState state, SnapshotRestore r
             limit.MaxRequestBodySize = null;
         try
         {
-            await using var snapshot = await SnapshotArchive.ReadAsync(context.Http.Request.Body, scratch, MaxState, context.Aborted);
+            await using var snapshot = await StateArchive.ReadAsync(context.Http.Request.Body, scratch, MaxState, context.Aborted);
             await restore.RunAsync(snapshot, context.Aborted);
         }
         catch (SnapshotRefusedException e)

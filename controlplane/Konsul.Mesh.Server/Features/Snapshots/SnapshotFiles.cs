@@ -17,7 +17,7 @@ internal static class SnapshotFiles
         {
             await using (var file = new FileStream(partial, options))
             {
-                await SnapshotArchive.WriteAsync(
+                await StateArchive.WriteAsync(
                     state.View, state.Log.Status.Term, ServerOptions.ProgramVersion, folder, file, cancellation);
                 file.Flush(flushToDisk: true);
             }

@@ -177,6 +177,8 @@ public sealed class OptionSchemaTests : IDisposable
     [InlineData("config: other.yaml\n", 64, "FILE line 1: unknown key config")]
     [InlineData("- a\n- b\n", 65, "the configuration file FILE must contain a single YAML mapping")]
     [InlineData("? [a]\n: b\n", 65, "FILE line 1: keys must be strings")]
+    [InlineData("<<: {expect: 3}\n", 64, "FILE line 1: unknown key <<")]
+    [InlineData("expect: 3\n---\n", 65, "the configuration file FILE must contain a single YAML mapping")]
     public void Parse_BadFile_NamesLineAndKey(string yaml, int code, string sentence)
     {
         var file = Write(yaml);

@@ -72,12 +72,12 @@ public sealed class SnapshotArchiveTests : IDisposable
     private async Task<byte[]> WriteAsync()
     {
         using var archive = new MemoryStream();
-        await SnapshotArchive.WriteAsync(new StateStore().View, 1, "test", _scratch, archive, TestContext.Current.CancellationToken);
+        await StateArchive.WriteAsync(new StateStore().View, 1, "test", _scratch, archive, TestContext.Current.CancellationToken);
         return archive.ToArray();
     }
 
     private Task<FileStream> ReadAsync(byte[] archive) =>
-        SnapshotArchive.ReadAsync(new MemoryStream(archive), _scratch, MaxState, TestContext.Current.CancellationToken);
+        StateArchive.ReadAsync(new MemoryStream(archive), _scratch, MaxState, TestContext.Current.CancellationToken);
 
     private static async Task<byte[]> TarAsync((string Name, byte[] Bytes) entry)
     {

@@ -3,33 +3,40 @@ using Konsul.Mesh.Model.Text;
 using YamlDotNet.Core;
 using YamlDotNet.Core.Events;
 
-namespace Konsul.Mesh.Cli.ConfigFiles;
+namespace Konsul.Mesh.Formats;
 
 /// <summary>Parses the documents of a YAML file from events, because YamlDotNet's loader limits neither nesting nor aliases.</summary>
-internal sealed partial class YamlDocuments(Parser parser)
+public sealed partial class YamlDocuments
 {
     /// <summary>Limits a file's total alias expansion: the characters of their scalars plus one per node.</summary>
     private const int MaxAliased = 1 << 20;
+    private const int MaxOptionAliases = 64;
 
+    private readonly Parser _parser;
+    private readonly bool _isOptionFile;
     private readonly Dictionary<AnchorName, (ConfigNode Node, long Size, int Height)> _anchors = [];
     private long _size;
     private long _aliased;
     private int _deepest;
     private int _values;
+    private int _aliases;
 
+    private YamlDocuments(Parser parser, bool isOptionFile) => (_parser, _isOptionFile) = (parser, isOptionFile);
+
+    /// <param name="isOptionFile">Keeps empty documents, merge keys and scalars as written. A plain scalar is never a string.</param>
     /// <exception cref="ConfigFileException">The text is invalid or exceeds a limit.</exception>
-    public static List<ConfigNode> Parse(string text)
+    public static List<ConfigNode> Parse(string text, bool isOptionFile = false)
     {
         var parser = new Parser(new StringReader(text));
         try
         {
-            return new YamlDocuments(parser).Documents();
+            return new YamlDocuments(parser, isOptionFile).Documents();
         }
         catch (YamlException e)
         {
             throw YamlError.Of(text, e.Start.Line, e.Message);
         }
-        catch (Exception e) when (e is InvalidOperationException or ArgumentException or OverflowException)
+        catch (Exception e) when (e is not ConfigFileException)
         {
             // The scanner reports some syntax errors this way, without a position.
             throw YamlError.Of(text, parser.Current?.Start.Line ?? 1, "syntax error; look for an unclosed bracket or quote");
@@ -39,9 +46,9 @@ internal sealed partial class YamlDocuments(Parser parser)
     private List<ConfigNode> Documents()
     {
         var documents = new List<ConfigNode>();
-        while (parser.MoveNext())
+        while (_parser.MoveNext())
         {
-            if (parser.Current is DocumentStart && parser.MoveNext() && Node(0) is { IsNull: false } document)
+            if (_parser.Current is DocumentStart && _parser.MoveNext() && Node(0) is { IsNull: false } document)
                 documents.Add(document);
         }
 
@@ -50,7 +57,7 @@ internal sealed partial class YamlDocuments(Parser parser)
 
     private ConfigNode Node(int depth)
     {
-        var current = parser.Current!;
+        var current = _parser.Current!;
         var line = (int)current.Start.Line;
         ConfigNode.Count(ref _values, line);
         if (current is AnchorAlias alias)
@@ -77,6 +84,9 @@ internal sealed partial class YamlDocuments(Parser parser)
         Reach(depth + target.Height, line);
         _size += target.Size;
         _aliased += target.Size;
+        if (_isOptionFile && (++_aliases > MaxOptionAliases || _aliased > MaxAliased))
+            throw new ConfigFileException(
+                line, $"invalid YAML: more than {MaxOptionAliases} aliases, or aliases that expand to over 1 MiB");
         return _aliased <= MaxAliased ? target.Node : throw new ConfigFileException(line, "aliases expand to over 1 MiB");
     }
 
@@ -87,7 +97,7 @@ internal sealed partial class YamlDocuments(Parser parser)
     private List<ConfigNode> Items(int depth)
     {
         var items = new List<ConfigNode>();
-        while (parser.MoveNext() && parser.Current is not SequenceEnd)
+        while (_parser.MoveNext() && _parser.Current is not SequenceEnd)
             items.Add(Node(depth));
         return items;
     }
@@ -95,29 +105,37 @@ internal sealed partial class YamlDocuments(Parser parser)
     private List<(string, ConfigNode)> Members(int depth)
     {
         var (members, merged) = (new List<(string Name, ConfigNode Value)>(), new List<(string Name, ConfigNode Value)>());
+        int? invalidKeyLine = null;
         var names = new HashSet<string>(StringComparer.Ordinal);
-        while (parser.MoveNext() && parser.Current is not MappingEnd)
+        while (_parser.MoveNext() && _parser.Current is not MappingEnd)
         {
-            var line = (int)parser.Current!.Start.Line;
-            var key = parser.Current as Scalar ?? throw new ConfigFileException(line, "invalid YAML: mapping keys must be scalars");
-            if (!names.Add(key.Value))
-                throw new ConfigFileException(line, $"field \"{DisplayText.Of(key.Value)}\" is specified more than once");
-            _size += key.Value.Length;
-            parser.MoveNext();
+            var line = (int)_parser.Current!.Start.Line;
+            var isMerge = !_isOptionFile && _parser.Current is Scalar { Value: "<<", Style: ScalarStyle.Plain };
+            var key = _isOptionFile ? Node(depth).Text
+                : (_parser.Current as Scalar)?.Value ?? throw new ConfigFileException(line, "invalid YAML: mapping keys must be scalars");
+            if (key is not null && !names.Add(key))
+                throw new ConfigFileException(line, $"field \"{DisplayText.Of(key)}\" is specified more than once");
+            _size += _isOptionFile ? 0 : key!.Length;
+            _parser.MoveNext();
             var value = Node(depth);
-            if (key is { Value: "<<", Style: ScalarStyle.Plain })
+            if (key is null)
+            {
+                // An exceeded limit takes precedence.
+                invalidKeyLine ??= line;
+            }
+            else if (isMerge)
             {
                 merged.AddRange((value.Items ?? [value]).SelectMany(
                     source => source.Members ?? throw new ConfigFileException(line, "invalid YAML: << requires a mapping")));
             }
             else
             {
-                members.Add((key.Value, value with { Line = line }));
+                members.Add((key, value with { Line = line }));
             }
         }
 
         members.AddRange(merged.Where(m => names.Add(m.Name)));
-        return members;
+        return invalidKeyLine is { } at ? throw new ConfigFileException(at, "keys must be strings") : members;
     }
 
     /// <summary>A plain scalar is null, a boolean or a number if it looks like one in JSON.</summary>
@@ -126,6 +144,7 @@ internal sealed partial class YamlDocuments(Parser parser)
         _size += scalar.Value.Length;
         return scalar.Value switch
         {
+            _ when _isOptionFile => new ConfigNode(line) { Text = scalar.Value, IsString = scalar.Style != ScalarStyle.Plain },
             _ when scalar.Style != ScalarStyle.Plain || scalar.Tag == "tag:yaml.org,2002:str" => ConfigNode.String(line, scalar.Value),
             "" or "~" or "null" or "Null" or "NULL" => new ConfigNode(line),
             "true" or "True" or "TRUE" or "false" or "False" or "FALSE" => new ConfigNode(line) { Text = scalar.Value },

@@ -1,13 +1,20 @@
-namespace Konsul.Mesh.Raft.Host.Peers.Handshake;
+namespace Konsul.Mesh.Net;
 
-/// <summary>Limits the bytes that a peer can send before it authenticates.</summary>
-internal sealed class LimitedStream(Stream inner, int limit) : Stream
+/// <summary>Limits the bytes read from a stream, which it owns. Asynchronous writes pass through.</summary>
+public class LimitedStream(Stream inner, long limit, Func<Exception> exceeded) : Stream
 {
-    private long _left = limit;
+    private long _remaining = limit;
+
+    /// <summary>Bytes that may still be read.</summary>
+    public long Remaining
+    {
+        get => Volatile.Read(ref _remaining);
+        set => Volatile.Write(ref _remaining, value);
+    }
 
     public override bool CanRead => true;
 
-    public override bool CanWrite => true;
+    public override bool CanWrite => inner.CanWrite;
 
     public override bool CanSeek => false;
 
@@ -19,16 +26,10 @@ internal sealed class LimitedStream(Stream inner, int limit) : Stream
         set => throw new NotSupportedException();
     }
 
-    /// <summary>Removes the limit after authentication.</summary>
-    public void Lift() => Volatile.Write(ref _left, long.MaxValue);
-
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
         var read = await inner.ReadAsync(buffer, cancellationToken);
-        return Interlocked.Add(ref _left, -read) >= 0
-            ? read
-            : throw new PeerProtocolException(PeerFault.TooMuchBeforeProof,
-                $"The peer sent more than {limit} bytes before authenticating.");
+        return Charge(buffer.Span[..read]);
     }
 
     public override Task<int> ReadAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
@@ -42,8 +43,7 @@ internal sealed class LimitedStream(Stream inner, int limit) : Stream
 
     public override Task FlushAsync(CancellationToken cancellationToken) => inner.FlushAsync(cancellationToken);
 
-    public override int Read(byte[] buffer, int offset, int count) => throw new NotSupportedException(
-        "Only asynchronous reads are supported.");
+    public override int Read(byte[] buffer, int offset, int count) => Charge(buffer.AsSpan(offset, inner.Read(buffer, offset, count)));
 
     public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException(
         "Only asynchronous writes are supported.");
@@ -55,6 +55,9 @@ internal sealed class LimitedStream(Stream inner, int limit) : Stream
     public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
 
     public override void SetLength(long value) => throw new NotSupportedException();
+
+    protected virtual int Charge(ReadOnlySpan<byte> read) =>
+        Interlocked.Add(ref _remaining, -read.Length) >= 0 ? read.Length : throw exceeded();
 
     protected override void Dispose(bool disposing)
     {
