@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Konsul.Mesh.Jwt;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
@@ -20,6 +21,7 @@ internal sealed class JwksSource : IDisposable
     public static readonly TimeSpan FilePollInterval = TimeSpan.FromSeconds(2);
 
     private static readonly TimeSpan MaxStale = TimeSpan.FromHours(1);
+    private static readonly TimeSpan DefaultTimeout = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan DefaultCacheDuration = TimeSpan.FromMinutes(5);
     private static readonly TimeSpan DefaultBaseBackoff = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan DefaultMaxBackoff = TimeSpan.FromMinutes(1);
@@ -81,7 +83,7 @@ internal sealed class JwksSource : IDisposable
         while (!stop.IsCancellationRequested)
         {
             var requested = _refreshRequested = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            var loaded = await TryLoadAsync(() => JwksFetcher.FetchAsync(remote, _time, stop), cache);
+            var loaded = await TryLoadAsync(() => FetchAsync(remote, stop), cache);
             metrics.Fetches(_provider, loaded).Inc();
 
             var wait = loaded ? cache : backoff;
@@ -119,5 +121,29 @@ internal sealed class JwksSource : IDisposable
                 (_keys, _loadedText) = (null, null);
             return false;
         }
+    }
+
+    private async Task<string> FetchAsync(RemoteKeySet remote, CancellationToken stop)
+    {
+        var timeout = remote.RequestTimeoutMs > 0 ? TimeSpan.FromMilliseconds(remote.RequestTimeoutMs) : DefaultTimeout;
+        using var fetcher = new JwksFetcher(Trust(remote.JwksCluster?.TlsCertificates), useProxy: true, timeout, _time);
+        return await fetcher.GetAsync(new Uri(remote.Uri), stop);
+    }
+
+    /// <summary>The system's roots, or only the configured ones.</summary>
+    private static X509ChainPolicy? Trust(JwksTlsCertificates? configured)
+    {
+        if (configured is null)
+            return null;
+
+        var policy = new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck };
+        policy.CustomTrustStore.ImportFromPem(configured.TrustedCa switch
+        {
+            { InlineString.Length: > 0 } ca => ca.InlineString,
+            { InlineBytes.Length: > 0 } ca => Encoding.UTF8.GetString(Convert.FromBase64String(ca.InlineBytes)),
+            { Filename.Length: > 0 } ca => File.ReadAllText(ca.Filename),
+            _ => throw new NotSupportedException("TLSCertificates must set TrustedCA.InlineString, InlineBytes or Filename"),
+        });
+        return policy;
     }
 }

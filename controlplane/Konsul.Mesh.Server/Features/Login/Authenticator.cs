@@ -73,7 +73,7 @@ internal sealed class Authenticator(
             if (remote.IsDiscovery && (old is null || JwtConfig.Parse(old.Config) is var before
                 && (before.Remote, before.Rules.Issuer) != (remote, config.Rules.Issuer)))
             {
-                config.RequirementsFor(await JwksFetcher.FetchAsync(remote, time));
+                config.RequirementsFor(await RemoteKeys.FetchAsync(remote, time));
             }
         }
 

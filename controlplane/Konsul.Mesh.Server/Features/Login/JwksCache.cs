@@ -57,7 +57,7 @@ internal sealed class JwksCache(TimeProvider time, ILogger log)
     {
         try
         {
-            var keys = await JwksFetcher.FetchAsync(location, time);
+            var keys = await RemoteKeys.FetchAsync(location, time);
             lock (entry)
                 (entry.Keys, entry.Error, entry.FetchedAt, entry.AttemptedAt) = (keys, null, time.GetTimestamp(), time.GetTimestamp());
         }

@@ -120,7 +120,7 @@ public sealed class OidcLoginTests(AclServer acl) : IClassFixture<AclServer>, IA
         await VerifyAsync(Token("one"));
         _fault = http => Task.Delay(Timeout.Infinite, http.RequestAborted);
         _time.Advance(JwksCache.MaxAge);
-        await Functional.TestServer.WhileTimePassesAsync(_time, JwksFetcher.Timeout, VerifyAsync(Token("one")));
+        await Functional.TestServer.WhileTimePassesAsync(_time, RemoteKeys.Timeout, VerifyAsync(Token("one")));
 
         // This one starts another attempt, but must not wait for it.
         _time.Advance(JwksCache.MinRefreshInterval);
@@ -128,7 +128,7 @@ public sealed class OidcLoginTests(AclServer acl) : IClassFixture<AclServer>, IA
 
         _time.Advance(JwksCache.MaxStale);
         await Assert.ThrowsAsync<IdentityProviderException>(
-            () => Functional.TestServer.WhileTimePassesAsync(_time, JwksFetcher.Timeout, VerifyAsync(Token("one"))));
+            () => Functional.TestServer.WhileTimePassesAsync(_time, RemoteKeys.Timeout, VerifyAsync(Token("one"))));
         _fault = null;
         _time.Advance(JwksCache.MinRefreshInterval);
         await VerifyAsync(Token("one"));

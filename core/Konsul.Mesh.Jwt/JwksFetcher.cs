@@ -1,0 +1,41 @@
+using System.Security.Cryptography.X509Certificates;
+using System.Text;
+
+namespace Konsul.Mesh.Jwt;
+
+/// <summary>One download of a JWKS, and of any discovery document before it, under one timeout. Redirects are not followed.</summary>
+/// <param name="roots">Null for the system's roots.</param>
+public sealed class JwksFetcher(X509ChainPolicy? roots, bool useProxy, TimeSpan timeout, TimeProvider time) : IDisposable
+{
+    private const int MaxBytes = 1024 * 1024;
+
+    private readonly CancellationTokenSource _deadline = new(timeout, time);
+    private readonly HttpClient _client = new(new SocketsHttpHandler
+    {
+        AllowAutoRedirect = false,
+        UseCookies = false,
+        UseProxy = useProxy,
+        SslOptions = { CertificateChainPolicy = roots },
+    })
+    { MaxResponseContentBufferSize = MaxBytes };
+
+    public async Task<string> GetAsync(Uri url, CancellationToken cancellation = default)
+    {
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(_deadline.Token, cancellation);
+        try
+        {
+            // JSON is UTF-8, whatever charset the response declares (RFC 8259, section 8.1).
+            return Encoding.UTF8.GetString(await _client.GetByteArrayAsync(url, either.Token)).TrimStart('\uFEFF');
+        }
+        catch (OperationCanceledException) when (_deadline.IsCancellationRequested)
+        {
+            throw new TimeoutException($"no response within {timeout.TotalMilliseconds} ms");
+        }
+    }
+
+    public void Dispose()
+    {
+        _client.Dispose();
+        _deadline.Dispose();
+    }
+}
