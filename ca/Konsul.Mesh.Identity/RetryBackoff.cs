@@ -1,4 +1,5 @@
 using Konsul.Mesh.Model;
+using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Identity;
 
@@ -14,15 +15,13 @@ internal static class RetryBackoff
     private static readonly TimeSpan LongestWhenExpired = TimeSpan.FromSeconds(2);
 
     private static readonly TimeSpan Floor = TimeSpan.FromMilliseconds(100);
-    private const int DoublingsToLongest = 6;
 
     /// <param name="failures">Failures in a row, at least 1.</param>
     /// <param name="remaining">The current leaf's remaining lifetime; null before the first.</param>
     public static TimeSpan After(int failures, TimeSpan? remaining, IRandom random)
     {
-        var ceiling = Shortest * (1 << Math.Min(failures - 1, DoublingsToLongest));
         var longest = remaining <= TimeSpan.Zero ? LongestWhenExpired : Longest;
-        var delay = (ceiling < longest ? ceiling : longest) * (0.5 + (0.5 * random.NextDouble()));
+        var delay = ExponentialBackoff.Delay(failures, Shortest, longest, random.NextDouble());
         if (remaining > TimeSpan.Zero && remaining / 4 < delay)
         {
             delay = remaining.Value / 4;

@@ -1,3 +1,5 @@
+using Konsul.Mesh.Net;
+
 namespace Konsul.Mesh.Kubernetes.Runtime;
 
 /// <summary>Exponential backoff, capped low enough that recovery after an outage stays quick.</summary>
@@ -5,5 +7,5 @@ internal static class Backoff
 {
     /// <param name="failures">Consecutive failures, from 1.</param>
     public static TimeSpan After(int failures) =>
-        TimeSpan.FromMilliseconds(failures > 30 ? 10_000 : Math.Min(50 << Math.Min(failures, 6), 2000));
+        failures > 30 ? TimeSpan.FromSeconds(10) : ExponentialBackoff.Delay(failures, TimeSpan.FromSeconds(0.1), TimeSpan.FromSeconds(2));
 }

@@ -1,4 +1,5 @@
 using Konsul.Mesh.Model;
+using Konsul.Mesh.Net;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Wire.Streaming;
@@ -16,10 +17,6 @@ public static class BackoffPolicy
     public static LogLevel LevelOf(int failures) => failures % 16 == 1 ? LogLevel.Warning : LogLevel.Debug;
 
     /// <param name="failures">Failures in a row so far, from 1.</param>
-    public static TimeSpan Delay(int failures, IRandom random)
-    {
-        const int longestShift = 10;
-        var step = Shortest * (1 << Math.Clamp(failures - 1, 0, longestShift));
-        return (step < Longest ? step : Longest) * (0.5 + (random.NextDouble() / 2));
-    }
+    public static TimeSpan Delay(int failures, IRandom random) =>
+        ExponentialBackoff.Delay(failures, Shortest, Longest, random.NextDouble());
 }

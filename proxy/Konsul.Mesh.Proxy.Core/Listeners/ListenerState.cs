@@ -4,7 +4,6 @@ using System.Security.Authentication;
 using Konsul.Mesh.Net;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Networking;
-using Konsul.Mesh.Proxy.Core.Resilience;
 using Konsul.Mesh.Telemetry.Families;
 using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Loops;
@@ -81,7 +80,7 @@ internal sealed class ListenerState
     public long Refused => Volatile.Read(ref _refused);
 
     /// <summary>The limit on the requests that one client connection may cancel.</summary>
-    public TokenBucket CreateCancellationLimit() => new(_maxCanceledRequests, _time);
+    public TokenBucket CreateCancellationLimit() => TokenBucket.ForFlood(_maxCanceledRequests, _time);
 
     /// <summary>Counts a connection that is closed for flooding.</summary>
     public void CountFlood() => _bounds.Floods.Inc();

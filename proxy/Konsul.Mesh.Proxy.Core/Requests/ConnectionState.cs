@@ -2,9 +2,9 @@ using System.Net;
 using Konsul.Mesh.Model.Authorization;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Proxy.Core.Clusters;
 using Konsul.Mesh.Proxy.Core.Listeners;
-using Konsul.Mesh.Proxy.Core.Resilience;
 using Konsul.Mesh.Proxy.Core.Routing;
 
 namespace Konsul.Mesh.Proxy.Core.Requests;

@@ -1,9 +1,9 @@
 using System.Diagnostics;
 using System.Runtime.InteropServices;
 using Konsul.Mesh.Model;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.HttpRules;
-using Konsul.Mesh.Proxy.Core.Resilience;
 using Konsul.Mesh.Telemetry.Families;
 using Microsoft.Extensions.Logging;
 
@@ -20,7 +20,7 @@ internal sealed class Tracer(TracingOptions options, TraceMetrics metrics, TimeP
 
     private readonly ActivitySource _source = new("Konsul.Mesh.Proxy");
     private readonly ulong _threshold = RandomRange - (ulong)(options.Ratio * RandomRange);
-    private readonly TokenBucket _clientTraces = new(options.IngressLimit * 10, time);
+    private readonly TokenBucket _clientTraces = TokenBucket.ForFlood(options.IngressLimit * 10, time);
     private SpanExporter? _exporter;
 
     /// <summary>False before <see cref="Start"/>, and when <c>OTEL_SDK_DISABLED</c> is set.</summary>

@@ -1,4 +1,4 @@
-using Konsul.Mesh.Api.Scheduling;
+using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Api.Features.Workloads;
 
@@ -11,7 +11,7 @@ internal sealed class BarrierBatcher(Func<CancellationToken, Task> barrier, Time
     public const int ImmediatePerSecond = 10;
     public static readonly TimeSpan Window = TimeSpan.FromMilliseconds(50);
 
-    private readonly TokenBucket _immediate = new(ImmediatePerSecond, time);
+    private readonly TokenBucket _immediate = TokenBucket.ForRate(ImmediatePerSecond, time);
     private readonly Lock _lock = new();
     private Task? _next;
 

@@ -1,5 +1,5 @@
 using System.Threading.Channels;
-using Konsul.Mesh.Api.Scheduling;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Wire.V1;
 
 namespace Konsul.Mesh.Server.Features.Traffic;
@@ -14,7 +14,7 @@ internal sealed class Tap(string service, TapRequest request, TimeProvider time)
     private const int MaxHeaderText = 4096;
 
     private readonly Channel<ProxyTapEvent> _events = Channel.CreateBounded<ProxyTapEvent>(QueueLength);
-    private readonly TokenBucket _rate = new(request.MaxPerSecond, time);
+    private readonly TokenBucket _rate = TokenBucket.ForRate(request.MaxPerSecond, time);
     private ulong _skipped;
 
     public string Service => service;

@@ -1,6 +1,5 @@
 using System.Net;
 using System.Net.Sockets;
-using Konsul.Mesh.Api.Scheduling;
 using Konsul.Mesh.Net;
 using Konsul.Mesh.Server.Configuration;
 using Microsoft.AspNetCore.Connections;
@@ -23,7 +22,7 @@ internal sealed class LimitedTransport(
 
     public async ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default) => new Listener(
         await _factory.BindAsync(endpoint, cancellationToken),
-        options.MaxConnections, metrics, new TokenBucket(1, time), loggers.CreateLogger<LimitedTransport>());
+        options.MaxConnections, metrics, TokenBucket.ForRate(1, time), loggers.CreateLogger<LimitedTransport>());
 
     private sealed class Listener(IConnectionListener inner, int maxConnections, ProtectionMetrics metrics, TokenBucket logRate, ILogger log)
         : IConnectionListener

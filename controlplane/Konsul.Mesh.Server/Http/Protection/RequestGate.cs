@@ -1,8 +1,8 @@
 using System.Net;
 using System.Text;
 using Konsul.Mesh.Api.Http;
-using Konsul.Mesh.Api.Scheduling;
 using Konsul.Mesh.Hosting.Admin;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Server.Configuration;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
@@ -20,9 +20,9 @@ internal sealed class RequestGate(ProtectionOptions options, Func<bool> leads, P
 
     private static readonly BrowserGuard Browsers = new([]);
 
-    private readonly TokenBucket _reads = new(options.ReadRate, time);
-    private readonly TokenBucket _writes = new(options.WriteRate, time);
-    private readonly TokenBucket _lines = new(1, time);
+    private readonly TokenBucket _reads = TokenBucket.ForRate(options.ReadRate, time);
+    private readonly TokenBucket _writes = TokenBucket.ForRate(options.WriteRate, time);
+    private readonly TokenBucket _lines = TokenBucket.ForRate(1, time);
 
     public Task InvokeAsync(HttpContext http, RequestDelegate next)
     {

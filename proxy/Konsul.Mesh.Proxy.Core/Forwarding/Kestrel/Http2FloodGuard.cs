@@ -1,6 +1,6 @@
 using Konsul.Mesh.Http.Frames;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Proxy.Core.Configuration;
-using Konsul.Mesh.Proxy.Core.Resilience;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Kestrel;
 
@@ -11,8 +11,8 @@ namespace Konsul.Mesh.Proxy.Core.Forwarding.Kestrel;
 internal sealed class Http2FloodGuard(ProxyEngineOptions options, TimeProvider time)
 {
     private static readonly TimeSpan Early = TimeSpan.FromSeconds(1);
-    private readonly TokenBucket _controlFrames = new(options.MaxUselessFrames, time);
-    private readonly TokenBucket _rapidResets = new(options.MaxEarlyResets, time);
+    private readonly TokenBucket _controlFrames = TokenBucket.ForFlood(options.MaxUselessFrames, time);
+    private readonly TokenBucket _rapidResets = TokenBucket.ForFlood(options.MaxEarlyResets, time);
     private readonly byte[] _head = new byte[FrameHeader.Size];
     private int _headCount;
     private int _skip = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".Length;
