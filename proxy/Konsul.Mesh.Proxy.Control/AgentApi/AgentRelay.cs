@@ -1,61 +1,56 @@
-using System.Net.Http.Headers;
 using Konsul.Mesh.Hosting.Admin;
+using Konsul.Mesh.Transport.Streams;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
+using Yarp.ReverseProxy.Forwarder;
 
 namespace Konsul.Mesh.Proxy.Control.AgentApi;
 
 /// <summary>Relays the workload's requests to a server, streaming in both directions. Blocking queries have no timeout.</summary>
 /// <param name="lendsToken">False for a login token: in a pod, a Service can expose loopback ports to the mesh.</param>
-internal sealed class AgentRelay(ServerPool servers, ResumableReads reads, bool lendsToken, ILogger log)
+internal sealed class AgentRelay(ServerPool servers, ResumableReads reads, bool lendsToken, ILogger log) : HttpTransformer
 {
-    private static readonly HashSet<string> HopByHop = new(StringComparer.OrdinalIgnoreCase)
-    {
-        "Connection", "Keep-Alive", "Proxy-Connection", "Proxy-Authenticate", "Proxy-Authorization", "TE", "Trailer", "Transfer-Encoding", "Upgrade",
-        "Host", "Expect", "HTTP2-Settings",
-    };
+    private static readonly HttpRequestOptionsKey<(AgentRelay Relay, HttpContext Context)> Caller = new("caller");
+    private static readonly ForwarderRequestConfig Config = new() { ActivityTimeout = Timeout.InfiniteTimeSpan };
+    private static readonly HttpMessageInvoker Invoker = new(new PoolHandler());
+
+    /// <summary>The forwarder requires a destination, which <see cref="ServerLink"/> replaces.</summary>
+    private static readonly Uri AnyServer = new("https://server.invalid");
+
+    /// <summary>It gets no log provider, because it would log each URL, which may hold a token.</summary>
+    private static readonly Lazy<IHttpForwarder> Forwarder =
+        new(() => new ServiceCollection().AddLogging().AddHttpForwarder().BuildServiceProvider().GetRequiredService<IHttpForwarder>());
+
+    /// <summary>The frontend has checked the origin, and the server would compare it with its own address.</summary>
+    private static readonly string[] DroppedHeaders = ["Origin", "Host", "Expect", "Trailer"];
 
     /// <summary>Headers that tell the server which node the request comes from, unless the caller sent them.</summary>
     public (string Name, string Value)[] NodeHeaders { get; init; } = [];
 
     public async Task HandleAsync(HttpContext context)
     {
-        using var request = new HttpRequestMessage(new HttpMethod(context.Request.Method), (Uri?)null);
-        Fill(context, request);
-        await RelayAsync(context, request, context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget);
-        if (request.Content is RelayedBody body)
-        {
-            await body.Copying.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
+        // The servers have no WebSocket routes, and the forwarder would change the method.
+        context.Request.Headers.Remove("Upgrade");
+        context.Request.Body = new UncancelableBody(context.Request.Body);
+        var error = await Forwarder.Value.SendAsync(context, AnyServer.OriginalString, Invoker, Config, this);
+        if (error != ForwarderError.None && !context.Response.HasStarted)
+            context.Abort();
     }
 
-    private void Fill(HttpContext context, HttpRequestMessage request)
+    public override async ValueTask TransformRequestAsync(
+        HttpContext context, HttpRequestMessage request, string destinationPrefix, CancellationToken cancellationToken)
     {
-        if (context.Features.Get<IHttpRequestBodyDetectionFeature>()?.CanHaveBody == true)
-        {
-            request.Content = new RelayedBody(context.Request.Body, context.Request.ContentLength);
-        }
-
-        foreach (var (name, values) in context.Request.Headers)
-        {
-            if (HopByHop.Contains(name) || name.Equals("Content-Length", StringComparison.OrdinalIgnoreCase))
-            {
-                continue;
-            }
-
-            if (!request.Headers.TryAddWithoutValidation(name, values.ToArray()))
-            {
-                request.Content?.Headers.TryAddWithoutValidation(name, values.ToArray());
-            }
-        }
-
-        // The frontend has checked the origin, and the server would compare it with its own address.
-        request.Headers.Remove("Origin");
+        // A Content-Type would give a GET an empty body, and it could then not be resumed.
+        var body = request.Content;
+        await base.TransformRequestAsync(context, request, destinationPrefix, cancellationToken);
+        (request.Content, request.RequestUri) = (body, AnyServer);
+        request.Options.Set(Caller, (this, context));
+        foreach (var name in DroppedHeaders)
+            request.Headers.Remove(name);
         foreach (var (name, value) in NodeHeaders.Where(header => !request.Headers.Contains(header.Name)))
-        {
             request.Headers.Add(name, value);
-        }
 
         // A caller with a token of its own, in any place that servers read, acts for itself.
         if (!lendsToken || context.Request.Query.ContainsKey("token") || context.Request.Headers.Authorization.Count > 0
@@ -65,52 +60,64 @@ internal sealed class AgentRelay(ServerPool servers, ResumableReads reads, bool 
         }
     }
 
-    private async Task RelayAsync(HttpContext context, HttpRequestMessage request, string rawTarget)
+    public override async ValueTask<bool> TransformResponseAsync(
+        HttpContext context, HttpResponseMessage? response, CancellationToken cancellationToken)
     {
+        if (response is LocalReply reply)
+            await PlainResponse.WriteAsync(context, reply.Status, reply.Text);
+        else if (await base.TransformResponseAsync(context, response, cancellationToken) && context.Response.ContentLength is null)
+            await context.Response.Body.FlushAsync(cancellationToken);
+        return response is not LocalReply;
+    }
+
+    /// <summary>Completes an early response before the forwarder waits for the request body.</summary>
+    public override async ValueTask TransformResponseTrailersAsync(
+        HttpContext context, HttpResponseMessage response, CancellationToken cancellationToken) => await context.Response.CompleteAsync();
+
+    private async Task<HttpResponseMessage> SendAsync(HttpContext context, HttpRequestMessage request, CancellationToken cancellation)
+    {
+        var rawTarget = context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget;
         try
         {
-            using var response = await (ResumableReads.Covers(request, context.Request.Query)
-                ? reads.SendAsync(request, rawTarget, context.Request.Query, context.RequestAborted)
-                : servers.SendAsync(request, rawTarget, context.RequestAborted));
-            context.Response.StatusCode = (int)response.StatusCode;
-            Copy(response.Headers, context.Response);
-            Copy(response.Content.Headers, context.Response);
-            await using var body = await response.Content.ReadAsStreamAsync(context.RequestAborted);
-            if (response.Content.Headers.ContentLength is null)
-            {
-                await context.Response.Body.FlushAsync(context.RequestAborted);
-            }
-
-            await body.CopyToAsync(context.Response.Body, context.RequestAborted);
-            if (request.Content is RelayedBody { Copying.IsCompleted: false })
-            {
-                await context.Response.CompleteAsync();
-            }
+            return await (ResumableReads.Covers(request, context.Request.Query)
+                ? reads.SendAsync(request, rawTarget, context.Request.Query, cancellation)
+                : servers.SendAsync(request, rawTarget, cancellation));
         }
         catch (HttpRequestException e) when (e.GetBaseException() is BadHttpRequestException bad)
         {
-            await PlainResponse.WriteAsync(context, bad.StatusCode, bad.Message);
+            return new LocalReply(bad.StatusCode, bad.Message);
         }
-        catch (HttpRequestException e) when (!context.Response.HasStarted)
+        catch (HttpRequestException e)
         {
             log.LogDebug("Request to {Target} failed: {Reason}", rawTarget, e.Message);
-            await PlainResponse.WriteAsync(context, StatusCodes.Status503ServiceUnavailable, $"No server is reachable: {e.Message}");
-        }
-        catch (Exception e) when (e is OperationCanceledException or HttpRequestException or IOException)
-        {
-            // The caller disconnected or the server failed mid-response. A truncated response must not look complete.
-            context.Abort();
+            return new LocalReply(StatusCodes.Status503ServiceUnavailable, $"No server is reachable: {e.Message}");
         }
     }
 
-    private static void Copy(HttpHeaders from, HttpResponse to)
+    /// <summary>Unlike an exception, it is sent without waiting for the request body.</summary>
+    private sealed class LocalReply(int status, string text) : HttpResponseMessage
     {
-        foreach (var (name, values) in from.NonValidated)
+        public int Status => status;
+
+        public string Text => text;
+    }
+
+    private sealed class PoolHandler : HttpMessageHandler
+    {
+        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
         {
-            if (!HopByHop.Contains(name))
-            {
-                to.Headers[name] = values.ToArray();
-            }
+            request.Options.TryGetValue(Caller, out var caller);
+            return caller.Relay.SendAsync(caller.Context, request, cancellationToken);
         }
+    }
+
+    /// <summary>After a canceled read, Kestrel cannot drain the body and closes the connection.</summary>
+    private sealed class UncancelableBody(Stream body) : DuplexStream
+    {
+        public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
+            body.ReadAsync(buffer, CancellationToken.None);
+
+        public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default) =>
+            throw new NotSupportedException();
     }
 }

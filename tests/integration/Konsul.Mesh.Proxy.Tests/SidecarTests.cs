@@ -291,6 +291,22 @@ public sealed class SidecarTests : IDisposable
     }
 
     [Fact]
+    public async Task Agent_UpgradeOrOversizedBody_IsNotPassedOn()
+    {
+        await using var server = await FakeServer.StartAsync(_certificates);
+        await using var proxy = await StartAsync(server);
+        await server.RequestAsync("PUT /v1/agent/service/register");
+
+        using var upgrade = await proxy.AgentAsync(HttpMethod.Get, "/v1/kv/a", null, ("Connection", "Upgrade"), ("Upgrade", "websocket"));
+        using var large = await proxy.AgentAsync(
+            HttpMethod.Put, "/v1/kv/b", new ByteArrayContent(new byte[2 << 20]), ("Expect", "100-continue"));
+
+        await server.RequestAsync("GET /v1/kv/a");
+        Assert.Equal(HttpStatusCode.RequestEntityTooLarge, large.StatusCode);
+        Assert.StartsWith("Request body too large", await large.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Agent_BlockingAnswer_IsStreamedAsItComes()
     {
         await using var server = await FakeServer.StartAsync(_certificates);
