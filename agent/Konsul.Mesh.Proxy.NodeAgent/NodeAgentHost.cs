@@ -51,7 +51,6 @@ internal sealed class NodeAgentHost : IAsyncDisposable
     private volatile bool _leaves;
     private DnsServer? _dns;
 
-    /// <param name="read">Reads the options again.</param>
     public NodeAgentHost(ProgramContext context, AgentOptions options, string directory, Func<OptionValues, AgentOptions> read)
     {
         (_context, _options, _read, _leaves) = (context, options, read, options.LeavesOnExit);

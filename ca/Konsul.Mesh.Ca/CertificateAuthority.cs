@@ -47,8 +47,6 @@ public sealed class CertificateAuthority : IDisposable
     /// Generates a key and a self-signed root. The subject includes the start of the key id, so each root has its own name.
     /// </summary>
     /// <param name="clusterId">Names the trust domain.</param>
-    /// <param name="keyEncryptionKey">Encrypts the private key.</param>
-    /// <param name="now">The time of issue.</param>
     /// <param name="lifetime">Default <see cref="DefaultRootLifetime"/>.</param>
     /// <param name="keySpec">Default <see cref="KeySpec.Default"/>.</param>
     /// <param name="datacenter">Set for the root of a secondary datacenter; see <see cref="AuthorityName"/>.</param>
@@ -82,7 +80,6 @@ public sealed class CertificateAuthority : IDisposable
     /// <param name="csr">PKCS#10 in DER; untrusted.</param>
     /// <param name="id">The caller's identity, as established by the control plane.</param>
     /// <param name="policy">Lifetime and additional SANs.</param>
-    /// <param name="now">The time of issue.</param>
     public SigningResult Sign(ReadOnlyMemory<byte> csr, SpiffeId id, LeafPolicy policy, DateTimeOffset now)
     {
         var error = CsrPolicy.Check(csr, id, out var key, out var reason);
@@ -105,7 +102,6 @@ public sealed class CertificateAuthority : IDisposable
 
     /// <summary>Cross-signs the next root, so that peers that trust only this root accept its leaves. Valid while both roots are.</summary>
     /// <param name="next">A root of the same trust domain in DER.</param>
-    /// <param name="now">The time of issue.</param>
     /// <exception cref="CryptographicException">This root is not valid now, or the two cannot be told apart in a chain.</exception>
     public ReadOnlyMemory<byte> CrossSign(ReadOnlyMemory<byte> next, DateTimeOffset now)
     {
@@ -116,7 +112,6 @@ public sealed class CertificateAuthority : IDisposable
     /// <summary>Cross-signs the root of a secondary datacenter, which may then issue only leaves, and only for that datacenter.</summary>
     /// <param name="root">DER; untrusted.</param>
     /// <param name="datacenter">The datacenter that the root must name.</param>
-    /// <param name="now">The time of issue.</param>
     /// <exception cref="CryptographicException">This root is not valid now, or the other is not a root of that datacenter.</exception>
     public ReadOnlyMemory<byte> CrossSign(ReadOnlyMemory<byte> root, string datacenter, DateTimeOffset now)
     {

@@ -11,7 +11,6 @@ namespace Konsul.Mesh.Identity;
 /// <summary>Asks the control plane to sign.</summary>
 /// <param name="client">Its channel is responsible for any server authentication.</param>
 /// <param name="proxyId">The caller's id in the catalog: what the certificate's id is derived from.</param>
-/// <param name="node">The node it runs on.</param>
 /// <param name="headers">Sent with every call, such as a token.</param>
 /// <param name="service">Set by a terminating gateway: the linked service to issue for.</param>
 public sealed class GrpcCertificateSigner(Certificates.CertificatesClient client, string proxyId, string node, Metadata? headers = null, string service = "")

@@ -3,9 +3,7 @@ using System.Collections;
 namespace Konsul.Mesh.Cli;
 
 /// <summary>The process environment of one konsulctl run. Tests supply their own.</summary>
-/// <param name="Variables">Environment variables.</param>
 /// <param name="Out">Data only.</param>
-/// <param name="Error">Messages for the user.</param>
 /// <param name="Width">Columns of the terminal; null when standard output is not one.</param>
 internal sealed record CliEnvironment(
     IReadOnlyDictionary<string, string> Variables, Stream In, Stream Out, Stream Error, int? Width)

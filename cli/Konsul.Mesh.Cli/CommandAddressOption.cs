@@ -6,7 +6,6 @@ namespace Konsul.Mesh.Cli;
 /// belongs to the command.</summary>
 internal sealed class CommandAddressOption : Option<string[]>
 {
-    /// <param name="helpName">Placeholder for the value in the help.</param>
     public CommandAddressOption(string description, string helpName)
         : base("--address")
     {

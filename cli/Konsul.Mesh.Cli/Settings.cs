@@ -51,7 +51,6 @@ internal sealed record Settings(
         ? name
         : throw new CliException(CliExit.Usage, $"the namespace may contain only letters, digits, '-', '_' and '.', got \"{name}\"");
 
-    /// <param name="option">The option's name, for error messages.</param>
     /// <param name="text">For example <c>500ms</c>, at most a day.</param>
     public static TimeSpan DurationOf(string option, string text)
     {

@@ -5,7 +5,6 @@ namespace Konsul.Mesh.Injection;
 
 /// <summary>The volume in which the sidecar delivers secrets to the app containers.</summary>
 /// <param name="MountPath">In the app containers.</param>
-/// <param name="Arguments">The sidecar's arguments.</param>
 internal sealed record SecretVolume(string MountPath, IReadOnlyList<string> Arguments)
 {
     public const string Name = "konsul-delivered-secrets";

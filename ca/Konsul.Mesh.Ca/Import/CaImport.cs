@@ -25,7 +25,6 @@ public static class CaImport
     /// <param name="certificatesPem">The CA's certificate and its issuers in any order. Unrelated certificates are ignored.</param>
     /// <param name="keyPem">The CA's private key. Certificates next to it count as part of the chain.</param>
     /// <param name="password">Decrypts the key; empty for none.</param>
-    /// <param name="keyEncryptionKey">Encrypts the key for storage.</param>
     /// <param name="now">The whole chain must be valid at this time.</param>
     /// <exception cref="FormatException">The input is unusable. The message never quotes the key or the password.</exception>
     public static SealedRoot Read(

@@ -7,7 +7,6 @@ namespace Konsul.Mesh.Cli.ConfigFiles;
 
 /// <summary>One config entry or Kubernetes resource in a file.</summary>
 /// <param name="file">The file's name in messages.</param>
-/// <param name="node">The parsed document.</param>
 internal sealed class ConfigDocument(string file, ConfigNode node)
 {
     public string File => file;

@@ -12,7 +12,6 @@ internal static partial class ConfigFileReader
     private const int MaxFile = 16 << 20;
 
     /// <summary>The given files, and those with a known extension in the given directories and below, in order.</summary>
-    /// <param name="paths">Files and directories.</param>
     /// <param name="skipped">Called with a message for everything else in the directories.</param>
     public static IReadOnlyList<string> Find(IEnumerable<string> paths, Action<string> skipped) =>
         [.. paths.SelectMany(path => (Directory.Exists(path) ? Walk(path, skipped) : [path]).Order(StringComparer.Ordinal))];

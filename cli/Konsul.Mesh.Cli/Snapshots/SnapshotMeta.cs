@@ -6,7 +6,6 @@ namespace Konsul.Mesh.Cli.Snapshots;
 
 /// <summary>The content of a snapshot's <c>meta.json</c>.</summary>
 /// <param name="Index">The index of its last log entry.</param>
-/// <param name="Term">The term of that entry.</param>
 /// <param name="Version">The server version that wrote it.</param>
 /// <param name="Size">The state's size in bytes.</param>
 internal sealed record SnapshotMeta(string Id, ulong Index, ulong Term, string Version, long Size)

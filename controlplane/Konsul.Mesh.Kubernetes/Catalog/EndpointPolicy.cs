@@ -10,7 +10,6 @@ internal static class EndpointPolicy
     private const int DefaultAffinitySeconds = 10_800;
 
     /// <param name="service">kube-proxy applies none of these to a headless one.</param>
-    /// <param name="port">One of its ports.</param>
     /// <param name="pod">One that it leads to.</param>
     /// <param name="endpoint">Null while no slice lists the pod.</param>
     public static IEnumerable<(string Key, string Value)> Of(V1Service service, V1ServicePort port, V1Pod pod, SliceEndpoint? endpoint)

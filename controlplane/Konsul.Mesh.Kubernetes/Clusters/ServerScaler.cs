@@ -6,8 +6,6 @@ using Konsul.Mesh.Kubernetes.Runtime;
 namespace Konsul.Mesh.Kubernetes.Clusters;
 
 /// <summary>Moves the servers toward the desired count and settings, one safe step at a time. Every step can be repeated.</summary>
-/// <param name="server">The servers' API.</param>
-/// <param name="pods">All pods.</param>
 /// <param name="deleteClaim">Deletes a PersistentVolumeClaim by name, if it exists.</param>
 internal sealed class ServerScaler(ServerClient server, ResourceCache<V1Pod> pods, Func<string, CancellationToken, Task> deleteClaim)
 {

@@ -12,7 +12,6 @@ internal sealed record RouteSpec(bool IsGrpc, IReadOnlyList<RouteSpec.Parent> Pa
     /// <param name="Matches">Alternatives.</param>
     /// <param name="Backends">In the order of the spec.</param>
     /// <param name="Filters">For all backends.</param>
-    /// <param name="Policy">Timeouts and retries.</param>
     public sealed record Rule(
         IReadOnlyList<Match> Matches, IReadOnlyList<Backend> Backends, Filters Filters, ServiceRouteDestination Policy);
 

@@ -6,7 +6,6 @@ namespace Konsul.Mesh.Kubernetes.Redis;
 /// <summary>Polls Redis to keep the namespaces' users in it, because a restart forgets them.</summary>
 /// <param name="connect">Returns null while namespaces have no users of their own.</param>
 /// <param name="sync">Writes the current users.</param>
-/// <param name="log">Receives failures.</param>
 internal sealed class RedisUserSync(
     Func<CancellationToken, Task<RedisAdmin?>> connect, Func<RedisAdmin, Task> sync, TimeProvider time, ILogger log)
 {

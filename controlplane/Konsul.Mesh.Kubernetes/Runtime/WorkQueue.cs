@@ -5,7 +5,6 @@ namespace Konsul.Mesh.Kubernetes.Runtime;
 
 /// <summary>Keys to reconcile. A key is queued once, handled by one worker at a time, and retried with backoff.</summary>
 /// <param name="name">Names the work in the log.</param>
-/// <param name="log">Receives failures.</param>
 internal sealed class WorkQueue<TKey>(string name, TimeProvider time, ILogger log)
     where TKey : notnull
 {

@@ -8,7 +8,6 @@ namespace Konsul.Mesh.Kubernetes.Trust;
 
 /// <summary>Keeps the auth method, binding rules and roles with which sidecars, gateways and agents log in.</summary>
 /// <param name="ns">The namespace of the release, where the gateways run.</param>
-/// <param name="log">Receives changes and failures.</param>
 internal sealed class LoginSetup(ServerClient server, string ns, TimeProvider time, ILogger log) : IReconciler
 {
     private const string Managed = "Managed by konsul-controller";

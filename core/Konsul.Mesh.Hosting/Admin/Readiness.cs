@@ -13,7 +13,6 @@ public sealed class Readiness
     public IReadOnlyList<ReadinessCondition> Missing => [.. _conditions.Where(c => !c.IsMet)];
 
     /// <param name="name">A short word: <c>snapshot</c>, <c>identity</c>.</param>
-    /// <param name="reason">Why it is not met at first.</param>
     public ReadinessCondition Add(string name, string reason = "not yet")
     {
         var condition = new ReadinessCondition(name, reason);

@@ -7,8 +7,6 @@ namespace Konsul.Mesh.Hosting.Options;
 
 /// <summary>The process's arguments, variables and console. All access goes through this type, so that tests can substitute it.</summary>
 /// <param name="Arguments">Without the program's name.</param>
-/// <param name="Out">Standard output, for data.</param>
-/// <param name="Error">Standard error, for diagnostics.</param>
 public sealed record ProcessEnvironment(
     IReadOnlyList<string> Arguments, IReadOnlyDictionary<string, string> Variables, Stream Out, Stream Error)
 {

@@ -36,7 +36,6 @@ public sealed class CallPrediction
         ? []
         : _rules.SelectMany(r => r.Conditions.Select(c => c.Subject).Concat(r.Methods.IsEmpty ? [] : ["method"])).Distinct();
 
-    /// <param name="decision">For the caller.</param>
     /// <param name="request">Null for a TCP connection, which an intention with permissions denies.</param>
     public static CallPrediction Of(IntentionDecision decision, PartialRequest? request)
     {

@@ -13,14 +13,12 @@ namespace Konsul.Mesh.Model.ConfigEntries;
 /// the member: names in any case or in snake_case become exact; an unknown name, a name given twice and a value of a wrong type are refused; null
 /// counts as not given; durations may be Go text or nanoseconds.
 /// </summary>
-/// <param name="writer">Receives the result.</param>
 /// <param name="entryName">The qualified name of the config entry being read; null for JSON that has no namespaces.</param>
 internal sealed class CanonicalJson(Utf8JsonWriter writer, string? entryName = null)
 {
     private static readonly ConcurrentDictionary<JsonTypeInfo, Dictionary<string, JsonPropertyInfo>> Members = new();
 
     /// <param name="reader">Positioned on the value's first token, and left on its last.</param>
-    /// <param name="type">The target type.</param>
     /// <param name="path">The value's full name, for messages.</param>
     public void Write(ref Utf8JsonReader reader, JsonTypeInfo type, string path)
     {

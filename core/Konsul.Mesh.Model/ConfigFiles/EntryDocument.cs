@@ -42,7 +42,6 @@ public sealed partial class EntryDocument
     /// <summary>The line of a field such as <c>Routes[0].Match</c>, or of its nearest parent.</summary>
     public int LineOf(string path) => _lines.LineOf(path);
 
-    /// <param name="writer">Receives one value.</param>
     /// <param name="values">Every occurrence of the field; more than one only for repeated HCL blocks or lists.</param>
     /// <param name="type">Null for an unknown field and within free-form values.</param>
     /// <param name="path">The field's full name.</param>

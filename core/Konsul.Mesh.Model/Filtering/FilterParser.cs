@@ -33,7 +33,6 @@ public sealed class FilterParser
 
     private FilterToken Now => _tokens[_at];
 
-    /// <param name="text">The expression.</param>
     /// <param name="schema">The valid selectors; null accepts any.</param>
     /// <param name="budget">
     /// Given for a request's expression, which is then limited in size and in the work of evaluating it: the predicate is for one thread,
@@ -171,7 +170,6 @@ public sealed class FilterParser
     }
 
     /// <param name="token">The selector as written.</param>
-    /// <param name="operation">The operation's name, for error messages.</param>
     private string[] Selector(FilterToken token, string operation)
     {
         if (token.Kind != 'w')

@@ -21,7 +21,6 @@ internal sealed class AgentEndpoint(HostPort address, RequestDelegate handler, L
 
     public int MaxConnections { get; init; } = 1024;
 
-    /// <param name="port">The listener for the address.</param>
     /// <exception cref="StartupException">Cannot listen (69).</exception>
     public async Task StartAsync(InheritableListener port)
     {

@@ -3,7 +3,6 @@ using System.Diagnostics.CodeAnalysis;
 namespace Konsul.Mesh.Proxy.Control.AgentApi;
 
 /// <summary>Maps an agent API request to a server request. Uses the raw target to preserve '%2F' in names. Pure.</summary>
-/// <param name="Method">Sent to the server.</param>
 /// <param name="RawTarget">Path and query for the server.</param>
 /// <param name="IsShortRegistration">The body is in the short form and has to be translated.</param>
 internal readonly record struct AgentRoute(string Method, string RawTarget, bool IsShortRegistration = false)

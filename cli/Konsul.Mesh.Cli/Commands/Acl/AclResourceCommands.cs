@@ -8,7 +8,6 @@ namespace Konsul.Mesh.Cli.Commands.Acl;
 /// <summary>The list, read, create, update and delete commands for one kind of ACL resource under <c>/v1/acl</c>.</summary>
 /// <param name="Word">Command name, and API path of a single resource.</param>
 /// <param name="Many">API path of the list.</param>
-/// <param name="Help">Help text of the command.</param>
 /// <param name="Key">Field that identifies a resource in API paths.</param>
 /// <param name="Columns">Fields shown by list; links are shown by name.</param>
 /// <param name="Fields">Options of create and update.</param>

@@ -79,7 +79,6 @@ internal sealed partial class ManifestDocument
         }
     }
 
-    /// <param name="asYaml">Whether JSON is converted.</param>
     public static string Join(IEnumerable<ManifestDocument> documents, bool asYaml)
     {
         var output = new StringBuilder();

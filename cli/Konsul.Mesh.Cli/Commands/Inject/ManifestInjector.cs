@@ -5,7 +5,6 @@ using Konsul.Mesh.Model.Text;
 namespace Konsul.Mesh.Cli.Commands.Inject;
 
 /// <summary>Injects the workloads of some documents. Their other objects stand in for what the webhook reads from the cluster.</summary>
-/// <param name="defaultNamespace">For objects without a namespace.</param>
 /// <param name="report">Receives a line for each workload and warning.</param>
 internal sealed class ManifestInjector(
     IReadOnlyList<ManifestDocument> documents, InjectorConfig config, string defaultNamespace, Action<string> report)
