@@ -1,8 +1,10 @@
 using System.Globalization;
 using Konsul.Mesh.Log;
 using Konsul.Mesh.Net;
+using Konsul.Mesh.Raft.Host.Audit;
 using Konsul.Mesh.Raft.Host.Consensus;
 using Konsul.Mesh.Raft.Host.Peers;
+using Konsul.Mesh.Raft.Host.Peers.Calls;
 using Konsul.Mesh.Raft.Host.Peers.Transport;
 using Konsul.Mesh.Raft.Host.Storage;
 using Microsoft.Extensions.Logging;
@@ -12,20 +14,18 @@ namespace Konsul.Mesh.Raft.Host.Cluster;
 /// <summary>
 /// A cluster member: joins or bootstraps the cluster and owns the log and peer transport. A single-server cluster uses the same code.
 /// </summary>
-public sealed partial class ClusterNode : IAsyncDisposable
+public sealed class ClusterNode : IConsensus, IAuditedLog, IAsyncDisposable
 {
-    private static readonly TimeSpan DuplicateProbeTimeout = TimeSpan.FromSeconds(1);
-
-    /// <summary>Discovery rounds between checks for a duplicate node ID; 10 s by default.</summary>
-    private const int DuplicateProbeRounds = 20;
+    /// <summary>The first RPC kind reserved for the host.</summary>
+    public const ushort FirstHostKind = 100;
 
     private readonly ClusterOptions _options;
     private readonly IClusterHost _host;
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
     private readonly CancellationTokenSource _stopping = new();
-    private readonly AddressBook _book;
-    private readonly Lock _updatingPeers = new();
+    private readonly PeerDiscovery _peers;
+    private readonly LeaderRequests _requests;
     private readonly string _bootstrapFile;
 
     /// <summary>The cluster ID at startup; empty if the server has not joined one.</summary>
@@ -45,7 +45,8 @@ public sealed partial class ClusterNode : IAsyncDisposable
         var identity = RaftStorage.ReadIdentity(folder);
         NodeId = identity?.NodeId ?? ServerIdFile.LoadOrCreate(folder + ".id");
         _cluster = identity is null ? Guid.Empty : Guid.Parse(identity.ClusterId);
-        _book = new AddressBook(folder + ".peers");
+        _peers = new PeerDiscovery(this, options, host, new AddressBook(folder + ".peers"), time);
+        _requests = new LeaderRequests(this, host, time);
         _bootstrapFile = folder + ".founding";
         _bootstrapView = BootstrapFile.Load(_bootstrapFile);
         Addresses = options.Addresses;
@@ -63,6 +64,15 @@ public sealed partial class ClusterNode : IAsyncDisposable
 
     /// <summary>Null until it is open.</summary>
     public RecoveryTimes? Recovery { get; private set; }
+
+    public ConsensusStatus Consensus => Log.Consensus;
+
+    public int Voters => Log.Consensus.Members.Count(m => m.IsVoter);
+
+    /// <summary>Null until the server has joined a cluster.</summary>
+    internal ConsensusLog? OpenLog => _log;
+
+    internal PeerTransport Transport => _transport;
 
     /// <summary>Starts listening for peers. A new server joins a cluster in <see cref="OpenAsync"/>.</summary>
     /// <exception cref="LogDamagedException">The data directory is corrupt; the message gives the file and offset.</exception>
@@ -85,7 +95,7 @@ public sealed partial class ClusterNode : IAsyncDisposable
         if (RaftStorage.ReadIdentity(storage.Directory) is not { } identity)
         {
             // Handshakes add only new addresses; those saved by an earlier start need their links too.
-            UpdatePeers();
+            _peers.UpdatePeers();
             _bootstrap = new ClusterBootstrap(_options with { Addresses = Addresses }, _transport, NodeId, _time, _logger);
             _bootstrapView = await _bootstrap.RunAsync(cancellationToken);
             BootstrapFile.Save(_bootstrapFile, _bootstrapView);
@@ -95,7 +105,7 @@ public sealed partial class ClusterNode : IAsyncDisposable
         }
         else
         {
-            await EnsureUniqueIdAsync(cancellationToken);
+            await _peers.EnsureUniqueIdAsync(cancellationToken);
         }
 
         _transport.SetSelf(FactsIn(Guid.Parse(identity.ClusterId)));
@@ -109,8 +119,8 @@ public sealed partial class ClusterNode : IAsyncDisposable
                 _options.Log, _storage, machine, new TransportLink(_transport), RandomSource.System(), _time, _logger);
             Recovery = new RecoveryTimes(_time.GetElapsedTime(started, read), entries, _time.GetElapsedTime(read), bytes, index);
         }, cancellationToken);
-        UpdatePeers();
-        _discovery = Task.Run(DiscoverPeersAsync, CancellationToken.None);
+        _peers.UpdatePeers();
+        _discovery = Task.Run(() => _peers.DiscoverPeersAsync(_stopping.Token), CancellationToken.None);
         if (_storage!.Members.Voters is not [var only] || only != NodeId)
         {
             // A sole voter becomes leader immediately and needs no warm-up.
@@ -121,7 +131,7 @@ public sealed partial class ClusterNode : IAsyncDisposable
     private Task WarmUpAsync()
     {
         JitWarmup.Run(_time);
-        return Log.WarmUpForwardingAsync();
+        return Log.Forwarder.WarmUpForwardingAsync();
     }
 
     /// <summary>Sends an RPC to another server's host. Kinds from 100 up belong to the host.</summary>
@@ -130,26 +140,46 @@ public sealed partial class ClusterNode : IAsyncDisposable
         ulong node, ushort kind, ReadOnlyMemory<byte> body, TimeSpan timeout, CancellationToken cancellationToken = default) =>
         _transport.CallAsync(node, kind, body, timeout, cancellationToken);
 
-    /// <summary>Updates peer addresses and removed servers from the replicated state.</summary>
-    public void SetAddresses(IEnumerable<(ulong Node, string Address)> servers, IEnumerable<ulong> removed)
+    /// <inheritdoc cref="PeerDiscovery.SetAddresses"/>
+    public void SetAddresses(IEnumerable<(ulong Node, string Address)> servers, IEnumerable<ulong> removed) =>
+        _peers.SetAddresses(servers, removed);
+
+    public Task<ConsensusStatus> QueryLeaderAsync(CancellationToken cancellationToken = default) =>
+        _requests.QueryLeaderAsync(cancellationToken);
+
+    public Task TransferLeadershipAsync(ulong target, CancellationToken cancellationToken = default) =>
+        _requests.TransferLeadershipAsync(target, cancellationToken);
+
+    /// <inheritdoc cref="LeaderRequests.HandOverAsync"/>
+    public Task HandOverAsync(CancellationToken cancellationToken) => _requests.HandOverAsync(cancellationToken);
+
+    public Task RemoveAsync(ulong id, CancellationToken cancellationToken = default) => _requests.RemoveAsync(id, cancellationToken);
+
+    public Task ReplaceAsync(ulong id, ulong with, CancellationToken cancellationToken = default) =>
+        _requests.ReplaceAsync(id, with, cancellationToken);
+
+    /// <inheritdoc cref="LeaderRequests.LeaveAsync"/>
+    public Task LeaveAsync(CancellationToken cancellationToken) => _requests.LeaveAsync(cancellationToken);
+
+    /// <summary>Promotes a learner to voter. Leader only.</summary>
+    public Task PromoteAsync(ulong id, CancellationToken cancellationToken = default) => Log.Membership.PromoteAsync(id, cancellationToken);
+
+    public async Task<CheckpointReport> ReportAsync(CancellationToken cancellationToken)
     {
-        var changed = false;
-        foreach (var (node, text) in servers.Where(s => s.Node != NodeId))
-        {
-            changed |= PeerAddress.TryParse(text, out var address) && _book.Suggest(node, address);
-        }
-
-        foreach (var node in removed)
-        {
-            changed |= _book.Remove(node);
-        }
-
-        if (changed)
-        {
-            UpdatePeers();
-            _transport.Recheck();
-        }
+        var report = await Log.ReportAsync(cancellationToken);
+        return Named(report, Log.Consensus.Members.FirstOrDefault(m => m.Id == NodeId) ?? new MemberStatus(NodeId, IsVoter: false));
     }
+
+    public async Task<IReadOnlyList<CheckpointReport>> ExchangeAsync(CheckpointReport own, CancellationToken cancellationToken)
+    {
+        var others = Log.Consensus.Members.Where(m => m.Id != NodeId);
+        var answers = await Task.WhenAll(others.Select(m => FetchReportAsync(m, cancellationToken)));
+        return [.. answers.OfType<CheckpointReport>()];
+    }
+
+    public bool IsMember(string server) => Log.Consensus.Members.Any(m => ServerId.Format(m.Id) == server);
+
+    public void Fence(string reason) => Log.Fence(reason);
 
     public async ValueTask DisposeAsync()
     {
@@ -164,11 +194,15 @@ public sealed partial class ClusterNode : IAsyncDisposable
         _stopping.Dispose();
     }
 
+    internal BootstrapView BootstrapViewFor(ulong peer) => _log is null
+        ? _bootstrap?.Own ?? new BootstrapView()
+        : (_bootstrapView ?? new BootstrapView()) with { AskerHasEntered = _host.HasEntered(peer) };
+
     private void Listen(IPeerIdentity identity, PeerMetrics metrics)
     {
         var parts = new PeerTransportParts
         {
-            Handler = new Handler(this),
+            Handler = new PeerHandler(this, _host, _peers, _requests),
             Identity = identity,
             Source = new Snapshots.StorageSource(() => _storage),
             Sink = new Snapshots.StorageSink(() => _storage, () => Log),
@@ -186,104 +220,22 @@ public sealed partial class ClusterNode : IAsyncDisposable
 
     private PeerFacts FactsIn(Guid cluster) => new(NodeId, cluster, Addresses.Raft, Addresses.Http, Addresses.Grpc);
 
-    /// <summary>
-    /// Fails startup if a running server has the same ID, as after copying a data directory: the two could vote twice in a term. Slow peers
-    /// are skipped.
-    /// </summary>
-    private async Task EnsureUniqueIdAsync(CancellationToken cancellationToken)
-    {
-        using var soon = new CancellationTokenSource(DuplicateProbeTimeout, _time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, soon.Token);
-        var twins = await Task.WhenAll(_options.Join.Select(address => IsDuplicateAsync(address, either.Token)));
-        cancellationToken.ThrowIfCancellationRequested();
-        if (Array.IndexOf(twins, true) is var at and >= 0)
-        {
-            throw new LogStoppedException(DuplicateIdMessage(_options.Join[at]));
-        }
-    }
-
-    private string DuplicateIdMessage(PeerAddress address) =>
-        $"Duplicate node ID {ServerId.Format(NodeId)}: another server at {address} uses it. The data directory was copied, or the "
-        + $"previous process is still running";
-
-    private async Task<bool> IsDuplicateAsync(PeerAddress address, CancellationToken cancellationToken)
+    private async Task<CheckpointReport?> FetchReportAsync(MemberStatus member, CancellationToken cancellationToken)
     {
         try
         {
-            await _transport.HelloAsync(address, cancellationToken);
-            return false;
+            var answer = await CallAsync(member.Id, (ushort)CallKind.Checkpoints, default, LeaderRequests.StatusTimeout, cancellationToken);
+            return CheckpointReport.Decode(answer.Span) is { } report ? Named(report, member) : null;
         }
-        catch (PeerRefusedException e)
+        catch (PeerCallException)
         {
-            return e.Refusal == PeerRefusal.DuplicateNodeId;
-        }
-        catch (Exception e) when (e is IOException or OperationCanceledException)
-        {
-            return false;
+            // The peer is down, or its version lacks this RPC.
+            return null;
         }
     }
 
-    /// <summary>
-    /// Probes all join addresses while there is no leader, since peers may have moved. Otherwise occasionally probes addresses of no known
-    /// peer, to find a duplicate of this server that was unreachable at startup.
-    /// </summary>
-    private async Task DiscoverPeersAsync()
-    {
-        try
-        {
-            for (var round = 1; !Log.Completion.IsCompleted; round++)
-            {
-                await Task.Delay(_options.DiscoveryInterval, _time, _stopping.Token);
-                var isLeaderless = Log.Status.Leader.Length == 0;
-                if (!isLeaderless && round % DuplicateProbeRounds != 0)
-                {
-                    continue;
-                }
-
-                var addresses = await JoinAddresses.ResolveAsync(_options.Join, _stopping.Token);
-                var unknown = addresses.Where(a => isLeaderless || (!_book.All.Values.Contains(a) && a.ToString() != Addresses.Raft));
-                await Task.WhenAll(unknown.Select(ProbeAsync));
-            }
-        }
-        catch (OperationCanceledException)
-        {
-            // Shutting down.
-        }
-    }
-
-    private async Task ProbeAsync(PeerAddress address)
-    {
-        try
-        {
-            // The handshake tells both sides the address that the other advertises.
-            await _transport.HelloAsync(address, _stopping.Token);
-        }
-        catch (PeerRefusedException e) when (e is { Refusal: PeerRefusal.DuplicateNodeId, IsProven: true })
-        {
-            Log.Fence(DuplicateIdMessage(address));
-        }
-        catch (IOException)
-        {
-            // Unreachable or not in this cluster; retry next round.
-        }
-    }
-
-    /// <summary>Under a lock, so that concurrent handshakes cannot leave the transport with the older of two lists.</summary>
-    private void UpdatePeers()
-    {
-        lock (_updatingPeers)
-        {
-            _transport.SetPeers(_book.All);
-        }
-    }
-
-    private void RecordPeer(ulong node, PeerAddress address)
-    {
-        if (node != NodeId && !_host.IsRemoved(node) && _book.Update(node, address))
-        {
-            UpdatePeers();
-        }
-    }
+    private static CheckpointReport Named(CheckpointReport report, MemberStatus member) =>
+        report with { Server = ServerId.Format(member.Id), IsVoter = member.IsVoter };
 
     private sealed class TransportLink(PeerTransport transport) : IPeerLink
     {

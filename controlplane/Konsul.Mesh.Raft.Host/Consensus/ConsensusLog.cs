@@ -1,5 +1,6 @@
 using Konsul.Mesh.Log;
 using Konsul.Mesh.Raft.Core;
+using Konsul.Mesh.Raft.Host.Audit;
 using Konsul.Mesh.Raft.Host.Storage;
 using Microsoft.Extensions.Logging;
 
@@ -9,34 +10,32 @@ namespace Konsul.Mesh.Raft.Host.Consensus;
 /// The Raft-based replicated log, for any cluster size. Three threads communicate by message: the owner loop runs the core, the append loop
 /// writes to disk, and the apply loop runs the state machine. A disk or state machine error stops all three permanently.
 /// </summary>
-public sealed partial class ConsensusLog : IReplicatedLog
+public sealed class ConsensusLog : IReplicatedLog
 {
     private readonly ConsensusLogOptions _options;
     private readonly RaftStorage _storage;
-    private readonly IReplicatedStateMachine _machine;
-    private readonly IPeerLink _peers;
-    private readonly TimeProvider _time;
     private readonly ILoopRunner _runner;
     private readonly ILogger _logger;
     private readonly ProposalTable _proposals;
     private readonly ReadWaiters _waiters;
     private readonly NodeDriver _driver;
-    private readonly AppendLoop _append;
-    private readonly ApplyLoop _apply;
-    private readonly Mailbox<Action> _mailbox = new();
+    private readonly OwnerLoop _owner;
+    private readonly StatusTracker _tracker;
+    private readonly SnapshotTaker _snapshots;
     private readonly TaskCompletionSource _completion = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly CancellationTokenSource _closing = new();
-    private readonly LeadershipRecorder _recorder;
     private volatile bool _diskFull;
-    private LogStatus _status;
     private LogStoppedException? _failure;
+    private int _running = 3;
+
+    /// <summary>False after a normal close.</summary>
+    private volatile bool _hasFailed;
 
     private ConsensusLog(
         ConsensusLogOptions options, RaftStorage storage, IReplicatedStateMachine machine, IPeerLink peers, RandomSource random,
         TimeProvider time, ILogger logger)
     {
-        (_options, _storage, _machine, _peers, _time, _logger) = (options, storage, machine, peers, time, logger);
-        _recorder = new LeadershipRecorder(options.Metrics, time);
+        (_options, _storage, _logger) = (options, storage, logger);
         (_runner, _waiters) = (options.Runner, new ReadWaiters(options.Rules));
         _proposals = new ProposalTable(random.Origin, options.MaxQueued, options.MaxQueuedBytes);
         var node = new RaftNode(options.Tune(new RaftOptions
@@ -53,10 +52,17 @@ public sealed partial class ConsensusLog : IReplicatedLog
             MaxProposalBytes = options.MaxProposalBytes + CommandHeader.Size,
             Trace = new LoggedTrace(logger),
         }));
-        _driver = new NodeDriver(node, new Effects(this), _proposals, _waiters, options.Timing, random.Jitter, options.Rules);
-        _append = new AppendLoop(storage, new AppendSide(this), logger, options.Rules);
-        _apply = new ApplyLoop(machine, _proposals, _waiters, new ApplySide(this), storage.Snapshot, options.Rules);
-        _status = MakeStatus();
+        var effects = new NodeEffects(this, peers, new LeadershipRecorder(options.Metrics, time));
+        _driver = new NodeDriver(node, effects, _proposals, _waiters, options.Timing, random.Jitter, options.Rules);
+        _tracker = new StatusTracker(_driver, storage, time);
+        _snapshots = new SnapshotTaker(this, options, storage, machine, time, logger);
+        Installer = new SnapshotInstaller(this, options, storage, machine, time);
+        Forwarder = new ProposalForwarder(this, options, storage, peers, time);
+        Membership = new MembershipChanger(this, time);
+        AppendLoop = new AppendLoop(storage, new AppendHost(this, options, peers), logger, options.Rules);
+        ApplyLoop = new ApplyLoop(
+            machine, _proposals, _waiters, new ApplyHost(this, _tracker, _snapshots, options), storage.Snapshot, options.Rules);
+        _owner = new OwnerLoop(_driver, _tracker, options, time);
     }
 
     public event Action<LogStatus>? LeadershipChanged;
@@ -65,7 +71,7 @@ public sealed partial class ConsensusLog : IReplicatedLog
     {
         get
         {
-            var (status, stored, applied) = (Volatile.Read(ref _status), _storage.Status, _waiters.Applied);
+            var (status, stored, applied) = (_tracker.Status, _storage.Status, _waiters.Applied);
             return status with
             {
                 CommitIndex = Math.Max(status.CommitIndex, applied),
@@ -79,12 +85,14 @@ public sealed partial class ConsensusLog : IReplicatedLog
                 SnapshotBytes = stored.SnapshotBytes,
                 AppliedIndex = applied,
                 Queued = _proposals.Count,
-                Queues = new LogQueues { Owner = _mailbox.Count, Append = _append.Waiting, Apply = _apply.Waiting, Reads = _waiters.Count },
+                Queues = new() { Owner = _owner.Waiting, Append = AppendLoop.Waiting, Apply = ApplyLoop.Waiting, Reads = _waiters.Count },
                 DiskFull = _diskFull,
-                SinceLeaderContact = SinceLeaderContact(status),
+                SinceLeaderContact = _tracker.SinceLeaderContact(status),
             };
         }
     }
+
+    public ConsensusStatus Consensus => _tracker.Consensus;
 
     public Task Completion => _completion.Task;
 
@@ -92,7 +100,29 @@ public sealed partial class ConsensusLog : IReplicatedLog
     public ulong NodeId => _storage.Identity.NodeId;
 
     /// <summary>The leader's ID, or 0. More current than <see cref="Consensus"/>.</summary>
-    internal ulong Leader => Volatile.Read(ref _leaderId);
+    internal ulong Leader => _tracker.Leader;
+
+    /// <summary>Why it has stopped; null while it runs.</summary>
+    internal LogStoppedException? Failure => Volatile.Read(ref _failure);
+
+    /// <summary>Belongs to the owner's loop.</summary>
+    internal NodeDriver Driver => _driver;
+
+    internal AppendLoop AppendLoop { get; }
+
+    internal ApplyLoop ApplyLoop { get; }
+
+    internal SnapshotInstaller Installer { get; }
+
+    internal ProposalForwarder Forwarder { get; }
+
+    internal MembershipChanger Membership { get; }
+
+    internal CancellationToken Closing => _closing.Token;
+
+    internal bool IsClosing => _closing.IsCancellationRequested;
+
+    internal bool IsDiskFull => _diskFull;
 
     /// <summary>Recovers the durable state and starts the log. Takes ownership of the storage.</summary>
     /// <exception cref="LogDamagedException">The newest snapshot is corrupt.</exception>
@@ -135,7 +165,7 @@ public sealed partial class ConsensusLog : IReplicatedLog
                 ProposalRefusal.TooLarge, $"The command is too large: {command.Length} bytes, the limit is {_options.MaxProposalBytes}."));
         }
 
-        if (_diskFull && Volatile.Read(ref _status).Role == LogRole.Leader)
+        if (_diskFull && _tracker.Status.Role == LogRole.Leader)
         {
             return ValueTask.FromException<Committed>(DiskFullError());
         }
@@ -166,13 +196,21 @@ public sealed partial class ConsensusLog : IReplicatedLog
     public Task SnapshotAsync(CancellationToken cancellationToken = default)
     {
         var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        if (!_apply.Post(loop => RequestSnapshot(loop, done)))
+        if (!ApplyLoop.Post(loop => _snapshots.RequestSnapshot(loop, done)))
         {
             done.TrySetException(Ended());
         }
 
         return done.Task.WaitAsync(cancellationToken);
     }
+
+    public Task TransferLeadershipAsync(ulong target, CancellationToken cancellationToken = default) =>
+        Membership.TransferLeadershipAsync(target, cancellationToken);
+
+    public Task RemoveAsync(ulong id, CancellationToken cancellationToken = default) => Membership.RemoveAsync(id, cancellationToken);
+
+    public Task ReplaceAsync(ulong id, ulong with, CancellationToken cancellationToken = default) =>
+        Membership.ReplaceAsync(id, with, cancellationToken);
 
     public async ValueTask DisposeAsync()
     {
@@ -181,10 +219,165 @@ public sealed partial class ConsensusLog : IReplicatedLog
         _closing.Dispose();
     }
 
+    /// <summary>Starts shutdown without waiting for it.</summary>
+    internal void Close() => Stop(null);
+
+    /// <summary>The queue length.</summary>
+    internal int WaitingFor(LogLoop loop) => loop switch
+    {
+        LogLoop.Owner => _owner.Waiting,
+        LogLoop.Append => AppendLoop.Waiting,
+        _ => ApplyLoop.Waiting,
+    };
+
+    internal TimeSpan UntilNextTick() => _owner.UntilNextTick();
+
+    /// <summary>Handles a message whose sender has been verified.</summary>
+    internal void OnMessage(Message message)
+    {
+        _tracker.RecordContact(message);
+        if (message.Type != MessageType.Snap)
+        {
+            Post(() => _driver.Receive(message));
+            return;
+        }
+
+        Post(() =>
+        {
+            _driver.Receive(message);
+            _driver.Pump();
+            Installer.ForgetUnclaimed();
+        });
+    }
+
+    /// <summary>Returns recent and current state digests.</summary>
+    internal async Task<CheckpointReport> ReportAsync(CancellationToken cancellationToken)
+    {
+        var done = new TaskCompletionSource<CheckpointReport>(TaskCreationOptions.RunContinuationsAsynchronously);
+        if (!ApplyLoop.Post(loop => done.TrySetResult(loop.Report())))
+        {
+            throw Ended();
+        }
+
+        // Posted work may never run if the loop fails.
+        await Task.WhenAny(done.Task, _completion.Task).WaitAsync(cancellationToken);
+        return done.Task.IsCompleted ? await done.Task : throw Ended();
+    }
+
+    /// <summary>Stops the log for good, for the given reason.</summary>
+    internal void Fence(string reason) => Stop(new LogStoppedException(reason));
+
+    /// <summary>
+    /// An authenticated peer reports that this server was removed. Neither its own log nor silence stops a removed server: peers may need
+    /// its vote until they learn that the removal is committed (etcd #12359).
+    /// </summary>
+    internal void OnRemoved() => Stop(RemovedServer.Stopped(NodeId));
+
+    internal void OnUnreachable(ulong node) => Post(() => _driver.Unreachable(node));
+
+    internal void OnConnectionLost(ulong node) => Post(() => _driver.ConnectionLost(node));
+
+    internal void OnSnapshotStatus(ulong node, bool succeeded) => Post(() => _driver.SnapshotSent(node, succeeded));
+
+    /// <summary>Runs something on the owner's loop.</summary>
+    /// <returns>False when the log is closed.</returns>
+    internal bool OnOwner(Action<NodeDriver> work) => Post(() => work(_driver));
+
+    internal bool Post(Action work) => _owner.Post(work);
+
+    internal LogStoppedException Ended() => Volatile.Read(ref _failure) ?? new LogStoppedException("The log is closed.");
+
+    internal void DiskFull(bool isFull)
+    {
+        _diskFull = isFull;
+        if (isFull)
+        {
+            Post(() => _driver.OnDiskFull(DiskFullError()));
+        }
+    }
+
+    internal void Stop(LogStoppedException? failure)
+    {
+        if (Interlocked.CompareExchange(ref _failure, failure ?? new LogStoppedException("The log is closed."), null) is null)
+        {
+            if (failure is not null)
+            {
+                _hasFailed = true;
+                _logger.LogCritical("{Message}", failure.Message);
+            }
+
+            _closing.Cancel();
+        }
+
+        _owner.Close();
+        AppendLoop.Close();
+        ApplyLoop.Close();
+        _proposals.Close(_failure);
+        _waiters.FailAll(_failure);
+    }
+
     private static ProposalRefusedException DiskFullError() =>
         new(ProposalRefusal.DiskFull, "The disk that holds the Raft log is full.");
 
-    private bool Post(Action work) => _mailbox.Post(work);
+    private void StartLoops()
+    {
+        // Receiving or reading can also hit a disk failure, and there may be no later write to detect it.
+        _storage.OnFailure = Stop;
+        _runner.Loop(LogLoop.Owner, mayWait => Guard(_owner.TakeTurn, mayWait));
+        _runner.Loop(LogLoop.Append, mayWait => Guard(AppendLoop.TakeTurn, mayWait));
+        _runner.Loop(LogLoop.Apply, mayWait => Guard(ApplyLoop.TakeTurn, mayWait));
+        if (_driver.Members.Voters is [var only] && only == NodeId)
+        {
+            Post(_driver.Campaign);
+        }
+    }
 
-    private LogStoppedException Ended() => Volatile.Read(ref _failure) ?? new LogStoppedException("The log is closed.");
+    /// <summary>Runs one loop iteration. If the loop fails or exits, stops the others.</summary>
+    private bool Guard(Func<bool, bool> turn, bool mayWait)
+    {
+        try
+        {
+            if (turn(mayWait))
+            {
+                return true;
+            }
+
+            Stop(null);
+        }
+        catch (Exception e)
+        {
+            Stop(e as LogStoppedException ?? new LogStoppedException($"The Raft log stopped; restart the server: {e.Message}", e));
+        }
+
+        if (Interlocked.Decrement(ref _running) == 0)
+        {
+            Finish();
+        }
+
+        return false;
+    }
+
+    /// <summary>Runs on the last of the three threads to exit.</summary>
+    private void Finish()
+    {
+        _driver.Close(_failure!);
+        _storage.Dispose();
+        _tracker.PublishStopped(_hasFailed ? _failure!.Message : "");
+        LeadershipChanged?.Invoke(_tracker.Status);
+        if (_hasFailed)
+        {
+            _completion.TrySetException(_failure!);
+            _ = _completion.Task.Exception;
+        }
+        else
+        {
+            _completion.TrySetResult();
+        }
+    }
+
+    internal void OnLeadershipChanged()
+    {
+        _tracker.PublishLeadership();
+        LeadershipChanged?.Invoke(Status);
+    }
 }

@@ -24,7 +24,7 @@ internal sealed class StorageSink(Func<RaftStorage?> storage, Func<ConsensusLog>
             return ValueTask.FromResult(offer.Length);
         }
 
-        if (log().HasReceived)
+        if (log().Installer.HasReceived)
         {
             // A new offer would treat its file as a leftover.
             throw new IOException("The previous snapshot is still being installed.");
@@ -49,7 +49,7 @@ internal sealed class StorageSink(Func<RaftStorage?> storage, Func<ConsensusLog>
             return ValueTask.CompletedTask;
         }
 
-        log().Received(Receiver.Complete());
+        log().Installer.Received(Receiver.Complete());
         Receiver.Dispose();
         _receiver = null;
         return ValueTask.CompletedTask;

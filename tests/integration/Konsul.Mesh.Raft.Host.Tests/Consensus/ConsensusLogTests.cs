@@ -212,11 +212,11 @@ public sealed class ConsensusLogTests
         await TestCluster.ProposeAsync(first, "alone");
         var (second, third) = (cluster.Add(2), cluster.Add(3));
 
-        await cluster.ChangeAsync(first, log => log.AddLearnerAsync(2, default));
+        await cluster.ChangeAsync(first, log => log.Membership.AddLearnerAsync(2, default));
         await cluster.AgreeAsync(first, second);
-        await cluster.ChangeAsync(first, log => log.PromoteAsync(2, default));
-        await cluster.ChangeAsync(first, log => log.AddLearnerAsync(3, default));
-        await cluster.ChangeAsync(first, log => log.PromoteAsync(3, default));
+        await cluster.ChangeAsync(first, log => log.Membership.PromoteAsync(2, default));
+        await cluster.ChangeAsync(first, log => log.Membership.AddLearnerAsync(3, default));
+        await cluster.ChangeAsync(first, log => log.Membership.PromoteAsync(3, default));
         await TestCluster.ProposeAsync(third, "three of us");
         await cluster.AgreeAsync();
         await Eventually.HoldsAsync("all three vote", () => Task.FromResult(first.Log.Consensus.Members.Count(m => m.IsVoter) == 3));
@@ -244,15 +244,15 @@ public sealed class ConsensusLogTests
         await TestCluster.ProposeAsync(first, "alone");
         cluster.Add(2);
         cluster.Network.Isolate(2);
-        await first.Log.AddLearnerAsync(2, default);
+        await first.Log.Membership.AddLearnerAsync(2, default);
 
-        var refused = await Assert.ThrowsAsync<ConsensusRefusedException>(() => first.Log.PromoteAsync(2, default));
+        var refused = await Assert.ThrowsAsync<ConsensusRefusedException>(() => first.Log.Membership.PromoteAsync(2, default));
 
         Assert.Contains("2 has not caught up", refused.Message, StringComparison.Ordinal);
         await TestCluster.ProposeAsync(first, "still alone");
         cluster.Network.Heal();
         await cluster.AgreeAsync();
-        await cluster.ChangeAsync(first, log => log.PromoteAsync(2, default));
+        await cluster.ChangeAsync(first, log => log.Membership.PromoteAsync(2, default));
     }
 
     [Fact]
@@ -308,7 +308,7 @@ public sealed class ConsensusLogTests
         var leader = await cluster.LeaderAsync();
         var leaving = cluster.Servers.First(s => s != leader);
         var successor = cluster.Add(4);
-        await cluster.ChangeAsync(leader, log => log.AddLearnerAsync(4, default));
+        await cluster.ChangeAsync(leader, log => log.Membership.AddLearnerAsync(4, default));
 
         await cluster.ChangeAsync(leader, log => log.ReplaceAsync(leaving.Id, 4));
 
@@ -329,7 +329,7 @@ public sealed class ConsensusLogTests
         var late = cluster.Servers.First(s => s != leader);
         await late.StopAsync();
         cluster.Add(4);
-        await cluster.ChangeAsync(leader, log => log.AddLearnerAsync(4, default));
+        await cluster.ChangeAsync(leader, log => log.Membership.AddLearnerAsync(4, default));
         for (var i = 0; i < 60; i++)
         {
             await TestCluster.ProposeAsync(leader, $"c{i}");

@@ -75,7 +75,7 @@ internal sealed class TestServer(ulong id, string directory, ConfState founders,
                 receiver.Write(receiver.Offset, chunk.AsSpan(0, read), crc);
             }
 
-            Log.Received(receiver.Complete());
+            Log.Installer.Received(receiver.Complete());
             Log.OnMessage(message);
             return true;
         }

@@ -43,7 +43,7 @@ internal sealed class ServerLink(World world, ServerRun run) : IPeerLink
 
         try
         {
-            target.Log.OnForward(body, outcome => After(() => Respond(node, outcome, done)));
+            target.Log.Forwarder.OnForward(body, outcome => After(() => Respond(node, outcome, done)));
         }
         catch (Exception e) when (e is LogStoppedException)
         {
