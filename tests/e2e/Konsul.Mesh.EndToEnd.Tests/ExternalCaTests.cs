@@ -21,7 +21,7 @@ public sealed class ExternalCaTests
     [Fact]
     public async Task RotateToRsaAndBackThenImport_UnderLoad_NothingFailsAndSidecarsChainToTheOrganisationsRoot()
     {
-        Assert.SkipUnless(OpenSsl.IsInstalled, "openssl is not installed");
+        Assert.SkipUnless(OpenSslClient.IsInstalled, "openssl is not installed");
         await using var mesh = await MeshHarness.StartAsync("--leaf-ttl", "20s");
         await mesh.AddSidecarAsync("api-1", "api", mesh.Keep(await EchoApp.StartAsync("api-1")).Port, "--protocol", "http");
         await mesh.ExtendConnectTimeoutAsync("api");
@@ -54,8 +54,8 @@ public sealed class ExternalCaTests
 
         Assert.Empty(load.Failures);
         Assert.DoesNotContain("the secret", mesh.Server.Process.Output, StringComparison.Ordinal);
-        var identity = (await OpenSsl.LeafAsync(mesh, "web"))[..4];
-        var output = await OpenSsl.ClientAsync(
+        var identity = (await OpenSslClient.LeafAsync(mesh, "web"))[..4];
+        var output = await OpenSslClient.GetAsync(
             mesh.Sidecars["api-1"].Ports["inbound"], [.. identity, "-CAfile", Write("org.pem", root.Pem), "-verify_return_error"]);
         Assert.Contains("Verify return code: 0 (ok)", output, StringComparison.Ordinal);
         Assert.Contains("HTTP/1.1 200", output, StringComparison.Ordinal);

@@ -30,7 +30,7 @@ public sealed class GatewayTests(SharedServer shared) : IClassFixture<SharedServ
             Listeners:
             - {Port: {{port}}, Protocol: http, Services: [{Name: api, Hosts: ["api.ingress.konsul", "shop.example.com"]}]}
             """);
-        await OpenSsl.LeafAsync(mesh, "anybody");
+        await OpenSslClient.LeafAsync(mesh, "anybody");
 
         await Eventually.HoldsAsync(
             "curl trusts the certificate and is answered", async () => await CurlAsync(mesh, $"https://shop.example.com:{port}/") is ("api", _) ? null : gateway.Process.Output);

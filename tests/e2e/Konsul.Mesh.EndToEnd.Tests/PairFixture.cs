@@ -18,7 +18,7 @@ public sealed class PairFixture : IAsyncLifetime
     /// <summary>Calls api as the app web would: through the local port of web's sidecar.</summary>
     public HttpClient Api { get; private set; } = null!;
 
-    public TcpEcho Echo { get; } = new();
+    public TcpEcho Echo { get; } = TcpEcho.Start("hello\n", "bye\n");
 
     public async ValueTask InitializeAsync()
     {

@@ -40,10 +40,14 @@ public sealed class RootRotationTests
         Assert.Empty(load.Failures);
         Assert.True(load.Total > 1000, $"only {load.Total} requests");
         TestContext.Current.TestOutputHelper?.WriteLine($"{load.Total} requests, none failed");
-        Assert.SkipUnless(OpenSsl.IsInstalled, "openssl is not installed");
-        var leaf = await OpenSsl.LeafAsync(mesh, "web");
-        Assert.Contains("Verify return code: 0 (ok)", await OpenSsl.ClientAsync(mesh.Sidecars["api-1"].Ports["inbound"], leaf), StringComparison.Ordinal);
-        Assert.Contains("Verify return code: 0 (ok)", await OpenSsl.ClientAsync(mesh.Server.GrpcPort, leaf), StringComparison.Ordinal);
+        Assert.SkipUnless(OpenSslClient.IsInstalled, "openssl is not installed");
+        var leaf = await OpenSslClient.LeafAsync(mesh, "web");
+        Assert.Contains(
+            "Verify return code: 0 (ok)", await OpenSslClient.GetAsync(mesh.Sidecars["api-1"].Ports["inbound"], leaf),
+            StringComparison.Ordinal);
+        Assert.Contains(
+            "Verify return code: 0 (ok)", await OpenSslClient.GetAsync(mesh.Server.GrpcPort, leaf),
+            StringComparison.Ordinal);
     }
 
     [Fact]

@@ -3,13 +3,14 @@ using Konsul.Mesh.Etcd.Client;
 using Konsul.Mesh.Etcd.Tests.Fixtures;
 using Konsul.Mesh.Log;
 using Konsul.Mesh.TestKit;
+using Konsul.Mesh.TestKit.Processes;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Konsul.Mesh.Etcd.Tests;
 
 public sealed class BatchStoreTests(SharedEtcd shared) : IClassFixture<SharedEtcd>, IAsyncLifetime
 {
-    private EtcdProcess _etcd = null!;
+    private EtcdMember _etcd = null!;
     private EtcdClient _client = null!;
     private BatchStore _store = null!;
 
@@ -81,13 +82,13 @@ public sealed class BatchStoreTests(SharedEtcd shared) : IClassFixture<SharedEtc
     [Fact]
     public async Task AppendAsync_TooLargeAndTheFirstAnswerIsLost_IsRefusedAllTheSame()
     {
-        await using var link = new LossyLink(_etcd.Port);
+        await using var link = new LossyLink(_etcd.Address.Port);
         using var client = new EtcdClient(new EtcdConnectionOptions { Endpoints = [link.Address] }, NullLogger.Instance);
-        var log = new LogLines();
+        var log = new RecordingLogger();
         link.Swallow();
 
         var appending = new BatchStore(client, new LogKeys("/konsul/dc1/"), TimeProvider.System, log).AppendAsync(2, 1, new byte[1600 * 1024], _ => { }, CancellationToken.None);
-        await Eventually.HoldsAsync("the first answer is missed", () => Task.FromResult(log.Have("etcd has not confirmed entry")));
+        await Eventually.HoldsAsync("the first answer is missed", () => Task.FromResult(log.Contains("etcd has not confirmed entry")));
         link.Mend();
 
         Assert.Equal(ProposalRefusal.TooLarge, Assert.IsType<AppendOutcome.Refused>(await appending).Refusal);

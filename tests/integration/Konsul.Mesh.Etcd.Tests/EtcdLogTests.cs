@@ -1,6 +1,7 @@
 using Konsul.Mesh.Etcd.Tests.Fixtures;
 using Konsul.Mesh.Log;
 using Konsul.Mesh.TestKit;
+using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.Etcd.Tests;
 
@@ -73,7 +74,7 @@ public sealed class EtcdLogTests(SharedEtcd shared) : IClassFixture<SharedEtcd>
     [Fact]
     public async Task Etcd_KilledAndRestartedUnderLoad_NothingIsLostOrAppliedTwice()
     {
-        await using var etcd = await EtcdProcess.StartAsync();
+        await using var etcd = await LocalEtcd.StartAsync();
         await using var a = await Node.OpenAsync("a", etcd);
         await using var b = await Node.OpenAsync("b", etcd);
         var acknowledged = new System.Collections.Concurrent.ConcurrentBag<string>();
@@ -110,7 +111,7 @@ public sealed class EtcdLogTests(SharedEtcd shared) : IClassFixture<SharedEtcd>
     public async Task ProposeAsync_AnswerLost_IsAppendedOnce()
     {
         var etcd = await shared.EmptyAsync();
-        await using var link = new LossyLink(etcd.Port);
+        await using var link = new LossyLink(etcd.Address.Port);
         await using var a = new Node("a", link.Address);
         await a.OpenAsync();
         await using var b = await Node.OpenAsync("b", etcd);
@@ -133,10 +134,10 @@ public sealed class EtcdLogTests(SharedEtcd shared) : IClassFixture<SharedEtcd>
     [Fact]
     public async Task Etcd_Silent_ProposalsAndBarriersFailInTimeAndGoOnAfter()
     {
-        await using var etcd = await EtcdProcess.StartAsync();
+        await using var etcd = await LocalEtcd.StartAsync();
         await using var a = await Node.OpenAsync("a", etcd, o => o with { ResponseTimeout = TimeSpan.FromSeconds(1) });
 
-        etcd.Freeze();
+        etcd.Process.Send(Signal.Stop);
         var sent = 0;
         Exception? unknown;
         do
@@ -150,7 +151,7 @@ public sealed class EtcdLogTests(SharedEtcd shared) : IClassFixture<SharedEtcd>
         Assert.IsType<TimeoutException>(unknown);
         var waiting = await Assert.ThrowsAsync<ProposalRefusedException>(() => a.ProposeAsync("waiting"));
         await Assert.ThrowsAsync<TimeoutException>(() => a.Log.ReadBarrierAsync().AsTask());
-        etcd.Thaw();
+        etcd.Process.Send(Signal.Continue);
 
         Assert.Equal(ProposalRefusal.Unavailable, waiting.Refusal);
         await Eventually.HoldsAsync("it works again", async () =>
@@ -178,7 +179,7 @@ public sealed class EtcdLogTests(SharedEtcd shared) : IClassFixture<SharedEtcd>
     [Fact]
     public async Task ProposeAsync_EtcdsRequestLimitIsLow_BatchesBecomeSmaller()
     {
-        await using var etcd = await EtcdProcess.StartAsync("--max-request-bytes", "20000");
+        await using var etcd = await LocalEtcd.StartAsync("--max-request-bytes", "20000");
         await using var a = await Node.OpenAsync("a", etcd);
 
         await Task.WhenAll(Enumerable.Range(0, 100).Select(i => a.ProposeAsync($"{i:D4}" + new string('x', 5000))));
@@ -219,13 +220,13 @@ public sealed class EtcdLogTests(SharedEtcd shared) : IClassFixture<SharedEtcd>
     [Fact]
     public async Task DisposeAsync_EtcdSilent_ReportsAnUnknownOutcome()
     {
-        await using var etcd = await EtcdProcess.StartAsync();
+        await using var etcd = await LocalEtcd.StartAsync();
         await using var a = await Node.OpenAsync("a", etcd, o => o with { ResponseTimeout = TimeSpan.FromSeconds(1) });
 
-        etcd.Freeze();
+        etcd.Process.Send(Signal.Stop);
         var proposing = a.ProposeAsync("doubtful");
         await a.Log.DisposeAsync();
-        etcd.Thaw();
+        etcd.Process.Send(Signal.Continue);
 
         // Refused if it was held up for a second before it was sent.
         var told = await Record.ExceptionAsync(() => proposing);

@@ -1,6 +1,7 @@
 using Konsul.Mesh.Etcd.Tests.Fixtures;
 using Konsul.Mesh.Log;
 using Konsul.Mesh.TestKit;
+using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.Etcd.Tests;
 
@@ -25,7 +26,7 @@ public sealed class LeadershipTests(SharedEtcd shared) : IClassFixture<SharedEtc
     [Fact]
     public async Task Leader_Closed_IsReplacedInAHigherTerm()
     {
-        await using var etcd = await EtcdProcess.StartAsync();
+        await using var etcd = await LocalEtcd.StartAsync();
         await using var a = await Node.OpenAsync("a", etcd, o => o with { LeaseTtl = TimeSpan.FromMinutes(10) });
         await a.BecomesLeaderAsync();
         await using var b = await Node.OpenAsync("b", etcd);
@@ -33,7 +34,7 @@ public sealed class LeadershipTests(SharedEtcd shared) : IClassFixture<SharedEtc
 
         // The lease is so long that only releasing it allows a timely takeover.
         await a.Log.DisposeAsync();
-        if (a.Lines.Have("Failed to revoke the etcd lease"))
+        if (a.Lines.Contains("Failed to revoke the etcd lease"))
         {
             // Held up for too long: an operator does it.
             var leases = (await EtcdCtl.RunAsync(etcd, "lease", "list")).Split('\n', StringSplitOptions.RemoveEmptyEntries);
@@ -48,7 +49,7 @@ public sealed class LeadershipTests(SharedEtcd shared) : IClassFixture<SharedEtc
     public async Task Leader_CutOff_StopsLeadingBeforeAnotherLeads()
     {
         var etcd = await shared.EmptyAsync();
-        await using var link = new LossyLink(etcd.Port);
+        await using var link = new LossyLink(etcd.Address.Port);
         await using var a = new Node("a", link.Address);
         a.Options = Node.ShortLease(a.Options);
         await a.OpenAsync();
@@ -80,7 +81,7 @@ public sealed class LeadershipTests(SharedEtcd shared) : IClassFixture<SharedEtc
     [Fact]
     public async Task Leader_LeaseRevokedByAnOperator_LeadsOrFollowsAgainInAHigherTerm()
     {
-        await using var etcd = await EtcdProcess.StartAsync();
+        await using var etcd = await LocalEtcd.StartAsync();
         await using var a = await Node.OpenAsync("a", etcd);
         await a.BecomesLeaderAsync();
         var before = a.Log.Status.Term;
@@ -94,15 +95,15 @@ public sealed class LeadershipTests(SharedEtcd shared) : IClassFixture<SharedEtc
     [Fact]
     public async Task Status_EtcdSilent_IsNoLeaderAfterTheLease()
     {
-        await using var etcd = await EtcdProcess.StartAsync();
+        await using var etcd = await LocalEtcd.StartAsync();
         await using var a = await Node.OpenAsync("a", etcd, Node.ShortLease);
         await a.BecomesLeaderAsync();
 
-        etcd.Freeze();
+        etcd.Process.Send(Signal.Stop);
 
         await Eventually.HoldsAsync("a no longer leads", () => Task.FromResult(a.Log.Status.Role == LogRole.Follower));
         Assert.Equal("", a.Log.Status.Leader);
-        etcd.Thaw();
+        etcd.Process.Send(Signal.Continue);
         await a.BecomesLeaderAsync();
     }
 }

@@ -4,6 +4,7 @@ using Konsul.Mesh.Etcd.Configuration;
 using Konsul.Mesh.Etcd.Tests.Fixtures;
 using Konsul.Mesh.Log;
 using Konsul.Mesh.TestKit;
+using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.Etcd.Tests;
 
@@ -13,7 +14,7 @@ public sealed class OperationsTests
     [Fact]
     public async Task Etcd_Full_RefusesWritesServesReadsAndGoesOnAfterTheAlarm()
     {
-        await using var etcd = await EtcdProcess.StartAsync("--quota-backend-bytes", "2000000");
+        await using var etcd = await LocalEtcd.StartAsync("--quota-backend-bytes", "2000000");
         await using var a = await Node.OpenAsync("a", etcd);
         await a.BecomesLeaderAsync();
         await a.ProposeAsync("before");
@@ -43,15 +44,15 @@ public sealed class OperationsTests
     [Fact]
     public async Task Etcd_FullWhileAWriteIsInDoubt_RefusesTheOthersAndKeepsThatOneOpen()
     {
-        await using var etcd = await EtcdProcess.StartAsync("--quota-backend-bytes", "2000000");
-        await using var link = new LossyLink(etcd.Port);
+        await using var etcd = await LocalEtcd.StartAsync("--quota-backend-bytes", "2000000");
+        await using var link = new LossyLink(etcd.Address.Port);
         await using var a = new Node("a", link.Address);
         await a.OpenAsync();
         await FillAsync(etcd);
 
         link.Swallow();
         var open = a.ProposeAsync("in doubt");
-        await Eventually.HoldsAsync("its outcome is open", () => Task.FromResult(a.Lines.Have("etcd has not confirmed entry")));
+        await Eventually.HoldsAsync("its outcome is open", () => Task.FromResult(a.Lines.Contains("etcd has not confirmed entry")));
         link.Mend();
         await Eventually.HoldsAsync("others are refused", async () =>
             await Record.ExceptionAsync(() => a.ProposeAsync("another")) is ProposalRefusedException { Refusal: ProposalRefusal.DiskFull });
@@ -67,7 +68,7 @@ public sealed class OperationsTests
     private static readonly string Filler = new('x', 100_000);
 
     /// <summary>Until etcd refuses: how many bytes that takes depends on how its writes fall together.</summary>
-    private static async Task FillAsync(EtcdProcess etcd)
+    private static async Task FillAsync(EtcdMember etcd)
     {
         for (var i = 0; i < 100; i++)
         {
@@ -85,7 +86,7 @@ public sealed class OperationsTests
     }
 
     /// <summary>Frees space as an operator would.</summary>
-    private static async Task MakeRoomAsync(EtcdProcess etcd)
+    private static async Task MakeRoomAsync(EtcdMember etcd)
     {
         await EtcdCtl.RunAsync(etcd, "del", "/else/", "--prefix");
         await EtcdCtl.CompactAsync(etcd);
@@ -96,7 +97,7 @@ public sealed class OperationsTests
     [Fact]
     public async Task Etcd_WithUsers_NeedsTheRightOneAndLogsInAgain()
     {
-        await using var etcd = await EtcdProcess.StartAsync("--auth-token-ttl", "10");
+        await using var etcd = await LocalEtcd.StartAsync("--auth-token-ttl", "10");
         await EtcdCtl.RunAsync(etcd, "user", "add", "root:secret");
         await EtcdCtl.RunAsync(etcd, "user", "grant-role", "root", "root");
         await EtcdCtl.RunAsync(etcd, "role", "add", "konsul");
@@ -133,7 +134,7 @@ public sealed class OperationsTests
     [Fact]
     public async Task Etcd_WithTls_IsVerifiedAndShownOurCertificate()
     {
-        EtcdProcess.SkipWithout();
+        LocalEtcd.SkipWithout();
         using var ca = new CertFactory();
         using var foreign = new CertFactory();
         using var folder = new TemporaryFolder();
@@ -145,10 +146,10 @@ public sealed class OperationsTests
         await File.WriteAllTextAsync(folder.File("client.pem"), client.ExportCertificatePem());
         await File.WriteAllTextAsync(folder.File("client.key"), client.GetECDsaPrivateKey()!.ExportPkcs8PrivateKeyPem());
         await File.WriteAllTextAsync(folder.File("foreign.pem"), foreign.Root.ExportCertificatePem());
-        await using var etcd = await EtcdProcess.StartAsync(
+        await using var etcd = await LocalEtcd.StartAsync(
             "https",
             ["--cert-file", folder.File("server.pem"), "--key-file", folder.File("server.key"), "--trusted-ca-file", folder.File("ca.pem"), "--client-cert-auth"]);
-        var address = new Uri($"https://localhost:{etcd.Port}");
+        var address = new Uri($"https://localhost:{etcd.Address.Port}");
         Node With(string? roots, string? certificate, string? key)
         {
             var node = new Node("a", address);
@@ -186,7 +187,7 @@ public sealed class OperationsTests
     [Fact]
     public async Task Etcd_ThreeMembersOneKilled_TheNextEndpointServes()
     {
-        var members = await EtcdProcess.StartClusterAsync(3);
+        var members = await LocalEtcd.StartClusterAsync(3);
         try
         {
             await using var a = new Node("a", [.. members.Select(m => m.Address)]);
@@ -200,7 +201,7 @@ public sealed class OperationsTests
             await b.AppliesAsync(2);
             await Eventually.HoldsAsync("there is a leader", () => Task.FromResult(a.Log.Status.Leader.Length > 0));
             members[0].Start();
-            await members[0].IsReadyAsync();
+            await members[0].WaitUntilReadyAsync();
             await members[2].KillAsync();
             await b.ProposeAsync("three");
             await a.AppliesAsync(3);
@@ -217,7 +218,7 @@ public sealed class OperationsTests
     [Fact]
     public async Task Etcd_OneOfThreeMembersFrozen_TheNextEndpointServesLongBeforeTheCallTimeout()
     {
-        var members = await EtcdProcess.StartClusterAsync(3);
+        var members = await LocalEtcd.StartClusterAsync(3);
         try
         {
             await using var a = new Node("a", [.. members.Select(m => m.Address)]);
@@ -225,9 +226,9 @@ public sealed class OperationsTests
             await a.OpenAsync();
             await a.ProposeAsync("one");
 
-            members[0].Freeze();
+            members[0].Process.Send(Signal.Stop);
             await a.ProposeAsync("two");
-            members[0].Thaw();
+            members[0].Process.Send(Signal.Continue);
 
             Assert.Equal(["one", "two"], a.Machine.Commands);
         }

@@ -3,6 +3,7 @@ using Konsul.Mesh.Etcd.Tests.Fixtures;
 using Konsul.Mesh.Log;
 using Konsul.Mesh.Raft.Host;
 using Konsul.Mesh.TestKit;
+using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.Etcd.Tests;
 
@@ -113,7 +114,7 @@ public sealed class RetentionTests(SharedEtcd shared) : IClassFixture<SharedEtcd
     public async Task Server_CutOffWhileItsEntriesAreRemovedAndCompacted_CatchesUpByTheStoredSnapshot()
     {
         var etcd = await shared.EmptyAsync();
-        await using var link = new LossyLink(etcd.Port);
+        await using var link = new LossyLink(etcd.Address.Port);
         await using var a = await Node.OpenAsync("a", etcd, NoTrail);
         await a.BecomesLeaderAsync();
         await using var b = new Node("b", link.Address);
@@ -142,7 +143,7 @@ public sealed class RetentionTests(SharedEtcd shared) : IClassFixture<SharedEtcd
     public async Task Watch_CutAndHistoryCompacted_NothingIsSkipped()
     {
         var etcd = await shared.EmptyAsync();
-        await using var link = new LossyLink(etcd.Port);
+        await using var link = new LossyLink(etcd.Address.Port);
         await using var a = await Node.OpenAsync("a", etcd);
         await using var b = new Node("b", link.Address);
         await b.OpenAsync();
@@ -204,7 +205,7 @@ public sealed class RetentionTests(SharedEtcd shared) : IClassFixture<SharedEtcd
     private static Task ProposeAsync(Node node, int count) => Task.WhenAll(Enumerable.Range(0, count).Select(i => node.ProposeAsync($"{node.Options.NodeId}{i,-30}.")));
 
     /// <summary>Twice: the registry shows a snapshot a moment after it was taken.</summary>
-    private static async Task CleanAsync(EtcdProcess etcd, Node leader)
+    private static async Task CleanAsync(EtcdMember etcd, Node leader)
     {
         await Eventually.HoldsAsync("the log is cleaned", async () =>
         {

@@ -47,8 +47,8 @@ public sealed class WrongEtcdTests(SharedEtcd shared) : IClassFixture<SharedEtcd
     [Fact]
     public async Task OpenAsync_EndpointsOfTwoEtcds_Refuses()
     {
-        await using var one = await EtcdProcess.StartAsync();
-        await using var two = await EtcdProcess.StartAsync();
+        await using var one = await LocalEtcd.StartAsync();
+        await using var two = await LocalEtcd.StartAsync();
         await using var node = new Node("a", one.Address, two.Address);
 
         await Eventually.HoldsAsync("it is refused", async () =>
@@ -69,8 +69,8 @@ public sealed class WrongEtcdTests(SharedEtcd shared) : IClassFixture<SharedEtcd
     [Fact]
     public async Task OpenAsync_DirectoryOfAnotherLog_Refuses()
     {
-        await using var one = await EtcdProcess.StartAsync();
-        await using var two = await EtcdProcess.StartAsync();
+        await using var one = await LocalEtcd.StartAsync();
+        await using var two = await LocalEtcd.StartAsync();
         await using var node = await Node.OpenAsync("a", one);
         await using var other = await Node.OpenAsync("b", two);
         await node.Log.DisposeAsync();
@@ -83,8 +83,8 @@ public sealed class WrongEtcdTests(SharedEtcd shared) : IClassFixture<SharedEtcd
     [Fact]
     public async Task OpenAsync_EtcdHasLostItsData_RefusesToBeginAnew()
     {
-        await using var one = await EtcdProcess.StartAsync();
-        await using var empty = await EtcdProcess.StartAsync();
+        await using var one = await LocalEtcd.StartAsync();
+        await using var empty = await LocalEtcd.StartAsync();
         await using var node = await Node.OpenAsync("a", one);
         await node.Log.DisposeAsync();
 

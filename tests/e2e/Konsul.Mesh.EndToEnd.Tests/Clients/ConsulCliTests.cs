@@ -54,7 +54,7 @@ public sealed class ConsulCliTests(ConsulCliMesh cli) : IClassFixture<ConsulCliM
     [Fact]
     public async Task ConnectProxy_TcpAndUndeclaredServices_TalkToKonsulProxyInBothDirections()
     {
-        await using var app = new TcpEcho();
+        await using var app = TcpEcho.Start("hello\n", "bye\n");
         foreach (var service in (string[])["ours", "theirs"])
         {
             cli.WriteFile("tcp.hcl", $"Kind = \"service-defaults\"\nName = \"{service}\"\nProtocol = \"tcp\"");

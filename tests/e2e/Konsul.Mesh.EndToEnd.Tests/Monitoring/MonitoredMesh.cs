@@ -38,7 +38,7 @@ public sealed class MonitoredMesh : IAsyncLifetime
         foreach (var entry in JsonNode.Parse(Entries())!.AsArray())
             await one.Server.PutAsync("/v1/config", entry);
 
-        var (web, db) = (one.Keep(await FakeApp.StartAsync(StreamAsync)), one.Keep(new TcpEcho()));
+        var (web, db) = (one.Keep(await FakeApp.StartAsync(StreamAsync)), one.Keep(TcpEcho.Start("hello\n", "bye\n")));
         SidecarProcess[] proxies =
         [
             await one.AddSidecarAsync("api-v1", "api", one.Keep(await FakeApp.SayingAsync("v1")).Port, redis),

@@ -12,10 +12,10 @@ public sealed class IdentityTests(PairFixture pair)
     [Fact]
     public async Task Inbound_LeafOfTheMesh_IsServedOverTls13()
     {
-        Assert.SkipUnless(OpenSsl.IsInstalled, "openssl is not installed");
-        var leaf = await OpenSsl.LeafAsync(pair.Mesh, "web");
+        Assert.SkipUnless(OpenSslClient.IsInstalled, "openssl is not installed");
+        var leaf = await OpenSslClient.LeafAsync(pair.Mesh, "web");
 
-        var output = await OpenSsl.ClientAsync(Inbound, leaf);
+        var output = await OpenSslClient.GetAsync(Inbound, leaf);
 
         Assert.Contains("TLSv1.3", output, StringComparison.Ordinal);
         Assert.Contains("Verify return code: 0 (ok)", output, StringComparison.Ordinal);
@@ -25,10 +25,10 @@ public sealed class IdentityTests(PairFixture pair)
     [Fact]
     public async Task Inbound_Tls12_IsRefused()
     {
-        Assert.SkipUnless(OpenSsl.IsInstalled, "openssl is not installed");
-        var leaf = await OpenSsl.LeafAsync(pair.Mesh, "web");
+        Assert.SkipUnless(OpenSslClient.IsInstalled, "openssl is not installed");
+        var leaf = await OpenSslClient.LeafAsync(pair.Mesh, "web");
 
-        var output = await OpenSsl.ClientAsync(Inbound, [.. leaf, "-tls1_2"]);
+        var output = await OpenSslClient.GetAsync(Inbound, [.. leaf, "-tls1_2"]);
 
         Assert.DoesNotContain("HTTP/1.1", output, StringComparison.Ordinal);
         Assert.Contains("Cipher is (NONE)", output, StringComparison.Ordinal);
@@ -37,9 +37,9 @@ public sealed class IdentityTests(PairFixture pair)
     [Fact]
     public async Task Inbound_NoClientCertificate_IsRefused()
     {
-        Assert.SkipUnless(OpenSsl.IsInstalled, "openssl is not installed");
+        Assert.SkipUnless(OpenSslClient.IsInstalled, "openssl is not installed");
 
-        var output = await OpenSsl.ClientAsync(Inbound);
+        var output = await OpenSslClient.GetAsync(Inbound);
 
         Assert.DoesNotContain("HTTP/1.1", output, StringComparison.Ordinal);
     }
@@ -47,12 +47,12 @@ public sealed class IdentityTests(PairFixture pair)
     [Fact]
     public async Task Inbound_ForeignCertificate_IsRefused()
     {
-        Assert.SkipUnless(OpenSsl.IsInstalled, "openssl is not installed");
+        Assert.SkipUnless(OpenSslClient.IsInstalled, "openssl is not installed");
         await using var other = await TestKit.Processes.MeshHarness.StartAsync();
         await other.AddSidecarAsync("web-1", "web", pair.Echo.Port);
-        var foreign = await OpenSsl.LeafAsync(other, "web");
+        var foreign = await OpenSslClient.LeafAsync(other, "web");
 
-        var output = await OpenSsl.ClientAsync(Inbound, [.. foreign.Take(4)]);
+        var output = await OpenSslClient.GetAsync(Inbound, [.. foreign.Take(4)]);
 
         Assert.DoesNotContain("HTTP/1.1", output, StringComparison.Ordinal);
     }
@@ -60,12 +60,14 @@ public sealed class IdentityTests(PairFixture pair)
     [Fact]
     public async Task Inbound_SessionIsNeverResumed()
     {
-        Assert.SkipUnless(OpenSsl.IsInstalled, "openssl is not installed");
-        var leaf = await OpenSsl.LeafAsync(pair.Mesh, "web");
+        Assert.SkipUnless(OpenSslClient.IsInstalled, "openssl is not installed");
+        var leaf = await OpenSslClient.LeafAsync(pair.Mesh, "web");
         var session = Path.Combine(pair.Mesh.Folder, "session.pem");
 
-        await OpenSsl.ClientAsync(Inbound, [.. leaf, "-sess_out", session]);
-        var second = File.Exists(session) ? await OpenSsl.ClientAsync(Inbound, [.. leaf, "-sess_in", session]) : "New, no ticket was given";
+        await OpenSslClient.GetAsync(Inbound, [.. leaf, "-sess_out", session]);
+        var second = File.Exists(session)
+            ? await OpenSslClient.GetAsync(Inbound, [.. leaf, "-sess_in", session])
+            : "New, no ticket was given";
 
         Assert.DoesNotContain("Reused,", second, StringComparison.Ordinal);
     }

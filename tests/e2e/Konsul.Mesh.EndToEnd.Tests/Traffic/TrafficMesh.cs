@@ -21,7 +21,7 @@ public sealed class TrafficMesh : IAsyncLifetime
 
     private readonly TemporaryFolder _folder = new();
     private readonly HttpClient _http = new(new SocketsHttpHandler { UseCookies = false });
-    private readonly TcpEcho _echo = new();
+    private readonly TcpEcho _echo = TcpEcho.Start("hello\n", "bye\n");
     private readonly Dictionary<string, SidecarProcess> _sidecars = [];
     private readonly Dictionary<(string Source, string Destination), int> _ports =
         Sources.SelectMany(_ => Destinations, (s, d) => (s, d)).ToDictionary(edge => edge, _ => FreePorts.Next());

@@ -13,21 +13,21 @@ internal static class EtcdCtl
     /// <summary>By itself it gives up after 2 s and 5 s.</summary>
     private static readonly string[] TimeoutFlags = ["--dial-timeout", "60s", "--command-timeout", "60s"];
 
-    public static async Task<string> RunAsync(EtcdProcess etcd, params string[] arguments)
+    public static async Task<string> RunAsync(EtcdMember etcd, params string[] arguments)
     {
         await using var run = ProgramProcess.Start(
-            "etcdctl", Program, [.. TimeoutFlags, "--endpoints", etcd.Address.ToString().TrimEnd('/'), .. arguments], Environment);
+            "etcdctl", Program, [.. TimeoutFlags, "--endpoints", etcd.Endpoint, .. arguments], Environment);
         var code = await run.WaitForExitAsync(TimeSpan.FromMinutes(2));
         Assert.True(code == 0, $"etcdctl {string.Join(' ', arguments)}: {code}, {run.Output}");
         return run.Output;
     }
 
     /// <summary>Keys under the prefix, in order.</summary>
-    public static async Task<string[]> KeysAsync(EtcdProcess etcd, string prefix) =>
+    public static async Task<string[]> KeysAsync(EtcdMember etcd, string prefix) =>
         (await RunAsync(etcd, "get", prefix, "--prefix", "--keys-only")).Split('\n', StringSplitOptions.RemoveEmptyEntries);
 
     /// <summary>All history up to now.</summary>
-    public static async Task CompactAsync(EtcdProcess etcd)
+    public static async Task CompactAsync(EtcdMember etcd)
     {
         var status = await RunAsync(etcd, "endpoint", "status", "-w", "json");
         var revision = JsonDocument.Parse(status[status.IndexOf('[', StringComparison.Ordinal)..])

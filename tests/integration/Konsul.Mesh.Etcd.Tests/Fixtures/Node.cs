@@ -3,6 +3,7 @@ using Konsul.Mesh.Etcd.Client;
 using Konsul.Mesh.Etcd.Configuration;
 using Konsul.Mesh.Log;
 using Konsul.Mesh.TestKit;
+using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.Etcd.Tests.Fixtures;
 
@@ -30,14 +31,14 @@ internal sealed class Node : IAsyncDisposable
 
     public RecordingMachine Machine { get; private set; } = new();
 
-    public LogLines Lines { get; } = new();
+    public RecordingLogger Lines { get; } = new();
 
     public EtcdLog Log { get; private set; } = null!;
 
     /// <summary>Another server leads soon after this one is cut off.</summary>
     public static EtcdLogOptions ShortLease(EtcdLogOptions options) => options with { LeaseTtl = TimeSpan.FromSeconds(2) };
 
-    public static async Task<Node> OpenAsync(string id, EtcdProcess etcd, Func<EtcdLogOptions, EtcdLogOptions>? change = null)
+    public static async Task<Node> OpenAsync(string id, EtcdMember etcd, Func<EtcdLogOptions, EtcdLogOptions>? change = null)
     {
         var node = new Node(id, etcd.Address);
         node.Options = change?.Invoke(node.Options) ?? node.Options;
@@ -47,7 +48,7 @@ internal sealed class Node : IAsyncDisposable
 
     public async Task OpenAsync()
     {
-        Machine = new RecordingMachine();
+        Machine = new RecordingMachine { RequiresConsecutive = true, MaxLength = 40 };
         Log = await EtcdLog.OpenAsync(Options, Machine, TimeProvider.System, Lines, TestContext.Current.CancellationToken);
     }
 

@@ -1,3 +1,5 @@
+using Konsul.Mesh.TestKit.Processes;
+
 namespace Konsul.Mesh.Etcd.Tests.Fixtures;
 
 /// <summary>
@@ -6,14 +8,14 @@ namespace Konsul.Mesh.Etcd.Tests.Fixtures;
 /// </summary>
 public sealed class SharedEtcd : IAsyncDisposable
 {
-    private EtcdProcess? _etcd;
+    private EtcdMember? _etcd;
 
     /// <summary>Returns it without any key. The tests of a class run one at a time.</summary>
-    internal async Task<EtcdProcess> EmptyAsync()
+    internal async Task<EtcdMember> EmptyAsync()
     {
         if (_etcd is null)
         {
-            return _etcd = await EtcdProcess.StartAsync();
+            return _etcd = await LocalEtcd.StartAsync();
         }
 
         await EtcdCtl.RunAsync(_etcd, "del", "", "--from-key");

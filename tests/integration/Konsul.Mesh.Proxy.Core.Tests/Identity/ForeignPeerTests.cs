@@ -3,6 +3,7 @@ using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.Proxy.Core.Tests.Http.Http1;
 using Konsul.Mesh.TestKit;
+using Konsul.Mesh.TestKit.Apps;
 
 namespace Konsul.Mesh.Proxy.Core.Tests.Identity;
 

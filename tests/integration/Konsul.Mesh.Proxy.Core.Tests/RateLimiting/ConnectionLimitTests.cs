@@ -5,6 +5,7 @@ using Konsul.Mesh.Model.ConfigEntries.Parts;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Telemetry.Families;
 using Konsul.Mesh.TestKit;
+using Konsul.Mesh.TestKit.Apps;
 
 namespace Konsul.Mesh.Proxy.Core.Tests.RateLimiting;
 

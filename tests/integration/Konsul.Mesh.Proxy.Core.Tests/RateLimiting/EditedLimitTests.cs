@@ -9,6 +9,7 @@ using Konsul.Mesh.Proxy.Core.Tests.Redis;
 using Konsul.Mesh.Telemetry.Families;
 using Konsul.Mesh.Telemetry.Metrics;
 using Konsul.Mesh.TestKit;
+using Konsul.Mesh.TestKit.Apps;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Konsul.Mesh.Proxy.Core.Tests.RateLimiting;

@@ -3,6 +3,7 @@ using System.Text;
 using Konsul.Mesh.Raft.Host.Consensus;
 using Konsul.Mesh.Raft.Host.Tests.Storage;
 using Konsul.Mesh.Raft.Membership;
+using Konsul.Mesh.TestKit;
 
 namespace Konsul.Mesh.Raft.Host.Tests.Consensus;
 

@@ -2,6 +2,7 @@ using Konsul.Mesh.Log;
 using Konsul.Mesh.Raft.Host.Consensus;
 using Konsul.Mesh.Raft.Host.Peers.Calls;
 using Konsul.Mesh.Raft.Host.Tests.Storage;
+using Konsul.Mesh.TestKit;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Konsul.Mesh.Raft.Host.Tests.Consensus;

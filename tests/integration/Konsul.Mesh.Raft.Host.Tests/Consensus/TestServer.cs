@@ -3,6 +3,7 @@ using Konsul.Mesh.Raft.Host.Consensus;
 using Konsul.Mesh.Raft.Host.Files;
 using Konsul.Mesh.Raft.Host.Snapshots;
 using Konsul.Mesh.Raft.Host.Storage;
+using Konsul.Mesh.TestKit;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Konsul.Mesh.Raft.Host.Tests.Consensus;

@@ -208,7 +208,7 @@ public sealed class RaftStorageTests
     [Fact]
     public void Append_SlowSync_IsMeasuredAndLogged()
     {
-        var (time, log, syncs) = (new ManualTimeProvider(), new LogLines(), new List<TimeSpan>());
+        var (time, log, syncs) = (new ManualTimeProvider(), new RecordingLogger(), new List<TimeSpan>());
         using var storage = RaftStorage.Open(Options with { OnSync = syncs.Add }, time, log, _disk);
         _disk.OnOperation = o => time.Advance(o == "sync" ? TimeSpan.FromSeconds(1.5) : TimeSpan.Zero);
 
@@ -217,7 +217,7 @@ public sealed class RaftStorageTests
         storage.Append([E(1, 2)]);
 
         Assert.Equal([TimeSpan.FromSeconds(1.5), TimeSpan.Zero], syncs);
-        Assert.Equal(["Slow disk: syncing the Raft log took 1500 ms"], log.Lines);
+        Assert.Equal(["Slow disk: syncing the Raft log took 1500 ms"], log.Messages);
     }
 
     [Fact]

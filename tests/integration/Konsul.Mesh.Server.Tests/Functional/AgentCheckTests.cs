@@ -22,7 +22,7 @@ public sealed class AgentCheckTests
     public async Task Http_AppFailsAndRecovers_FlipsTheHealth()
     {
         await using var server = await TestServer.StartAsync();
-        await using var app = await FakeApp.StartAsync();
+        await using var app = await CheckTarget.StartAsync();
         await server.MustPutAsync("/v1/agent/service/register",
             $$$$"""{"Name":"web","Check":{"HTTP":"{{{{app.Url}}}}/check","Interval":"100ms","Header":{"X-Probe":["yes"]}},"Connect":{"SidecarService":{"Checks":[]}}}""");
         var passing = await server.UntilAsync("/v1/health/service/web?passing", r => r.Text != "[]");
@@ -46,7 +46,7 @@ public sealed class AgentCheckTests
     {
         var time = new ManualTimeProvider();
         await using var server = await TestServer.StartAsync(time);
-        await using var app = await FakeApp.StartAsync();
+        await using var app = await CheckTarget.StartAsync();
         app.Status = 503;
         await server.MustPutAsync("/v1/agent/service/register", $$$"""{"Name":"web","Check":{"HTTP":"{{{app.Url}}}","Interval":"1s"}}""");
         await UntilToldAsync("503 Service");
@@ -66,8 +66,8 @@ public sealed class AgentCheckTests
     public async Task Http_RedirectToAnotherHost_IsNotFollowed()
     {
         await using var server = await TestServer.StartAsync();
-        await using var target = await FakeApp.StartAsync();
-        await using var app = await FakeApp.StartAsync();
+        await using var target = await CheckTarget.StartAsync();
+        await using var app = await CheckTarget.StartAsync();
         (app.Status, app.Location) = (302, $"{target.Url}/secret");
 
         await server.MustPutAsync("/v1/agent/service/register", $$$"""{"Name":"sly","Check":{"HTTP":"{{{app.Url}}}/","Interval":"100ms"}}""");
@@ -81,7 +81,7 @@ public sealed class AgentCheckTests
     public async Task Tcp_PortClosesAndOpens_FlipsTheHealth()
     {
         await using var server = await TestServer.StartAsync();
-        var app = await FakeApp.StartAsync();
+        var app = await CheckTarget.StartAsync();
         await server.MustPutAsync("/v1/agent/service/register", $$$"""{"Name":"db","Check":{"TCP":"127.0.0.1:{{{app.Port}}}","Interval":"100ms"}}""");
         await server.UntilAsync("/v1/health/service/db?passing", r => r.Text != "[]");
 
@@ -99,7 +99,7 @@ public sealed class AgentCheckTests
         await server.MustPutAsync("/v1/agent/service/register", $$$"""{"Name":"late","Check":{"TCP":"127.0.0.1:{{{port}}}","Interval":"1h"}}""");
         Assert.Equal("[]", (await server.GetAsync("/v1/health/service/late?passing")).Text);
 
-        await using var app = await FakeApp.StartAsync(port);
+        await using var app = await CheckTarget.StartAsync(port);
 
         await server.UntilAsync("/v1/health/service/late?passing", r => r.Text != "[]");
     }

@@ -45,7 +45,7 @@ public sealed class CheckKindTests(SharedServer shared) : IClassFixture<SharedSe
     public async Task H2Ping_Http2Server_Passes_OthersDoNot()
     {
         await using var app = await Http2App.StartAsync();
-        await using var old = await FakeApp.StartAsync();
+        await using var old = await CheckTarget.StartAsync();
         await RegisterAsync("ping", $$"""{"H2PING":"127.0.0.1:{{app.Port}}","H2PingUseTLS":false,"Interval":"200ms"}""");
         await RegisterAsync("pong", $$"""{"H2PING":"127.0.0.1:{{old.Port}}","H2PingUseTLS":false,"Interval":"200ms","Timeout":"2s"}""");
 
@@ -68,7 +68,7 @@ public sealed class CheckKindTests(SharedServer shared) : IClassFixture<SharedSe
     [Fact]
     public async Task Http_DisableRedirects_JudgesTheRedirectItself()
     {
-        await using var app = await FakeApp.StartAsync();
+        await using var app = await CheckTarget.StartAsync();
         (app.Status, app.Location) = (302, "/there");
         await RegisterAsync("moved", $$"""{"HTTP":"{{app.Url}}","Interval":"200ms","DisableRedirects":true}""");
 

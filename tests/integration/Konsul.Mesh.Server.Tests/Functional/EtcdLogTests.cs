@@ -4,6 +4,7 @@ using Konsul.Mesh.Etcd.Tests.Fixtures;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.TestKit;
+using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.Server.Tests.Functional;
 
@@ -13,7 +14,7 @@ public sealed class EtcdLogTests
     [Fact]
     public async Task Servers_TwoOnOneEtcd_AreOneCluster()
     {
-        await using var etcd = await EtcdProcess.StartAsync();
+        await using var etcd = await LocalEtcd.StartAsync();
         await using var a = await TestServer.StartAsync(change: s => On(etcd, s, "a"));
         await using var b = await TestServer.StartAsync(change: s => On(etcd, s, "b") with { KekFile = a.DataDirectory + ".kek" });
 
@@ -30,7 +31,7 @@ public sealed class EtcdLogTests
     [Fact]
     public async Task StatusLeader_OnEtcd_IsTheSameAddressAtBoth_AndAnswers()
     {
-        await using var etcd = await EtcdProcess.StartAsync();
+        await using var etcd = await LocalEtcd.StartAsync();
         await using var a = await TestServer.StartAsync(change: s => On(etcd, s, "a"));
         await using var b = await TestServer.StartAsync(change: s => On(etcd, s, "b") with { KekFile = a.DataDirectory + ".kek" });
 
@@ -51,7 +52,7 @@ public sealed class EtcdLogTests
     [Fact]
     public async Task Session_RenewedAtAFollower_ResetsItsTtl()
     {
-        await using var etcd = await EtcdProcess.StartAsync();
+        await using var etcd = await LocalEtcd.StartAsync();
         await using var a = await TestServer.StartAsync(change: s => On(etcd, s, "a"));
         await using var b = await TestServer.StartAsync(change: s => On(etcd, s, "b") with { KekFile = a.DataDirectory + ".kek" });
         var id = await SessionTests.CreateAsync(b, """{"TTL":"600s","NodeChecks":[]}""");
@@ -67,7 +68,7 @@ public sealed class EtcdLogTests
     [Fact]
     public async Task Health_OnEtcd_AServerThatEndedIsNotHealthy_UntilItIsTakenOut_AndItMayReturn()
     {
-        await using var etcd = await EtcdProcess.StartAsync();
+        await using var etcd = await LocalEtcd.StartAsync();
         await using var a = await TestServer.StartAsync(change: s => On(etcd, s, "a"));
         ServerSettings B(ServerSettings s) => On(etcd, s, "b") with { KekFile = a.DataDirectory + ".kek" };
         await using (await TestServer.StartAsync(change: B))
@@ -88,7 +89,7 @@ public sealed class EtcdLogTests
     [Fact]
     public async Task Server_WithoutTheOthersKeyFile_Exits65AndNamesTheOption()
     {
-        await using var etcd = await EtcdProcess.StartAsync();
+        await using var etcd = await LocalEtcd.StartAsync();
         await using var a = await TestServer.StartAsync(change: s => On(etcd, s, "a"));
 
         var refused = await Assert.ThrowsAsync<StartupException>(() => TestServer.StartAsync(change: s => On(etcd, s, "b")));
@@ -101,7 +102,7 @@ public sealed class EtcdLogTests
     [Fact]
     public async Task Server_EndsAndItsDiskIsLost_EverythingIsThereAgain()
     {
-        await using var etcd = await EtcdProcess.StartAsync();
+        await using var etcd = await LocalEtcd.StartAsync();
         var kek = TestServer.NewDirectory() + ".kek";
         await using (var first = await TestServer.StartAsync(change: s => On(etcd, s, "a") with { KekFile = kek }))
         {
@@ -119,7 +120,7 @@ public sealed class EtcdLogTests
     [Fact]
     public async Task Server_OtherDatacentersPrefix_Exits65AndNamesBoth()
     {
-        await using var etcd = await EtcdProcess.StartAsync();
+        await using var etcd = await LocalEtcd.StartAsync();
         await using (await TestServer.StartAsync(change: s => On(etcd, s, "a")))
         {
             // Made the log of dc1.
@@ -134,7 +135,7 @@ public sealed class EtcdLogTests
     [Fact]
     public async Task Server_EtcdGone_ServesWhatItHasAndSaysWhyNotTheRest()
     {
-        await using var etcd = await EtcdProcess.StartAsync();
+        await using var etcd = await LocalEtcd.StartAsync();
         await using var a = await TestServer.StartAsync(change: s => On(etcd, s, "a"));
         await a.MustPutAsync("/v1/kv/x", "here");
 
@@ -151,7 +152,7 @@ public sealed class EtcdLogTests
     [Fact]
     public async Task Restore_LargerThanAnEtcdRequest_ReachesEveryServer()
     {
-        await using var etcd = await EtcdProcess.StartAsync();
+        await using var etcd = await LocalEtcd.StartAsync();
         await using var a = await TestServer.StartAsync(change: s => On(etcd, s, "a"));
         await using var b = await TestServer.StartAsync(change: s => On(etcd, s, "b") with { KekFile = a.DataDirectory + ".kek" });
         var random = new Random(1);
@@ -169,7 +170,7 @@ public sealed class EtcdLogTests
             Assert.Equal(value, (await a.GetAsync($"/v1/kv/{i}?raw&consistent")).Text);
     }
 
-    private static ServerSettings On(EtcdProcess etcd, ServerSettings settings, string node) => settings with
+    private static ServerSettings On(EtcdMember etcd, ServerSettings settings, string node) => settings with
     {
         NodeName = node,
         Etcd = new EtcdSettings(new EtcdConnectionOptions { Endpoints = [etcd.Address] }, "/konsul/dc1/"),

@@ -15,7 +15,7 @@ public sealed class OrphanCheckRunnerTests : IAsyncLifetime
     [Fact]
     public async Task ServerDies_TheLeaderGoesOnWithItsChecks_UntilItIsBack()
     {
-        await using var app = await FakeApp.StartAsync();
+        await using var app = await CheckTarget.StartAsync();
         var leader = await _cluster.LeaderAsync();
         var (dying, witness) = ((leader + 1) % 3, _cluster[leader]);
         await _cluster[dying].MustPutAsync("/v1/agent/service/register", JsonSerializer.Serialize(new

@@ -1,13 +1,14 @@
 using System.Collections.Concurrent;
 using Konsul.Mesh.TestKit;
 using Konsul.Mesh.Transport.Loops;
+using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Transport.Tests.Loops;
 
 public sealed class EventLoopTests : IAsyncDisposable
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(30);
-    private readonly RecordingLogger _log = new();
+    private readonly RecordingLogger _log = new(LogLevel.Warning);
     private readonly ManualTimeProvider _time = new();
     private readonly EventLoops _loops;
     private readonly EventLoop _loop;
@@ -122,7 +123,7 @@ public sealed class EventLoopTests : IAsyncDisposable
         _loop.Post(new Work(() => throw new InvalidOperationException("mine")));
 
         Assert.True(await _loop.RunAsync(() => _loop.IsCurrent));
-        Assert.Single(_log.Lines);
+        Assert.Single(_log.Messages);
     }
 
     [Fact]
@@ -146,10 +147,10 @@ public sealed class EventLoopTests : IAsyncDisposable
             TaskCreationOptions.LongRunning,
             TaskScheduler.Default);
 
-        Assert.Equal(2, _log.Lines.Count);
-        Assert.Matches(@" for [1-4]\d\d\.\d ms", _log.Lines.First());
-        Assert.Contains("; 2 ", _log.Lines.Last(), StringComparison.Ordinal);
-        Assert.All(_log.Lines, line => Assert.StartsWith("loop 0 was blocked by Work", line, StringComparison.Ordinal));
+        Assert.Equal(2, _log.Messages.Count);
+        Assert.Matches(@" for [1-4]\d\d\.\d ms", _log.Messages[0]);
+        Assert.Contains("; 2 ", _log.Messages[^1], StringComparison.Ordinal);
+        Assert.All(_log.Messages, line => Assert.StartsWith("loop 0 was blocked by Work", line, StringComparison.Ordinal));
 
         void KeepLoop()
         {
@@ -177,7 +178,7 @@ public sealed class EventLoopTests : IAsyncDisposable
         _time.Advance(TimeSpan.FromSeconds(3));
         end.Set();
 
-        Assert.Contains(_log.Lines, line => line.StartsWith("loop 0 has been blocked by Work", StringComparison.Ordinal));
+        Assert.Contains(_log.Messages, line => line.StartsWith("loop 0 has been blocked by Work", StringComparison.Ordinal));
     }
 
     [Fact]

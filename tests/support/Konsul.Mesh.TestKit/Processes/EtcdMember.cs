@@ -9,17 +9,24 @@ public sealed class EtcdMember : IAsyncDisposable
 {
     private const int ClientPort = 2379;
     private const int PeerPort = 2380;
+
+    /// <summary>Selects the log format that <see cref="WaitUntilReadyAsync"/> reads.</summary>
+    private static readonly string[] Logger = ["--logger", "zap"];
+
     private readonly TemporaryFolder _data = new();
     private readonly HttpClient _http = new() { Timeout = TimeSpan.FromSeconds(1) };
     private readonly Site _site;
-    private readonly string _cluster;
+    private readonly string[] _flags;
     private readonly string _name;
     private ProgramProcess? _process;
 
-    private EtcdMember(string name, Site site, string cluster) => (_name, _site, _cluster, Endpoint) = (name, site, cluster, $"http://{site.At(ClientPort)}");
+    private EtcdMember(string name, Site site, string endpoint, string[] flags) =>
+        (_name, _site, Endpoint, _flags) = (name, site, endpoint, flags);
 
     /// <summary>For clients.</summary>
     public string Endpoint { get; }
+
+    public Uri Address => new(Endpoint);
 
     public ProgramProcess Process => _process ?? throw new InvalidOperationException($"etcd {_name} was not started.");
 
@@ -27,10 +34,27 @@ public sealed class EtcdMember : IAsyncDisposable
     public static string? Program => Programs.Find("etcd");
 
     /// <summary>One member at each site, together one etcd; returns when all serve.</summary>
-    public static async Task<EtcdMember[]> StartAsync(params IReadOnlyList<Site> sites)
+    public static Task<EtcdMember[]> StartAsync(params IReadOnlyList<Site> sites) =>
+        StartAsync(Create([.. sites.Select(site => (site, ClientPort, PeerPort))], "http", Logger));
+
+    /// <summary>A cluster on free ports of 127.0.0.1; returns when all members serve.</summary>
+    public static Task<EtcdMember[]> StartAsync(int count, string scheme, string[] flags) =>
+        StartAsync(Create(count, scheme, [.. Logger, .. flags]));
+
+    /// <summary>The members of a cluster on free ports of 127.0.0.1, not started.</summary>
+    public static EtcdMember[] Create(int count, string scheme = "http", params string[] flags) =>
+        Create([.. Enumerable.Range(0, count).Select(_ => (new Site("127.0.0.1"), FreePorts.Next(), FreePorts.Next()))], scheme, flags);
+
+    private static EtcdMember[] Create((Site Site, int Client, int Peer)[] members, string scheme, string[] flags)
     {
-        var cluster = string.Join(',', sites.Select((s, i) => $"m{i}=http://{s.At(PeerPort)}"));
-        EtcdMember[] members = [.. sites.Select((s, i) => new EtcdMember($"m{i}", s, cluster))];
+        var peers = Array.ConvertAll(members, m => $"http://{m.Site.At(m.Peer)}");
+        var cluster = string.Join(',', peers.Select((peer, i) => $"m{i}={peer}"));
+        return [.. members.Select((m, i) => new EtcdMember($"m{i}", m.Site, $"{scheme}://{m.Site.At(m.Client)}",
+            ["--listen-peer-urls", peers[i], "--initial-advertise-peer-urls", peers[i], "--initial-cluster", cluster, .. flags]))];
+    }
+
+    private static async Task<EtcdMember[]> StartAsync(EtcdMember[] members)
+    {
         try
         {
             Array.ForEach(members, m => m.Start());
@@ -83,15 +107,13 @@ public sealed class EtcdMember : IAsyncDisposable
         _data.Dispose();
     }
 
-    private Task WaitUntilReadyAsync() => Process.WaitForLineAsync("serving client traffic");
+    public Task WaitUntilReadyAsync() => Process.WaitForLineAsync("serving client traffic");
 
-    private void Start() => _process = _site.Start(
+    public void Start() => _process = _site.Start(
         $"etcd {_name}",
         Program ?? throw new InvalidOperationException("etcd is not installed."),
         [
-            "--name", _name, "--data-dir", _data.File("data"), "--logger", "zap",
-            "--listen-client-urls", Endpoint, "--advertise-client-urls", Endpoint,
-            "--listen-peer-urls", $"http://{_site.At(PeerPort)}", "--initial-advertise-peer-urls", $"http://{_site.At(PeerPort)}",
-            "--initial-cluster", _cluster,
+            "--name", _name, "--data-dir", _data.File("data"),
+            "--listen-client-urls", Endpoint, "--advertise-client-urls", Endpoint, .. _flags,
         ]);
 }

@@ -5,6 +5,7 @@ using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Proxy.Core.Forwarding.Tcp;
 using Konsul.Mesh.Proxy.Core.Tests.Http.Http1;
 using Konsul.Mesh.TestKit;
+using Konsul.Mesh.TestKit.Apps;
 
 namespace Konsul.Mesh.Proxy.Core.Tests.Forwarding.Tcp;
 

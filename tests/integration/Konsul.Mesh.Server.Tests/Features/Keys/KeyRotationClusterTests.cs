@@ -88,7 +88,7 @@ public sealed class KeyRotationClusterTests : IAsyncDisposable
     [Fact]
     public async Task Rotate_OnEtcd_UsesTheOperatorsKey()
     {
-        await using var etcd = await EtcdProcess.StartAsync();
+        await using var etcd = await LocalEtcd.StartAsync();
         var log = new EtcdSettings(new EtcdConnectionOptions { Endpoints = [etcd.Address] }, "/konsul/dc1/");
         await using var a = await TestServer.StartAsync(change: s => s with { NodeName = "a", Etcd = log });
         await using var b = await TestServer.StartAsync(change: s => s with { NodeName = "b", Etcd = log, KekFile = a.KeyFile() });

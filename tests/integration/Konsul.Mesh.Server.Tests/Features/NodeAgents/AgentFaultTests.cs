@@ -73,7 +73,7 @@ public sealed class AgentFaultTests(SharedServer shared) : IClassFixture<SharedS
     [Fact]
     public async Task Restart_AppsDiedMeanwhile_TheFirstHeartbeatFailsOnlyThem()
     {
-        await using FakeApp dead = await FakeApp.StartAsync(), alive = await FakeApp.StartAsync();
+        await using CheckTarget dead = await CheckTarget.StartAsync(), alive = await CheckTarget.StartAsync();
         await using (var agent = await StartAsync("back", null))
         {
             await RegisterAsync(agent, "ttl", "10m");

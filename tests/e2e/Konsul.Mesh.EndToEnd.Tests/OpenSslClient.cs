@@ -6,12 +6,12 @@ using Konsul.Mesh.TestKit.Processes;
 namespace Konsul.Mesh.EndToEnd.Tests;
 
 /// <summary>Checks a listener with the openssl program, as an independent implementation.</summary>
-internal static class OpenSsl
+internal static class OpenSslClient
 {
     public static bool IsInstalled => Programs.Find("openssl") is not null;
 
     /// <summary>Speaks one HTTP/1.1 request over <c>openssl s_client</c> and returns all it printed.</summary>
-    public static async Task<string> ClientAsync(int port, params string[] options)
+    public static async Task<string> GetAsync(int port, params string[] options)
     {
         // It ends when the other side does.
         var client = $"openssl s_client -ign_eof -connect 127.0.0.1:{port.ToString(CultureInfo.InvariantCulture)} -alpn http/1.1 {string.Join(' ', options)}";

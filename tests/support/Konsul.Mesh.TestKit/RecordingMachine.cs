@@ -1,13 +1,20 @@
+using System.Globalization;
 using System.Text;
 using Konsul.Mesh.Log;
 
-namespace Konsul.Mesh.Etcd.Tests.Fixtures;
+namespace Konsul.Mesh.TestKit;
 
-/// <summary>A state machine that remembers every command with its index, and that none is skipped or comes twice; its answer is the text.</summary>
-internal sealed class RecordingMachine : IReplicatedStateMachine
+/// <summary>Records every command with its index, fails on one out of order, and returns its text.</summary>
+public sealed class RecordingMachine : IReplicatedStateMachine
 {
     private readonly Lock _lock = new();
     private List<(ulong Index, string Command)> _applied = [];
+
+    /// <summary>Also fails on a skipped index. Raft skips those of its own entries; the etcd log does not.</summary>
+    public bool RequiresConsecutive { get; init; }
+
+    /// <summary>Longer commands are recorded truncated, to keep snapshots small.</summary>
+    public int MaxLength { get; init; } = int.MaxValue;
 
     public Action<string>? OnApply { get; set; }
 
@@ -37,8 +44,12 @@ internal sealed class RecordingMachine : IReplicatedStateMachine
         {
             // Entry 1 is the empty one that every log starts with.
             var last = _applied.Count == 0 ? 1 : _applied[^1].Index;
-            Assert.True(index == last + 1, $"{index} after {last}");
-            _applied.Add((index, text.Length > 40 ? text[..40] : text));
+            if (RequiresConsecutive ? index != last + 1 : _applied.Count > 0 && index <= last)
+            {
+                throw new InvalidOperationException($"{index} after {last}");
+            }
+
+            _applied.Add((index, text.Length > MaxLength ? text[..MaxLength] : text));
         }
 
         return text;
@@ -55,7 +66,7 @@ internal sealed class RecordingMachine : IReplicatedStateMachine
         lock (_lock)
         {
             Restores++;
-            _applied = [.. lines.Select(l => (ulong.Parse(l.Split('\t')[0]), l.Split('\t')[1]))];
+            _applied = [.. lines.Select(l => (ulong.Parse(l.Split('\t')[0], CultureInfo.InvariantCulture), l.Split('\t')[1]))];
         }
     }
 

@@ -1,21 +1,22 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
-using Konsul.Mesh.TestKit;
 
-namespace Konsul.Mesh.Proxy.Core.Tests;
+namespace Konsul.Mesh.TestKit.Apps;
 
-/// <summary>A TCP app: sends an optional greeting, echoes, and after the client's end says how many bytes it got.</summary>
-internal sealed class TcpEcho : IDisposable
+/// <summary>A TCP app that sends a greeting, echoes or counts the bytes, and sends a farewell after the client's half-close.</summary>
+public sealed class TcpEcho : IDisposable, IAsyncDisposable
 {
     private static readonly TimeSpan Limit = Eventually.DefaultTimeout;
     private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
     private readonly string _greeting;
+    private readonly string _farewell;
     private readonly bool _countAtEnd;
 
-    private TcpEcho(string greeting, bool countAtEnd)
+    private TcpEcho(string greeting, string farewell, bool countAtEnd)
     {
         _greeting = greeting;
+        _farewell = farewell;
         _countAtEnd = countAtEnd;
         _listener.Start();
         _ = AcceptAsync();
@@ -23,7 +24,7 @@ internal sealed class TcpEcho : IDisposable
 
     public int Port => ((IPEndPoint)_listener.LocalEndpoint).Port;
 
-    public static TcpEcho Start(string greeting = "", bool countAtEnd = false) => new(greeting, countAtEnd);
+    public static TcpEcho Start(string greeting = "", string farewell = "", bool countAtEnd = false) => new(greeting, farewell, countAtEnd);
 
     public static async Task<string> RoundTripAsync(TcpClient client, string text)
     {
@@ -74,6 +75,12 @@ internal sealed class TcpEcho : IDisposable
 
     public void Dispose() => _listener.Dispose();
 
+    public ValueTask DisposeAsync()
+    {
+        Dispose();
+        return default;
+    }
+
     private async Task AcceptAsync()
     {
         try
@@ -109,10 +116,7 @@ internal sealed class TcpEcho : IDisposable
                     }
                 }
 
-                if (_countAtEnd)
-                {
-                    await stream.WriteAsync(Encoding.ASCII.GetBytes($"got {total}"));
-                }
+                await stream.WriteAsync(Encoding.ASCII.GetBytes(_countAtEnd ? $"got {total}{_farewell}" : _farewell));
             }
             catch (IOException)
             {

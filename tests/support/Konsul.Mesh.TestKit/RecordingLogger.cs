@@ -1,11 +1,15 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
 
-namespace Konsul.Mesh.Raft.Host.Tests.Peers;
+namespace Konsul.Mesh.TestKit;
 
-internal sealed class RecordingLogger : ILogger
+public sealed class RecordingLogger(LogLevel minimum = LogLevel.Trace) : ILogger
 {
     public ConcurrentQueue<(LogLevel Level, string Text)> Lines { get; } = new();
+
+    public IReadOnlyList<string> Messages => [.. Lines.Select(l => l.Text)];
+
+    public bool Contains(string part) => Lines.Any(l => l.Text.Contains(part, StringComparison.Ordinal));
 
     public int Count(LogLevel level, string part) => Lines.Count(l => l.Level == level && l.Text.Contains(part, StringComparison.Ordinal));
 
@@ -14,7 +18,7 @@ internal sealed class RecordingLogger : ILogger
     public IDisposable? BeginScope<TState>(TState state)
         where TState : notnull => null;
 
-    public bool IsEnabled(LogLevel logLevel) => true;
+    public bool IsEnabled(LogLevel logLevel) => logLevel >= minimum;
 
     public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
         Lines.Enqueue((logLevel, formatter(state, exception) + (exception is null ? "" : " " + exception)));

@@ -1,20 +1,14 @@
 using System.Globalization;
-using System.Net;
-using System.Net.Sockets;
-using Microsoft.AspNetCore.Builder;
-using Microsoft.AspNetCore.Hosting;
-using Microsoft.AspNetCore.Hosting.Server.Features;
+using Konsul.Mesh.TestKit.Apps;
 using Microsoft.AspNetCore.Http;
 
 namespace Konsul.Mesh.Server.Tests.Functional;
 
 /// <summary>A health check target with a scripted response. It counts requests and keeps the last headers.</summary>
-internal sealed class FakeApp : IAsyncDisposable
+internal sealed class CheckTarget : IAsyncDisposable
 {
-    private readonly WebApplication _app;
+    private FakeApp _app = null!;
     private int _requests;
-
-    private FakeApp(WebApplication app) => _app = app;
 
     public volatile int Status = 200;
 
@@ -24,21 +18,15 @@ internal sealed class FakeApp : IAsyncDisposable
 
     public IReadOnlyDictionary<string, string> LastHeaders { get; private set; } = new Dictionary<string, string>();
 
-    public int Port { get; private set; }
+    public int Port => _app.Port;
 
     public string Url => string.Create(CultureInfo.InvariantCulture, $"http://127.0.0.1:{Port}");
 
-    public static async Task<FakeApp> StartAsync(int port = 0)
+    public static async Task<CheckTarget> StartAsync(int port = 0)
     {
-        var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
-        builder.WebHost.UseKestrelCore().ConfigureKestrel(k => k.Listen(IPAddress.Loopback, port));
-        var web = builder.Build();
-        var app = new FakeApp(web);
-        web.Run(app.RespondAsync);
-        await web.StartAsync();
-        var address = ((IApplicationBuilder)web).ServerFeatures.Get<IServerAddressesFeature>()!.Addresses.First();
-        app.Port = new Uri(address).Port;
-        return app;
+        var target = new CheckTarget();
+        target._app = await FakeApp.StartAsync(target.RespondAsync, port: port);
+        return target;
     }
 
     public async Task UntilAskedAsync(int times)
@@ -51,11 +39,7 @@ internal sealed class FakeApp : IAsyncDisposable
         }
     }
 
-    public async ValueTask DisposeAsync()
-    {
-        await _app.StopAsync();
-        await _app.DisposeAsync();
-    }
+    public ValueTask DisposeAsync() => _app.DisposeAsync();
 
     private Task RespondAsync(HttpContext http)
     {
