@@ -133,6 +133,10 @@ public sealed partial class DashboardAndRuleTests : IClassFixture<MonitoredMesh>
     }
 
     [Fact]
+    public Task Prometheus_ScrapesBothPages_AndFindsTheLeader() => _mesh.UntilAsync("both pages report the leader", async () =>
+        await Prometheus.QueryAsync("konsul_raft_leader == 1 and on (instance) agent_api_raft_leader == 1") is [_] ? null : "no series");
+
+    [Fact]
     public async Task Pages_OfEveryProgram_PassPromtool()
     {
         using var folder = new TemporaryFolder();

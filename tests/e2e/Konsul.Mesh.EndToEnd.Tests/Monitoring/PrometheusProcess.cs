@@ -18,7 +18,7 @@ internal sealed partial class PrometheusProcess(ProgramProcess process, HttpClie
     public static string Deployed(string path) => Path.Combine(Programs.Root, "deploy", path);
 
     /// <param name="folder">Gets the configuration and the data.</param>
-    /// <param name="jobs">The targets of each job of the sample, in its order.</param>
+    /// <param name="jobs">The targets of each job of the sample, in its order. The first is also scraped at Consul's path.</param>
     public static PrometheusProcess Start(string folder, params (int Port, string Datacenter)[][] jobs)
     {
         var (port, job, file) = (FreePorts.Next(), 0, Path.Combine(folder, "prometheus.yml"));
@@ -26,6 +26,17 @@ internal sealed partial class PrometheusProcess(ProgramProcess process, HttpClie
         File.Copy(Deployed("prometheus/rules.yml"), Path.Combine(folder, "rules.yml"));
         File.WriteAllText(file, Targets().Replace(sample, _ => string.Concat(jobs[job++].Select(
             t => $"      - {{targets: ['127.0.0.1:{t.Port}'], labels: {{datacenter: {t.Datacenter}, zone: a}}}}\n"))));
+
+        // Keeps one series, renamed, so that the dashboards and rules do not count the server twice.
+        File.AppendAllText(file, $$"""
+              - job_name: consul
+                metrics_path: /v1/agent/metrics
+                params: {format: [prometheus]}
+                static_configs: [{targets: ['127.0.0.1:{{jobs[0][0].Port}}']}]
+                metric_relabel_configs:
+                  - {source_labels: [__name__], regex: konsul_raft_leader, action: keep}
+                  - {target_label: __name__, replacement: agent_api_raft_leader}
+            """);
         var process = ProgramProcess.Start("prometheus", Programs.Find("prometheus")!,
             ["--config.file", file, "--storage.tsdb.path", Path.Combine(folder, "tsdb"), "--web.listen-address", $"127.0.0.1:{port}"]);
         return new(process, new HttpClient { BaseAddress = new Uri($"http://127.0.0.1:{port}") });

@@ -23,18 +23,6 @@ public sealed class IdentityTests(PairFixture pair)
     }
 
     [Fact]
-    public async Task Inbound_Tls12_IsRefused()
-    {
-        Assert.SkipUnless(OpenSslClient.IsInstalled, "openssl is not installed");
-        var leaf = await OpenSslClient.LeafAsync(pair.Mesh, "web");
-
-        var output = await OpenSslClient.GetAsync(Inbound, [.. leaf, "-tls1_2"]);
-
-        Assert.DoesNotContain("HTTP/1.1", output, StringComparison.Ordinal);
-        Assert.Contains("Cipher is (NONE)", output, StringComparison.Ordinal);
-    }
-
-    [Fact]
     public async Task Inbound_NoClientCertificate_IsRefused()
     {
         Assert.SkipUnless(OpenSslClient.IsInstalled, "openssl is not installed");

@@ -4,7 +4,7 @@ using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.EndToEnd.Tests.Smoke;
 
-/// <summary>How the programs behave as programs: options, exit codes, damaged data, ports, metrics.</summary>
+/// <summary>How the programs behave as programs: options, exit codes, damaged data, ports.</summary>
 public sealed class ProgramTests
 {
     public static TheoryData<string, string[], int, string> BadStarts => new()
@@ -94,36 +94,6 @@ public sealed class ProgramTests
         Assert.Contains(Path.GetFileName(segment), again.Output, StringComparison.Ordinal);
         Assert.Matches("at byte [0-9]+", again.Output);
         Assert.DoesNotContain("   at ", again.Output, StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public async Task Metrics_OfServerAndSidecar_PromtoolFindsNothing()
-    {
-        Assert.SkipUnless(Programs.Find("promtool") is not null, "promtool is not installed");
-        await using var mesh = await MeshHarness.StartAsync();
-        var app = mesh.Keep(await EchoApp.StartAsync("api-1"));
-        var port = FreePorts.Next();
-        var sidecar = await mesh.AddSidecarAsync("api-1", "api", app.Port, "--protocol", "http", "--upstream", $"api:{port}");
-        using var client = new HttpClient();
-        await Eventually.HoldsAsync("api answers", async () => (await client.GetAsync($"http://127.0.0.1:{port}/")).IsSuccessStatusCode);
-
-        foreach (var (name, page) in new[]
-        {
-            ("server", await mesh.Server.Http.GetStringAsync("/metrics")),
-            ("sidecar", await sidecar.Admin.GetStringAsync("/metrics")),
-        })
-        {
-            var file = Path.Combine(mesh.Folder, $"{name}.prom");
-            await File.WriteAllTextAsync(file, page);
-            await using var promtool = ProgramProcess.Start("promtool", "/bin/sh", ["-c", $"promtool check metrics < {file}"]);
-            var code = await promtool.WaitForExitAsync();
-
-            Assert.True(code == 0 && promtool.Output.Length == 0, $"{name}: exit code {code}\n{promtool.Output}");
-        }
-
-        // Requests are counted once they have ended, which a client may know first.
-        await Eventually.HoldsAsync(
-            "the request is counted", async () => (await sidecar.Admin.GetStringAsync("/metrics")).Contains("konsul_mesh_requests_total", StringComparison.Ordinal));
     }
 
     [Fact]
