@@ -1,6 +1,7 @@
 using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Text.Json;
+using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.Bench;
 
@@ -9,8 +10,11 @@ public sealed class BenchException(string message, int exitCode = 1) : Exception
 {
     public int ExitCode { get; } = exitCode;
 
+    /// <summary>Whether the message explains the failure without a stack trace.</summary>
+    public static bool IsExpected(Exception e) => e is BenchException or ProgramEndedException or TimeoutException;
+
     /// <summary>Whether the exception fails only one part, so that the run can continue.</summary>
     public static bool IsOfOnePart(Exception e, CancellationToken cancel) =>
-        e is BenchException or HttpRequestException or IOException or SocketException or AuthenticationException or JsonException
+        IsExpected(e) || e is HttpRequestException or IOException or SocketException or AuthenticationException or JsonException
         || (e is OperationCanceledException && !cancel.IsCancellationRequested);
 }

@@ -129,6 +129,12 @@ public sealed record BenchOptions
             throw new BenchException($"unknown load '{unknownLoad}' in LOADS; valid loads are {string.Join(", ", validLoads)}", 64);
         }
 
+        var signals = Names("SIGNALS") ?? defaults.Signals;
+        if (signals.Except(defaults.Signals).FirstOrDefault() is { } unknownSignal)
+        {
+            throw new BenchException($"unknown signal '{unknownSignal}' in SIGNALS; valid signals are KILL, TERM", 64);
+        }
+
         var before = environment("BEFORE") ?? "";
         if (before.Length > 0 && pairs.Contains("konsul"))
         {
@@ -144,7 +150,7 @@ public sealed record BenchOptions
             Duration = Seconds("DURATION", defaults.Duration),
             Changes = Whole("CHANGES", defaults.Changes),
             Kills = Whole("KILLS", defaults.Kills),
-            Signals = environment("SIGNALS") is { Length: > 0 } signals ? signals.Split([',', ' '], StringSplitOptions.RemoveEmptyEntries) : defaults.Signals,
+            Signals = signals,
             Keys = Whole("KEYS", defaults.Keys, 100_000_000),
             ValueBytes = Whole("VALUE_BYTES", defaults.ValueBytes, 512 * 1024),
             Parts = environment("PARTS") is { Length: > 0 } parts ? parts.Split([',', ' '], StringSplitOptions.RemoveEmptyEntries) : defaults.Parts,

@@ -100,7 +100,7 @@ internal sealed class PairComparison(BenchOptions options, PairSetup setup, Benc
             {
                 return await PairMeter.MeasureAsync(pair, load, duration, setup.Folder, setup.Time, cancel);
             }
-            catch (BenchException) when (pair is HaProxyPair && attempt < 3)
+            catch (Exception e) when (BenchException.IsExpected(e) && pair is HaProxyPair && attempt < 3)
             {
                 report.Skipped.Add($"{pair.Name}, {load.Name}: a sample with failed requests, which was repeated");
             }

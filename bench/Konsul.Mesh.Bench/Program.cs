@@ -57,10 +57,10 @@ try
         _ => new BenchRunner(options, TimeProvider.System, Console.Out).RunAsync(stop.Token),
     });
 }
-catch (BenchException e)
+catch (Exception e) when (BenchException.IsExpected(e))
 {
     await Console.Error.WriteLineAsync($"bench: {e.Message}");
-    return e.ExitCode;
+    return (e as BenchException)?.ExitCode ?? 1;
 }
 catch (OperationCanceledException) when (stop.IsCancellationRequested)
 {

@@ -39,7 +39,7 @@ internal sealed class ClusterRunner(BenchOptions options, TimeProvider time, Tex
         List<string> settings = [];
         await PartAsync("comparison", async part =>
         {
-            await using var etcd = await EtcdCluster.StartAsync(part, requests, time, cancel);
+            await using var etcd = await EtcdCluster.StartAsync(requests, time, cancel);
             await using var konsul = await KonsulCluster.StartAsync(options.KonsulBin, part, requests, time, cancel);
             settings.AddRange(new IStoreCluster[] { etcd, konsul }.Select(s => $"**{s.Name}**: {s.Settings}"));
             rows = await new StoreComparison(options, part, output).RunAsync([etcd, konsul], cancel);
@@ -65,9 +65,9 @@ internal sealed class ClusterRunner(BenchOptions options, TimeProvider time, Tex
             {
                 await measure(konsul);
             }
-            catch (BenchException e)
+            catch (Exception e) when (BenchException.IsExpected(e))
             {
-                throw new BenchException($"{e.Message}\n{konsul.Printed()}", e.ExitCode);
+                throw new BenchException($"{e.Message}\n{konsul.Printed()}");
             }
         }
 

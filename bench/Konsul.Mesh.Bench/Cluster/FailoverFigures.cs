@@ -1,4 +1,5 @@
 using Konsul.Mesh.Bench.Report;
+using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.Bench.Cluster;
 
@@ -64,7 +65,7 @@ internal sealed class FailoverFigures(BenchOptions options, KonsulCluster cluste
         far.CountFromNow();
         near.CountFromNow();
         var at = time.GetTimestamp();
-        await cluster.EndAsync(leader, signal);
+        await cluster.EndAsync(leader, signal == "TERM" ? Signal.Terminate : Signal.Kill);
         await Task.Delay(After, time, cancel);
         await enough.CancelAsync();
         await writers;

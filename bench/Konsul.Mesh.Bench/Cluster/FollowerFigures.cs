@@ -1,4 +1,5 @@
 using Konsul.Mesh.Bench.Report;
+using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.Bench.Cluster;
 
@@ -42,7 +43,7 @@ internal sealed class FollowerFigures(BenchOptions options, KonsulCluster cluste
         var victims = Enumerable.Range(1, (servers - 1) / 2).Select(i => (leader + i) % servers).ToArray();
         var load = WriteAsync(target, cancel);
         await Task.Delay(Before, time, cancel);
-        await Task.WhenAll(victims.Select(v => cluster.EndAsync(v, "KILL")));
+        await Task.WhenAll(victims.Select(v => cluster.EndAsync(v, Signal.Kill)));
         var p99 = (await load).P99;
         Array.ForEach(victims, cluster.Start);
         foreach (var victim in victims)

@@ -3,6 +3,8 @@ using System.Net.Http.Json;
 using System.Text.Json.Nodes;
 using Konsul.Mesh.Bench.Pairs;
 using Konsul.Mesh.Bench.Processes;
+using Konsul.Mesh.TestKit;
+using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.Bench.Cluster;
 
@@ -14,7 +16,7 @@ internal sealed class KonsulCluster : IStoreCluster
 
     private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(60);
     private const int DifferentWrites = 1000;
-    private readonly ChildProcess?[] _processes;
+    private readonly ProgramProcess?[] _processes;
     private readonly int[] _http;
     private readonly int[] _grpc;
     private readonly int[] _raft;
@@ -27,8 +29,8 @@ internal sealed class KonsulCluster : IStoreCluster
     private KonsulCluster(string bin, string folder, RequestFiles requests, TimeProvider time, int servers, string[] flags)
     {
         (_bin, _folder, _requests, _time, _flags) = (bin, folder, requests, time, flags);
-        (_processes, _http, _grpc, _raft) = (new ChildProcess?[servers], Ports(), Ports(), Ports());
-        int[] Ports() => [.. Enumerable.Range(0, servers).Select(_ => FreePort.Next())];
+        (_processes, _http, _grpc, _raft) = (new ProgramProcess?[servers], Ports(), Ports(), Ports());
+        int[] Ports() => [.. Enumerable.Range(0, servers).Select(_ => FreePorts.Next())];
     }
 
     public string Name => "konsul";
@@ -61,17 +63,17 @@ internal sealed class KonsulCluster : IStoreCluster
 
     public int GrpcPort(int server) => _grpc[server];
 
-    public ChildProcess Process(int server) => _processes[server] ?? throw new BenchException($"konsul-server {server} is not running");
+    public ProgramProcess Process(int server) => _processes[server] ?? throw new BenchException($"konsul-server {server} is not running");
 
     /// <summary>The last of what each server printed, to explain a failure.</summary>
-    public string Printed() => string.Concat(_processes.Select((p, i) => $"server {i}: {p?.Log}\n"));
+    public string Printed() => string.Concat(_processes.Select((p, i) => $"server {i}: {p?.Output}\n"));
 
     public string DataFolder(int server) => Path.Combine(_folder, $"k{server}");
 
     public void Start(int server)
     {
         var peers = string.Join(',', _raft.Select(p => $"127.0.0.1:{p}"));
-        _processes[server] = ChildProcess.Start($"konsul-server {server}", Path.Combine(_bin, "konsul-server"),
+        _processes[server] = ProgramProcess.StartMeasured($"konsul-server {server}", Path.Combine(_bin, "konsul-server"),
         [
             "--node-id", $"k{server}", "--data-dir", DataFolder(server), "--http-addr", $"127.0.0.1:{_http[server]}", "--grpc-addr", $"127.0.0.1:{_grpc[server]}",
             "--dns-addr", "127.0.0.1:0", "--raft-addr", $"127.0.0.1:{_raft[server]}", "--bootstrap-expect", $"{_raft.Length}", "--retry-join", peers, "--log-level", "info",
@@ -89,7 +91,7 @@ internal sealed class KonsulCluster : IStoreCluster
     }
 
     /// <summary>Ends a server by a signal and waits until its process is gone.</summary>
-    public async Task EndAsync(int server, string signal)
+    public async Task EndAsync(int server, Signal signal)
     {
         await Process(server).EndAsync(signal);
         _processes[server] = null;
@@ -123,7 +125,7 @@ internal sealed class KonsulCluster : IStoreCluster
 
     public async ValueTask DisposeAsync()
     {
-        foreach (var process in _processes.OfType<ChildProcess>())
+        foreach (var process in _processes.OfType<ProgramProcess>())
         {
             await process.DisposeAsync();
         }

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Konsul.Mesh.Bench.Processes;
 using Konsul.Mesh.Bench.Report;
+using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.Bench.Cluster;
 
@@ -81,16 +82,18 @@ internal sealed class StateFigures(BenchOptions options, KonsulCluster cluster, 
         for (var i = 0; i < options.Rounds; i++)
         {
             var victim = (await cluster.LeaderAsync(cancel) + 1) % IStoreCluster.Servers;
-            await cluster.EndAsync(victim, "KILL");
+            await cluster.EndAsync(victim, Signal.Kill);
             cluster.Start(victim);
             took.Add((await cluster.ReadyAsync(victim, cancel)).TotalSeconds);
-            await output.WriteLineAsync(cluster.Process(victim).Log.Split('\n').FirstOrDefault(l => l.Contains("Ready after", StringComparison.Ordinal)) ?? "");
+            await output.WriteLineAsync(cluster.Process(victim).Output.Split('\n')
+                .FirstOrDefault(l => l.Contains("Ready after", StringComparison.Ordinal)) ?? "");
         }
 
         await ReportAsync("time to ready after SIGKILL with this state", "s", took, "< 10 s");
     }
 
-    private double[] Memory() => [.. Enumerable.Range(0, IStoreCluster.Servers).Select(i => (double)ProcStat.PrivateBytes(cluster.Process(i).Pid))];
+    private double[] Memory() =>
+        [.. Enumerable.Range(0, IStoreCluster.Servers).Select(i => (double)ProcStat.PrivateBytes(cluster.Process(i).Id))];
 
     private async Task ReportAsync(string name, string unit, IEnumerable<double> values, string? wanted)
     {

@@ -2,6 +2,7 @@ using System.Globalization;
 using Konsul.Mesh.Bench.Pairs;
 using Konsul.Mesh.Bench.Processes;
 using Konsul.Mesh.Bench.Report;
+using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.Bench.Cluster;
 
@@ -75,7 +76,7 @@ internal sealed class TransferFigures(BenchOptions options, KonsulCluster cluste
             var held = Incoming(server, out length);
             return Task.FromResult(held > 0 && held >= length / 2 ? null : $"{held} of {length} bytes");
         }, Deadline, time, cancel);
-        await cluster.EndAsync(server, "KILL");
+        await cluster.EndAsync(server, Signal.Kill);
         cluster.Start(server);
         await cluster.ReadyAsync(server, cancel);
         return (time.GetElapsedTime(started).TotalSeconds, (await SentAsync(leader, cancel) - before) / length);
@@ -83,7 +84,7 @@ internal sealed class TransferFigures(BenchOptions options, KonsulCluster cluste
 
     private async Task StartEmptyAsync(int server)
     {
-        await cluster.EndAsync(server, "KILL");
+        await cluster.EndAsync(server, Signal.Kill);
         Directory.Delete(cluster.DataFolder(server), recursive: true);
         cluster.Start(server);
     }

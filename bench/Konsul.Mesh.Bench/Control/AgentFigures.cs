@@ -5,6 +5,7 @@ using Konsul.Mesh.Bench.Pairs;
 using Konsul.Mesh.Bench.Parts;
 using Konsul.Mesh.Bench.Processes;
 using Konsul.Mesh.Bench.Report;
+using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.Bench.Control;
 
@@ -17,7 +18,7 @@ internal sealed class AgentFigures(PartRun run, CancellationToken cancel) : IAsy
     private const int Seconds = 60;
     private const int ChangesPerSecond = 2;
 
-    private readonly List<(ChildProcess Process, Uri Api)> _agents = [];
+    private readonly List<(ProgramProcess Process, Uri Api)> _agents = [];
     private readonly HttpClient _http = new(
         new SocketsHttpHandler { UseProxy = false, AutomaticDecompression = DecompressionMethods.GZip });
     private int _changes;
@@ -59,8 +60,8 @@ internal sealed class AgentFigures(PartRun run, CancellationToken cancel) : IAsy
         var direct = await LoadAsync(_ => new Uri($"http://127.0.0.1:{plain.Port}"), plain, lookupsOnly: true);
         var cached = await LoadAsync(host => _agents[host].Api, tls, lookupsOnly: false);
         var (node, edge) = (_agents[..^1], _agents[^1]);
-        var loaded = node.ConvertAll(agent => ProcStat.PrivateBytes(agent.Process.Pid) / 1e6);
-        var loadedEdge = Resident(edge.Process.Pid);
+        var loaded = node.ConvertAll(agent => ProcStat.PrivateBytes(agent.Process.Id) / 1e6);
+        var loadedEdge = Resident(edge.Process.Id);
         foreach (var agent in _agents)
         {
             for (var service = 0; service < Services; service++)
@@ -77,24 +78,23 @@ internal sealed class AgentFigures(PartRun run, CancellationToken cancel) : IAsy
             Row("Cached lookup against the server's, p99", "x", null, hit / server),
             Row($"Agent with {PerHost} watches, private memory", "MB", "under 30", loaded),
             Row($"Agent with {Services} watches, private memory", "MB", "under 30", node.Select(
-                a => ProcStat.PrivateBytes(a.Process.Pid) / 1e6)),
+                a => ProcStat.PrivateBytes(a.Process.Id) / 1e6)),
             Row($"Edge agent with {PerHost} watches, resident", "MiB", "under 50", loadedEdge),
-            Row($"Edge agent with {Services} watches, resident", "MiB", "under 50", Resident(edge.Process.Pid)),
+            Row($"Edge agent with {Services} watches, resident", "MiB", "under 50", Resident(edge.Process.Id)),
         ];
     }
 
     private async Task StartAgentAsync(int host, int serverPort)
     {
         var (folder, deadline) = (Path.Combine(run.Folder, $"agent-{host}"), TimeSpan.FromSeconds(30));
-        var process = ChildProcess.Start("agent", Path.Combine(run.Options.KonsulBin, "konsul-proxy"),
+        var process = ProgramProcess.StartMeasured("agent", Path.Combine(run.Options.KonsulBin, "konsul-proxy"),
         [
             "agent", $"--server=127.0.0.1:{serverPort}", $"--node=host-{host}", $"--cache-dir={folder}", $"--ports-file={folder}.json",
             "--agent-addr=127.0.0.1:0", "--dns-addr=127.0.0.1:0",
             "--grpc-addr=127.0.0.1:0", $"--mode={(host == Hosts - 1 ? "edge" : "node")}",
         ]);
         _agents.Add((process, run.Server.Api));
-        var ports = new PortsFile($"{folder}.json");
-        await ports.WaitAsync(process, ["agent", "dns"], deadline, run.Time, cancel);
+        var ports = await PortsFile.ReadPromptlyAsync($"{folder}.json", process, ["agent", "dns"], deadline, cancel);
         _agents[^1] = (process, new Uri($"http://127.0.0.1:{ports["agent"]}"));
         await Http.WaitForAsync(process, new Uri(_agents[^1].Api, "/health/ready"), deadline, run.Time, cancel);
     }

@@ -5,6 +5,7 @@ using Konsul.Mesh.Bench.Report;
 using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Proxy.Control;
+using Konsul.Mesh.TestKit.Processes;
 using Konsul.Mesh.Wire.Mapping;
 
 namespace Konsul.Mesh.Bench.Control;
@@ -116,7 +117,7 @@ internal sealed class FleetFigures(PartRun run, KonsulCluster cluster, Simulated
     /// <summary>Makes changes for as long as the runtimes are recompiling hot methods, for up to 2 minutes.</summary>
     private async Task WarmUpAsync(bool explicitOnly = false)
     {
-        int[] processes = [Environment.ProcessId, .. Servers.Select(s => cluster.Process(s).Pid)];
+        int[] processes = [Environment.ProcessId, .. Servers.Select(s => cluster.Process(s).Id)];
         var (started, limit) = (run.Time.GetTimestamp(), TimeSpan.FromMinutes(2));
         while (run.Time.GetElapsedTime(started) < limit && await JitActivity.IsBusyAsync(processes, run.Time, cancel))
         {
@@ -146,7 +147,7 @@ internal sealed class FleetFigures(PartRun run, KonsulCluster cluster, Simulated
             await Task.Delay(2 * Pause, run.Time, cancel);
             return null;
         });
-        var bytes = Array.ConvertAll(Servers, s => ProcStat.PrivateBytes(cluster.Process(s).Pid));
+        var bytes = Array.ConvertAll(Servers, s => ProcStat.PrivateBytes(cluster.Process(s).Id));
         Add($"{mode}, private memory of a server", "MB", bytes.Select(b => b / 1e6));
         if (_memory.TryGetValue(mode, out var smaller))
         {
@@ -243,7 +244,7 @@ internal sealed class FleetFigures(PartRun run, KonsulCluster cluster, Simulated
         {
             var took = await ToggleEndpointAsync(async () =>
             {
-                await cluster.EndAsync(server, "KILL");
+                await cluster.EndAsync(server, Signal.Kill);
                 await Poll.UntilAsync($"a write after {name}", async token =>
                 {
                     await mesh.SetExtraInstanceAsync(SimulatedMesh.Popular, _hasExtraInstance, token);
@@ -269,7 +270,7 @@ internal sealed class FleetFigures(PartRun run, KonsulCluster cluster, Simulated
         await work();
         return new Usage(run.Time.GetElapsedTime(started), ServerCpu() - serverCpu, Environment.CpuUsage.TotalTime - ownCpu);
 
-        TimeSpan ServerCpu() => TimeSpan.FromMicroseconds((servers ?? Servers).Sum(s => ProcStat.CpuMicroseconds(cluster.Process(s).Pid)));
+        TimeSpan ServerCpu() => TimeSpan.FromMicroseconds((servers ?? Servers).Sum(s => ProcStat.CpuMicroseconds(cluster.Process(s).Id)));
     }
 
     private void Add(string name, string unit, IEnumerable<double> values, string? target = null)

@@ -5,6 +5,8 @@ using Konsul.Mesh.Bench.Pairs;
 using Konsul.Mesh.Bench.Parts;
 using Konsul.Mesh.Bench.Processes;
 using Konsul.Mesh.Bench.Report;
+using Konsul.Mesh.TestKit;
+using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.Bench.Control;
 
@@ -70,8 +72,8 @@ internal sealed class SecretFigures(PartRun run, CancellationToken cancel)
 
     private async Task<List<double>> RotateAsync(KonsulCluster cluster, int count)
     {
-        var (folder, admin, took) = (Path.Combine(run.Folder, $"files-{count}"), FreePort.Next(), new List<double>());
-        await using var sidecar = ChildProcess.Start("sidecar", Path.Combine(run.Options.KonsulBin, "konsul-proxy"),
+        var (folder, admin, took) = (Path.Combine(run.Folder, $"files-{count}"), FreePorts.Next(), new List<double>());
+        await using var sidecar = ProgramProcess.StartMeasured("sidecar", Path.Combine(run.Options.KonsulBin, "konsul-proxy"),
         [
             "sidecar", "--service", "web", "--service-port", $"{run.Server.Api.Port}", "--server", $"127.0.0.1:{cluster.GrpcPort(0)}",
             "--token", Token, "--secrets-dir", folder, "--admin-addr", $"127.0.0.1:{admin}", "--inbound-addr", "127.0.0.1:0",
@@ -100,7 +102,7 @@ internal sealed class SecretFigures(PartRun run, CancellationToken cancel)
             var leader = await cluster.LeaderAsync(cancel);
             var secret = new Uri(cluster.Api((leader + 1) % IStoreCluster.Servers), $"secret/data/{PathOf(0)}");
             var started = run.Time.GetTimestamp();
-            await cluster.EndAsync(leader, "KILL");
+            await cluster.EndAsync(leader, Signal.Kill);
             await Poll.UntilAsync("a read", _ => SendAsync(HttpMethod.Get, secret, null), Deadline, run.Time, cancel, Often);
             took.Add(run.Time.GetElapsedTime(started).TotalMilliseconds);
             cluster.Start(leader);

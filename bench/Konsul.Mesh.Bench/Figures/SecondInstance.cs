@@ -1,5 +1,6 @@
 using Konsul.Mesh.Bench.Pairs;
-using Konsul.Mesh.Bench.Processes;
+using Konsul.Mesh.TestKit;
+using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.Bench.Figures;
 
@@ -9,9 +10,9 @@ internal sealed class SecondInstance : IAsyncDisposable
     private const string Text = "Hello from the second instance !!\n";
 
     private readonly string _id;
-    private readonly int _port = FreePort.Next();
-    private readonly int _inbound = FreePort.Next();
-    private ChildProcess? _app;
+    private readonly int _port = FreePorts.Next();
+    private readonly int _inbound = FreePorts.Next();
+    private ProgramProcess? _app;
     private KonsulSidecar? _sidecar;
 
     private SecondInstance(string id) => _id = id;

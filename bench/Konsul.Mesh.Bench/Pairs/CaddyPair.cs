@@ -1,5 +1,6 @@
 using Konsul.Mesh.Bench.Certificates;
-using Konsul.Mesh.Bench.Processes;
+using Konsul.Mesh.TestKit;
+using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.Bench.Pairs;
 
@@ -18,7 +19,7 @@ internal sealed class CaddyPair : PeerPair
 
     public static CaddyPair Start(PairSetup setup)
     {
-        var (outbound, inbound) = (FreePort.Next(), FreePort.Next());
+        var (outbound, inbound) = (FreePorts.Next(), FreePorts.Next());
         return new CaddyPair(setup)
         {
             OutboundPort = outbound,
@@ -28,10 +29,10 @@ internal sealed class CaddyPair : PeerPair
         };
     }
 
-    protected override ChildProcess StartOutbound(PairSetup setup, int listen, int peer) => StartOutboundTo(setup, listen, peer);
+    protected override ProgramProcess StartOutbound(PairSetup setup, int listen, int peer) => StartOutboundTo(setup, listen, peer);
 
     // strict_sni_host is off because the Host that the client sent is forwarded, and it is not the peer's TLS name.
-    private static ChildProcess StartInbound(PairSetup setup, int listen) => Run(setup, "inbound", $$"""
+    private static ProgramProcess StartInbound(PairSetup setup, int listen) => Run(setup, "inbound", $$"""
             servers {
                 strict_sni_host insecure_off
             }
@@ -55,7 +56,7 @@ internal sealed class CaddyPair : PeerPair
         }
         """);
 
-    private static ChildProcess StartOutboundTo(PairSetup setup, int listen, int peer) => Run(setup, $"outbound-{listen}", $$"""
+    private static ProgramProcess StartOutboundTo(PairSetup setup, int listen, int peer) => Run(setup, $"outbound-{listen}", $$"""
         }
         http://:{{listen}} {
             bind 127.0.0.1
@@ -72,7 +73,7 @@ internal sealed class CaddyPair : PeerPair
         }
         """);
 
-    private static ChildProcess Run(PairSetup setup, string side, string rest)
+    private static ProgramProcess Run(PairSetup setup, string side, string rest)
     {
         var path = Path.Combine(setup.Folder, $"{side}.caddyfile");
         File.WriteAllText(path, $$"""
@@ -87,7 +88,7 @@ internal sealed class CaddyPair : PeerPair
             {{rest}}
 
             """);
-        return ChildProcess.Start($"caddy {side}", "caddy", ["run", "--adapter", "caddyfile", "--config", path],
+        return ProgramProcess.StartMeasured($"caddy {side}", "caddy", ["run", "--adapter", "caddyfile", "--config", path],
             ("GOMAXPROCS", "1"), ("XDG_CONFIG_HOME", setup.Folder), ("XDG_DATA_HOME", setup.Folder));
     }
 }

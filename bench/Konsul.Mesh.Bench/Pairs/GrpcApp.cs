@@ -1,7 +1,8 @@
 using System.Buffers;
 using System.Globalization;
 using System.Net;
-using Konsul.Mesh.Bench.Processes;
+using Konsul.Mesh.TestKit;
+using Konsul.Mesh.TestKit.Processes;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
@@ -10,7 +11,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 namespace Konsul.Mesh.Bench.Pairs;
 
 /// <summary>The app behind the gRPC pairs: a Kestrel process that echoes messages and ends each call with a status trailer.</summary>
-internal sealed record GrpcApp(ChildProcess Process, int Port) : IAsyncDisposable
+internal sealed record GrpcApp(ProgramProcess Process, int Port) : IAsyncDisposable
 {
     public const string Command = "grpc-app";
     public const string UnaryPath = "/bench.Echo/Unary";
@@ -19,8 +20,8 @@ internal sealed record GrpcApp(ChildProcess Process, int Port) : IAsyncDisposabl
     /// <summary>The process neither recompiles nor spins, so that its CPU use is low and the same in every round.</summary>
     public static async Task<GrpcApp> StartAsync(TimeProvider time, CancellationToken cancel)
     {
-        var (port, readyPort) = (FreePort.Next(), FreePort.Next());
-        var process = ChildProcess.Start(
+        var (port, readyPort) = (FreePorts.Next(), FreePorts.Next());
+        var process = ProgramProcess.StartMeasured(
             Command, Environment.ProcessPath!, [typeof(GrpcApp).Assembly.Location, Command, $"{port}", $"{readyPort}"],
             ("DOTNET_TieredCompilation", "0"), ("DOTNET_PROCESSOR_COUNT", "1"), ("DOTNET_ThreadPool_UnfairSemaphoreSpinLimit", "0"));
         try

@@ -1,5 +1,6 @@
 using Konsul.Mesh.Bench.Certificates;
-using Konsul.Mesh.Bench.Processes;
+using Konsul.Mesh.TestKit;
+using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.Bench.Pairs;
 
@@ -40,7 +41,7 @@ internal sealed class HaProxyPair : PeerPair
     /// <param name="hop">h2, tuned (h2 with <see cref="Tuning"/>), h1 or tcp.</param>
     public static HaProxyPair Start(PairSetup setup, string hop)
     {
-        var (outbound, inbound) = (FreePort.Next(), FreePort.Next());
+        var (outbound, inbound) = (FreePorts.Next(), FreePorts.Next());
         return new HaProxyPair(setup, hop)
         {
             Topology = setup.Topology,
@@ -51,7 +52,7 @@ internal sealed class HaProxyPair : PeerPair
         };
     }
 
-    protected override ChildProcess StartOutbound(PairSetup setup, int listen, int peer) =>
+    protected override ProgramProcess StartOutbound(PairSetup setup, int listen, int peer) =>
         StartOutbound(setup with { Topology = Topology.Http }, listen, peer, _hop);
 
     private static string Alpn(string hop) => hop switch
@@ -61,7 +62,7 @@ internal sealed class HaProxyPair : PeerPair
         _ => "alpn h2",
     };
 
-    private static ChildProcess StartInbound(PairSetup setup, int listen, string hop) => Run(setup, "inbound", hop, $"""
+    private static ProgramProcess StartInbound(PairSetup setup, int listen, string hop) => Run(setup, "inbound", hop, $"""
         frontend mtls
           bind 127.0.0.1:{listen} ssl crt {setup.Certificates.Server} ca-file {setup.Certificates.Authority} verify required {Alpn(hop)}
           default_backend app
@@ -69,7 +70,8 @@ internal sealed class HaProxyPair : PeerPair
           server app 127.0.0.1:{setup.AppPort} {(setup.Topology == Topology.Grpc ? "proto h2" : "")}
         """);
 
-    private static ChildProcess StartOutbound(PairSetup setup, int listen, int peer, string hop) => Run(setup, $"outbound-{listen}", hop, $"""
+    private static ProgramProcess StartOutbound(PairSetup setup, int listen, int peer, string hop) => Run(
+        setup, $"outbound-{listen}", hop, $"""
         {Frontend(setup, listen, hop)}
         backend peer
           server peer 127.0.0.1:{peer} ssl crt {setup.Certificates.Client} ca-file {setup.Certificates.Authority} verify required verifyhost {MeshCertificates.ServerName} sni str({MeshCertificates.ServerName}) {Alpn(hop)}
@@ -106,7 +108,7 @@ internal sealed class HaProxyPair : PeerPair
               default_backend peer
             """;
 
-    private static ChildProcess Run(PairSetup setup, string side, string hop, string sections)
+    private static ProgramProcess Run(PairSetup setup, string side, string hop, string sections)
     {
         var path = Path.Combine(setup.Folder, $"{side}.cfg");
         File.WriteAllText(path, $"""
@@ -127,7 +129,7 @@ internal sealed class HaProxyPair : PeerPair
             {sections}
 
             """);
-        return ChildProcess.Start(
+        return ProgramProcess.StartMeasured(
             $"haproxy {side}", "haproxy", ["-db", "-q", .. hop == Tuned ? [PoolTuning] : Array.Empty<string>(), "-f", path]);
     }
 }

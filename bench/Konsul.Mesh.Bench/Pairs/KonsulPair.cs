@@ -1,7 +1,8 @@
 using System.Security.Cryptography.X509Certificates;
 using System.Text.Json.Nodes;
 using Konsul.Mesh.Bench.Certificates;
-using Konsul.Mesh.Bench.Processes;
+using Konsul.Mesh.TestKit;
+using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.Bench.Pairs;
 
@@ -60,13 +61,13 @@ internal sealed class KonsulPair : ProxyPair
                 await server.PutAsync("config", JsonNode.Parse(entry), cancel);
             }
 
-            var outbound = FreePort.Next();
+            var outbound = FreePorts.Next();
             api = await KonsulSidecar.StartAsync(bin, setup.Folder, "api", server,
                 ["--service", "api", "--service-port", $"{setup.AppPort}", "--inbound-addr", "127.0.0.1:0", "--protocol", protocol, .. arguments ?? []], setup.Time, cancel);
             web = setup.Topology == Topology.Ingress
                 ? await StartIngressAsync(bin, setup, server, outbound, arguments ?? [], cancel)
                 : await KonsulSidecar.StartAsync(bin, setup.Folder, "web", server,
-                    ["--service", "web", "--service-port", $"{FreePort.Next()}", "--inbound-addr", "127.0.0.1:0", "--protocol", protocol,
+                    ["--service", "web", "--service-port", $"{FreePorts.Next()}", "--inbound-addr", "127.0.0.1:0", "--protocol", protocol,
                         "--upstream", $"api:{outbound}", .. arguments ?? []], setup.Time, cancel);
             var settings = hasRules
                 ? "a route with a timeout, an L7 intention, a rate limit"
@@ -97,7 +98,7 @@ internal sealed class KonsulPair : ProxyPair
         (await PathCounters.ReadAsync(AdminPorts.Outbound, cancel), await PathCounters.ReadAsync(AdminPorts.Inbound, cancel));
 
     // The address it dials comes out of the catalog, and the identity it demands out of the mesh's CA.
-    public override (ChildProcess Process, int Port)? StartOutboundTo(int port) => null;
+    public override (ProgramProcess Process, int Port)? StartOutboundTo(int port) => null;
 
     public override async ValueTask DisposeAsync()
     {

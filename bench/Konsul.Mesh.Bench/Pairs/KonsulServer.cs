@@ -3,7 +3,8 @@ using System.Net.Http.Json;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using System.Text.Json.Nodes;
-using Konsul.Mesh.Bench.Processes;
+using Konsul.Mesh.TestKit;
+using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.Bench.Pairs;
 
@@ -12,9 +13,9 @@ internal sealed class KonsulServer : IAsyncDisposable
 {
     private const string Any = "127.0.0.1:0";
 
-    private readonly ChildProcess _process;
+    private readonly ProgramProcess _process;
 
-    private KonsulServer(ChildProcess process, int httpPort, int grpcPort, int dnsPort, TimeSpan startToReady)
+    private KonsulServer(ProgramProcess process, int httpPort, int grpcPort, int dnsPort, TimeSpan startToReady)
     {
         _process = process;
         Api = new Uri($"http://127.0.0.1:{httpPort}/v1/");
@@ -29,7 +30,7 @@ internal sealed class KonsulServer : IAsyncDisposable
 
     public int DnsPort { get; }
 
-    public int Pid => _process.Pid;
+    public int Pid => _process.Id;
 
     /// <summary>From starting the process to the first 200 on <c>/health/ready</c>.</summary>
     public TimeSpan StartToReady { get; }
@@ -37,16 +38,16 @@ internal sealed class KonsulServer : IAsyncDisposable
     public static async Task<KonsulServer> StartAsync(string bin, string folder, TimeProvider time, CancellationToken cancel)
     {
         Directory.CreateDirectory(folder);
-        var ports = new PortsFile(Path.Combine(folder, "server-ports.json"));
+        var file = Path.Combine(folder, "server-ports.json");
         var started = time.GetTimestamp();
-        var process = ChildProcess.Start("konsul-server", Path.Combine(bin, "konsul-server"),
+        var process = ProgramProcess.StartMeasured("konsul-server", Path.Combine(bin, "konsul-server"),
             ["--dev", "--http-addr", Any, "--grpc-addr", Any, "--dns-addr", Any, "--raft-addr", Any, "--data-dir", Path.Combine(folder, "data"),
-                "--log-level", "warn", "--ports-file", Path.Combine(folder, "server-ports.json")],
+                "--log-level", "warn", "--ports-file", file],
             ("KONSUL_HTTP_MAX_CONNS_PER_CLIENT", "0"));
         try
         {
             var deadline = TimeSpan.FromSeconds(30);
-            await ports.WaitAsync(process, ["http", "grpc", "dns"], deadline, time, cancel);
+            var ports = await PortsFile.ReadPromptlyAsync(file, process, ["http", "grpc", "dns"], deadline, cancel);
             var ready = new Uri($"http://127.0.0.1:{ports["http"]}/health/ready");
             await Http.WaitForAsync(process, ready, deadline, time, cancel, TimeSpan.FromMilliseconds(5));
             return new KonsulServer(process, ports["http"], ports["grpc"], ports["dns"], time.GetElapsedTime(started));
@@ -115,7 +116,7 @@ internal sealed class KonsulServer : IAsyncDisposable
                 ["SidecarService"] = new JsonObject
                 {
                     ["Address"] = inboundAddress,
-                    ["Port"] = inbound ?? FreePort.Next(),
+                    ["Port"] = inbound ?? FreePorts.Next(),
                     ["Checks"] = new JsonArray(), // else a TCP check of the sidecar's port, which starts critical, would be what is measured
                     ["Proxy"] = new JsonObject
                     {

@@ -1,9 +1,9 @@
-using Konsul.Mesh.Bench.Processes;
+using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.Bench.Pairs;
 
 /// <summary>One <c>konsul-proxy sidecar</c> on free ports, ready when its admin endpoint says so.</summary>
-internal sealed record KonsulSidecar(ChildProcess Process, int InboundPort, int AdminPort)
+internal sealed record KonsulSidecar(ProgramProcess Process, int InboundPort, int AdminPort)
 {
     private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(30);
 
@@ -23,13 +23,12 @@ internal sealed record KonsulSidecar(ChildProcess Process, int InboundPort, int 
         Directory.CreateDirectory(folder);
         var file = Path.Combine(folder, $"{name}-ports.json");
         File.Delete(file);
-        var ports = new PortsFile(file);
-        var process = ChildProcess.Start($"konsul-proxy {name}", Path.Combine(bin, "konsul-proxy"),
+        var process = ProgramProcess.StartMeasured($"konsul-proxy {name}", Path.Combine(bin, "konsul-proxy"),
             [.. role, "--server", server.Grpc, "--admin-addr", any, "--agent-addr", any,
                 "--log-level", "warn", "--cache-dir", Path.Combine(folder, $"{name}-cache"), "--ports-file", file]);
         try
         {
-            await ports.WaitAsync(process, awaited, Deadline, time, cancel);
+            var ports = await PortsFile.ReadPromptlyAsync(file, process, awaited, Deadline, cancel);
             await Http.WaitForAsync(process, new Uri($"http://127.0.0.1:{ports["admin"]}/ready"), Deadline, time, cancel);
             return new KonsulSidecar(process, awaited.Contains("inbound") ? ports["inbound"] : 0, ports["admin"]);
         }

@@ -1,5 +1,6 @@
 using System.Text;
-using Konsul.Mesh.Bench.Processes;
+using Konsul.Mesh.TestKit;
+using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.Bench.Pairs;
 
@@ -12,9 +13,9 @@ internal sealed class NginxApp : IAsyncDisposable
     private const string EditedHeaders =
         "for=$http_x_forwarded_for proto=$http_x_forwarded_proto real-ip=$http_x_real_ip gateway=$http_x_gateway baggage=$http_baggage";
 
-    private readonly ChildProcess _process;
+    private readonly ProgramProcess _process;
 
-    private NginxApp(ChildProcess process, int port)
+    private NginxApp(ProgramProcess process, int port)
     {
         _process = process;
         Port = port;
@@ -30,7 +31,7 @@ internal sealed class NginxApp : IAsyncDisposable
             await File.WriteAllBytesAsync(Path.Combine(folder, body.Path[1..]), body.Bytes, cancel);
         }
 
-        var port = FreePort.Next();
+        var port = FreePorts.Next();
         var nginx = NginxPair.Start("app", folder, $$"""
                 open_file_cache max=16 inactive=1h;
                 sendfile on;

@@ -1,5 +1,6 @@
 using Konsul.Mesh.Bench.Certificates;
-using Konsul.Mesh.Bench.Processes;
+using Konsul.Mesh.TestKit;
+using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.Bench.Pairs;
 
@@ -18,7 +19,7 @@ internal sealed class NginxPair : PeerPair
 
     public static NginxPair Start(PairSetup setup)
     {
-        var (outbound, inbound) = (FreePort.Next(), FreePort.Next());
+        var (outbound, inbound) = (FreePorts.Next(), FreePorts.Next());
         return new NginxPair(setup)
         {
             OutboundPort = outbound,
@@ -29,7 +30,7 @@ internal sealed class NginxPair : PeerPair
     }
 
     /// <summary>An nginx of one worker, in its own folder, without logs; <paramref name="http"/> goes inside its http block.</summary>
-    public static ChildProcess Start(string side, string folder, string http)
+    public static ProgramProcess Start(string side, string folder, string http)
     {
         Directory.CreateDirectory(folder);
         var path = Path.Combine(folder, $"{side}.conf");
@@ -54,12 +55,12 @@ internal sealed class NginxPair : PeerPair
             }
 
             """);
-        return ChildProcess.Start($"nginx {side}", "nginx", ["-p", folder, "-c", path]);
+        return ProgramProcess.StartMeasured($"nginx {side}", "nginx", ["-p", folder, "-c", path]);
     }
 
-    protected override ChildProcess StartOutbound(PairSetup setup, int listen, int peer) => StartOutboundTo(setup, listen, peer);
+    protected override ProgramProcess StartOutbound(PairSetup setup, int listen, int peer) => StartOutboundTo(setup, listen, peer);
 
-    private static ChildProcess StartInbound(PairSetup setup, int listen) => Start("inbound", setup.Folder, $$"""
+    private static ProgramProcess StartInbound(PairSetup setup, int listen) => Start("inbound", setup.Folder, $$"""
             upstream app { server 127.0.0.1:{{setup.AppPort}}; keepalive 256; keepalive_requests 1000000000; keepalive_timeout 1h; }
             server {
                 listen 127.0.0.1:{{listen}} ssl backlog=1024;
@@ -73,7 +74,7 @@ internal sealed class NginxPair : PeerPair
             }
         """);
 
-    private static ChildProcess StartOutboundTo(PairSetup setup, int listen, int peer) => Start($"outbound-{listen}", setup.Folder, $$"""
+    private static ProgramProcess StartOutboundTo(PairSetup setup, int listen, int peer) => Start($"outbound-{listen}", setup.Folder, $$"""
             upstream peer { server 127.0.0.1:{{peer}}; keepalive 256; keepalive_requests 1000000000; keepalive_timeout 1h; }
             server {
                 listen 127.0.0.1:{{listen}} backlog=1024;

@@ -1,6 +1,7 @@
 using System.Security.Cryptography.X509Certificates;
 using Konsul.Mesh.Bench.Certificates;
-using Konsul.Mesh.Bench.Processes;
+using Konsul.Mesh.TestKit;
+using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.Bench.Pairs;
 
@@ -10,11 +11,11 @@ internal abstract class PeerPair(PairSetup setup) : ProxyPair
     public override Task<(X509Certificate2 Certificate, string ServerName)?> GoodClientAsync(CancellationToken cancel) =>
         Task.FromResult<(X509Certificate2, string)?>((setup.Certificates.LoadClient(), MeshCertificates.ServerName));
 
-    public override (ChildProcess Process, int Port)? StartOutboundTo(int port)
+    public override (ProgramProcess Process, int Port)? StartOutboundTo(int port)
     {
-        var listen = FreePort.Next();
+        var listen = FreePorts.Next();
         return (StartOutbound(setup, listen, port), listen);
     }
 
-    protected abstract ChildProcess StartOutbound(PairSetup setup, int listen, int peer);
+    protected abstract ProgramProcess StartOutbound(PairSetup setup, int listen, int peer);
 }

@@ -1,5 +1,6 @@
 using System.Security.Cryptography.X509Certificates;
 using Konsul.Mesh.Bench.Processes;
+using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.Bench.Pairs;
 
@@ -20,9 +21,9 @@ internal abstract class ProxyPair : IAsyncDisposable
     /// <summary>Where the mTLS listener is.</summary>
     public required int InboundPort { get; init; }
 
-    public required ChildProcess Outbound { get; init; }
+    public required ProgramProcess Outbound { get; init; }
 
-    public required ChildProcess Inbound { get; init; }
+    public required ProgramProcess Inbound { get; init; }
 
     public Topology Topology { get; init; }
 
@@ -37,14 +38,14 @@ internal abstract class ProxyPair : IAsyncDisposable
     /// Starts one more outbound proxy of the same kind which dials <paramref name="port"/>, so that its own side of the handshake can be
     /// looked at; null when the address it dials is not ours to choose.
     /// </summary>
-    public abstract (ChildProcess Process, int Port)? StartOutboundTo(int port);
+    public abstract (ProgramProcess Process, int Port)? StartOutboundTo(int port);
 
     /// <summary>Name → private bytes now, outbound first.</summary>
-    public (long Outbound, long Inbound) PrivateBytes() => (ProcStat.PrivateBytes(Outbound.Pid), ProcStat.PrivateBytes(Inbound.Pid));
+    public (long Outbound, long Inbound) PrivateBytes() => (ProcStat.PrivateBytes(Outbound.Id), ProcStat.PrivateBytes(Inbound.Id));
 
-    public double CpuMicroseconds() => ProcStat.CpuMicroseconds(Outbound.Pid) + ProcStat.CpuMicroseconds(Inbound.Pid);
+    public double CpuMicroseconds() => ProcStat.CpuMicroseconds(Outbound.Id) + ProcStat.CpuMicroseconds(Inbound.Id);
 
-    public (double Outbound, double Inbound) CpuOfEach() => (ProcStat.CpuMicroseconds(Outbound.Pid), ProcStat.CpuMicroseconds(Inbound.Pid));
+    public (double Outbound, double Inbound) CpuOfEach() => (ProcStat.CpuMicroseconds(Outbound.Id), ProcStat.CpuMicroseconds(Inbound.Id));
 
     /// <summary>Null for proxies without data paths.</summary>
     public virtual Task<(PathCounters Outbound, PathCounters Inbound)?> ReadPathsAsync(CancellationToken cancel) =>

@@ -1,5 +1,6 @@
 using System.Globalization;
-using Konsul.Mesh.Bench.Processes;
+using Konsul.Mesh.TestKit;
+using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.Bench.Pairs;
 
@@ -18,7 +19,7 @@ internal sealed class YarpPair : PeerPair
 
     public static YarpPair Start(PairSetup setup)
     {
-        var (outbound, inbound) = (FreePort.Next(), FreePort.Next());
+        var (outbound, inbound) = (FreePorts.Next(), FreePorts.Next());
         return new YarpPair(setup)
         {
             OutboundPort = outbound,
@@ -28,9 +29,10 @@ internal sealed class YarpPair : PeerPair
         };
     }
 
-    protected override ChildProcess StartOutbound(PairSetup setup, int listen, int peer) => Run(setup, "outbound", listen, $"https://127.0.0.1:{peer}");
+    protected override ProgramProcess StartOutbound(PairSetup setup, int listen, int peer) =>
+        Run(setup, "outbound", listen, $"https://127.0.0.1:{peer}");
 
-    private static ChildProcess Run(PairSetup setup, string side, int listen, string to) => ChildProcess.Start(
+    private static ProgramProcess Run(PairSetup setup, string side, int listen, string to) => ProgramProcess.StartMeasured(
         $"yarp {side}",
         Environment.ProcessPath!,
         [typeof(YarpPair).Assembly.Location, StockYarp.Command, side, listen.ToString(CultureInfo.InvariantCulture), to, setup.Certificates.Folder]);

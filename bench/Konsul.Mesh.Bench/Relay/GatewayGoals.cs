@@ -3,6 +3,8 @@ using Konsul.Mesh.Bench.Pairs;
 using Konsul.Mesh.Bench.Parts;
 using Konsul.Mesh.Bench.Processes;
 using Konsul.Mesh.Bench.Report;
+using Konsul.Mesh.TestKit;
+using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.Bench.Relay;
 
@@ -15,19 +17,19 @@ internal static class GatewayGoals
     {
         var name = $"api.default.dc1.internal.{await run.Server.TrustDomainAsync(cancel)}";
         using var load = await PassthroughLoad.StartAsync(IPAddress.Parse(address), name);
-        await run.Server.RegisterAsync("api", "api", FreePort.Next(), [], cancel, load.Port, address);
-        int[] ports = [FreePort.Next(), FreePort.Next(), FreePort.Next()];
+        await run.Server.RegisterAsync("api", "api", FreePorts.Next(), [], cancel, load.Port, address);
+        int[] ports = [FreePorts.Next(), FreePorts.Next(), FreePorts.Next()];
         await using var konsul = (await KonsulSidecar.StartGatewayAsync(
             run.Options.KonsulBin, run.Folder, "border", run.Server,
             ["--kind", "mesh", "--service", "border", "--listen", $"{address}:{ports[0]}"], run.Time, cancel)).Process;
         await using var copying = StartHaProxy(run.Folder, address, ports[1], name, load.Port, splices: false);
         await using var splicing = StartHaProxy(run.Folder, address, ports[2], name, load.Port, splices: true);
-        ChildProcess[] gateways = [konsul, copying, splicing];
+        ProgramProcess[] gateways = [konsul, copying, splicing];
         foreach (var (gateway, port) in gateways.Zip(ports))
         {
             await Poll.UntilAsync(gateway.Name, async _ =>
             {
-                gateway.ThrowIfExited();
+                gateway.ThrowIfEnded();
                 await load.RunAsync(port, 1, Download, TimeSpan.Zero, run.Time);
                 await load.RunAsync(port, PassthroughLoad.Clients, 0, run.Options.Duration / 10, run.Time);
                 return null;
@@ -47,9 +49,9 @@ internal static class GatewayGoals
             {
                 cancel.ThrowIfCancellationRequested();
                 var i = (sample + (sample / gateways.Length)) % gateways.Length;
-                var before = ProcStat.CpuMicroseconds(gateways[i].Pid);
+                var before = ProcStat.CpuMicroseconds(gateways[i].Id);
                 var connections = await load.RunAsync(ports[i], clients, bytes, run.Options.Duration / 2, run.Time);
-                costs[i].Add((ProcStat.CpuMicroseconds(gateways[i].Pid) - before) / connections * scale);
+                costs[i].Add((ProcStat.CpuMicroseconds(gateways[i].Id) - before) / connections * scale);
             }
 
             var title = $"mesh gateway, CPU per {per}";
@@ -62,7 +64,7 @@ internal static class GatewayGoals
         }
     }
 
-    private static ChildProcess StartHaProxy(string folder, string address, int port, string serverName, int backend, bool splices)
+    private static ProgramProcess StartHaProxy(string folder, string address, int port, string serverName, int backend, bool splices)
     {
         var path = Path.Combine(folder, $"passthrough-{port}.cfg");
         File.WriteAllText(path, $$"""
@@ -91,6 +93,6 @@ internal static class GatewayGoals
 
             """);
         var name = splices ? "haproxy splicing" : "haproxy copying";
-        return ChildProcess.Start(name, "haproxy", ["-db", "-q", HaProxyPair.PoolTuning, "-f", path]);
+        return ProgramProcess.StartMeasured(name, "haproxy", ["-db", "-q", HaProxyPair.PoolTuning, "-f", path]);
     }
 }

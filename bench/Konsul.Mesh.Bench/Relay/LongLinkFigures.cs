@@ -5,6 +5,8 @@ using Konsul.Mesh.Bench.Pairs;
 using Konsul.Mesh.Bench.Parts;
 using Konsul.Mesh.Bench.Processes;
 using Konsul.Mesh.Bench.Report;
+using Konsul.Mesh.TestKit;
+using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.Bench.Relay;
 
@@ -13,12 +15,12 @@ internal static class LongLinkFigures
 {
     public static async Task<IReadOnlyList<FigureRow>> RunAsync(PartRun run, CancellationToken cancel)
     {
-        var (options, appPort) = (run.Options, FreePort.Next());
+        var (options, appPort) = (run.Options, FreePorts.Next());
         var unlimited = options.Before.Length > 0 ? options.Before : options.KonsulBin;
         await using var app = await TransferApp.StartAsync(appPort, cancel);
         using var source = new MemoryCgroup(options.KonsulBin, run.Folder, options.MemoryMebibytes);
         using var destination = new MemoryCgroup(options.KonsulBin, run.Folder, options.MemoryMebibytes);
-        List<ChildProcess> started = [];
+        List<ProgramProcess> started = [];
         List<TcpListener> relays = [];
         try
         {
@@ -52,12 +54,12 @@ internal static class LongLinkFigures
 
         async Task<HttpClient> StartPairAsync(string name, string sourceBin, string destinationBin)
         {
-            var (inbound, outbound) = (FreePort.Next(), FreePort.Next());
+            var (inbound, outbound) = (FreePorts.Next(), FreePorts.Next());
             relays.Add(new TcpListener(IPAddress.Parse("127.0.0.2"), inbound));
             relays[^1].Start();
             _ = new DelayRelay(WanGoals.RoundTrip, run.Time).RunAsync(relays[^1], inbound, cancel);
             await StartAsync(destinationBin, name, appPort, inbound, "--service-address", "127.0.0.2");
-            await StartAsync(sourceBin, $"{name}-caller", FreePort.Next(), 0, "--upstream", $"{name}:{outbound}");
+            await StartAsync(sourceBin, $"{name}-caller", FreePorts.Next(), 0, "--upstream", $"{name}:{outbound}");
             await Http.WaitForAsync(started[^1], new Uri($"http://127.0.0.1:{outbound}/"), TimeSpan.FromSeconds(30), run.Time, cancel);
             return TransferApp.CreateClient(outbound);
         }

@@ -3,8 +3,9 @@ using System.Net.Sockets;
 using Konsul.Mesh.Bench.Load;
 using Konsul.Mesh.Bench.Pairs;
 using Konsul.Mesh.Bench.Parts;
-using Konsul.Mesh.Bench.Processes;
 using Konsul.Mesh.Bench.Report;
+using Konsul.Mesh.TestKit;
+using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.Bench.Relay;
 
@@ -20,7 +21,7 @@ internal static class WanGoals
 
     public static async Task<IReadOnlyList<GoalRow>> RunAsync(PartRun run, bool hasPacketDelay, CancellationToken cancel)
     {
-        var appPort = FreePort.Next();
+        var appPort = FreePorts.Next();
         await using var app = await TransferApp.StartAsync(appPort, cancel);
         Stack<IAsyncDisposable> started = [];
         List<TcpListener> relays = [];
@@ -71,7 +72,7 @@ internal static class WanGoals
 
         async Task<int> StartPairAsync(string name, params string[] mode)
         {
-            var (inbound, outbound) = (FreePort.Next(), FreePort.Next());
+            var (inbound, outbound) = (FreePorts.Next(), FreePorts.Next());
             var (local, remote) = hasPacketDelay ? (PacketDelay.Local, PacketDelay.Remote) : ("127.0.0.1", "127.0.0.2");
             if (!hasPacketDelay)
             {
@@ -82,12 +83,12 @@ internal static class WanGoals
 
             await StartAsync(name, appPort, ["--inbound-addr", $"{local}:{inbound}", "--service-address", remote, .. mode]);
             var caller = await StartAsync(
-                $"{name}-caller", FreePort.Next(), ["--inbound-addr", "127.0.0.1:0", "--upstream", $"{name}:{outbound}", .. mode]);
+                $"{name}-caller", FreePorts.Next(), ["--inbound-addr", "127.0.0.1:0", "--upstream", $"{name}:{outbound}", .. mode]);
             await Http.WaitForAsync(caller, new Uri($"http://127.0.0.1:{outbound}/"), TimeSpan.FromSeconds(30), run.Time, cancel);
             return outbound;
         }
 
-        async Task<ChildProcess> StartAsync(string name, int port, string[] arguments)
+        async Task<ProgramProcess> StartAsync(string name, int port, string[] arguments)
         {
             var sidecar = await KonsulSidecar.StartAsync(
                 run.Options.KonsulBin, run.Folder, name, run.Server, ["--service", name, "--service-port", $"{port}", .. arguments],

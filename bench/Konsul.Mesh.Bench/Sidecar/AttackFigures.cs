@@ -5,6 +5,7 @@ using Konsul.Mesh.Bench.Pairs;
 using Konsul.Mesh.Bench.Parts;
 using Konsul.Mesh.Bench.Processes;
 using Konsul.Mesh.Bench.Report;
+using Konsul.Mesh.TestKit;
 
 namespace Konsul.Mesh.Bench.Sidecar;
 
@@ -26,7 +27,7 @@ internal static class AttackFigures
         }
 
         using var app = new FaultyApp(run.Time);
-        var (plain, tls) = (FreePort.Next(), FreePort.Next());
+        var (plain, tls) = (FreePorts.Next(), FreePorts.Next());
         await run.Server.RegisterAsync("api", "api", app.Port, [], cancel);
         await run.Server.PutAsync("config", new JsonObject { ["Kind"] = "service-defaults", ["Name"] = "api", ["Protocol"] = "http" }, cancel);
         await run.Server.PutAsync("config", new JsonObject { ["Kind"] = "ingress-gateway", ["Name"] = "way-in", ["Listeners"] = new JsonArray(Listener(plain, false), Listener(tls, true)) }, cancel);
@@ -62,7 +63,11 @@ internal static class AttackFigures
             return p99;
         }
 
-        return [new($"{PerSecond} requests/s through an ingress gateway, p99", "ms", Spread.Of(calm), null), .. rows, new("private memory of the gateway afterwards", "MB", Spread.Of([ProcStat.PrivateBytes(gateway.Process.Pid) / 1e6]), null)];
+        return
+        [
+            new($"{PerSecond} requests/s through an ingress gateway, p99", "ms", Spread.Of(calm), null), .. rows,
+            new("private memory of the gateway afterwards", "MB", Spread.Of([ProcStat.PrivateBytes(gateway.Process.Id) / 1e6]), null),
+        ];
     }
 
     private static JsonObject Listener(int port, bool tls) => new()

@@ -4,6 +4,8 @@ using Konsul.Mesh.Bench.Pairs;
 using Konsul.Mesh.Bench.Parts;
 using Konsul.Mesh.Bench.Processes;
 using Konsul.Mesh.Bench.Report;
+using Konsul.Mesh.TestKit;
+using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.Bench.Sidecar;
 
@@ -23,7 +25,7 @@ internal static class BudgetFigures
     private static async Task<IReadOnlyList<FigureRow>> RunAsync(
         PartRun run, string name, string path, bool isUpload, int count, CancellationToken cancel)
     {
-        var (appPort, outbound, limit) = (FreePort.Next(), FreePort.Next(), run.Options.MemoryMebibytes);
+        var (appPort, outbound, limit) = (FreePorts.Next(), FreePorts.Next(), run.Options.MemoryMebibytes);
         var isIngress = path.StartsWith("ingress", StringComparison.Ordinal);
         string[] mode = path == "pipeline" ? ["--protocol", "http", "--fastest-lane", path] : ["--protocol", isIngress ? "http" : path];
         var load = new LateTransfers(path.EndsWith("http2", StringComparison.Ordinal), isAppHttp2: path == "http2", run.Time)
@@ -54,21 +56,21 @@ internal static class BudgetFigures
             .. (await running).CountBy(o => o).Select(o => Row(o.Key, "transfers", o.Value, o.Key == "complete" ? $"{count}" : "0")),
             Row("source peak, with sockets", "MiB", sourcePeak / 1048576.0, $"< {limit}"),
             Row("destination peak, with sockets", "MiB", destinationPeak / 1048576.0, $"< {limit}"),
-            Row("CPU of both", "s", (ProcStat.CpuMicroseconds(web.Pid) + ProcStat.CpuMicroseconds(api.Pid)) / 1e6, null),
+            Row("CPU of both", "s", (ProcStat.CpuMicroseconds(web.Id) + ProcStat.CpuMicroseconds(api.Id)) / 1e6, null),
             Row("duration", "s", duration.TotalSeconds, null),
         ];
 
         FigureRow Row(string figure, string unit, double value, string? wanted) =>
             new($"{name}: {figure}", unit, Spread.Of([value]), wanted);
 
-        async Task<ChildProcess> StartCallerAsync()
+        async Task<ProgramProcess> StartCallerAsync()
         {
-            var caller = await StartAsync(source, "web", FreePort.Next(), "--upstream", $"api:{outbound}");
+            var caller = await StartAsync(source, "web", FreePorts.Next(), "--upstream", $"api:{outbound}");
             await Http.WaitForAsync(caller, new Uri($"http://127.0.0.1:{outbound}/"), TimeSpan.FromSeconds(30), run.Time, cancel);
             return caller;
         }
 
-        async Task<ChildProcess> StartIngressAsync()
+        async Task<ProgramProcess> StartIngressAsync()
         {
             var defaults = JsonNode.Parse("""{"Kind": "service-defaults", "Name": "site", "Protocol": "http"}""");
             await run.Server.PutAsync("config", defaults, cancel);
@@ -82,7 +84,7 @@ internal static class BudgetFigures
             return (await KonsulSidecar.StartGatewayAsync(source.Bin, run.Folder, "edge", run.Server, role, run.Time, cancel)).Process;
         }
 
-        async Task<ChildProcess> StartAsync(MemoryCgroup cgroup, string service, int port, params string[] arguments) =>
+        async Task<ProgramProcess> StartAsync(MemoryCgroup cgroup, string service, int port, params string[] arguments) =>
             (await KonsulSidecar.StartAsync(
                 cgroup.Bin, run.Folder, service, run.Server,
                 ["--service", service, "--service-port", $"{port}", "--inbound-addr", "127.0.0.1:0", .. mode, .. arguments],

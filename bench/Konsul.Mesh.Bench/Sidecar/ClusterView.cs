@@ -12,7 +12,7 @@ internal sealed class ClusterView(KonsulSidecar sidecar, string cluster, TimePro
     /// <summary>Waits until the cluster has that many instances.</summary>
     public Task HasAsync(int instances, CancellationToken cancel) => Poll.UntilAsync($"{cluster} with {instances} instances", async token =>
     {
-        sidecar.Process.ThrowIfExited();
+        sidecar.Process.ThrowIfEnded();
         var line = (await Http.Client.GetStringAsync(_metrics, token)).Split('\n')
             .FirstOrDefault(l => l.StartsWith("konsul_proxy_upstream_instances{", StringComparison.Ordinal) && l.Contains($"\"{cluster}\"", StringComparison.Ordinal));
         return line is not null && line.EndsWith(string.Create(CultureInfo.InvariantCulture, $" {instances}"), StringComparison.Ordinal) ? null : line ?? "no such cluster";

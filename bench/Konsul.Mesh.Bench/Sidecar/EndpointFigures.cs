@@ -4,6 +4,7 @@ using Konsul.Mesh.Bench.Pairs;
 using Konsul.Mesh.Bench.Parts;
 using Konsul.Mesh.Bench.Processes;
 using Konsul.Mesh.Bench.Report;
+using Konsul.Mesh.TestKit;
 
 namespace Konsul.Mesh.Bench.Sidecar;
 
@@ -16,7 +17,7 @@ internal static class EndpointFigures
     public static async Task<IReadOnlyList<FigureRow>> RunAsync(PartRun run, CancellationToken cancel)
     {
         var many = run.Options.Instances;
-        await run.Server.RegisterAsync("web", "web", FreePort.Next(), [("big", FreePort.Next())], cancel);
+        await run.Server.RegisterAsync("web", "web", FreePorts.Next(), [("big", FreePorts.Next())], cancel);
         var sidecar = await KonsulSidecar.StartAsync(run.Options.KonsulBin, run.Folder, "web", run.Server, ["--sidecar-for", "web"], run.Time, cancel);
         await using var process = sidecar.Process;
         var view = new ClusterView(sidecar, "big.default.dc1", run.Time);
@@ -24,14 +25,14 @@ internal static class EndpointFigures
         await view.HasAsync(Few, cancel);
         var few = await ChangesAsync(run, sidecar, view, Few, cancel);
 
-        var (bytes, cpu, started) = (ProcStat.PrivateBytes(process.Pid), ProcStat.CpuMicroseconds(process.Pid), run.Time.GetTimestamp());
+        var (bytes, cpu, started) = (ProcStat.PrivateBytes(process.Id), ProcStat.CpuMicroseconds(process.Id), run.Time.GetTimestamp());
         await AddAsync(run.Server, Few, many - Few, cancel);
         var registered = run.Time.GetElapsedTime(started);
         await view.HasAsync(many, cancel);
         var known = run.Time.GetElapsedTime(started);
-        cpu = ProcStat.CpuMicroseconds(process.Pid) - cpu;
+        cpu = ProcStat.CpuMicroseconds(process.Id) - cpu;
         await Task.Delay(TimeSpan.FromSeconds(5), run.Time, cancel);
-        bytes = ProcStat.PrivateBytes(process.Pid) - bytes;
+        bytes = ProcStat.PrivateBytes(process.Id) - bytes;
         var all = await ChangesAsync(run, sidecar, view, many, cancel);
 
         var text = many.ToString("N0", CultureInfo.InvariantCulture);
@@ -64,9 +65,9 @@ internal static class EndpointFigures
         await PutAsync(run.Server, 0, passing: true, cancel);
         await view.HasAsync(count, cancel);
         await ChangeAsync(); // what is new to the sidecar is compiled for some seconds
-        var cpu = ProcStat.CpuMicroseconds(sidecar.Process.Pid);
+        var cpu = ProcStat.CpuMicroseconds(sidecar.Process.Id);
         await ChangeAsync();
-        return (effect, (ProcStat.CpuMicroseconds(sidecar.Process.Pid) - cpu) / Changes);
+        return (effect, (ProcStat.CpuMicroseconds(sidecar.Process.Id) - cpu) / Changes);
 
         async Task ChangeAsync()
         {

@@ -21,7 +21,7 @@ internal static class IdleFigures
         List<IDisposable> open = [];
         try
         {
-            var plain = await EachAsync(konsul.Outbound.Pid, async () =>
+            var plain = await EachAsync(konsul.Outbound.Id, async () =>
             {
                 var connection = await RawConnection.OpenAsync(address, cancel);
                 open.Add(connection);
@@ -34,7 +34,7 @@ internal static class IdleFigures
                 ?? throw new BenchException("the server returned no private key");
             using var leaf = certificate;
             var context = SslStreamCertificateContext.Create(leaf, null, offline: true);
-            var mutual = await EachAsync(konsul.Inbound.Pid, async () =>
+            var mutual = await EachAsync(konsul.Inbound.Id, async () =>
             {
                 var client = new TcpClient();
                 open.Add(client);

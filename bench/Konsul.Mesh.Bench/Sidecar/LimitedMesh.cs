@@ -3,6 +3,8 @@ using System.Text.Json.Nodes;
 using Konsul.Mesh.Bench.Pairs;
 using Konsul.Mesh.Bench.Parts;
 using Konsul.Mesh.Bench.Processes;
+using Konsul.Mesh.TestKit;
+using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.Bench.Sidecar;
 
@@ -13,14 +15,14 @@ internal sealed class LimitedMesh : IAsyncDisposable
     private readonly PartRun _run;
     private readonly Dictionary<string, FaultyApp> _apps = [];
     private readonly Dictionary<string, KonsulSidecar> _sidecars = [];
-    private readonly int[] _ports = [FreePort.Next(), FreePort.Next()];
-    private readonly ChildProcess?[] _redis = new ChildProcess?[2];
+    private readonly int[] _ports = [FreePorts.Next(), FreePorts.Next()];
+    private readonly ProgramProcess?[] _redis = new ProgramProcess?[2];
     private int _primary;
 
     private LimitedMesh(PartRun run) => _run = run;
 
     /// <summary>The current primary.</summary>
-    public ChildProcess Redis => _redis[_primary]!;
+    public ProgramProcess Redis => _redis[_primary]!;
 
     private IEnumerable<KonsulSidecar> OfApi => _sidecars.Where(s => s.Key != "web").Select(s => s.Value);
 
@@ -39,8 +41,8 @@ internal sealed class LimitedMesh : IAsyncDisposable
                 await mesh.JoinAsync($"api-{i}", cancel);
             }
 
-            var port = FreePort.Next();
-            await run.Server.RegisterAsync("web", "web", FreePort.Next(), [("api", port)], cancel);
+            var port = FreePorts.Next();
+            await run.Server.RegisterAsync("web", "web", FreePorts.Next(), [("api", port)], cancel);
             await mesh.StartSidecarAsync("web", cancel);
             mesh.Api = new Uri($"http://127.0.0.1:{port}/");
             await Http.WaitForAsync(mesh._sidecars["web"].Process, mesh.Api, TimeSpan.FromSeconds(15), run.Time, cancel);
@@ -64,7 +66,7 @@ internal sealed class LimitedMesh : IAsyncDisposable
     {
         await _run.Server.PutAsync($"agent/service/deregister/{id}", null, cancel);
         _sidecars.Remove(id, out var sidecar);
-        await sidecar!.Process.EndAsync("TERM");
+        await sidecar!.Process.EndAsync(Signal.Terminate);
         _apps.Remove(id, out var app);
         app!.Dispose();
     }
@@ -74,7 +76,7 @@ internal sealed class LimitedMesh : IAsyncDisposable
     {
         if (_sidecars.Remove(id, out var old))
         {
-            await old.Process.EndAsync("KILL");
+            await old.Process.EndAsync(Signal.Kill);
         }
 
         _sidecars[id] = await KonsulSidecar.StartAsync(
@@ -86,7 +88,7 @@ internal sealed class LimitedMesh : IAsyncDisposable
 
     public async Task KillRedisAsync()
     {
-        await Redis.EndAsync("KILL");
+        await Redis.EndAsync(Signal.Kill);
         _redis[_primary] = null;
     }
 
@@ -173,7 +175,7 @@ internal sealed class LimitedMesh : IAsyncDisposable
             await sidecar.Process.DisposeAsync();
         }
 
-        foreach (var redis in _redis.OfType<ChildProcess>())
+        foreach (var redis in _redis.OfType<ProgramProcess>())
         {
             await redis.DisposeAsync();
         }
@@ -184,7 +186,7 @@ internal sealed class LimitedMesh : IAsyncDisposable
         }
     }
 
-    private void StartRedis(int which, params string[] role) => _redis[which] = ChildProcess.Start(
+    private void StartRedis(int which, params string[] role) => _redis[which] = ProgramProcess.StartMeasured(
         "redis-server", "redis-server",
         ["--port", Port(which), "--bind", "127.0.0.1", "--dir", Directory.CreateDirectory(Path.Combine(_run.Folder, $"redis-{which}")).FullName, "--save", "", "--appendonly", "no",
             "--enable-debug-command", "local", "--repl-diskless-sync-delay", "0", .. role]);

@@ -2,6 +2,7 @@ using Konsul.Mesh.Bench.Load;
 using Konsul.Mesh.Bench.Parts;
 using Konsul.Mesh.Bench.Processes;
 using Konsul.Mesh.Bench.Report;
+using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.Bench.Sidecar;
 
@@ -30,7 +31,7 @@ internal static class RedisFigures
                     await mesh.RedisAsync("DEBUG", "SLEEP", "0.1");
                 }
             }),
-            .. await MeasureAsync("unresponsive for 2 s", () => mesh.Redis.SendAsync("STOP"), () => mesh.Redis.SendAsync("CONT")),
+            .. await MeasureAsync("unresponsive for 2 s", () => SendAsync(Signal.Stop), () => SendAsync(Signal.Continue)),
             .. await MeasureAsync("data and scripts flushed", null, async () =>
             {
                 await mesh.RedisAsync("FLUSHALL");
@@ -43,6 +44,8 @@ internal static class RedisFigures
             }),
             .. await MeasureAsync("killed, replica promoted after 2 s", mesh.KillRedisAsync, mesh.PromoteAsync),
         ];
+
+        Task SendAsync(Signal signal) => Task.Run(() => mesh.Redis.Send(signal), cancel);
 
         Task PauseAsync(TimeSpan time) => Task.Delay(time, run.Time, cancel);
 

@@ -3,6 +3,7 @@ using Konsul.Mesh.Bench.Pairs;
 using Konsul.Mesh.Bench.Parts;
 using Konsul.Mesh.Bench.Processes;
 using Konsul.Mesh.Bench.Report;
+using Konsul.Mesh.TestKit;
 
 namespace Konsul.Mesh.Bench.Sidecar;
 
@@ -25,8 +26,8 @@ internal static class RestartFigures
                 sidecars[$"api-{i}"] = await StartAsync($"api-{i}");
             }
 
-            var port = FreePort.Next();
-            await run.Server.RegisterAsync("web", "web", FreePort.Next(), [("api", port)], cancel);
+            var port = FreePorts.Next();
+            await run.Server.RegisterAsync("web", "web", FreePorts.Next(), [("api", port)], cancel);
             sidecars["web"] = await StartAsync("web");
             var address = new Uri($"http://127.0.0.1:{port}/");
             await Http.WaitForAsync(sidecars["web"].Process, address, TimeSpan.FromSeconds(15), run.Time, cancel);

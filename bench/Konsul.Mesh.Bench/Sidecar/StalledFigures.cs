@@ -3,8 +3,9 @@ using System.Net.Sockets;
 using Konsul.Mesh.Bench.Load;
 using Konsul.Mesh.Bench.Pairs;
 using Konsul.Mesh.Bench.Parts;
-using Konsul.Mesh.Bench.Processes;
 using Konsul.Mesh.Bench.Report;
+using Konsul.Mesh.TestKit;
+using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.Bench.Sidecar;
 
@@ -25,13 +26,13 @@ internal static class StalledFigures
         await File.WriteAllBytesAsync(Path.Combine(folder, "unread"), new byte[16 * Size], cancel);
 
         // The server's sidecar advertises the address of the relay.
-        var (inbound, outbound) = (FreePort.Next(), FreePort.Next());
+        var (inbound, outbound) = (FreePorts.Next(), FreePorts.Next());
         using var listener = new TcpListener(IPAddress.Parse("127.0.0.2"), inbound);
         listener.Start();
         var relay = new DelayRelay(TimeSpan.FromMilliseconds(40), run.Time);
         _ = relay.RunAsync(listener, inbound, cancel);
         await using var api = await StartAsync("api", app.Port, "--inbound-addr", $"127.0.0.1:{inbound}", "--service-address", "127.0.0.2");
-        await using var web = await StartAsync("web", FreePort.Next(), "--inbound-addr", "127.0.0.1:0", "--upstream", $"api:{outbound}");
+        await using var web = await StartAsync("web", FreePorts.Next(), "--inbound-addr", "127.0.0.1:0", "--upstream", $"api:{outbound}");
         var address = new Uri($"http://127.0.0.1:{outbound}/file");
         await Http.WaitForAsync(web, address, TimeSpan.FromSeconds(30), run.Time, cancel);
 
@@ -52,7 +53,7 @@ internal static class StalledFigures
             new FigureRow("ratio to baseline", "times", Spread.Of(rounds.Select(r => r.Beside / r.Alone)), null),
         ];
 
-        async Task<ChildProcess> StartAsync(string name, int port, params string[] arguments) => (await KonsulSidecar.StartAsync(
+        async Task<ProgramProcess> StartAsync(string name, int port, params string[] arguments) => (await KonsulSidecar.StartAsync(
             run.Options.KonsulBin, run.Folder, name, run.Server,
             ["--service", name, "--service-port", $"{port}", "--protocol", "http", "--event-loops", "1", .. arguments],
             run.Time, cancel)).Process;

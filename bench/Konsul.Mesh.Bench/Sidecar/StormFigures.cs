@@ -36,7 +36,7 @@ internal static partial class StormFigures
 
             var certificate = await WriteCertificateAsync(pair, pairs.Run.Folder, cancel);
             var calm = await LatencyFigures.AskAsync(pairs, port, Rate, duration, cancel);
-            var cpu = ProcStat.CpuMicroseconds(pair.Inbound.Pid);
+            var cpu = ProcStat.CpuMicroseconds(pair.Inbound.Id);
             var storm = ShakeHandsAsync(pair.InboundPort, certificate, duration, cancel);
             var stormy = await LatencyFigures.AskAsync(pairs, port, Rate, duration, cancel);
             var handshakes = await storm;
@@ -46,7 +46,7 @@ internal static partial class StormFigures
             hands.Add(handshakes / duration.TotalSeconds);
 
             // Less what the requests cost, which is not much beside it.
-            costs.Add((ProcStat.CpuMicroseconds(pair.Inbound.Pid) - cpu) / handshakes);
+            costs.Add((ProcStat.CpuMicroseconds(pair.Inbound.Id) - cpu) / handshakes);
         });
         return
         [

@@ -3,9 +3,9 @@ using Konsul.Mesh.Bench.Certificates;
 using Konsul.Mesh.Bench.Load;
 using Konsul.Mesh.Bench.Pairs;
 using Konsul.Mesh.Bench.Parts;
-using Konsul.Mesh.Bench.Processes;
 using Konsul.Mesh.Bench.Report;
 using Konsul.Mesh.Bench.Workloads;
+using Konsul.Mesh.TestKit;
 
 namespace Konsul.Mesh.Bench.Sidecar;
 
@@ -34,7 +34,7 @@ internal static class TelemetryFigures
     {
         var certificates = await MeshCertificates.CreateAsync(Path.Combine(run.Folder, "certificates"), cancel);
         await using var app = await NginxApp.StartAsync(Path.Combine(run.Folder, "app"), run.Time, cancel);
-        var port = FreePort.Next();
+        var port = FreePorts.Next();
         var sink = $"server {{ listen 127.0.0.1:{port}; client_max_body_size 0; return 200; }}";
         await using var collector = NginxPair.Start("collector", Path.Combine(run.Folder, "collector"), sink);
         string[] tracing = ["--trace-endpoint", $"http://127.0.0.1:{port}", "--trace-sample-ratio", "0.01"];

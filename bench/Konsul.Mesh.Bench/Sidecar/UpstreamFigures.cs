@@ -2,6 +2,7 @@ using Konsul.Mesh.Bench.Pairs;
 using Konsul.Mesh.Bench.Parts;
 using Konsul.Mesh.Bench.Processes;
 using Konsul.Mesh.Bench.Report;
+using Konsul.Mesh.TestKit;
 
 namespace Konsul.Mesh.Bench.Sidecar;
 
@@ -28,18 +29,18 @@ internal static class UpstreamFigures
 
     private static async Task<(long Private, double Ready)> StartAsync(PartRun run, string name, int upstreams, CancellationToken cancel)
     {
-        var called = Enumerable.Range(0, upstreams).Select(i => ($"svc-{i}", FreePort.Next())).ToArray();
+        var called = Enumerable.Range(0, upstreams).Select(i => ($"svc-{i}", FreePorts.Next())).ToArray();
         foreach (var (service, _) in called)
         {
             await run.Server.RegisterAsync(service, service, 8080, [], cancel);
         }
 
-        await run.Server.RegisterAsync(name, name, FreePort.Next(), called, cancel);
+        await run.Server.RegisterAsync(name, name, FreePorts.Next(), called, cancel);
         var started = run.Time.GetTimestamp();
         var sidecar = await KonsulSidecar.StartAsync(run.Options.KonsulBin, run.Folder, name, run.Server, ["--sidecar-for", name], run.Time, cancel);
         await using var process = sidecar.Process;
         var ready = run.Time.GetElapsedTime(started).TotalMilliseconds;
         await Task.Delay(TimeSpan.FromSeconds(5), run.Time, cancel);
-        return (ProcStat.PrivateBytes(process.Pid), ready);
+        return (ProcStat.PrivateBytes(process.Id), ready);
     }
 }

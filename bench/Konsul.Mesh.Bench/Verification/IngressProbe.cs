@@ -20,7 +20,7 @@ internal static class IngressProbe
         {
             await Poll.UntilAsync($"ingress over HTTP/{version}", async _ =>
             {
-                pair.Outbound.ThrowIfExited();
+                pair.Outbound.ThrowIfEnded();
                 using var routed = await SendAsync(version, MeshCertificates.ServerName);
                 using var unknown = await SendAsync(version, "unknown.bench.internal");
                 var (seen, headers) = (await routed.Content.ReadAsStringAsync(cancel), routed.Headers);

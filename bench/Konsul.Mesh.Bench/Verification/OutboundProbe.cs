@@ -4,7 +4,7 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using Konsul.Mesh.Bench.Pairs;
-using Konsul.Mesh.Bench.Processes;
+using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.Bench.Verification;
 
@@ -27,7 +27,7 @@ internal sealed class OutboundProbe : IAsyncDisposable
     public int Port => ((IPEndPoint)_listener.LocalEndpoint).Port;
 
     public async Task<OutboundObservation> SeeAsync(
-        ChildProcess outbound, Uri trigger, TimeSpan deadline, TimeProvider time, CancellationToken cancel)
+        ProgramProcess outbound, Uri trigger, TimeSpan deadline, TimeProvider time, CancellationToken cancel)
     {
         using var limit = new CancellationTokenSource(deadline, time);
         using var both = CancellationTokenSource.CreateLinkedTokenSource(cancel, limit.Token);
@@ -36,7 +36,7 @@ internal sealed class OutboundProbe : IAsyncDisposable
         {
             while (!handshake.IsCompleted)
             {
-                outbound.ThrowIfExited();
+                outbound.ThrowIfEnded();
                 using var asking = CancellationTokenSource.CreateLinkedTokenSource(both.Token);
                 var ask = RequestAsync(trigger, asking.Token);
                 await Task.WhenAny(handshake, ask);
@@ -49,7 +49,7 @@ internal sealed class OutboundProbe : IAsyncDisposable
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {
-            throw new BenchException($"{outbound.Name} made no connection to the listener it was given: {outbound.Log.Trim()}");
+            throw new BenchException($"{outbound.Name} made no connection to the listener it was given: {outbound.Output.Trim()}");
         }
     }
 

@@ -28,7 +28,7 @@ internal sealed class PairVerifier(TimeProvider time)
         {
             await Poll.UntilAsync($"{pair.Name} {body.Path}", async token =>
             {
-                pair.Outbound.ThrowIfExited();
+                pair.Outbound.ThrowIfEnded();
                 using var request = new HttpRequestMessage(HttpMethod.Get, pair.Address(body))
                 {
                     Version = pair.Topology == Topology.Grpc ? HttpVersion.Version20 : HttpVersion.Version11,

@@ -15,7 +15,7 @@ internal static partial class PairProfiler
     public static Task RecordAsync(ProxyPair pair, TimeSpan duration, string path, CancellationToken cancel) => PerfAsync(
         [
             "record", "-q", "-e", "cpu-clock", "-F", "2999", "-g", "--no-buildid", "--no-buildid-cache", "--no-bpf-event", "-o", path,
-            "-p", $"{pair.Outbound.Pid},{pair.Inbound.Pid}", "--", "sleep", duration.TotalSeconds.ToString(CultureInfo.InvariantCulture),
+            "-p", $"{pair.Outbound.Id},{pair.Inbound.Id}", "--", "sleep", duration.TotalSeconds.ToString(CultureInfo.InvariantCulture),
         ], duration, cancel);
 
     /// <summary>Splits <paramref name="cpuPerRequest"/> by the samples' shares: into kernel, TLS and user code, and by symbol.</summary>
@@ -25,13 +25,13 @@ internal static partial class PairProfiler
         var samples = SampleLine().Matches(script)
             .Select(m => (Pid: m.Groups["pid"].Value, Symbol: m.Groups["symbol"].Value, File: Path.GetFileName(m.Groups["file"].Value)))
             .ToArray();
-        var text = new StringBuilder($"{path}: {samples.Length} samples; outbound is process {pair.Outbound.Pid}\n");
+        var text = new StringBuilder($"{path}: {samples.Length} samples; outbound is process {pair.Outbound.Id}\n");
         text.Append("   share   us/req  outbound  inbound\n");
         var areas = samples.GroupBy(s => Area(s.File)).OrderBy(g => g.Key, StringComparer.Ordinal);
         var symbols = samples.GroupBy(s => $"{s.Symbol} ({s.File})").OrderByDescending(g => g.Count()).Take(TopSymbols);
         foreach (var group in areas.Concat(symbols))
         {
-            var (all, outbound) = (group.Count(), group.Count(s => s.Pid == $"{pair.Outbound.Pid}"));
+            var (all, outbound) = (group.Count(), group.Count(s => s.Pid == $"{pair.Outbound.Id}"));
             var unit = cpuPerRequest / samples.Length;
             text.Append(CultureInfo.InvariantCulture, $"  {100.0 * all / samples.Length,5:0.0}% {all * unit,8:0.00} ");
             text.Append(CultureInfo.InvariantCulture, $"{outbound * unit,9:0.00} {(all - outbound) * unit,8:0.00}  {group.Key}\n");

@@ -16,7 +16,13 @@ public static class Eventually
     /// state, but for <see cref="ProgramEndedException"/>: what has ended will not come.</summary>
     /// <returns>How long it took.</returns>
     /// <exception cref="TimeoutException">The deadline passed; the message holds the last state.</exception>
-    public static async Task<TimeSpan> HoldsAsync(string what, Func<Task<string?>> probe, TimeSpan? timeout = null, CancellationToken cancellation = default)
+    public static Task<TimeSpan> HoldsAsync(
+        string what, Func<Task<string?>> probe, TimeSpan? timeout = null, CancellationToken cancellation = default) =>
+        PollAsync(what, probe, timeout, null, cancellation);
+
+    /// <param name="interval">Fixed, for a wait that is measured; null to back off.</param>
+    internal static async Task<TimeSpan> PollAsync(
+        string what, Func<Task<string?>> probe, TimeSpan? timeout, TimeSpan? interval, CancellationToken cancellation)
     {
         var limit = timeout ?? DefaultTimeout;
         var clock = Stopwatch.StartNew();
@@ -45,7 +51,7 @@ public static class Eventually
 
             // Long waits poll less often, so that they do not take the CPU from what they wait for.
             var pause = TimeSpan.FromTicks(Math.Clamp(clock.Elapsed.Ticks / 20, ShortestPause.Ticks, LongestPause.Ticks));
-            await Task.Delay(pause, cancellation);
+            await Task.Delay(interval ?? pause, cancellation);
         }
     }
 

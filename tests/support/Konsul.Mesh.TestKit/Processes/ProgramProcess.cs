@@ -5,17 +5,17 @@ using System.Runtime.InteropServices;
 namespace Konsul.Mesh.TestKit.Processes;
 
 /// <summary>
-/// A real program started by a test, with its output kept. Disposal stops it by process id: SIGTERM first, SIGKILL after ten seconds.
+/// A child process with its output kept. Disposal sends SIGTERM, and kills the process tree after a timeout.
 /// </summary>
 public sealed partial class ProgramProcess : IAsyncDisposable
 {
-    private const int KeptLines = 5_000;
     private const int NoSuchProcess = 3;
-    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(10);
     private static readonly ConcurrentDictionary<ProgramProcess, bool> Undisposed = new();
     private readonly Process _process;
     private readonly ConcurrentQueue<string> _lines = new();
     private readonly ConcurrentQueue<string> _standardOutput = new();
+    private readonly int _keptLines;
+    private readonly TimeSpan _stopTimeout;
     private bool _disposed;
 
     // xunit does not dispose a fixture whose initialization failed.
@@ -27,10 +27,9 @@ public sealed partial class ProgramProcess : IAsyncDisposable
         }
     };
 
-    private ProgramProcess(Process process, string name)
+    private ProgramProcess(Process process, string name, int keptLines, TimeSpan stopTimeout)
     {
-        _process = process;
-        Name = name;
+        (_process, Name, _keptLines, _stopTimeout) = (process, name, keptLines, stopTimeout);
         process.OutputDataReceived += (_, e) => Keep(_lines, e.Data);
         process.OutputDataReceived += (_, e) => Keep(_standardOutput, e.Data);
         process.ErrorDataReceived += (_, e) => Keep(_lines, e.Data);
@@ -60,14 +59,7 @@ public sealed partial class ProgramProcess : IAsyncDisposable
         string name, string file, IEnumerable<string> arguments, IReadOnlyDictionary<string, string>? environment = null, string? workingDirectory = null,
         string? input = null)
     {
-        var start = new ProcessStartInfo(file, arguments)
-        {
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-            RedirectStandardInput = true,
-            UseShellExecute = false,
-            WorkingDirectory = workingDirectory ?? Path.GetTempPath(),
-        };
+        var start = new ProcessStartInfo(file, arguments) { WorkingDirectory = workingDirectory ?? Path.GetTempPath() };
 
         // The programs read their options from KONSUL_* variables; only those that the test passes may reach them.
         foreach (var key in start.Environment.Keys.Where(key => key.StartsWith("KONSUL_", StringComparison.Ordinal)).ToArray())
@@ -80,8 +72,23 @@ public sealed partial class ProgramProcess : IAsyncDisposable
             start.Environment[key] = value;
         }
 
-        var process = Process.Start(start) ?? throw new InvalidOperationException($"{file} did not start.");
-        var program = new ProgramProcess(process, name);
+        return Start(name, start, input, keptLines: 5_000, TimeSpan.FromSeconds(10));
+    }
+
+    /// <summary>For benchmarks: inherits the working directory and the KONSUL_* variables, and keeps little output.</summary>
+    public static ProgramProcess StartMeasured(
+        string name, string file, IEnumerable<string> arguments, params (string Name, string Value)[] environment)
+    {
+        var start = new ProcessStartInfo(file, arguments);
+        Array.ForEach(environment, variable => start.Environment[variable.Name] = variable.Value);
+        return Start(name, start, null, keptLines: 100, TimeSpan.FromSeconds(5));
+    }
+
+    private static ProgramProcess Start(string name, ProcessStartInfo start, string? input, int keptLines, TimeSpan stopTimeout)
+    {
+        start.RedirectStandardInput = start.RedirectStandardOutput = start.RedirectStandardError = true;
+        var process = Process.Start(start) ?? throw new InvalidOperationException($"{start.FileName} did not start.");
+        var program = new ProgramProcess(process, name, keptLines, stopTimeout);
         Undisposed[program] = true;
         process.BeginOutputReadLine();
         process.BeginErrorReadLine();
@@ -130,6 +137,14 @@ public sealed partial class ProgramProcess : IAsyncDisposable
         return _process.ExitCode;
     }
 
+    /// <summary>Sends the signal, waits for the exit and disposes.</summary>
+    public async Task EndAsync(Signal signal)
+    {
+        Send(signal);
+        await WaitForExitAsync();
+        await DisposeAsync();
+    }
+
     public Task WaitForLineAsync(string text, TimeSpan? timeout = null) =>
         Eventually.HoldsAsync(
             $"{Name} prints \"{text}\"",
@@ -172,14 +187,14 @@ public sealed partial class ProgramProcess : IAsyncDisposable
         {
             _ = Kill(_process.Id, (int)Signal.Continue);
             _ = Kill(_process.Id, (int)Signal.Terminate);
-            using var deadline = new CancellationTokenSource(StopTimeout);
+            using var deadline = new CancellationTokenSource(_stopTimeout);
             try
             {
                 await _process.WaitForExitAsync(deadline.Token);
             }
             catch (OperationCanceledException)
             {
-                _ = Kill(_process.Id, (int)Signal.Kill);
+                _process.Kill(entireProcessTree: true);
                 await _process.WaitForExitAsync(CancellationToken.None);
             }
         }
@@ -224,7 +239,7 @@ public sealed partial class ProgramProcess : IAsyncDisposable
     [LibraryImport("libc", EntryPoint = "kill", SetLastError = true)]
     private static partial int Kill(int pid, int signal);
 
-    private static void Keep(ConcurrentQueue<string> lines, string? line)
+    private void Keep(ConcurrentQueue<string> lines, string? line)
     {
         if (line is null)
         {
@@ -232,7 +247,7 @@ public sealed partial class ProgramProcess : IAsyncDisposable
         }
 
         lines.Enqueue(line);
-        while (lines.Count > KeptLines)
+        while (lines.Count > _keptLines)
         {
             lines.TryDequeue(out _);
         }
