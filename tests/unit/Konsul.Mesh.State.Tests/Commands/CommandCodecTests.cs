@@ -35,7 +35,7 @@ public sealed class CommandCodecTests
         new KvDelete { Key = "a", Recurse = true },
         new UpsertIntention { Intention = IntentionOf("web", "*", IntentionAction.Allow), CreateOnly = true },
         new DeleteIntention { SourceName = "web", DestinationName = "*" },
-        new InitializeCa { ClusterId = Guid.NewGuid(), Roots = [Root("r1")] },
+        new InitializeCa { ClusterId = Guid.AllBitsSet, Roots = [Root("r1")] },
         new SetRoots { Roots = [Root("r2"), Root("r1", active: false)], Cas = 7 },
         new PublishRoot { Root = Root("r2", active: false) with { CrossSigned = new("r1", new byte[] { 7 }) }, WaitUntil = At, Reason = "because", Cas = 8 },
         new ActivateRoot { RootId = "r2", At = At, OldTrustedUntil = At, Cas = 9 },

@@ -1,0 +1,86 @@
+using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
+using System.Security.Cryptography;
+using Konsul.Mesh.Model.Acl;
+using Konsul.Mesh.Model.Sessions;
+using Konsul.Mesh.State.Cluster;
+using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.Snapshots;
+using Konsul.Mesh.State.Tests.Commands;
+using static Konsul.Mesh.State.Tests.StoreFixture;
+
+namespace Konsul.Mesh.State.Tests;
+
+/// <summary>Servers of different releases exchange these bytes and compare these digests, so existing golden lines must not change.</summary>
+public sealed class StoredBytesTests
+{
+    private static readonly Command[] Log =
+    [
+        .. CommandCodecTests.All.Select(row => row.Data),
+        new Register { Node = NodeOf("n2"), Services = [Service("db", node: "n2"), Sidecar("db", "n2")] },
+        new Deregister { Node = "n2", ServiceIds = ["db-sidecar-proxy"] },
+        new Deregister { Node = "n2", ServiceIds = ["db"] },
+        new Register { Node = NodeOf(), Services = [Service("web")] },
+        new Register { Node = NodeOf(), Checks = [Check("disk")] },
+        new CreateSession { Session = new Session { Id = "holder", Node = "n1", NodeChecks = ["disk"], Ttl = TimeSpan.FromSeconds(10) } },
+        new KvLock { Key = "lock", Value = new byte[] { 1 }, Flags = 3, Session = "holder" },
+        new KvSet { Key = "plain", Value = new byte[] { 2 }, Flags = 4 },
+        new KvSet { Key = "timed", Ttl = TimeSpan.FromSeconds(5) },
+        new UpsertIntention { Intention = IntentionOf("web", "db") },
+        new SetAcl<AclToken> { Record = new AclToken { Id = "t2", SecretId = "s2" }, IsNew = true },
+        new SetAcl<AclPolicy> { Record = new AclPolicy { Id = "p", Name = "kv" }, IsNew = true },
+        new SetAcl<AclRole> { Record = new AclRole { Id = "r", Name = "dev" }, IsNew = true },
+        new SetAcl<AclAuthMethod> { Record = new AclAuthMethod { Id = "m", Type = "jwt" }, IsNew = true },
+        new SetAcl<AclBindingRule> { Record = new() { Id = "b", AuthMethod = "m", BindType = AclBindType.Role, BindName = "dev" }, IsNew = true },
+        new SetPreparedQuery { Query = new() { Id = "q", Service = new() { Service = "db" } } },
+        new RegisterServer { Server = new ServerMember { Id = "1", Name = "a", RaftAddress = "a:1", HttpAddress = "a:2", GrpcAddress = "a:3" } },
+        new RemoveServer { Id = "2" },
+        new SetAutopilot { Config = new AutopilotConfig() },
+        new StagePiece { Upload = "u", Number = 0, Bytes = new byte[] { 5 } },
+        new RestoreStaged { Upload = "other", Pieces = 1, Sha256 = "" },
+    ];
+
+    [Fact]
+    public void Apply_EveryKindOfCommand_GivesThePinnedBytesDigestsAndSnapshot()
+    {
+        var (store, lines) = (new StateStore(), new List<string>());
+        foreach (var command in Log.Select(CommandCodec.Encode))
+        {
+            store.Apply(store.View.Index + 1, command);
+            lines.Add($"command {command[1]} {CommandCodec.NameOf(command)} {Hash(command)} digest {StateDigest.Of(store.View):x32}");
+        }
+
+        var snapshot = Snapshot(store);
+        lines.Add($"header {Hash(snapshot.AsSpan(0, SnapshotFormat.HeaderSize))}");
+        for (var rest = snapshot.AsSpan(SnapshotFormat.HeaderSize); !rest.IsEmpty;)
+        {
+            var size = SnapshotFormat.RecordHeaderSize + BinaryPrimitives.ReadInt32LittleEndian(rest[1..]);
+            lines.Add($"record {rest[0]} {Hash(rest[..size])}");
+            rest = rest[size..];
+        }
+
+        if (Environment.GetEnvironmentVariable("KONSUL_UPDATE_GOLDEN") == "1")
+        {
+            File.WriteAllLines(GoldenPath(), lines);
+        }
+
+        var restored = new StateStore();
+        restored.Restore(new MemoryStream(snapshot));
+        Assert.Equal(File.ReadAllLines(GoldenPath()), lines);
+        Assert.Equal(snapshot, Snapshot(restored));
+        Assert.Equal(StateDigest.Of(store.View), StateDigest.Of(restored.View));
+        Assert.All(Enum.GetValues<CommandKind>(), c => Assert.Contains(lines, l => l.Split(' ') is ["command", var id, ..] && id == $"{c:D}"));
+        Assert.All(Enum.GetValues<SnapshotTable>(), s => Assert.Contains(lines, l => l.Split(' ') is ["record", var id, _] && id == $"{s:D}"));
+    }
+
+    private static byte[] Snapshot(StateStore store)
+    {
+        using var stream = new MemoryStream();
+        StateStore.WriteSnapshot(store.View, stream);
+        return stream.ToArray();
+    }
+
+    private static string Hash(ReadOnlySpan<byte> bytes) => Convert.ToHexStringLower(SHA256.HashData(bytes))[..16];
+
+    private static string GoldenPath([CallerFilePath] string here = "") => Path.Combine(Path.GetDirectoryName(here)!, "stored-bytes.txt");
+}
