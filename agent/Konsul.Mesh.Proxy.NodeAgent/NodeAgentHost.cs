@@ -14,7 +14,7 @@ using Konsul.Mesh.Proxy.NodeAgent.Edge;
 using Konsul.Mesh.Proxy.NodeAgent.Local;
 using Konsul.Mesh.Proxy.NodeAgent.Servers;
 using Konsul.Mesh.Proxy.NodeAgent.Sync;
-using Konsul.Mesh.State;
+using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Commands;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;

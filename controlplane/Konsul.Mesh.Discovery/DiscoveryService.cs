@@ -8,7 +8,6 @@ using Konsul.Mesh.Discovery.Translation;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.State;
-using Konsul.Mesh.State.Events;
 using Konsul.Mesh.Wire.V1;
 using Microsoft.Extensions.Logging;
 

@@ -1,18 +1,7 @@
-using Konsul.Mesh.Model.Acl;
-using Konsul.Mesh.State.Acl;
-using Konsul.Mesh.State.Authority;
-using Konsul.Mesh.State.Catalog;
-using Konsul.Mesh.State.Cluster;
 using Konsul.Mesh.State.Commands;
-using Konsul.Mesh.State.ConfigEntries;
-using Konsul.Mesh.State.Deadlines;
 using Konsul.Mesh.State.Events;
-using Konsul.Mesh.State.Intentions;
-using Konsul.Mesh.State.Kv;
-using Konsul.Mesh.State.Network;
-using Konsul.Mesh.State.Queries;
-using Konsul.Mesh.State.Sessions;
 using Konsul.Mesh.State.Snapshots;
+using Konsul.Mesh.State.Tables;
 using Konsul.Mesh.State.Transactions;
 
 namespace Konsul.Mesh.State;
@@ -24,8 +13,8 @@ namespace Konsul.Mesh.State;
 public sealed class StateStore
 {
     private readonly WatchRegistry _watches = new();
-    private readonly StateDigest _digest = new();
-    private StateView _view = StateView.Empty;
+    private readonly RowSum _sum = new();
+    private StateView _view = new(StateView.Schema.Empty);
 
     /// <summary>Called on the applying thread after the new view is published and before watches fire; must return at once and not throw.</summary>
     public event Action<StateChange>? Changed;
@@ -54,7 +43,7 @@ public sealed class StateStore
     public ApplyResult Apply(ulong index, ReadOnlyMemory<byte> command)
     {
         var before = View;
-        var draft = new StateDraft(before, index);
+        var draft = new StateDraft(before.Tables, index);
         ApplyResult result;
         try
         {
@@ -71,44 +60,43 @@ public sealed class StateStore
 
         if (!result.Success)
         {
-            draft = new StateDraft(before, index);
+            draft = new StateDraft(before.Tables, index);
         }
 
-        var after = draft.Publish();
-        after.RowDigest = _digest.RowsOf(draft.Restored ? StateView.Empty : before, after);
-        Publish(before, after, draft.Topics, draft.Restored);
+        draft.Tables.RowDigest = StateView.Schema.DigestRows(draft.Restored ? StateView.Schema.Empty : before.Tables, draft.Tables, _sum);
+        Publish(before, new(draft.Tables), draft.Topics, draft.Restored);
         return result with { Index = draft.Index, Changed = draft.Changed };
     }
 
     /// <summary>Replaces everything by the content of a snapshot and wakes every watch. On an exception nothing has changed.</summary>
     /// <exception cref="SnapshotDamagedException">Names the offset.</exception>
-    public void Restore(Stream snapshot) => Publish(View, SnapshotReader.Read(snapshot), [], restored: true);
+    public void Restore(Stream snapshot) => Publish(View, new(SnapshotReader.Read(StateView.Schema, snapshot)), [], restored: true);
 
     /// <summary>Writes a view; may run on any thread while commands are applied.</summary>
-    public static void WriteSnapshot(StateView view, Stream destination) => SnapshotWriter.Write(view, destination);
+    public static void WriteSnapshot(StateView view, Stream destination) => StateView.Schema.WriteSnapshot(view.Tables, destination);
 
     /// <summary>Runs a read-only transaction against a view, bypassing the log.</summary>
     public static ApplyResult Read(StateView view, Transaction transaction) =>
         transaction.Operations.All(o => o.IsRead)
-            ? TransactionCommands.Apply(new StateDraft(view, view.Index - view.IndexOffset), transaction)
+            ? TransactionCommands.Apply(new StateDraft(view.Tables, view.Index - view.IndexOffset), transaction)
             : throw new ArgumentException("The transaction is not read-only.", nameof(transaction));
 
     /// <summary>The view that commands would lead to, or the result of the first that would fail. Nothing is stored.</summary>
     public static (StateView? View, ApplyResult Result) Preview(StateView view, IEnumerable<Command> commands)
     {
-        var draft = new StateDraft(view, view.Index - view.IndexOffset + 1);
+        var draft = new StateDraft(view.Tables, view.Index - view.IndexOffset + 1);
         var result = Apply(draft, new Batch { Commands = [.. commands] });
-        return (result.Success ? draft.Publish() : null, result);
+        return (result.Success ? new StateView(draft.Tables) : null, result);
     }
 
     /// <summary>The result of a command that would fail or change nothing in this view; null if it would have an effect.</summary>
     public static ApplyResult? ResultIfNoEffect(StateView view, Command command)
     {
-        var draft = new StateDraft(view, view.Index - view.IndexOffset + 1);
+        var draft = new StateDraft(view.Tables, view.Index - view.IndexOffset + 1);
         try
         {
             var result = Apply(draft, command);
-            return result.Success && !draft.IsSameAs(view) ? null : result with { Index = view.Index };
+            return result.Success && !draft.IsSameAs(view.Tables) ? null : result with { Index = view.Index };
         }
         catch (Exception e) when (IsIncomplete(e))
         {
@@ -141,53 +129,8 @@ public sealed class StateStore
         }
     }
 
-    private static ApplyResult Apply(StateDraft draft, Command command) => command switch
-    {
-        Register c => CatalogCommands.Apply(draft, c),
-        Deregister c => CatalogCommands.Apply(draft, c),
-        UpdateChecks c => CatalogCommands.Apply(draft, c),
-        KvSet c => KvCommands.Apply(draft, c),
-        KvDelete c => KvCommands.Apply(draft, c),
-        UpsertIntention c => IntentionCommands.Apply(draft, c),
-        DeleteIntention c => IntentionCommands.Apply(draft, c),
-        InitializeCa c => CaCommands.Apply(draft, c),
-        SetRoots c => CaCommands.Apply(draft, c),
-        RegisterServer c => ClusterCommands.Apply(draft, c),
-        RemoveServer c => ClusterCommands.Apply(draft, c),
-        SetAutopilot c => ClusterCommands.Apply(draft, c),
-        StagePiece c => ClusterCommands.Apply(draft, c),
-        RestoreStaged c => ClusterCommands.Apply(draft, c),
-        PublishRoot c => CaCommands.Apply(draft, c),
-        ActivateRoot c => CaCommands.Apply(draft, c),
-        AbandonRoot c => CaCommands.Apply(draft, c),
-        RemoveRoot c => CaCommands.Apply(draft, c),
-        SetCaConfig c => CaCommands.Apply(draft, c),
-        KvLock c => KvCommands.Apply(draft, c),
-        KvUnlock c => KvCommands.Apply(draft, c),
-        KvRollback c => KvCommands.Apply(draft, c),
-        CreateSession c => SessionCommands.Apply(draft, c),
-        DestroySession c => SessionCommands.Apply(draft, c),
-        RenewSession c => SessionCommands.Apply(draft, c),
-        Expire c => DeadlineCommands.Apply(draft, c),
-        Transaction c => TransactionCommands.Apply(draft, c),
-        SetConfigEntry c => ConfigCommands.Apply(draft, c),
-        DeleteConfigEntry c => ConfigCommands.Apply(draft, c),
-        SetPreparedQuery c => QueryCommands.Apply(draft, c),
-        DeletePreparedQuery c => QueryCommands.Apply(draft, c),
-        FireEvent c => NetworkCommands.Apply(draft, c),
-        UpdateCoordinates c => NetworkCommands.Apply(draft, c),
-        BootstrapAcl c => AclCommands.Apply(draft, c),
-        SetAcl<AclToken> c => AclCommands.Apply(draft, c),
-        SetAcl<AclPolicy> c => AclCommands.Apply(draft, c),
-        SetAcl<AclRole> c => AclCommands.Apply(draft, c),
-        SetAcl<AclAuthMethod> c => AclCommands.Apply(draft, c),
-        SetAcl<AclBindingRule> c => AclCommands.Apply(draft, c),
-        DeleteAcl c => AclCommands.Apply(draft, c),
-        AssignVirtualAddresses c => CatalogCommands.Apply(draft, c),
-        AssignManualAddresses c => CatalogCommands.Apply(draft, c),
-        Batch c => Apply(draft, c),
-        _ => throw new UnknownCommandException($"No handler for command {command.GetType().Name}."),
-    };
+    private static ApplyResult Apply(StateDraft draft, Command command) =>
+        command is Batch batch ? Apply(draft, batch) : StateView.Schema.TypeOf(command).Apply(draft, command);
 
     private static ApplyResult Apply(StateDraft draft, Batch batch)
     {

@@ -2,79 +2,66 @@ using Konsul.Mesh.State.Acl;
 using Konsul.Mesh.State.Authority;
 using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Cluster;
-using Konsul.Mesh.State.Collections;
 using Konsul.Mesh.State.ConfigEntries;
 using Konsul.Mesh.State.Deadlines;
 using Konsul.Mesh.State.Intentions;
 using Konsul.Mesh.State.Kv;
 using Konsul.Mesh.State.Network;
-using Konsul.Mesh.State.Queries;
 using Konsul.Mesh.State.Sessions;
+using Konsul.Mesh.State.Tables;
+using Konsul.Mesh.State.Transactions;
 
 namespace Konsul.Mesh.State;
 
 /// <summary>The whole state at one log index. Immutable: use a single view to build a consistent response.</summary>
 public sealed class StateView
 {
-    internal StateView(
-        ulong index, ulong indexOffset, CatalogTables catalog, KvTables kv, IntentionTables intentions, CaTable? ca, ClusterTables cluster,
-        SessionTables sessions, DeadlineTable deadlines, ConfigTables config, NetworkTables network, AclTables acl)
-    {
-        Index = index;
-        IndexOffset = indexOffset;
-        Catalog = new CatalogView(catalog);
-        Kv = new KvView(kv);
-        Intentions = new IntentionView(intentions);
-        Ca = ca;
-        Cluster = new ClusterView(cluster);
-        Sessions = new SessionView(sessions);
-        DeadlineTable = deadlines;
-        Config = new ConfigView(config, Intentions);
-        Queries = new QueryView(config);
-        Network = new NetworkView(network);
-        Acl = new AclView(acl);
-    }
+    internal StateView(TableSet tables) => Tables = tables;
 
-    internal static StateView Empty { get; } = OfEntries(KvTables.Empty.Entries, 0);
+    /// <summary>Append only: the digest and the triggers follow this order.</summary>
+    internal static StateSchema Schema { get; } = new(
+        new SharedIndexes(),
+        new SessionDescriptor(),
+        new KvDescriptor(),
+        new ClusterDescriptor(),
+        new CaDescriptor(),
+        new CatalogDescriptor(),
+        new IntentionDescriptor(),
+        new DeadlineDescriptor(),
+        new ConfigDescriptor(),
+        new NetworkDescriptor(),
+        new AclDescriptor(),
+        new TransactionDescriptor());
 
-    /// <summary>A view of only KV entries with a known digest: the baseline for digesting the other tables.</summary>
-    internal static StateView OfEntries(PersistentMap<string, KvRow> entries, UInt128 digest) => new(
-        0, 0, CatalogTables.Empty, KvTables.Empty with { Entries = entries }, IntentionTables.Empty, null, ClusterTables.Empty, SessionTables.Empty,
-        DeadlineTable.Empty, ConfigTables.Empty, NetworkTables.Empty, AclTables.Empty)
-    { RowDigest = digest };
+    internal TableSet Tables { get; }
 
     /// <summary>The client-visible index: the last applied entry's, offset by restores; 0 before the first entry.</summary>
-    public ulong Index { get; }
+    public ulong Index => Tables.Index;
 
     /// <summary>How far <see cref="Index"/> is ahead of the log's own.</summary>
-    public ulong IndexOffset { get; }
-
-    /// <summary>The rows' part of <see cref="StateDigest"/>. Set once, before the view is published.</summary>
-    internal UInt128 RowDigest { get; set; }
-
-    public CatalogView Catalog { get; }
-
-    public KvView Kv { get; }
-
-    public IntentionView Intentions { get; }
+    public ulong IndexOffset => Tables.IndexOffset;
 
     /// <summary>Null until the CA was initialised.</summary>
-    public CaTable? Ca { get; }
-
-    public ClusterView Cluster { get; }
-
-    public SessionView Sessions { get; }
-
-    internal DeadlineTable DeadlineTable { get; }
+    public CaTable? Ca => Tables.Get<CaTable?>();
 
     /// <summary>All pending expiries.</summary>
-    public IEnumerable<Deadline> Deadlines => DeadlineTable.Rows.Select(d => d.Value);
+    public IEnumerable<Deadline> Deadlines => Tables.Get<DeadlineTable>().Rows.Values;
 
-    public ConfigView Config { get; }
+    public CatalogView Catalog => field ??= new(Tables.Get<CatalogTables>());
 
-    public QueryView Queries { get; }
+    public KvView Kv => field ??= new(Tables.Get<KvTables>());
 
-    public NetworkView Network { get; }
+    public IntentionView Intentions => field ??= new(Tables.Get<IntentionTables>());
 
-    public AclView Acl { get; }
+    public ClusterView Cluster => field ??= new(Tables.Get<ClusterTables>());
+
+    public SessionView Sessions => field ??= new(Tables.Get<SessionTables>(), Kv.Tables);
+
+    public ConfigView Config => field ??= new(Tables.Get<ConfigTables>(), Intentions);
+
+    public QueryView Queries => field ??= new(Tables.Get<ConfigTables>());
+
+    public NetworkView Network => field ??= new(Tables.Get<NetworkTables>());
+
+    public AclView Acl => field ??= new(Tables.Get<AclTables>());
 }

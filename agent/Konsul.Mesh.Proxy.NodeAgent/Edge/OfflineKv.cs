@@ -4,6 +4,7 @@ using Konsul.Mesh.Proxy.NodeAgent.Local;
 using Konsul.Mesh.Proxy.NodeAgent.Servers;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.Kv;
 using Microsoft.AspNetCore.Http;
 
 namespace Konsul.Mesh.Proxy.NodeAgent.Edge;

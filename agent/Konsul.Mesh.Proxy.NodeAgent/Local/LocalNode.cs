@@ -13,7 +13,7 @@ using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Proxy.Control;
 using Konsul.Mesh.Proxy.NodeAgent.Configuration;
-using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.Catalog;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Proxy.NodeAgent.Local;

@@ -4,7 +4,7 @@ using Konsul.Mesh.Api.Features.Catalog;
 using Konsul.Mesh.Api.Http.Blocking;
 using Konsul.Mesh.Proxy.NodeAgent.Cache;
 using Konsul.Mesh.Proxy.NodeAgent.Servers;
-using Konsul.Mesh.State;
+using Konsul.Mesh.State.Commands;
 
 namespace Konsul.Mesh.Proxy.NodeAgent.Local;
 

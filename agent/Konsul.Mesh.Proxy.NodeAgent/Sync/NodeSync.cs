@@ -5,7 +5,8 @@ using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Proxy.NodeAgent.Cache;
 using Konsul.Mesh.Proxy.NodeAgent.Local;
 using Konsul.Mesh.Proxy.NodeAgent.Servers;
-using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State;
+using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Events;
 using Microsoft.Extensions.Logging;
 

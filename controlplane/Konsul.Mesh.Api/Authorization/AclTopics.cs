@@ -1,3 +1,4 @@
+using Konsul.Mesh.State.Acl;
 using Konsul.Mesh.State.Events;
 
 namespace Konsul.Mesh.Api.Authorization;

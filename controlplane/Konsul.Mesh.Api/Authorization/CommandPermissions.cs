@@ -4,7 +4,12 @@ using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Queries;
 using Konsul.Mesh.State;
+using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.ConfigEntries;
+using Konsul.Mesh.State.Kv;
+using Konsul.Mesh.State.Network;
+using Konsul.Mesh.State.Sessions;
 using Konsul.Mesh.State.Transactions;
 
 namespace Konsul.Mesh.Api.Authorization;

@@ -3,6 +3,7 @@ using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Kv;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.Kv;
 
 namespace Konsul.Mesh.Api.Replication;
 

@@ -2,6 +2,7 @@ using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Log;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.State;
+using Konsul.Mesh.State.Cluster;
 using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.Events;
 using Konsul.Mesh.Telemetry.Families;

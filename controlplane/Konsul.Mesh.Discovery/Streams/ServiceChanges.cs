@@ -1,6 +1,7 @@
 using Konsul.Mesh.Discovery.Translation;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.State;
 using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Events;
 

@@ -5,6 +5,7 @@ using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.State;
+using Konsul.Mesh.State.Authority;
 using Konsul.Mesh.State.Events;
 using Konsul.Mesh.Wire.Mapping;
 using Konsul.Mesh.Wire.V1;

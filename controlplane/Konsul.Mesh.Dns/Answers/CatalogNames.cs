@@ -1,6 +1,5 @@
 using System.Net;
 using Konsul.Mesh.State;
-using Konsul.Mesh.State.Catalog;
 
 namespace Konsul.Mesh.Dns.Answers;
 

@@ -1,6 +1,5 @@
 using Konsul.Mesh.Log;
 using Konsul.Mesh.State;
-using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.Telemetry.Families;
 
 namespace Konsul.Mesh.Server.Replication;

@@ -3,7 +3,7 @@ using System.Text.Json.Serialization.Metadata;
 using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.State;
-using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.Kv;
 
 namespace Konsul.Mesh.Server.Replication;
 

@@ -6,7 +6,8 @@ using Konsul.Mesh.Log;
 using Konsul.Mesh.Raft.Host;
 using Konsul.Mesh.Raft.Host.Cluster;
 using Konsul.Mesh.Server.Configuration;
-using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State;
+using Konsul.Mesh.State.Cluster;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Server.Startup;

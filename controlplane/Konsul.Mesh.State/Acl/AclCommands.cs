@@ -4,6 +4,7 @@ using Konsul.Mesh.State.Collections;
 using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.Deadlines;
 using Konsul.Mesh.State.Events;
+using Konsul.Mesh.State.Tables;
 
 namespace Konsul.Mesh.State.Acl;
 
@@ -38,7 +39,7 @@ internal static class AclCommands
 
         // The anonymous token exists before it is first stored.
         var first = command with { IsNew = command.IsNew || (old is null && token.Id == AclToken.AnonymousId) };
-        var result = Set(draft, acl.Tokens, first, StateJson.Default.AclToken, tokens => acl with
+        var result = Set(draft, acl.Tokens, first, AclJson.Default.AclToken, tokens => acl with
         {
             Tokens = tokens,
             Secrets = (old is null ? acl.Secrets : acl.Secrets.Remove(AclTables.SecretKey(old.SecretId))).Set(AclTables.SecretKey(token.SecretId), token.Id),
@@ -61,7 +62,7 @@ internal static class AclCommands
 
         return AclPolicy.BuiltIns.Any(p => p.Name == policy.Name) || acl.Policies.Any(p => p.Value.Name == policy.Name && p.Key != policy.Id)
             ? ApplyResult.Fail(ApplyFailure.Invalid, $"Invalid Policy: A Policy with Name \"{policy.Name}\" already exists")
-            : Set(draft, acl.Policies, command, StateJson.Default.AclPolicy, policies => acl with { Policies = policies }, AclTables.GrantsKey);
+            : Set(draft, acl.Policies, command, AclJson.Default.AclPolicy, map => acl with { Policies = map }, AclTables.GrantsKey);
     }
 
     public static ApplyResult Apply(StateDraft draft, SetAcl<AclRole> command)
@@ -69,20 +70,20 @@ internal static class AclCommands
         var (acl, role) = (draft.Acl, command.Record);
         return acl.Roles.Any(r => r.Value.Name == role.Name && r.Key != role.Id)
             ? ApplyResult.Fail(ApplyFailure.Invalid, $"Invalid Role: A Role with Name \"{role.Name}\" already exists")
-            : Set(draft, acl.Roles, command, StateJson.Default.AclRole, roles => acl with { Roles = roles }, AclTables.GrantsKey);
+            : Set(draft, acl.Roles, command, AclJson.Default.AclRole, roles => acl with { Roles = roles }, AclTables.GrantsKey);
     }
 
     public static ApplyResult Apply(StateDraft draft, SetAcl<AclAuthMethod> command)
     {
         var acl = draft.Acl;
-        return Set(draft, acl.AuthMethods, command, StateJson.Default.AclAuthMethod, methods => acl with { AuthMethods = methods });
+        return Set(draft, acl.AuthMethods, command, AclJson.Default.AclAuthMethod, methods => acl with { AuthMethods = methods });
     }
 
     public static ApplyResult Apply(StateDraft draft, SetAcl<AclBindingRule> command)
     {
         var acl = draft.Acl;
         return acl.AuthMethods.ContainsKey(command.Record.AuthMethod)
-            ? Set(draft, acl.BindingRules, command, StateJson.Default.AclBindingRule, rules => acl with { BindingRules = rules })
+            ? Set(draft, acl.BindingRules, command, AclJson.Default.AclBindingRule, rules => acl with { BindingRules = rules })
             : ApplyResult.Fail(ApplyFailure.Invalid, $"auth method \"{command.Record.AuthMethod}\" not found");
     }
 

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.Tables;
 
 namespace Konsul.Mesh.State.Authority;
 

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.Events;
+using Konsul.Mesh.State.Tables;
 
 namespace Konsul.Mesh.State.Authority;
 
@@ -47,7 +48,7 @@ internal static partial class CaCommands
         var indexed = roots.OrderByDescending(r => r.Active)
             .Select(root => Indexed(root, olds.FirstOrDefault(o => o.Id == root.Id), draft.Index));
         var table = new CaTable(clusterId, [.. indexed], draft.Index) { Config = draft.Ca?.Config };
-        if (draft.Ca is not null && StateDraft.Same(draft.Ca, table with { Index = draft.Ca.Index }, StateJson.Default.CaTable))
+        if (draft.Ca is { } current && StateDraft.Same(current, table with { Index = current.Index }, CaJson.Default.CaTable))
         {
             return new ApplyResult();
         }
@@ -60,6 +61,6 @@ internal static partial class CaCommands
     private static CaRoot Indexed(CaRoot root, CaRoot? old, ulong index)
     {
         root = root with { CreateIndex = old?.CreateIndex ?? index, ModifyIndex = old?.ModifyIndex ?? index };
-        return old is not null && StateDraft.Same(old, root, StateJson.Default.CaRoot) ? root : root with { ModifyIndex = index };
+        return old is not null && StateDraft.Same(old, root, CaJson.Default.CaRoot) ? root : root with { ModifyIndex = index };
     }
 }

@@ -1,7 +1,7 @@
 using Konsul.Mesh.Model;
-using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.Events;
+using Konsul.Mesh.State.Tables;
 
 namespace Konsul.Mesh.State.Catalog;
 

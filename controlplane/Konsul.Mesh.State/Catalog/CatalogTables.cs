@@ -1,6 +1,5 @@
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.State.Collections;
-using Konsul.Mesh.State.Commands;
 
 namespace Konsul.Mesh.State.Catalog;
 
@@ -55,7 +54,7 @@ internal sealed record CatalogTables
 
     public ulong ConnectExtinctionIndex { get; init; }
 
-    /// <summary>Virtual address to service, derived from the instances. Null until <see cref="Commands.AssignVirtualAddresses"/>.</summary>
+    /// <summary>Virtual address to service, derived from the instances. Null until <see cref="AssignVirtualAddresses"/>.</summary>
     public PersistentMap<uint, string>? Virtual { get; init; }
 
     /// <summary>By service; none without addresses.</summary>

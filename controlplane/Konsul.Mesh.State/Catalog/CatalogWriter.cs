@@ -1,8 +1,6 @@
 using Konsul.Mesh.Model.Catalog;
-using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.State.Events;
-using Konsul.Mesh.State.Network;
-using Konsul.Mesh.State.Sessions;
+using Konsul.Mesh.State.Tables;
 
 namespace Konsul.Mesh.State.Catalog;
 
@@ -28,7 +26,7 @@ internal sealed class CatalogWriter(StateDraft draft)
     {
         var old = Tables.Nodes.GetValueOrDefault(node.Name);
         node = node with { CreateIndex = old?.CreateIndex ?? draft.Index, ModifyIndex = old?.ModifyIndex ?? draft.Index };
-        if (old is not null && StateDraft.Same(old, node, StateJson.Default.Node))
+        if (old is not null && StateDraft.Same(old, node, CatalogJson.Default.Node))
         {
             return;
         }
@@ -56,8 +54,7 @@ internal sealed class CatalogWriter(StateDraft draft)
             RemoveCheck(check);
         }
 
-        new SessionWriter(draft).OnNodeGone(name);
-        NetworkCommands.RemoveNode(draft, name);
+        draft.Raise(new NodeRemoved(name));
         Tables = Tables with { Nodes = Tables.Nodes.Remove(name), NodeIndexes = Tables.NodeIndexes.Remove(name), NodesIndex = draft.Index };
         draft.Topics.Add(Topic.Nodes);
         draft.Topics.Add(Topic.Node(name));
@@ -72,7 +69,7 @@ internal sealed class CatalogWriter(StateDraft draft)
 
         var old = Tables.Instances.GetValueOrDefault(new(instance.Node, instance.Id));
         instance = instance with { CreateIndex = old?.CreateIndex ?? draft.Index, ModifyIndex = old?.ModifyIndex ?? draft.Index };
-        if (old is not null && StateDraft.Same(old, instance, StateJson.Default.ServiceInstance))
+        if (old is not null && StateDraft.Same(old, instance, CatalogJson.Default.ServiceInstance))
         {
             return;
         }
@@ -126,7 +123,7 @@ internal sealed class CatalogWriter(StateDraft draft)
             CreateIndex = old?.CreateIndex ?? draft.Index,
             ModifyIndex = old?.ModifyIndex ?? draft.Index,
         };
-        if (old is not null && StateDraft.Same(old, check, StateJson.Default.HealthCheck))
+        if (old is not null && StateDraft.Same(old, check, CatalogJson.Default.HealthCheck))
         {
             return;
         }
@@ -145,14 +142,14 @@ internal sealed class CatalogWriter(StateDraft draft)
         TouchCheck(check);
         if (check.Status == CheckStatus.Critical)
         {
-            new SessionWriter(draft).OnCheckLost(check.Node, check.CheckId);
+            draft.Raise(new CheckLost(check.Node, check.CheckId));
         }
     }
 
     public void RemoveCheck(HealthCheck check)
     {
         Unfile(check);
-        new SessionWriter(draft).OnCheckLost(check.Node, check.CheckId);
+        draft.Raise(new CheckLost(check.Node, check.CheckId));
     }
 
     private void Unfile(HealthCheck check)
@@ -224,7 +221,7 @@ internal sealed class CatalogWriter(StateDraft draft)
         draft.Topics.Add(Topic.Service(instance.Name));
         if (instance.Kind == ServiceKind.TerminatingGateway)
         {
-            TerminatingGatewayTopics.Touch(draft, draft.Config.Entries.GetValueOrDefault(new(TerminatingGateway.KindWord, instance.Name)));
+            draft.Raise(new TerminatingGatewayChanged(instance.Name));
         }
 
         if (Destination(instance) is not { } destination)

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.State.Commands;
 
 namespace Konsul.Mesh.State.Catalog;
 

@@ -3,6 +3,7 @@ using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.Events;
 using Konsul.Mesh.State.Snapshots;
+using Konsul.Mesh.State.Tables;
 
 namespace Konsul.Mesh.State.Cluster;
 
@@ -110,19 +111,20 @@ internal static class ClusterCommands
             return ApplyResult.Fail(ApplyFailure.Invalid, "The snapshot's hash does not match what was sent.");
         }
 
-        StateView restored;
+        TableSet restored;
         try
         {
             using var stream = new PieceStream(pieces);
-            restored = SnapshotReader.Read(stream);
+            restored = SnapshotReader.Read(draft.Tables.Schema, stream);
         }
         catch (SnapshotDamagedException e)
         {
             return ApplyResult.Fail(ApplyFailure.Invalid, e.Message);
         }
 
-        var assigns = draft.Catalog.Virtual is not null;
+        var (cluster, assigns) = (draft.Cluster, draft.Catalog.Virtual is not null);
         draft.Replace(restored);
+        draft.Cluster = cluster with { Staged = ClusterTables.Empty.Staged, Index = draft.Index };
         return assigns ? CatalogCommands.Apply(draft, new AssignVirtualAddresses()) : new ApplyResult();
     }
 }

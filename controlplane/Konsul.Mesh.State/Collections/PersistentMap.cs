@@ -31,6 +31,8 @@ internal sealed class PersistentMap<TKey, TValue> : IEnumerable<KeyValuePair<TKe
 
     public bool IsEmpty => Count == 0;
 
+    public IEnumerable<TValue> Values => this.Select(e => e.Value);
+
     public static PersistentMap<TKey, TValue> Empty(IComparer<TKey> comparer) => new(comparer, null, 0);
 
     /// <summary>Builds a map from sorted entries; see <see cref="MapBuilder{TKey,TValue}"/>.</summary>
@@ -45,6 +47,11 @@ internal sealed class PersistentMap<TKey, TValue> : IEnumerable<KeyValuePair<TKe
 
         return builder.Build();
     }
+
+    /// <summary>Builds a map in this one's key order from entries in any order.</summary>
+    /// <exception cref="ArgumentException">A key is repeated.</exception>
+    public PersistentMap<TKey, TValue> Rebuild<T>(IEnumerable<T> items, Func<T, TKey> key, Func<T, TValue> value) =>
+        FromSorted(_comparer, items.Select(item => KeyValuePair.Create(key(item), value(item))).OrderBy(e => e.Key, _comparer));
 
     public bool TryGetValue(TKey key, [MaybeNullWhen(false)] out TValue value)
     {

@@ -5,6 +5,7 @@ using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.Events;
 using Konsul.Mesh.State.Intentions;
+using Konsul.Mesh.State.Tables;
 
 namespace Konsul.Mesh.State.ConfigEntries;
 

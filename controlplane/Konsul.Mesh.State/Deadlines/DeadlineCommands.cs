@@ -1,7 +1,5 @@
-using Konsul.Mesh.State.Acl;
 using Konsul.Mesh.State.Commands;
-using Konsul.Mesh.State.Kv;
-using Konsul.Mesh.State.Sessions;
+using Konsul.Mesh.State.Tables;
 
 namespace Konsul.Mesh.State.Deadlines;
 
@@ -18,20 +16,13 @@ internal static class DeadlineCommands
                 continue;
             }
 
-            switch (due.Kind)
+            if (due.Kind == DeadlineKind.LockDelay || !Enum.IsDefined(due.Kind))
             {
-                case DeadlineKind.Session:
-                    new SessionWriter(draft).Destroy(due.Key);
-                    break;
-                case DeadlineKind.Key:
-                    new KvWriter(draft).Remove(due.Key);
-                    break;
-                case DeadlineKind.AclToken:
-                    AclCommands.RemoveToken(draft, due.Key);
-                    break;
-                default:
-                    DeadlineTable.Remove(draft, due.Kind, due.Key);
-                    break;
+                DeadlineTable.Remove(draft, due.Kind, due.Key);
+            }
+            else
+            {
+                draft.Raise(new DeadlineExpired(due.Kind, due.Key));
             }
         }
 

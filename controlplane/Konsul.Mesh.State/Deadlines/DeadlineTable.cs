@@ -1,11 +1,12 @@
 using System.Globalization;
 using Konsul.Mesh.State.Collections;
 using Konsul.Mesh.State.Events;
+using Konsul.Mesh.State.Tables;
 
 namespace Konsul.Mesh.State.Deadlines;
 
 /// <summary>All deadlines, by kind and key.</summary>
-internal readonly record struct DeadlineTable(PersistentMap<CompositeKey, Deadline> Rows)
+internal sealed record DeadlineTable(PersistentMap<CompositeKey, Deadline> Rows)
 {
     public static DeadlineTable Empty { get; } = new(PersistentMap<CompositeKey, Deadline>.Empty(CompositeKey.Order));
 

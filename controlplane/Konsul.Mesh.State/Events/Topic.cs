@@ -3,7 +3,8 @@ using Konsul.Mesh.Model.Catalog;
 namespace Konsul.Mesh.State.Events;
 
 /// <summary>A watchable subject. A change notifies every topic that it may affect, so spurious wakeups are possible.</summary>
-public readonly record struct Topic(TopicKind Kind, string Key)
+/// <remarks>Topics that concern one table only are extension members in its folder.</remarks>
+public readonly record struct Topic(string Kind, string Key)
 {
     /// <summary>Any node was added, removed or changed.</summary>
     public static Topic Nodes { get; } = new(TopicKind.Nodes, "");
@@ -17,29 +18,6 @@ public readonly record struct Topic(TopicKind Kind, string Key)
     /// <summary>Any intention.</summary>
     public static Topic Intentions { get; } = new(TopicKind.Intentions, "");
 
-    public static Topic CaRoots { get; } = new(TopicKind.CaRoots, "");
-
-    /// <summary>The servers of the cluster, or a restore that is on its way.</summary>
-    public static Topic Servers { get; } = new(TopicKind.Servers, "");
-
-    /// <summary>The list of sessions, of all namespaces.</summary>
-    public static Topic Sessions { get; } = new(TopicKind.Sessions, "");
-
-    /// <summary>A deadline was added, renewed or removed.</summary>
-    public static Topic Deadlines { get; } = new(TopicKind.Deadlines, "");
-
-    /// <summary>One session's creation or destruction.</summary>
-    /// <param name="key">Its id with its namespace.</param>
-    public static Topic Session(string key) => new(TopicKind.Session, key);
-
-    /// <summary>The sessions of a node.</summary>
-    public static Topic SessionsOn(string node) => new(TopicKind.SessionsOn, node);
-
-    /// <summary>Any prepared query.</summary>
-    public static Topic PreparedQueries { get; } = new(TopicKind.PreparedQueries, "");
-
-    public static Topic PreparedQuery(string id) => new(TopicKind.PreparedQuery, id);
-
     /// <summary>Any config entry of a kind. Intentions are entries too, of kind <c>service-intentions</c>.</summary>
     public static Topic ConfigEntries(string kind) => new(TopicKind.ConfigEntries, kind);
 
@@ -47,15 +25,6 @@ public readonly record struct Topic(TopicKind Kind, string Key)
 
     /// <summary>The entries of one service that decide where requests to it go: its defaults, router, splitter and resolver.</summary>
     public static Topic Chain(string service) => new(TopicKind.Chain, service);
-
-    /// <summary>Any user event.</summary>
-    public static Topic UserEvents { get; } = new(TopicKind.UserEvents, "");
-
-    /// <summary>Any coordinate.</summary>
-    public static Topic Coordinates { get; } = new(TopicKind.Coordinates, "");
-
-    /// <summary>Any token, policy, role, auth method or binding rule.</summary>
-    public static Topic Acl { get; } = new(TopicKind.Acl, "");
 
     /// <summary>A service of another datacenter, as far as it is known here. It is not in the state: see <see cref="StateStore.Touch"/>.</summary>
     public static Topic Remote(string datacenter, string service) => new(TopicKind.Remote, $"{datacenter}\0{service}");
@@ -79,4 +48,7 @@ public readonly record struct Topic(TopicKind Kind, string Key)
 
     /// <summary>Intentions whose destination is this name, or any service ("*" touches every destination's topic that is watched).</summary>
     public static Topic IntentionsFor(string destination) => new(TopicKind.IntentionsFor, destination);
+
+    /// <summary>Few kinds share a key, so hashing the whole kind on every write would gain nothing.</summary>
+    public override int GetHashCode() => HashCode.Combine(Kind?.Length, Key);
 }

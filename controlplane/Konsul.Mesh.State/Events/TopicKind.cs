@@ -1,32 +1,21 @@
 namespace Konsul.Mesh.State.Events;
 
 /// <summary>See the factory members of <see cref="Topic"/>.</summary>
-public enum TopicKind
+public static class TopicKind
 {
-    Nodes,
-    Node,
-    Services,
-    Service,
-    Connect,
-    Checks,
-    Proxy,
-    KvKey,
-    KvPrefix,
-    Intentions,
-    IntentionsFor,
-    CaRoots,
-    Servers,
-    Sessions,
-    Session,
-    SessionsOn,
-    Deadlines,
-    ConfigEntries,
-    ConfigEntry,
-    Chain,
-    PreparedQueries,
-    PreparedQuery,
-    UserEvents,
-    Coordinates,
-    Acl,
-    Remote,
+    public const string Nodes = nameof(Nodes);
+    public const string Node = nameof(Node);
+    public const string Services = nameof(Services);
+    public const string Service = nameof(Service);
+    public const string Connect = nameof(Connect);
+    public const string Checks = nameof(Checks);
+    public const string Proxy = nameof(Proxy);
+    public const string KvKey = nameof(KvKey);
+    public const string KvPrefix = nameof(KvPrefix);
+    public const string Intentions = nameof(Intentions);
+    public const string IntentionsFor = nameof(IntentionsFor);
+    public const string ConfigEntries = nameof(ConfigEntries);
+    public const string ConfigEntry = nameof(ConfigEntry);
+    public const string Chain = nameof(Chain);
+    public const string Remote = nameof(Remote);
 }

@@ -3,6 +3,7 @@ using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.State.Acl;
 using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.ConfigEntries;
 using Konsul.Mesh.State.Events;
 
 namespace Konsul.Mesh.State.Federation;

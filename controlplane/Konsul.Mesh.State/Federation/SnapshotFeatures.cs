@@ -1,7 +1,11 @@
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.State.Acl;
+using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.ConfigEntries;
+using Konsul.Mesh.State.Kv;
 
 namespace Konsul.Mesh.State.Federation;
 

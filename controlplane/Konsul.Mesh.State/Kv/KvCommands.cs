@@ -1,7 +1,7 @@
 using Konsul.Mesh.Model;
 using Konsul.Mesh.State.Commands;
-using Konsul.Mesh.State.Deadlines;
 using Konsul.Mesh.State.Events;
+using Konsul.Mesh.State.Tables;
 
 namespace Konsul.Mesh.State.Kv;
 
@@ -11,7 +11,7 @@ internal static class KvCommands
     /// <summary>A recursive delete keeps history for at most this many keys.</summary>
     public const int MaxRemembered = 4096;
 
-    private static readonly ApplyResult Lost = new() { CasHeld = false };
+    public static readonly ApplyResult Lost = new() { CasHeld = false };
 
     public static ApplyResult Apply(StateDraft draft, KvSet command)
     {
@@ -33,59 +33,6 @@ internal static class KvCommands
         }
 
         writer.Put(command.Key, command.Value, command.Flags, KvLockAndTtl.Of(old?.Hold?.LockIndex ?? 0, old?.Session ?? "", command.Ttl));
-        return new ApplyResult();
-    }
-
-    public static ApplyResult Apply(StateDraft draft, KvLock command)
-    {
-        if (CheckKey(command.Key) is { } wrong)
-        {
-            return ApplyResult.Fail(ApplyFailure.Invalid, wrong);
-        }
-
-        if (command.Session.Length == 0)
-        {
-            return ApplyResult.Fail(ApplyFailure.Invalid, "missing session");
-        }
-
-        if (!draft.Sessions.Sessions.ContainsKey(NamespacedKey.Of(NamespacedKey.Split(command.Key).Namespace, command.Session)))
-        {
-            // Clients match the prefix of this Consul message.
-            return ApplyResult.Fail(ApplyFailure.Invalid, $"invalid session \"{command.Session}\"");
-        }
-
-        var writer = new KvWriter(draft);
-        var old = writer.Find(command.Key);
-        var held = old?.Session ?? "";
-        if (held != command.Session && (held.Length > 0 || draft.Deadlines.Find(DeadlineKind.LockDelay, command.Key) is not null))
-        {
-            return Lost;
-        }
-
-        var lockIndex = (old?.Hold?.LockIndex ?? 0) + (held == command.Session ? 0UL : 1);
-        writer.Put(command.Key, command.Value, command.Flags, KvLockAndTtl.Of(lockIndex, command.Session, old?.Hold?.Ttl ?? default));
-        return new ApplyResult();
-    }
-
-    public static ApplyResult Apply(StateDraft draft, KvUnlock command)
-    {
-        if (CheckKey(command.Key) is { } wrong)
-        {
-            return ApplyResult.Fail(ApplyFailure.Invalid, wrong);
-        }
-
-        if (command.Session.Length == 0)
-        {
-            return ApplyResult.Fail(ApplyFailure.Invalid, "missing session");
-        }
-
-        var writer = new KvWriter(draft);
-        if (writer.Find(command.Key) is not { Hold: { } hold } || hold.Session != command.Session)
-        {
-            return Lost;
-        }
-
-        writer.Put(command.Key, command.Value, command.Flags, KvLockAndTtl.Of(hold.LockIndex, "", hold.Ttl));
         return new ApplyResult();
     }
 

@@ -24,10 +24,10 @@ internal sealed record KvHistory
     public long Bytes { get; private init; }
 
     /// <summary>The round-robin cursor: the key that last evicted a value.</summary>
-    public string Hand { get; private init; } = "";
+    public string Hand { get; init; } = "";
 
     /// <param name="rows">In order of key and version.</param>
-    public static KvHistory From(IEnumerable<KeyValuePair<string, KvHistoryEntry>> rows, string hand)
+    public static KvHistory From(IEnumerable<KeyValuePair<string, KvHistoryEntry>> rows)
     {
         var (byKey, bytes) = (new List<KeyValuePair<string, KvHistoryEntry[]>>(), 0L);
         foreach (var (key, past) in rows)
@@ -47,7 +47,6 @@ internal sealed record KvHistory
         {
             Rows = PersistentMap<string, KvHistoryEntry[]>.FromSorted(StringComparer.Ordinal, byKey),
             Bytes = bytes,
-            Hand = hand,
         };
     }
 

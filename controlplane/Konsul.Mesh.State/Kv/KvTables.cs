@@ -1,3 +1,4 @@
+using Konsul.Mesh.Model;
 using Konsul.Mesh.State.Collections;
 
 namespace Konsul.Mesh.State.Kv;
@@ -29,5 +30,12 @@ internal sealed record KvTables
 
     public KvHistory History { get; init; } = KvHistory.Empty;
 
+    /// <summary>(session, KV key that it holds)</summary>
+    public PersistentMap<CompositeKey, bool> Held { get; init; } = PersistentMap<CompositeKey, bool>.Empty(CompositeKey.Order);
+
     public ulong Index { get; init; }
+
+    /// <summary>The entry of <see cref="Held"/> for a key and the id of the session that holds it.</summary>
+    public static CompositeKey Holding(string key, string sessionId) =>
+        new(NamespacedKey.Of(NamespacedKey.Split(key).Namespace, sessionId), key);
 }

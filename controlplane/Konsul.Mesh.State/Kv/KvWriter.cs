@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
 using Konsul.Mesh.State.Deadlines;
 using Konsul.Mesh.State.Events;
-using Konsul.Mesh.State.Sessions;
+using Konsul.Mesh.State.Tables;
 
 namespace Konsul.Mesh.State.Kv;
 
@@ -92,10 +92,10 @@ internal sealed class KvWriter(StateDraft draft)
         var (before, after) = (old?.Session ?? "", now?.Session ?? "");
         if (before != after)
         {
-            var held = draft.Sessions.Held;
-            held = before.Length == 0 ? held : held.Remove(SessionTables.Holding(key, before));
-            held = after.Length == 0 ? held : held.Set(SessionTables.Holding(key, after), true);
-            draft.Sessions = draft.Sessions with { Held = held };
+            var held = Tables.Held;
+            held = before.Length == 0 ? held : held.Remove(KvTables.Holding(key, before));
+            held = after.Length == 0 ? held : held.Set(KvTables.Holding(key, after), true);
+            Tables = Tables with { Held = held };
         }
 
         if (now is { Ttl.Ticks: > 0 })

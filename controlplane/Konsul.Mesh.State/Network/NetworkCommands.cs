@@ -1,6 +1,8 @@
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.Events;
+using Konsul.Mesh.State.Tables;
 
 namespace Konsul.Mesh.State.Network;
 
@@ -59,7 +61,8 @@ internal static class NetworkCommands
     {
         var key = new Collections.CompositeKey(coordinate.Node, coordinate.Segment);
         var old = draft.Network.Coordinates.GetValueOrDefault(key);
-        if (old is not null && StateDraft.Same(old with { ModifyIndex = 0 }, coordinate with { ModifyIndex = 0 }, StateJson.Default.NetworkCoordinate))
+        if (old is not null
+            && StateDraft.Same(old with { ModifyIndex = 0 }, coordinate with { ModifyIndex = 0 }, NetworkJson.Default.NetworkCoordinate))
         {
             return;
         }

@@ -17,13 +17,4 @@ internal sealed record NetworkTables
     /// <summary>(node, segment)</summary>
     public PersistentMap<CompositeKey, NetworkCoordinate> Coordinates { get; init; } =
         PersistentMap<CompositeKey, NetworkCoordinate>.Empty(CompositeKey.Order);
-
-    /// <exception cref="ArgumentException">Two rows have the same key, or the events do not ascend.</exception>
-    public static NetworkTables Of(IReadOnlyList<UserEvent> events, IReadOnlyList<NetworkCoordinate> coordinates) => new()
-    {
-        Events = PersistentMap<ulong, UserEvent>.FromSorted(Comparer<ulong>.Default, [.. events.Select(e => new KeyValuePair<ulong, UserEvent>(e.LTime, e))]),
-        Coordinates = PersistentMap<CompositeKey, NetworkCoordinate>.FromSorted(
-            CompositeKey.Order,
-            [.. coordinates.Select(c => new KeyValuePair<CompositeKey, NetworkCoordinate>(new(c.Node, c.Segment), c)).OrderBy(c => c.Key, CompositeKey.Order)]),
-    };
 }

@@ -1,4 +1,4 @@
-using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.Catalog;
 
 namespace Konsul.Mesh.State.Queries;
 

@@ -1,11 +1,15 @@
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Sessions;
+using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.Deadlines;
+using Konsul.Mesh.State.Kv;
+using Konsul.Mesh.State.Tables;
 
 namespace Konsul.Mesh.State.Sessions;
 
-/// <summary>Applies session commands. Error messages match Consul's, because clients depend on them.</summary>
+/// <summary>Applies session and lock commands. Error messages match Consul's, because clients depend on them.</summary>
 internal static class SessionCommands
 {
     public static ApplyResult Apply(StateDraft draft, CreateSession command)
@@ -65,6 +69,59 @@ internal static class SessionCommands
             new SessionWriter(draft).Renew(command.Key, session);
         }
 
+        return new ApplyResult();
+    }
+
+    public static ApplyResult Apply(StateDraft draft, KvLock command)
+    {
+        if (KvCommands.CheckKey(command.Key) is { } wrong)
+        {
+            return ApplyResult.Fail(ApplyFailure.Invalid, wrong);
+        }
+
+        if (command.Session.Length == 0)
+        {
+            return ApplyResult.Fail(ApplyFailure.Invalid, "missing session");
+        }
+
+        if (!draft.Sessions.Sessions.ContainsKey(NamespacedKey.Of(NamespacedKey.Split(command.Key).Namespace, command.Session)))
+        {
+            // Clients match the prefix of this Consul message.
+            return ApplyResult.Fail(ApplyFailure.Invalid, $"invalid session \"{command.Session}\"");
+        }
+
+        var writer = new KvWriter(draft);
+        var old = writer.Find(command.Key);
+        var held = old?.Session ?? "";
+        if (held != command.Session && (held.Length > 0 || draft.Deadlines.Find(DeadlineKind.LockDelay, command.Key) is not null))
+        {
+            return KvCommands.Lost;
+        }
+
+        var lockIndex = (old?.Hold?.LockIndex ?? 0) + (held == command.Session ? 0UL : 1);
+        writer.Put(command.Key, command.Value, command.Flags, KvLockAndTtl.Of(lockIndex, command.Session, old?.Hold?.Ttl ?? default));
+        return new ApplyResult();
+    }
+
+    public static ApplyResult Apply(StateDraft draft, KvUnlock command)
+    {
+        if (KvCommands.CheckKey(command.Key) is { } wrong)
+        {
+            return ApplyResult.Fail(ApplyFailure.Invalid, wrong);
+        }
+
+        if (command.Session.Length == 0)
+        {
+            return ApplyResult.Fail(ApplyFailure.Invalid, "missing session");
+        }
+
+        var writer = new KvWriter(draft);
+        if (writer.Find(command.Key) is not { Hold: { } hold } || hold.Session != command.Session)
+        {
+            return KvCommands.Lost;
+        }
+
+        writer.Put(command.Key, command.Value, command.Flags, KvLockAndTtl.Of(hold.LockIndex, "", hold.Ttl));
         return new ApplyResult();
     }
 }

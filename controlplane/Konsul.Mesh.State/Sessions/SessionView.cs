@@ -8,8 +8,9 @@ namespace Konsul.Mesh.State.Sessions;
 public sealed class SessionView
 {
     private readonly SessionTables _tables;
+    private readonly KvTables _kv;
 
-    internal SessionView(SessionTables tables) => _tables = tables;
+    internal SessionView(SessionTables tables, KvTables kv) => (_tables, _kv) = (tables, kv);
 
     internal SessionTables Tables => _tables;
 
@@ -27,7 +28,7 @@ public sealed class SessionView
     public IEnumerable<string> Held(string ns, string id)
     {
         var session = NamespacedKey.Of(ns, id);
-        return _tables.Held.From(new(session, "")).TakeWhile(e => e.Key.First == session).Select(e => NamespacedKey.Split(e.Key.Second).Name);
+        return _kv.Held.From(new(session, "")).TakeWhile(e => e.Key.First == session).Select(e => NamespacedKey.Split(e.Key.Second).Name);
     }
 
     public IEnumerable<Session> OnNode(string ns, string node) => _tables.ByNode.From(new(node, ""))

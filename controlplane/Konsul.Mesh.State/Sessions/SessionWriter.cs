@@ -2,7 +2,7 @@ using Konsul.Mesh.Model.Sessions;
 using Konsul.Mesh.State.Deadlines;
 using Konsul.Mesh.State.Events;
 using Konsul.Mesh.State.Kv;
-using Konsul.Mesh.State.Queries;
+using Konsul.Mesh.State.Tables;
 
 namespace Konsul.Mesh.State.Sessions;
 
@@ -18,8 +18,7 @@ internal sealed class SessionWriter(StateDraft draft)
     public void Create(Session session)
     {
         var key = SessionTables.KeyOf(session);
-        var byCheck = SessionTables.ChecksOf(session).Aggregate(Tables.ByCheck, (map, check) => map.Set(new(session.Node, check, key), true));
-        Tables = Tables with { Sessions = Tables.Sessions.Set(key, session), ByNode = Tables.ByNode.Set(new(session.Node, key), true), ByCheck = byCheck };
+        Tables = Tables.With(session);
         if (session.Ttl > TimeSpan.Zero)
         {
             Renew(key, session);
@@ -44,7 +43,7 @@ internal sealed class SessionWriter(StateDraft draft)
         DeadlineTable.Remove(draft, DeadlineKind.Session, key);
 
         var kv = new KvWriter(draft);
-        foreach (var held in Tables.Held.From(new(key, "")).TakeWhile(e => e.Key.First == key).Select(e => e.Key.Second).ToList())
+        foreach (var held in draft.Kv.Held.From(new(key, "")).TakeWhile(e => e.Key.First == key).Select(e => e.Key.Second).ToList())
         {
             if (session.Behavior == SessionBehavior.Delete)
             {
@@ -61,7 +60,7 @@ internal sealed class SessionWriter(StateDraft draft)
             }
         }
 
-        QueryCommands.SessionEnded(draft, key);
+        draft.Raise(new SessionEnded(key));
         Touch(key, session);
     }
 

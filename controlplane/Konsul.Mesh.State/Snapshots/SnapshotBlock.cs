@@ -41,7 +41,7 @@ internal sealed class SnapshotBlock
         return Filled >= least;
     }
 
-    public SnapshotTable TableAt(int record) => (SnapshotTable)Bytes[record];
+    public byte TableAt(int record) => Bytes[record];
 
     public int LengthAt(int record) => BinaryPrimitives.ReadInt32LittleEndian(Bytes.AsSpan(record + 1));
 

@@ -3,9 +3,10 @@ using System.Buffers.Binary;
 namespace Konsul.Mesh.State.Snapshots;
 
 /// <summary>Reads a snapshot in blocks and verifies their integrity without decoding rows.</summary>
-internal sealed class SnapshotBlocks(Stream source)
+/// <param name="names">The known sections, by ID.</param>
+internal sealed class SnapshotBlocks(Stream source, IReadOnlyDictionary<int, string> names)
 {
-    private readonly ulong[] _counts = new ulong[SnapshotFormat.Tables];
+    private readonly ulong[] _counts = new ulong[names.Keys.Max()];
     private uint _version;
     private uint _crc = uint.MaxValue;
 
@@ -60,12 +61,13 @@ internal sealed class SnapshotBlocks(Stream source)
         }
 
         var (table, length) = (block.TableAt(at), block.LengthAt(at));
-        if (length is < 0 or > SnapshotFormat.MaxPayload || !Enum.IsDefined(table))
+        var name = table == SnapshotFormat.End ? "End" : names.GetValueOrDefault(table);
+        if (length is < 0 or > SnapshotFormat.MaxPayload || name is null)
         {
-            throw new SnapshotDamagedException(block.Offset + at, $"invalid record: table {(byte)table}, length {length}.");
+            throw new SnapshotDamagedException(block.Offset + at, $"invalid record: table {table}, length {length}.");
         }
 
-        if (!Has(block, SnapshotFormat.RecordHeaderSize + length, $"a record of {table}"))
+        if (!Has(block, SnapshotFormat.RecordHeaderSize + length, $"a record of {name}"))
         {
             return false;
         }
@@ -74,10 +76,10 @@ internal sealed class SnapshotBlocks(Stream source)
         ReadOnlySpan<byte> payload = block.Bytes.AsSpan(at + SnapshotFormat.RecordHeaderSize, length);
         if (SnapshotFormat.Crc(payload, SnapshotFormat.Crc(header[..5])) != BinaryPrimitives.ReadUInt32LittleEndian(header[5..]))
         {
-            throw new SnapshotDamagedException(block.Offset + at, $"checksum mismatch in a record of {table}.");
+            throw new SnapshotDamagedException(block.Offset + at, $"checksum mismatch in a record of {name}.");
         }
 
-        if (table == SnapshotTable.End)
+        if (table == SnapshotFormat.End)
         {
             CheckEnd(block, payload);
             block.IsLast = true;
@@ -85,7 +87,7 @@ internal sealed class SnapshotBlocks(Stream source)
         }
 
         _crc = SnapshotFormat.Crc(payload, _crc);
-        _counts[(int)table - 1]++;
+        _counts[table - 1]++;
         block.End += SnapshotFormat.RecordHeaderSize + length;
         return true;
     }
@@ -110,7 +112,7 @@ internal sealed class SnapshotBlocks(Stream source)
         {
             SnapshotFormat.FirstVersion => SnapshotFormat.FirstTables,
             SnapshotFormat.SecondVersion => SnapshotFormat.SecondTables,
-            _ => Math.Clamp((payload.Length - 4) / 8, SnapshotFormat.SecondTables, SnapshotFormat.Tables),
+            _ => Math.Clamp((payload.Length - 4) / 8, SnapshotFormat.SecondTables, _counts.Length),
         };
         if (payload.Length != (8 * tables) + 4)
         {
@@ -122,7 +124,8 @@ internal sealed class SnapshotBlocks(Stream source)
             var count = i < tables ? BinaryPrimitives.ReadUInt64LittleEndian(payload[(8 * i)..]) : 0;
             if (count != _counts[i])
             {
-                throw new SnapshotDamagedException(start, $"expected {count} records of {(SnapshotTable)(i + 1)}, found {_counts[i]}.");
+                var name = names.GetValueOrDefault(i + 1, $"{i + 1}");
+                throw new SnapshotDamagedException(start, $"expected {count} records of {name}, found {_counts[i]}.");
             }
         }
 

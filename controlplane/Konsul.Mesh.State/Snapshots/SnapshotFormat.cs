@@ -27,8 +27,8 @@ internal static class SnapshotFormat
     /// <summary>No record is larger: a proposal is at most 1.5 MiB, and the CA's table is small.</summary>
     public const int MaxPayload = 64 * 1024 * 1024;
 
-    /// <summary>The highest number of a table.</summary>
-    public static int Tables { get; } = (int)Enum.GetValues<SnapshotTable>().Where(t => t != SnapshotTable.End).Max();
+    /// <summary>The table number of the last record.</summary>
+    public const byte End = 255;
 
     public static ReadOnlySpan<byte> Magic => "KMSNAP\0\0"u8;
 

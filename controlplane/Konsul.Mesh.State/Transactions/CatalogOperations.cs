@@ -1,6 +1,7 @@
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.Tables;
 
 namespace Konsul.Mesh.State.Transactions;
 

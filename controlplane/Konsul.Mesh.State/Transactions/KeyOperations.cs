@@ -2,6 +2,8 @@ using Konsul.Mesh.Model;
 using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.Deadlines;
 using Konsul.Mesh.State.Kv;
+using Konsul.Mesh.State.Sessions;
+using Konsul.Mesh.State.Tables;
 
 namespace Konsul.Mesh.State.Transactions;
 
@@ -99,8 +101,9 @@ internal sealed class KeyOperations(StateDraft draft, TxnOutcome outcome)
         {
             TxnVerb.Set => KvCommands.Apply(draft, new KvSet { Key = key, Value = o.Value, Flags = o.Flags }),
             TxnVerb.Cas => KvCommands.Apply(draft, new KvSet { Key = key, Value = o.Value, Flags = o.Flags, Cas = o.Index }),
-            TxnVerb.Lock => KvCommands.Apply(draft, new KvLock { Key = key, Value = o.Value, Flags = o.Flags, Session = o.Session }),
-            TxnVerb.Unlock => KvCommands.Apply(draft, new KvUnlock { Key = key, Value = o.Value, Flags = o.Flags, Session = o.Session }),
+            TxnVerb.Lock => SessionCommands.Apply(draft, new KvLock { Key = key, Value = o.Value, Flags = o.Flags, Session = o.Session }),
+            TxnVerb.Unlock =>
+                SessionCommands.Apply(draft, new KvUnlock { Key = key, Value = o.Value, Flags = o.Flags, Session = o.Session }),
             _ => ApplyResult.Fail(ApplyFailure.Invalid, "unknown KV verb"),
         };
         if (!result.Success)

@@ -1,3 +1,5 @@
+using Konsul.Mesh.State.Commands;
+
 namespace Konsul.Mesh.State.Transactions;
 
 /// <summary>Accumulates a transaction's results and errors.</summary>

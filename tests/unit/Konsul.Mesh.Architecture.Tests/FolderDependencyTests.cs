@@ -17,11 +17,7 @@ public sealed class FolderDependencyTests
 
         var cycles = new FolderGraph(Path.Combine(AppContext.BaseDirectory, $"{assembly}.dll"), name).CycleEdges().ToList();
 
-        var exempt = File.ReadLines(Path.Combine(Repository.Root, "eng", "folder-cycle-exceptions.txt"))
-            .Select(line => line.Split(' ')).Where(words => words[0] == name).SelectMany(words => words[1..]).ToList();
-        var unexpected = cycles.Where(e => !exempt.Contains(e.From) || !exempt.Contains(e.To)).ToList();
-        Assert.True(unexpected.Count == 0, string.Join('\n', unexpected.Select(e => $"{e.From} -> {e.To} ({e.Example})")));
-        Assert.All(exempt, folder => Assert.Contains(cycles, e => e.From == folder));
+        Assert.True(cycles.Count == 0, string.Join('\n', cycles.Select(e => $"{e.From} -> {e.To} ({e.Example})")));
     }
 
     /// <summary>The graph sees namespaces, so they must be the folders.</summary>

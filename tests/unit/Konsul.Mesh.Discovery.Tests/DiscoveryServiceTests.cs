@@ -2,7 +2,7 @@ using Grpc.Core;
 using Grpc.Net.Client;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Intentions;
-using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.ConfigEntries;
 using Konsul.Mesh.TestKit;
 using Konsul.Mesh.Wire.V1;
 

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
-using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.Catalog;
 
 namespace Konsul.Mesh.Discovery.Tests;
 

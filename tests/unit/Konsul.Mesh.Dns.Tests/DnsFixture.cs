@@ -6,6 +6,7 @@ using Konsul.Mesh.Dns.Serving;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.State;
+using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.Telemetry.Families;
 using Konsul.Mesh.Telemetry.Metrics;

@@ -6,7 +6,13 @@ using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.Model.Queries;
 using Konsul.Mesh.Model.Sessions;
 using Konsul.Mesh.State.Acl;
+using Konsul.Mesh.State.Authority;
+using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.ConfigEntries;
+using Konsul.Mesh.State.Kv;
+using Konsul.Mesh.State.Network;
+using Konsul.Mesh.State.Sessions;
 using Konsul.Mesh.State.Transactions;
 using static Konsul.Mesh.State.Tests.StoreFixture;
 

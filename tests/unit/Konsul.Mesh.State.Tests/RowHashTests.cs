@@ -1,3 +1,5 @@
+using Konsul.Mesh.State.Snapshots;
+
 namespace Konsul.Mesh.State.Tests;
 
 public sealed class RowHashTests

@@ -1,7 +1,11 @@
 using Konsul.Mesh.Model.Sessions;
 using Konsul.Mesh.State.Authority;
+using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Cluster;
 using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.ConfigEntries;
+using Konsul.Mesh.State.Kv;
+using Konsul.Mesh.State.Sessions;
 using static Konsul.Mesh.State.Tests.StoreFixture;
 
 namespace Konsul.Mesh.State.Tests;

@@ -8,12 +8,9 @@ internal static class StateHash
 {
     public static string Compute(StateView view)
     {
-        using var hash = SHA256.Create();
-        using (var stream = new CryptoStream(Stream.Null, hash, CryptoStreamMode.Write))
-        {
-            SnapshotWriter.WriteRecords(view, stream);
-        }
-
-        return Convert.ToHexStringLower(hash.Hash!);
+        using var stream = new MemoryStream();
+        StateStore.WriteSnapshot(view, stream);
+        stream.Position = SnapshotFormat.HeaderSize;
+        return Convert.ToHexStringLower(SHA256.HashData(stream));
     }
 }

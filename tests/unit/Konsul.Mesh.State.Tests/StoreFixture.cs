@@ -1,7 +1,9 @@
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.State.Authority;
+using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.Kv;
 
 namespace Konsul.Mesh.State.Tests;
 

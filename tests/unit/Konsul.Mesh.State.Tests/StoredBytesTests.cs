@@ -3,15 +3,20 @@ using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Sessions;
+using Konsul.Mesh.State.Acl;
+using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Cluster;
 using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.ConfigEntries;
+using Konsul.Mesh.State.Kv;
+using Konsul.Mesh.State.Sessions;
 using Konsul.Mesh.State.Snapshots;
 using Konsul.Mesh.State.Tests.Commands;
 using static Konsul.Mesh.State.Tests.StoreFixture;
 
 namespace Konsul.Mesh.State.Tests;
 
-/// <summary>Servers of different releases exchange these bytes and compare these digests, so existing golden lines must not change.</summary>
+/// <summary>Servers of different releases exchange these bytes and compare these digests, so the pinned values must hold.</summary>
 public sealed class StoredBytesTests
 {
     private static readonly Command[] Log =
@@ -31,9 +36,13 @@ public sealed class StoredBytesTests
         new SetAcl<AclPolicy> { Record = new AclPolicy { Id = "p", Name = "kv" }, IsNew = true },
         new SetAcl<AclRole> { Record = new AclRole { Id = "r", Name = "dev" }, IsNew = true },
         new SetAcl<AclAuthMethod> { Record = new AclAuthMethod { Id = "m", Type = "jwt" }, IsNew = true },
-        new SetAcl<AclBindingRule> { Record = new() { Id = "b", AuthMethod = "m", BindType = AclBindType.Role, BindName = "dev" }, IsNew = true },
+        new SetAcl<AclBindingRule>
+        {
+            Record = new() { Id = "b", AuthMethod = "m", BindType = AclBindType.Role, BindName = "dev" },
+            IsNew = true,
+        },
         new SetPreparedQuery { Query = new() { Id = "q", Service = new() { Service = "db" } } },
-        new RegisterServer { Server = new ServerMember { Id = "1", Name = "a", RaftAddress = "a:1", HttpAddress = "a:2", GrpcAddress = "a:3" } },
+        new RegisterServer { Server = new() { Id = "1", Name = "a", RaftAddress = "a:1", HttpAddress = "a:2", GrpcAddress = "a:3" } },
         new RemoveServer { Id = "2" },
         new SetAutopilot { Config = new AutopilotConfig() },
         new StagePiece { Upload = "u", Number = 0, Bytes = new byte[] { 5 } },
@@ -69,8 +78,9 @@ public sealed class StoredBytesTests
         Assert.Equal(File.ReadAllLines(GoldenPath()), lines);
         Assert.Equal(snapshot, Snapshot(restored));
         Assert.Equal(StateDigest.Of(store.View), StateDigest.Of(restored.View));
-        Assert.All(Enum.GetValues<CommandKind>(), c => Assert.Contains(lines, l => l.Split(' ') is ["command", var id, ..] && id == $"{c:D}"));
-        Assert.All(Enum.GetValues<SnapshotTable>(), s => Assert.Contains(lines, l => l.Split(' ') is ["record", var id, _] && id == $"{s:D}"));
+        var pinned = lines.ConvertAll(line => string.Join(' ', line.Split(' ')[..2]));
+        Assert.All(StateView.Schema.Commands.Keys, kind => Assert.Contains($"command {kind}", pinned));
+        Assert.All(StateView.Schema.Sections, section => Assert.Contains($"record {section.Id}", pinned));
     }
 
     private static byte[] Snapshot(StateStore store)

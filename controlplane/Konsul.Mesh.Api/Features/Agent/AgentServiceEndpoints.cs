@@ -13,7 +13,7 @@ using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Catalog;
-using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Events;
 
 namespace Konsul.Mesh.Api.Features.Agent;

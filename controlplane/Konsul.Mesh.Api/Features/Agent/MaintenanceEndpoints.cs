@@ -6,6 +6,7 @@ using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Model.Acl;
+using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Commands;
 
 namespace Konsul.Mesh.Api.Features.Agent;

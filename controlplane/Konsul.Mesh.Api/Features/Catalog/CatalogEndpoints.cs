@@ -9,7 +9,6 @@ using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.State.Catalog;
-using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.Events;
 
 namespace Konsul.Mesh.Api.Features.Catalog;

@@ -2,7 +2,6 @@ using Konsul.Mesh.Api.Features.Catalog;
 using Konsul.Mesh.Api.Features.Registration;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.State.Catalog;
-using Konsul.Mesh.State.Commands;
 
 namespace Konsul.Mesh.Api.Features.HealthChecks;
 

@@ -2,6 +2,7 @@ using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Features.Catalog;
 using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Commands;
 using Microsoft.Extensions.Logging;
 
@@ -34,7 +35,7 @@ internal sealed class CheckReporter(ReplicatedState state, ILogger<CheckReporter
         try
         {
             var result = await state.TryProposeAsync(command, cancellationToken);
-            if (!result.Success && result.Failure != State.ApplyFailure.NotFound)
+            if (!result.Success && result.Failure != ApplyFailure.NotFound)
                 log.LogWarning("A check update was rejected: {Reason}", result.Reason);
             return true;
         }

@@ -1,9 +1,7 @@
-using System.Collections.Immutable;
 using Konsul.Mesh.Api.Features.Registration;
 using Konsul.Mesh.Api.Scheduling;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.State.Catalog;
-using Konsul.Mesh.State.Commands;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Api.Features.HealthChecks;

@@ -3,8 +3,8 @@ using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Api.Scheduling;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.State;
 using Konsul.Mesh.State.Catalog;
-using Konsul.Mesh.State.Events;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Api.Features.HealthChecks;

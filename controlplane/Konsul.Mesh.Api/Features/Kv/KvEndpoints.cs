@@ -11,6 +11,8 @@ using Konsul.Mesh.Model.Kv;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.Events;
+using Konsul.Mesh.State.Kv;
+using Konsul.Mesh.State.Sessions;
 
 namespace Konsul.Mesh.Api.Features.Kv;
 

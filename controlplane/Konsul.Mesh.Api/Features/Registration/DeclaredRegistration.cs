@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Net;
-using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.Catalog;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Api.Features.Registration;

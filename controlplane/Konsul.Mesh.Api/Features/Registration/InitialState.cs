@@ -3,7 +3,7 @@ using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.State.Cluster;
-using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.ConfigEntries;
 
 namespace Konsul.Mesh.Api.Features.Registration;
 

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using Konsul.Mesh.Model.Catalog;
-using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.Catalog;
 
 namespace Konsul.Mesh.Api.Features.Registration;
 

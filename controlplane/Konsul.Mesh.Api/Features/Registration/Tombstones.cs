@@ -4,6 +4,7 @@ using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.Kv;
 using Konsul.Mesh.State.Transactions;
 
 namespace Konsul.Mesh.Api.Features.Registration;

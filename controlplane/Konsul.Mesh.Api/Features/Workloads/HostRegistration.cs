@@ -8,6 +8,7 @@ using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.State;
+using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Commands;
 
 namespace Konsul.Mesh.Api.Features.Workloads;

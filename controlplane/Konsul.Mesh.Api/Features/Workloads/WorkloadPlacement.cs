@@ -5,7 +5,6 @@ using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Catalog;
-using Konsul.Mesh.State.Commands;
 
 namespace Konsul.Mesh.Api.Features.Workloads;
 

@@ -5,7 +5,7 @@ using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Server.Features.Federation;
-using Konsul.Mesh.State;
+using Konsul.Mesh.State.Acl;
 using Konsul.Mesh.State.Commands;
 
 namespace Konsul.Mesh.Server.Features.Acl;

@@ -2,7 +2,6 @@ using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.State.Acl;
-using Konsul.Mesh.State.Commands;
 
 namespace Konsul.Mesh.Server.Features.Acl;
 

@@ -1,7 +1,6 @@
 using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.State.Acl;
-using Konsul.Mesh.State.Commands;
 
 namespace Konsul.Mesh.Server.Features.Acl;
 

@@ -1,7 +1,7 @@
 using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Server.Configuration;
-using Konsul.Mesh.State;
+using Konsul.Mesh.State.Acl;
 using Konsul.Mesh.State.Commands;
 using Microsoft.Extensions.Logging;
 

@@ -1,6 +1,8 @@
 using Konsul.Mesh.Api.Authorization;
 using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.Network;
+using Konsul.Mesh.State.Sessions;
 
 namespace Konsul.Mesh.Server.Features.Audit;
 

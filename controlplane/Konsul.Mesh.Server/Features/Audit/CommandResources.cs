@@ -1,7 +1,10 @@
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.State.Acl;
+using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.ConfigEntries;
+using Konsul.Mesh.State.Sessions;
 
 namespace Konsul.Mesh.Server.Features.Audit;
 

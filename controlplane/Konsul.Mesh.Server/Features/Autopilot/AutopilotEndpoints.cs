@@ -3,7 +3,7 @@ using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Model.Acl;
-using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.Cluster;
 
 namespace Konsul.Mesh.Server.Features.Autopilot;
 

@@ -6,7 +6,6 @@ using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Log;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Features.Keys;
-using Konsul.Mesh.State;
 using Konsul.Mesh.State.Authority;
 using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.Events;

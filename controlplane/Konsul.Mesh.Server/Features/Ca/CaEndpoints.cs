@@ -6,7 +6,6 @@ using Konsul.Mesh.Ca.Import;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.State.Authority;
-using Konsul.Mesh.State.Commands;
 
 namespace Konsul.Mesh.Server.Features.Ca;
 

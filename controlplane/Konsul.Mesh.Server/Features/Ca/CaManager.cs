@@ -4,6 +4,7 @@ using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Ca;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Server.Features.Keys;
+using Konsul.Mesh.State;
 using Konsul.Mesh.State.Authority;
 using Konsul.Mesh.State.Events;
 using Microsoft.Extensions.Logging;

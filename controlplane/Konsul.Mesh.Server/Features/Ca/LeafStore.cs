@@ -5,7 +5,7 @@ using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Api.Scheduling;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Identity;
-using Konsul.Mesh.State.Events;
+using Konsul.Mesh.State;
 
 namespace Konsul.Mesh.Server.Features.Ca;
 

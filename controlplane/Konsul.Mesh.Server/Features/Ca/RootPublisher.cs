@@ -7,7 +7,6 @@ using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Features.Keys;
 using Konsul.Mesh.State.Authority;
-using Konsul.Mesh.State.Commands;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Server.Features.Ca;

@@ -4,8 +4,8 @@ using Konsul.Mesh.Ca;
 using Konsul.Mesh.Ca.Rotation;
 using Konsul.Mesh.Log;
 using Konsul.Mesh.Server.Configuration;
+using Konsul.Mesh.State;
 using Konsul.Mesh.State.Authority;
-using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.Events;
 using Microsoft.Extensions.Logging;
 

@@ -4,7 +4,7 @@ using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Acl;
-using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Events;
 using Konsul.Mesh.State.Queries;
 

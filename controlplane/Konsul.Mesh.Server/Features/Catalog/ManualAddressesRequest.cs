@@ -6,7 +6,7 @@ using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
-using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.Catalog;
 
 namespace Konsul.Mesh.Server.Features.Catalog;
 

@@ -7,7 +7,7 @@ using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Raft.Host;
 using Konsul.Mesh.Server.Features.Registration;
-using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.Catalog;
 
 namespace Konsul.Mesh.Server.Features.Cluster;
 

@@ -14,8 +14,8 @@ using Konsul.Mesh.Server.Features.Autopilot;
 using Konsul.Mesh.Server.Features.Keys;
 using Konsul.Mesh.Server.Features.Registration;
 using Konsul.Mesh.Server.Replication;
+using Konsul.Mesh.State;
 using Konsul.Mesh.State.Cluster;
-using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.Events;
 using Microsoft.Extensions.Logging;
 

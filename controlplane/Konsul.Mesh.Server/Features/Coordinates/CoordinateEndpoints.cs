@@ -8,8 +8,8 @@ using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Filtering;
 using Konsul.Mesh.Server.Features.Cluster;
 using Konsul.Mesh.State;
-using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.Events;
+using Konsul.Mesh.State.Network;
 
 namespace Konsul.Mesh.Server.Features.Coordinates;
 

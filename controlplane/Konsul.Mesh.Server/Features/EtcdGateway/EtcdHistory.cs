@@ -1,6 +1,7 @@
 using System.Threading.Channels;
 using Konsul.Mesh.Api.Authorization;
 using Konsul.Mesh.Api.Replication;
+using Konsul.Mesh.State;
 using Konsul.Mesh.State.Events;
 
 namespace Konsul.Mesh.Server.Features.EtcdGateway;

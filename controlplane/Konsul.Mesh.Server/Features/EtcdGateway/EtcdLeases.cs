@@ -10,8 +10,8 @@ using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Sessions;
 using Konsul.Mesh.Server.Features.Sessions;
-using Konsul.Mesh.State;
 using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.Sessions;
 
 namespace Konsul.Mesh.Server.Features.EtcdGateway;
 

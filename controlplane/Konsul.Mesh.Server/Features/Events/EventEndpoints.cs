@@ -11,8 +11,8 @@ using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Text.Patterns;
 using Konsul.Mesh.State;
-using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.Events;
+using Konsul.Mesh.State.Network;
 
 namespace Konsul.Mesh.Server.Features.Events;
 

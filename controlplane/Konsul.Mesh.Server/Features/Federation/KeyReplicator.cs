@@ -3,6 +3,7 @@ using System.Net;
 using System.Text.Json;
 using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.Kv;
 
 namespace Konsul.Mesh.Server.Features.Federation;
 

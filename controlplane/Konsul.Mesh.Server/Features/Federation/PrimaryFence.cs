@@ -2,6 +2,7 @@ using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Log;
 using Konsul.Mesh.Server.Features.Snapshots;
 using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.Kv;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Server.Features.Federation;

@@ -3,7 +3,6 @@ using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Log;
 using Konsul.Mesh.Server.Features.Ca;
 using Konsul.Mesh.State.Authority;
-using Konsul.Mesh.State.Commands;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Server.Features.Federation;

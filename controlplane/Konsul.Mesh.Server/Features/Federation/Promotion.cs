@@ -6,6 +6,7 @@ using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Acl;
 using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.Kv;
 
 namespace Konsul.Mesh.Server.Features.Federation;
 

@@ -5,7 +5,6 @@ using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Features.Ca;
 using Konsul.Mesh.State.Authority;
-using Konsul.Mesh.State.Commands;
 
 namespace Konsul.Mesh.Server.Features.Federation;
 

@@ -13,6 +13,7 @@ using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.ConfigEntries;
 using Konsul.Mesh.State.Events;
 
 namespace Konsul.Mesh.Server.Features.Intentions;

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.State;
-using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.Kv;
 
 namespace Konsul.Mesh.Server.Features.Keys;
 

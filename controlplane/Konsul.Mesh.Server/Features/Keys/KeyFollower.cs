@@ -2,6 +2,8 @@ using System.Threading.Channels;
 using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Server.Scheduling;
+using Konsul.Mesh.State;
+using Konsul.Mesh.State.Authority;
 using Konsul.Mesh.State.Events;
 using Microsoft.Extensions.Logging;
 

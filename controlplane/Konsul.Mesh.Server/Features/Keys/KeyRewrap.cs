@@ -1,7 +1,6 @@
 using Konsul.Mesh.Ca;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Authority;
-using Konsul.Mesh.State.Commands;
 
 namespace Konsul.Mesh.Server.Features.Keys;
 

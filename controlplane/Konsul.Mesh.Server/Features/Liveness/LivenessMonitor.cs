@@ -4,6 +4,7 @@ using Konsul.Mesh.Api.Features.Workloads;
 using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Server.Replication;
+using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Commands;
 using Microsoft.Extensions.Logging;
 

@@ -1,7 +1,6 @@
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Server.Features.Registration;
 using Konsul.Mesh.State.Catalog;
-using Konsul.Mesh.State.Commands;
 
 namespace Konsul.Mesh.Server.Features.Liveness;
 

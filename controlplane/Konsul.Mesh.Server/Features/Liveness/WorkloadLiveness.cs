@@ -3,7 +3,6 @@ using Konsul.Mesh.Api.Features.Workloads;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.State.Catalog;
-using Konsul.Mesh.State.Commands;
 
 namespace Konsul.Mesh.Server.Features.Liveness;
 

@@ -4,7 +4,6 @@ using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Server.Features.Acl;
 using Konsul.Mesh.State.Acl;
-using Konsul.Mesh.State.Commands;
 
 namespace Konsul.Mesh.Server.Features.Login;
 

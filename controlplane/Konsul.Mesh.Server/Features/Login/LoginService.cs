@@ -6,7 +6,6 @@ using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Server.Features.Acl;
 using Konsul.Mesh.State.Acl;
-using Konsul.Mesh.State.Commands;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Server.Features.Login;

@@ -5,6 +5,7 @@ using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.State.Acl;
+using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.Transactions;
 using Konsul.Mesh.Telemetry.Metrics;

@@ -7,6 +7,7 @@ using Konsul.Mesh.Api.Http.Blocking;
 using Konsul.Mesh.Dns;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.State;
+using Konsul.Mesh.State.Cluster;
 using Konsul.Mesh.State.Events;
 
 namespace Konsul.Mesh.Server.Features.NodeAgents;

@@ -8,7 +8,7 @@ using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.Queries;
-using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.ConfigEntries;
 using Konsul.Mesh.State.Events;
 using Konsul.Mesh.State.Queries;
 

@@ -5,8 +5,11 @@ using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Model.Queries;
 using Konsul.Mesh.Server.Features.Federation;
+using Konsul.Mesh.State;
 using Konsul.Mesh.State.Acl;
+using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.ConfigEntries;
 using Konsul.Mesh.State.Queries;
 
 namespace Konsul.Mesh.Server.Features.Queries;

@@ -10,6 +10,7 @@ using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.Server.Features.ConfigEntries;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.ConfigEntries;
 
 namespace Konsul.Mesh.Server.Features.Rehearsal;
 

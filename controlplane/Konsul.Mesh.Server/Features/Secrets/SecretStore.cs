@@ -7,6 +7,7 @@ using Konsul.Mesh.Server.Features.Keys;
 using Konsul.Mesh.Server.Features.Vault;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.Kv;
 
 namespace Konsul.Mesh.Server.Features.Secrets;
 

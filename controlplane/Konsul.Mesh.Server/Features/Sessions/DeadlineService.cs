@@ -3,9 +3,8 @@ using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Api.Scheduling;
 using Konsul.Mesh.Log;
-using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State;
 using Konsul.Mesh.State.Deadlines;
-using Konsul.Mesh.State.Events;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Server.Features.Sessions;

@@ -4,7 +4,7 @@ using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Raft.Host.Cluster;
 using Konsul.Mesh.Raft.Host.Peers.Calls;
 using Konsul.Mesh.Server.Replication;
-using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.Sessions;
 
 namespace Konsul.Mesh.Server.Features.Sessions;
 

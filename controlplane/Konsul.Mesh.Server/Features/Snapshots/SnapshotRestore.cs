@@ -3,7 +3,7 @@ using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.Server.Features.Ca;
 using Konsul.Mesh.State;
-using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.Cluster;
 using Konsul.Mesh.State.Federation;
 using Konsul.Mesh.State.Snapshots;
 

@@ -3,7 +3,7 @@ using Konsul.Mesh.Api.Features.Catalog;
 using Konsul.Mesh.Api.Features.Kv;
 using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.State.Acl;
-using Konsul.Mesh.State.Transactions;
+using Konsul.Mesh.State.Commands;
 
 namespace Konsul.Mesh.Server.Features.Transactions;
 

@@ -6,7 +6,7 @@ using Konsul.Mesh.Proxy.NodeAgent.Cache;
 using Konsul.Mesh.Proxy.NodeAgent.Edge;
 using Konsul.Mesh.Proxy.NodeAgent.Local;
 using Konsul.Mesh.Proxy.NodeAgent.Servers;
-using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.Telemetry.Metrics;
 using Konsul.Mesh.TestKit;
 using Microsoft.Extensions.Logging.Abstractions;

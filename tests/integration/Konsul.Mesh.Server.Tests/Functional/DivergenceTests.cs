@@ -4,8 +4,8 @@ using System.Text.RegularExpressions;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Log;
 using Konsul.Mesh.Server.Replication;
-using Konsul.Mesh.State.Commands;
-using Konsul.Mesh.State.Events;
+using Konsul.Mesh.State;
+using Konsul.Mesh.State.Kv;
 using Konsul.Mesh.TestKit;
 
 namespace Konsul.Mesh.Server.Tests.Functional;

@@ -4,7 +4,7 @@ using FsCheck.Fluent;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Server.Features.Transactions;
 using Konsul.Mesh.State;
-using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.Transactions;
 
 namespace Konsul.Mesh.Server.Tests.Fuzz;
 

@@ -6,6 +6,7 @@ using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Features.Registration;
 using Konsul.Mesh.Server.Features.Snapshots;
 using Konsul.Mesh.State;
+using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Cluster;
 using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.Telemetry.Families;

@@ -4,7 +4,7 @@ using Konsul.Mesh.Discovery.Translation;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.Model.Snapshots;
-using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.ConfigEntries;
 using Konsul.Mesh.Wire.Streaming;
 using Konsul.Mesh.Wire.V1;
 

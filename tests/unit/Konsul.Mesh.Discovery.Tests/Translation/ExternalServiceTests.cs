@@ -2,7 +2,7 @@ using Konsul.Mesh.Discovery.Diagnosis;
 using Konsul.Mesh.Discovery.Remote;
 using Konsul.Mesh.Discovery.Translation;
 using Konsul.Mesh.Model.Catalog;
-using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.Catalog;
 
 namespace Konsul.Mesh.Discovery.Tests.Translation;
 

@@ -6,7 +6,9 @@ using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Authority;
+using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.ConfigEntries;
 
 namespace Konsul.Mesh.Discovery.Tests.Translation;
 

@@ -2,7 +2,7 @@ using Konsul.Mesh.Discovery.Remote;
 using Konsul.Mesh.Discovery.Translation;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Intentions;
-using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Events;
 using Konsul.Mesh.Wire.Mapping;
 using Konsul.Mesh.Wire.V1;

@@ -2,7 +2,7 @@ using Google.Protobuf;
 using Konsul.Mesh.Discovery.Translation;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.State;
-using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.Wire.Mapping;
 
 namespace Konsul.Mesh.Discovery.Tests.Translation;

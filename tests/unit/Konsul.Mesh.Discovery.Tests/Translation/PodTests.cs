@@ -6,7 +6,7 @@ using Konsul.Mesh.Discovery.Translation;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.Model.Snapshots;
-using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.Wire.Mapping;
 using Konsul.Mesh.Wire.Streaming;
 using V1 = Konsul.Mesh.Wire.V1;

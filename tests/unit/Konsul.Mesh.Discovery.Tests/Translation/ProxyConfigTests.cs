@@ -1,7 +1,7 @@
 using Konsul.Mesh.Discovery.Resources;
 using Konsul.Mesh.Discovery.Translation;
 using Konsul.Mesh.Model.Catalog;
-using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.Wire.Mapping;
 using Konsul.Mesh.Wire.V1;
 using InboundListener = Konsul.Mesh.Model.Snapshots.InboundListener;

@@ -4,7 +4,8 @@ using Konsul.Mesh.Dns.Answers;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.ConfigEntries;
-using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.Catalog;
+using Konsul.Mesh.State.ConfigEntries;
 
 namespace Konsul.Mesh.Dns.Tests.Answers;
 

@@ -1,3 +1,4 @@
+using Konsul.Mesh.State.Authority;
 using Konsul.Mesh.State.Commands;
 using static Konsul.Mesh.State.Tests.StoreFixture;
 

@@ -153,7 +153,7 @@ public sealed class RotationTests
     [Fact]
     public void Table_OfAnEarlierProgram_IsWrittenWithoutTheNewMembers()
     {
-        var json = System.Text.Json.JsonSerializer.Serialize(Ca, StateJson.Default.CaTable);
+        var json = System.Text.Json.JsonSerializer.Serialize(Ca, CaJson.Default.CaTable);
 
         Assert.All((string[])["Config", "Rotation", "RotatedOutAt", "TrustedUntil", "LongestLeaf", "CrossSigned"], name => Assert.DoesNotContain(name, json, StringComparison.Ordinal));
     }

@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.State.Catalog;
-using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.Cluster;
 using static Konsul.Mesh.State.Tests.StoreFixture;
 
 namespace Konsul.Mesh.State.Tests.Catalog;

@@ -1,7 +1,7 @@
 using Konsul.Mesh.State.Cluster;
 using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.Events;
-using static Konsul.Mesh.State.Tests.StoreFixture;
+using Konsul.Mesh.State.Kv;
 
 namespace Konsul.Mesh.State.Tests.Cluster;
 

@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.ConfigEntries;
@@ -7,8 +6,13 @@ using Konsul.Mesh.Model.Queries;
 using Konsul.Mesh.Model.Sessions;
 using Konsul.Mesh.State.Acl;
 using Konsul.Mesh.State.Authority;
+using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.ConfigEntries;
 using Konsul.Mesh.State.Deadlines;
+using Konsul.Mesh.State.Kv;
+using Konsul.Mesh.State.Network;
+using Konsul.Mesh.State.Sessions;
 using Konsul.Mesh.State.Transactions;
 using static Konsul.Mesh.State.Tests.StoreFixture;
 
@@ -125,8 +129,8 @@ public sealed class CommandCodecTests
 
     [Theory]
     [InlineData(200, 1)]
-    [InlineData((byte)CommandKind.KvSet, 3)]
-    [InlineData((byte)CommandKind.Batch, 9)]
+    [InlineData(5, 3)]
+    [InlineData(1, 9)]
     public void Apply_UnknownKindOrVersion_ThrowsNamedException(byte kind, byte version)
     {
         var store = new StateStore();

@@ -1,4 +1,6 @@
+using Konsul.Mesh.State.Cluster;
 using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.Kv;
 
 namespace Konsul.Mesh.State.Tests.Commands;
 

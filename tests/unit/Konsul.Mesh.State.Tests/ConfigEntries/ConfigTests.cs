@@ -3,6 +3,7 @@ using Konsul.Mesh.Model.Authorization;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.ConfigEntries;
 using Konsul.Mesh.State.Events;
 using static Konsul.Mesh.State.Tests.StoreFixture;
 

@@ -1,6 +1,10 @@
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.State.Authority;
+using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.ConfigEntries;
 using Konsul.Mesh.State.Events;
+using Konsul.Mesh.State.Kv;
 using Konsul.Mesh.TestKit;
 using static Konsul.Mesh.State.Tests.StoreFixture;
 

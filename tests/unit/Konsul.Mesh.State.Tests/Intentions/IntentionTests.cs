@@ -3,6 +3,7 @@ using FsCheck.Fluent;
 using Konsul.Mesh.Model.Authorization;
 using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.ConfigEntries;
 using Konsul.Mesh.State.Intentions;
 using static Konsul.Mesh.State.Tests.StoreFixture;
 

@@ -1,7 +1,9 @@
 using Konsul.Mesh.Model.Kv;
 using Konsul.Mesh.Model.Sessions;
-using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Deadlines;
+using Konsul.Mesh.State.Kv;
+using Konsul.Mesh.State.Sessions;
 using static Konsul.Mesh.State.Tests.StoreFixture;
 
 namespace Konsul.Mesh.State.Tests.Kv;
@@ -106,7 +108,7 @@ public sealed class KvLockTests
         Lock("a", "1");
         _fixture.Do(new KvDelete { Key = "", Recurse = true });
 
-        Assert.True(_fixture.View.Sessions.Tables.Held.IsEmpty);
+        Assert.True(_fixture.View.Kv.Tables.Held.IsEmpty);
         _fixture.Do(new DestroySession { Key = "a" });
         Assert.Empty(_fixture.View.Deadlines);
     }

@@ -1,6 +1,8 @@
 using Konsul.Mesh.Model;
 using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.Events;
+using Konsul.Mesh.State.Kv;
+using Konsul.Mesh.State.Sessions;
 
 namespace Konsul.Mesh.State.Tests.Kv;
 

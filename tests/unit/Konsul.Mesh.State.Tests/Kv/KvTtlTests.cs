@@ -1,5 +1,5 @@
-using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.Deadlines;
+using Konsul.Mesh.State.Kv;
 
 namespace Konsul.Mesh.State.Tests.Kv;
 

@@ -1,5 +1,6 @@
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.Network;
 using static Konsul.Mesh.State.Tests.StoreFixture;
 
 namespace Konsul.Mesh.State.Tests.Network;

@@ -4,8 +4,12 @@ using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.Queries;
 using Konsul.Mesh.Model.Sessions;
+using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.ConfigEntries;
+using Konsul.Mesh.State.Network;
 using Konsul.Mesh.State.Queries;
+using Konsul.Mesh.State.Sessions;
 using static Konsul.Mesh.State.Tests.StoreFixture;
 
 namespace Konsul.Mesh.State.Tests.Queries;

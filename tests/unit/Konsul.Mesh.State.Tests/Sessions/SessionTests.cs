@@ -1,8 +1,10 @@
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Sessions;
+using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.Deadlines;
 using Konsul.Mesh.State.Events;
+using Konsul.Mesh.State.Sessions;
 using static Konsul.Mesh.State.Tests.StoreFixture;
 
 namespace Konsul.Mesh.State.Tests.Sessions;
@@ -71,7 +73,8 @@ public sealed class SessionTests
         Assert.Equal(("", 1UL, _fixture.Index), (entry.Session, entry.LockIndex, entry.ModifyIndex));
         Assert.True(locked < entry.ModifyIndex);
         Assert.True(watch.HasFired);
-        Assert.True(_fixture.View.Sessions.Tables.ByCheck.IsEmpty && _fixture.View.Sessions.Tables.ByNode.IsEmpty && _fixture.View.Sessions.Tables.Held.IsEmpty);
+        Assert.True(_fixture.View.Sessions.Tables.ByCheck.IsEmpty && _fixture.View.Sessions.Tables.ByNode.IsEmpty);
+        Assert.True(_fixture.View.Kv.Tables.Held.IsEmpty);
         Assert.Equal([DeadlineKind.LockDelay], _fixture.View.Deadlines.Select(d => d.Kind));
     }
 

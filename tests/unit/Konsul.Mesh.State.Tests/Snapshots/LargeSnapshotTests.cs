@@ -2,7 +2,6 @@ using System.Buffers.Binary;
 using System.Text;
 using FsCheck;
 using FsCheck.Fluent;
-using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.Kv;
 using Konsul.Mesh.State.Snapshots;
 
@@ -11,6 +10,9 @@ namespace Konsul.Mesh.State.Tests.Snapshots;
 /// <summary>Snapshots of more than one block of a megabyte.</summary>
 public sealed class LargeSnapshotTests
 {
+    private const byte KvSection = 7;
+    private const byte LastSection = 75;
+
     private const int Block = 1024 * 1024;
 
     [Fact]
@@ -25,8 +27,8 @@ public sealed class LargeSnapshotTests
             restored.Restore(new MemoryStream(Written(store.View)));
 
             return StateHash.Compute(restored.View) == StateHash.Compute(store.View)
-                && restored.View.RowDigest == store.View.RowDigest
-                && restored.View.RowDigest == new StateDigest().RowsOf(StateView.Empty, restored.View)
+                && restored.View.Tables.RowDigest == store.View.Tables.RowDigest
+                && restored.View.Tables.RowDigest == StateView.Schema.DigestRows(StateView.Schema.Empty, restored.View.Tables, new())
                 && restored.View.Kv.Count == list.Count;
         }).Check(Config.QuickThrowOnFailure.WithMaxTest(20).WithEndSize(30));
     }
@@ -103,22 +105,22 @@ public sealed class LargeSnapshotTests
     private static byte[] SnapshotOf(byte[][] rows)
     {
         var bytes = Written(new StateStore().View)[..SnapshotFormat.HeaderSize].ToList();
-        var (crc, end) = (uint.MaxValue, new byte[(8 * SnapshotFormat.Tables) + 4]);
+        var (crc, end) = (uint.MaxValue, new byte[(8 * LastSection) + 4]);
         foreach (var row in rows)
         {
-            bytes.AddRange(Record(SnapshotTable.Kv, row));
+            bytes.AddRange(Record(KvSection, row));
             crc = SnapshotFormat.Crc(row, crc);
         }
 
-        end[8 * ((int)SnapshotTable.Kv - 1)] = (byte)rows.Length;
-        BinaryPrimitives.WriteUInt32LittleEndian(end.AsSpan(8 * SnapshotFormat.Tables), crc);
-        return [.. bytes, .. Record(SnapshotTable.End, end)];
+        end[8 * (KvSection - 1)] = (byte)rows.Length;
+        BinaryPrimitives.WriteUInt32LittleEndian(end.AsSpan(8 * LastSection), crc);
+        return [.. bytes, .. Record(SnapshotFormat.End, end)];
     }
 
-    private static byte[] Record(SnapshotTable table, byte[] payload)
+    private static byte[] Record(byte table, byte[] payload)
     {
         var header = new byte[SnapshotFormat.RecordHeaderSize];
-        header[0] = (byte)table;
+        header[0] = table;
         BinaryPrimitives.WriteInt32LittleEndian(header.AsSpan(1), payload.Length);
         BinaryPrimitives.WriteUInt32LittleEndian(header.AsSpan(5), SnapshotFormat.Crc(payload, SnapshotFormat.Crc(header.AsSpan(0, 5))));
         return [.. header, .. payload];
@@ -127,7 +129,7 @@ public sealed class LargeSnapshotTests
     private static byte[] Key(string key)
     {
         var form = new RowEncoder();
-        form.Kv(key, new KvRow(Encoding.UTF8.GetBytes("value"), 0, 1, 1));
+        form.Text(key).Numbers(0, 1, 1).Bytes(Encoding.UTF8.GetBytes("value"));
         return form.Written.ToArray();
     }
 

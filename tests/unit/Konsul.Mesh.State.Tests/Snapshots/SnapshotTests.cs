@@ -2,7 +2,8 @@ using System.Buffers.Binary;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Sessions;
 using Konsul.Mesh.State.Catalog;
-using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.Kv;
+using Konsul.Mesh.State.Sessions;
 using Konsul.Mesh.State.Snapshots;
 using static Konsul.Mesh.State.Tests.StoreFixture;
 
@@ -92,7 +93,7 @@ public sealed class SnapshotTests
         var (view, hash) = (fixture.View, fixture.Hash());
 
         fixture.Set("a", "2");
-        fixture.Do(new Konsul.Mesh.State.Commands.Deregister { Node = "n1" });
+        fixture.Do(new Konsul.Mesh.State.Catalog.Deregister { Node = "n1" });
         var restored = new StateStore();
         restored.Restore(Written(view));
 
@@ -139,7 +140,7 @@ public sealed class SnapshotTests
         BinaryPrimitives.WriteUInt32LittleEndian(header.AsSpan(8), SnapshotFormat.SecondVersion);
         BinaryPrimitives.WriteUInt32LittleEndian(header.AsSpan(24), SnapshotFormat.Crc(header.AsSpan(0, 24)));
         old.Write(header);
-        while (now[at] != (byte)SnapshotTable.End)
+        while (now[at] != SnapshotFormat.End)
         {
             var record = now.AsSpan(at, SnapshotFormat.RecordHeaderSize + BinaryPrimitives.ReadInt32LittleEndian(now.AsSpan(at + 1)));
             at += record.Length;
@@ -159,7 +160,7 @@ public sealed class SnapshotTests
 
         BinaryPrimitives.WriteUInt32LittleEndian(end.AsSpan(8 * counts.Length), crc);
         var last = new byte[SnapshotFormat.RecordHeaderSize];
-        last[0] = (byte)SnapshotTable.End;
+        last[0] = SnapshotFormat.End;
         BinaryPrimitives.WriteInt32LittleEndian(last.AsSpan(1), end.Length);
         BinaryPrimitives.WriteUInt32LittleEndian(last.AsSpan(5), SnapshotFormat.Crc(end, SnapshotFormat.Crc(last.AsSpan(0, 5))));
         old.Write(last);

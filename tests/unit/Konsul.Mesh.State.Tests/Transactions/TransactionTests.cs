@@ -1,7 +1,9 @@
 using System.Text;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Sessions;
+using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.Sessions;
 using Konsul.Mesh.State.Transactions;
 using static Konsul.Mesh.State.Tests.StoreFixture;
 

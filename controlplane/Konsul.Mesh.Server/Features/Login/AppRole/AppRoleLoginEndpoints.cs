@@ -7,6 +7,7 @@ using Konsul.Mesh.Server.Features.Acl;
 using Konsul.Mesh.Server.Features.Keys;
 using Konsul.Mesh.Server.Features.Vault;
 using Konsul.Mesh.State;
+using Konsul.Mesh.State.Acl;
 using Konsul.Mesh.State.Commands;
 
 namespace Konsul.Mesh.Server.Features.Login.AppRole;

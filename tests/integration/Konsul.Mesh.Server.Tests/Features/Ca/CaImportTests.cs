@@ -5,7 +5,8 @@ using System.Text.Json;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Server.Features.Ca;
 using Konsul.Mesh.Server.Tests.Functional;
-using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State;
+using Konsul.Mesh.State.Cluster;
 using Konsul.Mesh.TestKit;
 
 namespace Konsul.Mesh.Server.Tests.Features.Ca;

@@ -1,6 +1,7 @@
 using System.Net;
 using Konsul.Mesh.Server.Features.Federation;
 using Konsul.Mesh.Server.Tests.Functional;
+using Konsul.Mesh.State;
 using Konsul.Mesh.State.Cluster;
 using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.TestKit;

@@ -5,7 +5,6 @@ using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Features.Keys;
 using Konsul.Mesh.Server.Tests.Functional;
 using Konsul.Mesh.State.Cluster;
-using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.TestKit;
 using static Konsul.Mesh.Server.Tests.Features.Keys.KeyTesting;
 

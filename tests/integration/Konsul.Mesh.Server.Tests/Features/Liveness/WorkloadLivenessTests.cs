@@ -4,6 +4,7 @@ using Konsul.Mesh.Api.Features.Workloads;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Server.Features.Liveness;
 using Konsul.Mesh.State;
+using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.TestKit;
 

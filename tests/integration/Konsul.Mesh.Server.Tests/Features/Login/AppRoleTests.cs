@@ -5,6 +5,7 @@ using System.Text.Json;
 using Konsul.Mesh.Server.Features.Login.AppRole;
 using Konsul.Mesh.Server.Tests.Features.Acl;
 using Konsul.Mesh.Server.Tests.Functional;
+using Konsul.Mesh.State;
 using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.TestKit;
 using VaultSharp;

@@ -4,7 +4,6 @@ using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Server.Features.Login;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Cluster;
-using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.Telemetry.Families;
 using Konsul.Mesh.Telemetry.Metrics;
 using Konsul.Mesh.TestKit;

@@ -5,7 +5,8 @@ using Konsul.Mesh.Discovery.Configuration;
 using Konsul.Mesh.Discovery.Translation;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Server.Tests.Functional;
-using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State;
+using Konsul.Mesh.State.Kv;
 using Konsul.Mesh.TestKit;
 using Konsul.Mesh.Wire.V1;
 
@@ -57,7 +58,7 @@ internal sealed class VictimServer : IAsyncDisposable
     public async Task CheckAsync(Principal principal, string request, Func<Task<(bool Succeeded, byte[] Response)>> send)
     {
         var (server, changes) = (Acl.Server.Server, 0);
-        void Count(State.Events.StateChange change) => changes++;
+        void Count(State.StateChange change) => changes++;
         var before = server.StateIndex;
         server.Store.Changed += Count;
         var (succeeded, response) = await send();

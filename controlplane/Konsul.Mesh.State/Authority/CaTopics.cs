@@ -1,0 +1,11 @@
+using Konsul.Mesh.State.Events;
+
+namespace Konsul.Mesh.State.Authority;
+
+public static class CaTopics
+{
+    extension(Topic)
+    {
+        public static Topic CaRoots => new("CaRoots", "");
+    }
+}

@@ -1,0 +1,10 @@
+using System.Collections.Immutable;
+using Konsul.Mesh.State.Commands;
+
+namespace Konsul.Mesh.State.Catalog;
+
+/// <summary>Stores check results, skipping deregistered checks. Fails as not found only if none of them exists.</summary>
+public sealed record UpdateChecks : Command
+{
+    public required ImmutableArray<CheckUpdate> Updates { get; init; }
+}

@@ -1,7 +1,0 @@
-namespace Konsul.Mesh.State.Commands;
-
-/// <summary>
-/// Enables virtual addresses and assigns them to existing mesh services. Proposed once, when all servers support it, so earlier log entries
-/// keep the meaning that they had for older versions.
-/// </summary>
-public sealed record AssignVirtualAddresses : Command;

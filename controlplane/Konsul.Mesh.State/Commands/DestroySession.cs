@@ -1,8 +1,0 @@
-namespace Konsul.Mesh.State.Commands;
-
-/// <summary>Succeeds even if the target does not exist.</summary>
-public sealed record DestroySession : Command
-{
-    /// <summary>The id with its namespace, see <see cref="Model.NamespacedKey"/>.</summary>
-    public required string Key { get; init; }
-}

@@ -1,0 +1,3 @@
+namespace Konsul.Mesh.State.Sessions;
+
+internal readonly record struct SessionEnded(string Key);
