@@ -7,6 +7,7 @@ using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Server.Features.Secrets;
 using Konsul.Mesh.Server.Features.Vault;
+using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.State;
 
 namespace Konsul.Mesh.Server.Features.Database;
@@ -46,7 +47,7 @@ internal sealed class DatabaseEndpoints(ReplicatedState state, DatabaseStore sto
     });
 
     private static JsonObject? ShowRole(StateView view, string name) =>
-        DatabaseStore.Roles.Read(view, name).Value is not { } role ? null : new()
+        DatabaseStore.Roles.Read(view, name) is not { } role ? null : new()
         {
             ["db_name"] = role.Connection,
             ["member_of"] = VaultApi.Strings(role.MemberOf),
@@ -55,7 +56,7 @@ internal sealed class DatabaseEndpoints(ReplicatedState state, DatabaseStore sto
         };
 
     private ApiRoute[] Collection<T>(
-        string path, SecretTable<T> table, Func<StateView, string, JsonObject?> show, Func<ApiContext, string, Task> write,
+        string path, RecordStore<T> table, Func<StateView, string, JsonObject?> show, Func<ApiContext, string, Task> write,
         Func<ApiContext, string, Task> delete)
         where T : class
     {
@@ -96,16 +97,16 @@ internal sealed class DatabaseEndpoints(ReplicatedState state, DatabaseStore sto
         }
 
         var encrypted = await store.EncryptAsync(name, connection, context.Aborted);
-        await state.ProposeAsync(DatabaseStore.Connections.Write(name, encrypted, null), context.Aborted);
+        await state.ProposeAsync(DatabaseStore.Connections.Write(encrypted, name), context.Aborted);
     }
 
     private Task DeleteConnectionAsync(ApiContext context, string name) => state.UpdateAsync(
         view =>
         {
             var (roles, leases) = (DatabaseStore.Roles, DatabaseStore.Leases);
-            if (roles.Ids(view).FirstOrDefault(role => roles.Read(view, role).Value!.Connection == name) is { } used)
+            if (roles.Ids(view).FirstOrDefault(role => roles.Read(view, role)!.Connection == name) is { } used)
                 throw new ApiException(409, $"The role {used} uses this connection; delete it first");
-            return leases.Ids(view).Count(id => leases.Read(view, id).Value!.Role.Connection == name) is > 0 and var count
+            return leases.Ids(view).Count(id => leases.Read(view, id)!.Role.Connection == name) is > 0 and var count
                 ? throw new ApiException(409, $"This connection is needed to revoke {count} leases; revoke them first")
                 : [DatabaseStore.Connections.Delete(name)];
         },
@@ -117,9 +118,9 @@ internal sealed class DatabaseEndpoints(ReplicatedState state, DatabaseStore sto
         await state.UpdateAsync(
             view =>
             {
-                var (old, index) = DatabaseStore.Roles.Read(view, name);
+                var (old, index) = DatabaseStore.Roles.ReadWithIndex(view, name);
                 var connection = request.Text("db_name") ?? old?.Connection ?? request.Required("db_name");
-                if (DatabaseStore.Connections.Read(view, connection).Value is null)
+                if (DatabaseStore.Connections.Read(view, connection) is null)
                     throw ApiException.BadRequest("db_name must name a connection under database/config");
                 if ((request.List("member_of") ?? old?.MemberOf) is not [_, ..] groups
                     || groups.Any(group => Encoding.UTF8.GetByteCount(group) is 0 or > MaxIdentifierBytes || group.Contains('\0')))
@@ -132,7 +133,7 @@ internal sealed class DatabaseEndpoints(ReplicatedState state, DatabaseStore sto
                 max ??= ttl > DefaultMaxTtl ? ttl : DefaultMaxTtl;
                 ttl ??= max < DefaultTtl ? max : DefaultTtl;
                 return ttl <= max
-                    ? [DatabaseStore.Roles.Write(name, new DatabaseRole(connection, groups, ttl.Value, max.Value), index)]
+                    ? [DatabaseStore.Roles.Write(new DatabaseRole(connection, groups, ttl.Value, max.Value), name, index)]
                     : throw ApiException.BadRequest("default_ttl must not exceed max_ttl");
             },
             context.Aborted);

@@ -23,7 +23,7 @@ internal sealed class DatabaseLeases(ReplicatedState state, DatabaseStore store,
     public async Task<(string Id, Lease Lease, string Password)> IssueAsync(string name, CancellationToken cancellation)
     {
         await state.BarrierAsync(cancellation);
-        if (DatabaseStore.Roles.Read(state.View, name) is not ({ } role, var index))
+        if (DatabaseStore.Roles.ReadWithIndex(state.View, name) is not ({ } role, var index))
             throw ApiException.BadRequest($"unknown role: {name}");
 
         // Connecting first keeps an outage from filling the state with leases.
@@ -34,8 +34,8 @@ internal sealed class DatabaseLeases(ReplicatedState state, DatabaseStore store,
 
         // Rewriting the role unchanged proves that it, and so its connection, still exists.
         await state.UpdateAsync(
-            view => DatabaseStore.Roles.Read(view, name).Index == index
-                ? [DatabaseStore.Roles.Write(name, role, index), DatabaseStore.Leases.Write(id, lease, 0)]
+            view => DatabaseStore.Roles.IndexOf(view, name) == index
+                ? [DatabaseStore.Roles.Write(role, name, index), DatabaseStore.Leases.Write(lease, id, 0)]
                 : throw new ApiException(503, $"The role {name} changed during the request; retry"),
             cancellation);
 
@@ -45,14 +45,14 @@ internal sealed class DatabaseLeases(ReplicatedState state, DatabaseStore store,
         {
             await session.CreateAsync(lease, password);
             await state.BarrierAsync(cancellation);
-            if (DatabaseStore.Leases.Read(state.View, id).Value is { Revoked: false })
+            if (DatabaseStore.Leases.Read(state.View, id) is { Revoked: false })
                 return (id, lease, password);
             throw new ApiException(503, "The lease ended before the database had created the user");
         }
         catch (Exception e) when (e is ApiException or OperationCanceledException)
         {
             // Written even if the lease is gone by now: it may have been swept before the user existed.
-            await state.ProposeAsync(DatabaseStore.Leases.Write(id, lease with { Revoked = true }, null), CancellationToken.None);
+            await state.ProposeAsync(DatabaseStore.Leases.Write(lease with { Revoked = true }, id), CancellationToken.None);
             throw;
         }
     }
@@ -65,7 +65,7 @@ internal sealed class DatabaseLeases(ReplicatedState state, DatabaseStore store,
             async view =>
             {
                 var now = time.GetUtcNow();
-                if (DatabaseStore.Leases.Read(view, id) is not ({ } lease, var index) || lease.HasEnded(now))
+                if (DatabaseStore.Leases.ReadWithIndex(view, id) is not ({ } lease, var index) || lease.HasEnded(now))
                     throw InvalidLease();
                 var (wanted, latest) = (now + (increment ?? lease.Role.DefaultTtl), lease.Issued + lease.Role.MaxTtl);
                 renewed = lease with { Expires = wanted < latest ? wanted : latest };
@@ -74,7 +74,7 @@ internal sealed class DatabaseLeases(ReplicatedState state, DatabaseStore store,
                 await using var session = await OpenAsync(lease.Role.Connection, cancellation);
                 if (!await session.TryExtendAsync(renewed))
                     throw InvalidLease();
-                return [DatabaseStore.Leases.Write(id, renewed, index)];
+                return [DatabaseStore.Leases.Write(renewed, id, index)];
             },
             cancellation);
         return renewed!;
@@ -83,16 +83,16 @@ internal sealed class DatabaseLeases(ReplicatedState state, DatabaseStore store,
     /// <summary>Ends the lease in the log. From then on it cannot be renewed, and the leader drops its user.</summary>
     /// <param name="onlyIfEnded">Leaves a lease alone that was renewed in the meantime.</param>
     public Task RevokeAsync(string id, bool onlyIfEnded, CancellationToken cancellation) => state.UpdateAsync(
-        view => DatabaseStore.Leases.Read(view, id) is ({ Revoked: false } lease, var index)
+        view => DatabaseStore.Leases.ReadWithIndex(view, id) is ({ Revoked: false } lease, var index)
             && (!onlyIfEnded || lease.HasEnded(time.GetUtcNow()))
-                ? [DatabaseStore.Leases.Write(id, lease with { Revoked = true }, index)]
+                ? [DatabaseStore.Leases.Write(lease with { Revoked = true }, id, index)]
                 : [],
         cancellation);
 
     /// <summary>Drops the user of a revoked lease and then removes the lease.</summary>
     public async Task DropAsync(PostgresSession session, string id, CancellationToken cancellation)
     {
-        if (DatabaseStore.Leases.Read(state.View, id) is not ({ Revoked: true } lease, var index))
+        if (DatabaseStore.Leases.ReadWithIndex(state.View, id) is not ({ Revoked: true } lease, var index))
             return;
         if (!await session.DropAsync(lease))
         {

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Konsul.Mesh.Server.Features.Keys;
 using Konsul.Mesh.Server.Features.Secrets;
+using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.State;
 
 namespace Konsul.Mesh.Server.Features.Database;
@@ -9,14 +10,14 @@ namespace Konsul.Mesh.Server.Features.Database;
 internal sealed class DatabaseStore(IDataCipher cipher)
 {
     /// <summary>Encrypted <see cref="DatabaseConnection"/> records.</summary>
-    public static SecretTable<byte[]> Connections { get; } = new("database/connections", DatabaseJson.Default.ByteArray);
+    public static RecordStore<byte[]> Connections { get; } = new("database/connections/", DatabaseJson.Default.ByteArray, secret: true);
 
-    public static SecretTable<DatabaseRole> Roles { get; } = new("database/roles", DatabaseJson.Default.DatabaseRole);
+    public static RecordStore<DatabaseRole> Roles { get; } = new("database/roles/", DatabaseJson.Default.DatabaseRole, secret: true);
 
     /// <summary>By lease ID.</summary>
-    public static SecretTable<Lease> Leases { get; } = new("leases", DatabaseJson.Default.Lease);
+    public static RecordStore<Lease> Leases { get; } = new("leases/", DatabaseJson.Default.Lease, secret: true);
 
-    public DatabaseConnection? Connection(StateView view, string name) => Connections.Read(view, name).Value is { } encrypted
+    public DatabaseConnection? Connection(StateView view, string name) => Connections.Read(view, name) is { } encrypted
         ? JsonSerializer.Deserialize(cipher.Decrypt(encrypted, CipherContext(name)), DatabaseJson.Default.DatabaseConnection)
         : null;
 

@@ -79,7 +79,7 @@ internal sealed class LeaseEndpoints(DatabaseLeases leases, BlockingQueries quer
     {
         var id = LeaseId(context, await VaultRequest.ReadAsync(context, "lease_id"));
         var view = await queries.ViewAsync(context);
-        var lease = DatabaseStore.Leases.Read(view, id).Value ?? throw DatabaseLeases.InvalidLease();
+        var lease = DatabaseStore.Leases.Read(view, id) ?? throw DatabaseLeases.InvalidLease();
         await context.DataAsync(new JsonObject
         {
             ["id"] = id,
@@ -126,7 +126,7 @@ internal sealed class LeaseEndpoints(DatabaseLeases leases, BlockingQueries quer
         }
 
         var view = await queries.ViewAsync(context);
-        foreach (var group in ids.GroupBy(id => DatabaseStore.Leases.Read(view, id).Value?.Role.Connection).Where(g => g.Key is not null))
+        foreach (var group in ids.GroupBy(id => DatabaseStore.Leases.Read(view, id)?.Role.Connection).Where(g => g.Key is not null))
         {
             try
             {

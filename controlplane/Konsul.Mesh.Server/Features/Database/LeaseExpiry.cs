@@ -46,7 +46,7 @@ internal sealed class LeaseExpiry : IAsyncDisposable
         var index = IsLeader ? view.Kv.LastChange(table.KeyOf(""), _ => true) : 0;
         if (index == _scanned)
             return;
-        var leases = index == 0 ? [] : table.Ids(view).Select(id => (Id: id, Lease: table.Read(view, id).Value!));
+        var leases = index == 0 ? [] : table.Ids(view).Select(id => (Id: id, Lease: table.Read(view, id)!));
         (_byConnection, _scanned) = (leases.ToLookup(l => l.Lease.Role.Connection, StringComparer.Ordinal), index);
 
         foreach (var name in _sweeps.Keys.Where(name => !_byConnection.Contains(name)).ToList())

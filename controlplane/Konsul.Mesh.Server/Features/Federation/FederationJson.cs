@@ -13,11 +13,11 @@ namespace Konsul.Mesh.Server.Features.Federation;
 [JsonSourceGenerationOptions(RespectNullableAnnotations = true)]
 internal sealed partial class FederationJson : JsonSerializerContext
 {
-    public static SystemRecord<PrimaryClaim> Primary => field ??= new("primary", Default.PrimaryClaim);
+    public static RecordStore<PrimaryClaim> Primary => field ??= new("primary", Default.PrimaryClaim);
 
-    public static SystemRecord<StoredDatacenter> Datacenters => field ??= new("datacenters/", Default.StoredDatacenter);
+    public static RecordStore<StoredDatacenter> Datacenters => field ??= new("datacenters/", Default.StoredDatacenter);
 
-    public static SystemRecord<ReplicationProgress> Progress => field ??= new("replication/progress", Default.ReplicationProgress);
+    public static RecordStore<ReplicationProgress> Progress => field ??= new("replication/progress", Default.ReplicationProgress);
 
-    public static SystemRecord<ReplicationConfig> Config => field ??= new("replication/config", Default.ReplicationConfig);
+    public static RecordStore<ReplicationConfig> Config => field ??= new("replication/config", Default.ReplicationConfig);
 }

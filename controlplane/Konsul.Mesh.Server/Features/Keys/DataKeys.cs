@@ -10,7 +10,7 @@ namespace Konsul.Mesh.Server.Features.Keys;
 /// <param name="Keys">Oldest first; the last one encrypts new values.</param>
 internal sealed record DataKeys(string KekId, ImmutableArray<WrappedDataKey> Keys)
 {
-    private static readonly SystemRecord<DataKeys> Record = new("data-keys", KeysJson.Default.DataKeys);
+    private static readonly RecordStore<DataKeys> Record = new("data-keys", KeysJson.Default.DataKeys);
 
     /// <summary>The key-encryption keys that were in use before, oldest first. A rotation never returns to one.</summary>
     public ImmutableArray<string> RetiredKekIds { get => field.IsDefault ? [] : field; init; }
@@ -20,9 +20,5 @@ internal sealed record DataKeys(string KekId, ImmutableArray<WrappedDataKey> Key
     public static DataKeys? Read(StateView view) => Record.Read(view);
 
     /// <summary>A write that succeeds only if the record is still as it is in <paramref name="view"/>.</summary>
-    public KvSet Replace(StateView view)
-    {
-        var write = Record.Write(this);
-        return write with { Cas = view.Kv.Get(write.Key)?.ModifyIndex ?? 0 };
-    }
+    public KvSet Replace(StateView view) => Record.Write(this, cas: Record.IndexOf(view));
 }

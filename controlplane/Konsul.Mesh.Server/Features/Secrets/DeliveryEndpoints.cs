@@ -37,7 +37,7 @@ internal sealed class DeliveryEndpoints(
         var secrets = new JsonArray();
         foreach (var path in table.Ids(view, where: IsDelivered))
         {
-            var metadata = table.Read(view, path).Value!;
+            var metadata = table.Read(view, path)!;
             if (store.Read(view, path, metadata, metadata.Current) is not { } fields)
                 continue;
             context.AuditResource($"secret:{path}");

@@ -85,7 +85,7 @@ internal sealed class SecretEndpoints(SecretStore store, BlockingQueries queries
         var key = SecretStore.Metadata.KeyOf(SecretGuard.Require(context, AclAccess.Read, context.Parameter));
         var view = await queries.ReadAsync<StateView>(
             context, [Topic.KvKey(key)], view => new(view.Kv.EntryIndex(key), view, Missing: view.Kv.Get(key) is null));
-        return (view, SecretStore.Metadata.Read(view, context.Parameter).Value ?? throw VaultApi.NotFound());
+        return (view, SecretStore.Metadata.Read(view, context.Parameter) ?? throw VaultApi.NotFound());
     }
 
     /// <summary>A deleted or destroyed version is a 404 that still has its metadata.</summary>

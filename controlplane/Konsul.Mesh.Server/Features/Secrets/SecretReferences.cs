@@ -29,7 +29,7 @@ internal sealed class SecretReferences(SecretStore store, SecretGuard guard) : I
         context.Http.Response.Headers.CacheControl = "no-store";
 
         // Not a 404, which KV clients take for a missing key.
-        var fields = SecretStore.Metadata.Read(view, path).Value is { } metadata
+        var fields = SecretStore.Metadata.Read(view, path) is { } metadata
             ? store.Read(view, path, metadata, metadata.Current)
             : null;
         var value = (field is null ? fields : fields?[field]) ?? throw new ApiException(

@@ -5,6 +5,7 @@ using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Server.Features.Keys;
 using Konsul.Mesh.Server.Features.Vault;
+using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.Kv;
@@ -17,7 +18,7 @@ internal sealed class SecretStore(ReplicatedState state, IDataCipher cipher, Tim
     /// <summary>Deleting every version must fit in one batch.</summary>
     public const int MaxVersions = 1000;
 
-    public static SecretTable<SecretMetadata> Metadata { get; } = new("metadata", SecretJson.Default.SecretMetadata);
+    public static RecordStore<SecretMetadata> Metadata { get; } = new("metadata/", SecretJson.Default.SecretMetadata, secret: true);
 
     /// <summary>The fields of a version; null if it is unknown, deleted or destroyed.</summary>
     public JsonObject? Read(StateView view, string path, SecretMetadata metadata, int version) =>
@@ -53,7 +54,7 @@ internal sealed class SecretStore(ReplicatedState state, IDataCipher cipher, Tim
             var value = await cipher.EncryptAsync(plaintext, CipherContext(path, version), cancellation);
             written = metadata;
             var store = new KvSet { Key = ValueKey(path, version), Value = value };
-            return [Metadata.Write(path, metadata, index), store, .. Drop(path, dropped)];
+            return [Metadata.Write(metadata, path, index), store, .. Drop(path, dropped)];
         }
     }
 
@@ -73,13 +74,13 @@ internal sealed class SecretStore(ReplicatedState state, IDataCipher cipher, Tim
             if (mustExist && index == 0)
                 throw VaultApi.NotFound();
             change(metadata);
-            return [Metadata.Write(path, metadata, index)];
+            return [Metadata.Write(metadata, path, index)];
         },
         cancellation);
 
     /// <summary>Removes the metadata and every version.</summary>
     public Task RemoveAsync(string path, CancellationToken cancellation) => state.UpdateAsync(
-        view => Metadata.Read(view, path) is ({ } metadata, var index)
+        view => Metadata.ReadWithIndex(view, path) is ({ } metadata, var index)
             ? [Metadata.Delete(path, index), .. Drop(path, metadata.Versions.Keys)]
             : [],
         cancellation);
@@ -93,7 +94,7 @@ internal sealed class SecretStore(ReplicatedState state, IDataCipher cipher, Tim
 
     private (SecretMetadata Metadata, ulong Index) Touch(StateView view, string path)
     {
-        var ((metadata, index), now) = (Metadata.Read(view, path), time.GetUtcNow());
+        var ((metadata, index), now) = (Metadata.ReadWithIndex(view, path), time.GetUtcNow());
         return (metadata is null ? new SecretMetadata(now, now) : metadata with { Updated = now }, index);
     }
 
@@ -101,12 +102,12 @@ internal sealed class SecretStore(ReplicatedState state, IDataCipher cipher, Tim
         string path, int[]? versions, Func<SecretVersion, SecretVersion> change, CancellationToken cancellation) => state.UpdateAsync(
         view =>
         {
-            if (Metadata.Read(view, path) is not ({ } metadata, var index))
+            if (Metadata.ReadWithIndex(view, path) is not ({ } metadata, var index))
                 return [];
             var changed = (versions ?? [metadata.Current]).Distinct()
                 .Where(version => metadata.Versions.GetValueOrDefault(version) is { Destroyed: false }).ToList();
             changed.ForEach(version => metadata.Versions[version] = change(metadata.Versions[version]));
-            return [Metadata.Write(path, metadata, index), .. Drop(path, changed.Where(version => metadata.Versions[version].Destroyed))];
+            return [Metadata.Write(metadata, path, index), .. Drop(path, changed.Where(version => metadata.Versions[version].Destroyed))];
         },
         cancellation);
 }

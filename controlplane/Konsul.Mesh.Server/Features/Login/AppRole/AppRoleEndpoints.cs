@@ -127,8 +127,8 @@ internal sealed class AppRoleEndpoints(AclApi api, ReplicatedState state, IDataC
         {
             var view = state.View;
             var old = AppRoleJson.Roles.Read(view, name) ?? new StoredRole(SecretIds.New(), [], default, default, default, 0);
-            var index = AppRoleJson.IndexOf(view, AppRoleJson.Roles, name);
-            var set = AppRoleJson.Roles.Write(Update(old, body, view.Acl), name) with { Cas = index };
+            var index = AppRoleJson.Roles.IndexOf(view, name);
+            var set = AppRoleJson.Roles.Write(Update(old, body, view.Acl), name, index);
             write = new Batch { Commands = [set, AppRoleJson.RoleNames.Write(name, old.RoleId)] };
         }
         while (!await state.CheckAndSetAsync(write, context.Aborted));
@@ -143,7 +143,7 @@ internal sealed class AppRoleEndpoints(AclApi api, ReplicatedState state, IDataC
             {
                 Commands =
                 [
-                    AppRoleJson.Roles.Delete(name) with { Cas = AppRoleJson.IndexOf(view, AppRoleJson.Roles, name) },
+                    AppRoleJson.Roles.Delete(name, AppRoleJson.Roles.IndexOf(view, name)),
                     AppRoleJson.RoleNames.Delete(role.RoleId),
                     AppRoleJson.Secrets.Delete($"{role.RoleId}/") with { Recurse = true },
                 ],

@@ -13,19 +13,15 @@ namespace Konsul.Mesh.Server.Features.Login.AppRole;
 internal sealed partial class AppRoleJson : JsonSerializerContext
 {
     /// <summary>By name.</summary>
-    public static SystemRecord<StoredRole> Roles => field ??= new("approle/roles/", Default.StoredRole);
+    public static RecordStore<StoredRole> Roles => field ??= new("approle/roles/", Default.StoredRole);
 
     /// <summary>By role ID.</summary>
-    public static SystemRecord<string> RoleNames => field ??= new("approle/role-ids/", Default.String);
+    public static RecordStore<string> RoleNames => field ??= new("approle/role-ids/", Default.String);
 
     /// <summary>By <see cref="SecretKey"/>.</summary>
-    public static SystemRecord<StoredSecretId> Secrets => field ??= new("approle/secret-ids/", Default.StoredSecretId);
+    public static RecordStore<StoredSecretId> Secrets => field ??= new("approle/secret-ids/", Default.StoredSecretId);
 
     /// <summary>A secret ID has 122 random bits, so its hash needs no salt or stretching.</summary>
     public static string SecretKey(StoredRole role, string secretId) =>
         $"{role.RoleId}/{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(secretId)))}";
-
-    /// <summary>The CAS index of a record; zero if there is none.</summary>
-    public static ulong IndexOf<T>(StateView view, SystemRecord<T> record, string id)
-        where T : class => view.Kv.Get(record.Delete(id).Key)?.ModifyIndex ?? 0;
 }

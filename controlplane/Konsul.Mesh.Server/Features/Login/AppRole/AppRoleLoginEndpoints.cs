@@ -48,11 +48,11 @@ internal sealed class AppRoleLoginEndpoints(
             _ = cipher.Decrypt(secret.Seal, StoredSecretId.SealContext(key));
             var token = NewToken(view, name, role, secret);
             var store = new SetAcl<AclToken> { Record = token, IsNew = true };
-            var index = AppRoleJson.IndexOf(view, AppRoleJson.Secrets, key);
+            var index = AppRoleJson.Secrets.IndexOf(view, key);
             Command command = secret.UsesLeft switch
             {
                 0 => store,
-                1 => new Batch { Commands = [AppRoleJson.Secrets.Delete(key) with { Cas = index }, store] },
+                1 => new Batch { Commands = [AppRoleJson.Secrets.Delete(key, index), store] },
                 _ => new Batch
                 {
                     Commands =
