@@ -2,6 +2,7 @@ using System.Net.Sockets;
 using Konsul.Mesh.Etcd.Protocol;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Hosting.Options;
+using Konsul.Mesh.Server.Composition;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Features.Audit;
 using Konsul.Mesh.Server.Features.EtcdGateway;

@@ -5,6 +5,7 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Hosting.Lifecycle;
+using Konsul.Mesh.Server.Composition;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Features.Audit;
 using Konsul.Mesh.Server.Features.Ca;

@@ -3,11 +3,11 @@ using Konsul.Mesh.Etcd.Client;
 using Konsul.Mesh.Etcd.Configuration;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Log;
-using Konsul.Mesh.Raft.Host.Audit;
 using Konsul.Mesh.Raft.Host.Cluster;
 using Konsul.Mesh.Raft.Host.Consensus;
 using Konsul.Mesh.Raft.Host.Peers;
 using Konsul.Mesh.Raft.Host.Storage;
+using Konsul.Mesh.Server.Composition;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Features.Cluster;
 using Konsul.Mesh.Server.Replication;
@@ -39,9 +39,6 @@ internal sealed class ServerLog : IAsyncDisposable
 
     /// <summary>Null when the log is in etcd.</summary>
     public ClusterNode? Node { get; private set; }
-
-    /// <summary>Null until it is open.</summary>
-    public IAuditedLog? Audited => Node is not null ? Node : Etcd;
 
     /// <summary>Null when using Raft, or before the log is open.</summary>
     public EtcdLog? Etcd { get; private set; }

@@ -2,6 +2,7 @@ using Konsul.Mesh.Api.Features.Registration;
 using Konsul.Mesh.Hosting;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Hosting.Options;
+using Konsul.Mesh.Server.Composition;
 using Konsul.Mesh.Server.Configuration;
 using Microsoft.Extensions.Logging;
 

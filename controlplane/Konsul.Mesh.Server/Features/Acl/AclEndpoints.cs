@@ -3,7 +3,6 @@ using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Api.Replication;
-using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Server.Features.Federation;
 using Konsul.Mesh.State.Acl;
 using Konsul.Mesh.State.Commands;

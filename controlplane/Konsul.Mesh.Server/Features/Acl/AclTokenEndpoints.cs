@@ -2,7 +2,6 @@ using Konsul.Mesh.Api.Authorization;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Model.Acl;
-using Konsul.Mesh.Model.Text;
 using Konsul.Mesh.State.Acl;
 
 namespace Konsul.Mesh.Server.Features.Acl;

@@ -1,19 +1,11 @@
-using System.Text;
-using System.Text.Json;
 using Konsul.Mesh.Api.Errors;
-using Konsul.Mesh.Api.Features.HealthChecks;
-using Konsul.Mesh.Api.Features.Workloads;
 using Konsul.Mesh.Api.Replication;
-using Konsul.Mesh.Discovery;
 using Konsul.Mesh.Log;
 using Konsul.Mesh.Raft.Host;
 using Konsul.Mesh.Raft.Host.Cluster;
 using Konsul.Mesh.Raft.Host.Peers;
 using Konsul.Mesh.Raft.Host.Peers.Calls;
-using Konsul.Mesh.Server.Features.Ca;
 using Konsul.Mesh.Server.Features.Keys;
-using Konsul.Mesh.Server.Features.Liveness;
-using Konsul.Mesh.Server.Features.Proxies;
 using Konsul.Mesh.Server.Features.Sessions;
 using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.State.Cluster;
@@ -23,8 +15,8 @@ namespace Konsul.Mesh.Server.Features.Cluster;
 
 /// <summary>Handles server-to-server calls other than consensus.</summary>
 internal sealed class ClusterHost(
-    ReplicatedState state, Keyring keys, DiscoveryService discovery, DeadlineService deadlines, Func<TrustReport> trust,
-    Heartbeats heartbeats, TtlRouter ttl, Func<ushort, ReadOnlyMemory<byte>, byte[]?> observability) : IClusterHost
+    ReplicatedState state, Keyring keys, DeadlineService deadlines,
+    IReadOnlyDictionary<ushort, Func<ReadOnlyMemory<byte>, byte[]?>> calls) : IClusterHost
 {
     public Keyring Keys => keys;
 
@@ -78,17 +70,7 @@ internal sealed class ClusterHost(
     }
 
     /// <summary>The calls that servers make on either engine; null for any other kind.</summary>
-    public byte[]? Report(ushort kind, ReadOnlyMemory<byte> body) => kind switch
-    {
-        PeerCallKind.ListProxies => ConnectedProxyResponse.ToJson(discovery, Encoding.UTF8.GetString(body.Span)).ToArray(),
-        PeerCallKind.GetTrustReport => trust().ToJson(),
-        PeerCallKind.ListConnected => ConnectedSidecars.Encode(state.View.Catalog, discovery, heartbeats),
-        PeerCallKind.UpdateTtl => ttl.OnCall(body),
-        PeerCallKind.GetKeyReport => JsonSerializer.SerializeToUtf8Bytes(keys.Report(), KeysJson.Default.KeyReport),
-        PeerCallKind.PrepareKey =>
-            JsonSerializer.SerializeToUtf8Bytes(keys.Prepare(Encoding.ASCII.GetString(body.Span)), KeysJson.Default.KeyReport),
-        _ => observability(kind, body),
-    };
+    public byte[]? Report(ushort kind, ReadOnlyMemory<byte> body) => calls.GetValueOrDefault(kind)?.Invoke(body);
 
     public static ServerMember Describe(ulong node, ServerAddresses addresses, string version) => new()
     {

@@ -1,6 +1,5 @@
 using System.Text.Json;
 using Konsul.Mesh.Server.Features.Keys;
-using Konsul.Mesh.Server.Features.Secrets;
 using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.State;
 

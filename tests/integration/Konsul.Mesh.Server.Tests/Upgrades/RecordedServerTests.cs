@@ -1,6 +1,7 @@
 using Konsul.Mesh.Api.Features.Registration;
 using Konsul.Mesh.Releases;
 using Konsul.Mesh.Releases.Recordings;
+using Konsul.Mesh.Server.Composition;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Startup;
 using Konsul.Mesh.TestKit;

@@ -2,7 +2,6 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json.Serialization;
 using Konsul.Mesh.Server.Replication;
-using Konsul.Mesh.State;
 
 namespace Konsul.Mesh.Server.Features.Login.AppRole;
 

@@ -7,7 +7,7 @@ using Konsul.Mesh.Telemetry.Families;
 using Konsul.Mesh.Telemetry.Logging;
 using Konsul.Mesh.Telemetry.Metrics;
 
-namespace Konsul.Mesh.Server.Startup;
+namespace Konsul.Mesh.Server.Composition;
 
 /// <summary>The server's host dependencies. Tests supply their own clock and sinks.</summary>
 internal sealed record ServerParts(

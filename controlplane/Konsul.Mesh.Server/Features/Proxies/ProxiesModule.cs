@@ -1,0 +1,31 @@
+using System.Text;
+using Konsul.Mesh.Discovery;
+using Konsul.Mesh.Discovery.Configuration;
+using Konsul.Mesh.Discovery.Remote;
+using Konsul.Mesh.Discovery.Streams;
+using Konsul.Mesh.Model.Intentions;
+using Konsul.Mesh.Server.Composition;
+using Konsul.Mesh.Server.Replication;
+
+namespace Konsul.Mesh.Server.Features.Proxies;
+
+/// <summary>The discovery stream and the list of connected proxies.</summary>
+internal static class ProxiesModule
+{
+    public static DiscoveryService Map(ServerContext server, IRemoteServices remote, Func<bool> hasLeader)
+    {
+        var options = new DiscoveryOptions
+        {
+            Datacenter = server.Datacenter,
+            NodeName = server.Identity.NodeName,
+            DefaultAllow = server.Settings.DefaultIntention == IntentionAction.Allow,
+            HasLeader = hasLeader,
+        };
+        var discovery = new DiscoveryService(server.State.Store, options, server.Time, server.Parts.Logging.Factory, remote);
+        server.Parts.Metrics.IncludeMeters(DiscoveryMeter.Name);
+        server.Map(new MeshEndpoints(discovery, (id, c) => server.CallPeersAsync(PeerCallKind.ListProxies, id, c)));
+        server.PeerCalls.Add(
+            PeerCallKind.ListProxies, id => ConnectedProxyResponse.ToJson(discovery, Encoding.UTF8.GetString(id.Span)).ToArray());
+        return discovery;
+    }
+}

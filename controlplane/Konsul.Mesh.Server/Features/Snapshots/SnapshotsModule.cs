@@ -1,0 +1,16 @@
+using Konsul.Mesh.Server.Composition;
+using Konsul.Mesh.Server.Features.Keys;
+
+namespace Konsul.Mesh.Server.Features.Snapshots;
+
+/// <summary>Saves and restores snapshots, and takes scheduled backups.</summary>
+internal static class SnapshotsModule
+{
+    public static void Map(ServerContext server, Keyring keys) => server.Map(new SnapshotEndpoints(
+        server.State, new SnapshotRestore(server.State, new SnapshotKeys(server.State, keys).PrepareAsync), server.Identity.Version,
+        server.Settings.DataDirectory));
+
+    public static void Start(ServerContext server) => server.Own(new BackupSchedule(
+        server.Settings.Backup, server.Settings.DataDirectory, server.Datacenter, server.State,
+        server.Own(new BackupMetrics(server.Parts.Metrics)), server.Time, server.Logger<BackupSchedule>())).Start();
+}

@@ -1,0 +1,229 @@
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Features.Registration;
+using Konsul.Mesh.Api.Http;
+using Konsul.Mesh.Discovery;
+using Konsul.Mesh.Hosting.Admin;
+using Konsul.Mesh.Hosting.Options;
+using Konsul.Mesh.Log;
+using Konsul.Mesh.Raft.Host.Cluster;
+using Konsul.Mesh.Server.Composition;
+using Konsul.Mesh.Server.Configuration;
+using Konsul.Mesh.Server.Features.Acl;
+using Konsul.Mesh.Server.Features.Agent;
+using Konsul.Mesh.Server.Features.Audit;
+using Konsul.Mesh.Server.Features.Ca;
+using Konsul.Mesh.Server.Features.Catalog;
+using Konsul.Mesh.Server.Features.Cluster;
+using Konsul.Mesh.Server.Features.ConfigEntries;
+using Konsul.Mesh.Server.Features.Coordinates;
+using Konsul.Mesh.Server.Features.Database;
+using Konsul.Mesh.Server.Features.Diagnostics;
+using Konsul.Mesh.Server.Features.EtcdGateway;
+using Konsul.Mesh.Server.Features.Events;
+using Konsul.Mesh.Server.Features.Federation;
+using Konsul.Mesh.Server.Features.HealthChecks;
+using Konsul.Mesh.Server.Features.Intentions;
+using Konsul.Mesh.Server.Features.Keys;
+using Konsul.Mesh.Server.Features.Liveness;
+using Konsul.Mesh.Server.Features.Login;
+using Konsul.Mesh.Server.Features.Login.AppRole;
+using Konsul.Mesh.Server.Features.Monitoring;
+using Konsul.Mesh.Server.Features.NodeAgents;
+using Konsul.Mesh.Server.Features.Proxies;
+using Konsul.Mesh.Server.Features.Queries;
+using Konsul.Mesh.Server.Features.Rehearsal;
+using Konsul.Mesh.Server.Features.Secrets;
+using Konsul.Mesh.Server.Features.Sessions;
+using Konsul.Mesh.Server.Features.Snapshots;
+using Konsul.Mesh.Server.Features.Traffic;
+using Konsul.Mesh.Server.Features.Transactions;
+using Konsul.Mesh.Server.Features.WebUi;
+using Konsul.Mesh.Server.Http.Protection;
+
+namespace Konsul.Mesh.Server.Startup;
+
+/// <summary>
+/// Lists the features and orders their three phases: creation with routes, listening, and background work. Shutdown reverses the order in
+/// which they call <see cref="ServerContext.Own{T}"/>.
+/// </summary>
+internal sealed class ServerModules
+{
+    private readonly TaskCompletionSource _entered = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly ServerContext _server;
+    private readonly HttpsCredentials? _https;
+    private readonly CallerIdentity _callers;
+    private readonly CaModule _ca;
+    private readonly RootsModule _roots;
+    private readonly DatacenterLinks _links;
+    private readonly DiscoveryService _discovery;
+    private readonly DiagnosticsModule _diagnostics;
+    private readonly LivenessModule _liveness;
+    private readonly DatabaseModule _database;
+    private readonly AuditLog? _audit;
+    private readonly EtcdApi _etcd;
+
+    public ServerModules(ServerContext server, HttpsCredentials? https)
+    {
+        (_server, _https, _callers) = (server, https, new CallerIdentity(server.State, server.Acl));
+        var (settings, parts, state, queries, time) = (server.Settings, server.Parts, server.State, server.Queries, server.Time);
+        var tokens = new AgentTokens();
+        foreach (var (name, token) in settings.OwnTokens)
+            tokens.TrySet(name, token);
+
+        Keys = new KeysModule(server);
+        _ca = new CaModule(server, Keys.Keyring);
+        var federation = new FederationModule(server, _ca, tokens);
+        _links = federation.Links;
+        var api = new ApiSettings(server.Datacenter) { Tokens = tokens, Remote = _links };
+        _discovery = ProxiesModule.Map(server, _links.Services, () => StatusEndpoints.LeaderAddress(state, server.Identity).Length > 0);
+        _roots = new RootsModule(server, _ca, Keys.Keyring, _discovery, _links.PrimaryCa);
+        _roots.Map();
+        Sessions = new SessionsModule(server);
+        Traffic = new TrafficModule(server, _callers);
+        var host = new ClusterHost(state, Keys.Keyring, Sessions.Deadlines, server.PeerCalls);
+        Log = server.Own(new ServerLog(settings, parts, host));
+        Declared = server.Own(
+            new DeclaredRegistration(state, parts.Declared, settings.DataDirectory, server.Logger<DeclaredRegistration>()));
+        Checks = new HealthChecksModule(server);
+        server.Own(new DatacenterStateMetrics(parts.Metrics))
+            .Watch(state, server.Acl, server.Identity, () => (_links.Role.Source, _links.Replication.Lag));
+        _audit = AuditModule.Create(server, _ca);
+        _ca.Map();
+        _etcd = server.Own(new EtcdApi(state, Sessions.Renewal));
+        Cluster = new ClusterModule(server, _links);
+        Queries = new QueriesModule(server, api, _links);
+        _diagnostics = new DiagnosticsModule(server, _discovery, _ca.Certificate);
+        _liveness = new LivenessModule(server, _discovery, Checks.Workloads);
+        _database = new DatabaseModule(server, Keys.Cipher);
+
+        Keys.Map(() => _ca.Authority.IsOpen);
+        federation.Map(_roots.Propagation, Cluster.Members.ForOtherDatacenters, () => Queries.Dns);
+        Sessions.Map(api);
+        Checks.Map();
+        Cluster.Map(host);
+        Queries.Map();
+        _diagnostics.Map(Traffic.Store, _links, Cluster.HealthAsync);
+        _liveness.Map();
+        _database.Map(SecretsModule.Map(server, Keys.Cipher, _ca.Certificate));
+        var acl = AclModule.Map(server, api, _links);
+        AppRoleModule.Map(server, acl, LoginModule.Map(server, acl, Keys.Cipher), Keys.Cipher);
+        var ports = new AgentPorts(() => Listeners?.GrpcPort ?? 0, () => Queries.Dns?.EndPoint, settings.EnableScriptChecks);
+        AgentModule.Map(server, api, Cluster, ports, ReloadAsync);
+        CatalogModule.Map(server, api);
+        SnapshotsModule.Map(server, Keys.Keyring);
+
+        // Self-contained endpoints need no module.
+        server.Map(
+            new NodeAgentEndpoints(new(state, server.Heartbeats, server.Identity, time), queries, server.Acl, api, () => Queries.Dns),
+            new EventEndpoints(state, queries),
+            new CoordinateEndpoints(state, queries, Cluster.Members, api),
+            new TxnEndpoints(state, queries, api),
+            new EtcdJsonEndpoints(_etcd, parts.Drain.Draining),
+            new IntentionEndpoints(state, queries, settings.DefaultIntention, time),
+            new RehearsalEndpoints(state, queries, Traffic.Store, api, settings.DefaultIntention),
+            new ConfigEndpoints(state, queries, time),
+            new DiscoveryChainEndpoints(queries, api),
+            new WebUiEndpoints(settings.UiEnabled, settings.UiDirectory));
+        Api = new(new ApiRouter(server.Routes), api, server.Acl, server.ApiMetrics, _entered.Task, time, server.Logger<ApiMiddleware>());
+    }
+
+    public KeysModule Keys { get; }
+
+    public SessionsModule Sessions { get; }
+
+    public TrafficModule Traffic { get; }
+
+    public ServerLog Log { get; }
+
+    public DeclaredRegistration Declared { get; }
+
+    public HealthChecksModule Checks { get; }
+
+    public ClusterModule Cluster { get; }
+
+    public QueriesModule Queries { get; }
+
+    public ApiMiddleware Api { get; }
+
+    public ServerListeners? Listeners { get; private set; }
+
+    public EtcdListener? EtcdListener { get; private set; }
+
+    public string? ReloadTls() => _https?.Reload();
+
+    /// <summary>Binds every port. The API reports no leader until the log is open.</summary>
+    public async Task ListenAsync(CancellationToken cancellation)
+    {
+        var (settings, parts, identity) = (_server.Settings, _server.Parts, _server.Identity);
+        var protection = new ProtectionMetrics(parts.Metrics);
+        bool IsLeader() => _server.State.Log.Status.Role == LogRole.Leader;
+        var gate = new RequestGate(settings.Protection, IsLeader, protection, parts.Time, _server.Logger<RequestGate>());
+        Listeners = _server.Own(await ServerListeners.StartAsync(
+            settings, parts, _ca.Certificate, _https, protection, gate, Api, new CertificatesService(_ca.Issuer, _callers),
+            _server.Acl.Enabled ? new AuthorizedDiscovery(_discovery, _callers) : _discovery, Traffic.Reports, _server.Clients,
+            _diagnostics.Misdirected, _audit, cancellation));
+        if (settings.EtcdAddress is { } address)
+        {
+            EtcdListener = _server.Own(await EtcdListener.StartAsync(
+                address, parts, _etcd, new EtcdCaller(_server.Acl), settings.Protection, protection, _audit, cancellation));
+        }
+
+        Queries.Listen();
+
+        // Disposed first: streams would hold the listeners open.
+        _server.Own(_discovery);
+        _server.Own(Traffic.Reports);
+
+        var addresses = new ServerAddresses(
+            identity.NodeName,
+            new HostPort(AdvertisedAddress.OfRaft(settings), settings.Raft.Port).ToString(),
+            new HostPort(identity.Address, Listeners.HttpPort).ToString(),
+            new HostPort(settings.Advertise ?? AdvertisedAddress.Of(settings.Grpc), Listeners.GrpcPort).ToString());
+        await Log.ListenAsync(addresses, _ca.PeerIdentity);
+        (identity.RaftPort, identity.HttpPort, identity.GrpcText) = (Log.Node?.Port ?? 0, Listeners.HttpPort, addresses.Grpc);
+        identity.WanPort = Listeners.WanPort;
+    }
+
+    /// <summary>Joins the cluster, opens the CA and starts the background work. Call once the log is attached.</summary>
+    public async Task StartAsync(ReadinessCondition ready, CancellationToken cancellation)
+    {
+        Sessions.Start();
+        var membership = Cluster.Open(Log.Node, Log.Etcd, ready);
+        var orphans = Checks.Open();
+        var rotation = _roots.Open(_links.IsTrustedRemotelyAsync);
+        var liveness = _liveness.Open();
+        await Log.RunUntilStoppedAsync(stop => JoinAsync(membership, stop), cancellation);
+
+        _ca.Certificate.Start();
+        _links.Start(_roots.Publisher, _ca.Settings);
+        SnapshotsModule.Start(_server);
+        if (Log.Node is not null)
+            _ca.PeerIdentity.Start(Log.Node.NodeId);
+        _ = Checks.Local.ResumeAsync();
+        Cluster.Start();
+        orphans.Start();
+        liveness.Start();
+        rotation.Start();
+        Keys.Start();
+        _database.Start();
+        Queries.Start();
+        await Traffic.StartAsync(cancellation);
+    }
+
+    private async Task JoinAsync(Membership membership, CancellationToken cancellation)
+    {
+        var bootstrap = _roots.CreateBootstrap(membership.IsAlone, membership.FetchKeysAsync);
+        var token = new InitialToken(_server.State, _server.AclSettings, _server.Time, _server.Logger<InitialToken>());
+        var joining = membership.EnterAsync(_server.Identity, token, Declared, cancellation);
+        Api.HasSavedState = await bootstrap.TryOpenWithoutLeaderAsync(_ca.Authority, joining, cancellation);
+        if (Api.HasSavedState)
+            _ca.Certificate.Start(isProvisional: true);
+        await joining;
+        await _links.RecallAsync(cancellation);
+        _entered.TrySetResult();
+        await bootstrap.OpenAsync(_ca.Authority, cancellation);
+    }
+
+    private Task ReloadAsync(CancellationToken cancellation) =>
+        (_server.Parts.Reload() ?? ReloadTls()) is { } refused ? throw ApiException.Failed(refused) : Declared.EnsureAsync(cancellation);
+}
