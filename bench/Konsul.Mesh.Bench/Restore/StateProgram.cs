@@ -13,9 +13,11 @@ internal sealed class StateProgram
     private StateProgram(string folder, Assembly assembly)
     {
         Folder = folder;
-        (_store, _codec, _set) = (Named("StateStore"), Named("Commands.CommandCodec"), Named("Commands.KvSet"));
+        (_store, _codec, _set) = (Named("StateStore"), Named("CommandCodec"), Named("KvSet"));
 
-        Type Named(string name) => assembly.GetType($"Konsul.Mesh.State.{name}") ?? throw new BenchException($"{folder} has no {name}");
+        // Namespaces differ between builds.
+        Type Named(string name) =>
+            assembly.ExportedTypes.SingleOrDefault(t => t.Name == name) ?? throw new BenchException($"{folder} has no {name}");
     }
 
     public string Folder { get; }
