@@ -12,7 +12,7 @@ namespace Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
 internal sealed class FastPathSender(FastPathRequest request, IFastPathClient client, ResponseWriter writer)
 {
     private volatile IUpstreamExchange? _exchange;
-    private volatile CancellationTokenSource? _hedging;
+    private volatile Action? _cancelHedge;
     private volatile bool _isIdle;
     private RequestTimeouts? _timeouts;
     private int _wholeBodySent;
@@ -151,7 +151,8 @@ internal sealed class FastPathSender(FastPathRequest request, IFastPathClient cl
     private async ValueTask<UpstreamResponse> HedgeAsync(RequestHedge hedge, CancellationToken limit)
     {
         // Not disposed: it has no timer or parent, and a timeout may cancel it at any time.
-        var (loop, interrupted) = (EventLoop.Current, _hedging = new CancellationTokenSource());
+        var (loop, interrupted) = (EventLoop.Current, new CancellationTokenSource());
+        _cancelHedge = interrupted.Cancel;
         request.Message.Clear();
         limit.ThrowIfCancellationRequested();
         try
@@ -168,7 +169,7 @@ internal sealed class FastPathSender(FastPathRequest request, IFastPathClient cl
         }
         finally
         {
-            _hedging = null;
+            _cancelHedge = null;
             await new LoopSwitch(loop);
         }
 
@@ -219,13 +220,13 @@ internal sealed class FastPathSender(FastPathRequest request, IFastPathClient cl
     private void Interrupt()
     {
         // Aborting may start the next attempt or request inline.
-        var (exchange, hedging) = (_exchange, _hedging);
+        var (exchange, cancelHedge) = (_exchange, _cancelHedge);
         if (writer.IsWaitingForClient)
         {
             client.Abort();
         }
 
-        hedging?.Cancel();
+        cancelHedge?.Invoke();
         exchange?.Abort();
     }
 

@@ -27,7 +27,7 @@ public sealed class LoopStreamTests
 
         async Task<bool> ReadAsync()
         {
-            await stream.ReadAsync(new byte[10]);
+            _ = await stream.ReadAsync(new byte[10]);
             return stream.Loop.IsCurrent;
         }
     }
