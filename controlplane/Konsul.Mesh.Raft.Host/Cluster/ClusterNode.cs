@@ -124,14 +124,8 @@ public sealed class ClusterNode : IConsensus, IAuditedLog, IAsyncDisposable
         if (_storage!.Members.Voters is not [var only] || only != NodeId)
         {
             // A sole voter becomes leader immediately and needs no warm-up.
-            _ = Task.Run(WarmUpAsync, CancellationToken.None);
+            _ = Task.Run(Log.Forwarder.WarmUpForwardingAsync, CancellationToken.None);
         }
-    }
-
-    private Task WarmUpAsync()
-    {
-        JitWarmup.Run(_time);
-        return Log.Forwarder.WarmUpForwardingAsync();
     }
 
     /// <summary>Sends an RPC to another server's host. Kinds from 100 up belong to the host.</summary>
