@@ -1,7 +1,6 @@
 using System.Collections;
 using System.Collections.Frozen;
 using System.Text;
-using Konsul.Mesh.Model.Text;
 
 namespace Konsul.Mesh.Hosting.Options;
 

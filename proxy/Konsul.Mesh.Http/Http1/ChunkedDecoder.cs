@@ -1,4 +1,3 @@
-using System.Globalization;
 using Konsul.Mesh.Http.Messages;
 
 namespace Konsul.Mesh.Http.Http1;

@@ -1,4 +1,3 @@
-using System.Runtime.ExceptionServices;
 using Konsul.Mesh.Http.Messages;
 using Konsul.Mesh.Transport.Loops;
 

@@ -1,4 +1,3 @@
-using System.Runtime.ExceptionServices;
 using System.Text;
 using Konsul.Mesh.Http.Hpack;
 using Konsul.Mesh.Http.Messages;

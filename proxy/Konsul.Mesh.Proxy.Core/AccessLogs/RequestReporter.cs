@@ -2,7 +2,6 @@ using System.Net;
 using System.Text.Json;
 using Konsul.Mesh.Proxy.Core.Authorization;
 using Konsul.Mesh.Proxy.Core.Configuration;
-using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.Listeners;
 using Konsul.Mesh.Proxy.Core.Requests;
 using Konsul.Mesh.Proxy.Core.Traffic;

@@ -6,7 +6,6 @@ using Konsul.Mesh.Proxy.Core.Clusters.Dialing;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Identity;
 using Konsul.Mesh.Proxy.Core.Resilience;
-using Konsul.Mesh.Transport.Loops;
 using Konsul.Mesh.Transport.Sockets;
 
 namespace Konsul.Mesh.Proxy.Core.Clusters;

@@ -1,6 +1,3 @@
-using Konsul.Mesh.Proxy.Core.Clusters.Dialing;
-using Konsul.Mesh.Proxy.Core.Resilience;
-
 namespace Konsul.Mesh.Proxy.Core.Clusters;
 
 /// <summary>Counts requests that start while their endpoint has no open connection, and rejects those beyond the pending limit.</summary>

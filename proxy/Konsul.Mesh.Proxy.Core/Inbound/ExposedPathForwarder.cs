@@ -1,10 +1,8 @@
 using Konsul.Mesh.Model.Catalog;
-using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 using Konsul.Mesh.Telemetry.Families;
 using Microsoft.AspNetCore.Http;
-using Yarp.ReverseProxy.Forwarder;
 
 namespace Konsul.Mesh.Proxy.Core.Inbound;
 

@@ -9,7 +9,6 @@ using Konsul.Mesh.Proxy.Core.Authorization;
 using Konsul.Mesh.Proxy.Core.Clusters;
 using Konsul.Mesh.Proxy.Core.Clusters.Dialing;
 using Konsul.Mesh.Proxy.Core.Configuration;
-using Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
 using Konsul.Mesh.Proxy.Core.Forwarding.Kestrel;
 using Konsul.Mesh.Proxy.Core.Forwarding.Tcp;
 using Konsul.Mesh.Proxy.Core.Identity;

@@ -1,5 +1,4 @@
 using System.Globalization;
-using Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
 using Konsul.Mesh.Proxy.Core.Forwarding.Kestrel;
 using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.Requests;

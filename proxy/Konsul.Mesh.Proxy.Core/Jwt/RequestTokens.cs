@@ -1,7 +1,6 @@
 using Konsul.Mesh.Jwt;
 using Konsul.Mesh.Model.Authorization;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
-using Konsul.Mesh.Model.Headers;
 using Konsul.Mesh.Proxy.Core.HttpRules;
 
 namespace Konsul.Mesh.Proxy.Core.Jwt;

@@ -1,5 +1,3 @@
-using Konsul.Mesh.Proxy.Core.AccessLogs;
-using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
 using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
@@ -10,7 +8,6 @@ using Konsul.Mesh.Proxy.Core.Outbound;
 using Konsul.Mesh.Proxy.Core.Requests;
 using Konsul.Mesh.Proxy.Core.Tracing;
 using Konsul.Mesh.Telemetry.Families;
-using Konsul.Mesh.Transport.Buffers;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Hosting.Server.Abstractions;
 using Microsoft.AspNetCore.Http;

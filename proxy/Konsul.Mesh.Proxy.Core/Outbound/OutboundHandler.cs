@@ -3,7 +3,6 @@ using System.Net;
 using System.Net.Security;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Proxy.Core.Configuration;
-using Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
 using Konsul.Mesh.Proxy.Core.Forwarding.Http2;
 using Konsul.Mesh.Proxy.Core.Forwarding.Kestrel;
 using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;

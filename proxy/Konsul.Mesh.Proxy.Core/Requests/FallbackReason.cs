@@ -1,5 +1,3 @@
-using Konsul.Mesh.Proxy.Core.Forwarding.Tcp;
-
 namespace Konsul.Mesh.Proxy.Core.Requests;
 
 /// <summary>Why the fast path did not take a request. In snake case, each name is a metric label value.</summary>

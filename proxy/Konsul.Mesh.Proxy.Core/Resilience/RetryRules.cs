@@ -4,7 +4,6 @@ using System.Net;
 using Konsul.Mesh.Http.Messages;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Proxy.Core.HttpRules;
-using Microsoft.AspNetCore.Http;
 
 namespace Konsul.Mesh.Proxy.Core.Resilience;
 

@@ -1,7 +1,6 @@
 using Konsul.Mesh.Http.Messages;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
 using Konsul.Mesh.Proxy.Core.HttpRules;
-using Microsoft.AspNetCore.Http;
 
 namespace Konsul.Mesh.Proxy.Core.Routing;
 

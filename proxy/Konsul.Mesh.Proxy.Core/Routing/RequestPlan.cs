@@ -1,5 +1,4 @@
 using Konsul.Mesh.Proxy.Core.Clusters;
-using Konsul.Mesh.Proxy.Core.Configuration;
 
 namespace Konsul.Mesh.Proxy.Core.Routing;
 

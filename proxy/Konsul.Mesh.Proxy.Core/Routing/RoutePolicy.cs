@@ -1,5 +1,4 @@
 using Konsul.Mesh.Model.Snapshots;
-using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Resilience;
 
 namespace Konsul.Mesh.Proxy.Core.Routing;

@@ -1,8 +1,6 @@
 using System.Buffers;
-using Konsul.Mesh.Proxy.Core.AccessLogs;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
-using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 using Konsul.Mesh.Proxy.Core.Listeners;
 using Konsul.Mesh.Proxy.Core.Networking;
 using Konsul.Mesh.Proxy.Core.Requests;

@@ -1,15 +1,9 @@
 using System.Net;
 using System.Text;
-using Konsul.Mesh.Http.Http1;
-using Konsul.Mesh.Model.Authorization;
 using Konsul.Mesh.Model.Text;
-using Konsul.Mesh.Proxy.Core.Authorization;
-using Konsul.Mesh.Proxy.Core.Clusters;
 using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.HttpRules;
-using Konsul.Mesh.Proxy.Core.Jwt;
 using Konsul.Mesh.Proxy.Core.Requests;
-using Konsul.Mesh.Proxy.Core.Tracing;
 using Microsoft.Extensions.Primitives;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.FastPath;

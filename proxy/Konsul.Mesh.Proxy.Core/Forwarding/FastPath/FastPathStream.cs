@@ -1,6 +1,5 @@
 using Konsul.Mesh.Http.Frames;
 using Konsul.Mesh.Http.Http2;
-using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 using Konsul.Mesh.Proxy.Core.Requests;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.FastPath;

@@ -1,6 +1,4 @@
 using System.Buffers;
-using System.Globalization;
-using System.Text;
 using Konsul.Mesh.Http.Http1;
 using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Connections;

@@ -1,7 +1,5 @@
-using System.Buffers;
 using Konsul.Mesh.Http.Http1;
 using Konsul.Mesh.Http.Messages;
-using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
 

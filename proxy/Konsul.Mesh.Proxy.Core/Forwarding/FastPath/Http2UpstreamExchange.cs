@@ -5,7 +5,6 @@ using Konsul.Mesh.Http.Frames;
 using Konsul.Mesh.Http.Http1;
 using Konsul.Mesh.Http.Http2;
 using Konsul.Mesh.Http.Messages;
-using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 using Konsul.Mesh.Transport.Loops;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.FastPath;

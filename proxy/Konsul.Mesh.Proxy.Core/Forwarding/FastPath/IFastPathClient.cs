@@ -1,5 +1,3 @@
-using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
-
 namespace Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
 
 /// <summary>The downstream side of a fast path request: an HTTP/1.1 connection or an HTTP/2 stream.</summary>

@@ -1,5 +1,3 @@
-using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
-
 namespace Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
 
 /// <summary>The upstream side of a fast path request. Failures surface as <see cref="IOException"/> or a cancellation.</summary>

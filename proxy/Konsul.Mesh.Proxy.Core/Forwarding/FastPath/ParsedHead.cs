@@ -1,7 +1,6 @@
 using System.Globalization;
 using Konsul.Mesh.Http.Http1;
 using Konsul.Mesh.Http.Messages;
-using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 using Konsul.Mesh.Proxy.Core.HttpRules;
 using Konsul.Mesh.Proxy.Core.Resilience;

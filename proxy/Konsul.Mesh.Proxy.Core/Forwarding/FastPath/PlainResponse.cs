@@ -1,6 +1,5 @@
 using Konsul.Mesh.Http.Http1;
 using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
-using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 using Konsul.Mesh.Proxy.Core.HttpRules;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.FastPath;

@@ -1,7 +1,5 @@
 using Konsul.Mesh.Http.Http2;
-using Konsul.Mesh.Proxy.Core.AccessLogs;
 using Konsul.Mesh.Proxy.Core.Configuration;
-using Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
 using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 using Konsul.Mesh.Proxy.Core.Requests;

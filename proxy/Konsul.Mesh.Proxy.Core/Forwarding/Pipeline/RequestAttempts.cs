@@ -1,8 +1,6 @@
 using System.Runtime.InteropServices;
-using Konsul.Mesh.Http.Messages;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Proxy.Core.Clusters;
-using Konsul.Mesh.Proxy.Core.HttpRules;
 using Konsul.Mesh.Proxy.Core.Identity;
 using Konsul.Mesh.Proxy.Core.LoadBalancing;
 using Konsul.Mesh.Proxy.Core.Networking;
