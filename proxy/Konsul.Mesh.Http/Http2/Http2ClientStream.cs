@@ -43,16 +43,16 @@ public sealed class Http2ClientStream : Http2Stream
 
     internal Http2ClientConnection Client => (Http2ClientConnection)Connection;
 
-    /// <summary>Waits for the final response head. It counts as a read, and precedes all others.</summary>
+    /// <summary>Waits for the final response head. It counts as a read of no bytes, and precedes all others.</summary>
     /// <exception cref="UnprocessedException">The upstream did not act on the request.</exception>
     /// <exception cref="IOException">The response is invalid, or the stream was reset or lost its connection.</exception>
-    public ValueTask WaitForHeadAsync() =>
-        !Client.TryReadHead(this, out var failure) ? new ValueTask(this, ReadToken)
-        : failure is null ? ValueTask.CompletedTask
-        : ValueTask.FromException(failure);
+    public ValueTask<int> WaitForHeadAsync() =>
+        !Client.TryReadHead(this, out var failure) ? new ValueTask<int>(this, ReadToken)
+        : failure is null ? default
+        : ValueTask.FromException<int>(failure);
 
     /// <summary>Also passes on the 1xx responses, if the stream keeps them.</summary>
-    public async ValueTask WaitForHeadAsync(IInformationalResponseWriter interim)
+    public async ValueTask<int> WaitForHeadAsync(IInformationalResponseWriter interim)
     {
         await WaitForHeadAsync();
         while (Client.TakeInterim(this) is { } hints)
@@ -60,6 +60,8 @@ public sealed class Http2ClientStream : Http2Stream
             await interim.SendAsync(hints.Status, hints.Fields);
             await WaitForHeadAsync();
         }
+
+        return 0;
     }
 
     /// <summary>Resets the stream on cancellation; reads then throw an <see cref="OperationCanceledException"/>.</summary>

@@ -11,7 +11,7 @@ namespace Konsul.Mesh.Http.Http2;
 /// the thread that receives from the connection, and must not block it.
 /// </summary>
 /// <remarks>The internal state belongs to the connection and changes only under its lock.</remarks>
-public abstract class Http2Stream : IDisposable, IResettable, IValueTaskSource<int>, IValueTaskSource
+public abstract class Http2Stream : IDisposable, IResettable, IValueTaskSource<int>
 {
     internal ReceiveWindow Window;
     private ManualResetValueTaskSourceCore<int> _reading;
@@ -150,16 +150,9 @@ public abstract class Http2Stream : IDisposable, IResettable, IValueTaskSource<i
         return _reading.GetResult(token);
     }
 
-    void IValueTaskSource.GetResult(short token) => _reading.GetResult(token);
-
     ValueTaskSourceStatus IValueTaskSource<int>.GetStatus(short token) => _reading.GetStatus(token);
 
-    ValueTaskSourceStatus IValueTaskSource.GetStatus(short token) => _reading.GetStatus(token);
-
     void IValueTaskSource<int>.OnCompleted(Action<object?> next, object? state, short token, ValueTaskSourceOnCompletedFlags flags) =>
-        _reading.OnCompleted(next, state, token, flags);
-
-    void IValueTaskSource.OnCompleted(Action<object?> next, object? state, short token, ValueTaskSourceOnCompletedFlags flags) =>
         _reading.OnCompleted(next, state, token, flags);
 
     internal void Attach(Http2Connection connection, int id) => (Connection, Id) = (connection, id);

@@ -2,6 +2,7 @@ using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 using Konsul.Mesh.Telemetry.Families;
+using Konsul.Mesh.Transport.Loops;
 using Microsoft.AspNetCore.Http;
 
 namespace Konsul.Mesh.Proxy.Core.Inbound;
@@ -10,7 +11,7 @@ namespace Konsul.Mesh.Proxy.Core.Inbound;
 /// <param name="app">A dedicated pool, because exposed paths may use different ports from mesh traffic.</param>
 internal sealed class ExposedPathForwarder(AppPool app)
 {
-    public async ValueTask<LocalReply?> ForwardAsync(RequestContext context)
+    public async PooledTask<LocalReply?> ForwardAsync(RequestContext context)
     {
         var path = context.Target.Path;
         if (context.Connection.Listener.Model.Exposed.FirstOrDefault(e => e.Path == path).App is not { } open)

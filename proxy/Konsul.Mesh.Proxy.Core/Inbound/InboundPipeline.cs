@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using Konsul.Mesh.Proxy.Core.Authorization;
 using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.HttpRules;
@@ -28,8 +27,7 @@ internal sealed class InboundPipeline(
             ? FallbackReason.Endpoint
             : null;
 
-    [AsyncMethodBuilder(typeof(PooledTaskBuilder<>))]
-    public override async ValueTask<LocalReply?> RunAsync(ProxyRequest request)
+    public override async PooledTask<LocalReply?> RunAsync(ProxyRequest request)
     {
         if (Authorize(request) is { } denied)
         {

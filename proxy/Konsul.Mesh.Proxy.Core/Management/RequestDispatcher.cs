@@ -8,6 +8,7 @@ using Konsul.Mesh.Proxy.Core.Outbound;
 using Konsul.Mesh.Proxy.Core.Requests;
 using Konsul.Mesh.Proxy.Core.Tracing;
 using Konsul.Mesh.Telemetry.Families;
+using Konsul.Mesh.Transport.Loops;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Hosting.Server.Abstractions;
 using Microsoft.AspNetCore.Http;
@@ -46,7 +47,7 @@ internal sealed class RequestDispatcher(
         context.Leave();
     }
 
-    private ValueTask<LocalReply?> DispatchAsync(RequestContext context)
+    private PooledTask<LocalReply?> DispatchAsync(RequestContext context)
     {
         if (HttpMethods.IsConnect(context.Method) && !Upgrade.IsWebSocketOverHttp2(context.Http))
         {

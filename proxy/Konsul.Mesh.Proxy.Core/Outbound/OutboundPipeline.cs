@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 using Konsul.Mesh.Proxy.Core.HttpRules;
@@ -30,10 +29,10 @@ internal sealed class OutboundPipeline(
     public override FallbackReason? NeedsGeneralPath(ProxyRequest request) =>
         request.Destination.Routes?.IsFast(request, areHeadersFinal: true) is false ? FallbackReason.Route : null;
 
-    public override ValueTask<LocalReply?> RunAsync(ProxyRequest request) => RunAsync(request, filter: null);
+    public override PooledTask<LocalReply?> RunAsync(ProxyRequest request) => RunAsync(request, filter: null);
 
     /// <param name="filter">Only on the general path.</param>
-    public ValueTask<LocalReply?> RunAsync(ProxyRequest request, SendFilter? filter)
+    public PooledTask<LocalReply?> RunAsync(ProxyRequest request, SendFilter? filter)
     {
         if (request.Destination.Cluster is not { } cluster)
         {
@@ -45,8 +44,7 @@ internal sealed class OutboundPipeline(
         return plan.Steps is null && filter is null ? sender.SendAsync(request, plan.Policy) : RunStepsAsync(request, plan, filter);
     }
 
-    [AsyncMethodBuilder(typeof(PooledTaskBuilder<>))]
-    private async ValueTask<LocalReply?> RunStepsAsync(ProxyRequest request, RequestPlan plan, SendFilter? filter)
+    private async PooledTask<LocalReply?> RunStepsAsync(ProxyRequest request, RequestPlan plan, SendFilter? filter)
     {
         var steps = plan.Steps ?? RouteSteps.None;
         if (steps.Fault?.NextDelay() is { } delay)

@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using Konsul.Mesh.Proxy.Core.Clusters;
 using Konsul.Mesh.Proxy.Core.Clusters.Dialing;
 using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
@@ -14,8 +13,7 @@ namespace Konsul.Mesh.Proxy.Core.Outbound;
 /// <summary>Sends a routed request within its cluster's circuit breaker limits, retrying on other endpoints where that is safe.</summary>
 internal sealed class RetryingSender(IdentityState identity, TimeProvider time)
 {
-    [AsyncMethodBuilder(typeof(PooledTaskBuilder<>))]
-    public async ValueTask<LocalReply?> SendAsync(ProxyRequest request, RoutePolicy policy)
+    public async PooledTask<LocalReply?> SendAsync(ProxyRequest request, RoutePolicy policy)
     {
         var (cluster, attempts, isUpgrade) = (request.Cluster!, request.Attempts, request.IsUpgrade);
         if (identity.Current is not { } credentials)

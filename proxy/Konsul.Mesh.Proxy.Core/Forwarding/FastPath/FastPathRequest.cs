@@ -104,7 +104,7 @@ internal sealed class FastPathRequest : FastPathRequestView
 
     public override void EditResponse(Action<IHeaderEditor> edit) => _response.Edits = edit + _response.Edits;
 
-    public override ValueTask<AttemptResult> SendAsync(AppClient? app, RequestTimeouts? timeouts)
+    public override PooledTask<AttemptResult> SendAsync(AppClient? app, RequestTimeouts? timeouts)
     {
         Lane = Lane.Fast;
         EndEdits();

@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using Konsul.Mesh.Proxy.Core.Clusters;
 using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.Resilience;
@@ -35,37 +34,57 @@ internal sealed class FastPathSender(FastPathRequest request, IFastPathClient cl
     /// <summary>Only browsers get early hints: other clients may mistake a 103 for the final response.</summary>
     private ResponseWriter? Hints => request.Plain is { Head.Navigates: true, Method: "GET", HasBody: false } ? writer : null;
 
-    [AsyncMethodBuilder(typeof(PooledTaskBuilder<>))]
-    public async ValueTask<AttemptResult> SendAsync(AppClient? app, RequestTimeouts? timeouts)
+    public async PooledTask<AttemptResult> SendAsync(AppClient? app, RequestTimeouts? timeouts)
     {
         (_timeouts, _isIdle) = (timeouts, false);
         var limit = timeouts?.Attempt ?? default;
         var registration = limit.UnsafeRegister(static s => ((FastPathSender)s!).Interrupt(), this);
-        var (failure, response) = (default(Exception), default(UpstreamResponse));
-        try
+        var hedge = app is null && Hints is null ? request.Attempts.Hedge : null;
+        var (hasResponse, isResend) = (false, false);
+        while (true)
         {
-            response = await (app is null && request.Attempts.Hedge is { } hedge && Hints is null
-                ? HedgeAsync(hedge, limit)
-                : ExchangeAsync(app?.Pool, app is null ? request.Attempts.Link : null, request.Message, limit));
-            var head = response.Head;
-            if (_isResponseAccepted = request.AcceptResponse(head.Status, head.Flags, head.Head.GrpcStatus))
+            Exception? failure = null;
+            try
             {
-                Upload?.StopBuffering();
-                failure = await writer.RelayAsync(response.Exchange, head);
-            }
-        }
-        catch (Exception e)
-        {
-            failure = e;
-        }
+                if (hedge is not null)
+                {
+                    await HedgeAsync(hedge);
+                }
+                else
+                {
+                    _exchange = await ConnectAsync(app?.Pool, app is null ? request.Attempts.Link : null, request.Message, isResend, limit);
+                    await WriteAsync(_exchange, request.Message);
+                    EndWrite(_exchange, request.Message);
+                    var count = await _exchange.ReceiveAsync();
+                    await ReadHeadAsync(_exchange, count, request.Message);
+                }
 
-        registration.Unregister();
-        Upload?.Stop();
-        _exchange = null;
-        response.Exchange?.Dispose();
-        request.Message.Clear();
-        var hasResponse = response.Exchange is not null;
-        return failure is null ? new(ForwarderError.None) { HasResponse = true } : Describe(failure, hasResponse);
+                hasResponse = true;
+                failure = Accept(_exchange!.Response) ? await writer.RelayAsync(_exchange) : null;
+            }
+            catch (Exception e)
+            {
+                failure = e;
+            }
+
+            Upload?.Stop();
+            (var exchange, _exchange) = (_exchange, null);
+            exchange?.Dispose();
+            request.Message.Clear();
+            if (!hasResponse && exchange is not null && !IsTimedOut && !IsClientGone && ResponseWriter.IsFailure(failure!))
+            {
+                if (!isResend && !request.IsStreamed && exchange.CanResend(failure!, HttpMethod.Parse(request.Method)))
+                {
+                    isResend = true;
+                    continue;
+                }
+
+                failure = exchange.Translate(failure!);
+            }
+
+            registration.Unregister();
+            return failure is null ? new(ForwarderError.None) { HasResponse = true } : Describe(failure, hasResponse);
+        }
     }
 
     public void OnIdleTimeout()
@@ -80,92 +99,94 @@ internal sealed class FastPathSender(FastPathRequest request, IFastPathClient cl
         (Upload, _timeouts, _wholeBodySent, _isResponseAccepted) = (null, null, 0, false);
     }
 
-    /// <summary>Sends the request to an app's pool or over a link, and waits for the response head.</summary>
-    /// <param name="message">Carries the request, and then gets the response head.</param>
-    [AsyncMethodBuilder(typeof(PooledTaskBuilder<>))]
-    private async ValueTask<UpstreamResponse> ExchangeAsync(
-        HttpMessageHandler? pool, PeerLink? link, MessageBuffer message, CancellationToken limit)
+    private ValueTask<IUpstreamExchange> ConnectAsync(
+        HttpMessageHandler? pool, PeerLink? link, MessageBuffer message, bool isFresh, CancellationToken limit)
     {
-        for (var isResend = false; ; isResend = true)
+        limit.ThrowIfCancellationRequested();
+        client.Aborted.ThrowIfCancellationRequested();
+        request.WriteHead(message);
+        return new UpstreamConnector(request, message, Hints, isFresh, limit).BeginAsync(pool, link);
+    }
+
+    /// <summary>Writes a whole request, or starts its upload. <see cref="EndWrite"/> follows.</summary>
+    private ValueTask WriteAsync(IUpstreamExchange exchange, MessageBuffer message)
+    {
+        if (request.Body is { } whole)
         {
-            IUpstreamExchange? exchange = null;
-            try
-            {
-                limit.ThrowIfCancellationRequested();
-                client.Aborted.ThrowIfCancellationRequested();
-                request.WriteHead(message);
-                _exchange = exchange = await new UpstreamConnector(request, message, Hints, isResend, limit).BeginAsync(pool, link);
-                if (request.Body is { } whole)
-                {
-                    message.Append(whole.Span);
-                    _wholeBodySent = whole.Length;
-                    await exchange.WriteWholeAsync(message);
-                    exchange.EndRequest(isComplete: true);
-                    message.Clear();
-                }
-                else
-                {
-                    StartUpload(exchange, message);
-                }
+            message.Append(whole.Span);
+            _wholeBodySent = whole.Length;
+            return exchange.WriteWholeAsync(message);
+        }
 
-                bool? isPlain;
-                PlainResponse head;
-                do
-                {
-                    var count = await exchange.ReceiveAsync();
-                    isPlain = TryCopyHead(exchange, count, message, out head);
-                }
-                while (isPlain is null);
+        ref readonly var plain = ref request.Plain;
+        Upload = Upload?.Retry() ?? new RequestUpload(
+            client.BeginBody(), plain.Head.Length, plain.Head.AnnouncesTrailers ? request.Header("Trailer").ToString() : null,
+            new ReplayBuffer(request.Services.Options.RetryBufferBytes), request.Idle);
+        Upload.Start(exchange, message);
+        return default;
+    }
 
-                if (!isPlain.Value)
-                {
-                    head = (await exchange.ParseHeadAsync(request.Method == "HEAD")).CopyTo(message, isFromPeer: link is not null);
-                }
-
-                while (head.WaitsForBody && !exchange.HasBodyBegun(head))
-                {
-                    _timeouts?.ResponseStarted();
-                    exchange.Received(await exchange.ReceiveAsync());
-                }
-
-                return new UpstreamResponse(exchange, head, message);
-            }
-            catch (Exception e)
-            {
-                message.Clear();
-                Upload?.Stop();
-                exchange?.Dispose();
-                if (exchange is null || _isIdle || limit.IsCancellationRequested || IsClientGone || !ResponseWriter.IsFailure(e))
-                {
-                    throw;
-                }
-
-                if (isResend || request.IsStreamed || !exchange.CanResend(e, HttpMethod.Parse(request.Method)))
-                {
-                    throw exchange.Translate(e);
-                }
-            }
+    private void EndWrite(IUpstreamExchange exchange, MessageBuffer message)
+    {
+        if (!request.IsStreamed)
+        {
+            exchange.EndRequest(isComplete: true);
+            message.Clear();
         }
     }
 
-    private async ValueTask<UpstreamResponse> HedgeAsync(RequestHedge hedge, CancellationToken limit)
+    /// <summary>Sets the exchange's response. It rarely has to wait after the first receive, which the caller makes.</summary>
+    private Task ReadHeadAsync(IUpstreamExchange exchange, int received, MessageBuffer to) =>
+        TryCopyHead(exchange, received, to) is var isPlain && isPlain is true && (!exchange.Response.WaitsForBody || exchange.HasBodyBegun)
+            ? Task.CompletedTask
+            : FinishHeadAsync(exchange, isPlain, to);
+
+    private async Task FinishHeadAsync(IUpstreamExchange exchange, bool? isPlain, MessageBuffer to)
+    {
+        while (isPlain is null)
+        {
+            isPlain = TryCopyHead(exchange, await exchange.ReceiveAsync(), to);
+        }
+
+        if (!isPlain.Value)
+        {
+            var parsed = await exchange.ParseHeadAsync(request.Method == "HEAD");
+            exchange.Response = parsed.CopyTo(to, isFromPeer: request.Cluster is not null);
+        }
+
+        while (exchange.Response.WaitsForBody && !exchange.HasBodyBegun)
+        {
+            _timeouts?.ResponseStarted();
+            exchange.Received(await exchange.ReceiveAsync());
+        }
+    }
+
+    private bool Accept(in PlainResponse response)
+    {
+        if (_isResponseAccepted = request.AcceptResponse(response.Status, response.Flags, response.Head.GrpcStatus))
+        {
+            Upload?.StopBuffering();
+        }
+
+        return _isResponseAccepted;
+    }
+
+    private async Task HedgeAsync(RequestHedge hedge)
     {
         // Not disposed: it has no timer or parent, and a timeout may cancel it at any time.
         var (loop, interrupted) = (EventLoop.Current, new CancellationTokenSource());
         _cancelHedge = interrupted.Cancel;
         request.Message.Clear();
-        limit.ThrowIfCancellationRequested();
+        _timeouts?.Attempt.ThrowIfCancellationRequested();
         try
         {
-            var winner = await hedge.SendAsync(SendOnLoopAsync, static r => r.Head.Status, interrupted.Token);
+            var winner = await hedge.SendAsync(SendOnLoopAsync, static r => r.Exchange.Response.Status, interrupted.Token);
             request.Message.TakeFrom(winner.Message);
             _exchange = winner.Exchange;
             if (interrupted.IsCancellationRequested)
             {
                 winner.Exchange.Abort();
             }
-
-            return winner;
         }
         finally
         {
@@ -173,29 +194,34 @@ internal sealed class FastPathSender(FastPathRequest request, IFastPathClient cl
             await new LoopSwitch(loop);
         }
 
-        async Task<UpstreamResponse> SendOnLoopAsync(PeerLink link, CancellationToken lost)
+        async Task<HedgedResponse> SendOnLoopAsync(PeerLink link, CancellationToken lost)
         {
             await new LoopSwitch(loop);
-            return await ExchangeAsync(pool: null, link, new MessageBuffer(), lost);
+            var (message, exchange) = (new MessageBuffer(), default(IUpstreamExchange));
+            try
+            {
+                exchange = await ConnectAsync(pool: null, link, message, isFresh: false, lost);
+                await WriteAsync(exchange, message);
+                EndWrite(exchange, message);
+                await ReadHeadAsync(exchange, await exchange.ReceiveAsync(), message);
+                return new HedgedResponse(exchange, message);
+            }
+            catch (Exception e)
+            {
+                exchange?.Dispose();
+                message.Clear();
+                throw exchange?.Translate(e) ?? e;
+            }
         }
     }
 
-    private void StartUpload(IUpstreamExchange exchange, MessageBuffer message)
-    {
-        var head = request.Plain.Head;
-        Upload = Upload?.Retry() ?? new RequestUpload(
-            client.BeginBody(), head.Length, head.AnnouncesTrailers ? request.Header("Trailer").ToString() : null,
-            new ReplayBuffer(request.Services.Options.RetryBufferBytes), request.Idle);
-        Upload.Start(exchange, message);
-    }
-
     /// <returns>Whether the head is plain; null when more of it must arrive first.</returns>
-    private bool? TryCopyHead(IUpstreamExchange exchange, int received, MessageBuffer to, out PlainResponse response)
+    private bool? TryCopyHead(IUpstreamExchange exchange, int received, MessageBuffer to)
     {
         var bytes = exchange.Received(received);
         var limit = Math.Min(request.Services.Options.MaxResponseHeadBytes, PlainResponse.MaxHeadBytes);
         var isPlain = PlainResponse.TryCopy(
-            bytes[..Math.Min(bytes.Length, limit)], request.Method == "HEAD", exchange.IsHttp2, to, out response);
+            bytes[..Math.Min(bytes.Length, limit)], request.Method == "HEAD", exchange.IsHttp2, to, out exchange.Response);
         if (isPlain is not true)
         {
             to.Clear();
@@ -230,7 +256,7 @@ internal sealed class FastPathSender(FastPathRequest request, IFastPathClient cl
         exchange?.Abort();
     }
 
-    private readonly record struct UpstreamResponse(IUpstreamExchange Exchange, PlainResponse Head, MessageBuffer Message) : IDisposable
+    private readonly record struct HedgedResponse(IUpstreamExchange Exchange, MessageBuffer Message) : IDisposable
     {
         public void Dispose()
         {

@@ -10,6 +10,7 @@ internal sealed class Http1UpstreamExchange : IUpstreamExchange
 
     /// <summary>Null when the whole body arrived with the head, as it usually does.</summary>
     private ResponseBody? _body;
+    private PlainResponse _response;
     private int _buffered;
     private bool _keepsAlive;
     private bool _keepsUploading;
@@ -27,6 +28,8 @@ internal sealed class Http1UpstreamExchange : IUpstreamExchange
     public IInformationalResponseWriter? Hints { get; init; }
 
     public bool IsHttp2 => false;
+
+    public ref PlainResponse Response => ref _response;
 
     public long SizeHint => _body?.SizeHint ?? _buffered;
 
@@ -55,21 +58,21 @@ internal sealed class Http1UpstreamExchange : IUpstreamExchange
         return new ParsedHead(head.Status, head.Reason, head.CopyFields(), head.Framing(isHeadRequest), head.Length, head.KeepsAlive);
     }
 
-    public bool HasBodyBegun(in PlainResponse response) => _exchange.Connection.Unread.Length > response.Head.Read;
+    public bool HasBodyBegun => _exchange.Connection.Unread.Length > _response.Head.Read;
 
-    public void BeginBody(in PlainResponse response, bool keepsUploading)
+    public void BeginBody(bool keepsUploading)
     {
         if (_keepsUploading = keepsUploading)
         {
             _exchange.KeepUploading();
         }
 
-        _exchange.Connection.Consume(response.Head.Read);
-        _keepsAlive = !response.Head.Closes;
-        var length = response.Framing == BodyFraming.Length ? response.Head.Length : 0;
-        if (response.Framing is BodyFraming.Chunked or BodyFraming.UntilClose || length > _exchange.Connection.Unread.Length)
+        _exchange.Connection.Consume(_response.Head.Read);
+        _keepsAlive = !_response.Head.Closes;
+        var length = _response.Framing == BodyFraming.Length ? _response.Head.Length : 0;
+        if (_response.Framing is BodyFraming.Chunked or BodyFraming.UntilClose || length > _exchange.Connection.Unread.Length)
         {
-            _body = _exchange.Body(response.Framing, length, _keepsAlive);
+            _body = _exchange.Body(_response.Framing, length, _keepsAlive);
         }
         else if ((_buffered = (int)length) == 0)
         {

@@ -1,11 +1,9 @@
 using System.Globalization;
-using System.Runtime.CompilerServices;
 using System.Text;
 using Konsul.Mesh.Http.Frames;
 using Konsul.Mesh.Http.Http1;
 using Konsul.Mesh.Http.Http2;
 using Konsul.Mesh.Http.Messages;
-using Konsul.Mesh.Transport.Loops;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
 
@@ -16,6 +14,7 @@ internal sealed class Http2UpstreamExchange : IUpstreamExchange
     private readonly CancellationTokenRegistration _limit;
     private readonly CancellationTokenRegistration _aborted;
     private readonly bool _hasNoBody;
+    private PlainResponse _response;
     private bool _hasHead;
 
     /// <param name="stream">Owned.</param>
@@ -33,6 +32,8 @@ internal sealed class Http2UpstreamExchange : IUpstreamExchange
     public IInformationalResponseWriter? Hints { get; init; }
 
     public bool IsHttp2 => true;
+
+    public ref PlainResponse Response => ref _response;
 
     public long SizeHint => _stream.Available;
 
@@ -59,20 +60,14 @@ internal sealed class Http2UpstreamExchange : IUpstreamExchange
         // The stream has seen the outcome of every write.
     }
 
-    [AsyncMethodBuilder(typeof(PooledTaskBuilder<>))]
-    public async ValueTask<int> ReceiveAsync()
+    public ValueTask<int> ReceiveAsync() =>
+        _hasHead ? _stream.ReadAsync(Memory<byte>.Empty) : Hints is null ? _stream.WaitForHeadAsync() : _stream.WaitForHeadAsync(Hints);
+
+    public ReadOnlySpan<byte> Received(int count)
     {
-        if (_hasHead)
-        {
-            return await _stream.ReadAsync(Memory<byte>.Empty);
-        }
-
-        await (Hints is null ? _stream.WaitForHeadAsync() : _stream.WaitForHeadAsync(Hints));
         _hasHead = true;
-        return 0;
+        return _stream.Head.Span;
     }
-
-    public ReadOnlySpan<byte> Received(int count) => _stream.Head.Span;
 
     public ValueTask<ParsedHead> ParseHeadAsync(bool isHeadRequest)
     {
@@ -89,9 +84,9 @@ internal sealed class Http2UpstreamExchange : IUpstreamExchange
         return new(new ParsedHead(_stream.Status, Reason: null, fields, framing, length, KeepsAlive: true));
     }
 
-    public bool HasBodyBegun(in PlainResponse response) => _stream.Available > 0 || _stream.HasPeerEnded;
+    public bool HasBodyBegun => _stream.Available > 0 || _stream.HasPeerEnded;
 
-    public void BeginBody(in PlainResponse response, bool keepsUploading)
+    public void BeginBody(bool keepsUploading)
     {
         // The head is not part of what the stream reads, and its two directions end independently.
     }

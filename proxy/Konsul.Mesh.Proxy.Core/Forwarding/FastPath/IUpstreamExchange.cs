@@ -6,6 +6,9 @@ internal interface IUpstreamExchange : IDisposable
 {
     bool IsHttp2 { get; }
 
+    /// <summary>Set by the sender once it has parsed the head.</summary>
+    ref PlainResponse Response { get; }
+
     /// <summary>About how many bytes of the response body the next read may return.</summary>
     long SizeHint { get; }
 
@@ -33,11 +36,11 @@ internal interface IUpstreamExchange : IDisposable
     ValueTask<ParsedHead> ParseHeadAsync(bool isHeadRequest);
 
     /// <summary>Whether a read of the body would return or fail at once.</summary>
-    bool HasBodyBegun(in PlainResponse response);
+    bool HasBodyBegun { get; }
 
     /// <summary>Consumes the head.</summary>
     /// <param name="keepsUploading">Whether the request body may outlast the response.</param>
-    void BeginBody(in PlainResponse response, bool keepsUploading);
+    void BeginBody(bool keepsUploading);
 
     /// <summary>Reads the response body. An empty buffer waits for data or the end.</summary>
     ValueTask<int> ReadAsync(Memory<byte> buffer);

@@ -1,6 +1,5 @@
 using System.Buffers.Text;
 using System.Globalization;
-using System.Runtime.CompilerServices;
 using System.Text.Unicode;
 using Konsul.Mesh.Http.Http1;
 using Konsul.Mesh.Http.Messages;
@@ -73,18 +72,17 @@ internal sealed class ResponseWriter(FastPathRequest request, IFastPathClient cl
 
     /// <summary>Relays a response whose head is in the request's buffer, and flags the request if it breaks after it has started.</summary>
     /// <returns>The upstream's failure if the client can still get a local reply instead.</returns>
-    [AsyncMethodBuilder(typeof(PooledTaskBuilder<>))]
-    public async ValueTask<Exception?> RelayAsync(IUpstreamExchange exchange, PlainResponse response)
+    public async PooledTask<Exception?> RelayAsync(IUpstreamExchange exchange)
     {
         var (hasStarted, length) = (false, 0L);
 
         // An error means that the upstream does not want the rest. A gRPC call ends with its response.
-        var upload = Sender.Upload is { IsComplete: false } && response.Status < 400 && !request.IsGrpc ? Sender.Upload : null;
+        var upload = Sender.Upload is { IsComplete: false } && exchange.Response.Status < 400 && !request.IsGrpc ? Sender.Upload : null;
         try
         {
-            exchange.BeginBody(response, keepsUploading: upload is not null);
+            exchange.BeginBody(keepsUploading: upload is not null);
             var more = exchange.ReadAsync(Memory<byte>.Empty);
-            var (framing, sendsTrailers) = EndResponseHead(response, exchange, more.IsCompletedSuccessfully && exchange.HasEnded);
+            var (framing, sendsTrailers) = EndResponseHead(exchange, more.IsCompletedSuccessfully && exchange.HasEnded);
             var isChunked = framing == BodyFraming.Chunked && !client.IsHttp2;
             while (true)
             {
@@ -114,7 +112,7 @@ internal sealed class ResponseWriter(FastPathRequest request, IFastPathClient cl
                     (length, hasStarted) = (length + count, hasStarted || count > 0);
                     more = exchange.ReadAsync(Memory<byte>.Empty);
                 }
-                catch (Exception e) when (IsFailure(e) && hasStarted && framing == BodyFraming.Chunked && CanSendGrpcStatus(response))
+                catch (Exception e) when (IsFailure(e) && hasStarted && framing == BodyFraming.Chunked && CanSendGrpcStatus(exchange))
                 {
                     (request.Flag, var status, var message) = GrpcStatus.OfBrokenResponse(e, Sender.IsTimedOut);
                     Message.BeginTrailers(isChunked);
@@ -148,7 +146,8 @@ internal sealed class ResponseWriter(FastPathRequest request, IFastPathClient cl
             request.Fail(Sender.IsTimedOut ? ResponseFlag.UT : isClientFault ? ResponseFlag.DC : ResponseFlag.UC);
         }
 
-        (Status, HeadGrpcStatus, request.BytesRelayed, _isWaitingForClient) = (response.Status, response.Head.GrpcStatus, length, false);
+        (Status, HeadGrpcStatus) = (exchange.Response.Status, exchange.Response.Head.GrpcStatus);
+        (request.BytesRelayed, _isWaitingForClient) = (length, false);
         return null;
     }
 
@@ -165,9 +164,9 @@ internal sealed class ResponseWriter(FastPathRequest request, IFastPathClient cl
     }
 
     /// <summary>Whether a broken response ends with the status that a direct client would see, instead of a reset.</summary>
-    private bool CanSendGrpcStatus(in PlainResponse response) =>
+    private bool CanSendGrpcStatus(IUpstreamExchange exchange) =>
         request.Plain.Head is { IsGrpc: true, WantsTrailers: true } && request.Flag == ResponseFlag.None
-        && response is { Status: StatusCodes.Status200OK, Head.GrpcStatus: null }
+        && exchange.Response is { Status: StatusCodes.Status200OK, Head.GrpcStatus: null }
         && !client.Aborted.IsCancellationRequested && Sender.Upload?.ClientFailure is null;
 
     private void EndHead(bool hasDate, bool closes)
@@ -192,8 +191,9 @@ internal sealed class ResponseWriter(FastPathRequest request, IFastPathClient cl
     }
 
     /// <summary>Applies the header edits, and adds what Kestrel would: a missing reason or date, and the framing.</summary>
-    private (BodyFraming Framing, bool SendsTrailers) EndResponseHead(in PlainResponse response, IUpstreamExchange exchange, bool isEmpty)
+    private (BodyFraming Framing, bool SendsTrailers) EndResponseHead(IUpstreamExchange exchange, bool isEmpty)
     {
+        ref readonly var response = ref exchange.Response;
         var (framing, head) = (response.Framing == BodyFraming.UntilClose ? BodyFraming.Chunked : response.Framing, request.Plain.Head);
         if (Message.Written.Span[PlainResponse.ReasonAt] == '\r' && !client.IsHttp2)
         {

@@ -122,7 +122,7 @@ internal abstract class ProxyRequest(ConnectionState connection, ForwardingServi
     /// <summary>Makes one attempt, and relays its response unless <see cref="AcceptResponse"/> discards it.</summary>
     /// <param name="app">Null sends it to the current endpoint of <see cref="Attempts"/>.</param>
     /// <param name="timeouts">Already running; null if there are none.</param>
-    public abstract ValueTask<AttemptResult> SendAsync(AppClient? app, RequestTimeouts? timeouts);
+    public abstract PooledTask<AttemptResult> SendAsync(AppClient? app, RequestTimeouts? timeouts);
 
     /// <summary>Evaluates the permissions, and keeps the JWTs that they asked for in <see cref="Tokens"/>.</summary>
     public bool Authorize(RequestPermissions permissions) => RequestAuthorizer.Allows(permissions, this, Tokens = NewTokens());

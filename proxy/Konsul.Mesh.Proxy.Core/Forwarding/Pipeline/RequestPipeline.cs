@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using Konsul.Mesh.Proxy.Core.Requests;
 using Konsul.Mesh.Transport.Loops;
 
@@ -20,14 +19,13 @@ internal abstract class RequestPipeline(ForwardingServices services)
     public abstract FallbackReason? NeedsGeneralPath(ProxyRequest request);
 
     /// <returns>The reply for the front end to send; null when the client has its response or is gone.</returns>
-    public ValueTask<LocalReply?> ProcessAsync(ProxyRequest request) =>
+    public PooledTask<LocalReply?> ProcessAsync(ProxyRequest request) =>
         services.Options.Buffers.IsLimited ? AdmitAsync(request) : RunAsync(request);
 
     /// <summary>Runs the stages in order. One that rejects the request returns its reply.</summary>
-    public abstract ValueTask<LocalReply?> RunAsync(ProxyRequest request);
+    public abstract PooledTask<LocalReply?> RunAsync(ProxyRequest request);
 
-    [AsyncMethodBuilder(typeof(PooledTaskBuilder<>))]
-    private async ValueTask<LocalReply?> AdmitAsync(ProxyRequest request)
+    private async PooledTask<LocalReply?> AdmitAsync(ProxyRequest request)
     {
         var buffers = services.Options.Buffers;
         if (!await buffers.Admission.EnterAsync(request.IsStreamed && !request.IsGrpc, request.Aborted))

@@ -8,6 +8,7 @@ using Konsul.Mesh.Proxy.Core.Requests;
 using Konsul.Mesh.Proxy.Core.Resilience;
 using Konsul.Mesh.Telemetry.Families;
 using Konsul.Mesh.Transport.Connections;
+using Konsul.Mesh.Transport.Loops;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
@@ -165,7 +166,7 @@ internal sealed class RequestContext : ProxyRequest
         return Task.CompletedTask;
     });
 
-    public override ValueTask<AttemptResult> SendAsync(AppClient? app, RequestTimeouts? timeouts)
+    public override PooledTask<AttemptResult> SendAsync(AppClient? app, RequestTimeouts? timeouts)
     {
         if (Lane == Lane.Pipeline)
         {
@@ -180,7 +181,7 @@ internal sealed class RequestContext : ProxyRequest
     public void EndResponse() => IsResponseComplete = true;
 
     /// <summary>Waits for a pipeline, and sends its local reply if it has one.</summary>
-    public async Task RespondAsync(ValueTask<LocalReply?> processing)
+    public async Task RespondAsync(PooledTask<LocalReply?> processing)
     {
         if (await processing is not { } reply)
         {

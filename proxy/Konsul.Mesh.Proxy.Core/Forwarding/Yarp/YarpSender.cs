@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using Konsul.Mesh.Http.Http1;
 using Konsul.Mesh.Http.Messages;
 using Konsul.Mesh.Model.Catalog;
@@ -15,8 +14,7 @@ internal sealed class YarpSender(IHttpForwarder forwarder, ProxyEngineOptions op
 {
     private readonly ForwarderConfigs _configs = new(options.RequestIdleTimeout);
 
-    [AsyncMethodBuilder(typeof(PooledTaskBuilder<>))]
-    public async ValueTask<AttemptResult> SendAsync(RequestContext context, AppClient? app, CancellationToken limit)
+    public async PooledTask<AttemptResult> SendAsync(RequestContext context, AppClient? app, CancellationToken limit)
     {
         var (http, prefix) = (context.Http, app is null ? PeerLink.PeerPrefix : RequestTarget.AppPrefix);
         var (invoker, isHttp1) = app is null ? SelectClient(context) : (app, app.Pool is Http1ConnectionPool);

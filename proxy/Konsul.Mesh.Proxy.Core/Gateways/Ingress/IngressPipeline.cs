@@ -1,5 +1,4 @@
 using System.Net;
-using System.Runtime.CompilerServices;
 using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 using Konsul.Mesh.Proxy.Core.Gateways.Caching;
@@ -35,8 +34,7 @@ internal sealed class IngressPipeline(
             ? FallbackReason.Route
             : null;
 
-    [AsyncMethodBuilder(typeof(PooledTaskBuilder<>))]
-    public override async ValueTask<LocalReply?> RunAsync(ProxyRequest request)
+    public override async PooledTask<LocalReply?> RunAsync(ProxyRequest request)
     {
         var connection = request.Connection;
         if (request.Destination.Ingress is not { } service || connection.Listener.Model.Ingress is not { } port)
