@@ -1,7 +1,7 @@
 namespace Konsul.Mesh.Net;
 
 /// <summary>Limits the bytes read from a stream, which it owns. Asynchronous writes pass through.</summary>
-public class LimitedStream(Stream inner, long limit, Func<Exception> exceeded) : Stream
+public class LimitedStream(Stream inner, long limit, Func<Exception> exceeded) : SequentialStream
 {
     private long _remaining = limit;
 
@@ -15,16 +15,6 @@ public class LimitedStream(Stream inner, long limit, Func<Exception> exceeded) :
     public override bool CanRead => true;
 
     public override bool CanWrite => inner.CanWrite;
-
-    public override bool CanSeek => false;
-
-    public override long Length => throw new NotSupportedException();
-
-    public override long Position
-    {
-        get => throw new NotSupportedException();
-        set => throw new NotSupportedException();
-    }
 
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
@@ -44,17 +34,6 @@ public class LimitedStream(Stream inner, long limit, Func<Exception> exceeded) :
     public override Task FlushAsync(CancellationToken cancellationToken) => inner.FlushAsync(cancellationToken);
 
     public override int Read(byte[] buffer, int offset, int count) => Charge(buffer.AsSpan(offset, inner.Read(buffer, offset, count)));
-
-    public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException(
-        "Only asynchronous writes are supported.");
-
-    public override void Flush()
-    {
-    }
-
-    public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
-
-    public override void SetLength(long value) => throw new NotSupportedException();
 
     protected virtual int Charge(ReadOnlySpan<byte> read) =>
         Interlocked.Add(ref _remaining, -read.Length) >= 0 ? read.Length : throw exceeded();

@@ -1,13 +1,11 @@
+using Konsul.Mesh.Net;
+
 namespace Konsul.Mesh.Etcd.Snapshots;
 
 /// <summary>The first <paramref name="length"/> bytes of a file, forward only.</summary>
-internal sealed class BodyStream(FileStream file, long length) : Stream
+internal sealed class BodyStream(FileStream file, long length) : SequentialStream
 {
     public override bool CanRead => true;
-
-    public override bool CanSeek => false;
-
-    public override bool CanWrite => false;
 
     public override long Length => length;
 
@@ -20,16 +18,6 @@ internal sealed class BodyStream(FileStream file, long length) : Stream
     public override int Read(Span<byte> buffer) => file.Read(buffer[..(int)Math.Min(buffer.Length, length - file.Position)]);
 
     public override int Read(byte[] buffer, int offset, int count) => Read(buffer.AsSpan(offset, count));
-
-    public override void Flush()
-    {
-    }
-
-    public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
-
-    public override void SetLength(long value) => throw new NotSupportedException();
-
-    public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
 
     protected override void Dispose(bool disposing)
     {

@@ -1,9 +1,10 @@
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Raft.Host.Files;
 
 namespace Konsul.Mesh.Raft.Host.Snapshots;
 
 /// <summary>The state machine's part of a snapshot file, read through a buffer.</summary>
-internal sealed class SnapshotBodyReader(ILogFile file, long start, long length) : Stream
+internal sealed class SnapshotBodyReader(ILogFile file, long start, long length) : SequentialStream
 {
     private readonly byte[] _buffer = new byte[(int)Math.Min(256 * 1024, Math.Max(1, length))];
     private long _position;
@@ -11,10 +12,6 @@ internal sealed class SnapshotBodyReader(ILogFile file, long start, long length)
     private int _filled;
 
     public override bool CanRead => true;
-
-    public override bool CanSeek => false;
-
-    public override bool CanWrite => false;
 
     public override long Length => length;
 
@@ -49,14 +46,4 @@ internal sealed class SnapshotBodyReader(ILogFile file, long start, long length)
     }
 
     public override int Read(byte[] buffer, int offset, int count) => Read(buffer.AsSpan(offset, count));
-
-    public override void Flush()
-    {
-    }
-
-    public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
-
-    public override void SetLength(long value) => throw new NotSupportedException();
-
-    public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
 }

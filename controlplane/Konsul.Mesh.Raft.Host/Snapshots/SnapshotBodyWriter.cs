@@ -1,10 +1,11 @@
 using System.Security.Cryptography;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Raft.Host.Files;
 
 namespace Konsul.Mesh.Raft.Host.Snapshots;
 
 /// <summary>Buffers, counts and hashes what the state machine writes.</summary>
-internal sealed class SnapshotBodyWriter(ILogFile file, long start) : Stream
+internal sealed class SnapshotBodyWriter(ILogFile file, long start) : SequentialStream
 {
     private const int ChunkSize = 256 * 1024;
 
@@ -12,10 +13,6 @@ internal sealed class SnapshotBodyWriter(ILogFile file, long start) : Stream
     private readonly byte[] _buffer = new byte[ChunkSize];
     private int _buffered;
     private long _flushed;
-
-    public override bool CanRead => false;
-
-    public override bool CanSeek => false;
 
     public override bool CanWrite => true;
 
@@ -58,12 +55,6 @@ internal sealed class SnapshotBodyWriter(ILogFile file, long start) : Stream
         _hash.AppendData(bytes);
         (_flushed, _buffered) = (_flushed + _buffered, 0);
     }
-
-    public override int Read(byte[] buffer, int offset, int count) => throw new NotSupportedException();
-
-    public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
-
-    public override void SetLength(long value) => throw new NotSupportedException();
 
     protected override void Dispose(bool disposing)
     {

@@ -126,11 +126,6 @@ internal sealed class RequestBody(Http1Exchange exchange, Http1Connection connec
     /// <summary>A no-op: buffering is deliberate before the stream opens, and there is none afterwards.</summary>
     public override Task FlushAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    public override void Flush()
-    {
-        // As FlushAsync.
-    }
-
     protected override void Dispose(bool disposing)
     {
         if (disposing)

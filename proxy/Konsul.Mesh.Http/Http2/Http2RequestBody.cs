@@ -51,11 +51,6 @@ internal sealed class Http2RequestBody(Http2ClientStream stream) : WriteOnlyStre
     /// <summary>There is nothing to flush.</summary>
     public override Task FlushAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    public override void Flush()
-    {
-        // As FlushAsync.
-    }
-
     /// <summary>Part of the write may have been sent, so canceling it cancels the request.</summary>
     private async ValueTask WaitAsync(ValueTask writing, CancellationToken cancellation)
     {

@@ -1,10 +1,10 @@
+using Konsul.Mesh.Net;
+
 namespace Konsul.Mesh.Http.Streams;
 
-public abstract class ReadOnlyStream : OneWayStream
+public abstract class ReadOnlyStream : SequentialStream
 {
     public override bool CanRead => true;
-
-    public override bool CanWrite => false;
 
     public abstract override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default);
 

@@ -1,9 +1,9 @@
+using Konsul.Mesh.Net;
+
 namespace Konsul.Mesh.Http.Streams;
 
-public abstract class WriteOnlyStream : OneWayStream
+public abstract class WriteOnlyStream : SequentialStream
 {
-    public override bool CanRead => false;
-
     public override bool CanWrite => true;
 
     public abstract override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default);

@@ -145,9 +145,6 @@ internal sealed class EndpointLoad
     /// </summary>
     public bool Hangs(long now) => (_isDoubtful || (Pending > 0 && Silence(now) > Math.Max(Longest, _firstPause))) && IsPausing(now);
 
-    /// <summary>Whether the next request will probe an unresponsive endpoint; see <see cref="Begin"/>.</summary>
-    public bool IsProbeDue(long now) => (_isDoubtful || (Pending > 0 && IsSilent(now))) && !IsPausing(now);
-
     /// <returns>Whether this request probes an unresponsive endpoint.</returns>
     public bool Begin(long now)
     {

@@ -1,25 +1,14 @@
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Raft.Host.Snapshots;
 
 namespace Konsul.Mesh.Raft.Host.Cluster.Snapshots;
 
 /// <summary>Reads a snapshot's content from an offset. Owns the reader.</summary>
-internal sealed class ContentStream(SnapshotReader reader, long offset) : Stream
+internal sealed class ContentStream(SnapshotReader reader, long offset) : SequentialStream
 {
     private long _at = offset;
 
     public override bool CanRead => true;
-
-    public override bool CanSeek => false;
-
-    public override bool CanWrite => false;
-
-    public override long Length => throw new NotSupportedException();
-
-    public override long Position
-    {
-        get => throw new NotSupportedException();
-        set => throw new NotSupportedException();
-    }
 
     public override int Read(Span<byte> buffer)
     {
@@ -29,14 +18,6 @@ internal sealed class ContentStream(SnapshotReader reader, long offset) : Stream
     }
 
     public override int Read(byte[] buffer, int offset, int count) => Read(buffer.AsSpan(offset, count));
-
-    public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
-
-    public override void Flush() => throw new NotSupportedException();
-
-    public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
-
-    public override void SetLength(long value) => throw new NotSupportedException();
 
     protected override void Dispose(bool disposing)
     {

@@ -1,8 +1,12 @@
-namespace Konsul.Mesh.Http.Streams;
+namespace Konsul.Mesh.Net;
 
-/// <summary>The base of asynchronous, one-way, non-seekable body streams.</summary>
-public abstract class OneWayStream : Stream
+/// <summary>The base of non-seekable streams. It can neither read nor write until those members are overridden.</summary>
+public abstract class SequentialStream : Stream
 {
+    public override bool CanRead => false;
+
+    public override bool CanWrite => false;
+
     public override bool CanSeek => false;
 
     public override long Length => throw new NotSupportedException();
@@ -17,7 +21,10 @@ public abstract class OneWayStream : Stream
 
     public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
 
-    public override void Flush() => throw new NotSupportedException();
+    public override void Flush()
+    {
+        // Nothing is buffered here.
+    }
 
     public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
 
