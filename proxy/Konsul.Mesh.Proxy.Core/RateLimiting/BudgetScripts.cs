@@ -48,7 +48,7 @@ internal static class BudgetScripts
             return {'0', string.format('%.0f', math.ceil((least - free) * each)), string.format('%.0f', full - now)}
         end
         local units = math.max(least, math.min(most, math.floor(free + 0.000001)))
-        full = full + units * each
+        full = math.max(now, full + units * each)
         save(full)
         return {string.format('%.0f', units), '0', string.format('%.0f', full - now)}
         """;
@@ -58,6 +58,9 @@ internal static class BudgetScripts
     /// </summary>
     public const string Log = Now + """
         local window, limit, units = tonumber(ARGV[1]), tonumber(ARGV[2]), tonumber(ARGV[3])
+        if units < 0 then
+          for _, newest in ipairs(redis.call('ZRANGE', KEYS[1], units, -1)) do redis.call('ZADD', KEYS[1], '-inf', newest) end
+        end
         redis.call('ZREMRANGEBYSCORE', KEYS[1], '-inf', now - window)
         local over = redis.call('ZCARD', KEYS[1]) + units - limit
         if over > 0 then

@@ -26,6 +26,21 @@ internal sealed class ExactBudget(LimitState limit, IBudgetStore store, string k
         }
     }
 
+    public override async ValueTask RefundAsync(RateLimitResult charge, double units)
+    {
+        if (charge.Local is not null)
+        {
+            await base.RefundAsync(charge, units);
+            return;
+        }
+
+        await store.TakeAsync(Limit.Model.Refund(key, units));
+        lock (Gate)
+        {
+            _nextQueryAt = 0;
+        }
+    }
+
     private async ValueTask<RateLimitResult> DecideAsync(double units)
     {
         units = Math.Min(units, Limit.Model.Budget.Burst);
@@ -48,7 +63,7 @@ internal sealed class ExactBudget(LimitState limit, IBudgetStore store, string k
             Remember(grant, asked);
             if (grant.Units >= units)
             {
-                return RateLimitResult.Passed;
+                return new RateLimitResult { Payer = this };
             }
 
             (_nextQueryAt, _opensAt, _closedFor) = (asked + Math.Min(grant.Wait, MaxRejectionCacheSeconds), asked + grant.Wait, units);

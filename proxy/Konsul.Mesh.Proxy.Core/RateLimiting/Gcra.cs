@@ -11,6 +11,8 @@ internal struct Gcra
 
     public readonly bool IsFull(double now) => _fullAt <= now;
 
+    public void Refund(Budget budget, double units) => _fullAt -= Math.Min(units, budget.Burst) / budget.PerSecond;
+
     /// <summary>Caps the cost at the burst, or a larger request could never pass.</summary>
     /// <returns>Zero if the units were taken, otherwise the seconds until they are available.</returns>
     public double Take(Budget budget, double units, double now)

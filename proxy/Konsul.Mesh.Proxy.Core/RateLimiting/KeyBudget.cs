@@ -31,6 +31,16 @@ internal abstract class KeyBudget(LimitState limit)
         }
     }
 
+    /// <summary>Returns the units of a request that passed here, but was rejected by another limit.</summary>
+    public virtual ValueTask RefundAsync(RateLimitResult charge, double units)
+    {
+        lock (Gate)
+        {
+            _own.Refund(charge.Local!.Value, units);
+            return default;
+        }
+    }
+
     public void CountRefusal(double now)
     {
         Interlocked.Increment(ref _refused);
@@ -44,7 +54,7 @@ internal abstract class KeyBudget(LimitState limit)
     {
         lock (Gate)
         {
-            return new RateLimitResult(_own.Take(budget, units, limit.Now));
+            return new RateLimitResult(_own.Take(budget, units, limit.Now)) { Payer = this, Local = budget };
         }
     }
 

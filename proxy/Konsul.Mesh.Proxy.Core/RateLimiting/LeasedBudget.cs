@@ -34,6 +34,22 @@ internal sealed class LeasedBudget(LimitState limit, IBudgetStore store, string 
         return WaitAsync(units);
     }
 
+    public override async ValueTask RefundAsync(RateLimitResult charge, double units)
+    {
+        if (charge.Local is not null)
+        {
+            await base.RefundAsync(charge, units);
+            return;
+        }
+
+        // Units that returned to a lease would expire with it.
+        await store.TakeAsync(Limit.Model.Refund(key, units));
+        lock (Gate)
+        {
+            _held.Reopen();
+        }
+    }
+
     public override bool IsIdle(double now)
     {
         lock (Gate)
@@ -44,7 +60,7 @@ internal sealed class LeasedBudget(LimitState limit, IBudgetStore store, string 
 
     /// <summary>Called under the lock. Returns null if a new lease is needed first.</summary>
     private RateLimitResult? Decide(double units, double now) =>
-        _held.TryTake(units, now) ? RateLimitResult.Passed
+        _held.TryTake(units, now) ? new RateLimitResult { Payer = this }
         : _held.ClosedFor(now) is > 0 and var wait ? new RateLimitResult(wait)
         : now < _lostUntil ? TakeWithoutStore(units)
         : null;

@@ -47,6 +47,9 @@ internal sealed class LeasedUnits(Budget budget)
     /// <summary>Seconds until another lease request is worthwhile.</summary>
     public double ClosedFor(double now) => Math.Max(0, _closedUntil - now);
 
+    /// <summary>The shared budget has got units back.</summary>
+    public void Reopen() => _closedUntil = 0;
+
     /// <summary>The low-water mark in seconds of demand, sized so that a slow store does not delay requests.</summary>
     private double Reserve => Math.Max(Ahead / 8, 1.5 * _storeLatency);
 

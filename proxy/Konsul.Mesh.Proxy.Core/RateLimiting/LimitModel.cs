@@ -76,4 +76,6 @@ internal sealed class LimitModel
     public static string UnitOf(RateLimitRule rule) => rule.Unit.Length == 0 ? "requests" : rule.Unit;
 
     public BudgetRequest Request(string key, double least, double most) => new(key, Mode, Budget, _window, least, most);
+
+    public BudgetRequest Refund(string key, double units) => Request(key, -Math.Min(units, Budget.Burst), -Math.Min(units, Budget.Burst));
 }

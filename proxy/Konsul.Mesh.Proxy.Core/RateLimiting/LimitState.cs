@@ -79,10 +79,10 @@ internal sealed class LimitState
             return RateLimitResult.Passed;
         }
 
-        if (_model.OnLimit == OnLimit.Delay && !verdict.IsUnknown && await DelayAsync(budget, units, verdict))
+        if (_model.OnLimit == OnLimit.Delay && !verdict.IsUnknown && await DelayAsync(budget, units, verdict) is { IsPassed: true } late)
         {
             Series.Delayed.Inc();
-            return RateLimitResult.Passed;
+            return late;
         }
 
         if (_retired.Task.IsCompleted)
@@ -122,6 +122,11 @@ internal sealed class LimitState
             left -= part;
         }
     }
+
+    /// <summary>Whether the key was rejected within the last second.</summary>
+    public bool IsRejecting(string key) =>
+        (_keys.TryGetValue(key, out var budget) || _keys.TryGetValue(Others, out budget))
+        && budget.Refused > 0 && Now - budget.LastRefused < 1;
 
     public double UnitsOf(IRequestView request)
     {
@@ -196,13 +201,13 @@ internal sealed class LimitState
         return !_retired.Task.IsCompleted;
     }
 
-    private async ValueTask<bool> DelayAsync(KeyBudget budget, double units, RateLimitResult verdict)
+    private async ValueTask<RateLimitResult> DelayAsync(KeyBudget budget, double units, RateLimitResult verdict)
     {
         var end = Now + _model.MaxDelay;
         if (Interlocked.Increment(ref _delayed) > MaxDelayed)
         {
             Interlocked.Decrement(ref _delayed);
-            return false;
+            return verdict;
         }
 
         try
@@ -213,7 +218,7 @@ internal sealed class LimitState
                 verdict = await budget.TakeAsync(units);
             }
 
-            return verdict.IsPassed;
+            return verdict;
         }
         finally
         {

@@ -10,4 +10,10 @@ internal readonly record struct RateLimitResult(double Wait, bool IsUnknown = fa
     public static RateLimitResult Unknown => new(1, IsUnknown: true);
 
     public bool IsPassed => Wait <= 0;
+
+    /// <summary>The budget that was charged; null if nothing was spent.</summary>
+    public KeyBudget? Payer { get; init; }
+
+    /// <summary>The payer's own bucket that was charged; null for the shared one.</summary>
+    public Budget? Local { get; init; }
 }

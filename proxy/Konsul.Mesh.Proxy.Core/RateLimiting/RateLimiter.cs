@@ -48,18 +48,9 @@ internal sealed class RateLimiter(IBudgetStore? store, TimeProvider time, MeshMe
         _services.Count > 0 && _services.TryGetValue(request.Connection.Service, out var limits) ? TakeAsync(request, limits) : default;
 
     /// <summary>Whether a TCP connection may be used.</summary>
-    public async ValueTask<bool> AdmitAsync(ConnectionState connection)
-    {
-        foreach (var limit in _services.GetValueOrDefault(connection.Service)?.Connections ?? [])
-        {
-            if (!(await limit.TakeAsync(KeyOf(limit, connection), Math.Max(1, limit.Model.Config.Weight))).IsPassed)
-            {
-                return false;
-            }
-        }
-
-        return true;
-    }
+    public async ValueTask<bool> AdmitAsync(ConnectionState connection) =>
+        _services.GetValueOrDefault(connection.Service)?.Connections is not [_, ..] limits
+        || await TakeAllAsync([.. limits.Select(l => new Charge(l, KeyOf(l, connection), Math.Max(1, l.Model.Config.Weight)))]) is null;
 
     /// <summary>A callback to await before relaying a TCP connection's bytes; null without a bandwidth limit.</summary>
     public Func<int, CancellationToken, ValueTask>? PaceOf(ConnectionState connection)
@@ -90,33 +81,64 @@ internal sealed class RateLimiter(IBudgetStore? store, TimeProvider time, MeshMe
     private static string KeyOf(LimitState limit, ConnectionState connection) =>
         limit.Model.Key.Of(ClientAddress.Of(connection.Remote), connection.Peer?.QualifiedService ?? "");
 
-    private static async ValueTask<RateLimitDenial?> TakeAsync(IRequestView request, ServiceLimits limits)
+    private static ValueTask<RateLimitDenial?> TakeAsync(IRequestView request, ServiceLimits limits)
     {
+        var charges = new List<Charge>(limits.Requests.Length);
         foreach (var limit in limits.Requests)
         {
-            if (limit.Model.Matcher?.Matches(request) != false && await TakeAsync(request, limit) is { } denial)
-            {
-                return denial;
-            }
+            TryAdd(limit);
         }
 
         foreach (var limit in limits.Alternatives)
         {
-            if (limit.Model.Matcher?.Matches(request) != false)
+            if (TryAdd(limit))
             {
-                return await TakeAsync(request, limit);
+                break;
             }
         }
 
-        return null;
+        return TakeAllAsync(charges);
+
+        bool TryAdd(LimitState limit)
+        {
+            var matches = limit.Model.Matcher?.Matches(request) != false;
+            if (matches)
+            {
+                charges.Add(new Charge(limit, limit.Model.Key.Of(request), limit.UnitsOf(request)));
+            }
+
+            return matches;
+        }
     }
 
-    private static async ValueTask<RateLimitDenial?> TakeAsync(IRequestView request, LimitState limit)
+    /// <summary>Takes from all limits or none. The likeliest to reject go first, so a flood does not even borrow from the others.</summary>
+    private static async ValueTask<RateLimitDenial?> TakeAllAsync(List<Charge> charges)
     {
-        var began = limit.Now;
-        var verdict = await limit.TakeAsync(limit.Model.Key.Of(request), limit.UnitsOf(request));
-        limit.Series.Duration.Observe(limit.Now - began);
-        return verdict.IsPassed ? null : new RateLimitDenial(limit.Model, verdict);
+        if (charges.Count > 1)
+        {
+            charges = [.. charges.OrderBy(static c => c.Limit.IsRejecting(c.Key) ? 0 : c.Key.Length > 0 ? 1 : 2)];
+        }
+
+        for (var i = 0; i < charges.Count; i++)
+        {
+            var (limit, key, units, _) = charges[i];
+            var began = limit.Now;
+            var verdict = await limit.TakeAsync(key, units);
+            limit.Series.Duration.Observe(limit.Now - began);
+            if (!verdict.IsPassed)
+            {
+                foreach (var paid in charges.Take(i))
+                {
+                    await (paid.Result.Payer?.RefundAsync(paid.Result, paid.Units) ?? default);
+                }
+
+                return new RateLimitDenial(limit.Model, verdict);
+            }
+
+            charges[i] = charges[i] with { Result = verdict };
+        }
+
+        return null;
     }
 
     private ServiceLimits Compile(string service, RateLimitPolicy policy, ServiceLimits? before)
@@ -137,4 +159,6 @@ internal sealed class RateLimiter(IBudgetStore? store, TimeProvider time, MeshMe
             return new LimitState(model, store, time, metrics.RateLimits.For(service, rule.Name));
         })];
     }
+
+    private readonly record struct Charge(LimitState Limit, string Key, double Units, RateLimitResult Result = default);
 }
