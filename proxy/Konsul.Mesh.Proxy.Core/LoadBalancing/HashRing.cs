@@ -1,52 +1,56 @@
 namespace Konsul.Mesh.Proxy.Core.LoadBalancing;
 
-/// <summary>A Ketama hash ring. Each endpoint has points in proportion to its weight, and owns the arcs that end at them.</summary>
+/// <summary>
+/// A Ketama hash ring on which every endpoint has the same number of points, so that its points do not depend on the other endpoints. A
+/// key belongs to the following point with the least distance per weight (Schindelhauer and Schomaker, "Weighted Distributed Hash Tables").
+/// </summary>
 internal sealed class HashRing : IHashTable
 {
-    /// <summary>The minimum per endpoint; fewer would make shares too uneven.</summary>
+    /// <summary>Per endpoint; fewer would make shares too uneven.</summary>
     private const int MinPoints = 32;
+    private const int MaxPoints = 4096;
+
+    /// <summary>Beyond this, endpoints get fewer points, which bounds the ring's memory and moves a few more keys per change.</summary>
+    private const int MaxFullEndpoints = 256;
 
     private readonly ulong[] _points;
     private readonly int[] _owners;
+    private readonly int[] _weights;
+    private readonly int _maxWeight;
 
     /// <param name="keys">A hash of each endpoint's name.</param>
     /// <param name="weights">In the same order.</param>
-    /// <param name="minimum">The minimum ring size.</param>
+    /// <param name="minimum">The size of a ring of four endpoints.</param>
     /// <param name="maximum">The maximum ring size, unless there are more endpoints.</param>
     public HashRing(ReadOnlySpan<ulong> keys, ReadOnlySpan<int> weights, int minimum, int maximum)
     {
-        long total = 0;
-        foreach (var weight in weights)
+        var full = Math.Clamp(minimum / 4, MinPoints, MaxPoints);
+        var each = Math.Clamp(maximum / keys.Length, 1, Math.Clamp(full * MaxFullEndpoints / keys.Length, MinPoints, full));
+        (_points, _owners, _weights) = (new ulong[each * keys.Length], new int[each * keys.Length], weights.ToArray());
+        _maxWeight = _weights.Max();
+        for (var i = 0; i < _points.Length; i++)
         {
-            total += weight;
+            (_points[i], _owners[i]) = (StableHash.Next(i % each == 0 ? keys[i / each] : _points[i - 1]), i / each);
         }
 
-        // Round points per unit of weight to a power of two, so that most membership changes leave other endpoints' points unchanged.
-        var wanted = Math.Max(minimum, (long)MinPoints * keys.Length) / (double)total;
-        var each = Math.Pow(2, Math.Ceiling(Math.Log2(wanted)));
-        each = each * total > maximum ? maximum / (double)total : each;
-        var points = new List<ulong>((int)Math.Min(each * total, maximum) + keys.Length);
-        var owners = new List<int>(points.Capacity);
-        for (var i = 0; i < keys.Length; i++)
-        {
-            var point = keys[i];
-            for (var left = Math.Max(1, (int)(each * weights[i])); left > 0; left--)
-            {
-                point = StableHash.Next(point);
-                points.Add(point);
-                owners.Add(i);
-            }
-        }
-
-        _points = [.. points];
-        _owners = [.. owners];
         Array.Sort(_points, _owners);
     }
 
+    /// <summary>Stops at the first point of a heaviest endpoint, which no later one can beat.</summary>
     public int Find(ulong key)
     {
         var at = Array.BinarySearch(_points, key);
-        at = at >= 0 ? at : ~at;
-        return _owners[at == _points.Length ? 0 : at];
+        var (best, least) = (0, double.MaxValue);
+        for (at = at >= 0 ? at : ~at; ; at++)
+        {
+            at = at == _points.Length ? 0 : at;
+            var weight = _weights[_owners[at]];
+            var distance = (double)unchecked(_points[at] - key);
+            (best, least) = distance / weight < least ? (_owners[at], distance / weight) : (best, least);
+            if (distance / _maxWeight >= least)
+            {
+                return best;
+            }
+        }
     }
 }

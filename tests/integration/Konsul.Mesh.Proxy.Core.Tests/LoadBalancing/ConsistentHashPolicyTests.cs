@@ -19,6 +19,24 @@ public sealed class ConsistentHashPolicyTests
     }
 
     [Theory]
+    [InlineData(4, 1)]
+    [InlineData(4, 100)]
+    [InlineData(8, 9)]
+    [InlineData(32, 1)]
+    public void Ring_AfterAnInstanceLeaves_KeepsTheOthersKeys(int count, int itsWeight)
+    {
+        ulong[] names = [.. Enumerable.Range(0, count).Select(i => StableHash.Of($"n{i}"))];
+        int[] weights = [.. Enumerable.Repeat(1, count - 1), itsWeight];
+        var before = new HashRing(names, weights, 1024, int.MaxValue);
+        var after = new HashRing(names.AsSpan(..^1), weights.AsSpan(..^1), 1024, int.MaxValue);
+
+        var kept = Enumerable.Range(0, Keys).Select(i => StableHash.Of($"k{i}")).Where(k => before.Find(k) != count - 1).ToList();
+
+        Assert.InRange(kept.Count * (double)weights.Sum() / Keys / (count - 1), 0.8, 1.2);
+        Assert.Equal(0, kept.Count(key => before.Find(key) != after.Find(key)));
+    }
+
+    [Theory]
     [MemberData(nameof(Algorithms))]
     public void Pick_AfterOneMoreInstanceOfTen_MovesAboutAnEleventhOfTheKeys(BalancingAlgorithm algorithm)
     {
