@@ -80,6 +80,15 @@ public sealed record ClusterTarget
         ExternalSni = target.IsExternal && Names.IsHostName(target.Sni) ? target.Sni : null,
     };
 
+    /// <summary>A local service and each of its subsets, as gateways serve them.</summary>
+    internal static IEnumerable<ClusterTarget> AllOf(IConfigEntrySet entries, string service, string datacenter)
+    {
+        var whole = new ClusterTarget { Service = service, Datacenter = datacenter, ConnectTimeout = TimeSpan.FromSeconds(5) };
+        var subsets = entries.Resolver(service)?.Subsets ?? ImmutableSortedDictionary<string, ServiceSubset>.Empty;
+        return subsets.Select(s => whole with { SubsetName = s.Key, Subset = s.Value }).Prepend(whole)
+            .Select(target => target.Disambiguate(entries));
+    }
+
     /// <summary>Gives the cluster a distinct name if it would share one with another service's subset.</summary>
     public ClusterTarget Disambiguate(IConfigEntrySet entries)
     {

@@ -33,20 +33,22 @@ internal static class EndpointsTranslator
         StateView view, string service, ServiceSubset? subset = null, Func<ServiceInstance, bool>? sees = null,
         bool isDialedDirectly = false, EndpointCache? endpointCache = null)
     {
-        var instances = IsExternalServiceDown(view, service) ? view.Catalog.ConnectInstances(service) : Instances(view, service);
+        var instances = IsExternalServiceDown(view, service, subset) ? view.Catalog.ConnectInstances(service) : Instances(view, service);
         subset ??= new ServiceSubset();
         return Of(view, instances.Where(i => sees is null || sees(i)), new SubsetFilter(subset), isDialedDirectly,
             isDialedDirectly || subset != new ServiceSubset() ? null : endpointCache);
     }
 
     /// <summary>Whether its terminating gateways have instances to call and none is healthy, so that callers must fail over.</summary>
-    public static bool IsExternalServiceDown(StateView view, string service) =>
+    public static bool IsExternalServiceDown(StateView view, string service, ServiceSubset? subset = null) =>
         GatewayLink.TerminatingInstances(view, service).Any() && view.Catalog.Instances(service).Any()
-            && Outside(view, service, null).Count == 0;
+            && Outside(view, service, null, subset).Count == 0;
 
     /// <summary>A terminating gateway's endpoints for a service: the plain instances.</summary>
-    public static IReadOnlyList<Endpoint> Outside(StateView view, string service, Func<ServiceInstance, bool>? sees) => Of(
-        view, view.Catalog.Instances(service).Where(i => i.Kind == ServiceKind.Typical && (sees is null || sees(i))), new SubsetFilter(new ServiceSubset()), false, null);
+    public static IReadOnlyList<Endpoint> Outside(
+        StateView view, string service, Func<ServiceInstance, bool>? sees, ServiceSubset? subset = null) => Of(
+        view, view.Catalog.Instances(service).Where(i => i.Kind == ServiceKind.Typical && (sees is null || sees(i))),
+        new SubsetFilter(subset ?? new ServiceSubset()), false, null);
 
     /// <summary>The endpoints of the given instances that may get traffic. Silent ones are included only if there is no other.</summary>
     public static IReadOnlyList<Endpoint> Of(StateView view, IEnumerable<ServiceInstance> instances)
@@ -101,7 +103,10 @@ internal static class EndpointsTranslator
         var status = Status(view.Catalog, instance, destination, isSilent: false);
         var isSilent = status == CheckStatus.Critical && view.Catalog.IsSilent(instance);
         status = isSilent ? Status(view.Catalog, instance, destination, isSilent) : status;
-        var weight = status == CheckStatus.Passing ? instance.PassingWeight : instance.WarningWeight;
+        var weighted = instance is { PassingWeight: 1, WarningWeight: 1 } && destination.Length > 0
+            ? view.Catalog.Instance(instance.Node, destination) ?? instance
+            : instance;
+        var weight = status == CheckStatus.Passing ? weighted.PassingWeight : weighted.WarningWeight;
         var node = view.Catalog.Node(instance.Node);
         var address = instance.Address.Length > 0 ? instance.Address : node?.Address ?? "";
         var (isPod, isReady) = (PodRecords.IsOnPod(view.Catalog, instance), status != CheckStatus.Critical && weight >= 1);

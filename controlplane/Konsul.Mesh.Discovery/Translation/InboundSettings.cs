@@ -21,6 +21,12 @@ internal static class InboundSettings
             && entries.Find(MeshConfig.KindWord, MeshConfig.KindWord) is MeshConfig { AllowEnablingPermissiveMutualTls: true };
     }
 
+    public static ServiceProtocol ProtocolOf(IConfigEntrySet entries, ProxyRegistration proxy) =>
+        proxy.Protocol == ServiceProtocol.Auto
+        && Enum.TryParse<ServiceProtocol>(entries.DeclaredProtocolOf(proxy.DestinationServiceName), ignoreCase: true, out var declared)
+            ? declared
+            : proxy.Protocol;
+
     public static InboundListener Apply(InboundListener listener, IConfigEntrySet entries, string service, ServiceInstance sidecar)
     {
         var proxy = sidecar.Proxy!;

@@ -68,7 +68,7 @@ internal static class IngressTranslator
             resources, topics, view, domain, options, cache, remote, (service, rules) => Limited(entry, service, rules));
 
         IngressPort Port(IngressListener listener, IEnumerable<IngressHost> hosts) =>
-            new(listener.Port, ProtocolOf(listener), entry.TlsOf(listener), [.. hosts.DistinctBy(h => h.Host)]);
+            new(listener.Port, ProtocolOf(listener), entry.TlsOf(listener), [.. ByPort(hosts)]);
 
         IEnumerable<IngressHost> Hosts(IngressListener listener)
         {
@@ -100,10 +100,17 @@ internal static class IngressTranslator
         }
     }
 
+    /// <summary>Each name matches on any port, which is all that older proxies know. Its other services get their own ports.</summary>
+    private static IEnumerable<IngressHost> ByPort(IEnumerable<IngressHost> hosts) =>
+        from named in hosts.DistinctBy(h => h.Host).GroupBy(h => IngressNames.WithoutPort(h.Host))
+        let anyPort = named.FirstOrDefault(h => h.Host == named.Key) ?? named.First() with { Host = named.Key }
+        from host in named.Where(h => h.Cluster != anyPort.Cluster).Prepend(anyPort)
+        select host;
+
     private static IEnumerable<string> HostsOf(GatewayLink link, ServiceProtocol protocol) =>
         protocol == ServiceProtocol.Tcp ? [Any]
         : link.Hosts.IsEmpty ? [DefaultHost(link.Service).ToLowerInvariant()]
-        : link.Hosts.Select(IngressNames.WithoutPort);
+        : link.Hosts.Select(host => host.ToLowerInvariant());
 
     private static string DefaultHost(string service) =>
         QualifiedName.Split(service) is (not Names.DefaultNamespace and var ns, var name)

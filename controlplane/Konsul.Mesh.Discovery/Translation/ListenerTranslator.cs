@@ -28,7 +28,7 @@ internal static class ListenerTranslator
                 Address = isPod && BindAddress(sidecar) == AnyAddress ? "::" : BindAddress(sidecar),
                 IsPod = isPod,
                 Port = BindPort(sidecar),
-                Protocol = proxy.Protocol,
+                Protocol = InboundSettings.ProtocolOf(view.Config, proxy),
                 LocalAddress = proxy.LocalServiceAddress,
                 LocalPort = proxy.IsOnSocket ? 0 : localPort,
                 Place = new Place(place.Region, place.Zone),

@@ -6,7 +6,6 @@ using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Model.ConfigEntries;
-using Konsul.Mesh.Model.ConfigEntries.Parts;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Cluster;
@@ -34,12 +33,14 @@ internal static class MeshGatewayTranslator
         var topics = new HashSet<Topic>(ProxyTranslator.RegistrationTopics(gateway.Node, gateway.Id))
         {
             Topic.Services, Topic.ConfigEntries(ServiceResolver.KindWord), Topic.Remote("", ""),
+            Topic.ConfigEntries(TerminatingGateway.KindWord), Topic.ConfigEntry(ProxyDefaults.KindWord, "global"),
         };
         topics.UnionWith(IntentionsTranslator.Topics(gateway.Name));
         List<EncodedResource> resources = [cache.TrustBundle(view, domain), cache.Intentions(view, gateway.Name, options.DefaultAllow)];
         var clusters = new List<string>();
-        var services = view.Catalog.Services().Where(s => view.Catalog.ConnectInstances(s.Name).Any() && access?.Service(s.Name) != false);
-        foreach (var target in services.SelectMany(s => Targets(view, s.Name, options)))
+        var services = view.Catalog.Services()
+            .Where(s => EndpointsTranslator.Instances(view, s.Name).Any() && access?.Service(s.Name) != false);
+        foreach (var target in services.SelectMany(s => ClusterTarget.AllOf(view.Config, s.Name, options.Datacenter)))
         {
             var sni = ServiceSni.ForService(target.Service, target.Datacenter, domain, target.IsWhole ? null : target.SubsetName);
             Add(target, sni, cache.Endpoints(view, target, access?.FilterFor(target.Service)));
@@ -68,6 +69,7 @@ internal static class MeshGatewayTranslator
             Address = ListenerTranslator.BindAddress(gateway),
             Port = ListenerTranslator.BindPort(gateway),
             PassesOn = true,
+            AccessLogs = view.Config.ProxyDefaults()?.AccessLogs,
             Outside = [.. clusters],
         };
         resources.Add(new EncodedResource(ResourceType.Listener, ResourceNames.Gateway, GatewayMapping.ToWire(side, gateway.Name)));
@@ -99,12 +101,4 @@ internal static class MeshGatewayTranslator
         let port = ushort.TryParse(instance.Meta.GetValueOrDefault(Names.WanPortKey), out var parsed) ? parsed : 0
         where port > 0
         select instance with { Port = port };
-
-    private static IEnumerable<ClusterTarget> Targets(StateView view, string service, DiscoveryOptions options)
-    {
-        var whole = new ClusterTarget { Service = service, Datacenter = options.Datacenter, ConnectTimeout = TimeSpan.FromSeconds(5) };
-        var subsets = view.Config.Resolver(service)?.Subsets ?? ImmutableSortedDictionary<string, ServiceSubset>.Empty;
-        return subsets.Select(s => whole with { SubsetName = s.Key, Subset = s.Value }).Prepend(whole)
-            .Select(target => target.Disambiguate(view.Config));
-    }
 }

@@ -1,5 +1,6 @@
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.State.Catalog;
@@ -57,12 +58,13 @@ internal static class PodRecords
 
     /// <summary>The ports that the sidecar with <paramref name="identity"/> serves on its pod.</summary>
     public static IEnumerable<InboundPort> Ports(
-        CatalogView catalog, string node, string identity, string datacenter, TrustDomain domain) =>
+        CatalogView catalog, IConfigEntrySet entries, string node, string identity, string datacenter, TrustDomain domain) =>
         from record in catalog.InstancesOn(node)
         where record is { Kind: ServiceKind.ConnectProxy, Proxy: not null } && Serves(catalog, record)
         let service = record.Proxy!.DestinationServiceName
         where IdentityOf(catalog, record, service) == identity
-        select new InboundPort(ServiceSni.ForService(service, datacenter, domain), LocalPort(catalog, record), record.Proxy!.Protocol);
+        select new InboundPort(
+            ServiceSni.ForService(service, datacenter, domain), LocalPort(catalog, record), InboundSettings.ProtocolOf(entries, record.Proxy!));
 
     /// <summary>Whether a plain instance is a pod without a sidecar.</summary>
     public static bool IsUnmeshed(CatalogView catalog, ServiceInstance instance) =>

@@ -68,15 +68,15 @@ public static class ProxyTranslator
 
             if (isPod)
             {
-                var pod = view.Catalog.Node(node)!;
+                var (pod, entries) = (view.Catalog.Node(node)!, new TrackedEntries(view.Config));
                 inbound = inbound with
                 {
-                    Ports = [.. PodRecords.Ports(view.Catalog, node, service, options.Datacenter, domain)],
+                    Ports = [.. PodRecords.Ports(view.Catalog, entries, node, service, options.Datacenter, domain)],
                     AcceptsAnyPort = PodRecords.AcceptsAnyPort(pod, sidecar),
                     SecondaryAddress = inbound.LocalAddress == pod.Address ? PodRecords.SecondaryAddress(pod, pod.Address) : "",
                     Place = inbound.Place with { Node = pod.Meta.GetValueOrDefault(KubernetesCatalog.HostKey, "") },
                 };
-                topics.Add(Topic.Node(node));
+                topics.UnionWith([Topic.Node(node), .. entries.Topics]);
             }
 
             inbound = inbound with { Normalization = ListenerTranslator.Normalization(view), Capture = capture };

@@ -14,8 +14,10 @@ internal sealed class SubsetFilter(ServiceSubset subset)
 {
     private readonly Func<JsonElement, bool>? _filter = Parse(subset.Filter);
 
+    /// <summary>A terminating gateway stands for every subset: the filter applies to the instances behind it.</summary>
     public bool Takes(Node? node, ServiceInstance instance, CheckStatus status) =>
-        (status == CheckStatus.Passing || !subset.OnlyPassing) && _filter?.Invoke(Show(node, instance)) is not false;
+        (status == CheckStatus.Passing || !subset.OnlyPassing)
+        && (instance.Kind == ServiceKind.TerminatingGateway || _filter?.Invoke(Show(node, instance)) is not false);
 
     private static Func<JsonElement, bool>? Parse(string filter)
     {

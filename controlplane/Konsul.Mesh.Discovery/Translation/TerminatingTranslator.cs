@@ -24,6 +24,8 @@ internal static class TerminatingTranslator
         StateView view, ServiceInstance gateway, TrustDomain domain, DiscoveryOptions options, ResourceCache cache, ReadAccess? access)
     {
         var links = GatewayLink.Of(view, gateway.Name).Where(l => l.Outside is not null).ToList();
+        var entries = new TrackedEntries(view.Config);
+        var targets = links.SelectMany(l => ClusterTarget.AllOf(entries, l.Service, options.Datacenter)).ToLookup(t => t.Service);
         var topics = new HashSet<Topic>(ProxyTranslator.RegistrationTopics(gateway.Node, gateway.Id))
         {
             Topic.ConfigEntry(TerminatingGateway.KindWord, gateway.Name), Topic.ConfigEntry(MeshConfig.KindWord, MeshConfig.KindWord), Topic.Service(gateway.Name),
@@ -43,34 +45,38 @@ internal static class TerminatingTranslator
             Port = ListenerTranslator.BindPort(gateway),
             Place = LocalityTranslator.OfGateway(view, gateway),
             AccessLogs = view.Config.ProxyDefaults()?.AccessLogs,
-            Outside = [.. links.Select(l => NameOf(l.Service, options))],
+            Outside = [.. targets.SelectMany(t => t).Select(t => t.Name)],
             Normalization = ListenerTranslator.Normalization(view),
         };
         resources.Add(new EncodedResource(ResourceType.Listener, ResourceNames.Gateway, GatewayMapping.ToWire(side, gateway.Name)));
         foreach (var link in links)
         {
             // Not cached: sidecars use the same resource names for their clusters that lead to this gateway.
-            var cluster = ClusterRules.Of(view.Config, gateway.Name, link.Service).Apply(ClusterOf(view, link, domain, options));
-            resources.Add(new EncodedResource(ResourceType.Cluster, cluster.Name, ClusterMapping.ToWire(cluster)));
-            var endpoints = EndpointsTranslator.Outside(view, link.Service, access?.FilterFor(link.Service));
-            resources.Add(new EncodedResource(ResourceType.Endpoints, cluster.Name, EndpointsMapping.ToWire(endpoints)));
+            foreach (var target in targets[link.Service])
+            {
+                var cluster = ClusterRules.Of(view.Config, gateway.Name, link.Service).Apply(ClusterOf(view, link, target, domain));
+                resources.Add(new EncodedResource(ResourceType.Cluster, cluster.Name, ClusterMapping.ToWire(cluster)));
+                var endpoints = EndpointsTranslator.Outside(view, link.Service, access?.FilterFor(link.Service), target.Subset);
+                resources.Add(new EncodedResource(ResourceType.Endpoints, cluster.Name, EndpointsMapping.ToWire(endpoints)));
+            }
+
             resources.Add(cache.Intentions(view, link.Service, options.DefaultAllow));
             resources.AddRange(RateLimitsTranslator.Translate(view, link.Service, () => view.Catalog.Instances(gateway.Name).Count()));
             topics.UnionWith(RateLimitsTranslator.Topics(view, link.Service));
             topics.UnionWith([Topic.Service(link.Service), .. IntentionsTranslator.Topics(link.Service), .. ClusterRules.Topics(gateway.Name, link.Service)]);
         }
 
-        topics.UnionWith(links.Select(l => Topic.ConfigEntry(ServiceDefaults.KindWord, l.Service)));
+        topics.UnionWith(links.Select(l => Topic.ConfigEntry(ServiceDefaults.KindWord, l.Service)).Concat(entries.Topics));
         return new ProxyTranslation(gateway.Name, new ResourceSet(resources.DistinctBy(r => (r.Type, r.Name))), topics);
     }
 
-    private static Cluster ClusterOf(StateView view, GatewayLink link, TrustDomain domain, DiscoveryOptions options) => new()
+    private static Cluster ClusterOf(StateView view, GatewayLink link, ClusterTarget target, TrustDomain domain) => new()
     {
-        Name = NameOf(link.Service, options),
+        Name = target.Name,
         Service = link.Service,
-        Datacenter = options.Datacenter,
-        Sni = ServiceSni.ForService(link.Service, options.Datacenter, domain),
-        Identity = SpiffeId.ForService(domain, options.Datacenter, link.Service),
+        Datacenter = target.Datacenter,
+        Sni = ServiceSni.ForService(link.Service, target.Datacenter, domain, target.IsWhole ? null : target.SubsetName),
+        Identity = SpiffeId.ForService(domain, target.Datacenter, link.Service),
         Protocol = Enum.TryParse<ServiceProtocol>(view.Config.DeclaredProtocolOf(link.Service), ignoreCase: true, out var protocol) ? protocol : ServiceProtocol.Auto,
         Outside = new OutsideRules
         {
@@ -81,6 +87,4 @@ internal static class TerminatingTranslator
             KeepHost = link.Outside.DisableAutoHostRewrite,
         },
     };
-
-    private static string NameOf(string service, DiscoveryOptions options) => ResourceNames.ClusterOf(service, options.Datacenter);
 }
