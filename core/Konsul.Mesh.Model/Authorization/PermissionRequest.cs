@@ -19,6 +19,11 @@ public sealed class PermissionRequest(string method, params IReadOnlyList<string
     /// <summary>Looks up the request's JWT by provider name.</summary>
     public Func<string, TokenReading> Tokens { get; init; } = static _ => default;
 
+    public string Scheme { get; init; } = "http";
+
+    /// <summary>With its question mark; empty if there is none.</summary>
+    public string Query { get; init; } = "";
+
     public string Method => method;
 
     public IReadOnlyList<string> Paths => paths;
@@ -44,6 +49,11 @@ public sealed class PermissionRequest(string method, params IReadOnlyList<string
     /// <summary>Every value that an app might use for the header; a single null if it is absent.</summary>
     internal IReadOnlyList<string?> Header(string name)
     {
+        if (name is [':', ..])
+        {
+            return [.. paths.SelectMany(_ => Header("Host"), (p, host) => PseudoHeaders.ValueOf(name, method, Scheme, host, p + Query))];
+        }
+
         if (_headers is null)
         {
             _headers = new(HeaderName.Comparer);

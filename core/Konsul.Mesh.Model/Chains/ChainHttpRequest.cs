@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Konsul.Mesh.Model.Headers;
 using Konsul.Mesh.Model.Text;
 
 namespace Konsul.Mesh.Model.Chains;
@@ -9,12 +10,20 @@ namespace Konsul.Mesh.Model.Chains;
 /// <param name="Headers">In order; names without case.</param>
 public sealed record ChainHttpRequest(string Method, string Target, ImmutableArray<KeyValuePair<string, string>> Headers) : IRoutedRequest
 {
+    public string Scheme { get; init; } = "http";
+
     public string Path => RequestPath.Of(Target);
 
     public string? QueryValue(string name) => QueryText.First(Target.AsSpan(Math.Max(Target.IndexOf('?'), 0)), name);
 
     public string? HeaderValue(string name)
     {
+        if (name is [':', ..])
+        {
+            var query = Target[RequestPath.WithoutQuery(Target).Length..];
+            return PseudoHeaders.ValueOf(name, Method, Scheme, HeaderValue("Host"), Path + query);
+        }
+
         var values = Headers.Where(h => string.Equals(h.Key, name, StringComparison.OrdinalIgnoreCase)).Select(h => h.Value).ToList();
         return values.Count == 0 ? null : string.Join(',', values);
     }

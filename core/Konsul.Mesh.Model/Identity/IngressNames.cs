@@ -32,7 +32,7 @@ public static class IngressNames
         static bool IsValid(string wildcard) => Names.IsHostName(wildcard[2..]);
     }
 
-    /// <summary>Lowercases a host and strips its port, which the listener already determines.</summary>
+    /// <summary>Lowercases a host and strips its port.</summary>
     public static string WithoutPort(string host)
     {
         var colon = host.LastIndexOf(':');

@@ -10,6 +10,7 @@ public sealed class UpstreamMetrics
     private readonly GaugeFamily _healthy;
     private readonly GaugeFamily _total;
     private readonly GaugeFamily _ejected;
+    private readonly GaugeFamily _redirected;
     private readonly CounterFamily _ejections;
     private readonly CounterFamily _overflows;
     private readonly CounterFamily _connectFailures;
@@ -26,6 +27,9 @@ public sealed class UpstreamMetrics
         _total = registry.Gauge("konsul.proxy.upstream.instances", "{instance}", "Endpoints of a cluster, healthy or not.", "cluster");
         _ejected = registry.Gauge(
             "konsul.proxy.upstream.ejected", "{instance}", "Endpoints currently ejected by outlier detection or active health checks.",
+            "cluster");
+        _redirected = registry.Gauge(
+            "konsul.proxy.upstream.redirected", "{cluster}", "1 if a cluster needs no endpoints, because its routes all lead elsewhere.",
             "cluster");
         _ejections = registry.Counter("konsul.proxy.upstream.ejections", "{ejection}", "Ejections by outlier detection.", "cluster");
         _overflows = registry.Counter(
@@ -45,13 +49,13 @@ public sealed class UpstreamMetrics
             _active.With(cluster), _pending.With(cluster), _healthy.With(cluster), _total.With(cluster), _ejected.With(cluster),
             _ejections.Lease(lease, cluster), _overflows.Lease(lease, cluster), _connectFailures.Lease(lease, cluster),
             _connectDuration.Lease(lease, cluster))
-        { Lease = lease };
+        { Lease = lease, Redirected = _redirected.With(cluster) };
     }
 
     /// <summary>Call when the cluster leaves the configuration.</summary>
     public void Remove(string cluster)
     {
-        foreach (var family in (ReadOnlySpan<GaugeFamily>)[_active, _pending, _healthy, _total, _ejected])
+        foreach (var family in (ReadOnlySpan<GaugeFamily>)[_active, _pending, _healthy, _total, _ejected, _redirected])
         {
             family.Remove(cluster);
         }

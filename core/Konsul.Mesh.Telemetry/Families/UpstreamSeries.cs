@@ -15,5 +15,7 @@ public sealed record UpstreamSeries(
     Counter.Child ConnectFailures,
     Histogram.Child ConnectDuration)
 {
+    public required Gauge.Child Redirected { get; init; }
+
     internal SeriesLease? Lease { get; init; }
 }

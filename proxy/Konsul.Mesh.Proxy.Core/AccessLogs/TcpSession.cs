@@ -13,9 +13,9 @@ internal sealed class TcpSession
 {
     private readonly RequestReporter _reporter;
     private readonly TrafficRecorders _recorders;
-    private readonly TcpRecorder _metrics;
     private readonly ListenerState _listener;
     private readonly long _started;
+    private TcpRecorder? _metrics;
     private EdgeState? _edge;
     private long _received;
     private long _sent;
@@ -23,9 +23,8 @@ internal sealed class TcpSession
 
     public TcpSession(RequestReporter reporter, TrafficRecorders recorders, ListenerState listener, EndPoint? remote)
     {
-        (_reporter, _recorders, _metrics, _listener, Remote) = (reporter, recorders, recorders.Tcp, listener, remote);
+        (_reporter, _recorders, _listener, Remote) = (reporter, recorders, listener, remote);
         _started = reporter.Time.GetTimestamp();
-        _metrics.Opened();
     }
 
     public EndPoint? Remote { get; }
@@ -52,6 +51,7 @@ internal sealed class TcpSession
     /// <summary>Reports the connection as open. Until then it may still fail to connect, fail over or turn out to be HTTP.</summary>
     public void Establish()
     {
+        OpenMetrics();
         _edge = IsAbandoned ? null : FindEdge();
         _edge?.OpenConnection();
         _edge?.AddBytes(_received, _sent);
@@ -60,7 +60,7 @@ internal sealed class TcpSession
     public void AddReceived(int bytes)
     {
         _received += bytes;
-        _metrics.Received.Inc(bytes);
+        OpenMetrics().Received.Inc(bytes);
         _edge?.AddBytes(bytes, 0);
     }
 
@@ -68,7 +68,7 @@ internal sealed class TcpSession
     {
         Observe(Outcome.Success);
         _sent += bytes;
-        _metrics.Sent.Inc(bytes);
+        OpenMetrics().Sent.Inc(bytes);
         _edge?.AddBytes(0, bytes);
     }
 
@@ -86,7 +86,7 @@ internal sealed class TcpSession
     public void End(bool isHttp = false)
     {
         var flag = Connection is { Denied: true } ? ResponseFlag.INT : Flag;
-        _metrics.Closed(flag);
+        OpenMetrics().Closed(flag);
         if (isHttp)
         {
             return;
@@ -122,6 +122,22 @@ internal sealed class TcpSession
             };
             _reporter.Write(entry, edge, result);
         }
+    }
+
+    /// <summary>
+    /// Counts the connection as opened, once, for the subset and datacenter that serve it. After a failover to another service, the metrics
+    /// still name the one that was asked for.
+    /// </summary>
+    private TcpRecorder OpenMetrics()
+    {
+        if (_metrics is null)
+        {
+            var isSameService = Endpoint is not null && Endpoint.Cluster.Model.Config.Service == Cluster?.Model.Config.Service;
+            _metrics = (isSameService ? Endpoint!.Cluster.Traffic : _recorders).Tcp;
+            _metrics.Opened();
+        }
+
+        return _metrics;
     }
 
     /// <summary>Only the first outcome of a connection counts for outlier detection.</summary>

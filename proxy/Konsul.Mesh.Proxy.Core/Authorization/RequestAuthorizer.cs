@@ -16,6 +16,8 @@ internal static class RequestAuthorizer
         var (method, path) = (MethodOf(request), request.Path);
         return permissions.Allow(new PermissionRequest(method, path, RequestPath.MostPermissive(path))
         {
+            Scheme = request.Scheme,
+            Query = request.Target.Query.ToString(),
             Tokens = tokens is null ? static _ => default : tokens.Of,
             LoadHeaders = judged =>
             {

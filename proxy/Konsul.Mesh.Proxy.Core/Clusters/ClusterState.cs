@@ -36,6 +36,7 @@ internal partial class ClusterState
     private volatile ClusterState[] _failover = [];
     private volatile string? _allowEpoch;
     private volatile CircuitBreaker? _circuit;
+    private bool _isRedirected;
 
     /// <summary>Starts without endpoints; <see cref="Update"/> adds them. <paramref name="sourceService"/> labels the metrics.</summary>
     /// <remarks><paramref name="deferMetrics"/> exports no series until the cluster is used: a pod knows many and calls few.</remarks>
@@ -152,6 +153,16 @@ internal partial class ClusterState
         _metrics.Mirrors.Remove(_model.Config.Name);
     }
 
+    /// <summary>Reports whether no route or failover leads to its own endpoints.</summary>
+    public void SetRedirected(bool isRedirected)
+    {
+        lock (_writer)
+        {
+            _isRedirected = isRedirected;
+            ReportEndpoints();
+        }
+    }
+
     private CircuitBreaker Activate()
     {
         lock (_writer)
@@ -174,6 +185,7 @@ internal partial class ClusterState
             series.Total.Set(total);
             series.Healthy.Set(total - _excluded.Count(e => !e.Endpoint.IsSilent));
             series.Ejected.Set(_excluded.Count);
+            series.Redirected.Set(_isRedirected ? 1 : 0);
         }
     }
 

@@ -49,26 +49,29 @@ internal sealed class RequestDispatcher(
 
     private PooledTask<LocalReply?> DispatchAsync(RequestContext context)
     {
+        var (isPeer, listener) = (context.Connection.Peer is not null, context.Connection.Listener.Model);
+        RequestPipeline pipeline = isPeer ? inbound : listener.Ingress is null ? outbound : ingress;
+        context.Destination = pipeline.Resolve(context);
         if (HttpMethods.IsConnect(context.Method) && !Upgrade.IsWebSocketOverHttp2(context.Http))
         {
-            return new(new LocalReply(
+            return new(RequestPipeline.Reject(context, new LocalReply(
                 StatusCodes.Status405MethodNotAllowed, ResponseFlag.DPE,
-                "CONNECT is supported only for WebSocket over HTTP/2; use protocol tcp for tunnels"));
+                "CONNECT is supported only for WebSocket over HTTP/2; use protocol tcp for tunnels")));
         }
 
         if (context.Target.Error is { } refusal)
         {
-            return new(new LocalReply(StatusCodes.Status400BadRequest, ResponseFlag.DPE, refusal));
+            return new(RequestPipeline.Reject(context, new LocalReply(StatusCodes.Status400BadRequest, ResponseFlag.DPE, refusal)));
         }
 
         if (context.Target.IsRedirect)
         {
+            RequestPipeline.AddResponseHeaders(context);
             context.Http.Response.Headers.Location = context.Target.Text;
             context.Http.Response.StatusCode = StatusCodes.Status307TemporaryRedirect;
             return default;
         }
 
-        var (isPeer, listener) = (context.Connection.Peer is not null, context.Connection.Listener.Model);
         if (services.Options.TrustedHops > 0 && !isPeer)
         {
             ForwardedHeaders.UseTrustedAddress(context.Http, services.Options.TrustedHops);
@@ -80,8 +83,6 @@ internal sealed class RequestDispatcher(
             return exposed.ForwardAsync(context);
         }
 
-        RequestPipeline pipeline = isPeer ? inbound : listener.Ingress is null ? outbound : ingress;
-        context.Destination = pipeline.Resolve(context);
         return pipeline.ProcessAsync(context);
     }
 

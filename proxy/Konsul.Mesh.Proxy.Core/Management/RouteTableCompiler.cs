@@ -45,9 +45,11 @@ internal static class RouteTableCompiler
             return;
         }
 
+        var targets = models.Values.SelectMany(table => table.Targets).Concat(clusters.Values.SelectMany(c => c.Failover)).ToHashSet();
         foreach (var (name, cluster) in clusters)
         {
             cluster.Routes = models.GetValueOrDefault(name);
+            cluster.SetRedirected(cluster.Routes is not null && !targets.Contains(cluster));
         }
     }
 

@@ -47,6 +47,11 @@ internal sealed class OutboundPipeline(
     private async PooledTask<LocalReply?> RunStepsAsync(ProxyRequest request, RequestPlan plan, SendFilter? filter)
     {
         var steps = plan.Steps ?? RouteSteps.None;
+        if (steps.ResponseHeaders is { } edits)
+        {
+            request.EditResponse(edits.Apply);
+        }
+
         if (steps.Fault?.NextDelay() is { } delay)
         {
             await request.DelayAsync(delay);
@@ -74,11 +79,6 @@ internal sealed class OutboundPipeline(
         }
 
         steps.RequestHeaders?.Apply(request.EditHeaders());
-        if (steps.ResponseHeaders is { } edits)
-        {
-            request.EditResponse(edits.Apply);
-        }
-
         if (steps.Mirror is null && filter is null)
         {
             return await sender.SendAsync(request, plan.Policy);

@@ -12,6 +12,9 @@ internal enum Idempotency
     /// <summary>PUT, DELETE and requests with an Idempotency-Key.</summary>
     Idempotent,
 
+    /// <summary>A gRPC call with an Idempotency-Key: both the gRPC and the HTTP conditions apply.</summary>
+    IdempotentGrpc,
+
     /// <summary>No side effects: GET, HEAD, OPTIONS, TRACE.</summary>
     Safe,
 }

@@ -49,7 +49,7 @@ internal sealed class RetryRules
     {
         "GET" or "HEAD" or "OPTIONS" or "TRACE" => Idempotency.Safe,
         "PUT" or "DELETE" => Idempotency.Idempotent,
-        _ when request.Header(IdempotencyKey).Count > 0 => Idempotency.Idempotent,
+        _ when request.Header(IdempotencyKey).Count > 0 => isGrpc ? Idempotency.IdempotentGrpc : Idempotency.Idempotent,
         _ => isGrpc ? Idempotency.Grpc : Idempotency.Never,
     };
 
@@ -60,6 +60,7 @@ internal sealed class RetryRules
         {
             Idempotency.Safe => true,
             Idempotency.Idempotent => _broken,
+            Idempotency.IdempotentGrpc => _broken || Allow(outcome, Idempotency.Grpc),
             Idempotency.Grpc => _grpc.Contains(GrpcCodes[outcome == AttemptOutcome.Reset ? "unavailable" : "deadline-exceeded"]),
             _ => false,
         },
@@ -89,9 +90,8 @@ internal sealed class RetryRules
 
         return request switch
         {
-            Idempotency.Grpc =>
-                IsRetriableGrpcStatus(grpcStatus) ? AttemptOutcome.RetriableResponse : AttemptOutcome.Final,
-            Idempotency.Never => AttemptOutcome.Final,
+            Idempotency.Grpc or Idempotency.IdempotentGrpc when IsRetriableGrpcStatus(grpcStatus) => AttemptOutcome.RetriableResponse,
+            Idempotency.Grpc or Idempotency.Never => AttemptOutcome.Final,
             _ => IsRetriableStatus(status) ? AttemptOutcome.RetriableResponse : AttemptOutcome.Final,
         };
     }

@@ -8,6 +8,9 @@ internal sealed class RouteTableModel(RuleModel[] rules)
 {
     private bool? _isAlwaysFast;
 
+    /// <summary>The clusters that requests are forwarded to.</summary>
+    public IEnumerable<ClusterState> Targets => rules.SelectMany(rule => rule.Targets);
+
     /// <summary>Whether the fast path supports every rule that may take the request.</summary>
     /// <param name="areHeadersFinal">False when the request's headers may be edited before it is routed.</param>
     public bool IsFast(IRoutedRequest request, bool areHeadersFinal)

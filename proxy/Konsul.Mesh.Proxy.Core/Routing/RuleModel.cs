@@ -1,4 +1,5 @@
 using Konsul.Mesh.Model.Chains;
+using Konsul.Mesh.Proxy.Core.Clusters;
 
 namespace Konsul.Mesh.Proxy.Core.Routing;
 
@@ -11,6 +12,8 @@ internal sealed class RuleModel(RouteMatcher matcher, (int UpTo, RequestPlan Pla
     public RouteMatcher Matcher => matcher;
 
     public bool IsFast => Array.TrueForAll(shares, static s => s.Plan.IsFast);
+
+    public IEnumerable<ClusterState> Targets => shares.Where(s => s.Plan.Steps?.Response is null).Select(s => s.Plan.Cluster);
 
     /// <summary>The first share that satisfies the condition, whatever the weights.</summary>
     public RequestPlan? Find(Predicate<RequestPlan> condition) =>

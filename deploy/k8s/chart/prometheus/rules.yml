@@ -39,7 +39,9 @@ groups:
           summary: Intentions keep denying calls from {{ $labels.source }} to {{ $labels.destination }}.
           fix: Run `konsulctl explain` on the call to see the intention. Allow the call or stop the caller.
       - alert: KonsulNoHealthyUpstream
-        expr: max by (datacenter, cluster) (konsul_proxy_upstream_healthy) == 0
+        expr: |-
+          max by (datacenter, cluster) (konsul_proxy_upstream_healthy) == 0
+          unless min by (datacenter, cluster) (konsul_proxy_upstream_redirected) == 1
         for: 5m
         labels: {severity: warning}
         annotations:

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text;
+using Konsul.Mesh.Http.Http1;
 using Konsul.Mesh.Model.Text;
 using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.HttpRules;
@@ -34,8 +35,6 @@ internal abstract class FastPathRequestView(ConnectionState connection, Forwardi
     public override NormalizedTarget Target => new(_target ??= Encoding.ASCII.GetString(RawTarget));
 
     public override string Protocol => isHttp2 ? "HTTP/2" : "HTTP/1.1";
-
-    public override string Scheme => "http";
 
     public override IPAddress? Client => _trustedClient ?? (Connection.Remote as IPEndPoint)?.Address;
 
@@ -93,7 +92,7 @@ internal abstract class FastPathRequestView(ConnectionState connection, Forwardi
         return Encoding.ASCII.TryGetChars(path, scratch, out var length) ? scratch[..length] : Path;
     }
 
-    public override StringValues Header(string name) => Fields.Find(name);
+    protected override StringValues Field(string name) => Fields.Find(name);
 
     public override StringValues ResponseHeader(string name) => FieldLines.OfHead(ResponseHead).Find(name);
 

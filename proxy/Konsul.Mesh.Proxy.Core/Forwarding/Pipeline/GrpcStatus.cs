@@ -24,8 +24,18 @@ internal static class GrpcStatus
     /// <summary>A trailers-only response must reach the client as one HEADERS frame that ends the stream.</summary>
     public static bool IsTrailersOnly(FieldList response) => response.Contains(Header);
 
-    /// <summary>The status of a response that had none among its trailers.</summary>
-    public static int OfHeaders(HttpResponse response) => Parse(response.Headers[Header].ToString());
+    /// <summary>The status of a trailers-only response.</summary>
+    public static int? OfHeaders(HttpResponse response) => response.Headers[Header] is { Count: > 0 } text ? Parse(text.ToString()) : null;
+
+    /// <summary>The status to record for a call that ended without one.</summary>
+    public static int OfAborted(ResponseFlag flag) => flag switch
+    {
+        ResponseFlag.DC => Parse(Cancelled),
+        ResponseFlag.UT => Parse(DeadlineExceeded),
+        ResponseFlag.INT => Parse(PermissionDenied),
+        ResponseFlag.UC => Parse(Unavailable),
+        _ => Unknown,
+    };
 
     public static int? OfTrailers(HttpResponseMessage response) =>
         response.TrailingHeaders.NonValidated.TryGetValues(Header, out var text) ? Parse(text.ToString()) : null;

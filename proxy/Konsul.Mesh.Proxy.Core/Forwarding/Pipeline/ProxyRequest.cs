@@ -1,5 +1,6 @@
 using System.Net;
 using Konsul.Mesh.Model.Authorization;
+using Konsul.Mesh.Model.Headers;
 using Konsul.Mesh.Proxy.Core.Authorization;
 using Konsul.Mesh.Proxy.Core.Clusters;
 using Konsul.Mesh.Proxy.Core.Configuration;
@@ -77,7 +78,8 @@ internal abstract class ProxyRequest(ConnectionState connection, ForwardingServi
 
     public abstract string Protocol { get; }
 
-    public abstract string Scheme { get; }
+    /// <summary>That of the listener, whatever an HTTP/2 client claims.</summary>
+    public string Scheme => connection.Listener.Model.Ingress?.Tls is null ? "http" : "https";
 
     public abstract IPAddress? Client { get; }
 
@@ -102,7 +104,8 @@ internal abstract class ProxyRequest(ConnectionState connection, ForwardingServi
     /// <summary>Canceled when the client has gone.</summary>
     public abstract CancellationToken Aborted { get; }
 
-    public abstract StringValues Header(string name);
+    public StringValues Header(string name) =>
+        name is [':', ..] ? PseudoHeaders.ValueOf(name, Method, Scheme, Field("Host"), Target.Text) : Field(name);
 
     public abstract StringValues ResponseHeader(string name);
 
@@ -180,6 +183,8 @@ internal abstract class ProxyRequest(ConnectionState connection, ForwardingServi
         AbortClient();
     }
 
+    protected abstract StringValues Field(string name);
+
     protected abstract void AbortClient();
 
     /// <summary>Registers the request before its peer's authorization is read, so that a later denial finds it.</summary>
@@ -200,7 +205,7 @@ internal abstract class ProxyRequest(ConnectionState connection, ForwardingServi
         {
             BytesReceived = bytesReceived,
             BytesSent = bytesSent,
-            GrpcStatus = IsGrpc ? TrailingGrpcStatus ?? grpcStatus ?? GrpcStatus.Unknown : null,
+            GrpcStatus = IsGrpc ? TrailingGrpcStatus ?? grpcStatus ?? GrpcStatus.OfAborted(flag) : null,
             Cluster = Cluster,
             Endpoint = Cluster is null || Lane == Lane.Reject ? null : Attempts.Endpoint,
         };

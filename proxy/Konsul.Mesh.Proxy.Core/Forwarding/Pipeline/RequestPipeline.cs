@@ -25,12 +25,28 @@ internal abstract class RequestPipeline(ForwardingServices services)
     /// <summary>Runs the stages in order. One that rejects the request returns its reply.</summary>
     public abstract PooledTask<LocalReply?> RunAsync(ProxyRequest request);
 
+    /// <summary>Applies an ingress service's edits, which every response for its hosts gets, once.</summary>
+    public static void AddResponseHeaders(ProxyRequest request)
+    {
+        if (request.Destination.Ingress?.ResponseHeaders is { } edits)
+        {
+            request.EditResponse(edits.Apply);
+        }
+    }
+
+    /// <summary>For a request that ends before the stage that calls <see cref="AddResponseHeaders"/>.</summary>
+    public static LocalReply Reject(ProxyRequest request, LocalReply reply)
+    {
+        AddResponseHeaders(request);
+        return reply;
+    }
+
     private async PooledTask<LocalReply?> AdmitAsync(ProxyRequest request)
     {
         var buffers = services.Options.Buffers;
         if (!await buffers.Admission.EnterAsync(request.IsStreamed && !request.IsGrpc, request.Aborted))
         {
-            return LocalReply.Overloaded(request, request.BodyLength != 0, buffers);
+            return Reject(request, LocalReply.Overloaded(request, request.BodyLength != 0, buffers));
         }
 
         try

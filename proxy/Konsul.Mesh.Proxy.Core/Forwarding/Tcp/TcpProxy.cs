@@ -8,6 +8,7 @@ using Konsul.Mesh.Proxy.Core.LoadBalancing;
 using Konsul.Mesh.Proxy.Core.RateLimiting;
 using Konsul.Mesh.Proxy.Core.Requests;
 using Konsul.Mesh.Proxy.Core.Resilience;
+using Konsul.Mesh.Proxy.Core.Traffic;
 using Konsul.Mesh.Telemetry.Families;
 using Konsul.Mesh.Transport.Mux;
 using Konsul.Mesh.Transport.Sockets;
@@ -62,6 +63,10 @@ internal sealed class TcpProxy(
             traffic.End(isHttp: sniffer is { IsHttp: true });
         }
     }
+
+    /// <summary>Writes the access log line of a connection that has no destination.</summary>
+    public void LogUnroutable(ListenerState listener, EndPoint? from) =>
+        reporter.Write(reporter.CreateEntry(listener, from, TimeSpan.Zero, ResponseFlag.NR), edge: null, CallResult.Error);
 
     /// <summary>Opens a connection to any endpoint and closes it.</summary>
     public async Task<bool> CanConnectAsync(ClusterState cluster)

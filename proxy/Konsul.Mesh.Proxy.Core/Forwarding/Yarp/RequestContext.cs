@@ -100,13 +100,11 @@ internal sealed class RequestContext : ProxyRequest
 
     public override string Protocol => _request.Protocol;
 
-    public override string Scheme => Http.Request.Scheme;
-
     public override IPAddress? Client => Http.Connection.RemoteIpAddress;
 
     public override IEnumerable<KeyValuePair<string, StringValues>> Headers => RequestHeaders;
 
-    public override StringValues Header(string name) => RequestHeaders[name];
+    protected override StringValues Field(string name) => RequestHeaders[name];
 
     public override StringValues ResponseHeader(string name) => Http.Response.Headers[name];
 
@@ -140,7 +138,7 @@ internal sealed class RequestContext : ProxyRequest
 
     public void Leave()
     {
-        var grpcStatus = IsGrpc ? GrpcStatus.OfHeaders(Http.Response) : (int?)null;
+        var grpcStatus = IsGrpc ? GrpcStatus.OfHeaders(Http.Response) : null;
         End(Http.Response.StatusCode, grpcStatus, Body.Count, BytesSent, Services.Time.GetTimestamp());
         Tunnel?.Dispose();
         Tunnel = null;

@@ -21,7 +21,7 @@ internal sealed class IngressPipeline(
 {
     public override RequestDestination Resolve(ProxyRequest request)
     {
-        var service = request.Connection.Listener.Model.Ingress?.Hosts.Find(HostName.Of(request.Header("Host")));
+        var service = request.Connection.Listener.Model.Ingress?.Find(request.Header("Host"));
         return new(service?.Cluster, service);
     }
 
@@ -44,21 +44,21 @@ internal sealed class IngressPipeline(
 
         if (IsMisdirected(request, port))
         {
-            return new LocalReply(
-                StatusCodes.Status421MisdirectedRequest, ResponseFlag.NR, "the request host does not match the TLS server name (SNI)");
+            return Reject(request, new LocalReply(
+                StatusCodes.Status421MisdirectedRequest, ResponseFlag.NR, "the request host does not match the TLS server name (SNI)"));
         }
 
         if (service.Permissions is { } permissions && !request.Authorize(permissions))
         {
             request.Cluster = service.Cluster;
-            return LocalReply.Denied(request, "access denied");
+            return Reject(request, LocalReply.Denied(request, "access denied"));
         }
 
         var client = (connection.Remote as IPEndPoint)?.Address ?? IPAddress.None;
         ForwardedHeaders.Apply(request.EditHeaders(), client, port.Tls is not null, Services.Options.TrustedHops);
         if (await rateLimiter.TakeAsync(request) is { } limited)
         {
-            return LocalReply.RateLimited(limited);
+            return Reject(request, LocalReply.RateLimited(limited));
         }
 
         var filter = request is RequestContext context ? cache?.FilterFor(context, service) : null;
@@ -69,19 +69,15 @@ internal sealed class IngressPipeline(
 
         RequestTokens.Apply(Services.Tokens, request.Tokens, request.EditHeaders());
         service.RequestHeaders?.Apply(request.EditHeaders());
-        if (service.ResponseHeaders is { } edits)
-        {
-            request.EditResponse(edits.Apply);
-        }
-
+        AddResponseHeaders(request);
         return await outbound.RunAsync(request, filter);
     }
 
     /// <summary>A client must not reach a different host from the one that a proxy in front authorized by SNI.</summary>
     private static bool IsMisdirected(ProxyRequest request, IngressModel port) =>
-        request.Connection.ServerName is { Length: > 0 } sni && port.Hosts.Find(HostName.Of(sni)) is var named
+        request.Connection.ServerName is { Length: > 0 } sni && port.Find(request.Header("Host"), sni) is var named
         && !ReferenceEquals(named, request.Destination.Ingress)
 
         // The configuration may have changed since the request was resolved.
-        && !(named is not null && ReferenceEquals(named, port.Hosts.Find(HostName.Of(request.Header("Host")))));
+        && !(named is not null && ReferenceEquals(named, port.Find(request.Header("Host"))));
 }

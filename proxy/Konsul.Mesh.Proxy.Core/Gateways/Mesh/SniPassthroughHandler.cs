@@ -40,6 +40,7 @@ internal sealed class SniPassthroughHandler(
             else
             {
                 log.LogDebug("No cluster or instance matches SNI \"{Name}\"; closing the connection.", name);
+                tcp.LogUnroutable(listener, client.RemoteEndPoint);
             }
         }
         catch (InvalidDataException e)

@@ -11,6 +11,14 @@ internal sealed record IngressModel(HostTable<IngressService> Hosts, IngressTls?
     /// <summary>Per-host certificates.</summary>
     public IReadOnlyList<(string Host, FileSecret<SslStreamCertificateContext> Certificate)> Certificates { get; init; } = [];
 
+    /// <param name="authority">The Host header. Without a port, it has the scheme's.</param>
+    /// <param name="name">Replaces the authority's host name.</param>
+    public IngressService? Find(string? authority, string? name = null)
+    {
+        var digits = authority.AsSpan(authority.AsSpan().LastIndexOf(':') + 1);
+        return Hosts.Find(HostName.Of(name ?? authority), ushort.TryParse(digits, out var port) ? port : Tls is null ? 80 : 443);
+    }
+
     /// <param name="name">The client's SNI, or empty.</param>
     public SslStreamCertificateContext? CertificateOf(string name) =>
         Certificates.Count == 0 || name.Length == 0 ? null : Hosts.Find(HostName.Of(name))?.Certificate?.Current;

@@ -27,6 +27,8 @@ tests:
       - {series: 'konsul_proxy_authz_denied_total{source="web", destination="db"}', values: 5x30 6+1x29}
       - {series: 'konsul_proxy_upstream_healthy{instance="p1", cluster="api"}', values: 0x60}
       - {series: 'konsul_proxy_upstream_healthy{instance="p2", cluster="api"}', values: 1x30 0x29}
+      - {series: 'konsul_proxy_upstream_healthy{instance="p1", cluster="alias"}', values: 0x60}
+      - {series: 'konsul_proxy_upstream_redirected{instance="p1", cluster="alias"}', values: 1x60}
       - {series: 'konsul_proxy_upstream_instances{instance="p1", cluster="api"}', values: 30x60}
       - {series: 'konsul_proxy_upstream_ejected{instance="p1", cluster="api"}', values: 1x30 3x29}
 

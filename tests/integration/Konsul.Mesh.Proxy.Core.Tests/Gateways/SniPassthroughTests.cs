@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Net;
 using System.Net.Sockets;
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.ConfigEntries.Parts;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.TestKit;
@@ -53,6 +54,32 @@ public sealed class SniPassthroughTests : IAsyncLifetime
         await client.GetStream().WriteAsync("ping"u8.ToArray());
 
         Assert.Equal("ping", await TcpEcho.EndAsync(client));
+    }
+
+    [Fact]
+    public async Task Tcp_FailedOverToAnotherDatacenter_IsLabeledAndLogged()
+    {
+        const string Primary = "api.default.dc1", Backup = "api.default.dc2";
+        using var folder = new TemporaryFolder();
+        using var echo = TcpEcho.Start();
+        await using var api = await Sidecar.ForAppAsync(_certs, "api", echo.Port, ServiceProtocol.Tcp);
+        await LeadAsync("api", api.InboundPort);
+        var logs = new AccessLogsConfig { Enabled = true, Type = "file", Path = folder.File("log"), TextFormat = "%RESPONSE_FLAGS%" };
+        await _gateway.MustApplyAsync(s => s with { Gateway = s.Gateway! with { AccessLogs = logs } });
+        var port = await _web.AddUpstreamAsync("api", ServiceProtocol.Tcp, ("g", _gateway.InboundPort));
+        await _web.MustApplyAsync(s => s with
+        {
+            Clusters = s.Clusters.SetItem(Backup, s.Clusters[Primary] with { Name = Backup, Datacenter = "dc2" })
+                .SetItem(Primary, s.Clusters[Primary] with { Failover = [Backup], Sni = "unknown" }),
+            Endpoints = s.Endpoints.SetItem(Backup, s.Endpoints[Primary]),
+        });
+
+        using var client = new TcpClient("127.0.0.1", port);
+        await client.GetStream().WriteAsync("ping"u8.ToArray());
+
+        Assert.Equal("ping", await TcpEcho.EndAsync(client));
+        Assert.Contains("\"dc2\"", Assert.Single(_web.MetricLines("konsul_mesh_tcp_received_bytes_total")), StringComparison.Ordinal);
+        await Eventually.TrueAsync(() => File.Exists(logs.Path) && File.ReadLines(logs.Path).Contains("NR"), () => "no line for the SNI");
     }
 
     [Fact]

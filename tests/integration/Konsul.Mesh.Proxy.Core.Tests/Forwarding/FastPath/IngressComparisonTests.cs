@@ -105,6 +105,38 @@ public sealed class IngressComparisonTests
     });
 
     [Fact]
+    public Task ResponseHeaders_ApplyToTheGatewaysOwnResponses()
+    {
+        var (token, keys) = ($" | authorization: Bearer {Token(Issuer)}", KeysOf(Issuer));
+        return LaneComparison.RunAsync(new(), async run =>
+        {
+            await OpenAsync(run, usesTls: false, [Api with { Permission = Permission(), ResponseHeaders = Edits(add: "x-edit") }], keys);
+            await LimitAsync(run, 1);
+            await run.ForwardAsync($"GET / | host: api.example.com{token}");
+
+            foreach (var (request, status) in new[] { ($"GET /{token}", 429), ("GET /", 401), ("GET /%zz", 400) })
+            {
+                var response = await (await run.SendAsync($"{request} | host: api.example.com")).HeadAsync();
+                Assert.Equal((status, "added"), (response.Status, response["x-edit"]));
+            }
+        });
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public Task Hosts_ThatDifferInTheirPort_AreRoutedByIt(bool usesTls) => LaneComparison.RunAsync(new(), async run =>
+    {
+        await run.Pair.Web.AddUpstreamAsync("empty", ServiceProtocol.Http);
+        await OpenAsync(run, usesTls, [Api, new("api.example.com:9443", "empty.default.dc1")]);
+
+        foreach (var (port, status) in new[] { ("", 200), (":9443", 503), (".:09443", 503), (":8443", 200) })
+        {
+            Assert.Equal(status, await run.StatusAsync($"GET / | host: api.example.com{port}"));
+        }
+    });
+
+    [Fact]
     public Task TokensAndRateLimits()
     {
         var (good, poor, keys) = (Token(Issuer), Token(Issuer, role: "user"), KeysOf(Issuer));

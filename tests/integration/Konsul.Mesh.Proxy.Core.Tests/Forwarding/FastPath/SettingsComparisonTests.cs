@@ -1,0 +1,97 @@
+using System.Collections.Immutable;
+using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.ConfigEntries.Parts;
+using Konsul.Mesh.Model.Headers;
+using Konsul.Mesh.Model.Intentions;
+using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Proxy.Core.Tests.Forwarding.FastPath.Harness;
+using Konsul.Mesh.TestKit;
+using static Konsul.Mesh.Proxy.Core.Tests.Forwarding.FastPath.GrpcComparisonTests;
+
+namespace Konsul.Mesh.Proxy.Core.Tests.Forwarding.FastPath;
+
+/// <summary>Settings that must take effect in combination with others, on both data paths.</summary>
+public sealed class SettingsComparisonTests
+{
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public Task PseudoHeaders_MatchInRoutesIntentionsAndLimits(int client) => LaneComparison.RunAsync(new(client), async run =>
+    {
+        const string Matching = "DELETE /x/../a?b | host: site.test:1";
+        foreach (var (name, value) in new[] { (":authority", "site.test:1"), (":method", "DELETE"), (":path", "/a?b") })
+        {
+            ImmutableArray<HeaderMatch> match = [new() { Name = name, Exact = value }, new() { Name = ":scheme", Exact = "http" }];
+            await run.Pair.RouteAsync(
+                new() { Match = new() { Header = match }, Response = new() { StatusCode = 418 } }, new() { Shares = [LanePair.All] });
+            Assert.Equal((418, 200), (await run.StatusAsync(Matching), await run.StatusAsync("GET /")));
+
+            await run.Pair.RouteAsync(new RouteRule { Shares = [LanePair.All] });
+            await run.Pair.DenyAsync(new IntentionHttpMatch { Header = match });
+            Assert.Equal((403, 200), (await run.StatusAsync(Matching), await run.StatusAsync("GET /")));
+
+            await run.Pair.DenyAsync(new IntentionHttpMatch { PathExact = "/none" });
+            await run.Pair.LimitAsync(
+                new RateLimitRule { Name = "one", Limit = 1, Window = TimeSpan.FromDays(1), Key = [$"header:{name}"] });
+            Assert.Equal((200, 429), (await run.StatusAsync(Matching), await run.StatusAsync(Matching)));
+            Assert.Equal(200, await run.StatusAsync("GET /"));
+            await run.Pair.LimitAsync();
+        }
+    });
+
+    [Fact]
+    public Task GrpcCall_WithAnIdempotencyKey_IsRetriedOnItsStatus() =>
+        LaneComparison.RunAsync(new(2, 2) { UsesRealTime = true }, async run =>
+    {
+        await run.Pair.RouteAsync(new RouteRule { Shares = [LanePair.All], Retry = new() { NumRetries = 1, On = ["unavailable"] } });
+        var client = await run.SendAsync($"{Call} | idempotency-key: 1", "ping");
+        foreach (var status in new[] { 14, 0 })
+        {
+            var app = await run.AcceptAsync(client);
+            await app.CompleteAsync("ping");
+            app.Send($"{Reply} | grpc-status: {status}");
+        }
+
+        Assert.Equal("0", (await client.HeadAsync())["grpc-status"]);
+    });
+
+    [Fact]
+    public Task GrpcStream_CanceledByItsClient_IsRecordedAsCanceled() =>
+        LaneComparison.RunAsync(new(2, 2) { ClientAborts = true }, async run =>
+    {
+        var client = await run.BeginAsync(Call, "ping");
+        (await run.AcceptAsync(client)).Begin(Reply, "pong");
+        await client.ReceiveAsync("pong");
+
+        client.Abort(errorCode: 8);
+
+        foreach (var sidecar in new[] { run.Pair.Web, run.Pair.Api })
+        {
+            await Eventually.TrueAsync(() => Calls().Count > 0, () => "the call is not recorded");
+            Assert.Contains("rpc_status_code=\"1\"", Assert.Single(Calls()), StringComparison.Ordinal);
+
+            List<string> Calls() => sidecar.MetricLines("konsul_mesh_requests_total").FindAll(l => l.Contains("\"grpc\"") && l[^1] == '1');
+        }
+    });
+
+    [Fact]
+    public Task RouteResponseHeaders_ApplyToAnInjectedFault() => LaneComparison.RunAsync(new(), async run =>
+    {
+        var share = LanePair.All with { ResponseHeaders = PolicyComparisonTests.Edits(add: "x-edit") };
+        await run.Pair.RouteAsync(new RouteRule { Shares = [share], Fault = new() { AbortPercent = 100, AbortStatus = 418 } });
+
+        Assert.Equal("added", (await (await run.SendAsync("GET /")).HeadAsync())["x-edit"]);
+    });
+
+    [Fact]
+    public Task Cluster_WhoseRoutesAllLeadElsewhere_IsReportedAsRedirected() => LaneComparison.RunAsync(new(), async run =>
+    {
+        await run.Pair.Web.AddUpstreamAsync("other", ServiceProtocol.Http);
+        foreach (var (target, expected) in new[] { ("other.default.dc1", 1), (LanePair.Cluster, 0) })
+        {
+            await run.Pair.RouteAsync(new RouteRule { Shares = [new(target, RouteShare.Whole)] });
+            var series = $"konsul_proxy_upstream_redirected{{cluster=\"{LanePair.Cluster}\"}}";
+            Assert.Equal([$"{series} {expected}"], run.Pair.Web.MetricLines(series));
+        }
+    });
+}
