@@ -1,3 +1,5 @@
+using Konsul.Mesh.Transport.Interop;
+
 namespace Konsul.Mesh.Transport.Buffers;
 
 /// <summary>The free blocks of one size, as a stack.</summary>
@@ -28,6 +30,7 @@ internal sealed class BlockFreeList(int size, BufferBudget? budget)
             if (_top is { } block)
             {
                 (_top, block.Next, block.IsKept) = (block.Next, null, false);
+                CpuCache.Prefetch(_top, 1);
                 _unneeded = Math.Min(_unneeded, --Kept);
                 return block;
             }

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.ExceptionServices;
+using Konsul.Mesh.Transport.Interop;
 
 namespace Konsul.Mesh.Transport.Loops;
 
@@ -71,9 +72,12 @@ internal class AsyncState<T>
 
         public Action Resume { get; }
 
+        private static int Size => Unsafe.SizeOf<TMachine>() + 64;
+
         public static Box<TMachine> Rent()
         {
             var box = _top ?? new Box<TMachine>();
+            CpuCache.Prefetch(box._below, Size);
             (_top, box._below) = (box._below, null);
             return box;
         }
@@ -93,6 +97,8 @@ internal class AsyncState<T>
 
         private void MoveNext()
         {
+            CpuCache.Prefetch(this, Size);
+            CpuCache.Prefetch(_next, 0);
             LoopStallMonitor.AttributeTo(this);
             Machine.MoveNext();
         }

@@ -133,12 +133,19 @@ internal sealed class FastPathRequest : FastPathRequestView
 
                 // A client whose requests are all rejected at once would otherwise grow the stack with each of them.
                 await new LoopYield();
-                await _response.ReplyAsync(reply);
+                _response.PrepareReply(reply);
+            }
+
+            if (_response.HasUnsentEnd)
+            {
+                await _response.WriteAsync(isEnd: true);
+                _response.IsComplete = reply is not { AbortsConnection: true };
+                await (_response.IsComplete ? default : DelayAsync(LocalReply.AbortDelay));
             }
         }
         catch (Exception e) when (ResponseWriter.IsFailure(e))
         {
-            // The client is gone.
+            Fail(Sender.IsTimedOut ? ResponseFlag.UT : ResponseFlag.DC);
         }
         finally
         {

@@ -70,7 +70,11 @@ internal sealed class FastPathSender(FastPathRequest request, IFastPathClient cl
             Upload?.Stop();
             (var exchange, _exchange) = (_exchange, null);
             exchange?.Dispose();
-            request.Message.Clear();
+            if (!writer.HasUnsentEnd)
+            {
+                request.Message.Clear();
+            }
+
             if (!hasResponse && exchange is not null && !IsTimedOut && !IsClientGone && ResponseWriter.IsFailure(failure!))
             {
                 if (!isResend && !request.IsStreamed && exchange.CanResend(failure!, HttpMethod.Parse(request.Method)))
@@ -96,7 +100,7 @@ internal sealed class FastPathSender(FastPathRequest request, IFastPathClient cl
     public void Reset()
     {
         Upload?.StopBuffering();
-        (Upload, _timeouts, _wholeBodySent, _isResponseAccepted) = (null, null, 0, false);
+        (Upload, _timeouts, _wholeBodySent, _isResponseAccepted, _isIdle) = (null, null, 0, false, false);
     }
 
     private ValueTask<IUpstreamExchange> ConnectAsync(

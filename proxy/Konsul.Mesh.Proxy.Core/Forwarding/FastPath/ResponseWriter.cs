@@ -32,7 +32,13 @@ internal sealed class ResponseWriter(FastPathRequest request, IFastPathClient cl
     public int? HeadGrpcStatus { get; private set; }
 
     /// <summary>Whether the whole response has been written. Otherwise the client must be aborted.</summary>
-    public bool IsComplete { get; private set; }
+    public bool IsComplete { get; set; }
+
+    /// <summary>
+    /// Whether the end of the response is in the request's buffer. It is written after the pipeline has returned, so that a small response
+    /// resumes the suspended stages only once.
+    /// </summary>
+    public bool HasUnsentEnd { get; private set; }
 
     private MessageBuffer Message => request.Message;
 
@@ -42,8 +48,8 @@ internal sealed class ResponseWriter(FastPathRequest request, IFastPathClient cl
 
     public static bool IsFailure(Exception e) => e is OperationCanceledException || Http1Exchange.IsConnectionFailure(e);
 
-    public void Reset() => (Edits, Status, HeadGrpcStatus, IsComplete, _isWaitingForClient) =
-        (null, StatusCodes.Status499ClientClosedRequest, null, false, false);
+    public void Reset() => (Edits, Status, HeadGrpcStatus, IsComplete, HasUnsentEnd, _isWaitingForClient) =
+        (null, StatusCodes.Status499ClientClosedRequest, null, false, false, false);
 
     public async ValueTask SendAsync(int status, IEnumerable<HeaderField> fields)
     {
@@ -53,7 +59,7 @@ internal sealed class ResponseWriter(FastPathRequest request, IFastPathClient cl
         EndWrite();
     }
 
-    public async ValueTask ReplyAsync(LocalReply reply)
+    public void PrepareReply(LocalReply reply)
     {
         Message.Clear();
         Message.AppendStatusLine(Status = reply.HttpStatus(request.IsGrpc));
@@ -65,9 +71,7 @@ internal sealed class ResponseWriter(FastPathRequest request, IFastPathClient cl
         EndHead(hasDate: false, reply.ClosesConnection || (Sender.Upload?.ClientFailure is not null && !client.IsHttp2));
         Message.Append(request.Method == "HEAD" ? default : body);
         request.BytesRelayed = Message.Body.Length;
-        await WriteAsync(isEnd: true);
-        await request.DelayAsync(reply.AbortsConnection ? LocalReply.AbortDelay : TimeSpan.Zero);
-        IsComplete = !reply.AbortsConnection;
+        HasUnsentEnd = true;
     }
 
     /// <summary>Relays a response whose head is in the request's buffer, and flags the request if it breaks after it has started.</summary>
@@ -124,16 +128,19 @@ internal sealed class ResponseWriter(FastPathRequest request, IFastPathClient cl
             }
 
             Message.EndTrailers(isChunked);
-            if (upload is not null)
+            if (upload is null)
             {
-                client.AllowHalfClose();
+                HasUnsentEnd = true;
             }
-
-            hasStarted = true;
-            await WriteAsync(isEnd: true);
-            Message.Clear();
-            await (upload?.WhenFinished() ?? Task.CompletedTask);
-            IsComplete = true;
+            else
+            {
+                hasStarted = true;
+                client.AllowHalfClose();
+                await WriteAsync(isEnd: true);
+                Message.Clear();
+                await upload.WhenFinished();
+                IsComplete = true;
+            }
         }
         catch (Exception e) when (IsFailure(e))
         {
@@ -151,7 +158,7 @@ internal sealed class ResponseWriter(FastPathRequest request, IFastPathClient cl
         return null;
     }
 
-    private ValueTask WriteAsync(bool isEnd)
+    public ValueTask WriteAsync(bool isEnd)
     {
         _isWaitingForClient = true;
         return client.WriteAsync(Message, isEnd);
