@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.Json;
 
 namespace Konsul.Mesh.Model.Authorization;
@@ -16,6 +17,26 @@ public sealed record VerifiedJwt(JsonElement Claims, string Payload, DateTimeOff
         foreach (var name in path)
         {
             if (claim.ValueKind != JsonValueKind.Object || !claim.TryGetProperty(name, out claim))
+                return null;
+        }
+
+        return claim;
+    }
+
+    /// <summary>The claim with this name or, if it starts with a slash, at this JSON pointer (RFC 6901); null if there is none.</summary>
+    public JsonElement? Select(string selector)
+    {
+        ArgumentNullException.ThrowIfNull(selector);
+        if (!selector.StartsWith('/'))
+            return Find(selector);
+        var claim = Claims;
+        foreach (var token in selector[1..].Split('/'))
+        {
+            var name = token.Replace("~1", "/", StringComparison.Ordinal).Replace("~0", "~", StringComparison.Ordinal);
+            if (claim.ValueKind == JsonValueKind.Array && name is not ['0', _, ..]
+                && int.TryParse(name, NumberStyles.None, CultureInfo.InvariantCulture, out var index) && index < claim.GetArrayLength())
+                claim = claim[index];
+            else if (claim.ValueKind != JsonValueKind.Object || !claim.TryGetProperty(name, out claim))
                 return null;
         }
 

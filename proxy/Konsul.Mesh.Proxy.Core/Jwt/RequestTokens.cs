@@ -27,7 +27,7 @@ internal sealed class RequestTokens(TokenProviders providers, IHeaderReader requ
 
     /// <summary>The claim's value in a verified JWT, or null. Only JWTs that an intention required are considered.</summary>
     public string? Claim(string name) =>
-        _read?.Values.Select(r => r.Token?.Find(name)).FirstOrDefault(c => c is not null)?.ToString();
+        _read?.Values.Select(r => r.Token?.Select(name)).FirstOrDefault(c => c is not null)?.ToString();
 
     /// <summary>Sets the headers that pass verified JWT data to the app, and removes forged ones.</summary>
     public static void Apply(TokenProviders providers, RequestTokens? tokens, IHeaderEditor headers)

@@ -43,7 +43,7 @@ internal static class JwtVerifier
     }
 
     private static JsonObject Identity(JwtConfig config, VerifiedJwt jwt) => Identity(
-        config, name => jwt.Find(name.StartsWith('/') ? name[1..].Split('/') : [name]) is { } c ? JsonNode.Parse(c.GetRawText()) : null);
+        config, name => jwt.Select(name) is { } c ? JsonNode.Parse(c.GetRawText()) : null);
 
     private static JsonObject Identity(JwtConfig config, Func<string, JsonNode?> claim)
     {

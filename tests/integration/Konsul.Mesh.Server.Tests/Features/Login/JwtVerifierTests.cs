@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using Konsul.Mesh.Server.Features.Login;
 using Konsul.Mesh.TestKit;
 
@@ -18,6 +19,26 @@ public sealed class JwtVerifierTests : IDisposable
     public void Verify_SignedByAKeyOfTheMethod_ReturnsTheIdentity(string algorithm) => Assert.Equal(
         """{"value":{"team":"shop","user":"alice"},"list":{"groups":["dev","ops"]}}""",
         JwtVerifier.Verify(_jwt.Sign(algorithm, Claims), JwtConfig.Parse(_jwt.Config()), Now).ToJsonString());
+
+    [Theory]
+    [InlineData("/https:~1~1example.com~1app/team", "shop")]
+    [InlineData("a/b", "name")]
+    [InlineData("/~01", "tilde")]
+    [InlineData("/list/1/0", "second")]
+    [InlineData("/list/01/0", "")]
+    [InlineData("/list/2", "")]
+    [InlineData("/list/-", "")]
+    public void Verify_ClaimMapping_IsANameOrAJsonPointer(string selector, string expected)
+    {
+        var config = JsonNode.Parse(_jwt.Config())!;
+        config["ClaimMappings"] = new JsonObject { [selector] = "x" };
+        var token = _jwt.Sign("RS256", """
+            {"iss":"issuer","aud":"konsul","exp":1000,
+             "https://example.com/app":{"team":"shop"},"a/b":"name","~1":"tilde","list":["first",{"0":"second"}]}
+            """);
+
+        Assert.Equal(expected, (string?)JwtVerifier.Verify(token, JwtConfig.Parse(config.ToJsonString()), Now)["value"]!["x"]);
+    }
 
     [Theory]
     [InlineData("none", Claims, "not signed by a trusted key")]
