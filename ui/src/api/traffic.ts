@@ -46,10 +46,12 @@ export interface Edge {
   Stats: Stats;
 }
 
+export type Rates = Record<'Requests' | 'Connections' | 'Errors' | 'Denied', number>;
+
 export interface Series {
   Window: TrafficWindow;
   StepSeconds: number;
-  Points: { Time: string; Stats: Stats | null }[];
+  Points: { Time: string; Stats: Stats | null; PerSecond?: Rates }[];
 }
 
 export interface MapNode {

@@ -18,11 +18,13 @@ interface ChartProps {
   times: number[];
   lines: Line[];
   format: (value: number) => string;
+  /** The top of the axis; by default a little above the highest value. */
+  top?: number;
 }
 
 const height = 150;
 
-function options({ lines, format }: ChartProps, width: number, onCursor: (index: number | null) => void): uPlot.Options {
+function options({ lines, format, top }: ChartProps, width: number, onCursor: (index: number | null) => void): uPlot.Options {
   const axis = { stroke: cssVariable('muted'), font: `11px ${cssVariable('font')}`, ticks: { show: false } };
   const fade = (color: string) => ({ ctx, bbox }: uPlot) => {
     const gradient = ctx.createLinearGradient(0, bbox.top, 0, bbox.top + bbox.height);
@@ -36,7 +38,7 @@ function options({ lines, format }: ChartProps, width: number, onCursor: (index:
     padding: [8, 16, 0, 0],
     legend: { show: false },
     cursor: { y: false, drag: { x: false, y: false } },
-    scales: { y: { range: (_plot, _min, max: number | null) => [0, max ? max * 1.15 : 1] } },
+    scales: { y: { range: (_plot, _min, max: number | null) => [0, top ?? (max ? max * 1.15 : 1)] } },
     axes: [
       {
         ...axis, size: 26, space: 44, incrs: [60, 120, 300, 600, 900, 1800, 3600], grid: { show: false },

@@ -1,8 +1,9 @@
 import type { ComponentChildren } from 'preact';
-import { isIdle, type Series, type Stats } from '../api/traffic';
+import { successRate } from '../api/health';
+import { isIdle, type Rates, type Series, type Stats } from '../api/traffic';
 import { useApi } from '../api/useQuery';
 import { useScope } from '../app/router';
-import { count, latency, none, rate } from '../lib/format';
+import { count, latency, none, percent, rate } from '../lib/format';
 import { withParams } from '../lib/url';
 import { Chart, type Line } from './Chart';
 import { Empty } from './Empty';
@@ -19,23 +20,26 @@ function Panel(props: { title: string; value: ComponentChildren; unit?: string; 
   );
 }
 
-function Charts({ series: { Points, StepSeconds }, total }: { series: Series; total?: Stats }) {
+const deniedShare = ({ Requests, Connections, Denied }: Rates) =>
+  Requests + Connections > 0 ? Math.min(1, Denied / (Requests + Connections)) : null;
+
+function Charts({ series: { Points }, total }: { series: Series; total?: Stats }) {
   const times = Points.map((point) => Date.parse(point.Time) / 1000);
-  const line = (label: string, color: Line['color'], value: (stats: Stats) => number | null, style?: Partial<Line>): Line =>
-    ({ label, color, values: Points.map((point) => point.Stats && value(point.Stats)), ...style });
+  const line = (label: string, color: Line['color'], value: (stats: Stats, rates: Rates) => number | null, style?: Partial<Line>): Line =>
+    ({ label, color, values: Points.map(({ Stats, PerSecond }) => (Stats && PerSecond ? value(Stats, PerSecond) : null)), ...style });
   const denied = total && total.Denied > 0 ? `${count(total.Denied)} denied` : undefined;
   return (
     <div class="grid three">
       <Panel title="Request rate" value={total ? rate(total.RequestsPerSecond) : none} unit="per second">
         <Chart label="Request rate" times={times} format={rate} lines={[
           line('Requests/s', 'accent', (stats) => stats.RequestsPerSecond, { filled: true }),
-          line('Connections/s', 'teal', (stats) => stats.Connections / StepSeconds, { dashed: true }),
+          line('Connections/s', 'teal', (_, rates) => rates.Connections, { dashed: true }),
         ]} />
       </Panel>
       <Panel title="Success rate" value={total ? <SuccessRate stats={total} /> : none} unit={denied}>
-        <Chart label="Errors and denials" times={times} format={rate} lines={[
-          line('Errors/s', 'warning-solid', (stats) => stats.Errors / StepSeconds, { filled: true }),
-          line('Denied/s', 'error-solid', (stats) => stats.Denied / StepSeconds, { dashed: true }),
+        <Chart label="Success rate" times={times} format={percent} top={1} lines={[
+          line('Success', 'teal', (_, rates) => successRate([rates]), { filled: true }),
+          line('Denied', 'error-solid', (_, rates) => deniedShare(rates), { dashed: true }),
         ]} />
       </Panel>
       <Panel title="Latency" value={latency(total?.LatencyP99Ms ?? null)} unit="p99">
@@ -49,7 +53,7 @@ function Charts({ series: { Points, StepSeconds }, total }: { series: Series; to
   );
 }
 
-/** Rate, errors and latency of the calls to one service, or of all calls. The charts cover at least five minutes. */
+/** Rate, success and latency of the calls to one service, or of all calls. The charts cover at least five minutes. */
 export function TrafficCharts({ service, total }: { service?: string; total?: Stats }) {
   const { ns, window } = useScope();
   const scope = service ? { to: service } : { ns };

@@ -76,7 +76,7 @@ test('hostile keys and values stay text through create, edit and delete', async 
 
 test('a finding and the explanation both point to the missing intention', async () => {
   await follow(page, '');
-  await page.locator('.finding').filter({ hasText: 'web' }).filter({ hasText: 'billing' }).waitFor();
+  await page.locator('.finding').filter({ hasText: 'web' }).filter({ hasText: 'billing', hasNotText: 'calls failed' }).waitFor();
 
   await follow(page, 'services/billing?tab=explain');
   await page.getByLabel('Source').fill('web');
@@ -106,7 +106,7 @@ test('the map draws a denied edge and shows its details', async () => {
 
 test('a service page charts its traffic', async () => {
   await follow(page, 'services/api?window=5m');
-  for (const [chart, color] of [['Request rate', '--accent'], ['Errors and denials', '--warning-solid'], ['Latency', '--violet']]) {
+  for (const [chart, color] of [['Request rate', '--accent'], ['Success rate', '--teal'], ['Latency', '--violet']]) {
     const plot = role('img', `${chart} over time`);
     await eventually(async () => assert.ok(await countPixels(plot, color) > 0, `${chart} has no line`));
   }

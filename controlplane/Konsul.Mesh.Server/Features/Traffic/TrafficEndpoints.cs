@@ -100,6 +100,7 @@ internal sealed class TrafficEndpoints(TrafficStore store, ReplicatedState state
                 if (point.Stats is null)
                     w.WriteNull("Stats");
                 point.Stats?.Write(w);
+                point.Stats?.WriteRates(w, point.Seconds);
             });
         });
     }

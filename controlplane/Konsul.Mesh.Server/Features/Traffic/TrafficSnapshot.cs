@@ -65,7 +65,8 @@ internal sealed class TrafficSnapshot(
     ];
 
     /// <summary>The selected edges' sum in each step of the requested window; null where nothing was reported.</summary>
-    public (long StepMs, List<(DateTimeOffset Time, TrafficStats? Stats)> Points) Points(
+    /// <remarks>Seconds is the part of the step that reports cover, which is less than a step at either end.</remarks>
+    public (long StepMs, List<(DateTimeOffset Time, double Seconds, TrafficStats? Stats)> Points) Points(
         Func<string, string, bool> include, Func<string, string, Reporter>? reporter = null)
     {
         var step = EdgeSeries.StepMs(length);
@@ -92,8 +93,10 @@ internal sealed class TrafficSnapshot(
             }
         }
 
-        return (step, [.. sums.Select((sum, i) =>
-            (DateTimeOffset.FromUnixTimeMilliseconds(first + (i * step)), Period(i).End > Period(i).Start ? sum : null))]);
+        return (step, [.. sums.Select((sum, i) => (
+            DateTimeOffset.FromUnixTimeMilliseconds(first + (i * step)),
+            (Period(i).End - Period(i).Start) / 1000d,
+            Period(i).End > Period(i).Start ? sum : null))]);
 
         (long Start, long End) Period(long i) => (Math.Max(from, first + (i * step)), Math.Min(to, first + ((i + 1) * step)));
     }

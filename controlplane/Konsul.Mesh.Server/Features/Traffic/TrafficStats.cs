@@ -123,6 +123,17 @@ internal sealed class TrafficStats
         w.WriteEndObject();
     }
 
+    /// <summary>From the fractional counts: the rounded ones are too coarse for a step that has just begun.</summary>
+    public void WriteRates(Utf8JsonWriter w, double seconds)
+    {
+        w.WriteStartObject("PerSecond"u8);
+        Write(w, "Requests"u8, Values[RequestsIndex] / seconds, 4);
+        Write(w, "Connections"u8, Values[ConnectionsIndex] / seconds, 4);
+        Write(w, "Errors"u8, Values[ErrorsIndex] / seconds, 4);
+        Write(w, "Denied"u8, Values[DeniedIndex] / seconds, 4);
+        w.WriteEndObject();
+    }
+
     private static void Write(Utf8JsonWriter w, ReadOnlySpan<byte> name, double? value, int digits)
     {
         if (value is { } number)

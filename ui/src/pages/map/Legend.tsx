@@ -14,7 +14,7 @@ export function Legend({ detailed }: { detailed: boolean }) {
         <>
           <li>{dot('healthy', 'M1 5a4 4 0 1 0 8 0a4 4 0 1 0-8 0')}Healthy</li>
           <li>{dot('failing', 'M5 0l5 10H0z')}Degraded</li>
-          <li>{dot('denied', 'M5 0l5 5-5 5-5-5z')}Down</li>
+          <li>{dot('denied', 'M5 0l5 5-5 5-5-5z')}Down or over 10% errors</li>
         </>
       )}
     </ul>

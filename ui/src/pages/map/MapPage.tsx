@@ -1,4 +1,5 @@
 import { useContext, useMemo, useState } from 'preact/hooks';
+import { withCallHealth } from '../../api/health';
 import type { ServiceMap } from '../../api/traffic';
 import { useApi, useQuery } from '../../api/useQuery';
 import { Directory } from '../../app/directory';
@@ -50,6 +51,7 @@ export function MapPage() {
   const { ns, window } = useScope();
   const { focus, group, view, node, from = '', to } = route.use().params;
   const query = useApi<ServiceMap>(withParams('/v1/mesh/traffic/map', { ns, window, focus, group }));
+  const data = useMemo(() => query.data && withCallHealth(query.data), [query.data]);
   const drawing = useQuery('canvas', loadCanvas, 0);
   const labels = useMemo(() => new Map(query.data?.Nodes.map(({ ID, Label }) => [ID, Label])), [query.data]);
   const label = (id: string) => labels.get(id) ?? id;
@@ -90,7 +92,7 @@ export function MapPage() {
   return (
     <Page title="Service map" class="fill" summary={<>{summary}</>} actions={actions}>
       {query.data && <Gaps window={query.data.Window} />}
-      <div class="card map"><Loaded query={query}>{content}</Loaded></div>
+      <div class="card map"><Loaded query={{ ...query, data }}>{content}</Loaded></div>
     </Page>
   );
 }

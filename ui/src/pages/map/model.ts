@@ -1,4 +1,5 @@
-import { isIdle, successStatus, type MapEdge, type ServiceMap, type Stats } from '../../api/traffic';
+import { isFailing } from '../../api/health';
+import { isIdle, type MapEdge, type ServiceMap, type Stats } from '../../api/traffic';
 import { throughput } from '../../components/Stats';
 import { count, percent } from '../../lib/format';
 
@@ -14,7 +15,7 @@ export function isSelected({ Source, Destination }: MapEdge, selection: Selectio
 
 export function edgeState(stats: Stats) {
   if (stats.Denied > 0) return 'denied';
-  if (stats.SuccessRate !== null && successStatus(stats.SuccessRate) !== 'ok') return 'failing';
+  if (isFailing(stats.SuccessRate)) return 'failing';
   return isIdle(stats) ? 'idle' : 'healthy';
 }
 

@@ -1,24 +1,41 @@
 import { useState } from 'preact/hooks';
-import type { CheckReport } from '../../api/diagnostics';
-import { useApi } from '../../api/useQuery';
+import type { CheckReport, Finding } from '../../api/diagnostics';
+import { failingCalls } from '../../api/health';
+import { successStatus, type Edge } from '../../api/traffic';
+import { useApi, type Query } from '../../api/useQuery';
 import { Fix, Prose } from '../../components/Command';
 import { Empty } from '../../components/Empty';
 import { Loaded } from '../../components/Notice';
 import { Card } from '../../components/Page';
 import { Status } from '../../components/Status';
-import { count, plural } from '../../lib/format';
+import { count, percent, plural, shellWord } from '../../lib/format';
 
-function Report({ report: { Checks } }: { report: CheckReport }) {
+const callFindings = (edges: Edge[]) => failingCalls(edges).map(({ Source, Destination, ratio }): Finding => ({
+  Status: successStatus(ratio),
+  Subject: `${Source || 'Outside the mesh'} → ${Destination}`,
+  Message: `${percent(1 - ratio)} of the calls failed in this time window.`,
+  Details: [],
+  Fix: Source && Source !== 'unknown'
+    ? `Run \`konsulctl explain ${shellWord(Source)} ${shellWord(Destination)}\` to find the cause.`
+    : `Run \`konsulctl tap ${shellWord(Destination)}\` to see the requests.`,
+}));
+
+interface FindingsProps {
+  edges: Query<{ Edges: Edge[] }>;
+}
+
+function Report({ report: { Checks }, edges }: FindingsProps & { report: CheckReport }) {
   const [limit, setLimit] = useState(5);
   const findings = Checks
     .flatMap((check) => check.Findings)
+    .concat(callFindings(edges.data?.Edges ?? []))
     .filter(({ Status }) => Status === 'error' || Status === 'warning')
     .sort((a, b) => Number(b.Status === 'error') - Number(a.Status === 'error'));
   const omitted = Checks.reduce((sum, check) => sum + check.OmittedFindings, 0);
   const [passed, skipped] = ['ok', 'skipped'].map((status) => Checks.filter((check) => check.Status === status).length);
   return (
     <>
-      {findings.length === 0 ? <Empty icon="ok" title="No problems found" /> : (
+      {findings.length === 0 ? <Loaded query={edges}>{() => <Empty icon="ok" title="No problems found" />}</Loaded> : (
         <ul class="rows">
           {findings.slice(0, limit).map((finding, index) => (
             <li key={index} class="finding">
@@ -52,11 +69,11 @@ function Report({ report: { Checks } }: { report: CheckReport }) {
   );
 }
 
-export function Findings() {
+export function Findings({ edges }: FindingsProps) {
   const query = useApi<CheckReport>('/v1/mesh/check', 15_000);
   return (
     <Card title="Findings" actions={<code>konsulctl check</code>}>
-      <Loaded query={query}>{(report) => <Report report={report} />}</Loaded>
+      <Loaded query={query}>{(report) => <Report report={report} edges={edges} />}</Loaded>
     </Card>
   );
 }

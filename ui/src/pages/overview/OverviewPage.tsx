@@ -1,4 +1,4 @@
-import { isIdle, type ServiceList, type ServiceTraffic } from '../../api/traffic';
+import { isIdle, type Edge, type ServiceList, type ServiceTraffic } from '../../api/traffic';
 import { useApi } from '../../api/useQuery';
 import { href, useScope } from '../../app/router';
 import { Empty, NoServices } from '../../components/Empty';
@@ -27,13 +27,14 @@ const topServices = (services: ServiceTraffic[]) => services
 export function OverviewPage() {
   const scope = useScope();
   const services = useApi<ServiceList>(withParams('/v1/mesh/traffic/services', scope));
+  const edges = useApi<{ Edges: Edge[] }>(withParams('/v1/mesh/traffic/edges', scope), 15_000);
   return (
     <Page title="Overview" actions={<a class="button" href={href('map')}><Icon name="map" />Open the map</a>}>
-      <Tiles services={services} />
+      <Tiles services={services} edges={edges.data?.Edges ?? []} />
       {services.data && <Gaps window={services.data.Window} />}
       <TrafficCharts total={services.data?.Total} />
       <div class="grid two">
-        <Findings />
+        <Findings edges={edges} />
         <Card title="Top services" actions={<span class="muted small">By failures, then by rate</span>}>
           <Loaded query={services}>
             {({ Services }) => (

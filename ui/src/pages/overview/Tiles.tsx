@@ -1,6 +1,7 @@
 import { expiryStatus, syncState, type CaRoots, type ClusterState, type Proxy } from '../../api/cluster';
 import type { Outcome } from '../../api/diagnostics';
-import type { ServiceList } from '../../api/traffic';
+import { failingCalls } from '../../api/health';
+import { successStatus, type Edge, type ServiceList } from '../../api/traffic';
 import { useApi, type Query } from '../../api/useQuery';
 import { href } from '../../app/router';
 import { Icon, type IconName } from '../../components/Icon';
@@ -27,10 +28,12 @@ function Tile<T>(props: { title: string; icon: IconName; path: string; query: Qu
   );
 }
 
-function services({ Services }: ServiceList): Summary {
+function services({ Services }: ServiceList, edges: Edge[]): Summary {
   const degraded = Services.filter((service) => service.Healthy < service.Instances).length;
   const value = count(Services.length);
   if (Services.length === 0) return { value, status: 'skipped', detail: 'None registered' };
+  const failing = failingCalls(edges, (edge) => edge.Destination);
+  if (failing[0]) return { value, status: successStatus(failing[0].ratio), detail: `${count(failing.length)} with failing calls` };
   if (degraded === 0) return { value, status: 'ok', detail: 'All instances healthy' };
   return { value, status: 'warning', detail: `${count(degraded)} with failing instances` };
 }
@@ -57,10 +60,10 @@ function authority({ Roots }: CaRoots): Summary {
   return { value: relative(root.NotAfter), status: expiryStatus(root), detail: `On ${root.NotAfter.slice(0, 10)}` };
 }
 
-export function Tiles(props: { services: Query<ServiceList> }) {
+export function Tiles(props: { services: Query<ServiceList>; edges: Edge[] }) {
   return (
     <div class="grid four">
-      <Tile title="Services" icon="service" path="services" query={props.services} summarize={services} />
+      <Tile title="Services" icon="service" path="services" query={props.services} summarize={(list) => services(list, props.edges)} />
       <Tile title="Proxies in sync" icon="proxy" path="proxies" query={useApi<Proxy[]>('/v1/mesh/proxies', 10_000)} summarize={proxies} />
       <Tile title="Healthy servers" icon="server" path="cluster" query={useApi<ClusterState>('/v1/operator/autopilot/state')}
         summarize={servers} />

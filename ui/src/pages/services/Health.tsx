@@ -1,11 +1,16 @@
-import type { ServiceTraffic } from '../../api/traffic';
+import { isFailing } from '../../api/health';
+import { successStatus, type ServiceTraffic } from '../../api/traffic';
 import { Badge, Status } from '../../components/Status';
-import { count } from '../../lib/format';
+import { count, percent } from '../../lib/format';
 
 export function Health({ service: { Healthy, Instances } }: { service: ServiceTraffic }) {
   if (Instances === 0) return <Status status="skipped">No instances</Status>;
   const status = Healthy === Instances ? 'ok' : Healthy > 0 ? 'warning' : 'error';
   return <Status status={status}>{count(Healthy)} of {count(Instances)} healthy</Status>;
+}
+
+export function Errors({ service: { Stats: { SuccessRate: ratio } } }: { service: ServiceTraffic }) {
+  return isFailing(ratio) ? <Status status={successStatus(ratio)}>{percent(1 - ratio)} errors</Status> : null;
 }
 
 export function Meshed({ service: { Meshed, Instances } }: { service: ServiceTraffic }) {

@@ -6,7 +6,7 @@ import { ErrorNotice, Notice } from '../../components/Notice';
 import { Page } from '../../components/Page';
 import { withParams } from '../../lib/url';
 import { ExplainTab } from './ExplainTab';
-import { Health, Meshed } from './Health';
+import { Errors, Health, Meshed } from './Health';
 import { InstancesTab } from './InstancesTab';
 import { IntentionsTab } from './IntentionsTab';
 import { RoutingTab } from './RoutingTab';
@@ -35,7 +35,7 @@ export function ServicePage({ name }: { name: string }) {
   );
   return (
     <Page title={name} parent={{ label: 'Services', path: 'services' }} actions={actions}
-      summary={<>{service && <><Health service={service} /><Meshed service={service} /></>}</>}>
+      summary={<>{service && <><Health service={service} /><Errors service={service} /><Meshed service={service} /></>}</>}>
       <nav class="tabs" aria-label="Service">
         {tabs.map(({ id, label }) => (
           <a key={id} href={serviceHref(name, { tab: id })} aria-current={id === tab.id ? 'page' : undefined}>{label}</a>

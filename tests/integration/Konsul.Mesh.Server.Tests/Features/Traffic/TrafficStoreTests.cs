@@ -1,3 +1,5 @@
+using System.Text;
+using System.Text.Json;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Features.Traffic;
 using Konsul.Mesh.State;
@@ -21,6 +23,30 @@ public sealed class TrafficStoreTests
         var view = new StateStore().View;
         _store = new TrafficStore(new TrafficSettings { MemoryBytes = Cap }, "dc1", () => view, _time);
         _time.Advance(Interval);
+    }
+
+    [Fact]
+    public void Points_StepsThatAreOnlyPartlyReported_HaveTheSameRates()
+    {
+        _time.Advance(TimeSpan.FromMilliseconds(100));
+        for (var sequence = 1ul; sequence <= 5; sequence++)
+        {
+            _time.Advance(Interval);
+            _store.Report("web", sequence, new EdgeReport(Sent("web", "api", 30)) { Errors = 5, Denied = 10, Connections = 15 });
+        }
+
+        var points = _store.Snapshot(TimeSpan.FromMinutes(1)).Points((_, _) => true).Points.FindAll(p => p.Stats is not null);
+
+        Assert.InRange(points[^1].Seconds, 0.1, 5.1);
+        Assert.All(points, point =>
+        {
+            using var json = new MemoryStream();
+            using (var writer = new Utf8JsonWriter(json, new() { SkipValidation = true }))
+                point.Stats!.WriteRates(writer, point.Seconds);
+            Assert.EndsWith(
+                """{"Requests":6,"Connections":3,"Errors":1,"Denied":2}""", Encoding.UTF8.GetString(json.ToArray()),
+                StringComparison.Ordinal);
+        });
     }
 
     [Fact]

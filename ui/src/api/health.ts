@@ -1,0 +1,34 @@
+import { successStatus, type MapEdge, type MapNode, type Rates, type ServiceMap } from './traffic';
+
+/** The share of the admitted calls that succeeded, from counts or rates. */
+export function successRate(parts: Rates[]): number | null {
+  const admitted = parts.reduce((sum, part) => sum + part.Requests + part.Connections - part.Denied, 0);
+  // Rates have four decimals.
+  return admitted > 0.0002 ? Math.max(0, 1 - parts.reduce((sum, part) => sum + part.Errors, 0) / admitted) : null;
+}
+
+export const isFailing = (ratio: number | null): ratio is number => ratio !== null && successStatus(ratio) !== 'ok';
+
+/** The groups of edges with too many errors, worst first. Unlike a service's own figures, edges include calls that never arrived. */
+export function failingCalls(edges: MapEdge[], key = (edge: MapEdge) => JSON.stringify([edge.Source, edge.Destination])) {
+  const groups = new Map<string, { edge: MapEdge; parts: Rates[] }>();
+  for (const edge of edges) {
+    const group = groups.get(key(edge)) ?? { edge, parts: [] };
+    group.parts.push(edge.Stats);
+    groups.set(key(edge), group);
+  }
+  return [...groups.values()]
+    .map(({ edge: { Source, Destination }, parts }) => ({ Source, Destination, ratio: successRate(parts) ?? 1 }))
+    .filter(({ ratio }) => isFailing(ratio))
+    .sort((a, b) => a.ratio - b.ratio);
+}
+
+/** Lowers each node's health, which the server takes from health checks alone, to that of the calls to it. */
+export function withCallHealth(map: ServiceMap): ServiceMap {
+  const inbound = new Map(failingCalls(map.Edges, (edge) => edge.Destination).map((call) => [call.Destination, call.ratio]));
+  const health = ({ ID, Health, Stats }: MapNode): MapNode['Health'] => {
+    const status = successStatus(Math.min(Stats.SuccessRate ?? 1, inbound.get(ID) ?? 1));
+    return status === 'ok' || Health === 'critical' ? Health : status === 'warning' ? 'warning' : 'critical';
+  };
+  return { ...map, Nodes: map.Nodes.map((node) => ({ ...node, Health: health(node) })) };
+}
