@@ -251,6 +251,8 @@ internal sealed class NodeAgentHost : IAsyncDisposable
     private void Reload(OptionValues values)
     {
         var next = _read(values);
+        foreach (var warning in next.Warnings)
+            _log.LogWarning("{Warning}", warning);
         if (next is { Token: { } token, Login: null })
             _pool.UseToken(token);
         if (next.DefaultToken is not null || _options.DefaultToken is not null)

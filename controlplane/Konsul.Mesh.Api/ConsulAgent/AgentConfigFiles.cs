@@ -67,7 +67,7 @@ internal sealed partial class AgentConfigFiles
         var isDirectory = Directory.Exists(path);
         foreach (var file in isDirectory ? Directory.GetFileSystemEntries(path).Order(StringComparer.Ordinal).ToList() : [path])
         {
-            var extension = Path.GetExtension(file);
+            var extension = Path.GetExtension(file).ToLowerInvariant();
             if (isDirectory && (Directory.Exists(file) || (format.Length == 0 && extension is not (".json" or ".hcl"))))
             {
                 Skipped.Add(file);

@@ -28,18 +28,13 @@ internal static class AgentCommand
     {
         try
         {
-            string[] arguments = [.. environment.Arguments.Skip(1)];
-            if (AgentStart.Read(arguments) is not { } start)
+            if (Read(environment) is not { } start)
             {
                 environment.WriteOut(Help);
                 return ExitCode.Ok;
             }
 
-            if (start.Ignored.Count > 0)
-                environment.WriteErrorLine($"konsul-server agent: ignoring unsupported options: {string.Join(", ", start.Ignored)}");
-            foreach (var file in start.Skipped)
-                environment.WriteErrorLine($"konsul-server agent: skipping {file}: not a .hcl or .json file");
-            var again = environment with { Arguments = start.Options, ReadArguments = () => (start = AgentStart.Read(arguments)!).Options };
+            var again = environment with { Arguments = start.Options, ReadArguments = () => (start = Read(environment)!).Options };
             return await RunAsync(again, start.LogFile, () => start.Declared);
         }
         catch (StartupException e)
@@ -47,6 +42,18 @@ internal static class AgentCommand
             environment.WriteErrorLine($"konsul-server agent: {e.Message}");
             return e.ExitCode;
         }
+    }
+
+    /// <summary>Reports what has no effect, at startup and on each reload. Null for --help.</summary>
+    private static AgentStart? Read(ProcessEnvironment environment)
+    {
+        if (AgentStart.Read([.. environment.Arguments.Skip(1)]) is not { } start)
+            return null;
+        if (start.Ignored.Count > 0)
+            environment.WriteErrorLine($"konsul-server agent: ignoring unsupported options: {string.Join(", ", start.Ignored)}");
+        foreach (var file in start.Skipped)
+            environment.WriteErrorLine($"konsul-server agent: skipping {file}: not a .hcl or .json file");
+        return start;
     }
 
     private static async Task<int> RunAsync(ProcessEnvironment environment, string? logFile, Func<StaticDefinitions> declared)

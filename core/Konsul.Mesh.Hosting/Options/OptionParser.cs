@@ -10,9 +10,6 @@ internal sealed class OptionParser(OptionSchema schema, ProcessEnvironment envir
     /// <summary>By option name, the variable or key that was left empty.</summary>
     private readonly Dictionary<string, string> _empty = new(StringComparer.Ordinal);
 
-    /// <summary>By option name, the variable whose value is used.</summary>
-    private readonly Dictionary<string, string> _variables = new(StringComparer.Ordinal);
-
     public OptionParseResult Parse()
     {
         var line = CommandLine.Read(schema, environment.Arguments);
@@ -36,27 +33,30 @@ internal sealed class OptionParser(OptionSchema schema, ProcessEnvironment envir
         var options = schema.OptionsOf(line.Verb);
         var fromEnvironment = ReadEnvironment(options, line);
         var fromFile = ReadFile(options, line, fromEnvironment);
-        var values = new Dictionary<string, (OptionSpec, string?, OptionSource)>(StringComparer.Ordinal);
+        var values = new Dictionary<string, OptionValue>(StringComparer.Ordinal);
         foreach (var option in options)
         {
-            values[option.Name] =
-                line.Values.TryGetValue(option.Name, out var flag) ? (option, flag, OptionSource.Flag)
-                : fromEnvironment.TryGetValue(option.Name, out var variable) ? (option, variable, OptionSource.Environment)
-                : fromFile.TryGetValue(option.Name, out var entry) ? (option, entry, OptionSource.File)
-                : (option, option.Default, OptionSource.Default);
-            if (schema.RequiresValue(option) && values[option.Name].Item3 == OptionSource.Default
-                && _empty.TryGetValue(option.Name, out var source))
+            var value = new OptionValue(option, option.Default, OptionSource.Default)
+                .OverriddenBy(fromFile.GetValueOrDefault(option.Name), OptionSource.File);
+            foreach (var variable in fromEnvironment[option.Name])
+            {
+                value = value.OverriddenBy(environment.Variables[variable], OptionSource.Environment, variable);
+            }
+
+            values[option.Name] = value = value.OverriddenBy(line.Values.GetValueOrDefault(option.Name), OptionSource.Flag);
+            if (schema.RequiresValue(option) && value.Source == OptionSource.Default && _empty.TryGetValue(option.Name, out var source))
             {
                 throw new StartupException(ExitCode.Usage, $"{source} is empty; set a value or remove it");
             }
         }
 
-        return new OptionParseResult(new OptionValues(line.Verb, values, _variables, _warnings), null);
+        return new OptionParseResult(new OptionValues(line.Verb, values, environment.Variables, _warnings), null);
     }
 
-    private Dictionary<string, string> ReadEnvironment(IReadOnlyList<OptionSpec> options, CommandLine line)
+    /// <summary>By option name, the variables that are set, lowest precedence first.</summary>
+    private Dictionary<string, List<string>> ReadEnvironment(IReadOnlyList<OptionSpec> options, CommandLine line)
     {
-        var values = new Dictionary<string, string>(StringComparer.Ordinal);
+        var set = options.ToDictionary(o => o.Name, _ => new List<string>(), StringComparer.Ordinal);
         var known = schema.Common.Concat(schema.Verbs.SelectMany(v => v.Options))
             .SelectMany(o => o.Variables).ToHashSet(StringComparer.Ordinal);
         foreach (var option in options)
@@ -77,10 +77,9 @@ internal sealed class OptionParser(OptionSchema schema, ProcessEnvironment envir
                 }
                 else
                 {
-                    values[option.Name] = option.Validate(value) is { } reason
+                    set[option.Name].Add(option.Validate(value) is { } reason
                         ? throw new StartupException(ExitCode.Usage, $"environment variable {name} {reason}")
-                        : value;
-                    _variables[option.Name] = name;
+                        : name);
                 }
             }
         }
@@ -93,19 +92,20 @@ internal sealed class OptionParser(OptionSchema schema, ProcessEnvironment envir
             }
         }
 
-        return values;
+        return set;
     }
 
     private Dictionary<string, string> ReadFile(
-        IReadOnlyList<OptionSpec> options, CommandLine line, Dictionary<string, string> fromEnvironment)
+        IReadOnlyList<OptionSpec> options, CommandLine line, Dictionary<string, List<string>> fromEnvironment)
     {
         if (!options.Any(o => o.Name == CommonOptions.Config))
         {
             return [];
         }
 
-        var path = line.Values.GetValueOrDefault(CommonOptions.Config) ?? fromEnvironment.GetValueOrDefault(CommonOptions.Config);
-        return path is null ? [] : YamlFile.Read(path, options, schema.Verbs.SelectMany(v => v.Options), _empty);
+        var path = line.Values.GetValueOrDefault(CommonOptions.Config)
+            ?? fromEnvironment[CommonOptions.Config].Select(name => environment.Variables[name]).LastOrDefault();
+        return path is null ? [] : YamlFile.Read(path, options, schema.Verbs.SelectMany(v => v.Options), _empty, _warnings);
     }
 
     /// <summary>Kubernetes sets KONSUL_SERVER_SERVICE_HOST, KONSUL_SERVER_PORT_8500_TCP and the like for a service named

@@ -86,10 +86,15 @@ public sealed record OptionSpec
             $"must be an integer {(Maximum == int.MaxValue ? $"of at least {Minimum}" : $"from {Minimum} to {Maximum}")}, not \"{value}\"",
         OptionKind.Duration when !GoDuration.TryParse(value, out _) => $"must be a duration such as 30s, 1m30s or 100ms, not \"{value}\"",
         OptionKind.HostPort when !Options.HostPort.TryParse(value, out _) => $"must be HOST:PORT, not \"{value}\"",
-        OptionKind.Choice when !Choices.Contains(value) => $"must be one of {string.Join(", ", Choices)}, not \"{value}\"",
+        OptionKind.Choice when !Choices.Contains(Canonical(value)) =>
+            $"must be one of {string.Join(", ", Choices)}, not \"{value}\"",
         OptionKind.List => ListOf(value).Select(item => Check?.Invoke(item)).FirstOrDefault(reason => reason is not null),
         _ => Check?.Invoke(value),
     };
+
+    /// <summary>A choice as the schema spells it; any other value unchanged.</summary>
+    internal string Canonical(string value) =>
+        Choices.FirstOrDefault(choice => choice.Equals(value.Trim(), StringComparison.OrdinalIgnoreCase)) ?? value;
 
     internal bool IsEmpty(string value) =>
         Kind == OptionKind.List ? ListOf(value).Length == 0 : string.IsNullOrWhiteSpace(value);

@@ -5,29 +5,37 @@ namespace Konsul.Mesh.Hosting.Options;
 /// <summary>The effective options, all checked. Asking for an option that the schema lacks is a bug and throws.</summary>
 public sealed class OptionValues
 {
-    private readonly Dictionary<string, (OptionSpec Spec, string? Value, OptionSource Source)> _values;
-    private readonly Dictionary<string, string> _variables;
+    private readonly Dictionary<string, OptionValue> _values;
+    private readonly IReadOnlyDictionary<string, string> _variables;
+    private readonly List<string> _warnings;
 
     internal OptionValues(
-        string verb, Dictionary<string, (OptionSpec Spec, string? Value, OptionSource Source)> values,
-        Dictionary<string, string> variables, IReadOnlyList<string> warnings)
+        string verb, Dictionary<string, OptionValue> values, IReadOnlyDictionary<string, string> variables, List<string> warnings)
     {
         Verb = verb;
-        Warnings = warnings;
-        (_values, _variables) = (values, variables);
+        (_values, _variables, _warnings) = (values, variables, warnings);
     }
 
     /// <summary>Empty when the program has no verbs.</summary>
     public string Verb { get; }
 
     /// <summary>Sentences to log, such as unknown KONSUL_* variables.</summary>
-    public IReadOnlyList<string> Warnings { get; }
+    public IReadOnlyList<string> Warnings => _warnings;
+
+    /// <summary>The names of all environment variables that are not empty.</summary>
+    public IEnumerable<string> Variables => _variables.Where(v => v.Value.Length > 0).Select(v => v.Key).Order(StringComparer.Ordinal);
+
+    /// <summary>Adds to <see cref="Warnings"/> while the program reads its settings.</summary>
+    public void Warn(string warning) => _warnings.Add(Redactor.Redact(warning));
+
+    /// <summary>A copy in which an option that is set has the value of its next source. It shares <see cref="Warnings"/>.</summary>
+    public OptionValues Without(string name) => new(Verb, new(_values) { [name] = _values[name].Overridden! }, _variables, _warnings);
 
     /// <summary>Whether the option was set explicitly.</summary>
     public bool IsSet(string name) => _values[name].Source != OptionSource.Default;
 
     /// <summary>The environment variable that its value came from; null for any other source.</summary>
-    public string? VariableOf(string name) => _values[name].Source == OptionSource.Environment ? _variables[name] : null;
+    public string? VariableOf(string name) => _values[name].Variable;
 
     public string? TextOrNull(string name) => _values[name].Value is { Length: > 0 } text ? text : null;
 
@@ -54,7 +62,7 @@ public sealed class OptionValues
     public IReadOnlyDictionary<string, string> Describe() => new SortedDictionary<string, string>(
         _values.Values.ToDictionary(v => v.Spec.Name, Describe), StringComparer.Ordinal);
 
-    private static string Describe((OptionSpec Spec, string? Value, OptionSource Source) option)
+    private static string Describe(OptionValue option)
     {
         var value = option.Value is null ? "(unset)" : option.Spec.Kind == OptionKind.Secret && option.Value.Length > 0 ? "****" : option.Value;
         return option.Source == OptionSource.Default ? value : $"{value} ({option.Source.ToString().ToLowerInvariant()})";

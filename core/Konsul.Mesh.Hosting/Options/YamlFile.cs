@@ -12,7 +12,8 @@ internal static class YamlFile
     /// <param name="others">Other verbs' options: accepted but ignored, so that programs can share a file.</param>
     /// <param name="empty">Receives the position of each key without a value, by option name.</param>
     public static Dictionary<string, string> Read(
-        string path, IReadOnlyList<OptionSpec> options, IEnumerable<OptionSpec> others, Dictionary<string, string> empty)
+        string path, IReadOnlyList<OptionSpec> options, IEnumerable<OptionSpec> others, Dictionary<string, string> empty,
+        List<string> warnings)
     {
         var byKey = new Dictionary<string, OptionSpec>(StringComparer.Ordinal);
         foreach (var option in options.Concat(others))
@@ -26,12 +27,14 @@ internal static class YamlFile
         // A file does not name another file.
         byKey.Remove(CommonOptions.Config);
         var values = new Dictionary<string, string>(StringComparer.Ordinal);
-        foreach (var (name, node) in Root(path).SelectMany(entry => Flatten(entry.Name, entry.Value, byKey)))
+        var (text, root) = Root(path);
+        foreach (var (name, node) in root.SelectMany(entry => Flatten(entry.Name, entry.Value, byKey)))
         {
             var where = $"{path} line {node.Line}";
+            StartupException Invalid(string why) => new(ExitCode.Usage, $"{where}: {why}{new InvisibleCharacters(text).Hint(node.Line)}");
             if (!byKey.TryGetValue(name, out var option))
             {
-                throw new StartupException(ExitCode.Usage, $"{where}: unknown key {name}{Suggestion.For(name, byKey.Values.Select(o => o.Key))}");
+                throw Invalid($"unknown key {name}{Suggestion.For(name, byKey.Values.Select(o => o.Key))}");
             }
 
             var value = ValueOf(node, option, where);
@@ -48,7 +51,12 @@ internal static class YamlFile
 
             if (option.Validate(value) is { } reason)
             {
-                throw new StartupException(ExitCode.Usage, $"{where}: {name} {reason}");
+                throw Invalid($"{name} {reason}");
+            }
+
+            if (option.Kind is OptionKind.Text or OptionKind.Secret && InvisibleCharacters.Around(value) is { } character)
+            {
+                warnings.Add($"{where}: the value of {name} starts or ends with {character}");
             }
 
             if (!values.TryAdd(option.Name, value))
@@ -76,7 +84,7 @@ internal static class YamlFile
 
     private static bool IsNull(ConfigNode node) => node is { IsString: false, Text: "" or "~" or "null" or "Null" or "NULL" };
 
-    private static IReadOnlyList<(string Name, ConfigNode Value)> Root(string path)
+    private static (string Text, IReadOnlyList<(string Name, ConfigNode Value)> Members) Root(string path)
     {
         try
         {
@@ -85,10 +93,12 @@ internal static class YamlFile
                 ?? throw new StartupException(ExitCode.BadFile, $"the configuration file {path} is larger than {MaxBytes} bytes");
             return YamlDocuments.Parse(text, isOptionFile: true) switch
             {
-                [] => [],
-                [{ Members: { } members }] => members,
-                [var only] when IsNull(only) => [],
-                _ => throw new StartupException(ExitCode.BadFile, $"the configuration file {path} must contain a single YAML mapping"),
+                [] => (text, []),
+                [{ Members: { } members }] => (text, members),
+                [var only] when IsNull(only) => (text, []),
+                _ => throw new StartupException(
+                    ExitCode.BadFile,
+                    $"the configuration file {path} must contain a single YAML mapping{new InvisibleCharacters(text).Hint(1)}"),
             };
         }
         catch (ConfigFileException e)

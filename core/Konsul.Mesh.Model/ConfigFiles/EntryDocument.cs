@@ -104,7 +104,7 @@ public sealed partial class EntryDocument
         }
 
         var isString = wanted == typeof(string) || (node.IsString && !(wanted == typeof(bool)
-            ? text is "true" or "false"
+            ? text.ToLowerInvariant() is "true" or "false"
             : wanted is { IsPrimitive: true } && Decimal().IsMatch(text)));
         if (isString)
             writer.WriteStringValue(text);

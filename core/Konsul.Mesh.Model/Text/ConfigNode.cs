@@ -43,7 +43,9 @@ public sealed record ConfigNode(int Line)
         if (Items is not null)
             return new JsonArray([.. Items.Select(item => item.ToJson(put))]);
         if (Members is null)
-            return Text is null ? null : IsString ? JsonValue.Create(Text) : JsonNode.Parse(Text);
+            return Text is null ? null
+                : IsString ? JsonValue.Create(Text)
+                : JsonNode.Parse(Text is ['T' or 'F', ..] ? Text.ToLowerInvariant() : Text);
         var json = new JsonObject();
         foreach (var (name, value) in Members)
             put(json, name, value.ToJson(put));

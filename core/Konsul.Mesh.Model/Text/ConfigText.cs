@@ -9,7 +9,7 @@ public static partial class ConfigText
 {
     /// <summary>Reads at most <paramref name="maxBytes"/> and a little more, so an endless pipe or device is rejected too.</summary>
     /// <returns>The text with LF line endings; null if the stream is larger than the limit.</returns>
-    /// <exception cref="ConfigFileException">Invalid UTF-8 outside a comment.</exception>
+    /// <exception cref="ConfigFileException">Invalid UTF-8 outside a comment, or a Markdown code fence.</exception>
     public static string? Read(Stream stream, int maxBytes)
     {
         using var bytes = new MemoryStream();
@@ -27,7 +27,9 @@ public static partial class ConfigText
         var text = reader.ReadToEnd().Replace("\r\n", "\n", StringComparison.Ordinal).Replace('\r', '\n');
         if (!isUtf8)
             RejectReplacements(text);
-        return text;
+        return text.AsSpan().TrimStart().StartsWith("```", StringComparison.Ordinal)
+            ? throw new ConfigFileException(1, "the file starts with a Markdown code fence; remove the lines with ```")
+            : text;
     }
 
     /// <summary>A comment in a legacy encoding is harmless, but a value would silently change.</summary>

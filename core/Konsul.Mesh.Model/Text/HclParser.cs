@@ -300,5 +300,5 @@ public sealed class HclParser
         }
     }
 
-    private ConfigFileException SyntaxError(string what) => new(Line, what);
+    private ConfigFileException SyntaxError(string what) => new(Line, what + new InvisibleCharacters(_text).Hint(Line));
 }

@@ -33,7 +33,8 @@ public sealed class JsonFileParser
             // The reader appends advice for programmers and a zero-based position.
             var reason = e.Message.Split([" Change the reader", " LineNumber:", " which is not supported"], StringSplitOptions.None)[0];
             reason = reason.StartsWith("'#'", StringComparison.Ordinal) ? "comments are not allowed" : reason.TrimEnd('.');
-            throw new ConfigFileException((int)(e.LineNumber ?? 0) + 1, $"invalid JSON: {DisplayText.Of(reason, 160)}");
+            var line = (int)(e.LineNumber ?? 0) + 1;
+            throw new ConfigFileException(line, $"invalid JSON: {DisplayText.Of(reason, 160)}{new InvisibleCharacters(text).Hint(line)}");
         }
         catch (InvalidOperationException)
         {

@@ -17,6 +17,7 @@ public static class YamlError
                 return new ConfigFileException(number, "invalid YAML: a tab is used for indentation; use spaces");
         }
 
-        return new ConfigFileException((int)line, $"invalid YAML: {DisplayText.Of(reason.ReplaceLineEndings(" "), 200)}");
+        return new ConfigFileException(
+            (int)line, $"invalid YAML: {DisplayText.Of(reason.ReplaceLineEndings(" "), 200)}{new InvisibleCharacters(text).Hint(line)}");
     }
 }

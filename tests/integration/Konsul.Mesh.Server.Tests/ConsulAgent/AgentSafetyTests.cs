@@ -109,6 +109,18 @@ public sealed class AgentSafetyTests
     }
 
     [Fact]
+    public void Read_ExtensionsInCapitals_AreRead()
+    {
+        using var folder = new TemporaryFolder();
+        File.WriteAllText(folder.File("one.JSON"), """{"acl_default_policy": "deny"}""");
+        File.WriteAllText(folder.File("two.Hcl"), "acl { enabled = true }");
+
+        var start = Read("-config-dir", folder.Path);
+
+        Assert.Superset(new HashSet<string> { "--acl-enabled", "--acl-default-policy=deny" }, start.Options.ToHashSet());
+    }
+
+    [Fact]
     public void Read_BootstrapEntriesInASecondary_AreLeftToThePrimary()
     {
         var start = Read("-hcl", """primary_datacenter = "b" config_entries { bootstrap { kind = "mesh" } }""");

@@ -81,6 +81,22 @@ public sealed class OptionSafetyTests : IDisposable
         AssertRejected(65, "line 2: invalid UTF-8", () => Parse("\nname: Köln\n", encoding: Encoding.Latin1));
     }
 
+    [Fact]
+    public void Parse_ChoiceInAnotherCase_IsReadAsDeclared() => Assert.All(
+        [Parse("log_format: JSON"), Parse("", ["--log-format=Json"]), Parse("", [], new() { ["KONSUL_LOG_FORMAT"] = "JSON" })],
+        values => Assert.Equal("json", values.Text("log-format")));
+
+    [Theory]
+    [InlineData("#\u00A0\nname:\u00A0a\n", 65)]
+    [InlineData("allow: a\nname:\u00A0a\nacl_enabled: true\n", 65)]
+    [InlineData("allow: a\nname\u00A0: a\n", 64)]
+    [InlineData("acl:\n\u00A0\u00A0enabled: true\n", 64)]
+    public void Parse_NoBreakSpace_IsNamed(string yaml, int code) => AssertRejected(code, "line 2 has a no-break space", () => Parse(yaml));
+
+    [Fact]
+    public void Parse_NoBreakSpaceAfterAValue_Warns() => Assert.Contains(
+        "name starts or ends with a no-break space", Assert.Single(Parse("name: a\u00A0").Warnings), StringComparison.Ordinal);
+
     private static void AssertRejected(int exitCode, string message, Func<OptionValues> parse)
     {
         var error = Assert.Throws<StartupException>(parse);
