@@ -11,7 +11,7 @@ namespace Konsul.Mesh.Proxy.Sidecar.Options;
 
 /// <summary>
 /// The tracing options and their standard OpenTelemetry variables. A proxy often shares those with an app, so they are checked only while
-/// tracing is on.
+/// tracing is on. An invalid one counts as unset, with a warning (OpenTelemetry's Environment Variable Specification).
 /// </summary>
 internal static class TracingOptionsReader
 {
@@ -22,6 +22,7 @@ internal static class TracingOptionsReader
     private const string TracesPath = "/v1/traces";
     private const int GrpcPort = 4317;
     private static readonly string[] Samplers = ["traceidratio", "always_on", "always_off"];
+    private static readonly string[] UnsupportedPrefixes = ["OTEL_PROPAGATORS", "OTEL_BSP_", "OTEL_CONFIG_FILE", .. Otlp("CLIENT_")];
 
     public static OptionSpec[] Options { get; } =
     [
@@ -47,12 +48,38 @@ internal static class TracingOptionsReader
     /// <exception cref="StartupException">Usage (64), or a bad --trace-ca-cert file (65).</exception>
     public static TracingOptions? Read(OptionValues values)
     {
+        if (values.TextOrNull(Endpoint) is null
+            && Options.FirstOrDefault(o => o.Name is not (Endpoint or "trace-exporter") && IsOwn(values, o.Name)) is { } stray)
+        {
+            throw Invalid(values, stray.Name, $"requires --{Endpoint}");
+        }
+
+        while (true)
+        {
+            try
+            {
+                return ReadStrictly(values);
+            }
+            catch (VariableException e) when (e.Option == "trace-ca-cert")
+            {
+                // The system's CAs would trust other collectors with the credentials in the headers.
+                values.Warn($"Tracing is off: environment variable {values.VariableOf(e.Option)} {e.Message}");
+                return null;
+            }
+            catch (VariableException e)
+            {
+                values.Warn($"Ignoring environment variable {values.VariableOf(e.Option)}: it {e.Message}");
+                values = values.Without(e.Option);
+            }
+        }
+    }
+
+    private static TracingOptions? ReadStrictly(OptionValues values)
+    {
         var exporters = values.List("trace-exporter");
         if (values.TextOrNull(Endpoint) is null)
         {
-            return Options.FirstOrDefault(o => o.Name is not (Endpoint or "trace-exporter") && IsOwn(values, o.Name)) is { } stray
-                ? throw Invalid(values, stray.Name, $"requires --{Endpoint}")
-                : null;
+            return null;
         }
 
         if (!exporters.Contains("otlp", StringComparer.OrdinalIgnoreCase))
@@ -66,7 +93,7 @@ internal static class TracingOptionsReader
         var (isParentBased, ratio) = ReadSampler(values);
         var attributes = ReadPairs(values, "trace-resource-attributes", static (_, _) => true);
         var service = values.TextOrNull("trace-service-name");
-        return new TracingOptions(url)
+        var options = new TracingOptions(url)
         {
             UsesGrpc = usesGrpc,
             Headers = ReadPairs(values, "trace-headers", static (name, value) =>
@@ -79,6 +106,12 @@ internal static class TracingOptionsReader
                 : values.Integer(IngressLimit),
             ResourceAttributes = service is null ? attributes : attributes.SetItem("service.name", service),
         };
+        foreach (var name in values.Variables.Where(v => UnsupportedPrefixes.Any(p => v.StartsWith(p, StringComparison.Ordinal))))
+        {
+            values.Warn($"Ignoring environment variable {name}: it is not supported");
+        }
+
+        return options;
     }
 
     private static (Uri Url, bool UsesGrpc) ReadEndpoint(OptionValues values)
@@ -163,21 +196,33 @@ internal static class TracingOptionsReader
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException)
         {
-            throw new StartupException(ExitCode.BadFile, $"--trace-ca-cert {path}: {e.Message.TrimEnd('.')}", e);
+            throw IsStandard(values, "trace-ca-cert")
+                ? new VariableException("trace-ca-cert", $"names an unusable file: {e.Message.TrimEnd('.')}")
+                : new StartupException(ExitCode.BadFile, $"--trace-ca-cert {path}: {e.Message.TrimEnd('.')}", e);
         }
     }
 
     /// <summary>Whether it was set for this proxy, and not by a variable that other programs read too.</summary>
     private static bool IsOwn(OptionValues values, string option) => values.IsSet(option) && values.VariableOf(option) is null;
 
-    private static StartupException NotOneOf(OptionValues values, string option, string expected) =>
+    private static bool IsStandard(OptionValues values, string option) =>
+        values.VariableOf(option)?.StartsWith("OTEL_", StringComparison.Ordinal) == true;
+
+    private static Exception NotOneOf(OptionValues values, string option, string expected) =>
         Invalid(values, option, $"must be {expected}, not \"{values.Text(option)}\"");
 
-    private static StartupException Invalid(OptionValues values, string option, string reason) =>
-        SidecarOptions.Usage($"{(values.VariableOf(option) is { } name ? $"environment variable {name}" : $"option --{option}")} {reason}");
+    private static Exception Invalid(OptionValues values, string option, string reason) => IsStandard(values, option)
+        ? new VariableException(option, reason)
+        : SidecarOptions.Usage(
+            $"{(values.VariableOf(option) is { } name ? $"environment variable {name}" : $"option --{option}")} {reason}");
 
     private static OptionSpec Text(string name, string placeholder, string help, string[] variables, string? defaultText = null) =>
         OptionSpec.Text(name, help, defaultText) with { Placeholder = placeholder, EnvironmentAliases = variables };
 
     private static string[] Otlp(string setting) => [$"OTEL_EXPORTER_OTLP_TRACES_{setting}", $"OTEL_EXPORTER_OTLP_{setting}"];
+
+    private sealed class VariableException(string option, string reason) : Exception(reason)
+    {
+        public string Option => option;
+    }
 }

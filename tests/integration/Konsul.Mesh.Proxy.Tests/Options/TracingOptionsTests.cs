@@ -5,7 +5,7 @@ using Konsul.Mesh.Proxy.Sidecar.Options;
 
 namespace Konsul.Mesh.Proxy.Tests.Options;
 
-/// <summary>In the settings, words that start with OTEL_ are environment variables.</summary>
+/// <summary>In the settings, words that start with a capital are environment variables.</summary>
 public sealed class TracingOptionsTests
 {
     private const string On = "--trace-endpoint=http://c:4318";
@@ -50,12 +50,12 @@ public sealed class TracingOptionsTests
     [InlineData("--trace-endpoint=c:4317", "option --trace-endpoint must be an http:// or https:// URL")]
     [InlineData("--trace-endpoint=http://a:secret@c", "pass credentials with --trace-headers")]
     [InlineData("--trace-sample-ratio=1", "option --trace-sample-ratio requires --trace-endpoint")]
-    [InlineData($"{On} OTEL_TRACES_SAMPLER_ARG=5", "environment variable OTEL_TRACES_SAMPLER_ARG must be a number from 0 to 1")]
+    [InlineData($"{On} KONSUL_TRACE_SAMPLE_RATIO=5", "environment variable KONSUL_TRACE_SAMPLE_RATIO must be a number from 0 to 1")]
     [InlineData($"{On} --trace-sample-ratio=NaN", "must be a number from 0 to 1")]
     [InlineData($"{On} --trace-sampler=always_on --trace-sample-ratio=0.5", "has no effect with the sampler always_on")]
-    [InlineData($"{On} OTEL_TRACES_SAMPLER=xray", "must be one of parentbased_traceidratio, traceidratio")]
-    [InlineData($"{On} OTEL_EXPORTER_OTLP_PROTOCOL=http/json", "must be grpc or http/protobuf")]
-    [InlineData($"{On} OTEL_TRACES_EXPORTER=zipkin", "must be otlp or none")]
+    [InlineData($"{On} --trace-sampler=xray", "must be one of parentbased_traceidratio, traceidratio")]
+    [InlineData($"{On} --trace-protocol=http/json", "must be grpc or http/protobuf")]
+    [InlineData($"{On} --trace-exporter=zipkin", "must be otlp or none")]
     [InlineData($"{On} --trace-headers=a=1,secret", "entry 2 is invalid")]
     [InlineData($"{On} --trace-headers=a=secret%0D%0Ab", "entry 1 is invalid")]
     [InlineData($"{On} --trace-ingress-limit=5", "requires an ingress gateway")]
@@ -69,13 +69,42 @@ public sealed class TracingOptionsTests
         Assert.DoesNotContain("secret", message, StringComparison.Ordinal);
     }
 
-    private static TracingOptions? Read(string settings)
+    [Theory]
+    [InlineData(On, "OTEL_TRACES_SAMPLER=parentbased_jaeger_remote")]
+    [InlineData(On, "OTEL_TRACES_SAMPLER_ARG=5")]
+    [InlineData(On, "OTEL_TRACES_EXPORTER=zipkin")]
+    [InlineData(On, "OTEL_EXPORTER_OTLP_HEADERS=a=1,secret")]
+    [InlineData(On, "OTEL_RESOURCE_ATTRIBUTES=a=1,b")]
+    [InlineData(On, "OTEL_PROPAGATORS=xray")]
+    [InlineData($"{On} OTEL_EXPORTER_OTLP_PROTOCOL=grpc", "OTEL_EXPORTER_OTLP_TRACES_PROTOCOL=http/json")]
+    [InlineData("OTEL_EXPORTER_OTLP_ENDPOINT=http://c", "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT=ftp://a:secret@c")]
+    [InlineData("", "OTEL_EXPORTER_OTLP_ENDPOINT=c:4317")]
+    public void BadStandardVariable_Warns_AndCountsAsUnset(string others, string variable)
     {
-        var words = settings.Split(' ', StringSplitOptions.RemoveEmptyEntries)
-            .ToLookup(w => w.StartsWith("OTEL_", StringComparison.Ordinal));
+        var values = Parse($"{others} {variable}");
+
+        Assert.Equal(Read(others), TracingOptionsReader.Read(values));
+        Assert.Contains(variable.Split('=')[0] + ":", Assert.Single(values.Warnings), StringComparison.Ordinal);
+        Assert.DoesNotContain("secret", values.Warnings[0], StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void BadCertificateVariable_TurnsTracingOff()
+    {
+        var values = Parse("--trace-endpoint=https://c OTEL_EXPORTER_OTLP_CERTIFICATE=/dev/null");
+
+        Assert.Null(TracingOptionsReader.Read(values));
+        Assert.Contains("OTEL_EXPORTER_OTLP_CERTIFICATE", Assert.Single(values.Warnings), StringComparison.Ordinal);
+    }
+
+    private static TracingOptions? Read(string settings) => SidecarOptions.From(Parse(settings)).Engine.Tracing;
+
+    private static OptionValues Parse(string settings)
+    {
+        var words = settings.Split(' ', StringSplitOptions.RemoveEmptyEntries).ToLookup(w => char.IsUpper(w[0]));
         var environment = new ProcessEnvironment(
             ["sidecar", "--sidecar-for=web", .. words[false]], words[true].Select(w => w.Split('=', 2)).ToDictionary(w => w[0], w => w[1]),
             Stream.Null, Stream.Null);
-        return SidecarOptions.From(ProxySchema.Create().Parse(environment).Values!).Engine.Tracing;
+        return ProxySchema.Create().Parse(environment).Values!;
     }
 }
