@@ -51,11 +51,18 @@ internal static class ValidateCommand
     {
         try
         {
-            var documents = ConfigFileReader.Read(file, skipped);
+            var documents = ConfigFileReader.Read(file, skipped, allKinds: true);
+            var foreign = 0;
             foreach (var document in documents)
             {
                 try
                 {
+                    if (!document.IsEntry)
+                    {
+                        foreign += document.ValidateResource(skipped) ? 0 : 1;
+                        continue;
+                    }
+
                     var entry = document.Read();
                     if (entries.Find(entry.Kind, entry.Name) is not null)
                     {
@@ -70,7 +77,7 @@ internal static class ValidateCommand
                 }
             }
 
-            return documents.Count;
+            return documents.Count - foreign;
         }
         catch (CliException e)
         {

@@ -7,9 +7,12 @@ namespace Konsul.Mesh.Cli.ConfigFiles;
 
 /// <summary>One config entry or Kubernetes resource in a file.</summary>
 /// <param name="file">The file's name in messages.</param>
-internal sealed class ConfigDocument(string file, ConfigNode node)
+/// <param name="invisible">Those of the whole file.</param>
+internal sealed class ConfigDocument(string file, InvisibleCharacters invisible, ConfigNode node)
 {
     public string File => file;
+
+    public bool IsEntry => !ControllerResources.Includes(node);
 
     private EntryDocument Entry => field ??= new EntryDocument(KubernetesResources.ToEntry(node));
 
@@ -25,7 +28,21 @@ internal sealed class ConfigDocument(string file, ConfigNode node)
         }
         catch (ConfigFileException e)
         {
-            throw Error(file, e.Line, e.Reason);
+            throw Error(e);
+        }
+    }
+
+    /// <summary>Checks a resource that is not an entry; false if it belongs to another controller.</summary>
+    /// <exception cref="CliException">Names the file and the line.</exception>
+    public bool ValidateResource(Action<string> skipped)
+    {
+        try
+        {
+            return ControllerResources.Validate(node, (line, message) => skipped($"{file}:{line}: {message}"));
+        }
+        catch (ConfigFileException e)
+        {
+            throw Error(e);
         }
     }
 
@@ -33,4 +50,6 @@ internal sealed class ConfigDocument(string file, ConfigNode node)
 
     public static CliException Error(string file, int line, string message) =>
         new(CliExit.BadFile, string.Create(CultureInfo.InvariantCulture, $"{file}:{line}: {message}"));
+
+    private CliException Error(ConfigFileException e) => Error(file, e.Line, e.Reason + invisible.Hint(e.Line));
 }

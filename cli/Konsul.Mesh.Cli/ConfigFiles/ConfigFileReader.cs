@@ -17,12 +17,13 @@ internal static partial class ConfigFileReader
         [.. paths.SelectMany(path => (Directory.Exists(path) ? Walk(path, skipped) : [path]).Order(StringComparer.Ordinal))];
 
     /// <param name="skipped">Called with a message for an empty file and for each Kubernetes resource that is unrelated to Consul.</param>
-    public static IReadOnlyList<ConfigDocument> Read(string path, Action<string> skipped)
+    /// <param name="allKinds">Includes the <see cref="ControllerResources"/>.</param>
+    public static IReadOnlyList<ConfigDocument> Read(string path, Action<string> skipped, bool allKinds = false)
     {
         try
         {
             using var stream = File.OpenRead(path);
-            return Read(stream, path, skipped);
+            return Read(stream, path, skipped, allKinds);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -30,13 +31,15 @@ internal static partial class ConfigFileReader
         }
     }
 
-    public static IReadOnlyList<ConfigDocument> Read(Stream stream, string name, Action<string>? skipped = null)
+    public static IReadOnlyList<ConfigDocument> Read(Stream stream, string name, Action<string>? skipped = null, bool allKinds = false)
     {
         List<ConfigNode> nodes;
+        InvisibleCharacters invisible;
         try
         {
             var text = ConfigText.Read(stream, MaxFile)
                 ?? throw new CliException(CliExit.BadFile, $"{name} is larger than {MaxFile >> 20} MiB");
+            invisible = new(text);
             nodes = [.. Parse(text, ExtensionOf(name)).SelectMany(KubernetesResources.Flatten)];
         }
         catch (ConfigFileException e)
@@ -49,10 +52,10 @@ internal static partial class ConfigFileReader
         var documents = new List<ConfigDocument>();
         foreach (var node in nodes)
         {
-            if (KubernetesResources.ForeignKind(node) is { } kind)
+            if (KubernetesResources.ForeignKind(node) is { } kind && !(allKinds && ControllerResources.Includes(node)))
                 skipped?.Invoke($"{name}:{node.Line}: {DisplayText.Of(kind)} is not a Consul resource");
             else
-                documents.Add(new ConfigDocument(name, node));
+                documents.Add(new ConfigDocument(name, invisible, node));
         }
 
         return documents;

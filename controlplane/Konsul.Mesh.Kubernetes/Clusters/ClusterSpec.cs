@@ -27,7 +27,7 @@ internal sealed class ClusterSpec(JsonObject? spec)
         Enabled = (bool?)spec?["mesh"]?["enabled"] != false
             && ((bool?)spec?["agent"]?["enabled"] ?? (bool?)spec?["mesh"]?["enabled"] ?? config.Enabled),
         AutoInject = (bool?)spec?["agent"]?["autoInject"] ?? config.AutoInject,
-        Resources = Resources is { } resources && ResourcesError() is null ? resources : config.Resources,
+        Resources = Resources is { } resources && ClusterRules.ResourcesError(resources) is null ? resources : config.Resources,
         LogLevel = LogLevel ?? config.LogLevel,
         PrometheusAnnotations = (bool?)spec?["observability"]?["metrics"] ?? config.PrometheusAnnotations,
         Tracing = (bool?)spec?["observability"]?["tracing"] == false ? new() : config.Tracing,
@@ -38,32 +38,13 @@ internal sealed class ClusterSpec(JsonObject? spec)
     {
         if ((string?)spec?["datacenter"] is { } datacenter && datacenter != release.Datacenter)
             yield return $"spec.datacenter: this datacenter is {release.Datacenter} and cannot be renamed";
-        if ((string?)spec?["agent"]?["mode"] is not (null or "sidecar"))
-            yield return "spec.agent.mode: there are no node agents; pods get sidecars";
-        if (ResourcesError() is { } error)
-            yield return $"spec.agent.sidecar.resources: {error}";
-        if ((bool?)spec?["mesh"]?["mTLS"] == false)
-            yield return $"spec.mesh.mTLS: sidecars always use mutual TLS; to admit plaintext, set {Annotations.MutualTlsMode}=permissive";
+        foreach (var unapplied in ClusterRules.Unapplied(spec))
+            yield return unapplied;
         if ((bool?)spec?["federation"]?["enabled"] == !release.Federated)
             yield return "spec.federation.enabled: can only be changed with the Helm value global.federation.enabled";
         if ((string?)spec?["federation"]?["primaryDatacenter"] is { } primary && primary != release.PrimaryDatacenter)
             yield return $"spec.federation.primaryDatacenter: the primary is {release.PrimaryDatacenter} and cannot be changed";
-        if ((bool?)spec?["federation"]?["membershipGossip"] == true)
-            yield return "spec.federation.membershipGossip: there is no gossip; datacenters find each other through the primary";
         if ((bool?)spec?["observability"]?["tracing"] == true && !release.HasTraceEndpoint)
             yield return "spec.observability.tracing: there is no collector; set the Helm value tracing.endpoint";
-    }
-
-    private string? ResourcesError()
-    {
-        try
-        {
-            new InjectorConfig { Resources = Resources ?? [] }.Validate();
-            return null;
-        }
-        catch (InjectionException e)
-        {
-            return e.Message;
-        }
     }
 }

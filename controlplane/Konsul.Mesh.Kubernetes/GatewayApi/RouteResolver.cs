@@ -1,4 +1,5 @@
 using k8s.Models;
+using Konsul.Mesh.Formats.GatewayApi;
 using Konsul.Mesh.Kubernetes.Catalog;
 using Konsul.Mesh.Kubernetes.Runtime;
 
@@ -37,7 +38,8 @@ internal sealed class RouteResolver(ClusterCache cache)
             return (null, new("InvalidKind", $"{target.Field}: only Services are supported"));
 
         // Checked first, so that a route's status does not reveal which Services another namespace has.
-        if (target.Namespace != ns && !_grants.InNamespace(target.Namespace).Any(grant => Permits(grant, kind, ns, target.Name)))
+        if (target.Namespace != ns
+            && !_grants.InNamespace(target.Namespace).Any(grant => ReferenceGrant.Permits(grant.Spec, kind, ns, target.Name)))
             return Invalid("RefNotPermitted", $"needs a ReferenceGrant for {kind}s in namespace {ns}");
         var service = cache.Services.Get(target.Namespace, target.Name);
         return service is null ? Invalid("BackendNotFound", "does not exist")
@@ -57,19 +59,4 @@ internal sealed class RouteResolver(ClusterCache cache)
             .Where(p => selects(p.Port) && !ServiceFacts.ReservedNames.Contains(p.Name))
             .Select(p => new ServicePort(p.Name, p.Port.Port, p.Port.MeshProtocol().ToString().ToLowerInvariant())),
     ];
-
-    private static bool Permits(CustomResource grant, string kind, string ns, string service)
-    {
-        try
-        {
-            var spec = new SpecNode(grant.Spec, "spec");
-            return spec["from"].Items.Any(f => f["group"].Text == RouteParser.Group && f["kind"].Text == kind && f["namespace"].Text == ns)
-                && spec["to"].Items.Any(
-                    t => t["group"].Text is null or "" or "core" && t["kind"].Text == "Service" && (t["name"].Text ?? service) == service);
-        }
-        catch (SpecException)
-        {
-            return false;
-        }
-    }
 }

@@ -1,6 +1,6 @@
+using Konsul.Mesh.Formats.GatewayApi;
 using Konsul.Mesh.Injection;
 using Konsul.Mesh.Kubernetes.Catalog;
-using Konsul.Mesh.Kubernetes.GatewayApi;
 using Konsul.Mesh.Kubernetes.Runtime;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.ConfigEntries;

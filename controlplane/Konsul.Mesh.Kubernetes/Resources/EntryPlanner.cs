@@ -1,4 +1,5 @@
 using k8s.Models;
+using Konsul.Mesh.Formats.GatewayApi;
 using Konsul.Mesh.Kubernetes.GatewayApi;
 using Konsul.Mesh.Kubernetes.Runtime;
 using Konsul.Mesh.Model.ConfigEntries;

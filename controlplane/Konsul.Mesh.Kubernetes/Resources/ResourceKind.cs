@@ -1,4 +1,4 @@
-using Konsul.Mesh.Kubernetes.GatewayApi;
+using Konsul.Mesh.Formats.GatewayApi;
 using Konsul.Mesh.Kubernetes.Runtime;
 using Konsul.Mesh.Model.ConfigFiles;
 

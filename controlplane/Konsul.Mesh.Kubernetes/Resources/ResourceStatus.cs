@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
-using Konsul.Mesh.Kubernetes.GatewayApi;
+using Konsul.Mesh.Formats.GatewayApi;
 using Konsul.Mesh.Model.ConfigEntries;
 
 namespace Konsul.Mesh.Kubernetes.Resources;

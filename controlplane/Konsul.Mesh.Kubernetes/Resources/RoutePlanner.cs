@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Konsul.Mesh.Formats.GatewayApi;
 using Konsul.Mesh.Kubernetes.GatewayApi;
 using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Model.ConfigEntries;

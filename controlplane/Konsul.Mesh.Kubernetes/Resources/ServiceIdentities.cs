@@ -1,6 +1,6 @@
 using k8s.Models;
+using Konsul.Mesh.Formats.GatewayApi;
 using Konsul.Mesh.Injection;
-using Konsul.Mesh.Kubernetes.GatewayApi;
 using Konsul.Mesh.Kubernetes.Runtime;
 using Konsul.Mesh.Model;
 

@@ -1,4 +1,4 @@
-using Konsul.Mesh.Kubernetes.GatewayApi;
+using Konsul.Mesh.Formats.GatewayApi;
 
 namespace Konsul.Mesh.Kubernetes.Resources;
 

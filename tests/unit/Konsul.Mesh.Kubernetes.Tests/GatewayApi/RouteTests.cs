@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Konsul.Mesh.Formats.GatewayApi;
 using Konsul.Mesh.Kubernetes.GatewayApi;
 using Konsul.Mesh.Kubernetes.Runtime;
 using Konsul.Mesh.Kubernetes.Tests.Resources;

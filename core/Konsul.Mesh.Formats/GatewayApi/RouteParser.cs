@@ -8,12 +8,12 @@ using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
 using Konsul.Mesh.Model.Headers;
 using Konsul.Mesh.Model.Text;
-using static Konsul.Mesh.Kubernetes.GatewayApi.RouteSpec;
+using static Konsul.Mesh.Formats.GatewayApi.RouteSpec;
 
-namespace Konsul.Mesh.Kubernetes.GatewayApi;
+namespace Konsul.Mesh.Formats.GatewayApi;
 
 /// <summary>Reads an HTTPRoute or GRPCRoute and rejects what the proxies cannot do.</summary>
-internal sealed partial class RouteParser
+public sealed partial class RouteParser
 {
     public const string Group = "gateway.networking.k8s.io";
 

@@ -1,10 +1,10 @@
 using System.Text.Json.Nodes;
 using Konsul.Mesh.Model.Text;
 
-namespace Konsul.Mesh.Kubernetes.GatewayApi;
+namespace Konsul.Mesh.Formats.GatewayApi;
 
-/// <summary>A value in a route's spec, which may be absent. Every accessor throws a <see cref="SpecException"/> with the path.</summary>
-internal readonly record struct SpecNode(JsonNode? Json, string Path)
+/// <summary>A value in a resource's spec, which may be absent. Every accessor throws a <see cref="SpecException"/> with the path.</summary>
+public readonly record struct SpecNode(JsonNode? Json, string Path)
 {
     public bool IsSet => Json is not null;
 

@@ -1,10 +1,10 @@
 using System.Text.Json.Nodes;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
 
-namespace Konsul.Mesh.Kubernetes.GatewayApi;
+namespace Konsul.Mesh.Formats.GatewayApi;
 
 /// <summary>A valid HTTPRoute or GRPCRoute, with defaults applied and references not yet resolved.</summary>
-internal sealed record RouteSpec(bool IsGrpc, IReadOnlyList<RouteSpec.Parent> Parents, IReadOnlyList<RouteSpec.Rule> Rules)
+public sealed record RouteSpec(bool IsGrpc, IReadOnlyList<RouteSpec.Parent> Parents, IReadOnlyList<RouteSpec.Rule> Rules)
 {
     /// <summary>A Service in the route's namespace.</summary>
     public sealed record Parent(string Field, string Name, int? Port, string? SectionName);
