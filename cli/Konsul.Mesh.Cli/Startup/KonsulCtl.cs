@@ -38,11 +38,8 @@ internal static class KonsulCtl
         var parse = Root(environment).Parse(arguments is ["--version"] ? ["version"] : arguments, configuration);
         using var output = new StreamWriter(environment.Out, leaveOpen: true) { NewLine = "\n" };
         using var error = new StreamWriter(environment.Error, leaveOpen: true) { NewLine = "\n" };
-        if (parse.Errors.Count > 0 && parse.Action is not HelpAction)
+        if (parse.Action is not HelpAction && (UnknownOptions.Find(parse, arguments) ?? ErrorOf(parse)) is { } what)
         {
-            var what = parse.UnmatchedTokens.Count > 0
-                ? $"unknown command, option or argument \"{parse.UnmatchedTokens[0]}\""
-                : parse.Errors[0].Message.ReplaceLineEndings(" ").TrimEnd('.');
             await error.WriteLineAsync($"konsulctl: {Redactor.Redact(what)}; see {PathOf(parse.CommandResult.Command)} --help");
             return CliExit.Usage;
         }
@@ -57,6 +54,10 @@ internal static class KonsulCtl
             ProcessTerminationTimeout = parse.CommandResult.Command.Name == "lock" ? ProcessTree.Grace * 2 : TimeSpan.FromSeconds(2),
         });
     }
+
+    private static string? ErrorOf(ParseResult parse) => parse.Errors.Count == 0 ? null
+        : parse.UnmatchedTokens.Count > 0 ? $"unknown command, option or argument \"{parse.UnmatchedTokens[0]}\""
+        : parse.Errors[0].Message.ReplaceLineEndings(" ").TrimEnd('.');
 
     private static string PathOf(Command command) =>
         command.Parents.OfType<Command>().FirstOrDefault() is { } parent ? $"{PathOf(parent)} {command.Name}" : command.Name;

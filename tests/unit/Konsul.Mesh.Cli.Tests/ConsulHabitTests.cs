@@ -1,3 +1,4 @@
+using System.Text;
 using Konsul.Mesh.TestKit;
 
 namespace Konsul.Mesh.Cli.Tests;
@@ -102,6 +103,59 @@ public sealed class ConsulHabitTests : IAsyncLifetime
         Assert.Equal(code, run.Code);
         Assert.Matches("is a Consul snapshot.*konsulctl migrate --from", run.Error);
         Assert.Empty(_server.Requests);
+    }
+
+    [Theory]
+    [InlineData("kv export --recurse", "--recurse")]
+    [InlineData("kv get -recurse app/", "-recurse")]
+    [InlineData("kv set a --base64", "--base64")]
+    [InlineData("service register --name api --tag x", "--tag")]
+    [InlineData("service register -name=api --port 1", "-name")]
+    [InlineData("secret put a b=c --password=s3cret", "--password")]
+    [InlineData("lock a --shell true", "--shell")]
+    public async Task UnknownOption_IsNeverAnArgument(string commandLine, string option)
+    {
+        var run = await RunAsync(commandLine.Split(' '));
+
+        Assert.Equal(64, run.Code);
+        Assert.Contains($"unknown option \"{option}\"", run.Error, StringComparison.Ordinal);
+        Assert.Empty(_server.Requests);
+    }
+
+    [Theory]
+    [InlineData("-5")]
+    [InlineData("-Xmx512m")]
+    [InlineData("-----BEGIN X-----")]
+    [InlineData("--a --b")]
+    [InlineData("-ojson", "--", "--flag")]
+    public async Task Value_WithADash_IsStored(params string[] words)
+    {
+        await CliRun.OfAsync(["--address", _server.Address, "kv", "set", "a", .. words]);
+
+        Assert.Equal(words[^1], _server.LastBody);
+    }
+
+    [Fact]
+    public async Task Register_Meta_IsSent()
+    {
+        Assert.Equal(64, (await RunAsync("service register api --port 1 --meta x".Split(' '))).Code);
+        await RunAsync("service register --meta v=2 --meta q=a=b api --port 1".Split(' '));
+
+        Assert.Contains("""
+            "Meta":{"v":"2","q":"a=b"}
+            """, _server.LastBody, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("kv", "import", """[{"key":"web","flags":0,"value":""}]""")]
+    [InlineData("query", "create", """{"Name":"web"}""")]
+    public async Task JsonFile_SavedByPowerShell_IsRead(string group, string verb, string json)
+    {
+        File.WriteAllText(_folder.File("a.json"), json, Encoding.Unicode);
+
+        await RunAsync(group, verb, _folder.File("a.json"));
+
+        Assert.Contains("\"web\"", _server.LastBody, StringComparison.Ordinal);
     }
 
     private string Archive(string meta, byte[] state)

@@ -12,7 +12,7 @@ public sealed class ReferenceTests
         # konsulctl
 
         `konsulctl` is the command-line client for the server's HTTP API and for a proxy's admin endpoint. Results go to standard output;
-        messages and errors go to standard error. Every command accepts `--help`.
+        messages and errors go to standard error. Every command accepts `--help`. Put `--` before an argument that looks like an option.
 
         This page is generated from the command definitions. To update it, run
         `KONSUL_UPDATE_GOLDEN=1 dotnet run --project tests/unit/Konsul.Mesh.Cli.Tests`.

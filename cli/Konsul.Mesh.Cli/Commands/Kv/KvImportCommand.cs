@@ -24,7 +24,7 @@ internal static class KvImportCommand
 
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
-        var entries = Parse(await ReadAsync(run), ApiPath.TypedKey(run.Value(Prefix)));
+        var entries = Parse(run.ReadJson(run.Required(Source), MaxInput), ApiPath.TypedKey(run.Value(Prefix)));
         var batch = new JsonArray();
         var bytes = 0;
         foreach (var (key, flags, value) in entries)
@@ -102,23 +102,5 @@ internal static class KvImportCommand
         }
 
         return (prefix + key, number, value);
-    }
-
-    private static async Task<byte[]> ReadAsync(Invocation run)
-    {
-        var file = run.Required(Source);
-        try
-        {
-            await using var opened = file == "-" ? null : File.OpenRead(file);
-            using var buffer = new MemoryStream();
-            await (opened ?? run.Environment.In).CopyToAsync(buffer, run.Cancellation);
-            return buffer.Length <= MaxInput
-                ? buffer.ToArray()
-                : throw new CliException(CliExit.BadFile, $"the input is larger than {MaxInput >> 20} MiB");
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            throw new CliException(CliExit.BadFile, $"cannot read {file}: {e.Message}");
-        }
     }
 }

@@ -46,20 +46,7 @@ internal static class QueryCommands
 
     private static async Task<CommandResult> CreateAsync(Invocation run)
     {
-        var file = run.Required(FileName);
-        byte[] body;
-        try
-        {
-            using var copy = new MemoryStream();
-            await using var stream = file == "-" ? run.Environment.In : File.OpenRead(file);
-            await stream.CopyToAsync(copy, run.Cancellation);
-            body = copy.ToArray();
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            throw new CliException(CliExit.BadFile, $"cannot read {file}: {e.Message}");
-        }
-
+        var body = run.ReadJson(run.Required(FileName), maxBytes: 16 << 20);
         var response = (await run.Api.PostAsync("/v1/query", body, run.Cancellation)).Object();
         var id = response.Text("ID");
         return new CommandResult { Data = response, Raw = System.Text.Encoding.UTF8.GetBytes(id + "\n"), Names = [id] };

@@ -36,6 +36,7 @@ internal static class ServiceRegisterCommand
         HelpName = "ID",
     };
     private static readonly Option<string?> Tags = new("--tags") { Description = "Comma-separated tags", HelpName = "A,B" };
+    private static readonly Option<string[]> Meta = new("--meta") { Description = "Service metadata (repeatable)", HelpName = "KEY=VALUE" };
     private static readonly Option<string?> CheckHttp = new("--check-http")
     {
         Description = "Add an HTTP check that passes on a 2xx response from this URL",
@@ -73,7 +74,7 @@ internal static class ServiceRegisterCommand
         var command = new Command("register", "Register a service instance")
         {
             NameArgument, AddressArgument, PortArgument,
-            Name, Address, Port, Id, Tags, CheckHttp, CheckTcp, CheckTtl, CheckInterval, Sidecar, Upstream, NodeOption.Option,
+            Name, Address, Port, Id, Tags, Meta, CheckHttp, CheckTcp, CheckTtl, CheckInterval, Sidecar, Upstream, NodeOption.Option,
         };
         return command.Runs(environment, RunAsync);
     }
@@ -92,6 +93,19 @@ internal static class ServiceRegisterCommand
             ["Port"] = PortOf(run.EitherRequired(Port, PortArgument), "--port"),
             ["Tags"] = new JsonArray([.. Split(run.Value(Tags)).Select(t => JsonValue.Create(t))]),
         };
+        foreach (var pair in run.Value(Meta) ?? [])
+        {
+            if (pair.Split('=', 2) is not [{ Length: > 0 } key, var value])
+            {
+                throw new CliException(CliExit.Usage, $"--meta must be KEY=VALUE, got \"{pair}\"");
+            }
+
+            if (!(body["Meta"] ??= new JsonObject()).AsObject().TryAdd(key, value))
+            {
+                throw new CliException(CliExit.Usage, $"--meta sets \"{key}\" twice");
+            }
+        }
+
         if (CheckOf(run) is { } check)
         {
             body["Check"] = check;
