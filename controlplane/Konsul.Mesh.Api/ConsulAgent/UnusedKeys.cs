@@ -98,7 +98,7 @@ internal static class UnusedKeys
         ["translate_wan_addrs"] = ("", "addresses are the same in every datacenter; use mesh gateways"),
         ["unix_sockets.group"] = ("", SocketOwner),
         ["unix_sockets.user"] = ("", SocketOwner),
-        ["watches"] = ("", "run konsulctl watch as a separate process"),
+        ["watches"] = ("", "run konsulctl watch --type key --key KEY, or another type, as a separate process"),
     };
 
     /// <param name="config">Every key that has an effect was read from it.</param>
