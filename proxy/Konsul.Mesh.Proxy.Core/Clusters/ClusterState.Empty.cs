@@ -27,7 +27,7 @@ internal partial class ClusterState
             _loggedEmpty = (reason, _time.GetTimestamp());
         }
 
-        _log.LogWarning("Calls fail with {Message}. Run konsulctl explain for the fix.", message);
+        _log.LogWarning("Calls fail with {Message}. Run konsulctl explain SOURCE DESTINATION for the fix.", message);
         return message;
     }
 }

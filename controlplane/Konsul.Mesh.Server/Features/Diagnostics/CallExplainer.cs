@@ -98,7 +98,9 @@ internal sealed class CallExplainer
         var problem = _facts.View.Catalog.HasService(_source) ? $"{_source} has no sidecar." : _facts.NotRegistered(_source);
         return _proxies.Misdirected() is { } wrongPort
             ? wrongPort with { Message = $"{problem} {wrongPort.Message}" }
-            : Finding.Error(problem, $"Run `konsul-proxy sidecar` beside {_source}, or inject its pods. If it runs, read its log.");
+            : Finding.Error(
+                problem,
+                $"Run `konsul-proxy sidecar --sidecar-for ID` beside {_source}, or inject its pods. If it runs, read its log.");
     }
 
     private Finding Upstream()
@@ -139,7 +141,7 @@ internal sealed class CallExplainer
         {
             return Finding.Warning(
                 $"{_destination} has no sidecar, so the transparent proxy passes calls through without mTLS, routes or intentions.",
-                $"Inject the pods of {_destination}, or run `konsul-proxy sidecar` beside it.");
+                $"Inject the pods of {_destination}, or run `konsul-proxy sidecar --sidecar-for ID` beside it.");
         }
 
         var lacking = _callers.Except(_declared.Select(d => d.Proxy)).ToList();

@@ -26,7 +26,8 @@ internal sealed class ClusterChecks(MeshFacts facts)
             yield return Finding.Error(
                 "There is no leader, so nothing can be changed; proxies keep their last configuration."
                 + (silent.Count > 0 ? $" Not responding: {Finding.List(silent)}." : ""),
-                "Start a majority of the servers (and etcd, with `--log etcd`). If they are lost, run `konsul-server recover`.")
+                "Start a majority of the servers (and etcd, with `--log etcd`). "
+                + "If they are lost, run `konsul-server recover --data-dir DIR`.")
                 .About(facts.Datacenter);
             yield break;
         }
@@ -35,7 +36,7 @@ internal sealed class ClusterChecks(MeshFacts facts)
         {
             yield return Finding.Warning(
                 $"The server is unreachable or behind the leader. The cluster tolerates {health.FailureTolerance} more failures.",
-                $"Start it, or remove it with `konsulctl raft remove-peer {server.Id}`.").About(server.Name);
+                $"Start it, or remove it with `konsulctl raft remove-peer --id {server.Id}`.").About(server.Name);
         }
 
         foreach (var name in silent.Where(name => health.Servers.Any(s => s.Name == name && s.IsHealthy)))
@@ -123,7 +124,8 @@ internal sealed class ClusterChecks(MeshFacts facts)
         {
             yield return Finding.Warning(
                 $"Replication from the primary is {Finding.Round(lag)} behind.",
-                "The leader's log says why. If the primary is lost, run `konsulctl datacenter failover`.").About(links.Role.Own);
+                "The leader's log says why. If the primary is lost, run `konsulctl datacenter failover --from PRIMARY --to SECONDARY`.")
+                .About(links.Role.Own);
         }
     }
 }

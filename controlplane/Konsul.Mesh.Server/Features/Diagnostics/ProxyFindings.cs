@@ -27,7 +27,7 @@ internal sealed class ProxyFindings(MeshFacts facts)
             isCertain && absent.Count == proxies.Count ? Outcome.Error : Outcome.Warning,
             $"Not connected to {(isCertain ? "a server" : "any server that responded")}: {facts.Names(absent)}.",
             "Start the proxy, or read its log: `--server` must name the gRPC port (8503 by default), and its token needs service:write. "
-            + "If the instance is gone, run `konsulctl service deregister`.");
+            + "If the instance is gone, run `konsulctl service deregister ID`.");
     }
 
     public IEnumerable<Finding> OutOfSync(IReadOnlyList<ServiceInstance> proxies)

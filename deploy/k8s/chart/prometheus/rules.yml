@@ -30,14 +30,14 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: '{{ $value | humanizePercentage }} of requests to {{ $labels.destination_service }} fail.'
-          fix: Find the caller with `konsulctl edges`, then run `konsulctl explain` on that call.
+          fix: Find the caller with `konsulctl edges`, then run `konsulctl explain SOURCE DESTINATION` on that call.
       - alert: KonsulRequestsDenied
         expr: sum by (datacenter, source, destination) (rate(konsul_proxy_authz_denied_total[5m])) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: Intentions keep denying calls from {{ $labels.source }} to {{ $labels.destination }}.
-          fix: Run `konsulctl explain` on the call to see the intention. Allow the call or stop the caller.
+          fix: Run `konsulctl explain SOURCE DESTINATION` on the call to see the intention. Allow the call or stop the caller.
       - alert: KonsulNoHealthyUpstream
         expr: |-
           max by (datacenter, cluster) (konsul_proxy_upstream_healthy) == 0
