@@ -11,13 +11,22 @@ internal sealed record CliEnvironment(
     /// <summary>The clock for --timeout.</summary>
     public TimeProvider Time { get; init; } = TimeProvider.System;
 
+    /// <summary>Whether a password can be prompted for.</summary>
+    public bool IsInteractive { get; init; }
+
+    /// <summary>Takes the requests in place of the network, if set.</summary>
+    public HttpMessageHandler? Transport { get; init; }
+
     public static CliEnvironment FromProcess() => new(
         Environment.GetEnvironmentVariables().Cast<DictionaryEntry>()
             .ToDictionary(e => (string)e.Key, e => (string?)e.Value ?? "", StringComparer.Ordinal),
         Console.OpenStandardInput(),
         Console.OpenStandardOutput(),
         Console.OpenStandardError(),
-        Console.IsOutputRedirected ? null : Math.Max(Console.WindowWidth, 40));
+        Console.IsOutputRedirected ? null : Math.Max(Console.WindowWidth, 40))
+    {
+        IsInteractive = !Console.IsInputRedirected,
+    };
 
     /// <summary>The first of these variables that is set and not empty.</summary>
     public string? Variable(params ReadOnlySpan<string> names)

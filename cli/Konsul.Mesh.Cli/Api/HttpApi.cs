@@ -29,7 +29,7 @@ internal sealed class HttpApi : IDisposable
         _settings = settings;
         _environment = environment;
         _datacenter = settings.Datacenter;
-        var handler = new SocketsHttpHandler
+        var handler = environment.Transport ?? new SocketsHttpHandler
         {
             UseProxy = false,
             AllowAutoRedirect = false,

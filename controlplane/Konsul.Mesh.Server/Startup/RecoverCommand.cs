@@ -21,7 +21,7 @@ internal static class RecoverCommand
     public const string Verb = "recover";
     private const string Yes = "yes";
 
-    private static OptionSchema Schema { get; } = ServerOptions
+    public static OptionSchema Schema { get; } = ServerOptions
         .Of("konsul-server recover",
             "Recover from a permanent loss of quorum by making this stopped server the only member of its cluster. Pass the server's "
             + "usual options.")

@@ -52,7 +52,7 @@ internal static class LoginCommand
     {
         var read = Task.Run(() =>
         {
-            if (file is null && !Console.IsInputRedirected)
+            if (file is null && run.Environment.IsInteractive)
                 return Prompt(run.Environment.Error);
             using TextReader reader = file is null or "-"
                 ? new StreamReader(run.Environment.In, leaveOpen: true)
