@@ -7,6 +7,7 @@ internal sealed class RequestTimeouts : IDisposable
     private readonly TimeSpan _perTry;
     private readonly CancellationTokenSource _request;
     private CancellationTokenSource _attempt = new();
+    private CancellationTokenRegistration _link;
 
     private RequestTimeouts(TimeSpan request, TimeSpan perTry, TimeProvider time)
     {
@@ -31,9 +32,9 @@ internal sealed class RequestTimeouts : IDisposable
     /// <returns>Canceled when the attempt times out.</returns>
     public CancellationToken Begin()
     {
-        _attempt.Dispose();
+        EndAttempt();
         _attempt = _perTry > TimeSpan.Zero ? new CancellationTokenSource(_perTry, _time) : new CancellationTokenSource();
-        _request.Token.UnsafeRegister(static a => ((CancellationTokenSource)a!).Cancel(), _attempt);
+        _link = _request.Token.UnsafeRegister(static a => ((CancellationTokenSource)a!).Cancel(), _attempt);
         return _attempt.Token;
     }
 
@@ -42,7 +43,16 @@ internal sealed class RequestTimeouts : IDisposable
 
     public void Dispose()
     {
+        EndAttempt();
         _request.Dispose();
-        _attempt.Dispose();
+    }
+
+    /// <summary>The request timeout may be about to cancel the attempt's source, which must then not be disposed.</summary>
+    private void EndAttempt()
+    {
+        if (_link.Unregister() || !IsRequestTimedOut)
+        {
+            _attempt.Dispose();
+        }
     }
 }

@@ -143,7 +143,7 @@ internal sealed class ReplayableBody(int limit) : ReadOnlyStream
         while (true)
         {
             ReadResult result;
-            using (cancellation.UnsafeRegister(static b => ((PipeReader)b!).CancelPendingRead(), body))
+            using (cancellation.UnsafeRegister(static b => CancelRead((PipeReader)b!), body))
             {
                 result = await read;
             }
@@ -156,6 +156,18 @@ internal sealed class ReplayableBody(int limit) : ReadOnlyStream
             body.AdvanceTo(result.Buffer.Start);
             cancellation.ThrowIfCancellationRequested();
             read = body.ReadAsync(CancellationToken.None);
+        }
+    }
+
+    private static void CancelRead(PipeReader body)
+    {
+        try
+        {
+            body.CancelPendingRead();
+        }
+        catch (Exception e) when (e is IOException or OperationCanceledException or ObjectDisposedException)
+        {
+            // Kestrel throws once the request has been aborted, which ends the read too.
         }
     }
 
