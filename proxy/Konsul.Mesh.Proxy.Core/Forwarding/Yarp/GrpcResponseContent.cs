@@ -46,7 +46,8 @@ internal sealed class GrpcResponseContent(RequestContext context, HttpResponseMe
 
         /// <summary>Until the response has started, the failure can still be retried. A flag means a local abort.</summary>
         private bool CanSendStatus =>
-            context is { Flag: ResponseFlag.None, Http: { Response.HasStarted: true, RequestAborted.IsCancellationRequested: false } };
+            context is { Flag: ResponseFlag.None, Http: { Response.HasStarted: true, RequestAborted.IsCancellationRequested: false } }
+            && !context.Body.HasFailed;
 
         protected override void Dispose(bool disposing)
         {

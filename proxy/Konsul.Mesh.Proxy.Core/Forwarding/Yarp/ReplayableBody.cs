@@ -27,6 +27,9 @@ internal sealed class ReplayableBody(int limit) : ReadOnlyStream
     /// <summary>Whether the body is absent or fully received.</summary>
     public bool IsReceived => _body is null || _ended;
 
+    /// <summary>Whether reading from the client has failed. This is known before the request's token is canceled.</summary>
+    public bool HasFailed { get; private set; }
+
     /// <summary>Bytes read from the client, without framing. Replays do not count.</summary>
     public long Count { get; private set; }
 
@@ -49,7 +52,7 @@ internal sealed class ReplayableBody(int limit) : ReadOnlyStream
     public void Begin(HttpContext http)
     {
         _replay.Restart();
-        (_ended, _position, Count) = (false, 0, 0);
+        (_ended, _position, Count, HasFailed) = (false, 0, 0, false);
         if (http.Features.Get<IHttpRequestBodyDetectionFeature>() is { CanHaveBody: true })
         {
             _body = http.Request.BodyReader;
@@ -122,7 +125,7 @@ internal sealed class ReplayableBody(int limit) : ReadOnlyStream
             return new ValueTask<int>(0);
         }
 
-        var read = _body!.ReadAsync(CancellationToken.None);
+        var read = ReadClientAsync();
         if (!read.IsCompletedSuccessfully)
         {
             return WaitAsync(read, buffer, cancellationToken);
@@ -155,7 +158,21 @@ internal sealed class ReplayableBody(int limit) : ReadOnlyStream
 
             body.AdvanceTo(result.Buffer.Start);
             cancellation.ThrowIfCancellationRequested();
-            read = body.ReadAsync(CancellationToken.None);
+            read = ReadClientAsync();
+        }
+    }
+
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    private async ValueTask<ReadResult> ReadClientAsync()
+    {
+        try
+        {
+            return await _body!.ReadAsync(CancellationToken.None);
+        }
+        catch (IOException)
+        {
+            HasFailed = true;
+            throw;
         }
     }
 

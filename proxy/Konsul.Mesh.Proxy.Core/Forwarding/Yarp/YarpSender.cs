@@ -32,12 +32,15 @@ internal sealed class YarpSender(IHttpForwarder forwarder, ProxyEngineOptions op
         }
 
         var cause = http.Features.Get<IForwarderErrorFeature>()?.Exception;
-        return new AttemptResult(Attribute(error, cause), cause)
+
+        // A broken upload aborts the upstream, whose response then fails through no fault of its own.
+        var isAbandoned = http.Response.HasStarted && context.Body.HasFailed && !context.IsResponseComplete;
+        return new AttemptResult(isAbandoned ? ForwarderError.RequestBodyClient : Attribute(error, cause), cause)
         {
             HasResponse = context.HasResponse,
             HasStarted = http.Response.HasStarted,
             IsComplete = context.IsResponseComplete,
-            IsClientGone = http.RequestAborted.IsCancellationRequested,
+            IsClientGone = isAbandoned || http.RequestAborted.IsCancellationRequested,
         };
     }
 
