@@ -1,6 +1,7 @@
 using Konsul.Mesh.Hosting;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Hosting.Options;
+using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Proxy.Control;
 using Konsul.Mesh.Proxy.Sidecar.Options;
 using Microsoft.Extensions.Logging;
@@ -11,6 +12,11 @@ namespace Konsul.Mesh.Proxy.Sidecar;
 internal sealed class OptionReload(ProgramContext context, ServerPool servers, ServerTrust trust, SidecarState state, ILogger log)
 {
     private static readonly string[] Reloadable = [CommonOptions.LogLevel, "token", "upstream", "protocol"];
+
+    private volatile List<string> _late = [];
+
+    public IEnumerable<SettingError> Errors =>
+        _late.Select(name => new SettingError(SettingError.Restart, $"the changed option --{name}", "It is read only at startup."));
 
     /// <exception cref="StartupException">The options are inconsistent; nothing was changed.</exception>
     public void Apply(OptionValues values)
@@ -31,7 +37,7 @@ internal sealed class OptionReload(ProgramContext context, ServerPool servers, S
             state.Registration?.Change(service.Protocol, service.Upstreams);
         }
 
-        var late = values.DifferingFrom(context.Values).Except(Reloadable).Order().ToList();
+        var late = _late = values.DifferingFrom(context.Values).Except(Reloadable).Order().ToList();
         if (late.Count > 0)
         {
             log.LogWarning("Changed options that require a restart: {Options}", string.Join(", ", late.Select(name => $"--{name}")));

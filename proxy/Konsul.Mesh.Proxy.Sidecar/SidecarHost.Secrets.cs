@@ -1,5 +1,6 @@
 using System.Runtime.Versioning;
 using Konsul.Mesh.Identity;
+using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Proxy.Control;
 using Konsul.Mesh.Proxy.Sidecar.Secrets;
 using Konsul.Mesh.Wire.Streaming;
@@ -12,6 +13,8 @@ internal sealed partial class SidecarHost
     private readonly TaskCompletionSource _identified = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     private SecretDelivery? _secrets;
+
+    private IEnumerable<SettingError> SecretErrors => _secrets is not null && !OperatingSystem.IsWindows() ? _secrets.Errors : [];
 
     private IDisposable? CreateSecretDelivery() => _options.Secrets is { } options && !OperatingSystem.IsWindows()
         ? _secrets = new SecretDelivery(

@@ -47,6 +47,7 @@ internal sealed partial class SidecarHost : IAsyncDisposable
     private readonly TaskCompletionSource _registered = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly SidecarState _state;
     private readonly HotRestart _hotRestart;
+    private readonly OptionReload _reload;
     private ExternalServiceIdentities? _outside;
 
     public SidecarHost(ProgramContext context, SidecarOptions options)
@@ -65,6 +66,7 @@ internal sealed partial class SidecarHost : IAsyncDisposable
         _state = new SidecarState(context, _trust, _login);
         _servers.TokenChanged += _state.RetryNow;
         _hotRestart = new HotRestart(options.HotRestart, options.HealthAddress is not null, context.Time, _log);
+        _reload = new OptionReload(context, _servers, _trust, _state, _log);
         _endpoints = new LocalEndpoints(context, options, _servers, _state, _log);
     }
 
@@ -72,11 +74,10 @@ internal sealed partial class SidecarHost : IAsyncDisposable
     public async Task<int> RunAsync()
     {
         using var working = _context.Drain.Watch();
-        var reload = new OptionReload(_context, _servers, _trust, _state, _log);
-        using var signals = _context.WatchSignals(_options.DrainTimeout, reload.Apply);
-        using var file = _context.WatchFile(reload.Apply);
-        using var token = Watch(_options.TokenFile, reload);
-        using var roots = Watch(_options.ServerRootsFile, reload);
+        using var signals = _context.WatchSignals(_options.DrainTimeout, _reload.Apply);
+        using var file = _context.WatchFile(_reload.Apply);
+        using var token = Watch(_options.TokenFile);
+        using var roots = Watch(_options.ServerRootsFile);
         await _hotRestart.StartAsync(_stop.Token);
         using var secrets = CreateSecretDelivery();
         if (!_hotRestart.HasParent)
@@ -186,8 +187,8 @@ internal sealed partial class SidecarHost : IAsyncDisposable
 
     private Task LoggedInAsync() => _login?.LoggedIn.WaitAsync(_stop.Token) ?? Task.CompletedTask;
 
-    private FileWatcher? Watch(string? path, OptionReload reload) =>
-        path is null ? null : new FileWatcher(path, () => _context.Reload(reload.Apply), _context.Time);
+    private FileWatcher? Watch(string? path) =>
+        path is null ? null : new FileWatcher(path, () => _context.Reload(_reload.Apply), _context.Time);
 
     private async Task RunHotRestartAsync(ProxyEngine engine)
     {
@@ -317,6 +318,7 @@ internal sealed partial class SidecarHost : IAsyncDisposable
                 ? new SnapshotCache(directory, new ProxyNode { ProxyId = node.ProxyId, Node = _options.Node })
                 : null,
             Refused = type => _context.Mesh.Snapshot.RejectedOf(ResourceKinds.Label(type)).Inc(),
+            SettingErrors = () => [.. engine.FindSettingErrors(), .. _reload.Errors, .. SecretErrors],
             Apply = async snapshot =>
             {
                 _outside!.Update(snapshot);

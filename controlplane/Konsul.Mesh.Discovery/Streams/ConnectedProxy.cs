@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Konsul.Mesh.Wire.V1;
 
 namespace Konsul.Mesh.Discovery.Streams;
 
@@ -12,4 +13,6 @@ public sealed record ConnectedProxy(
     string ProxyId, string Node, string Service, string Version, DateTimeOffset ConnectedSince, ImmutableArray<ConnectedProxyType> Types)
 {
     public ImmutableArray<string> Features { get; init; } = [];
+
+    public IReadOnlyList<UnusableSetting> SettingErrors { get; init; } = [];
 }

@@ -35,6 +35,7 @@ internal sealed class ProxyStream(
     private IReadOnlySet<RemoteService> _remote = ImmutableHashSet<RemoteService>.Empty;
     private IDisposable? _following;
     private volatile string? _trustBundle;
+    private volatile SettingsReport _settings = new();
 
     /// <summary>The version of the trust bundle that the proxy has accepted; null before. From any thread.</summary>
     public string? HeldTrustBundle => _trustBundle;
@@ -53,6 +54,7 @@ internal sealed class ProxyStream(
             ])
         {
             Features = ProxyFeatures.Resolve(proxy.Features, sendsHost: proxy.Host.Length > 0),
+            SettingErrors = _settings.Errors,
         };
     }
 
@@ -84,6 +86,9 @@ internal sealed class ProxyStream(
             await _requests.Writer.WriteAsync(first, cancellation);
             while (await reader.MoveNext(cancellation))
             {
+                if (reader.Current.Settings is { } settings)
+                    _settings = SettingsMapping.Limit(settings.Errors);
+
                 // An echo must not wait for a slow translation. It also confirms the stream, so the first ones wait in the queue.
                 // A probe with a nonce keeps its order among the requests.
                 if (reader.Current is { Type: ResourceType.Unspecified, Nonce: "" } && _isAccepted)

@@ -1,4 +1,5 @@
 using Grpc.Core;
+using Konsul.Mesh.Wire.Mapping;
 using Konsul.Mesh.Wire.V1;
 
 namespace Konsul.Mesh.Wire.Streaming;
@@ -7,6 +8,8 @@ namespace Konsul.Mesh.Wire.Streaming;
 internal sealed class DiscoveryCall(AsyncDuplexStreamingCall<DeltaRequest, DeltaResponse> call, DiscoveryClientOptions options)
     : IDisposable
 {
+    private static readonly TimeSpan SettingsPoll = TimeSpan.FromSeconds(1);
+
     private readonly SemaphoreSlim _writeLock = new(1);
     private TaskCompletionSource<bool?> _echo = NewEcho();
 
@@ -32,6 +35,24 @@ internal sealed class DiscoveryCall(AsyncDuplexStreamingCall<DeltaRequest, Delta
         // The reader reports a failed stream.
         await WriteAsync(new DeltaRequest()).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return await echo;
+    }
+
+    /// <summary>Sends <see cref="DiscoveryClientOptions.SettingErrors"/> whenever they change, until cancelled.</summary>
+    public async Task ReportSettingsAsync(CancellationToken cancellation)
+    {
+        if (options.SettingErrors is not { } errors)
+            return;
+
+        // Polling may read files, which must not delay the configuration.
+        await Task.Yield();
+        for (var sent = new SettingsReport(); !cancellation.IsCancellationRequested;)
+        {
+            var report = SettingsMapping.ToWire(errors());
+            if (!report.Equals(sent))
+                await WriteAsync(new DeltaRequest { Settings = report }).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            sent = report;
+            await Task.Delay(SettingsPoll, options.Time, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
     }
 
     public void Dispose()

@@ -178,6 +178,7 @@ public sealed class DiscoveryClient
             }
 
             _call = call;
+            _ = call.ReportSettingsAsync(ended.Token);
             while (await call.ReadAsync() is { } response)
             {
                 if (response.Type == ResourceType.Unspecified)

@@ -22,6 +22,9 @@ public sealed record DiscoveryClientOptions
     /// <summary>Called for each rejected response, for metrics.</summary>
     public Action<ResourceType>? Refused { get; init; }
 
+    /// <summary>The settings that the proxy cannot use. Polled every second; the server gets each change.</summary>
+    public Func<IEnumerable<SettingError>>? SettingErrors { get; init; }
+
     /// <summary>Sent with every stream: the token.</summary>
     public Func<Metadata>? Headers { get; init; }
 

@@ -1,4 +1,5 @@
 using Konsul.Mesh.Model.ConfigEntries.Parts;
+using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Telemetry.Logging;
 using Konsul.Mesh.Telemetry.Metrics;
 using Microsoft.Win32.SafeHandles;
@@ -25,7 +26,9 @@ internal sealed class AccessLog(MetricRegistry metrics) : IDisposable
 
         var old = _target;
         _config = config;
-        _target = config is { Enabled: true } ? new Target(AccessLogFormat.Of(config), new LineLog(Sink(config), metrics)) : null;
+        _target = config is { Enabled: true } && Sink(config) is var sink
+            ? new Target(AccessLogFormat.Of(config), new LineLog(sink, metrics), sink as AppendedFile)
+            : null;
         old?.Lines.Dispose();
     }
 
@@ -37,11 +40,14 @@ internal sealed class AccessLog(MetricRegistry metrics) : IDisposable
         }
     }
 
+    public SettingError? FindError() =>
+        _target?.File?.FindError() is { } reason ? new SettingError(SettingError.AccessLog, "AccessLogs.Path", reason) : null;
+
     public void Dispose() => Use(null);
 
     private static Stream Sink(AccessLogsConfig config) => config.Type == "file"
         ? new AppendedFile(config.Path)
         : new FileStream(new SafeFileHandle(config.Type == "stderr" ? StandardError : StandardOutput, ownsHandle: false), FileAccess.Write, bufferSize: 0);
 
-    private sealed record Target(Func<AccessEntry, string> Format, LineLog Lines);
+    private sealed record Target(Func<AccessEntry, string> Format, LineLog Lines, AppendedFile? File);
 }

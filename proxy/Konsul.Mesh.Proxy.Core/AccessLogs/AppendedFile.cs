@@ -5,18 +5,45 @@ namespace Konsul.Mesh.Proxy.Core.AccessLogs;
 /// <summary>Reopens the file in append mode for each write, so that it can be rotated at any time.</summary>
 internal sealed class AppendedFile(string path) : SequentialStream
 {
+    private volatile string? _error;
+
+    /// <summary>A file that exists is not probed, because opening a named pipe blocks.</summary>
+    private volatile bool _needsProbe = !File.Exists(path);
+
     public override bool CanWrite => true;
+
+    /// <summary>Why the file cannot be opened, or the last write failed; null otherwise.</summary>
+    public string? FindError()
+    {
+        try
+        {
+            if (_needsProbe)
+            {
+                Write([]);
+            }
+
+            return _error;
+        }
+        catch (IOException e)
+        {
+            return e.Message;
+        }
+    }
 
     /// <exception cref="IOException">The file cannot be written.</exception>
     public override void Write(ReadOnlySpan<byte> buffer)
     {
+        var isOpen = false;
         try
         {
             using var file = new FileStream(path, FileMode.Append, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete, bufferSize: 0);
+            isOpen = true;
             file.Write(buffer);
+            (_error, _needsProbe) = (null, false);
         }
-        catch (UnauthorizedAccessException e)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
         {
+            (_error, _needsProbe) = (e.Message, !isOpen);
             throw new IOException(e.Message, e);
         }
     }

@@ -3,6 +3,7 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Konsul.Mesh.Jwt;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
+using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Telemetry.Families;
 using Microsoft.Extensions.Logging;
 
@@ -33,7 +34,7 @@ internal sealed class JwksSource : IDisposable
     private volatile JwtKeySet? _keys;
     private volatile TaskCompletionSource? _refreshRequested;
     private string? _loadedText;
-    private string? _lastError;
+    private volatile string? _lastError;
     private long _loadedAt;
 
     public JwksSource(string provider, JsonWebKeySetConfig config, TimeProvider time, TokenMetrics metrics, ILogger log)
@@ -53,6 +54,11 @@ internal sealed class JwksSource : IDisposable
 
     /// <summary>Null while there are none. The instance changes only when the JWKS does.</summary>
     public JwtKeySet? Keys => _keys;
+
+    /// <summary>Null unless the last load failed.</summary>
+    public SettingError? Error => _lastError is { } reason
+        ? new(SettingError.Jwks, $"the JWKS of the JWT provider {_provider}", reason) { JwtProvider = _provider, FailsCalls = Keys is null }
+        : null;
 
     /// <summary>Fetches a remote JWKS before its cache duration ends, at most once per <see cref="MinRefreshInterval"/>.</summary>
     public void RequestRefresh() => _refreshRequested?.TrySetResult();

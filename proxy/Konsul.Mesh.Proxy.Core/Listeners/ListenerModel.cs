@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Model.Snapshots;
-using Konsul.Mesh.Proxy.Core.HttpRules;
 using Konsul.Mesh.Proxy.Core.Listeners.Capture;
 using Konsul.Mesh.Proxy.Core.Listeners.Ingress;
 using Konsul.Mesh.Proxy.Core.Routing;

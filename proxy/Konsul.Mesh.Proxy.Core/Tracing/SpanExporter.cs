@@ -54,6 +54,9 @@ internal sealed class SpanExporter : IDisposable
             .Build();
     }
 
+    /// <summary>Why the last export failed; null if it did not.</summary>
+    public string? Error { get; private set; }
+
     /// <summary>Waits up to 2 s for the queued spans to be sent.</summary>
     public void Dispose()
     {
@@ -93,6 +96,7 @@ internal sealed class SpanExporter : IDisposable
     {
         Interlocked.Add(ref _pending, -count);
         (isSuccess ? _metrics.Exported : _metrics.Failed).Inc(count);
+        Error = isSuccess ? null : _handler.Failure ?? "the collector's response was incomplete";
         var hasDropped = Interlocked.Exchange(ref _dropped, 0) > 0;
         if ((isSuccess && !hasDropped) || (_warned is { } last && _time.GetElapsedTime(last) < WarningInterval))
         {
@@ -102,7 +106,7 @@ internal sealed class SpanExporter : IDisposable
         _warned = _time.GetTimestamp();
         _log.LogWarning(
             "Cannot export spans to {Endpoint} over {Protocol}: {Reason}", _options.Endpoint, _options.UsesGrpc ? "grpc" : "http/protobuf",
-            isSuccess ? "the queue is full; lower the sample ratio" : _handler.Failure ?? "the collector's response was incomplete");
+            Error ?? "the queue is full; lower the sample ratio");
     }
 
     private sealed class Processor(SpanExporter owner, ActivitySource source, Exporter exporter)

@@ -28,6 +28,8 @@ internal sealed class Tracer(TracingOptions options, TraceMetrics metrics, TimeP
 
     public ILogger Log => log;
 
+    public string? ExportError => _exporter?.Error;
+
     /// <summary>A random trace ID and span ID, neither of them zero.</summary>
     public static (UInt128 TraceId, ulong SpanId) NewIds()
     {

@@ -1,8 +1,10 @@
+using System.Collections.Concurrent;
 using System.Runtime.Versioning;
 using System.Text.Json;
 using Konsul.Mesh.Hosting.Admin;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Model;
+using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Proxy.Sidecar.Options;
 using Konsul.Mesh.Wire.Streaming;
 using Microsoft.Extensions.Logging;
@@ -29,6 +31,7 @@ internal sealed class SecretDelivery : IDisposable
     private readonly ReadinessCondition _secrets;
     private readonly Dictionary<string, ReadinessCondition> _databases;
     private readonly Lock _lock = new();
+    private readonly ConcurrentDictionary<string, SettingError> _errors = new();
 
     /// <summary>The contents of <see cref="MarkerPath"/> after a complete delivery with these options.</summary>
     private readonly string _marker;
@@ -63,6 +66,8 @@ internal sealed class SecretDelivery : IDisposable
             throw new StartupException(ExitCode.BadFile, $"--secrets-dir {options.Directory}: {e.Message.TrimEnd('.')}", e);
         }
     }
+
+    public IEnumerable<SettingError> Errors => _errors.Values;
 
     private string MarkerPath => Path.Join(_options.Directory, "..delivered");
 
@@ -176,6 +181,7 @@ internal sealed class SecretDelivery : IDisposable
             try
             {
                 var pause = await step(failures);
+                _errors.TryRemove(condition.Name, out _);
                 if (pause is not null && isFirst)
                     Delivered(condition);
                 (isFirst, failures) = (isFirst && pause is null, 0);
@@ -218,6 +224,9 @@ internal sealed class SecretDelivery : IDisposable
     private void Failed(ReadinessCondition condition, LogLevel level, string reason)
     {
         _log.Log(level, "Cannot deliver {What}: {Reason}", condition.Name, reason);
+
+        // The reason may name secrets, which service:read does not reveal.
+        _errors[condition.Name] = new SettingError(SettingError.Secrets, "--secrets-dir", "The last delivery failed.");
         lock (_lock)
         {
             if (!condition.IsMet)

@@ -35,6 +35,7 @@ internal sealed class StatusCollector(
             Sent = proxy.Types.Sum(t => t.Sent),
             Responded = proxy.Types.Sum(t => t.Acked + t.Nacked),
             NackError = DisplayText.Of(proxy.Types.Select(t => t.LastNackError).FirstOrDefault(e => e is not null) ?? "", 300),
+            SettingErrors = { proxy.SettingErrors },
             UnreadableClusters =
             {
                 proxy.Types.Where(t => t.Type == "endpoints").SelectMany(t => t.Wanted.Values)

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text;
 using Konsul.Mesh.Http.Http1;
+using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Model.Text;
 using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.HttpRules;

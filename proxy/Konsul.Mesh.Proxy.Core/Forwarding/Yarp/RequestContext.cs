@@ -1,5 +1,6 @@
 using System.Net;
 using Konsul.Mesh.Http.Http1;
+using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Model.Text;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;

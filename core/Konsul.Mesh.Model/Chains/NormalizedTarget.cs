@@ -1,10 +1,10 @@
 using Konsul.Mesh.Model.Text;
 
-namespace Konsul.Mesh.Proxy.Core.HttpRules;
+namespace Konsul.Mesh.Model.Chains;
 
 /// <summary>A normalized request target, or the reason why it is invalid.</summary>
 /// <param name="Text">Path and query; empty when refused.</param>
-internal readonly record struct NormalizedTarget(string Text)
+public readonly record struct NormalizedTarget(string Text)
 {
     /// <summary>The error message for the client; null for a valid target.</summary>
     public string? Error { get; private init; }

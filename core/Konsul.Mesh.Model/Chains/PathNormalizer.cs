@@ -3,15 +3,14 @@ using System.Globalization;
 using System.Text;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
 using Konsul.Mesh.Model.Text;
-using Microsoft.AspNetCore.Http;
 
-namespace Konsul.Mesh.Proxy.Core.HttpRules;
+namespace Konsul.Mesh.Model.Chains;
 
 /// <summary>
 /// Normalizes a request path before routing, authorization and forwarding: decodes unreserved characters and removes dot segments (RFC 3986
 /// section 6.2.2). Ambiguous paths are rejected.
 /// </summary>
-internal sealed class PathNormalizer
+public sealed class PathNormalizer
 {
     private static readonly SearchValues<char> Escapes = SearchValues.Create("%\\");
     private readonly bool _isOff;
@@ -57,7 +56,7 @@ internal sealed class PathNormalizer
 
     /// <summary>Drops headers with '_' in their names, if so configured.</summary>
     /// <returns>False when the request must be rejected instead.</returns>
-    public bool TryClean(IHeaderDictionary headers)
+    public bool TryClean<T>(IDictionary<string, T> headers)
     {
         if (AllowsUnderscores)
         {

@@ -1,0 +1,26 @@
+namespace Konsul.Mesh.Model.Snapshots;
+
+/// <summary>A setting that a proxy has accepted but cannot use.</summary>
+/// <param name="Kind">One of the constants. Servers also show kinds that they do not know.</param>
+/// <param name="Setting">As the operator wrote it, such as "CAFile /etc/ca.pem".</param>
+/// <param name="Reason">The cause.</param>
+public sealed record SettingError(string Kind, string Setting, string Reason)
+{
+    public const string AccessLog = "access-log";
+    public const string Certificate = "certificate";
+    public const string Jwks = "jwks";
+    public const string Port = "port";
+    public const string Redis = "redis";
+    public const string Restart = "restart";
+    public const string Secrets = "secrets";
+    public const string Tracing = "tracing";
+
+    /// <summary>The only service whose calls are affected; empty for all.</summary>
+    public string Service { get; init; } = "";
+
+    /// <summary>Set for <see cref="Jwks"/>.</summary>
+    public string JwtProvider { get; init; } = "";
+
+    /// <summary>Whether the calls that need the setting fail.</summary>
+    public bool FailsCalls { get; init; }
+}
