@@ -16,6 +16,9 @@ public sealed record UpstreamPath(string Listener, ServiceProtocol Protocol, Imm
 
     public string Datacenter => Clusters[0].Datacenter;
 
+    /// <summary>The port of an ingress gateway's listener; 0 for a sidecar.</summary>
+    public int IngressPort { get; init; }
+
     public Passthrough Passthrough { get; init; }
 
     /// <summary>Set if the destination is meshed pods without a Service port, which are called by their addresses.</summary>

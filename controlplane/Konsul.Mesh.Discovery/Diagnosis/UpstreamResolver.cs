@@ -4,11 +4,13 @@ using Konsul.Mesh.Discovery.Remote;
 using Konsul.Mesh.Discovery.Translation;
 using Konsul.Mesh.Model.Authorization;
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
 using Konsul.Mesh.Model.Identity;
+using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Queries;
-using Endpoint = Konsul.Mesh.Model.Snapshots.Endpoint;
+using Konsul.Mesh.Wire.Mapping;
 
 namespace Konsul.Mesh.Discovery.Diagnosis;
 
@@ -17,7 +19,10 @@ public sealed class UpstreamResolver(StateView view, DiscoveryOptions options)
 {
     private readonly ResourceCache _cache = new();
     private readonly ConcurrentDictionary<string, List<Endpoint>> _healthy = new();
+    private readonly ConcurrentDictionary<string, IntentionPolicy> _policies = new();
     private readonly TrustDomain _domain = TrustDomain.ForCluster(view.Ca?.ClusterId ?? Guid.Empty);
+
+    public PathNormalizer Normalizer => PathNormalizer.Of(ListenerTranslator.Normalization(view));
 
     /// <summary>The remote services needed to evaluate a cluster.</summary>
     public IEnumerable<RemoteService> Needs(ClusterTarget target) => target.IsIn(options.Datacenter) ? [] : RemoteEndpoints.Needs(target);
@@ -52,6 +57,14 @@ public sealed class UpstreamResolver(StateView view, DiscoveryOptions options)
             : Passthrough.None;
         return PathOf("transparent proxy", chain) with { Passthrough = passthrough, IsByAddress = isByAddress };
     }
+
+    /// <summary>The listeners of an ingress gateway, as it receives them.</summary>
+    public IReadOnlyList<IngressPort> Listeners(ServiceInstance gateway) =>
+        ProxyTranslator.Translate(view, gateway.Node, gateway.Id, options, _cache)?.Resources.Of(Wire.V1.ResourceType.Listener)
+            .GetValueOrDefault(ResourceNames.Gateway) is { } resource
+        && ListenerMapping.TryRead(resource.Name, resource.Wire.Body, out var listener) is null
+            ? listener!.Gateway!.Ingress
+            : [];
 
     /// <summary>The callers that internalTrafficPolicy Local keeps away from all healthy endpoints of a cluster.</summary>
     public List<ServiceInstance> WithoutLocalEndpoint(ClusterTarget target, IEnumerable<ServiceInstance> callers) =>
@@ -94,11 +107,14 @@ public sealed class UpstreamResolver(StateView view, DiscoveryOptions options)
     /// <summary>The intention decision for a caller, for each identity in a cluster.</summary>
     public IEnumerable<(string Destination, IntentionDecision Decision)> Decide(string source, ClusterTarget target) =>
         ServiceVisibility.IdentitiesOf(view, target, options.Datacenter, _cache)
-            .Select(identity => (identity, _cache.Policy(view, identity, options.DefaultAllow).Decide(source)));
+            .Select(identity => (identity, PolicyOf(identity).Decide(source)));
 
     /// <summary>Every shared limit that matches a request applies, but only the first matching one of each instance.</summary>
     public (IReadOnlyList<RateLimitRule> Shared, IReadOnlyList<RateLimitRule> PerInstance) RateLimits(string service) =>
         RateLimitsTranslator.Limits(view, service);
+
+    private IntentionPolicy PolicyOf(string identity) =>
+        _policies.GetOrAdd(identity, id => SidecarPolicy.Of(view, id, options.DefaultAllow));
 
     /// <summary>Empty for a cluster in another datacenter.</summary>
     private List<Endpoint> Healthy(ClusterTarget target) => !target.IsIn(options.Datacenter) ? [] : _healthy.GetOrAdd(
@@ -120,7 +136,7 @@ public sealed class UpstreamResolver(StateView view, DiscoveryOptions options)
     {
         var protocol = Enum.TryParse<ServiceProtocol>(link.Protocol, ignoreCase: true, out var parsed) ? parsed : ServiceProtocol.Tcp;
         var target = new UpstreamTarget(link.Service, options.Datacenter, protocol, TimeSpan.Zero);
-        return PathOf($"port {link.Port}", _cache.Chain(view, target, _domain));
+        return PathOf($"port {link.Port}", _cache.Chain(view, target, _domain)) with { IngressPort = link.Port };
     }
 
     private UpstreamPath PathOf(string listener, UpstreamChain chain)

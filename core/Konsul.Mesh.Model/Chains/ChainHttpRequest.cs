@@ -12,7 +12,10 @@ public sealed record ChainHttpRequest(string Method, string Target, ImmutableArr
 {
     public string Scheme { get; init; } = "http";
 
-    public string Path => RequestPath.Of(Target);
+    /// <summary>Whether <see cref="Target"/> comes from a <see cref="PathNormalizer"/>, which may be disabled.</summary>
+    public bool IsNormalized { get; init; }
+
+    public string Path => IsNormalized ? RequestPath.WithoutQuery(Target) : RequestPath.Of(Target);
 
     public string? QueryValue(string name) => QueryText.First(Target.AsSpan(Math.Max(Target.IndexOf('?'), 0)), name);
 

@@ -46,7 +46,7 @@ public sealed class PathNormalizer
 
     public bool AllowsUnderscores => _underscores is not ("REJECT_REQUEST" or "DROP_HEADER");
 
-    /// <summary>Whether <see cref="Normalize"/> leaves a target that begins with '/' as it is, whatever the settings.</summary>
+    /// <summary>Whether <see cref="Normalize(string)"/> leaves a target that begins with '/' as it is, whatever the settings.</summary>
     public static bool IsAlwaysNormal(ReadOnlySpan<byte> target)
     {
         var path = target.IndexOf((byte)'?') is >= 0 and var query ? target[..query] : target;
@@ -54,18 +54,23 @@ public sealed class PathNormalizer
             && !target.Contains((byte)'#');
     }
 
-    /// <summary>Drops headers with '_' in their names, if so configured.</summary>
-    /// <returns>False when the request must be rejected instead.</returns>
-    public bool TryClean<T>(IDictionary<string, T> headers)
+    /// <summary>Also drops or rejects headers with '_' in their names, if so configured.</summary>
+    public NormalizedTarget Normalize<T>(string raw, IDictionary<string, T> headers)
     {
         if (AllowsUnderscores)
         {
-            return true;
+            return Normalize(raw);
         }
 
         var names = headers.Keys.Where(name => name.Contains('_')).ToList();
-        names.ForEach(name => headers.Remove(name));
-        return names.Count == 0 || _underscores == "DROP_HEADER";
+        foreach (var name in names)
+        {
+            headers.Remove(name);
+        }
+
+        return names.Count == 0 || _underscores == "DROP_HEADER"
+            ? Normalize(raw)
+            : NormalizedTarget.Invalid("header names must not contain '_'");
     }
 
     /// <param name="raw">The target as the client sent it.</param>

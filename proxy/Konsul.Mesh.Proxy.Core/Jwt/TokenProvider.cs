@@ -14,12 +14,6 @@ internal sealed class TokenProvider(JwtProvider config, JwksSource keys)
 
     /// <summary>In characters. Longer tokens are not cached, which bounds the cache's memory.</summary>
     private const int MaxCachedLength = 4096;
-    private static readonly JwtLocation[] DefaultLocations =
-    [
-        new() { Header = new JwtLocationHeader { Name = "Authorization", ValuePrefix = "Bearer " } },
-        new() { QueryParam = new JwtLocationParameter { Name = "access_token" } },
-    ];
-
     private readonly ConcurrentDictionary<string, (VerifiedJwt Token, JwtKeySet Keys)> _cache = new(StringComparer.Ordinal);
     private readonly JwtRequirements _requirements = new()
     {
@@ -32,7 +26,7 @@ internal sealed class TokenProvider(JwtProvider config, JwksSource keys)
 
     public JwksSource Source => keys;
 
-    public IReadOnlyList<JwtLocation> Places { get; } = config.Locations.IsEmpty ? DefaultLocations : config.Locations;
+    public IReadOnlyList<JwtLocation> Places { get; } = JwtLocations.Of(config);
 
     /// <summary>Whether a token names another issuer.</summary>
     public bool IsForeign(string text) => config.Issuer.Length > 0 && JwtValidator.ReadIssuer(text) is { } iss && iss != config.Issuer;

@@ -1,5 +1,6 @@
 using Konsul.Mesh.Http.Messages;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
+using Konsul.Mesh.Model.Headers;
 using Konsul.Mesh.Proxy.Core.HttpRules;
 
 namespace Konsul.Mesh.Proxy.Core.Routing;
@@ -7,12 +8,6 @@ namespace Konsul.Mesh.Proxy.Core.Routing;
 /// <summary>Edits of headers: remove, then set, then add.</summary>
 internal sealed class HeaderStep
 {
-    /// <summary>Framing and hop-by-hop headers. Editing them would allow request smuggling.</summary>
-    private static readonly HashSet<string> Framing = new(StringComparer.OrdinalIgnoreCase)
-    {
-        "connection", "content-length", "keep-alive", "te", "trailer", "transfer-encoding", "upgrade",
-    };
-
     /// <summary>They change how a proxy handles the message, which the fast path has decided before it edits.</summary>
     private static readonly HashSet<string> Significant = new(StringComparer.OrdinalIgnoreCase)
     {
@@ -25,9 +20,9 @@ internal sealed class HeaderStep
 
     private HeaderStep(HeaderModifiers edits)
     {
-        _remove = [.. edits.Remove.Where(MayChange)];
-        _set = [.. edits.Set.Where(e => MayChange(e.Key))];
-        _add = [.. edits.Add.Where(e => MayChange(e.Key))];
+        _remove = [.. edits.Remove.Where(EditableHeaders.Contains)];
+        _set = [.. edits.Set.Where(e => EditableHeaders.Contains(e.Key))];
+        _add = [.. edits.Add.Where(e => EditableHeaders.Contains(e.Key))];
         IsVerbatim = _remove.Concat(_set.Concat(_add).Select(e => e.Key))
                 .All(name => HttpSyntax.IsToken(name) && !Significant.Contains(name) && !HeaderRules.IsHopByHop(name))
             && _set.Concat(_add).All(e => e.Value is [not ' ', ..] and [.., not ' ']
@@ -65,6 +60,4 @@ internal sealed class HeaderStep
             headers.Append(name, value);
         }
     }
-
-    private static bool MayChange(string name) => name[0] != ':' && !Framing.Contains(name);
 }

@@ -37,6 +37,23 @@ public sealed class TrafficVerbTests : IAsyncLifetime
     }
 
     [Theory]
+    [InlineData("x:1", "true", 0, "")]
+    [InlineData("x:1", "null", 1, "older version")]
+    [InlineData("x", "true", 64, "NAME:VALUE")]
+    [InlineData("Authorization:Bearer eyJh.eyJp.c2ln", "true", 64, "--jwt")]
+    public async Task Explain_HeaderAndJwt_AreNeverIgnored(string header, string exact, int code, string error)
+    {
+        _server.On(
+            "GET /v1/mesh/explain?source=web&destination=api&method=&path=&header=x%3A1&jwt=idp",
+            $$"""{"Exact":{{exact}},"Success":true,"Steps":[]}""");
+
+        var run = await RunAsync("explain", "web", "api", "-H", header, "--jwt", "idp");
+
+        Assert.Equal(code, run.Code);
+        Assert.Contains(error, run.Error);
+    }
+
+    [Theory]
     [InlineData("dc1", "", "SOURCE DESTINATION PROTOCOL")]
     [InlineData("dc2", "v2", "SOURCE SOURCE_DC DESTINATION DC SUBSET PROTOCOL")]
     public async Task Edges_DatacentersAndSubsets_HaveColumnsOnlyIfUsed(string datacenter, string subset, string columns)

@@ -12,10 +12,22 @@ internal static class ExplainCommand
     private static readonly Option<string?> Method = new("--method") { Description = "HTTP method of the request", HelpName = "METHOD" };
     private static readonly Option<string?> Path = new("--path") { Description = "Path and query of the request", HelpName = "PATH" };
 
+    private static readonly Option<string[]> Header = new("--header", "-H")
+    {
+        Description = "Request header (repeatable); with this or --jwt, the request has no other headers",
+        HelpName = "NAME:VALUE",
+    };
+
+    private static readonly Option<string?> Jwt = new("--jwt")
+    {
+        Description = "Assume a valid JWT from this provider, with these claims as a JSON object",
+        HelpName = "PROVIDER[=CLAIMS]",
+    };
+
     public static Command Create(CliEnvironment environment) =>
         new Command("explain", "Follow a call through upstream, route, endpoints, intention and rate limit; exit 1 if a step fails")
         {
-            Source, Destination, Method, Path,
+            Source, Destination, Method, Path, Header, Jwt,
         }.Runs(environment, RunAsync);
 
     private static async Task<CommandResult> RunAsync(Invocation run)
@@ -24,8 +36,11 @@ internal static class ExplainCommand
         if (path is not ("" or ['/', ..]))
             throw new CliException(CliExit.Usage, $"--path must start with /, got \"{TableView.Printable(path)}\"");
         var query = $"{ApiPath.Pair(source, destination)}&method={Uri.EscapeDataString(run.Value(Method) ?? "")}";
+        var exact = ExactRequest(run);
         var result = FindingText.Read(
-            await run.Api.GetAsync($"/v1/mesh/explain?{query}&path={Uri.EscapeDataString(path)}", run.Cancellation));
+            await run.Api.GetAsync($"/v1/mesh/explain?{query}&path={Uri.EscapeDataString(path)}{exact}", run.Cancellation));
+        if (exact.Length > 0 && !result.IsTrue("Exact"))
+            throw new CliException(CliExit.Failed, "this server runs an older version, which ignores --header and --jwt");
 
         var text = new FindingText(run.Settings.Color, "endpoints".Length + 2);
         foreach (var step in result.Items("Steps"))
@@ -41,8 +56,22 @@ internal static class ExplainCommand
             Data = result,
             Raw = text.Bytes,
             Names = failed.Length > 0 ? [failed] : [],
-            Message = failed.Length > 0 ? $"The call from {source} to {destination} fails at the {failed} step." : "No step fails.",
+            Message = failed.Length > 0 ? $"The call from {source} to {destination} fails at the {failed} step."
+                : result.Items("Steps").Any(s => s.Text("Status") == "warning") ? "No step is certain to fail; see the warnings."
+                : "No step fails.",
         };
+    }
+
+    private static string ExactRequest(Invocation run)
+    {
+        var headers = (run.Value(Header) ?? []).Select(h => h.Split(':', 2) switch
+        {
+            not [[_, ..], _] => throw new CliException(CliExit.Usage, $"--header must be NAME:VALUE, got \"{TableView.Printable(h)}\""),
+            [_, var value] when value.Contains("eyJ", StringComparison.Ordinal) && value.Count(c => c == '.') >= 2 =>
+                throw new CliException(CliExit.Usage, "explain does not verify a JWT in --header; describe it with --jwt"),
+            _ => $"&header={Uri.EscapeDataString(h)}",
+        });
+        return string.Concat(headers) + (run.Value(Jwt) is { } jwt ? $"&jwt={Uri.EscapeDataString(jwt)}" : "");
     }
 
     private static string Service(Invocation run, Argument<string> argument) => run.Required(argument) switch

@@ -1,8 +1,7 @@
 using Konsul.Mesh.Discovery.Diagnosis;
-using Konsul.Mesh.Model.Authorization;
+using Konsul.Mesh.Discovery.Translation;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Chains;
-using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Server.Features.Traffic;
 using Konsul.Mesh.State.Queries;
@@ -12,6 +11,8 @@ namespace Konsul.Mesh.Server.Features.Diagnostics;
 /// <summary>Simulates a call through the steps that its proxies would take.</summary>
 internal sealed class CallExplainer
 {
+    private static readonly Finding NotForwarded = Finding.Skipped("The route does not forward the request.");
+
     private readonly MeshFacts _facts;
     private readonly ProxyFindings _proxies;
     private readonly PathFindings _paths;
@@ -19,9 +20,12 @@ internal sealed class CallExplainer
     private readonly string _destination;
     private readonly List<ServiceInstance> _callers;
     private readonly List<(ServiceInstance Proxy, UpstreamPath Path)> _declared;
+    private readonly CallQuery _query;
+    private readonly IngressMatch? _ingress;
 
-    public CallExplainer(MeshFacts facts, string source, string destination)
+    public CallExplainer(MeshFacts facts, string source, string destination, CallQuery query)
     {
+        _query = query;
         (_facts, _proxies, _paths, _destination) = (facts, new ProxyFindings(facts), new PathFindings(facts), destination);
 
         // Pods call under their service account's name, whichever Service selects them.
@@ -38,49 +42,68 @@ internal sealed class CallExplainer
                select (proxy, path),
         ];
         Path = _declared.Count > 0 ? _declared[0].Path : facts.Resolver.Default(destination);
+        if (_declared is [({ Kind: ServiceKind.IngressGateway } gateway, _), ..])
+        {
+            var listeners = facts.Resolver.Listeners(gateway);
+            (Path, _ingress) = facts.Resolver.Declared(gateway).Where(p => p.Service == destination).Append(Path)
+                .Select(p => (Path: p, Match: IngressMatch.Of(listeners, p, query.Host)))
+                .MaxBy(p => (p.Match?.Host is not null, query.Host?.EndsWith($":{p.Path.IngressPort}", StringComparison.Ordinal)));
+        }
     }
 
     public UpstreamPath Path { get; }
 
-    /// <param name="method">Empty if not given.</param>
-    /// <param name="target">The path and query; empty if not given.</param>
     /// <param name="traffic">The last minute's traffic.</param>
-    public IEnumerable<(string Name, Finding Result)> Explain(string method, string target, TrafficSnapshot traffic)
+    public IEnumerable<(string Name, Finding Result)> Explain(TrafficSnapshot traffic)
     {
         yield return ("source", Source());
         yield return ("upstream", Upstream());
-        var request = new ChainHttpRequest(method.Length > 0 ? method : "GET", target.Length > 0 ? target : "/", []);
-        var rule = Path.Rules.FirstOrDefault(r => new RouteMatcher(r.Match).Matches(request), Path.Rules[^1]);
+
+        var received = Path.Protocol == ServiceProtocol.Tcp ? null : Receive();
         var isHidden = !Path.Clusters.All(c => _facts.Sees.Service(c.Service));
         var stop = isHidden ? "This token may not read every service that the routes lead to."
             : Path.Passthrough != Passthrough.None ? "The call does not use the mesh."
+            : _ingress is { Host: null } ? "The gateway does not send the request to this service."
             : null;
-        yield return ("route", stop is null ? Route(rule, request, isGiven: method.Length + target.Length > 0) : Finding.Skipped(stop));
-        stop ??= rule.Shares.IsEmpty ? "The route does not forward the request." : null;
-        if (stop is not null)
+        if (stop is not null || received?.Refusal is not null)
         {
+            yield return ("route", stop is null ? received!.Refusal! : Finding.Skipped(stop));
             foreach (var step in (string[])["endpoints", "intention", "limit", "traffic"])
-                yield return (step, Finding.Skipped(stop));
+                yield return (step, stop is null ? NotForwarded : Finding.Skipped(stop));
             yield break;
         }
 
-        var shares = rule.Shares.Where(s => s.Parts > 0).ToList();
-        var targets = shares.ConvertAll(s => _paths.Serving(Path, s.Cluster) ?? Path.WithFailover(s.Cluster)[0]);
-        var services = targets.Select(t => t.Service).Distinct().ToList();
-        var matched = rule.Match?.PathExact is { Length: > 0 } exact ? exact : rule.Match?.PathPrefix ?? "";
-        var forwarded = rule.PrefixRewrite.Length > 0
-            ? request with { Target = RequestPath.Rewrite(request.Path, matched, rule.PrefixRewrite) }
-            : request;
-        var known = Path.Protocol == ServiceProtocol.Tcp ? null : new PartialRequest(method, forwarded.Path, IsPrefix: target.Length == 0);
-        var seen = TrafficStats.Sum(traffic.Edges((from, to) => from == _source && (to == _destination || services.Contains(to))));
-        yield return ("endpoints", Finding.Merge(shares.Select(Endpoints).Concat(services.SelectMany(Receivers))));
-        yield return ("intention", Finding.Merge(targets.SelectMany(t => _facts.Resolver.Decide(_source, t))
-            .Select(d => Decide(d, known))));
-        yield return ("limit", Finding.Merge(services.SelectMany(_facts.Aliases.IdentitiesOf).Distinct()
-            .Select(identity => _facts.Sees.Service(identity)
-                ? new LimitFindings(_facts, identity).Of(known is null ? null : forwarded, seen)
-                : Finding.Skipped("This token may not read the destination's identity."))));
-        yield return ("traffic", Traffic(seen));
+        var request = _ingress?.Host is { } host ? received?.Admit(host) : received;
+        var rule = Path.Rules.FirstOrDefault(r => request is not null && new RouteMatcher(r.Match).Matches(request.Http), Path.Rules[^1]);
+        List<Hop> hops =
+        [
+            .. from share in rule.Shares
+               where share.Parts > 0
+               let target = _paths.Serving(Path, share.Cluster) ?? Path.WithFailover(share.Cluster)[0]
+               select new Hop(share, target, request?.Forward(rule, share).Normalize(_facts.Resolver.Normalizer, target.Service)),
+        ];
+        yield return ("route", Finding.Merge(hops.Select(h => h.Request?.Refusal).OfType<Finding>().Prepend(Route(rule, request))));
+        yield return ("endpoints", Merge(hops.Select(h => Endpoints(h.Share)).Concat(hops.SelectMany(h => Receivers(h.Target)))));
+
+        var services = hops.Select(h => h.Target.Service).Append(_destination).ToHashSet();
+        var seen = Seen(Reporter.Both);
+        var arriving = hops.FindAll(h => h.Request?.Refusal is null);
+        yield return ("intention", Merge(Access(received, arriving, seen)));
+        yield return ("limit", Merge(Limits(received, arriving, seen, _ingress is null ? seen : Seen(Reporter.Destination))));
+        yield return ("traffic", hops.Count > 0 ? Traffic(seen) : NotForwarded);
+
+        TrafficStats Seen(Reporter end) =>
+            TrafficStats.Sum(traffic.Edges((from, to) => from == _source && services.Contains(to), (_, _) => end));
+    }
+
+    private static Finding Merge(IEnumerable<Finding> findings) => Finding.Merge(findings.DefaultIfEmpty(NotForwarded));
+
+    /// <summary>The request as the source's proxy accepts it.</summary>
+    private SimulatedRequest Receive()
+    {
+        var host = _ingress?.Authority ?? (Path.Listener.Contains(':') ? Path.Listener : _destination);
+        var request = SimulatedRequest.Of(_query, host).Normalize(_facts.Resolver.Normalizer, _source);
+        return _ingress is null ? request : request.Set("X-Forwarded-Proto", _ingress.Listener.Tls is null ? "http" : "https");
     }
 
     private Finding Source()
@@ -89,13 +112,16 @@ internal sealed class CallExplainer
         {
             var summary = Finding.Ok(
                 $"{_source} has {_callers.Count} {(_callers.Count == 1 ? "proxy" : "proxies")}, connected and in sync.");
-            var problems = _proxies.Disconnected(_callers).Concat(_proxies.OutOfSync(_callers));
+            var problems = _proxies.Disconnected(_callers).Concat(_proxies.OutOfSync(_callers))
+                .Concat(_proxies.Unusable(_callers, HasNoOtherStep));
             return Finding.Merge(problems.Concat(_proxies.Expiring(_callers, TimeSpan.Zero)).DefaultIfEmpty(summary));
         }
 
         if (_facts.View.Catalog.ConnectInstances(_source).Any())
             return Finding.Ok($"{_source} is Connect-native, so it opens its own connections.");
-        var problem = _facts.View.Catalog.HasService(_source) ? $"{_source} has no sidecar." : _facts.NotRegistered(_source);
+        var problem = _facts.View.Catalog.HasService(_source)
+            ? $"{_source} has no sidecar."
+            : _facts.NoInstances(_source) ?? _facts.NotRegistered(_source);
         return _proxies.Misdirected() is { } wrongPort
             ? wrongPort with { Message = $"{problem} {wrongPort.Message}" }
             : Finding.Error(
@@ -122,7 +148,19 @@ internal sealed class CallExplainer
         }
 
         if (Path.Datacenter == _facts.Datacenter && Path.Clusters.Length == 1 && !KnownServices.Contains(_facts.View, _destination))
-            return Finding.Error($"The upstream {_facts.NotRegistered(_destination)}", "Correct the name, or start the service.");
+        {
+            return _facts.NoInstances(_destination) is { } known
+                ? Finding.Error($"The upstream {known}", "Start the service.")
+                : Finding.Error($"The upstream {_facts.NotRegistered(_destination)}", "Correct the name, or start the service.");
+        }
+
+        if (_ingress is { Host: null })
+        {
+            return Finding.Error(
+                $"On {Path.Listener}, the host {DisplayText.Of(_ingress.Authority)} does not lead to {_destination}.",
+                $"Correct the Host header, or the service's Hosts in the ingress-gateway entry of {_source}.");
+        }
+
         if (Path.Passthrough == Passthrough.ExcludedPort)
         {
             return Finding.Warning(
@@ -151,8 +189,9 @@ internal sealed class CallExplainer
             : Finding.Ok($"{Path.Listener} leads to {_paths.Name(Path.Clusters[0])}; the protocol is {protocol}.");
     }
 
-    private Finding Route(RouteRule rule, ChainHttpRequest request, bool isGiven)
+    private Finding Route(RouteRule rule, SimulatedRequest? request)
     {
+        var isGiven = _query.IsExact || _query.Method.Length + _query.Target.Length > 0;
         var index = Path.Rules.IndexOf(rule);
         var name = index == Path.Rules.Length - 1 ? "The default route" : $"Routes[{index}]";
         var edit = $"Edit the service-router entry of {_destination}.";
@@ -171,8 +210,10 @@ internal sealed class CallExplainer
                 $"Write a service-defaults entry named {_destination} with Protocol = \"http\"."),
             _ => Finding.Ok($"{name} forwards {string.Join(", ", shares)}."),
         };
-        return Path.Rules.Take(index).Any(r => r.Match is { Header.IsEmpty: false })
-            ? result with { Details = [$"Assumes {request.Method} {request.Target} without headers; see `konsulctl route explain -H`."] }
+        var dependsOnMore = request is not null && !_query.IsExact
+            && (rule.Match is { Header.IsEmpty: false } || Path.Rules.Take(index).Any(r => r.Match is { } m && request.MayMatch(m)));
+        return dependsOnMore
+            ? result with { Details = [$"Assumes {request!.Http.Method} {request.Http.Target} without headers; other routes may match."] }
             : result;
     }
 
@@ -187,41 +228,47 @@ internal sealed class CallExplainer
     }
 
     /// <summary>Problems of the destination's proxies that its health checks may not show.</summary>
-    private IEnumerable<Finding> Receivers(string service)
+    private IEnumerable<Finding> Receivers(ClusterTarget target)
     {
-        var proxies = Path.Datacenter == _facts.Datacenter ? _facts.ProxiesOf(service) : [];
+        if (!target.IsIn(_facts.Datacenter))
+            return [];
+        var (service, all) = (target.Service, _facts.ReceiversOf(target.Service));
+        var proxies = all.FindAll(p => _facts.Sees.Service(MeshFacts.ServiceOf(p)));
         var isDown = proxies.TrueForAll(p => _facts.ReportOf(p) is { Status.AppError.Length: > 0 });
         return _proxies.UnreachableApp(proxies).Select(f => isDown ? f with { Status = Outcome.Error } : f)
-            .Concat(_proxies.Expiring(proxies, TimeSpan.Zero)).Concat(_proxies.RejectingNamespaceOf(_source, proxies));
+            .Concat(_proxies.Expiring(proxies, TimeSpan.Zero)).Concat(_proxies.RejectingNamespaceOf(_source, proxies))
+            .Concat(_proxies.OutOfSync(proxies).Select(f => f with { Status = Outcome.Warning }))
+            .Concat(_proxies.Unusable(all, e => HasNoOtherStep(e) && (e.Service.Length == 0 || e.Service == service)));
     }
 
-    /// <param name="decided">By the proxies of one identity.</param>
-    /// <param name="request">Null for a TCP connection.</param>
-    private Finding Decide((string Destination, IntentionDecision Decision) decided, PartialRequest? request)
-    {
-        var (destination, decision) = decided;
-        if (!_facts.Sees.IntentionsOf(destination))
-            return Finding.Skipped("This token may not read the intentions of the destination's identity.");
-        if (decision is { IntentionId: "", Permissions: null })
-        {
-            return decision.Allowed
-                ? Finding.Ok($"No intention matches {_source} => {destination}, and the default is allow.")
-                : _paths.DeniedByDefault(_source, destination);
-        }
+    private static bool HasNoOtherStep(Wire.V1.UnusableSetting error) => error.Kind is not (SettingError.Jwks or SettingError.Redis);
 
-        var intention = _facts.View.Intentions.ById(decision.IntentionId);
-        var name = intention is null ? "The JWT requirement" : $"The intention {intention.SourceName} => {intention.DestinationName}";
-        var edit = $"Edit the {ServiceIntentions.KindWord} entry of {intention?.DestinationName ?? destination}.";
-        var prediction = CallPrediction.Of(decision, request);
-        return prediction.Verdict switch
+    private IEnumerable<Finding> Access(SimulatedRequest? received, List<Hop> hops, TrafficStats seen)
+    {
+        var access = new AccessFindings(_facts, _source, seen);
+        if (received is not null && _ingress?.Host?.Permission is { } permission)
+            yield return access.Gateway(permission, received);
+        foreach (var hop in hops)
         {
-            true => Finding.Ok($"{name} allows it."),
-            null => Finding.Warning($"{name} allows it depending on: {string.Join(", ", prediction.Unknowns)}."),
-            _ when decision.Permissions is null =>
-                Finding.Error($"{name} denies it.", $"Run `konsulctl intention create --allow {_source} {destination}`."),
-            _ when request is null => Finding.Error($"{name} has L7 permissions, which deny TCP.", "Give the upstream an HTTP protocol."),
-            _ => Finding.Error($"{name} has no permission that allows {$"{request.Method} {request.Path}".Trim()}.", edit),
-        };
+            foreach (var (identity, decision) in _facts.Resolver.Decide(_source, hop.Target))
+                yield return access.Intention(identity, decision, hop.Request);
+        }
+    }
+
+    /// <param name="delivered">The part of <paramref name="seen"/> that passed an ingress gateway's own limits.</param>
+    private IEnumerable<Finding> Limits(SimulatedRequest? received, List<Hop> hops, TrafficStats seen, TrafficStats delivered)
+    {
+        var (total, atDestination) = (seen.Flags.GetValueOrDefault("RL"), delivered.Flags.GetValueOrDefault("RL"));
+        var gateway = _ingress is null ? null : new LimitFindings(_facts, _source, Path.Protocol).Of([received], total - atDestination);
+        if (gateway is { Details.Count: > 0 })
+            yield return gateway;
+        var rejected = gateway is { Status: Outcome.Error } ? atDestination : total;
+        foreach (var requests in from hop in hops from id in _facts.Aliases.IdentitiesOf(hop.Target.Service) group hop.Request by id)
+        {
+            yield return _facts.Sees.Service(requests.Key)
+                ? new LimitFindings(_facts, requests.Key, Path.Protocol).Of(requests, rejected)
+                : Finding.Skipped("This token may not read the destination's identity.");
+        }
     }
 
     private Finding Traffic(TrafficStats seen)
@@ -230,8 +277,14 @@ internal sealed class CallExplainer
         if (total == 0)
             return Finding.Skipped("No call ended in the last minute.");
         var summary = $"In the last minute {seen.Errors} of {total} calls failed and {seen.Denied} were denied.";
-        return seen.SuccessRate is null or >= 0.99 ? Finding.Ok(summary) : Finding.Warning(
-            flags.Length > 0 ? $"{summary} Response flags: {flags}." : $"{summary} The errors came from the app, not from a proxy.",
+        var refused = seen.Denied + seen.Flags.GetValueOrDefault("RL");
+        return seen.SuccessRate is null or >= 0.99 && refused <= 0.01 * total ? Finding.Ok(summary) : Finding.Warning(
+            flags.Length > 0 ? $"{summary} Response flags: {flags}."
+            : seen.Errors > 0 ? $"{summary} The errors came from the app, not from a proxy."
+            : summary,
             $"Run `konsulctl tap {_source} --to {_destination}` to see the requests.");
     }
+
+    /// <summary>One share of a route, the cluster that serves it, and the request that arrives there; null for TCP.</summary>
+    private sealed record Hop(RouteShare Share, ClusterTarget Target, SimulatedRequest? Request);
 }

@@ -50,6 +50,7 @@ internal sealed class DiagnosticsEndpoints(
             ("cluster", "datacenters", "Other datacenters respond", Operator(() => cluster.Datacenters(links))),
             ("proxies", "proxy-connections", "Every registered proxy is connected", Catalog(services.Connected)),
             ("proxies", "proxy-sync", "Proxies have accepted their configuration", Catalog(services.InSync)),
+            ("proxies", "proxy-settings", "Proxies can use all their settings", Catalog(services.Settings)),
             ("proxies", "proxy-versions", "Proxies run this server's version",
                 Catalog(() => services.Versions(ServerOptions.ProgramVersion))),
             ("proxies", "proxy-clocks", "The proxies' clocks agree with the servers'", Catalog(services.Clocks)),
@@ -100,23 +101,19 @@ internal sealed class DiagnosticsEndpoints(
         var (source, destination) = (Required("source"), Required("destination"));
         context.Access.Require(AclResource.Service, AclAccess.Read, source);
         context.Access.Require(AclResource.Service, AclAccess.Read, destination);
-        var (method, path) = (context.Query.Value("method").ToUpperInvariant(), context.Query.Value("path"));
-        if (!method.All(c => char.IsAsciiLetter(c) || c == '-'))
-            throw TrafficQuery.Invalid("method", method, "must be an HTTP method, such as GET");
-        if (path.Length > 0 && (path[0] != '/' || path.Any(c => char.IsControl(c) || c == ' ')))
-            throw TrafficQuery.Invalid("path", path, "must start with / and contain no spaces");
-
         await HasLeaderAsync(context);
+        var query = CallQuery.Read(context.Query, state.View);
         var facts = await FactsAsync(context);
-        var call = new CallExplainer(facts, source, destination);
+        var call = new CallExplainer(facts, source, destination, query);
         await ResolveAsync(facts, [call.Path], context.Aborted);
-        var steps = call.Explain(method, path, traffic.Snapshot(TimeSpan.FromMinutes(1))).ToList();
+        var steps = call.Explain(traffic.Snapshot(TimeSpan.FromMinutes(1))).ToList();
         var failed = steps.Where(s => s.Result.Status == Outcome.Error).Select(s => s.Name).FirstOrDefault();
         await context.JsonAsync(w =>
         {
             w.WriteStartObject();
             w.WriteString("Source", source);
             w.WriteString("Destination", destination);
+            w.WriteBoolean("Exact", query.IsExact);
             w.WriteBoolean("Success", failed is null);
             w.WriteString("FailedStep", failed);
             w.WriteObjects("Steps", steps, step =>

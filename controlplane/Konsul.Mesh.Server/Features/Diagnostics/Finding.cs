@@ -23,7 +23,7 @@ internal sealed record Finding(Outcome Status, string Message, string Fix = "")
     public static Finding Merge(IEnumerable<Finding> findings)
     {
         var all = findings.DistinctBy(f => f.Message).OrderByDescending(f => f.Status).ToList();
-        return all[0] with { Details = [.. all[0].Details, .. all.Skip(1).Take(10).Select(f => f.Message)] };
+        return all[0] with { Details = [.. all[0].Details, .. all.Skip(1).Take(10).SelectMany(f => f.Details.Prepend(f.Message))] };
     }
 
     /// <summary>The first few names, and how many more there are.</summary>

@@ -2,6 +2,7 @@ using Konsul.Mesh.Discovery.Diagnosis;
 using Konsul.Mesh.Discovery.Remote;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Server.Features.Traffic;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Acl;
@@ -16,6 +17,12 @@ internal sealed class MeshFacts(
 {
     /// <summary>Each suggestion scans the catalog.</summary>
     private const int MaxSuggestions = 200;
+
+    private static readonly string[] DescribingKinds =
+    [
+        ServiceDefaults.KindWord, ServiceRouter.KindWord, ServiceSplitter.KindWord, ServiceResolver.KindWord, RateLimit.KindWord,
+        IngressGateway.KindWord,
+    ];
 
     private readonly Dictionary<string, string?> _suggestions = [];
     private readonly ILookup<(string, string), StreamStatus> _streams =
@@ -58,6 +65,10 @@ internal sealed class MeshFacts(
         .. view.Catalog.Instances(service).Where(i => i.Kind is not (ServiceKind.Typical or ServiceKind.ConnectProxy)),
     ];
 
+    /// <summary>The proxies that receive a service's calls, including terminating gateways, which the token may not see.</summary>
+    public List<ServiceInstance> ReceiversOf(string service) =>
+        [.. ProxiesOf(service), .. GatewayLink.TerminatingInstances(view, service)];
+
     public StreamStatus? StreamOf(ServiceInstance proxy) => _streams[KeyOf(view, proxy.Node, proxy.Id)].LastOrDefault();
 
     /// <summary>Null unless it reports traffic.</summary>
@@ -80,6 +91,13 @@ internal sealed class MeshFacts(
     /// <summary>A sentence about a name that is not in the catalog.</summary>
     public string NotRegistered(string name) =>
         $"{name} is not registered in {Datacenter}{(Suggest(name) is { } meant ? $"; did you mean {meant}?" : ".")}";
+
+    /// <summary>About a service without instances that a config entry or a recent proxy names; null for an unknown name.</summary>
+    public string? NoInstances(string name) =>
+        reports.Any(r => r.Service == name) || DescribingKinds.Any(kind => view.Config.Find(kind, name) is not null)
+        || (view.Config.Find(ServiceIntentions.KindWord, name) is not null && sees.IntentionsOf(name) && Suggest(name) is null)
+            ? $"{name} has no instances in {Datacenter}."
+            : null;
 
     /// <summary>All records of a pod belong to its one sidecar.</summary>
     private static (string, string) KeyOf(StateView view, string node, string id) =>

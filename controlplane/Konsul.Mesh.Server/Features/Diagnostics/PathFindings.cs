@@ -108,7 +108,11 @@ internal sealed class PathFindings(MeshFacts facts)
     {
         var (service, reason) = (target.Service, Health(target).Reason);
         if (reason == EmptyReason.NotRegistered)
-            return Finding.Error(facts.NotRegistered(service), $"Correct the name, or start {service} with a sidecar.");
+        {
+            return facts.NoInstances(service) is { } known
+                ? Finding.Error(known, $"Start {service} with a sidecar.")
+                : Finding.Error(facts.NotRegistered(service), $"Correct the name, or start {service} with a sidecar.");
+        }
         var fix = reason switch
         {
             EmptyReason.NoSidecar =>

@@ -1,6 +1,8 @@
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Model.Versioning;
+using Konsul.Mesh.Wire.V1;
 
 namespace Konsul.Mesh.Server.Features.Diagnostics;
 
@@ -67,6 +69,18 @@ internal sealed class ProxyFindings(MeshFacts facts)
         select Finding.Warning(
             $"{facts.Names(failed)}: {failed.Key}", "Replace the files with a valid certificate and its key. No restart is needed.");
 
+    /// <summary>The settings that proxies cannot use. One is an error if it fails calls.</summary>
+    public IEnumerable<Finding> Unusable(IReadOnlyList<ServiceInstance> proxies, Func<UnusableSetting, bool> include) =>
+        from proxy in proxies
+        from error in facts.StreamOf(proxy)?.SettingErrors ?? []
+        where include(error) && facts.Sees.Service(error.Service)
+        group proxy by (Error: error, IsVisible: facts.Sees.Service(MeshFacts.ServiceOf(proxy))) into failed
+        let error = failed.Key.Error
+        let status = error.FailsCalls ? Outcome.Error : Outcome.Warning
+        select failed.Key.IsVisible
+            ? new Finding(status, $"{facts.Names(failed)} cannot use {error.Setting}: {error.Reason}", FixOf(error.Kind))
+            : new Finding(status, "A gateway that this token may not read cannot use a setting.", "Use a token with service:read on it.");
+
     public IEnumerable<Finding> RejectingNamespaceOf(string caller, IReadOnlyList<ServiceInstance> proxies)
     {
         var old = proxies.Where(p => facts.StreamOf(p)?.MissingFeatures.Contains(ProxyFeatures.Namespaces) == true).ToList();
@@ -95,4 +109,16 @@ internal sealed class ProxyFindings(MeshFacts facts)
         select Finding.Warning(
             $"The last connection from {facts.Names(failed)} to its app failed: {failed.Key}",
             "Start the app, or correct the port that its sidecar forwards to.");
+
+    private static string FixOf(string kind) => kind switch
+    {
+        SettingError.AccessLog => "Create the directory and let the proxy write to it, or correct the path.",
+        SettingError.Certificate => "Put valid PEM files there, or correct the paths in the gateway's entry. No restart is needed.",
+        SettingError.Jwks => "Make the JWKS available to the proxy, or correct JSONWebKeySet in the jwt-provider entry.",
+        SettingError.Port => "Choose another port, or free this one and restart the proxy.",
+        SettingError.Redis => "Give the proxies a working `--redis`, or set the limit's Mode to local.",
+        SettingError.Restart => "Restart the proxy.",
+        SettingError.Tracing => "Start the collector, or correct its endpoint and protocol.",
+        _ => "Read the proxy's log.",
+    };
 }

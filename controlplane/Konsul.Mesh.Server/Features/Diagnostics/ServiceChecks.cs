@@ -1,6 +1,7 @@
 using Konsul.Mesh.Discovery.Diagnosis;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.ConfigEntries;
+using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.State.Catalog;
 
 namespace Konsul.Mesh.Server.Features.Diagnostics;
@@ -32,6 +33,13 @@ internal sealed class ServiceChecks(MeshFacts facts, Func<string, bool> includes
         Each(_proxies.Disconnected).Concat(_proxies.Misdirected() is { } found ? [found.About("HTTP port")] : []);
 
     public IEnumerable<Finding> InSync() => Each(_proxies.OutOfSync);
+
+    /// <summary>Leaves to <see cref="Redis"/> what it finds in the traffic reports.</summary>
+    public IEnumerable<Finding> Settings() => Each(proxies =>
+    {
+        var hasRedisFinding = _proxies.UnreachableRedis(proxies).Concat(RedisSetup(proxies)).Any();
+        return _proxies.Unusable(proxies, e => e.Kind != SettingError.Redis || !hasRedisFinding);
+    });
 
     public IEnumerable<Finding> Certificates(TimeSpan leafTtl) =>
         Each(proxies => _proxies.Expiring(proxies, TimeSpan.FromTicks(Math.Min(leafTtl.Ticks / 10, TimeSpan.TicksPerHour))))

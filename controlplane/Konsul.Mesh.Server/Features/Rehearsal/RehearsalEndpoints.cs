@@ -71,11 +71,17 @@ internal sealed class RehearsalEndpoints(
 
         var view = await queries.ViewAsync(context);
         var (window, calls) = traffic.Calls(TrafficQuery.Window(context));
-        var observed = new Observation(calls, view, context.Access);
+        var observed = new Observation([.. calls.Select(Suggestion.AsAttempted)], view, context.Access);
         var identities = only is null ? [] : new ServiceAliases(view).Behind(only, context.Sees);
         var suggestion = new Suggestion(new MeshPolicy(view, defaultAction == IntentionAction.Allow), observed);
         foreach (var destination in observed.Calls.Keys.Where(IsRequested))
             suggestion.Add(destination, l7);
+        foreach (var (source, service) in traffic.Undelivered(window.From))
+        {
+            foreach (var destination in SidecarPolicy.Identities(view, service).Where(IsRequested))
+                suggestion.NoteUndelivered(source, destination, l7);
+        }
+
         suggestion.Notes.UnionWith(observed.Plaintext.Where(IsRequested).Select(Observation.PlaintextNote));
         var isFiltered = only is null && !ReadsAll(context, context.Namespace);
         window = WithGaps(window.About(service => MayEnforce(view, service, IsRequested)), context, isFiltered, []);

@@ -17,6 +17,9 @@ internal sealed class Suggestion(MeshPolicy current, Observation observed)
 {
     private readonly MeshPolicy _defaultDeny = new(current.View, defaultAllow: false);
 
+    /// <summary>Notes on where the entry being built allows more than was observed.</summary>
+    private readonly List<string> _excess = [];
+
     /// <summary>As JSON.</summary>
     public List<byte[]> Entries { get; } = [];
 
@@ -24,22 +27,44 @@ internal sealed class Suggestion(MeshPolicy current, Observation observed)
 
     public SortedSet<string> Notes { get; } = new(StringComparer.Ordinal);
 
+    /// <summary>A call that found no endpoint has no count, but needs an intention once its destination is up.</summary>
+    public static ObservedCall AsAttempted(ObservedCall call) =>
+        call is { Allowed: 0, Denied: 0, ReportedByDestination: false } ? call with { Allowed = 1 } : call;
+
+    /// <summary>Notes that a source could not deliver some requests.</summary>
+    public void NoteUndelivered(string source, string destination, bool l7)
+    {
+        var calls = observed.Calls.GetValueOrDefault(destination, []).FindAll(c => c.Source == source);
+        var failed = $"Calls from {source} failed because {destination} was unavailable";
+        if (l7 && calls.Exists(c => c.ReportedByDestination))
+            Notes.Add($"{failed}. Their paths may be missing: repeat them and suggest again.");
+        else if (calls.Exists(c => !c.ReportedByDestination))
+            Notes.Add($"{failed}. They count as observed.");
+    }
+
     /// <param name="destination">One with observed calls.</param>
     /// <param name="l7">Whether to allow only the observed methods and paths.</param>
-    public void Add(string destination, bool l7)
+    /// <param name="usePatterns">Whether paths may be regular expressions.</param>
+    public void Add(string destination, bool l7, bool usePatterns = true)
     {
-        var (skipped, entry) = (Skipped.Count, Build(destination, l7));
+        _excess.Clear();
+        var (skipped, entry) = (Skipped.Count, Build(destination, l7, usePatterns));
         if (entry.Sources.IsEmpty)
             return;
         var json = EntryContent.Of(entry);
         if (Problem(json) is not { } problem)
         {
             Entries.Add(json);
+            Notes.UnionWith(_excess);
             return;
         }
 
         Skipped.RemoveRange(skipped, Skipped.Count - skipped);
-        if (l7)
+        if (l7 && usePatterns)
+        {
+            Add(destination, l7, usePatterns: false);
+        }
+        else if (l7)
         {
             Notes.Add($"{destination} is not narrowed to methods and paths: {problem}.");
             Add(destination, l7: false);
@@ -63,7 +88,7 @@ internal sealed class Suggestion(MeshPolicy current, Observation observed)
         }
     }
 
-    private ServiceIntentions Build(string destination, bool l7)
+    private ServiceIntentions Build(string destination, bool l7, bool usePatterns)
     {
         var entry = EntryOf(destination) ?? new ServiceIntentions { Name = destination };
         var intentions = current.View.Intentions.ForDestination(destination);
@@ -84,7 +109,7 @@ internal sealed class Suggestion(MeshPolicy current, Observation observed)
                 continue;
             var decisive = intentions.FirstOrDefault(i => i.Matches(edge.Key, destination));
             used.Add(decisive?.DestinationName == destination ? decisive.SourceName : "");
-            if (SourceOf(entry, decisive, [.. calls[true]], l7) is { } source)
+            if (SourceOf(entry, decisive, [.. calls[true]], l7, usePatterns) is { } source)
                 sources[source.Name] = source;
         }
 
@@ -95,13 +120,15 @@ internal sealed class Suggestion(MeshPolicy current, Observation observed)
                 Skipped.Add((source.Name, destination, isUsed ? "replaced by its observed callers" : "unused, so removed"));
             else if (source.Action != "deny" && !isUsed)
                 Notes.Add($"The intention {source.Name} => {destination} was not used, but is kept because removing it could allow more.");
+            else if (source.Action != "deny" && Intention.IsWildcard(source.Name))
+                _excess.Add($"The intention {source.Name} => {destination} is kept, and allows callers that were not observed.");
         }
 
         return entry with { Sources = [.. sources.Values] };
     }
 
     /// <summary>The source that allows one service's calls; null if the intention that decides now remains and suffices.</summary>
-    private SourceIntention? SourceOf(ServiceIntentions entry, Intention? decisive, List<ObservedCall> calls, bool l7)
+    private SourceIntention? SourceOf(ServiceIntentions entry, Intention? decisive, List<ObservedCall> calls, bool l7, bool usePatterns)
     {
         var (name, destination) = (calls[0].Source, entry.Name);
         var source = entry.Sources.FirstOrDefault(s => s.Name == name) ?? new SourceIntention { Name = name };
@@ -116,6 +143,8 @@ internal sealed class Suggestion(MeshPolicy current, Observation observed)
         var inherited = entry.Jwt is null && decisive is not { Permissions.IsEmpty: true } ? jwt : null;
         if (decisive is { Permissions.IsEmpty: false })
         {
+            if (l7 && decisive.Permissions.Any(p => p.Action == "allow"))
+                _excess.Add($"{name} => {destination} keeps its permissions, which may allow more than was observed.");
             calls = calls.FindAll(c => Predict(current, c).MayAllowMoreThan(Predict(_defaultDeny, c)));
             return calls.Count == 0 ? null : source with { Permissions = [.. decisive.Permissions, .. Permissions(l7)] };
         }
@@ -127,9 +156,9 @@ internal sealed class Suggestion(MeshPolicy current, Observation observed)
             return null;
         }
 
-        var obstacle = !l7 || calls.TrueForAll(c => Observation.RequestOf(c) is null) ? null
+        var obstacle = !l7 || (!isHttp && calls.TrueForAll(c => Observation.RequestOf(c) is null)) ? null
             : !isHttp ? "its service-defaults declare no HTTP protocol"
-            : calls.Exists(c => Observation.RequestOf(c) is null) ? $"{name} also opened TCP connections"
+            : calls.Exists(c => Observation.RequestOf(c) is null) ? $"{name} opened TCP connections"
             : calls.Find(c => Observation.RequestOf(c) == PartialRequest.Any) is { } unknown ? $"for {name}, {observed.WhyPartial(unknown)}"
             : "";
         if (obstacle is { Length: > 0 })
@@ -138,9 +167,16 @@ internal sealed class Suggestion(MeshPolicy current, Observation observed)
             ? source with { Action = "", Permissions = [.. Permissions(obstacle == "")] }
             : source with { Action = "allow" };
 
-        IEnumerable<IntentionPermission> Permissions(bool narrow) =>
-            PermissionSuggestion.Allowing(narrow ? calls.Select(Observation.RequestOf).OfType<PartialRequest>() : [PartialRequest.Any])
-                .Select(p => p with { Jwt = inherited });
+        IEnumerable<IntentionPermission> Permissions(bool narrow)
+        {
+            var requests = narrow ? calls.Select(Observation.RequestOf).OfType<PartialRequest>() : [PartialRequest.Any];
+            foreach (var permission in PermissionSuggestion.Allowing(requests, usePatterns))
+            {
+                if (l7 && PermissionSuggestion.Excess(permission.Http!) is { } excess)
+                    _excess.Add($"{name} => {destination} allows more than was observed: {excess}");
+                yield return permission with { Jwt = inherited };
+            }
+        }
     }
 
     private static CallPrediction Predict(MeshPolicy policy, ObservedCall call) =>

@@ -68,6 +68,7 @@ internal sealed class CallSet(MemoryAccount account)
         var counted = Math.Max(into.Allowed, 0) + Math.Max(call.Allowed, 0);
         into.Allowed = counted > 0 ? Math.Min(counted, Most) : Math.Min(into.Allowed, call.Allowed);
         into.Denied = Math.Min(into.Denied + call.Denied, Most);
+        into.UndeliveredMs = Math.Max(into.UndeliveredMs, call.UndeliveredMs);
         (into.FirstMs, into.LastMs) = (Math.Min(into.FirstMs, call.FirstMs), Math.Max(into.LastMs, call.LastMs));
     }
 

@@ -15,7 +15,7 @@ internal sealed class TrafficSnapshot(
     Dictionary<string, (long From, long To)> coverage, ServiceAliases aliases)
 {
     /// <summary>Response flags of requests that the destination's proxy never saw.</summary>
-    private static readonly string[] NeverArrived = ["UH", "NR", "UO", "UF"];
+    public static readonly string[] NeverArrived = ["UH", "NR", "UO", "UF"];
 
     private readonly long _now = window.To.ToUnixTimeMilliseconds();
 

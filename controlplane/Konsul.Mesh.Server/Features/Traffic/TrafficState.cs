@@ -119,7 +119,7 @@ internal sealed class TrafficState
         foreach (var edge in page.Edges)
         {
             foreach (var call in edge.Calls)
-                (call.FirstMs, call.LastMs) = (Local(call.FirstMs), Local(call.LastMs));
+                (call.FirstMs, call.LastMs, call.UndeliveredMs) = (Local(call.FirstMs), Local(call.LastMs), Local(call.UndeliveredMs));
             if (!TryImport(edge, Local(edge.BaseMs)))
                 Gaps.Add(TrafficGap.Overflow, edge.Owner, Since, Local(page.NowMs));
         }
@@ -163,7 +163,12 @@ internal sealed class TrafficState
 
         // The rest has no known path: connections, what the source saw, and calls beyond a limit.
         if (allowed > 0 || denied > 0 || open > 0 || neverSent > 0)
-            calls.Add(Call("", "", edge.Protocol != Protocol.Tcp, Math.Max(allowed, 0), Math.Max(denied, 0)), open > 0);
+        {
+            var rest = Call("", "", edge.Protocol != Protocol.Tcp, Math.Max(allowed, 0), Math.Max(denied, 0));
+            rest.UndeliveredMs = !edge.Inbound && TrafficSnapshot.NeverArrived.Any(edge.Flags.ContainsKey) ? end : 0;
+            calls.Add(rest, open > 0);
+        }
+
         return true;
 
         StoredCall Call(string method, string path, bool prefix, long allowed, long denied) =>

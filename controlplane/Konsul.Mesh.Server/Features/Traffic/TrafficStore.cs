@@ -108,6 +108,11 @@ internal sealed class TrafficStore(TrafficSettings settings, string datacenter, 
         }
     }
 
+    /// <summary>The edges with requests that their source could not deliver after a time, whose paths no proxy reports.</summary>
+    public HashSet<(string Source, string Destination)> Undelivered(DateTimeOffset after) => Locked(() => _state.Calls
+        .Where(e => e.Key.Protocol != Protocol.Tcp && e.Value.Calls.Any(c => c.UndeliveredMs > after.ToUnixTimeMilliseconds()))
+        .Select(e => (e.Key.Source, e.Key.Destination)).ToHashSet());
+
     /// <summary>Call every few seconds, so that a proxy that comes and goes without reporting leaves a gap.</summary>
     public void Maintain()
     {

@@ -130,8 +130,7 @@ internal sealed class RequestContext : ProxyRequest
         var normal = Connection.Listener.Model.Normalizer;
         Carrier?.BeginRequest(HeaderRules.IsLast(request) ? ConnectionState.HalfCloseGrace : TimeSpan.Zero);
         _target = HeaderRules.Ambiguity(request) is { } ambiguity ? NormalizedTarget.Invalid(ambiguity)
-            : normal.TryClean(headers) ? normal.Normalize(OriginalTarget?.Equivalent ?? request.RawTarget)
-            : NormalizedTarget.Invalid("header names must not contain '_'");
+            : normal.Normalize(OriginalTarget?.Equivalent ?? request.RawTarget, headers);
         request.RawTarget = Target.Text;
         Body.Begin(Http);
         Begin();

@@ -74,6 +74,8 @@ public sealed class CheckTests(AclServer acl) : IClassFixture<AclServer>
     [InlineData("source=a%20b&destination=api", "Invalid source")]
     [InlineData("source=web&destination=api&path=orders", "must start with /")]
     [InlineData("source=web&destination=api&method=G%0aT", "must be an HTTP method")]
+    [InlineData("source=web&destination=api&header=x", "must be NAME:VALUE")]
+    [InlineData("source=web&destination=api&jwt=unknown", "Invalid jwt")]
     public async Task Explain_BadParameter_NamesIt(string query, string cause)
     {
         var reply = await acl.AsAsync(AclServer.Root, "GET", $"/v1/mesh/explain?{query}");

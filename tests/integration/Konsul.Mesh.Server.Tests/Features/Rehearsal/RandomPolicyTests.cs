@@ -100,6 +100,29 @@ public sealed class RandomPolicyTests
         }
     }
 
+    [Fact]
+    public void Suggest_AllowsAnUnobservedRequest_SaysSo()
+    {
+        var noted = 0;
+        for (var seed = 0; seed < Seeds; seed++)
+        {
+            var random = new Random(seed);
+            var (current, seen) = (RandomPolicy(random), RandomRequest(random));
+            var suggestion = Suggest(current, l7: true, Report(random, seen, Enforce(current, seen)));
+            var strict = current.With(suggestion.Entries).DefaultDeny();
+            var excess = Enumerable.Range(0, 100).Select(_ => RandomRequest(random) with { Destination = seen.Destination })
+                .FirstOrDefault(r => (r.Source, r.Method, r.Path) != (seen.Source, seen.Method, seen.Path) && Enforce(strict, r));
+
+            if (suggestion.Entries.Count > 0 && excess is not null)
+            {
+                Assert.True(suggestion.Notes.Count > 0, $"seed {seed}: after {seen}, {excess} is allowed without a note");
+                noted++;
+            }
+        }
+
+        Assert.InRange(noted, 10, Seeds);
+    }
+
     private static bool Enforce(MeshPolicy policy, Request request)
     {
         var decision = policy.For(request.Destination).Decide(request.Source);

@@ -26,7 +26,21 @@ public sealed class SuggestionTests
 
         Assert.Equal(
             "[{'Name':'web','Permissions':[{'Action':'allow','HTTP':{'PathExact':'/a','Methods':['GET','POST']}},"
-            + "{'Action':'allow','HTTP':{'PathPrefix':'/b/','Methods':['GET']}},{'Action':'allow','HTTP':{'PathPrefix':'/c/'}}]}]",
+            + "{'Action':'allow','HTTP':{'PathPrefix':'/b/','Methods':['GET']}},{'Action':'allow','HTTP':{'PathRegex':'/c/d(;[^/]*)?'}}]}]",
+            SourcesOf(suggestion));
+        Assert.Equal(
+            ["GET on every path that starts with /b/", "every method on every path that matches /c/d(;[^/]*)?"],
+            suggestion.Notes.Select(n => n.Split("web => api allows more than was observed: ")[1]));
+    }
+
+    [Fact]
+    public void Add_SessionIdsInAPath_AllowsOnlyThatPath()
+    {
+        var suggestion = Suggest(
+            Policy(true, AllHttp), l7: true, Call("web", "api", "GET /cart;jsessionid=1"), Call("web", "api", "GET /cart;jsessionid=2"));
+
+        Assert.Equal(
+            "[{'Name':'web','Permissions':[{'Action':'allow','HTTP':{'PathRegex':'/cart(;[^/]*)?','Methods':['GET']}}]}]",
             SourcesOf(suggestion));
     }
 

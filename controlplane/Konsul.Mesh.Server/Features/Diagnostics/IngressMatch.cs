@@ -1,0 +1,29 @@
+using Konsul.Mesh.Discovery.Diagnosis;
+using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.Chains;
+using Konsul.Mesh.Model.Snapshots;
+
+namespace Konsul.Mesh.Server.Features.Diagnostics;
+
+/// <summary>How an ingress gateway's listener takes a request for one service.</summary>
+/// <param name="Listener">The one that the path starts at.</param>
+/// <param name="Authority">The request's Host header.</param>
+/// <param name="Host">Null if the authority leads to another service, or to none.</param>
+internal sealed record IngressMatch(IngressPort Listener, string Authority, IngressHost? Host)
+{
+    /// <param name="authority">Null assumes the service's first host.</param>
+    /// <returns>Null if no listener serves the path.</returns>
+    public static IngressMatch? Of(IEnumerable<IngressPort> listeners, UpstreamPath path, string? authority)
+    {
+        if (listeners.FirstOrDefault(l => l.Port == path.IngressPort) is not { } listener
+            || listener.Hosts.FirstOrDefault(h => h.Cluster == path.Clusters[0].Name) is not { } first)
+        {
+            return null;
+        }
+
+        var found = authority is null || listener.Protocol == ServiceProtocol.Tcp
+            ? first
+            : new HostTable<IngressHost>(listener.Hosts.ToDictionary(h => h.Host)).Find(HostName.Of(authority));
+        return new IngressMatch(listener, authority ?? first.Host, found?.Cluster == first.Cluster ? found : null);
+    }
+}
