@@ -103,7 +103,7 @@ internal sealed class CallExplainer
     {
         var host = _ingress?.Authority ?? (Path.Listener.Contains(':') ? Path.Listener : _destination);
         var request = SimulatedRequest.Of(_query, host).Normalize(_facts.Resolver.Normalizer, _source);
-        return _ingress is null ? request : request.Set("X-Forwarded-Proto", _ingress.Listener.Tls is null ? "http" : "https");
+        return _ingress is null ? request : request.Over(_ingress.Listener.Tls is null ? "http" : "https");
     }
 
     private Finding Source()

@@ -23,7 +23,8 @@ internal sealed record IngressMatch(IngressPort Listener, string Authority, Ingr
 
         var found = authority is null || listener.Protocol == ServiceProtocol.Tcp
             ? first
-            : new HostTable<IngressHost>(listener.Hosts.ToDictionary(h => h.Host)).Find(HostName.Of(authority));
+            : new HostTable<IngressHost>(listener.Hosts.ToDictionary(h => h.Host))
+                .Find(HostName.Of(authority), HostName.PortOf(authority, listener.Tls is not null));
         return new IngressMatch(listener, authority ?? first.Host, found?.Cluster == first.Cluster ? found : null);
     }
 }

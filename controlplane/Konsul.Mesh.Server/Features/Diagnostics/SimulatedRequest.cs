@@ -56,7 +56,8 @@ internal sealed record SimulatedRequest(CallQuery Query, ChainHttpRequest Http)
     {
         var matched = rule.Match?.PathExact is { Length: > 0 } exact ? exact : rule.Match?.PathPrefix ?? "";
         var path = rule.PrefixRewrite.Length > 0 ? RequestPath.Rewrite(Http.Path, matched, rule.PrefixRewrite) : Http.Path;
-        return (this with { Http = Http with { Target = path + Http.Target[Http.Path.Length..] } }).Edit(share.RequestHeaders);
+        var sent = Http with { Target = path + Http.Target[Http.Path.Length..], Scheme = "http" };
+        return (this with { Http = sent }).Edit(share.RequestHeaders);
     }
 
     /// <summary>The request as an ingress gateway routes it: without the JWT that it verified, unless that is forwarded.</summary>
@@ -80,6 +81,8 @@ internal sealed record SimulatedRequest(CallQuery Query, ChainHttpRequest Http)
         var providers = new HashSet<string>();
         var request = new PermissionRequest(Http.Method, Http.Path, RequestPath.MostPermissive(Http.Path))
         {
+            Scheme = Http.Scheme,
+            Query = Http.Target[Http.Path.Length..],
             Tokens = name =>
             {
                 providers.Add(name);
@@ -103,7 +106,10 @@ internal sealed record SimulatedRequest(CallQuery Query, ChainHttpRequest Http)
         return new RouteMatcher(match).Matches(Http);
     }
 
-    public SimulatedRequest Set(string name, string value) => Remove(name).Add(name, value);
+    /// <summary>The request as an ingress gateway's listener receives it.</summary>
+    public SimulatedRequest Over(string scheme) => (this with { Http = Http with { Scheme = scheme } }).Set("X-Forwarded-Proto", scheme);
+
+    private SimulatedRequest Set(string name, string value) => Remove(name).Add(name, value);
 
     private SimulatedRequest Add(string name, string value) =>
         this with { Http = Http with { Headers = [.. Http.Headers, new(name, value)] } };

@@ -1,7 +1,7 @@
 using System.Net;
 using Konsul.Mesh.Model.Authorization;
-using Konsul.Mesh.Model.Headers;
 using Konsul.Mesh.Model.Chains;
+using Konsul.Mesh.Model.Headers;
 using Konsul.Mesh.Proxy.Core.Authorization;
 using Konsul.Mesh.Proxy.Core.Clusters;
 using Konsul.Mesh.Proxy.Core.Configuration;

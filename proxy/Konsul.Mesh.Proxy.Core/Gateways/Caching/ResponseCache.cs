@@ -1,3 +1,4 @@
+using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 using Konsul.Mesh.Proxy.Core.HttpRules;
 using Konsul.Mesh.Proxy.Core.Listeners.Ingress;

@@ -58,6 +58,7 @@ internal sealed class IngressPipeline(
         ForwardedHeaders.Apply(request.EditHeaders(), client, port.Tls is not null, Services.Options.TrustedHops);
         if (await rateLimiter.TakeAsync(request) is { } limited)
         {
+            request.Cluster = service.Cluster;
             return Reject(request, LocalReply.RateLimited(limited));
         }
 

@@ -1,5 +1,5 @@
 using System.Net.Security;
-using Konsul.Mesh.Proxy.Core.HttpRules;
+using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Proxy.Core.Identity;
 
 namespace Konsul.Mesh.Proxy.Core.Listeners.Ingress;
@@ -13,11 +13,8 @@ internal sealed record IngressModel(HostTable<IngressService> Hosts, IngressTls?
 
     /// <param name="authority">The Host header. Without a port, it has the scheme's.</param>
     /// <param name="name">Replaces the authority's host name.</param>
-    public IngressService? Find(string? authority, string? name = null)
-    {
-        var digits = authority.AsSpan(authority.AsSpan().LastIndexOf(':') + 1);
-        return Hosts.Find(HostName.Of(name ?? authority), ushort.TryParse(digits, out var port) ? port : Tls is null ? 80 : 443);
-    }
+    public IngressService? Find(string? authority, string? name = null) =>
+        Hosts.Find(HostName.Of(name ?? authority), HostName.PortOf(authority, Tls is not null));
 
     /// <param name="name">The client's SNI, or empty.</param>
     public SslStreamCertificateContext? CertificateOf(string name) =>

@@ -1,4 +1,4 @@
-using Konsul.Mesh.Proxy.Core.Listeners.Ingress;
+using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.TestKit;
 
 namespace Konsul.Mesh.Proxy.Core.Tests.Listeners;

@@ -1,7 +1,7 @@
-namespace Konsul.Mesh.Proxy.Core.HttpRules;
+namespace Konsul.Mesh.Model.Chains;
 
 /// <summary>A Host or :authority as routes are keyed: lower case, without port and trailing dot (CVE-2021-39155).</summary>
-internal static class HostName
+public static class HostName
 {
     public static string Of(string? authority)
     {
@@ -18,4 +18,8 @@ internal static class HostName
 
         return host.TrimEnd('.').ToString().ToLowerInvariant();
     }
+
+    /// <summary>The authority's port, or else the scheme's.</summary>
+    public static int PortOf(string? authority, bool isTls) =>
+        ushort.TryParse(authority.AsSpan(authority.AsSpan().LastIndexOf(':') + 1), out var port) ? port : isTls ? 443 : 80;
 }

@@ -1,7 +1,7 @@
-namespace Konsul.Mesh.Proxy.Core.Listeners.Ingress;
+namespace Konsul.Mesh.Model.Chains;
 
 /// <summary>Matches a host: the exact name, else the longest "*.domain", else the longest "name.*", else "*".</summary>
-internal sealed class HostTable<T>(IReadOnlyDictionary<string, T> byHost)
+public sealed class HostTable<T>(IReadOnlyDictionary<string, T> byHost)
     where T : class
 {
     private const string Any = "*";
