@@ -4,6 +4,8 @@ using System.Text.Json.Nodes;
 using Konsul.Mesh.Cli.ConfigFiles;
 using Konsul.Mesh.Cli.Output;
 using Konsul.Mesh.Model.Chains;
+using Konsul.Mesh.Model.ConfigEntries;
+using Konsul.Mesh.Model.Warnings;
 
 namespace Konsul.Mesh.Cli.Commands;
 
@@ -32,6 +34,11 @@ internal static class ValidateCommand
         if (problems.Count == 0 && ConfigGraph.Problem(entries) is { } together)
         {
             problems.Add(together);
+        }
+
+        foreach (var entry in ConfigEntryReader.Kinds.SelectMany(entries.OfKind))
+        {
+            run.Environment.WarnAbout(entry, SettingWarnings.Of(entry, entries));
         }
 
         return Task.FromResult(new CommandResult

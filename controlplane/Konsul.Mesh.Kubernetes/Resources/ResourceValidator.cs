@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Konsul.Mesh.Kubernetes.Webhooks;
+using Konsul.Mesh.Model.Warnings;
 
 namespace Konsul.Mesh.Kubernetes.Resources;
 
@@ -18,7 +19,11 @@ internal sealed class ResourceValidator(string releaseNamespace) : IAdmissionVal
         if (kind is null || request.Object is null || (request.OldObject is { } old && JsonNode.DeepEquals(spec, old["spec"])))
             return Task.FromResult(AdmissionResult.Allowed);
         var id = new ResourceId(kind, request.Namespace, request.Object["metadata"]?["name"]?.ToString() ?? request.Name);
-        var problem = new ParsedResource(id, spec as JsonObject, releaseNamespace).Problem;
-        return Task.FromResult(problem is null ? AdmissionResult.Allowed : AdmissionResult.Denied(problem.Message));
+        var parsed = new ParsedResource(id, spec as JsonObject, releaseNamespace);
+        return Task.FromResult(
+            parsed.Problem is { } problem ? AdmissionResult.Denied(problem.Message)
+            : parsed.Entry is { } entry && SettingWarnings.Of(entry).Select(w => $"{w}").ToList() is [_, ..] warnings
+                ? new AdmissionResult { Warnings = warnings }
+            : AdmissionResult.Allowed);
     }
 }

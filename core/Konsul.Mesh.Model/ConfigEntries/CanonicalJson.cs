@@ -14,7 +14,8 @@ namespace Konsul.Mesh.Model.ConfigEntries;
 /// counts as not given; durations may be Go text or nanoseconds.
 /// </summary>
 /// <param name="entryName">The qualified name of the config entry being read; null for JSON that has no namespaces.</param>
-internal sealed class CanonicalJson(Utf8JsonWriter writer, string? entryName = null)
+/// <param name="dropped">Receives the durations that round to zero, which means unset.</param>
+internal sealed class CanonicalJson(Utf8JsonWriter writer, string? entryName = null, List<SettingWarning>? dropped = null)
 {
     private static readonly ConcurrentDictionary<JsonTypeInfo, Dictionary<string, JsonPropertyInfo>> Members = new();
 
@@ -179,6 +180,11 @@ internal sealed class CanonicalJson(Utf8JsonWriter writer, string? entryName = n
             writer.WriteStringValue(DurationConverter.TryRead(ref reader, out var value)
                 ? DurationText.Format(value)
                 : throw Wrong(ref reader, path, "a duration (\"10s\" or nanoseconds) between 0 and 100 years"));
+            if (value == TimeSpan.Zero
+                && (token == JsonTokenType.Number ? reader.GetInt64() > 0 : reader.GetString().AsSpan().ContainsAnyInRange('1', '9')))
+            {
+                dropped?.Add(new(path, $"has no effect below 100ns: {SettingWarning.UnitAdvice}"));
+            }
         }
         else if (plain == typeof(DateTimeOffset))
         {

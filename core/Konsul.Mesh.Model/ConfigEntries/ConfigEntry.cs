@@ -26,4 +26,7 @@ public abstract record ConfigEntry
 
     [JsonPropertyOrder(3)]
     public ulong ModifyIndex { get; init; }
+
+    /// <summary>What the input had and this entry lacks. It is neither stored nor sent.</summary>
+    internal ImmutableArray<SettingWarning> DroppedSettings { get; init; } = [];
 }

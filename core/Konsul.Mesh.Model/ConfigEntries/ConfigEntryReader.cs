@@ -124,17 +124,21 @@ public static class ConfigEntryReader
         var reader = new Utf8JsonReader(json, new JsonReaderOptions { MaxDepth = MaxDepth });
         reader.Read();
         var (own, name) = IsNamespaced(kind.Word) ? CanonicalJson.ReadReference(reader, nameof(ConfigEntry.Name), "") : ("", "");
-        return (ConfigEntry)Decode(json, kind.Type, "", name.Length == 0 ? "" : QualifiedName.Of(own.Length > 0 ? own : ns, name));
+        var qualified = name.Length == 0 ? "" : QualifiedName.Of(own.Length > 0 ? own : ns, name);
+        var dropped = new List<SettingWarning>();
+        var entry = (ConfigEntry)Decode(json, kind.Type, "", qualified, dropped);
+        return dropped.Count == 0 ? entry : entry with { DroppedSettings = [.. dropped] };
     }
 
-    private static object Decode(ReadOnlySpan<byte> json, JsonTypeInfo type, string path, string? entryName = null)
+    private static object Decode(
+        ReadOnlySpan<byte> json, JsonTypeInfo type, string path, string? entryName = null, List<SettingWarning>? dropped = null)
     {
         var canonical = new ArrayBufferWriter<byte>(json.Length + 16);
         var reader = new Utf8JsonReader(json, new JsonReaderOptions { MaxDepth = MaxDepth });
         reader.Read();
         using (var writer = new Utf8JsonWriter(canonical, new JsonWriterOptions { SkipValidation = true }))
         {
-            new CanonicalJson(writer, entryName).Write(ref reader, type, path);
+            new CanonicalJson(writer, entryName, dropped).Write(ref reader, type, path);
         }
 
         if (reader.Read())

@@ -128,7 +128,7 @@ public static class ConfigEntryWriter
         }
     }
 
-    private static bool IsEmpty(object? value) => value switch
+    internal static bool IsEmpty(object? value) => value switch
     {
         null or "" or false or 0 or 0L or 0UL => true,
         TimeSpan span => span == TimeSpan.Zero,

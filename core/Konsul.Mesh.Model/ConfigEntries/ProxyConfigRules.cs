@@ -86,6 +86,8 @@ public static class ProxyConfigRules
         SupportedSettings.Reject(logs is { Enabled: true }, "Proxy.AccessLogs", "set AccessLogs in proxy-defaults");
     }
 
+    internal static bool IsIgnored(string key) => HarmlessProxyKeys.Contains(key);
+
     internal static void CheckDefaults(IReadOnlyDictionary<string, JsonElement> config)
     {
         foreach (var key in (string[])["bind_address", "bind_port"])

@@ -1,6 +1,5 @@
 using Konsul.Mesh.Http.Messages;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
-using Konsul.Mesh.Model.Headers;
 using Konsul.Mesh.Proxy.Core.HttpRules;
 
 namespace Konsul.Mesh.Proxy.Core.Routing;
@@ -20,9 +19,9 @@ internal sealed class HeaderStep
 
     private HeaderStep(HeaderModifiers edits)
     {
-        _remove = [.. edits.Remove.Where(EditableHeaders.Contains)];
-        _set = [.. edits.Set.Where(e => EditableHeaders.Contains(e.Key))];
-        _add = [.. edits.Add.Where(e => EditableHeaders.Contains(e.Key))];
+        _remove = [.. edits.Remove.Where(HeaderModifiers.IsEditable)];
+        _set = [.. edits.Set.Where(e => HeaderModifiers.IsEditable(e.Key))];
+        _add = [.. edits.Add.Where(e => HeaderModifiers.IsEditable(e.Key))];
         IsVerbatim = _remove.Concat(_set.Concat(_add).Select(e => e.Key))
                 .All(name => HttpSyntax.IsToken(name) && !Significant.Contains(name) && !HeaderRules.IsHopByHop(name))
             && _set.Concat(_add).All(e => e.Value is [not ' ', ..] and [.., not ' ']

@@ -79,6 +79,18 @@ public sealed class ConfigVerbTests : IAsyncLifetime
         Assert.Empty(_server.Requests);
     }
 
+    [Theory]
+    [InlineData("a.yaml", "Kind: service-resolver\nName: web\nRequestTimeout: 30\n")]
+    [InlineData("a.hcl", "kind = \"service-resolver\"\nname = \"web\"\nrequest_timeout = 30\n")]
+    [InlineData("a.json", """{"Kind": "service-resolver", "Name": "web", "RequestTimeout": 30000}""")]
+    public async Task Validate_DurationWithoutUnit_WarnsAndSucceeds(string name, string text)
+    {
+        var run = await RunAsync("validate", File(name, text));
+
+        Assert.Equal((0, ""), (run.Code, run.Out));
+        Assert.Matches("^konsulctl: warning: service-resolver/web: RequestTimeout .*a bare number is nanoseconds", run.Error);
+    }
+
     [Fact]
     public async Task Validate_Folder_TellsEveryProblemAndTheCommonOnes()
     {

@@ -6,6 +6,7 @@ using Konsul.Mesh.Cli.Output;
 using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.ConfigFiles;
+using Konsul.Mesh.Model.Warnings;
 
 namespace Konsul.Mesh.Cli.Commands.Config;
 
@@ -36,6 +37,7 @@ internal static class ConfigApplyCommand
         var steps = wanted.Select(w => StepOf(current.Find(w.Entry.Kind, w.Entry.Name), w.Entry)).OrderBy(s => EntryOrder.Of(s.Entry)).ToList();
         foreach (var (_, entry) in wanted)
         {
+            run.Environment.WarnAbout(entry, SettingWarnings.OfInput(entry));
             current.Put(entry);
         }
 

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Konsul.Mesh.Cli.ConfigFiles;
 using Konsul.Mesh.Cli.Output;
+using Konsul.Mesh.Model.Warnings;
 
 namespace Konsul.Mesh.Cli.Commands.Config;
 
@@ -38,6 +39,7 @@ internal static class ConfigWriteCommand
         var written = new List<string>();
         foreach (var entry in documents.Select(d => d.Read(run.Settings.Namespace)).ToList())
         {
+            run.Environment.WarnAbout(entry, SettingWarnings.OfInput(entry));
             var response = await ConfigCommands.PutAsync(run, entry, cas);
             if (response.Text != "true")
             {

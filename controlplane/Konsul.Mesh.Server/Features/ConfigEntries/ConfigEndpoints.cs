@@ -7,6 +7,7 @@ using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.Intentions;
+using Konsul.Mesh.Model.Warnings;
 using Konsul.Mesh.State.ConfigEntries;
 using Konsul.Mesh.State.Events;
 
@@ -17,6 +18,9 @@ internal sealed class ConfigEndpoints(ReplicatedState state, BlockingQueries que
 {
     /// <summary>Allows for routers with hundreds of routes.</summary>
     public const int MaxEntry = 512 * 1024;
+
+    /// <summary>Clients and reverse proxies limit the size of response headers.</summary>
+    private const int MaxWarnings = 10;
 
     public IEnumerable<ApiRoute> Routes =>
     [
@@ -33,7 +37,19 @@ internal sealed class ConfigEndpoints(ReplicatedState state, BlockingQueries que
         var result = await state.WriteAsync(context.Access, command, context.Aborted);
         if (ConfigEntryReader.IsNamespaced(entry.Kind))
             NameWarnings.Add(context, state.View, EntryNamespaces.References(entry).Prepend(entry.Name));
+        if (result.CasHeld)
+            Warn(context, entry);
         await context.BoolAsync(result.CasHeld);
+    }
+
+    private void Warn(ApiContext context, ConfigEntry entry)
+    {
+        foreach (var (i, warning) in SettingWarnings.Of(entry, state.View.Config).Take(MaxWarnings + 1).Index())
+        {
+            // A map key may have characters that a header cannot.
+            var text = $"{entry.Kind}/{entry.Name}: {(i < MaxWarnings ? warning : "`konsulctl check` lists further warnings")}";
+            context.Warn(string.Concat(text.Select(c => c is >= ' ' and <= '~' ? c : '?')));
+        }
     }
 
     private Task GetAsync(ApiContext context)

@@ -1,7 +1,7 @@
 using Konsul.Mesh.Model.Catalog;
-using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.Intentions;
+using Konsul.Mesh.Model.Warnings;
 using Konsul.Mesh.State.Queries;
 
 namespace Konsul.Mesh.Server.Features.Diagnostics;
@@ -26,10 +26,12 @@ internal sealed class ConfigChecks(MeshFacts facts, Func<string, bool> includes)
         where finding is not null
         select finding.About($"{intention.SourceName} => {intention.DestinationName}");
 
-    public IEnumerable<Finding> Entries() =>
-        from entry in Kinds.SelectMany(facts.View.Config.OfKind)
-        where includes(entry.Name)
-        from finding in Dangling(entry).Concat(entry is RateLimit limit ? UnusedLimits(limit).Append(NotAnIdentity(limit.Name)) : [])
+    public IEnumerable<Finding> Entries(Func<ConfigEntry, bool> isReadable) =>
+        from entry in ConfigEntryReader.Kinds.SelectMany(facts.View.Config.OfKind)
+        where (!ConfigEntryReader.IsNamespaced(entry.Kind) || includes(entry.Name)) && isReadable(entry)
+        from finding in (Kinds.Contains(entry.Kind) ? Dangling(entry) : [])
+            .Concat(SettingWarnings.Of(entry, facts.View.Config).Select(w => Finding.Warning($"{w}.", "Correct or remove the setting.")))
+            .Append(entry is RateLimit ? NotAnIdentity(entry.Name) : null)
         where finding is not null
         select finding.About($"{entry.Kind}/{entry.Name}");
 
@@ -85,11 +87,4 @@ internal sealed class ConfigChecks(MeshFacts facts, Func<string, bool> includes)
             .OfType<string>().Distinct()
         where IsDangling(name)
         select Finding.Warning(facts.NotRegistered(name), "Correct the name in the entry, or remove it if the service is gone.");
-
-    private IEnumerable<Finding> UnusedLimits(RateLimit entry) =>
-        from limit in entry.Limits
-        where limit.Unit is "" or "requests" && facts.View.Config.DeclaredProtocolOf(entry.Name) == "tcp"
-        select Finding.Warning(
-            $"The limit {limit.Name} counts requests, but the protocol of {entry.Name} is tcp.",
-            $"Set Protocol to http in the service-defaults entry of {entry.Name}, or the limit's Unit to connections.");
 }

@@ -1,3 +1,4 @@
+using Konsul.Mesh.Api.Authorization;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Api.Json;
@@ -61,7 +62,8 @@ internal sealed class DiagnosticsEndpoints(
             ("services", "access", "No upstream lacks an intention", Catalog(services.Access)),
             ("services", "gateways", "Gateways are running and configured", Catalog(config.Gateways)),
             ("config", "intentions", "Intentions name registered services", Catalog(config.Intentions)),
-            ("config", "config-entries", "Config entries name registered services and can apply", Catalog(config.Entries)),
+            ("config", "config-entries", "Config entries name registered services and can apply",
+                Catalog(() => config.Entries(entry => ConfigPermissions.Sees(context.Access, entry)))),
         ];
         await context.JsonAsync(w =>
         {

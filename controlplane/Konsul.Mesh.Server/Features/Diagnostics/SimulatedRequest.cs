@@ -121,8 +121,8 @@ internal sealed record SimulatedRequest(CallQuery Query, ChainHttpRequest Http)
     {
         if (edits is null)
             return this;
-        var request = edits.Remove.Where(EditableHeaders.Contains).Aggregate(this, (r, name) => r.Remove(name));
-        request = edits.Set.Where(h => EditableHeaders.Contains(h.Key)).Aggregate(request, (r, h) => r.Set(h.Key, h.Value));
-        return edits.Add.Where(h => EditableHeaders.Contains(h.Key)).Aggregate(request, (r, h) => r.Add(h.Key, h.Value));
+        var request = edits.Remove.Where(HeaderModifiers.IsEditable).Aggregate(this, (r, name) => r.Remove(name));
+        request = edits.Set.Where(h => HeaderModifiers.IsEditable(h.Key)).Aggregate(request, (r, h) => r.Set(h.Key, h.Value));
+        return edits.Add.Where(h => HeaderModifiers.IsEditable(h.Key)).Aggregate(request, (r, h) => r.Add(h.Key, h.Value));
     }
 }

@@ -179,7 +179,7 @@ public sealed class PlantedMistakeTests(DiagnosedMesh mesh) : IClassFixture<Diag
         await mesh.ExplainsAsync("importer", "quota", "^limit\n(.|\n)*cannot use Redis at 127.0.0.1:1", "&path=/strict");
         await mesh.ExplainsAsync("importer", "quota", "^none\n(.|\n)*No rate limit of quota applies", "&path=/other");
         await mesh.FindsAsync("redis", "quota error .*cannot use Redis at 127.0.0.1:1");
-        await mesh.FindsAsync("config-entries", "rate-limit/importer warning The limit useless counts requests");
+        await mesh.FindsAsync("config-entries", "rate-limit/importer warning .*the limit useless counts requests");
     }
 
     [Fact]

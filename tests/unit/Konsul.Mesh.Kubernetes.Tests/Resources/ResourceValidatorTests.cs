@@ -77,12 +77,24 @@ public sealed class ResourceValidatorTests
     [Fact]
     public async Task UpdateThatKeepsAnInvalidSpec_IsAllowed() => Assert.Null(await DenialAsync("ServiceSplitter", "{}", unchanged: true));
 
-    private static async Task<string?> DenialAsync(string kind, string spec, string ns = "prod", bool unchanged = false)
+    [Fact]
+    public async Task SettingWithoutEffect_IsAllowedWithAWarning()
+    {
+        var result = await ValidateAsync("ServiceDefaults", "{protocol: tcp, localRequestTimeoutMs: 5}", "prod", unchanged: false);
+
+        Assert.Null(result.Message);
+        Assert.StartsWith("LocalRequestTimeoutMs has no effect", Assert.Single(result.Warnings), StringComparison.Ordinal);
+    }
+
+    private static async Task<string?> DenialAsync(string kind, string spec, string ns = "prod", bool unchanged = false) =>
+        (await ValidateAsync(kind, spec, ns, unchanged)).Message;
+
+    private static Task<AdmissionResult> ValidateAsync(string kind, string spec, string ns, bool unchanged)
     {
         var resource = new JsonObject { ["metadata"] = new JsonObject { ["name"] = "api" }, ["spec"] = Spec(spec) };
         var group = ResourceKind.All.Single(k => k.Name == kind).Type.Group;
         var request = new AdmissionRequest(
             unchanged ? "UPDATE" : "CREATE", group, kind, ns, "api", resource, unchanged ? resource : null, false);
-        return (await new ResourceValidator(Release).ValidateAsync(request, CancellationToken.None)).Message;
+        return new ResourceValidator(Release).ValidateAsync(request, CancellationToken.None);
     }
 }

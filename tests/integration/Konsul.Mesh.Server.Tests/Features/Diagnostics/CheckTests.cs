@@ -98,6 +98,19 @@ public sealed class CheckTests(AclServer acl) : IClassFixture<AclServer>
         Assert.Equal((HttpStatusCode.OK, false), (limited.Status, limited.Headers.ContainsKey("X-Konsul-Warning")));
     }
 
+    [Fact]
+    public async Task Write_SettingWithoutEffect_IsNamedInTheResponseAndByCheck()
+    {
+        const string Entry = """{"Kind":"proxy-defaults","AccessLogs":{"Type":"stderr"}}""";
+
+        var write = await acl.AsAsync(AclServer.Root, "PUT", "/v1/config", Entry);
+        var check = await acl.AsAsync(AclServer.Root, "GET", "/v1/mesh/check");
+
+        Assert.All(
+            [write.Headers["X-Konsul-Warning"], check.Text],
+            text => Assert.Contains("AccessLogs.Type has no effect: AccessLogs.Enabled is not set", text, StringComparison.Ordinal));
+    }
+
     private static ServiceChecks Services(MeshFacts facts) => new(facts, service => service == "api");
 
     private static string Text(IEnumerable<Finding> findings, bool isEmpty = false)

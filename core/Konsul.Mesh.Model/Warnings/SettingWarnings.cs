@@ -1,0 +1,47 @@
+using Konsul.Mesh.Model.Chains;
+using Konsul.Mesh.Model.ConfigEntries;
+
+namespace Konsul.Mesh.Model.Warnings;
+
+/// <summary>The warnings about a config entry that the HTTP API, <c>konsulctl validate</c> and <c>konsulctl check</c> show.</summary>
+public static class SettingWarnings
+{
+    /// <param name="entries">The other entries. A missing one causes no warning, so the set may be partial.</param>
+    public static IEnumerable<SettingWarning> Of(ConfigEntry entry, IConfigEntrySet entries) =>
+        entry.DroppedSettings.Concat(Unsupported(entry))
+            .Concat(Below(Setting.Of(entry), new InertSettings(entry, entries))).DistinctBy(warning => warning.Field);
+
+    /// <summary>Those that do not depend on another entry.</summary>
+    public static IEnumerable<SettingWarning> Of(ConfigEntry entry) => Of(entry, new SingleEntry(entry));
+
+    /// <summary>Those that a server cannot give once a client has parsed and rewritten the entry.</summary>
+    public static IEnumerable<SettingWarning> OfInput(ConfigEntry entry) => entry.DroppedSettings;
+
+    private static IEnumerable<SettingWarning> Below(Setting parent, InertSettings inert) => parent.Children.SelectMany(setting =>
+        setting.Value is TimeSpan { Ticks: > 0 and < TimeSpan.TicksPerMillisecond } duration
+            ? [new(setting.Path, $"is only {duration.Ticks * TimeSpan.NanosecondsPerTick}ns: {SettingWarning.UnitAdvice}")]
+        : inert.Reason(setting) is { } reason && setting.IsSet ? [new(setting.Path, $"has no effect: {reason}")]
+        : Below(setting, inert));
+
+    /// <summary>An earlier release may have stored what a write rejects.</summary>
+    private static SettingWarning[] Unsupported(ConfigEntry entry)
+    {
+        try
+        {
+            SupportedSettings.Require(entry);
+            return [];
+        }
+        catch (ConfigEntryException e)
+        {
+            var startsWithField = e.Message.StartsWith($"{e.Path} ", StringComparison.Ordinal);
+            return [new(e.Path, startsWithField ? e.Message[(e.Path.Length + 1)..] : e.Message)];
+        }
+    }
+
+    private sealed class SingleEntry(ConfigEntry entry) : IConfigEntrySet
+    {
+        public ConfigEntry? Find(string kind, string name) => OfKind(kind).FirstOrDefault(e => e.Name == name);
+
+        public IEnumerable<ConfigEntry> OfKind(string kind) => kind == entry.Kind ? [entry] : [];
+    }
+}
