@@ -64,7 +64,8 @@ internal sealed record ClusterRules(ServiceResolver? Resolver, UpstreamSettings?
     {
         ConnectTimeout = cluster.ConnectTimeout == DefaultConnectTimeout && Or(Named?.ConnectTimeoutMs ?? 0, Defaults?.ConnectTimeoutMs ?? 0) is > 0 and var timeout
             ? TimeSpan.FromMilliseconds(Math.Min(timeout, MaxConnectTimeoutMs))
-            : cluster.ConnectTimeout,
+            : cluster.ConnectTimeout < LeastTime ? DefaultConnectTimeout
+            : TimeSpan.FromMilliseconds(Math.Min(cluster.ConnectTimeout.TotalMilliseconds, MaxConnectTimeoutMs)),
         Balancing = Balancing(Resolver?.LoadBalancer ?? new LoadBalancer()) with { PreferNear = PrefersNear },
         OutlierDetection = Outliers(Named?.PassiveHealthCheck ?? Defaults?.PassiveHealthCheck),
         Limits = Limits(Named?.Limits ?? Defaults?.Limits),
@@ -75,13 +76,14 @@ internal sealed record ClusterRules(ServiceResolver? Resolver, UpstreamSettings?
     {
         var standard = Model.Snapshots.Balancing.Default;
         var ring = balancer.RingHashConfig;
-        var least = Or((int)(ring?.MinimumRingSize ?? 0), standard.MinimumRingSize);
+        var most = Or((int)(ring?.MaximumRingSize ?? 0), standard.MaximumRingSize);
+        var least = Or((int)(ring?.MinimumRingSize ?? 0), Math.Min(most, standard.MinimumRingSize));
         return new Balancing
         {
             Algorithm = BalancingNames.Parse(balancer.Policy),
             ChoiceCount = Math.Min(MaxChoices, Or(balancer.LeastRequestConfig?.ChoiceCount ?? 0, standard.ChoiceCount)),
             MinimumRingSize = least,
-            MaximumRingSize = Math.Max(least, Or((int)(ring?.MaximumRingSize ?? 0), standard.MaximumRingSize)),
+            MaximumRingSize = Math.Max(least, most),
             Hash = balancer.HashPolicies.IsEmpty ? [] : [.. balancer.HashPolicies.Select(Hash)],
             HashBalancePercent = balancer.HashBalancePercent,
             SlowStart = balancer.SlowStart,

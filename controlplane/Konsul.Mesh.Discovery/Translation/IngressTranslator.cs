@@ -82,7 +82,7 @@ internal static class IngressTranslator
                     continue;
                 }
 
-                var chain = cache.Chain(view, target, domain);
+                var chain = cache.Chain(view, ClusterRules.Of(view.Config, gateway.Name, link.Service).Complete(target, ""), domain);
                 reached.Add(chain, protocol);
                 var written = Written(listener.Services, link.Service)!;
                 foreach (var host in HostsOf(link, protocol))

@@ -57,7 +57,8 @@ internal static class RateLimitsTranslator
 
         var limits = written.Routes.Select((route, i) => Limit(
             $"instance-route-{i}", route.RequestsPerSecond, route.RequestsMaxBurst,
-            new RateLimitMatch { PathExact = route.PathExact, PathPrefix = route.PathPrefix, PathRegex = route.PathRegex }));
+            new RateLimitMatch { PathExact = route.PathExact, PathPrefix = route.PathPrefix, PathRegex = route.PathRegex }))
+            .Where(limit => limit.Limit > 0);
         return [.. limits, .. written.RequestsPerSecond > 0 ? [Limit("instance", written.RequestsPerSecond, written.RequestsMaxBurst, null)] : Array.Empty<RateLimitRule>()];
     }
 

@@ -78,6 +78,8 @@ internal static class TerminatingTranslator
         Sni = ServiceSni.ForService(link.Service, target.Datacenter, domain, target.IsWhole ? null : target.SubsetName),
         Identity = SpiffeId.ForService(domain, target.Datacenter, link.Service),
         Protocol = Enum.TryParse<ServiceProtocol>(view.Config.DeclaredProtocolOf(link.Service), ignoreCase: true, out var protocol) ? protocol : ServiceProtocol.Auto,
+        ConnectTimeout =
+            view.Config.Resolver(link.Service) is { ConnectTimeout.Ticks: > 0 } own ? own.ConnectTimeout : target.ConnectTimeout,
         Outside = new OutsideRules
         {
             CaFile = link.Outside!.CaFile,
