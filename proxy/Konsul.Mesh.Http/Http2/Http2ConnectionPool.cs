@@ -36,6 +36,9 @@ public sealed class Http2ConnectionPool : HttpMessageHandler
     /// <summary>How long a connection takes new requests; infinite by default.</summary>
     public TimeSpan Lifetime { get; init; } = Timeout.InfiniteTimeSpan;
 
+    /// <summary>Sends request messages with the scheme https whatever their URI. Kestrel, for one, requires that over TLS.</summary>
+    public bool IsHttps { get; init; }
+
     /// <summary>The connections of the current event loop, or of the current core outside of a loop.</summary>
     private LoopConnections Own => _perLoop[(EventLoop.Current?.Index ?? Thread.GetCurrentProcessorId()) % _perLoop.Length];
 
@@ -177,7 +180,7 @@ public sealed class Http2ConnectionPool : HttpMessageHandler
             Interim = request.GetInformationalWriter() is null ? null : [],
             Continue = waitsForContinue ? new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously) : null,
         };
-        return TryOpen(connections, stream, RequestHeaderBlock.Of(request, length));
+        return TryOpen(connections, stream, RequestHeaderBlock.Of(request, length, IsHttps));
     }
 
     /// <summary>Opens connections until one takes the request.</summary>

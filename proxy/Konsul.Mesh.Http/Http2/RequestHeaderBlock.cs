@@ -9,7 +9,7 @@ internal static class RequestHeaderBlock
 {
     /// <param name="length">The body length; null if it is unknown or there are trailers.</param>
     /// <exception cref="HttpRequestException">The request cannot be serialized.</exception>
-    public static HpackWriter Of(HttpRequestMessage request, long? length)
+    public static HpackWriter Of(HttpRequestMessage request, long? length, bool isHttps = false)
     {
         var block = HpackWriter.Begin();
         if (request.Method == HttpMethod.Get || request.Method == HttpMethod.Post)
@@ -21,7 +21,7 @@ internal static class RequestHeaderBlock
             block.WriteKnown(HpackStaticTable.Get, request.Method.Method);
         }
 
-        block.WriteKnown(request.RequestUri!.Scheme == Uri.UriSchemeHttps ? HpackStaticTable.Https : HpackStaticTable.Http);
+        block.WriteKnown(request.RequestUri!.Scheme == Uri.UriSchemeHttps || isHttps ? HpackStaticTable.Https : HpackStaticTable.Http);
         var (options, own) = (request.GetSendOptions(), request.GetOwnFields());
         block.WriteKnown(HpackStaticTable.Path, options.Target is "*" ? "*" : HttpSyntax.TargetOf(request, options));
         var authority = options.Fields?.ValueOf("Host") ?? own?.ValueOf("Host") ?? request.RequestUri.Authority;

@@ -62,6 +62,7 @@ internal sealed class PeerLink
             {
                 IdleTimeout = options.PeerIdleTimeout,
                 Lifetime = lifetime,
+                IsHttps = endpoint.Target.Outside is { CaFile.Length: > 0 },
             };
             return (handler, _links is null ? Counted(handler) : new HttpMessageInvoker(handler));
         });

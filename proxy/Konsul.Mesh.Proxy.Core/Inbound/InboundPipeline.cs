@@ -1,6 +1,7 @@
 using Konsul.Mesh.Proxy.Core.Authorization;
 using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.HttpRules;
+using Konsul.Mesh.Proxy.Core.Jwt;
 using Konsul.Mesh.Proxy.Core.Networking;
 using Konsul.Mesh.Proxy.Core.Outbound;
 using Konsul.Mesh.Proxy.Core.RateLimiting;
@@ -41,6 +42,7 @@ internal sealed class InboundPipeline(
 
         if (request.Destination.Cluster is not null)
         {
+            RequestTokens.Apply(Services.Tokens, request.Tokens, request.EditHeaders());
             return await outbound.RunAsync(request);
         }
 

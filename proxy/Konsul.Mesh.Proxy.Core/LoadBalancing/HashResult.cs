@@ -12,7 +12,14 @@ internal readonly record struct HashResult(ulong? Value, StringValues Cookies)
     {
         foreach (var cookie in Cookies)
         {
-            response.Append("Set-Cookie", cookie!);
+            // A terminating gateway picks the instance by a cookie of its own, which must be the one that the client keeps.
+            if (!response.Header("Set-Cookie").Any(other => IsFromSameRule(cookie!, other!)))
+            {
+                response.Append("Set-Cookie", cookie!);
+            }
         }
     }
+
+    private static bool IsFromSameRule(ReadOnlySpan<char> own, ReadOnlySpan<char> other) =>
+        own.Length == other.Length && other.StartsWith(own[..(own.IndexOf('=') + 1)]) && other.EndsWith(own[own.IndexOf(';')..]);
 }

@@ -69,7 +69,7 @@ internal sealed class OutboundPipeline(
 
         if (steps.Response is { } response)
         {
-            await response.WriteAsync(((RequestContext)request).Http);
+            await response.WriteAsync(((RequestContext)request).Http, request.Scheme);
             return null;
         }
 

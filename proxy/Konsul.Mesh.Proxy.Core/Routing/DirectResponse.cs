@@ -14,13 +14,13 @@ internal sealed class DirectResponse(RouteRule rule)
     private readonly HeaderStep? _headers = HeaderStep.Of(rule.Response is { } response ? new HeaderModifiers { Set = response.Headers } : null);
     private readonly RewriteStep? _rewrite = rule.Redirect is { PathPrefix.Length: > 0 } redirect ? new RewriteStep(rule.Match, redirect.PathPrefix) : null;
 
-    public Task WriteAsync(HttpContext http)
+    public Task WriteAsync(HttpContext http, string scheme)
     {
         var (request, response) = (http.Request, http.Response);
         if (rule.Redirect is { } redirect)
         {
             response.StatusCode = redirect.StatusCode == 0 ? StatusCodes.Status302Found : redirect.StatusCode;
-            response.Headers.Location = Location(redirect, request);
+            response.Headers.Location = Location(redirect, request, scheme);
             response.ContentLength = 0;
             return Task.CompletedTask;
         }
@@ -38,7 +38,7 @@ internal sealed class DirectResponse(RouteRule rule)
     }
 
     /// <summary>Relative as long as the client stays on its host.</summary>
-    private string Location(ServiceRouteRedirect redirect, HttpRequest request)
+    private string Location(ServiceRouteRedirect redirect, HttpRequest request, string scheme)
     {
         var target = request.HttpContext.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget;
         target = redirect.Path.Length > 0 ? redirect.Path + request.QueryString
@@ -53,6 +53,7 @@ internal sealed class DirectResponse(RouteRule rule)
         // Keep the request's port only if the scheme and host are unchanged.
         var host = redirect.Host.Length > 0 ? redirect.Host : request.Host.Host;
         var port = redirect.Port > 0 ? redirect.Port : redirect.Scheme.Length + redirect.Host.Length == 0 ? request.Host.Port : null;
-        return $"{(redirect.Scheme.Length > 0 ? redirect.Scheme : "http")}://{(port is { } number ? new HostString(host, number) : new HostString(host))}{target}";
+        var authority = port is { } number ? new HostString(host, number) : new HostString(host);
+        return $"{(redirect.Scheme.Length > 0 ? redirect.Scheme : scheme)}://{authority}{target}";
     }
 }
