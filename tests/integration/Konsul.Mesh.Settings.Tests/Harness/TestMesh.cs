@@ -1,0 +1,242 @@
+using System.Collections.Immutable;
+using System.Text;
+using System.Text.RegularExpressions;
+using Konsul.Mesh.Discovery.Configuration;
+using Konsul.Mesh.Discovery.Remote;
+using Konsul.Mesh.Discovery.Translation;
+using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.ConfigEntries;
+using Konsul.Mesh.Model.ConfigFiles;
+using Konsul.Mesh.Model.Identity;
+using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Model.Warnings;
+using Konsul.Mesh.Proxy.Core;
+using Konsul.Mesh.Proxy.Core.Configuration;
+using Konsul.Mesh.Proxy.Core.Identity;
+using Konsul.Mesh.Proxy.Core.Tests;
+using Konsul.Mesh.State;
+using Konsul.Mesh.State.Authority;
+using Konsul.Mesh.State.Catalog;
+using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.ConfigEntries;
+using Konsul.Mesh.Telemetry.Families;
+using Konsul.Mesh.Telemetry.Metrics;
+using Konsul.Mesh.TestKit;
+using Konsul.Mesh.Wire.Mapping;
+using Konsul.Mesh.Wire.Streaming;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace Konsul.Mesh.Settings.Tests.Harness;
+
+/// <summary>One row in one cell: the state of two datacenters, and a proxy for each registration.</summary>
+internal sealed partial class TestMesh(Apps apps, Row row, Cell cell) : IAsyncDisposable
+{
+    private const string Loopback = "127.0.0.1";
+
+    private readonly Dictionary<string, StateStore> _stores = new() { ["dc1"] = new(), ["dc2"] = new() };
+    private readonly Dictionary<string, string> _proxies = [];
+    private readonly Dictionary<string, int> _ports = [];
+    private readonly Dictionary<string, (ProxyEngine Engine, MetricRegistry Metrics)> _running = [];
+    private readonly int[] _spare = apps.SparePorts.TryTake(out var ports) ? ports : FreePorts.Next(16);
+    private ulong _index;
+
+    public string Id { get; } = Guid.NewGuid().ToString("N");
+
+    public string Protocol => Is(Cell.Http1) ? "http" : Is(Cell.Grpc) ? "grpc" : "tcp";
+
+    /// <summary>The cluster of api at the caller.</summary>
+    public Cluster Upstream => Snapshot("web").Clusters[$"api.default.{Home}"];
+
+    /// <summary>The cluster of api at the proxy that picks its instance.</summary>
+    public Cluster Picked => Is(Cell.AnyExternal) ? Snapshot("egress").Clusters[$"api.default.{Home}"] : Upstream;
+
+    /// <summary>The proxy that enforces the intentions of api.</summary>
+    public ProxySnapshot Destination => Snapshot(Is(Cell.AnyExternal) ? "egress" : "a");
+
+    private string Home => Is(Cell.AnyRemote) ? "dc2" : "dc1";
+
+    /// <summary>A proxy's own port by its name, <c>port</c> for the one that calls go to, or a spare one.</summary>
+    public int Port(string name) => _ports[name] = _ports.GetValueOrDefault(name, _spare[_ports.Count]);
+
+    public string Expand(string text) => Variable().Replace(text, match => match.Groups[1].Value switch
+    {
+        "protocol" => Protocol,
+        "picker" => Is(Cell.AnyExternal) ? "egress" : "web",
+        "port" or "spare" => $"{Port(match.Groups[1].Value)}",
+        "log" => apps.Credentials.Folder.File(Id),
+        "zHttp" => $"{apps.Port('z', "http")}",
+        "zHttps" => $"{apps.Port('z', "http+tls")}",
+        "zGrpc" => $"{apps.Port('z', "grpc")}",
+        var name => apps.Credentials.Variables[name],
+    });
+
+    /// <summary>The row's entries on top of those that make the cell. An ingress gateway reaches dc2 by failover.</summary>
+    public EntryText Entries() => new(
+        "proxy-defaults global Config.protocol: $protocol, MeshGateway.Mode: local;"
+        + (Is(Cell.Ingress) ? "ingress-gateway web Listeners: [{Port: $port, Protocol: $protocol, Services: [{Name: api}]}];" : "")
+        + (Is(Cell.AnyExternal) ? "terminating-gateway egress Services: [{Name: api}, {Name: alt}];" : "")
+        + string.Concat(
+            from service in (string[])["api", "alt"]
+            where Is(Cell.Ingress) && Is(Cell.AnyRemote) && !row.Entries.Contains($"{service} Redirect", StringComparison.Ordinal)
+            select $"service-resolver {service} Failover.*.Datacenters: [dc2];")
+        + row.Entries,
+        Expand);
+
+    /// <exception cref="ConfigEntryException">An entry is rejected.</exception>
+    public List<(string Kind, SettingWarning Warning)> Write(EntryText text)
+    {
+        var entries = text.Entries.Values.Select(e => ConfigEntryReader.ReadNew(Encoding.UTF8.GetBytes(e.ToJsonString()))).ToList();
+        foreach (var entry in entries.OrderBy(e => (e is not MeshConfig, EntryOrder.Of(e), e.Name != "alt")))
+        {
+            var ids = (entry as ServiceIntentions)?.Sources.Select(s => s.Name + entry.Name) ?? [];
+            foreach (var datacenter in _stores.Keys)
+                Apply(datacenter, new SetConfigEntry { Entry = entry, Ids = [.. ids] });
+        }
+
+        return [.. entries.SelectMany(e => SettingWarnings.Of(e, _stores["dc1"].View.Config).Select(w => (e.Kind, w)))];
+    }
+
+    public void RegisterAll()
+    {
+        var certs = apps.Credentials.Certs;
+        var root = new CaRoot { Id = "r", Name = "r", Certificate = certs.Bundle.Roots[0], Active = true, CreatedAt = default };
+        foreach (var datacenter in _stores.Keys)
+        {
+            Apply(datacenter, new InitializeCa { ClusterId = certs.ClusterId, Roots = [root] });
+            if (Is(Cell.AnyRemote) || row.Instances.Contains('y', StringComparison.Ordinal))
+                Register(datacenter, ProxyOf(datacenter, ServiceKind.MeshGateway));
+        }
+
+        if (Is(Cell.AnyExternal))
+            Register(Home, ProxyOf("egress", ServiceKind.TerminatingGateway));
+        foreach (var name in row.Instances)
+        {
+            var app = new ServiceInstance
+            {
+                Node = $"{name}",
+                Id = "app",
+                Name = name is 'w' or 'z' ? "alt" : "api",
+                Address = Is(Cell.AnyExternal) && name == 'c' ? "localhost" : Loopback,
+                Port = apps.Port(name, Expand(row.App ?? Protocol)),
+                Meta = ImmutableSortedDictionary<string, string>.Empty.Add("id", $"{name}"),
+                PassingWeight = name == 'w' ? 3 : 1,
+            };
+            var sidecar = SidecarOf(app.Node, app.Name, app.Port) with { Meta = app.Meta };
+            Register(name == 'y' ? "dc2" : Home, Is(Cell.AnyExternal) && name != 'y' ? [app] : [app, sidecar]);
+        }
+
+        var upstream = new Upstream { DestinationName = "api", Datacenter = Home, LocalBindPort = Port("port") };
+        Register("dc1", Is(Cell.Ingress) ? ProxyOf("web", ServiceKind.IngressGateway) : SidecarOf("web", "web", Port("none"), upstream));
+    }
+
+    /// <summary>Starts the proxies, or updates them.</summary>
+    public async Task PushAsync()
+    {
+        foreach (var (name, datacenter) in _proxies)
+        {
+            var snapshot = Snapshot(name) with { Version = _index };
+            if (!_running.TryGetValue(name, out var proxy))
+            {
+                var (metrics, patient) = (new MetricRegistry(TimeProvider.System), Eventually.DefaultTimeout);
+                var engine = new ProxyEngine(
+                    new ProxyEngineOptions { InstanceId = name, EventLoops = 1, DetectionTimeout = patient, LocalConnectTimeout = patient },
+                    new StaticIdentitySource(apps.Credentials.Identity(datacenter, snapshot.Service)), NullLoggerFactory.Instance,
+                    new MeshMetrics(metrics), random: new SeededRandom(1), outside: new LinkedIdentities(apps.Credentials, datacenter));
+                _running[name] = proxy = (engine, metrics);
+                await engine.StartAsync();
+            }
+
+            Assert.Null(await proxy.Engine.ApplyAsync(snapshot));
+        }
+    }
+
+    public async Task RemoveAsync(string node)
+    {
+        foreach (var datacenter in _stores.Keys.Where(d => _stores[d].View.Catalog.Node(node) is not null))
+            Apply(datacenter, new Deregister { Node = node });
+        var isProxy = _proxies.Remove(node);
+        await PushAsync();
+        if (isProxy)
+            await _running[node].Engine.DisposeAsync();
+    }
+
+    /// <summary>What a proxy assembles from the encoded resources.</summary>
+    public ProxySnapshot Snapshot(string proxy)
+    {
+        var datacenter = _proxies[proxy];
+        var options = new DiscoveryOptions { Datacenter = datacenter, NodeName = "server", DefaultAllow = true };
+        var remote = new RemoteView { Datacenters = [.. _stores.Keys.Except([datacenter])] };
+        var translation = Translate();
+        if (translation.Remote.Count > 0)
+        {
+            remote = remote with { Services = translation.Remote.ToImmutableDictionary(service => service, Export) };
+            translation = Translate();
+        }
+
+        var step = new DiscoverySession(new()).Restore(ResourceKinds.InOrder.Select(type =>
+            new Wire.V1.DeltaResponse { Type = type, Resources = { translation.Resources.Of(type).Values.Select(r => r.Wire) } }));
+        Assert.True(step.Refusal is null, step.Refusal);
+        return step.Snapshot!;
+
+        ProxyTranslation Translate() => ProxyTranslator.Translate(_stores[datacenter].View, proxy, "proxy", options, new(), null, remote)!;
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await Task.WhenAll(_running.Values.Reverse().Select(async proxy =>
+        {
+            await proxy.Engine.DisposeAsync();
+            proxy.Metrics.Dispose();
+        }));
+        apps.SparePorts.Add(_spare);
+    }
+
+    private bool Is(Cell any) => (cell & any) != 0;
+
+    private ImmutableArray<Endpoint> Export(RemoteService service) =>
+        ServiceExporter.Decode(service, ServiceExporter.Encode(_stores[service.Datacenter].View, service));
+
+    private ServiceInstance ProxyOf(string name, ServiceKind kind) =>
+        new() { Node = name, Id = "proxy", Name = name, Kind = kind, Address = Loopback, Port = Port(name), Proxy = new() };
+
+    private ServiceInstance SidecarOf(string name, string service, int port, params ImmutableArray<Upstream> upstreams) =>
+        ProxyOf(name, ServiceKind.ConnectProxy) with
+        {
+            Name = $"{service}-sidecar-proxy",
+            Proxy = new()
+            {
+                DestinationServiceName = service, DestinationServiceId = "app", LocalServicePort = port, Upstreams = upstreams,
+            },
+        };
+
+    private void Register(string datacenter, params ImmutableArray<ServiceInstance> services)
+    {
+        var node = services[0].Node;
+        var status = node switch { "b" => CheckStatus.Warning, "x" => CheckStatus.Critical, _ => CheckStatus.Passing };
+        var zone = node is "a" or "web" or "egress" ? "near" : "far";
+        var locality = ImmutableSortedDictionary<string, string>.Empty.Add("region", "r").Add("zone", zone);
+        Apply(datacenter, new Register
+        {
+            Node = new Node { Name = node, Address = Loopback, Meta = locality },
+            Services = services,
+            Checks = [new HealthCheck { Node = node, CheckId = "check", Name = "check", ServiceId = services[0].Id, Status = status }],
+        });
+        if (services[^1].Proxy is not null)
+            _proxies[node] = datacenter;
+    }
+
+    private void Apply(string datacenter, Command command)
+    {
+        if (_stores[datacenter].Apply(++_index, CommandCodec.Encode(command)) is { Success: false } result)
+            throw new ConfigEntryException("", result.Reason);
+    }
+
+    [GeneratedRegex(@"\$(\w+)")]
+    private static partial Regex Variable();
+
+    private sealed class LinkedIdentities(Credentials credentials, string datacenter) : IExternalServiceIdentities
+    {
+        public ValueTask<WorkloadIdentity> GetAsync(string service, CancellationToken cancellation) =>
+            new(credentials.Identity(datacenter, service));
+    }
+}

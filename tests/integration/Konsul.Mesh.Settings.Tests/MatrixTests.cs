@@ -1,0 +1,164 @@
+using System.Diagnostics;
+using System.Reflection;
+using System.Text;
+using System.Text.Json.Serialization;
+using System.Text.RegularExpressions;
+using Konsul.Mesh.Model.ConfigEntries;
+using Konsul.Mesh.Model.Warnings;
+using Konsul.Mesh.Settings.Tests.Harness;
+using Konsul.Mesh.Settings.Tests.Rows;
+using Konsul.Mesh.State;
+using Konsul.Mesh.TestKit;
+
+namespace Konsul.Mesh.Settings.Tests;
+
+/// <summary>
+/// Every config entry field takes effect or gets a warning. KONSUL_MATRIX_SEED selects other cells, or <c>all</c>, and KONSUL_MATRIX_ROWS
+/// is a pattern for the rows to run.
+/// </summary>
+public sealed class MatrixTests(Apps apps, ITestOutputHelper output) : IClassFixture<Apps>
+{
+    private static readonly string Seed = Environment.GetEnvironmentVariable("KONSUL_MATRIX_SEED") ?? "41";
+
+    private static readonly Row[] All =
+    [
+        .. DefaultsRows.All(), .. UpstreamRows.All(), .. RouterRows.All(), .. ResolverRows.All(), .. SecurityRows.All(),
+        .. RateLimitRows.All(), .. GatewayRows.All(),
+    ];
+
+    /// <summary>Fields that describe an entry, and ask nothing of a proxy.</summary>
+    private static readonly Regex Descriptive =
+        new(@" (Name|Meta\.\*|CreateIndex|ModifyIndex|Sources\[]\.(Precedence|Type|Description|Legacy.*)|.*\.ParsedFromCheck)$");
+
+    public static TheoryData<int> Numbers() => new(Enumerable.Range(0, All.Length)
+        .Where(i => Regex.IsMatch(All[i].Entries, Environment.GetEnvironmentVariable("KONSUL_MATRIX_ROWS") ?? "")));
+
+    [Fact]
+    public void EveryField_HasARow()
+    {
+        var marked = All.SelectMany(row => new EntryText(row.Entries, text => text).Fields).Select(f => $"{f.Kind} {f.Path}").ToList();
+        var fields = Fields().Select(f => f.Path).Where(f => !Descriptive.IsMatch(f)).ToList();
+
+        var missing = fields.Where(f => !marked.Exists(new Regex($"^{f.Replace("[]", @"\[\d+]").Replace("*", "[^.]+")}$").IsMatch));
+
+        Assert.True(!missing.Any(), $"No row marks:\n{string.Join('\n', missing)}");
+        var kinds = All.CountBy(r => r.Inert == Cell.Everywhere ? "warning" : r.Configuration is null ? "traffic" : "configuration");
+        output.WriteLine($"{fields.Count} fields; rows: {string.Join(' ', kinds)}");
+    }
+
+    [Theory]
+    [InlineData("30")]
+    [InlineData("30ns")]
+    [InlineData("30000")]
+    public void Duration_InNanoseconds_GetsAWarning(string value) => Assert.All(Fields().Where(f => f.Type == typeof(TimeSpan)), field =>
+    {
+        var (kind, path) = (field.Path.Split(' ')[0], field.Path.Split(' ')[1]);
+        var text = $"{kind} api {path.Replace("[].", ": [{")}: {value}{string.Concat(Enumerable.Repeat("}]", path.Count('[')))}";
+        var entry = ConfigEntryReader.ReadStored(Encoding.UTF8.GetBytes(new EntryText(text, t => t).Entries.Single().Value.ToJsonString()));
+
+        var warning = Assert.Single(SettingWarnings.Of(entry, new StateStore().View.Config));
+
+        Assert.Equal(path.Replace("[]", "[0]"), warning.Field);
+        Assert.Contains("nanoseconds", warning.Problem, StringComparison.Ordinal);
+    });
+
+    [Theory]
+    [MemberData(nameof(Numbers))]
+    public async Task Row_InItsCells_TakesEffectOrGetsAWarning(int number)
+    {
+        var row = All[number];
+        var random = Seed == "all" ? null : new Random(row.Entries.Aggregate(int.Parse(Seed), (hash, c) => unchecked((hash * 31) + c)));
+        var cells = row.Cells(random).ToList();
+        var runs = cells.Select(async cell => await ProblemAsync(row, cell) is { } problem ? $"{cell}: {problem}" : null);
+        var controls = cells.Where(c => (c & row.Inert) == 0).OrderBy(c => (c & Cell.AnyRemote) != 0).Take(1).SelectMany(cell =>
+            new EntryText(row.Entries, text => text).Marked.Select(async (field, i) =>
+                await ProblemAsync(row, cell, without: i) is null ? $"{cell}: the same without {EntryText.PathOf(field)}" : null));
+
+        var problems = (await Task.WhenAll(runs.Concat(controls))).OfType<string>().ToList();
+
+        Assert.NotEmpty(cells);
+        Assert.True(problems.Count == 0, $"{row.Entries}\n{row.Calls} => {row.Expected}\n{string.Join('\n', problems)}");
+    }
+
+    /// <summary>A proxy that rejects a resource loses every other setting in it.</summary>
+    [Theory]
+    [InlineData("30us", 1)]
+    [InlineData("9000h", int.MaxValue)]
+    public Task ExtremeValue_ThatAServerAccepts_IsAcceptedByProxies(string duration, int number) => Assert.AllAsync(
+        from row in All
+        from cell in row.Cells(null).Where(c => (c & row.Inert) == 0).Take(1)
+        from field in new EntryText(row.Entries, text => text).Marked.Index()
+        where Regex.IsMatch($"{field.Item}", @"^\d+(ms|s|m|h)?$")
+        select (Path: EntryText.PathOf(field.Item), field.Index, Cell: cell, Row: row),
+        async item =>
+        {
+            await using var mesh = new TestMesh(apps, item.Row, item.Cell);
+            var text = mesh.Entries();
+            var field = text.Marked[item.Index];
+            field.Parent![field.GetPropertyName()] = $"{field}".All(char.IsDigit) ? number : duration;
+            if (Record.Exception(() => mesh.Write(text)) is ConfigEntryException)
+                return;
+            mesh.RegisterAll();
+            Assert.All([mesh.Snapshot("web"), mesh.Destination], Assert.NotNull);
+        });
+
+    private async Task<string?> ProblemAsync(Row row, Cell cell, int? without = null)
+    {
+        await Task.Yield();
+        await using var mesh = new TestMesh(apps, row, cell);
+        var (text, isInert) = (mesh.Entries(), (cell & row.Inert) != 0);
+        var fields = text.Fields.ToList();
+        if (without is { } i)
+            text.Marked[i].Parent!.AsObject().Remove(text.Marked[i].GetPropertyName());
+        try
+        {
+            var warnings = mesh.Write(text);
+            var wrong = fields.FindAll(f => warnings.Exists(w => w.Kind == f.Kind && Names(w.Warning.Field, f.Path)) != isInert);
+            if (wrong.Count > 0 && without is null)
+                return isInert ? $"no warning about {wrong[0].Path}" : string.Join(' ', warnings);
+        }
+        catch (ConfigEntryException e)
+        {
+            var isExplained = fields.TrueForAll(f => Names(e.Path, f.Path)) || (cell.HasFlag(Cell.Tcp) && e.Message.Contains("tcp"));
+            return isInert && isExplained ? null : e.Message;
+        }
+
+        return isInert ? null : await ObserveAsync(row, mesh, isControl: without is not null);
+    }
+
+    private async Task<string?> ObserveAsync(Row row, TestMesh mesh, bool isControl)
+    {
+        mesh.RegisterAll();
+        if (row.Configuration is { } configuration)
+            return Mismatch($"{configuration.Read(mesh)}");
+        await mesh.PushAsync();
+        using var caller = new Caller(apps, mesh, isControl);
+        var clock = Stopwatch.StartNew();
+        string? problem = null;
+        await Eventually.HoldsAsync(
+            row.Calls,
+            async () => (problem = Mismatch(await caller.RunAsync(row.Calls))) is null || !row.Polls || clock.Elapsed > caller.Patience);
+        return problem;
+
+        string? Mismatch(string seen) => Regex.IsMatch(seen, $"^(?:{row.Expected})$") ? null : seen;
+    }
+
+    /// <summary>Whether a message's field is this one or a block around it.</summary>
+    private static bool Names(string named, string path) =>
+        Regex.IsMatch(path, $@"^{Regex.Escape(named.Replace("[\"", ".").Replace("\"]", ""))}($|[.\[])");
+
+    private static IEnumerable<(string Path, Type Type)> Fields() =>
+        typeof(ConfigEntry).Assembly.GetTypes().Where(t => t.IsSubclassOf(typeof(ConfigEntry)))
+            .SelectMany(t => Members($"{((ConfigEntry)Activator.CreateInstance(t)!).Kind} ", t));
+
+    private static IEnumerable<(string, Type)> Members(string prefix, Type type) =>
+        type.GetProperties().Where(p => p.CanWrite && !p.IsDefined(typeof(JsonIgnoreAttribute)))
+            .SelectMany(p => Fields(prefix + (p.GetCustomAttribute<JsonPropertyNameAttribute>()?.Name ?? p.Name), p.PropertyType));
+
+    private static IEnumerable<(string, Type)> Fields(string path, Type type) => type.GenericTypeArguments switch
+    {
+        [var inner] => Fields(Nullable.GetUnderlyingType(type) is null ? path + "[]" : path, inner),
+        [_, var value] => Fields(path + ".*", value),
+        _ => type.IsClass && type != typeof(string) ? Members(path + ".", type) : [(path, type)],
+    };
+}
