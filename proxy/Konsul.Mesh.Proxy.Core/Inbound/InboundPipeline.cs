@@ -42,7 +42,6 @@ internal sealed class InboundPipeline(
 
         if (request.Destination.Cluster is not null)
         {
-            RequestTokens.Apply(Services.Tokens, request.Tokens, request.EditHeaders());
             return await outbound.RunAsync(request);
         }
 

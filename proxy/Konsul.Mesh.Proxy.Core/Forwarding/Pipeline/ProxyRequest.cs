@@ -138,12 +138,17 @@ internal abstract class ProxyRequest(ConnectionState connection, ForwardingServi
         if (ClientCertificateHeader is not null)
         {
             HeaderRules.Set(headers, HeaderRules.ForwardedClientCertificate, ClientCertificateHeader);
-            RequestTokens.Apply(services.Tokens, Tokens, headers);
         }
         else if (Cluster is not null && Protocol is "HTTP/2" && connection.Listener.Model.Ingress is null
             && Attempts.Endpoint.Target.Outside is null && Http2Hint.IsNeeded(Cluster.Model.Config.Protocol, IsGrpc))
         {
             Http2Hint.AddTo(headers);
+        }
+
+        // Only on this copy: the request keeps its JWTs, by which a changed intention judges it again.
+        if (connection.Peer is not null)
+        {
+            RequestTokens.Apply(services.Tokens, Tokens, headers);
         }
     }
 
