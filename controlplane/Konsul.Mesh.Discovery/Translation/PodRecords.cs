@@ -64,7 +64,8 @@ internal static class PodRecords
         let service = record.Proxy!.DestinationServiceName
         where IdentityOf(catalog, record, service) == identity
         select new InboundPort(
-            ServiceSni.ForService(service, datacenter, domain), LocalPort(catalog, record), InboundSettings.ProtocolOf(entries, record.Proxy!));
+            ServiceSni.ForService(service, datacenter, domain), LocalPort(catalog, record),
+            InboundSettings.ProtocolOf(entries, record.Proxy!));
 
     /// <summary>Whether a plain instance is a pod without a sidecar.</summary>
     public static bool IsUnmeshed(CatalogView catalog, ServiceInstance instance) =>

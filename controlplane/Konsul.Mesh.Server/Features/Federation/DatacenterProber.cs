@@ -22,7 +22,8 @@ internal sealed class DatacenterProber(
     /// </summary>
     public byte[] Write() => DatacenterAnnouncement.Write(
         directory.Own,
-        viaGateways ? ServiceExporter.GatewayAddresses(state.View) : state.View.Cluster.Servers.Select(s => s.GrpcAddress).Where(a => a.Length > 0),
+        viaGateways ? ServiceExporter.GatewayAddresses(state.View)
+            : state.View.Cluster.Servers.Select(s => s.GrpcAddress).Where(a => a.Length > 0),
         directory.Others.Where(d => d.IsReachable));
 
     /// <param name="from">The datacenter in the sender's certificate; empty if not verified.</param>
@@ -55,12 +56,14 @@ internal sealed class DatacenterProber(
         var started = time.GetTimestamp();
         try
         {
-            using var request = new HttpRequestMessage(HttpMethod.Post, $"https://{server}{Path}") { Content = new ByteArrayContent(Write()) };
+            using var request =
+                new HttpRequestMessage(HttpMethod.Post, $"https://{server}{Path}") { Content = new ByteArrayContent(Write()) };
             using var answer = await client.SendToAsync(datacenter, request, either.Token);
             Take(datacenter, await DatacenterClient.ReadAsync(answer, either.Token));
             directory.RecordResponse(datacenter, server, time.GetElapsedTime(started));
         }
-        catch (Exception e) when (!cancellationToken.IsCancellationRequested && e is HttpRequestException or ApiException or IOException or InvalidDataException or OperationCanceledException)
+        catch (Exception e) when (!cancellationToken.IsCancellationRequested
+            && e is HttpRequestException or ApiException or IOException or InvalidDataException or OperationCanceledException)
         {
             log.LogDebug("Server {Server} of datacenter {Datacenter} is unreachable: {Reason}", server, datacenter, e.Message);
             directory.RecordFailure(datacenter, server);

@@ -60,7 +60,8 @@ internal sealed class IngressHandler(OutboundHandler outbound, IdentityState ide
         try
         {
             await tls.AuthenticateAsServerAsync(
-                (_, hello, _, _) => ValueTask.FromResult(ingress.Tls!.Options(own.Identity.Handshake, ingress.CertificateOf(hello.ServerName), isHttp)),
+                (_, hello, _, _) =>
+                    ValueTask.FromResult(ingress.Tls!.Options(own.Identity.Handshake, ingress.CertificateOf(hello.ServerName), isHttp)),
                 null,
                 limit.Token);
             return tls;

@@ -205,7 +205,10 @@ internal sealed partial class TestMesh(Apps apps, Row row, Cell cell) : IAsyncDi
             Name = $"{service}-sidecar-proxy",
             Proxy = new()
             {
-                DestinationServiceName = service, DestinationServiceId = "app", LocalServicePort = port, Upstreams = upstreams,
+                DestinationServiceName = service,
+                DestinationServiceId = "app",
+                LocalServicePort = port,
+                Upstreams = upstreams,
             },
         };
 

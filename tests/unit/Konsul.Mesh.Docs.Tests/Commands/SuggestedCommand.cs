@@ -40,7 +40,8 @@ internal sealed partial record SuggestedCommand(string Program, string[] Words, 
                 if (isShell)
                     yield return new(match.Groups[1].Value, Split(after), true);
                 else if (isQuoted || isTold || Citation().IsMatch(before))
-                    yield return new(match.Groups[1].Value, Split(End(after, isSource, isQuoted)), isTold && !ReadersOwnLine().IsMatch(after));
+                    yield return new(
+                        match.Groups[1].Value, Split(End(after, isSource, isQuoted)), isTold && !ReadersOwnLine().IsMatch(after));
             }
 
             foreach (var words in ShortForm().Matches(line).Select(match => Split(match.Value)).Where(words => verbs.Contains(words[0])))
