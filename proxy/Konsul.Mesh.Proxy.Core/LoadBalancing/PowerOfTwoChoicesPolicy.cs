@@ -44,7 +44,11 @@ internal sealed class PowerOfTwoChoicesPolicy(WeightedRandom draw) : ILoadBalanc
         var (loadA, loadB) = (first.Pending * draw.Mean / first.Weight, second.Pending * draw.Mean / second.Weight);
         var (latencyA, latencyB) = (first.Latency(from.Now), second.Latency(from.Now));
         var (costA, costB) = (latencyA * (loadA + 1), latencyB * (loadB + 1));
-        var alike = loadA == loadB && latencyA < SimilarLatencyFactor * latencyB && latencyB < SimilarLatencyFactor * latencyA;
+
+        // Less than one request of the lighter endpoint is no difference, or it would win whenever it is idle.
+        var imbalance = Math.Abs(((long)first.Pending * second.Weight) - ((long)second.Pending * first.Weight));
+        var alike = imbalance < Math.Max(first.Weight, second.Weight)
+            && latencyA < SimilarLatencyFactor * latencyB && latencyB < SimilarLatencyFactor * latencyA;
         if (!alike && costA != costB)
         {
             return costA < costB ? a : b;
@@ -54,11 +58,11 @@ internal sealed class PowerOfTwoChoicesPolicy(WeightedRandom draw) : ILoadBalanc
         return from.IsInSlowStart(a) || from.IsInSlowStart(b) || IsBehind(first, second) ? a : b;
     }
 
-    /// <summary>Whether the first is behind on its share. A returning endpoint catches up by at most a few requests.</summary>
+    /// <summary>Whether the first is behind on its share. A returning endpoint catches up by at most a few rounds.</summary>
     private static bool IsBehind(EndpointLoad first, EndpointLoad second)
     {
         var (behind, ahead) = first.Pass <= second.Pass ? (first, second) : (second, first);
-        behind.Pass = Math.Max(behind.Pass, ahead.Pass - (MaxCatchUp / behind.Weight));
+        behind.Pass = Math.Max(behind.Pass, ahead.Pass - (MaxCatchUp / Math.Min(behind.Weight, ahead.Weight)));
         return ReferenceEquals(behind, first);
     }
 }

@@ -32,6 +32,14 @@ public sealed class PowerOfTwoChoicesPolicyTests
         Assert.InRange(picks[2], 4600, 5400);
     }
 
+    [Theory]
+    [InlineData(2)]
+    [InlineData(4)]
+    [InlineData(8)]
+    [InlineData(64)]
+    public void Pick_WithWeightsAndConcurrentRequests_FollowsThem(int concurrency) =>
+        Assert.InRange(Of(9, 1, 1, 1).Simulate(4000, _ => 100, concurrency: concurrency)[0], 2880, 3120);
+
     [Fact]
     public void Pick_WithOneSlowEndpoint_AvoidsItAndComesBackWhenItIsFastAgain()
     {
