@@ -82,6 +82,10 @@ internal sealed class CallTable(CallBudget budget, bool includesPaths)
         return text[..(text.LastIndexOf('/') + 1)];
     }
 
+    /// <summary>Keeps the semicolon, and parameters that could decode to more segments.</summary>
+    private static string WithoutParameters(string segment) =>
+        segment.IndexOf(';') is >= 0 and var at && !segment.AsSpan(at).ContainsAny('%', '\\') ? segment[..(at + 1)] : segment;
+
     private Entry? Find(ReadOnlySpan<char> key, bool isPrefix) =>
         (isPrefix ? _prefixes : _exact).TryGetValue(key, out var entry) ? entry : null;
 
@@ -112,7 +116,10 @@ internal sealed class CallTable(CallBudget budget, bool includesPaths)
         var (start, path) = (PathStart(text), text[PathStart(text)..]);
         if (Redactor.Redact(path) is var redacted && redacted != path)
         {
-            (text, isPrefix) = (string.Concat(key[..start], Parent(path, path.AsSpan().CommonPrefixLength(redacted))), true);
+            // For /cart;jsessionid=1, the parent would stand for every path.
+            var bare = string.Join('/', path.Split('/').Select(WithoutParameters));
+            isPrefix |= Redactor.Redact(bare) != bare;
+            text = string.Concat(key[..start], isPrefix ? Parent(path, path.AsSpan().CommonPrefixLength(redacted)) : bare);
         }
 
         if (Find(text, isPrefix) is { } known)

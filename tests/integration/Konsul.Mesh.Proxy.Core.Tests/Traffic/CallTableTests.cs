@@ -46,6 +46,17 @@ public sealed class CallTableTests
     }
 
     [Fact]
+    public void SessionIdInAPathParameter_IsRemovedAndKeepsThePath()
+    {
+        var table = new CallTable(new CallBudget(), includesPaths: true);
+
+        table.Add("GET", "/cart;jsessionid=1/items", CallResult.Success);
+        table.Add("GET", "/cart;jsessionid=2/items", CallResult.Success);
+
+        Assert.Equal([new CallCount("GET", "/cart;/items", false, 2, 0, 0)], table.Complete());
+    }
+
+    [Fact]
     public void Add_AMillionDistinctPaths_MergesThemWithoutAllocatingAndKeepsCommonOnesExact()
     {
         var (table, path, id) = (new CallTable(_budget, includesPaths: true), new char[64], 0);
@@ -89,7 +100,7 @@ public sealed class CallTableTests
     [InlineData("/files/", 300, true, "/files/")]
     [InlineData("/files/a%2F..%2F..%2Fadmin/", 300, true, "/")]
     [InlineData("/reset/eyJhbGciOiJIUzI1NiJ9.eyJzdWIiOiIxIn0.c2ln", 0, true, "/reset/")]
-    [InlineData("/shop/cart;session=s3cret", 0, true, "/shop/")]
+    [InlineData("/shop/cart;session=s3%63ret", 0, true, "/shop/")]
     [InlineData("/patients/alice", 0, false, "/")]
     public void Add_LongSecretOrPrivatePath_IsReportedAsAPrefix(string path, int padding, bool includesPaths, string prefix)
     {

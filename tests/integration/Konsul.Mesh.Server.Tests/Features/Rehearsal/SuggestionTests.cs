@@ -37,7 +37,7 @@ public sealed class SuggestionTests
     public void Add_SessionIdsInAPath_AllowsOnlyThatPath()
     {
         var suggestion = Suggest(
-            Policy(true, AllHttp), l7: true, Call("web", "api", "GET /cart;jsessionid=1"), Call("web", "api", "GET /cart;jsessionid=2"));
+            Policy(true, AllHttp), l7: true, Call("web", "api", "GET /cart;jsessionid=1"), Call("web", "api", "GET /cart;"));
 
         Assert.Equal(
             "[{'Name':'web','Permissions':[{'Action':'allow','HTTP':{'PathRegex':'/cart(;[^/]*)?','Methods':['GET']}}]}]",
