@@ -26,6 +26,9 @@ internal sealed record AccessEntry(
 
     public long BytesSent { get; init; }
 
+    /// <summary>The SNI by which a mesh gateway routed the connection.</summary>
+    public string? ServerName { get; init; }
+
     public ClusterState? Cluster { get; init; }
 
     public EndpointState? Endpoint { get; init; }

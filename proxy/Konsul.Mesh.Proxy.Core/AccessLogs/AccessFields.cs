@@ -28,7 +28,7 @@ internal static class AccessFields
         "DOWNSTREAM_REMOTE_ADDRESS_WITHOUT_PORT" => e => (e.Remote as IPEndPoint)?.Address.ToString(),
         "DOWNSTREAM_LOCAL_ADDRESS" => e => e.Listener.Address.ToString(),
         "DOWNSTREAM_PEER_URI_SAN" => e => e.Connection?.Peer?.ToString(),
-        "REQUESTED_SERVER_NAME" => e => e.Connection?.ServerName,
+        "REQUESTED_SERVER_NAME" => e => e.ServerName is { } untrusted ? DisplayText.Of(untrusted, 256) : e.Connection?.ServerName,
         "TRACE_ID" => e => e.Request?.TraceId,
         "INSTANCE_ID" => e => e.InstanceId,
         "REQ" => Header(argument, OfRequest),

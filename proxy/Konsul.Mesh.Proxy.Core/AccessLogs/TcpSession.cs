@@ -32,6 +32,9 @@ internal sealed class TcpSession
     /// <summary>Set for peers and ingress clients.</summary>
     public ConnectionState? Connection { get; init; }
 
+    /// <summary>The SNI by which a mesh gateway routed the connection.</summary>
+    public string? ServerName { get; init; }
+
     public ClusterState? Cluster { get; init; }
 
     public EndpointState? Endpoint { get; set; }
@@ -115,6 +118,7 @@ internal sealed class TcpSession
             var entry = _reporter.CreateEntry(_listener, Remote, _reporter.Time.GetElapsedTime(_started), flag) with
             {
                 Connection = Connection,
+                ServerName = ServerName,
                 BytesReceived = _received,
                 BytesSent = _sent,
                 Cluster = Cluster,

@@ -2,6 +2,7 @@ using System.CommandLine;
 using Konsul.Mesh.Cli.Api;
 using Konsul.Mesh.Cli.Output;
 using Konsul.Mesh.Model;
+using Konsul.Mesh.Model.Headers;
 
 namespace Konsul.Mesh.Cli.Commands.Diagnostics;
 
@@ -64,7 +65,7 @@ internal static class ExplainCommand
 
     private static string ExactRequest(Invocation run)
     {
-        var headers = (run.Value(Header) ?? []).Select(h => h.Split(':', 2) switch
+        var headers = (run.Value(Header) ?? []).Select(h => PseudoHeaders.SplitField(h) switch
         {
             not [[_, ..], _] => throw new CliException(CliExit.Usage, $"--header must be NAME:VALUE, got \"{TableView.Printable(h)}\""),
             [_, var value] when value.Contains("eyJ", StringComparison.Ordinal) && value.Count(c => c == '.') >= 2 =>

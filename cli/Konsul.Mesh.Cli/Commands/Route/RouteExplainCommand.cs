@@ -8,6 +8,7 @@ using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
+using Konsul.Mesh.Model.Headers;
 using Konsul.Mesh.Model.Text;
 
 namespace Konsul.Mesh.Cli.Commands.Route;
@@ -194,7 +195,7 @@ internal static class RouteExplainCommand
             throw new CliException(CliExit.Usage, $"\"{service}\" is not a valid service name: it {wrong}");
         }
 
-        var headers = (run.Value(Header) ?? []).Select(h => h.Split(':', 2) is [{ Length: > 0 } name, var value]
+        var headers = (run.Value(Header) ?? []).Select(h => PseudoHeaders.SplitField(h) is [{ Length: > 0 } name, var value]
             ? KeyValuePair.Create(name.Trim(), value.Trim())
             : throw new CliException(CliExit.Usage, $"--header must be NAME:VALUE, got \"{h}\""));
         service = QualifiedName.Of(run.Settings.Namespace ?? "", service);

@@ -4,6 +4,7 @@ using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Model.Authorization;
 using Konsul.Mesh.Model.ConfigEntries;
+using Konsul.Mesh.Model.Headers;
 using Konsul.Mesh.Server.Features.Traffic;
 using Konsul.Mesh.State;
 
@@ -30,7 +31,7 @@ internal sealed record CallQuery(
             throw TrafficQuery.Invalid("method", method, "must be an HTTP method, such as GET");
         if (path.Length > 0 && (path[0] != '/' || path.Any(c => char.IsControl(c) || c == ' ')))
             throw TrafficQuery.Invalid("path", path, "must start with / and contain no spaces");
-        var headers = query.Values("header").Select(h => h.Split(':', 2, StringSplitOptions.TrimEntries) is [[_, ..] name, var value]
+        var headers = query.Values("header").Select(h => PseudoHeaders.SplitField(h) is [[_, ..] name, var value]
             ? KeyValuePair.Create(name, value)
             : throw TrafficQuery.Invalid("header", h, "must be NAME:VALUE"));
         return new CallQuery(method, path, [.. headers], query.Has("jwt") ? ReadJwt(query.Value("jwt").Split('=', 2), view) : null);

@@ -25,8 +25,12 @@ internal sealed class LimitFindings(MeshFacts facts, string service, ServiceProt
         var observed = Math.Round(rejected) > 0 && enforced.Count > 0
             ? Finding.Error(
                 $"A rate limit of {service} rejected {Math.Round(rejected)} calls of this source in the last minute.",
-                "Raise the limit, or slow the caller down. `konsulctl ratelimit top` shows who uses it.")
+                "Raise the limit, or slow the caller down. `konsulctl ratelimit top --admin-addr HOST:9090` shows who uses it.")
             : Finding.Ok($"The rate limits of {service} rejected no call of this source in the last minute.");
+
+        // A limit per header, cookie or claim may have rejected only other users of the same source.
+        if (observed.Status == Outcome.Error && enforced.Exists(l => l.Key.Any(part => part.Contains(':'))))
+            observed = observed with { Status = Outcome.Warning };
         return redis.Append(observed).MaxBy(f => f.Status)! with { Details = limits.ConvertAll(Describe) };
     }
 

@@ -28,9 +28,15 @@ internal sealed class TcpProxy(
     /// <param name="replyTo">The client, if it is a peer that waits for a <see cref="ConnectReply"/>.</param>
     public async Task RelayAsync(
         ListenerState listener, ClusterState cluster, Stream client, EndPoint? from, ConnectionState? caller = null,
-        ReadOnlyMemory<byte> read = default, HttpSniffer? sniffer = null, EndpointState? pinned = null, Stream? replyTo = null)
+        ReadOnlyMemory<byte> read = default, HttpSniffer? sniffer = null, EndpointState? pinned = null, Stream? replyTo = null,
+        string? serverName = null)
     {
-        var traffic = new TcpSession(reporter, cluster.Traffic, listener, from) { Connection = caller, Cluster = cluster };
+        var traffic = new TcpSession(reporter, cluster.Traffic, listener, from)
+        {
+            Connection = caller,
+            Cluster = cluster,
+            ServerName = serverName,
+        };
         traffic.Flag = ResponseFlag.RL;
         try
         {
@@ -65,8 +71,9 @@ internal sealed class TcpProxy(
     }
 
     /// <summary>Writes the access log line of a connection that has no destination.</summary>
-    public void LogUnroutable(ListenerState listener, EndPoint? from) =>
-        reporter.Write(reporter.CreateEntry(listener, from, TimeSpan.Zero, ResponseFlag.NR), edge: null, CallResult.Error);
+    public void LogUnroutable(ListenerState listener, EndPoint? from, string serverName) => reporter.Write(
+        reporter.CreateEntry(listener, from, TimeSpan.Zero, ResponseFlag.NR) with { ServerName = serverName },
+        edge: null, CallResult.Error);
 
     /// <summary>Opens a connection to any endpoint and closes it.</summary>
     public async Task<bool> CanConnectAsync(ClusterState cluster)

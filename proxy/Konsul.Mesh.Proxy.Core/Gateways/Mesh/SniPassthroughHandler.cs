@@ -35,12 +35,12 @@ internal sealed class SniPassthroughHandler(
             pending.Dispose();
             if (listener.Model.SniRoutes?.Find(name) is { } cluster && TryPin(cluster, name, out var pinned))
             {
-                await tcp.RelayAsync(listener, cluster, client, client.RemoteEndPoint, read: hello, pinned: pinned);
+                await tcp.RelayAsync(listener, cluster, client, client.RemoteEndPoint, read: hello, pinned: pinned, serverName: name);
             }
             else
             {
                 log.LogDebug("No cluster or instance matches SNI \"{Name}\"; closing the connection.", name);
-                tcp.LogUnroutable(listener, client.RemoteEndPoint);
+                tcp.LogUnroutable(listener, client.RemoteEndPoint, name);
             }
         }
         catch (InvalidDataException e)

@@ -64,7 +64,8 @@ public sealed class SniPassthroughTests : IAsyncLifetime
         using var echo = TcpEcho.Start();
         await using var api = await Sidecar.ForAppAsync(_certs, "api", echo.Port, ServiceProtocol.Tcp);
         await LeadAsync("api", api.InboundPort);
-        var logs = new AccessLogsConfig { Enabled = true, Type = "file", Path = folder.File("log"), TextFormat = "%RESPONSE_FLAGS%" };
+        const string Format = "%RESPONSE_FLAGS% %REQUESTED_SERVER_NAME%";
+        var logs = new AccessLogsConfig { Enabled = true, Type = "file", Path = folder.File("log"), TextFormat = Format };
         await _gateway.MustApplyAsync(s => s with { Gateway = s.Gateway! with { AccessLogs = logs } });
         var port = await _web.AddUpstreamAsync("api", ServiceProtocol.Tcp, ("g", _gateway.InboundPort));
         await _web.MustApplyAsync(s => s with
@@ -79,7 +80,7 @@ public sealed class SniPassthroughTests : IAsyncLifetime
 
         Assert.Equal("ping", await TcpEcho.EndAsync(client));
         Assert.Contains("\"dc2\"", Assert.Single(_web.MetricLines("konsul_mesh_tcp_received_bytes_total")), StringComparison.Ordinal);
-        await Eventually.TrueAsync(() => File.Exists(logs.Path) && File.ReadLines(logs.Path).Contains("NR"), () => "no line for the SNI");
+        await Eventually.TrueAsync(() => File.Exists(logs.Path) && File.ReadLines(logs.Path).Contains("NR unknown"), () => "no line");
     }
 
     [Fact]
