@@ -106,8 +106,6 @@ public sealed class InterruptedUploadTests
     {
         foreach (var (framing, sent) in Framings.SelectMany(f => new[] { (f, 1000), (f, Beyond) }))
         {
-            // Trailers after a declared length need the general path.
-            run.AllowFallback(inSource: framing.Length > 0, inDestination: false);
             var (client, app) = await BeginAsync(run, $"POST /{framing} | trailer: x-sum", sent);
             app.Begin("200 OK", "one");
             await client.ReceiveAsync("one");
@@ -225,7 +223,7 @@ public sealed class InterruptedUploadTests
         });
 
     [Fact]
-    public Task PipelinedRequests_BehindUploadsAndFallbacks() => CompareAsync(new() { AllowsFallbacks = true }, async run =>
+    public Task PipelinedRequests_BehindUploadsAndFallbacks() => CompareAsync(new(), async run =>
     {
         var lookalike = "GET /smuggled HTTP/1.1\r\nHost: x\r\n\r\n";
         (string Head, string Body)[] requests =
@@ -311,6 +309,9 @@ public sealed class InterruptedUploadTests
         {
             Options = o => o with { RetryBufferBytes = Buffered },
             UsesRealTime = usesRealTime,
+
+            // A request that directly follows the rest of an upload may count as pipelined.
+            AllowsFallbacks = true,
             SourceAborts = true,
         };
 
