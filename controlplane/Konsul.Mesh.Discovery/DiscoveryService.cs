@@ -132,5 +132,6 @@ public sealed class DiscoveryService : Wire.V1.Discovery.DiscoveryBase, IAsyncDi
         }
 
         _context.Services.Publish(change);
+        _context.Entries.Publish(change);
     }
 }

@@ -8,6 +8,7 @@ using Grpc.Core;
 using Grpc.Net.Client;
 using Konsul.Mesh.ApiClient;
 using Konsul.Mesh.Net;
+using Konsul.Mesh.Wire.Directories;
 
 namespace Konsul.Mesh.Proxy.Control;
 
@@ -67,7 +68,8 @@ internal sealed class ServerLink : IDisposable
             LocalCertificateSelectionCallback = leaf is null ? null : (_, _, _, _, _) => leaf()!,
         };
         _http = new HttpMessageInvoker(outer);
-        _channel = GrpcChannel.ForAddress($"https://{address}", new GrpcChannelOptions { HttpHandler = outer });
+        _channel = GrpcChannel.ForAddress(
+            $"https://{address}", new GrpcChannelOptions { HttpHandler = outer, MaxReceiveMessageSize = DirectoryDelta.MaxMessageBytes });
         Invoker = _channel.CreateCallInvoker();
     }
 

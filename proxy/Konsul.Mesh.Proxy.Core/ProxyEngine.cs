@@ -161,6 +161,9 @@ public sealed partial class ProxyEngine : IAsyncDisposable
     /// <summary>The active snapshot; <see cref="ProxySnapshot.Empty"/> before the first.</summary>
     public ProxySnapshot Current => _model.Snapshot;
 
+    /// <summary>Consulted before a transparent proxy looks up a destination. Set it before the first snapshot.</summary>
+    public IServiceLoader? ServiceLoader { get; set; }
+
     private bool HasSessions => _redis is not null && _options.SessionLifetime > TimeSpan.Zero;
 
     /// <summary>Whether a peer still knows an open connection by an earlier certificate.</summary>
@@ -190,7 +193,10 @@ public sealed partial class ProxyEngine : IAsyncDisposable
         await _writer.WaitAsync(cancellation);
         try
         {
-            return _draining ? "This proxy is draining." : Apply(snapshot);
+            // A connection that was accepted before the drain may still need its service loaded.
+            var isLoading = snapshot.Inbound?.Capture is not null && snapshot.Inbound == Current.Inbound
+                && snapshot.Outbound == Current.Outbound;
+            return _draining && !isLoading ? "This proxy is draining." : Apply(snapshot);
         }
         finally
         {
@@ -208,6 +214,10 @@ public sealed partial class ProxyEngine : IAsyncDisposable
 
     /// <summary>That part of <see cref="Describe"/> which does not grow with the endpoints.</summary>
     public IReadOnlyList<ListenerDescription> DescribeListeners() => EngineDescriber.Listeners(_model);
+
+    /// <summary>Describes a cluster that is not in the snapshot, and so has had no traffic.</summary>
+    public ClusterDescription DescribeUnloaded(Cluster cluster, IEnumerable<Endpoint> endpoints) =>
+        EngineDescriber.Unloaded(cluster, endpoints, Current.Inbound?.Place.Node ?? "");
 
     /// <summary>Stops accepting, notifies peers and clients, and waits for in-flight traffic. Aborts the rest at the deadline.</summary>
     public async Task DrainAsync(TimeSpan limit, CancellationToken cancellation = default)
@@ -290,7 +300,7 @@ public sealed partial class ProxyEngine : IAsyncDisposable
         var appPorts = next.Inbound is { IsPod: true } pod
             ? new AppPorts(pod, old.Listeners.Values.Select(l => l.Model.Ports).FirstOrDefault(p => p is not null), _time)
             : null;
-        var (plan, refusal) = ListenerPlan.Of(next, clusters, ports, CaptureModel.Of(next, clusters, _direct), appPorts);
+        var (plan, refusal) = ListenerPlan.Of(next, clusters, ports, CaptureModel.Of(next, clusters, _direct, ServiceLoader), appPorts);
         if (plan is null)
         {
             return refusal;

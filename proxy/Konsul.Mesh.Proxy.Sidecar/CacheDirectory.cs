@@ -45,7 +45,7 @@ internal static partial class CacheDirectory
         }
     }
 
-    [GeneratedRegex(@"^(resources\.bin|server-roots\.pem)(\.new)?$")]
+    [GeneratedRegex(@"^(resources\.bin|directory\.bin|server-roots\.pem)(\.new)?$")]
     private static partial Regex ConfigFile();
 
     [GeneratedRegex(@"^identity-[0-9a-f]{16}\.json")]

@@ -143,6 +143,7 @@ internal sealed partial class SidecarHost : IAsyncDisposable
         var registration = await PrepareRegistrationAsync(node, inbound);
         var renewing = RenewAsync(identity);
         var discovery = _api.Discovery = CreateDiscovery(node, identity, engine, byHost);
+        engine.ServiceLoader = discovery.Services;
         _state.Watch(discovery);
         if (!_hotRestart.HasParent && await discovery.RestoreAsync())
         {
@@ -317,15 +318,22 @@ internal sealed partial class SidecarHost : IAsyncDisposable
             Cache = _options.CacheDirectory is { } directory
                 ? new SnapshotCache(directory, new ProxyNode { ProxyId = node.ProxyId, Node = _options.Node })
                 : null,
+            UsesDirectory = true,
             Refused = type => _context.Mesh.Snapshot.RejectedOf(ResourceKinds.Label(type)).Inc(),
             SettingErrors = () => [.. engine.FindSettingErrors(), .. _reload.Errors, .. SecretErrors],
             Apply = async snapshot =>
             {
+                // Services are loaded until the drain ends.
+                if (_stop.IsCancellationRequested)
+                {
+                    return await engine.ApplyAsync(byHost.AddTo(snapshot));
+                }
+
                 _outside!.Update(snapshot);
-                var refusal = await engine.ApplyAsync(byHost.AddTo(snapshot), _stop.Token);
+                var refusal = await engine.ApplyAsync(byHost.AddTo(snapshot));
                 if (refusal is not null && byHost.TryDropHostListener(engine.Current))
                 {
-                    refusal = await engine.ApplyAsync(snapshot, _stop.Token);
+                    refusal = await engine.ApplyAsync(snapshot);
                 }
 
                 if (refusal is not null)

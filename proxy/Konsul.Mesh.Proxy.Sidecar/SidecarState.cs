@@ -82,7 +82,9 @@ internal sealed class SidecarState(ProgramContext context, ServerTrust trust, Ac
     {
         _discovery = discovery;
         _owned.Add(context.Mesh.Snapshot.ObserveConfig(() =>
-            discovery.Snapshot is { Version: > 0 } snapshot ? (snapshot.Service, ConfigVersion.Of(Discovery.Types, snapshot)) : null));
+            discovery.Snapshot is { Version: > 0 } snapshot
+                ? (snapshot.Service, ConfigVersion.Of(Discovery.Types, snapshot, Discovery.Configuration.Directory))
+                : null));
         var started = context.Time.GetUtcNow();
         _owned.Add(context.Mesh.Snapshot.ObserveAge(() => context.Time.GetUtcNow() - (Discovery.LastContact ?? started)));
     }

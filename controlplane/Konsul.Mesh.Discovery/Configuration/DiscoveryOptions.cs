@@ -19,4 +19,11 @@ public sealed record DiscoveryOptions
 
     /// <summary>The minimum interval between a stream's updates, so that a burst of changes becomes one push.</summary>
     public TimeSpan Coalesce { get; init; } = TimeSpan.FromMilliseconds(10);
+
+    /// <summary>
+    /// The minimum interval between a stream's updates for services that it does not call, by the number of streams with a directory.
+    /// By default a server sends about 1,000 of them per second, and none is delayed on a server with few streams.
+    /// </summary>
+    public Func<int, TimeSpan> DirectoryDelay { get; init; } =
+        streams => TimeSpan.FromMilliseconds(streams <= 100 ? 0 : Math.Min(streams, 5000));
 }

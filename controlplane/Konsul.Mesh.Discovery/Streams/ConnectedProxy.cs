@@ -15,4 +15,7 @@ public sealed record ConnectedProxy(
     public ImmutableArray<string> Features { get; init; } = [];
 
     public IReadOnlyList<UnusableSetting> SettingErrors { get; init; } = [];
+
+    /// <summary>The clusters that are empty because its token cannot read their instances.</summary>
+    public IEnumerable<string> UnreadableClusters { get; init; } = [];
 }

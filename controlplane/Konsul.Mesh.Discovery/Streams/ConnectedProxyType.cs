@@ -1,6 +1,3 @@
-using System.Collections.Immutable;
-using Konsul.Mesh.Discovery.Resources;
-
 namespace Konsul.Mesh.Discovery.Streams;
 
 /// <param name="Type">listener, route, cluster, …</param>
@@ -8,6 +5,6 @@ namespace Konsul.Mesh.Discovery.Streams;
 /// <param name="Acked">Responses that the proxy accepted.</param>
 /// <param name="Nacked">Responses that the proxy rejected.</param>
 /// <param name="LastNackError">The last NACK's error; null after a later ACK.</param>
-/// <param name="Wanted">The desired resources by name, whether or not they have been sent.</param>
+/// <param name="Versions">The desired resources in order of names, whether or not they have been sent.</param>
 public sealed record ConnectedProxyType(
-    string Type, long Sent, long Acked, long Nacked, string? LastNackError, ImmutableDictionary<string, EncodedResource> Wanted);
+    string Type, long Sent, long Acked, long Nacked, string? LastNackError, IEnumerable<KeyValuePair<string, string>> Versions);

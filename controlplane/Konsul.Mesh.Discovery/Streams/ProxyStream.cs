@@ -37,6 +37,9 @@ internal sealed class ProxyStream(
     private volatile string? _trustBundle;
     private volatile SettingsReport _settings = new();
 
+    /// <summary>Null for a proxy that does not support the directory.</summary>
+    private DirectorySubscription? _directory;
+
     /// <summary>The version of the trust bundle that the proxy has accepted; null before. From any thread.</summary>
     public string? HeldTrustBundle => _trustBundle;
 
@@ -50,11 +53,15 @@ internal sealed class ProxyStream(
             proxy.ProxyId, _node, translation?.Service ?? "", proxy.Version, _since,
             [
                 .. _session.Types.Select(t => new ConnectedProxyType(
-                    ResourceKinds.Label(t.Type), t.Sent, t.Acked, t.Nacked, t.LastNackError, wanted.Of(t.Type))),
+                    ResourceKinds.Label(t.Type), t.Sent, t.Acked, t.Nacked, t.LastNackError,
+                    wanted.Of(t.Type).OrderBy(r => r.Key, StringComparer.Ordinal)
+                        .Select(r => KeyValuePair.Create(r.Key, r.Value.Version)))),
+                .. _directory?.Describe() is { } directory ? [directory] : Array.Empty<ConnectedProxyType>(),
             ])
         {
             Features = ProxyFeatures.Resolve(proxy.Features, sendsHost: proxy.Host.Length > 0),
             SettingErrors = _settings.Errors,
+            UnreadableClusters = (translation?.Unreadable ?? []).Union(_directory?.Unreadable ?? []),
         };
     }
 
@@ -64,6 +71,7 @@ internal sealed class ProxyStream(
     public async Task RunAsync(DeltaRequest first, IAsyncStreamReader<DeltaRequest> reader, CancellationToken cancellation)
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        using var directory = _directory = first.Directory is { } held ? new DirectorySubscription(context, held.Digests) : null;
         var reading = ReadAsync(first, reader, ended.Token);
         try
         {
@@ -111,9 +119,7 @@ internal sealed class ProxyStream(
         while (true)
         {
             using var watch = context.Store.Watch(ProxyTranslator.RegistrationTopics(_node, proxy.ProxyId).Concat(visibility.Topics));
-            var translation = ProxyTranslator.Translate(
-                context.Store.View, _node, proxy.ProxyId, context.Options, context.Cache, visibility.GetAccess(), context.Remote.View);
-            if (Adopt(translation))
+            if (Adopt(await context.Pushes.RunAsync(PushPriority.Normal, Translate, cancellation)))
             {
                 return;
             }
@@ -126,30 +132,40 @@ internal sealed class ProxyStream(
         }
     }
 
+    private ProxyTranslation? Translate() => ProxyTranslator.Translate(
+        context.Store.View, _node, proxy.ProxyId, context.Options, context.Cache, visibility.GetAccess(), context.Remote.View,
+        supportsDirectory: _directory is not null);
+
     private async Task PushAsync(CancellationToken cancellation)
     {
-        using var tracker = new TranslationTracker(context, _node, proxy.ProxyId, visibility);
+        using var tracker = new TranslationTracker(context, _node, proxy.ProxyId, visibility, supportsDirectory: _directory is not null);
+        var update = () => Update(tracker);
         Task requested = Task.CompletedTask;
-        while (true)
+        while (await ProcessRequestsAsync(cancellation))
         {
             var started = context.Time.GetTimestamp();
-            if (tracker.Changed.IsCompleted && !Adopt(tracker.Update(_translation!)))
-            {
-                throw new RpcException(new Status(StatusCode.NotFound, $"The sidecar \"{proxy.ProxyId}\" was deregistered."));
-            }
-
-            if (!await ProcessRequestsAsync(cancellation))
-            {
-                return;
-            }
-
-            await SendAsync(started, cancellation);
+            var responses = (tracker.Pending ?? _directory?.Pending) is { } priority
+                ? await context.Pushes.RunAsync(priority, update, cancellation)
+                : NextResources();
+            await SendAsync(responses, started, cancellation);
             requested = requested.IsCompleted ? _requests.Reader.WaitToReadAsync(cancellation).AsTask() : requested;
-            await Task.WhenAny(tracker.Changed, requested);
+            await Task.WhenAny(tracker.Changed, requested, _directory?.Changed ?? requested);
             cancellation.ThrowIfCancellationRequested();
-            await CoalesceAsync(tracker.Changed, started, cancellation);
+            await CoalesceAsync(tracker.Changed.IsCompleted || _directory?.Changed?.IsCompleted == true, started, cancellation);
         }
     }
+
+    private IReadOnlyList<DeltaResponse> Update(TranslationTracker tracker)
+    {
+        if (tracker.Changed.IsCompleted && !Adopt(tracker.Update(_translation!)))
+        {
+            throw new RpcException(new Status(StatusCode.NotFound, $"The sidecar \"{proxy.ProxyId}\" was deregistered."));
+        }
+
+        return _directory?.Next(_translation!, tracker.Access) is { } page ? [page, .. NextResources()] : NextResources();
+    }
+
+    private IReadOnlyList<DeltaResponse> NextResources() => _directory is { IsWarming: true } ? [] : _session.Next(_translation!.Resources);
 
     private bool Adopt(ProxyTranslation? translation)
     {
@@ -175,17 +191,20 @@ internal sealed class ProxyStream(
                 continue;
             }
 
-            if (_session.Take(request, out var nacked) is { } breach)
+            var breach = request.Type == ResourceType.Directory && _directory is not null
+                ? _directory.Take(request, out var isNack)
+                : _session.Take(request, out isNack);
+            if (breach is not null)
             {
                 throw new RpcException(new Status(StatusCode.InvalidArgument, breach));
             }
 
-            if (nacked is not null)
+            if (isNack)
             {
-                context.Meter.Nacked(nacked.Type);
+                context.Meter.Nacked(request.Type);
                 context.Log.LogWarning(
                     "{Proxy} rejected a {Type} configuration update: {Error}",
-                    proxy.ProxyId, ResourceKinds.Label(nacked.Type), nacked.LastNackError);
+                    proxy.ProxyId, ResourceKinds.Label(request.Type), request.Error.Message);
             }
         }
 
@@ -195,9 +214,8 @@ internal sealed class ProxyStream(
         return !_requests.Reader.Completion.IsCompleted;
     }
 
-    private async Task SendAsync(long started, CancellationToken cancellation)
+    private async Task SendAsync(IReadOnlyList<DeltaResponse> responses, long started, CancellationToken cancellation)
     {
-        var responses = _session.Next(_translation!.Resources);
         foreach (var response in responses)
         {
             // One flush for all of them.
@@ -229,10 +247,10 @@ internal sealed class ProxyStream(
     }
 
     /// <summary>The first change goes out at once; what follows within the coalescing time goes out together.</summary>
-    private async Task CoalesceAsync(Task changed, long lastUpdate, CancellationToken cancellation)
+    private async Task CoalesceAsync(bool hasChanged, long lastUpdate, CancellationToken cancellation)
     {
         var left = context.Options.Coalesce - context.Time.GetElapsedTime(lastUpdate);
-        if (changed.IsCompleted && left > TimeSpan.Zero)
+        if (hasChanged && left > TimeSpan.Zero)
         {
             await Task.Delay(left, context.Time, cancellation);
         }

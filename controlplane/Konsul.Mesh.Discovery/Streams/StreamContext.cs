@@ -1,4 +1,5 @@
 using Konsul.Mesh.Discovery.Configuration;
+using Konsul.Mesh.Discovery.Directories;
 using Konsul.Mesh.Discovery.Remote;
 using Konsul.Mesh.Discovery.Translation;
 using Konsul.Mesh.State;
@@ -12,4 +13,8 @@ internal sealed record StreamContext(
     TimeProvider Time, ILogger Log)
 {
     public ServiceChanges Services { get; } = new();
+
+    public EntryCache Entries { get; } = new(Store, Cache, Remote);
+
+    public PushQueue Pushes { get; } = new(Math.Max(2, Environment.ProcessorCount));
 }

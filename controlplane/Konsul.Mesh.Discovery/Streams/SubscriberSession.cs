@@ -20,9 +20,9 @@ internal sealed class SubscriberSession
     public IReadOnlyList<TypeSubscription> Types => _types;
 
     /// <summary>Handles a request. Returns an error message for a protocol violation, otherwise null.</summary>
-    public string? Take(DeltaRequest request, out TypeSubscription? nacked)
+    public string? Take(DeltaRequest request, out bool isNack)
     {
-        nacked = null;
+        isNack = false;
         if (Array.Find(_types, t => t.Type == request.Type) is not { } type)
         {
             return $"Unknown resource type {(int)request.Type}.";
@@ -33,10 +33,7 @@ internal sealed class SubscriberSession
             return $"A subscription is limited to {TypeSubscription.MaxNames} names of type {ResourceKinds.Label(request.Type)}.";
         }
 
-        if (request.Nonce.Length > 0 && type.Acknowledge(request.Nonce, request.Error?.Message) && request.Error is not null)
-        {
-            nacked = type;
-        }
+        isNack = request.Nonce.Length > 0 && type.Acknowledge(request.Nonce, request.Error?.Message) && request.Error is not null;
 
         return null;
     }

@@ -11,7 +11,8 @@ namespace Konsul.Mesh.Discovery.Streams;
 /// Keeps one proxy's translation current. The frequent changes do not translate it again: an upstream's instances replace only its
 /// endpoints, intentions for its service replace only those, and other proxies' tokens, intentions and routes change nothing.
 /// </summary>
-internal sealed class TranslationTracker(StreamContext context, string node, string proxyId, EndpointVisibility visibility) : IDisposable
+internal sealed class TranslationTracker(
+    StreamContext context, string node, string proxyId, EndpointVisibility visibility, bool supportsDirectory = false) : IDisposable
 {
     private readonly ServiceChanges.Subscription _services = new(context.Services);
 
@@ -26,6 +27,12 @@ internal sealed class TranslationTracker(StreamContext context, string node, str
 
     /// <summary>Completes when <see cref="Update"/> should be called again.</summary>
     public Task Changed { get; private set; } = Task.CompletedTask;
+
+    /// <summary>Null while there is nothing to update.</summary>
+    public PushPriority? Pending => !Changed.IsCompleted ? null : _stale is { HasFired: false } ? PushPriority.Urgent : PushPriority.Normal;
+
+    /// <summary>The access that the latest translation was made with.</summary>
+    public ReadAccess? Access => _access;
 
     /// <returns>Null when the proxy is no longer registered.</returns>
     public ProxyTranslation? Update(ProxyTranslation previous)
@@ -57,7 +64,7 @@ internal sealed class TranslationTracker(StreamContext context, string node, str
         {
             var (view, remote) = (context.Store.View, context.Remote.View);
             _access = visibility.GetAccess();
-            var next = ProxyTranslator.Translate(view, node, proxyId, context.Options, context.Cache, _access, remote);
+            var next = ProxyTranslator.Translate(view, node, proxyId, context.Options, context.Cache, _access, remote, supportsDirectory);
             if (next is null)
             {
                 return null;

@@ -20,11 +20,7 @@ internal sealed record CaptureScope(string[] Services, HashSet<string> Namespace
         StateView view, OutboundSpec spec, TrustDomain domain, ResourceCache cache, Func<ILookup<string, string>> byIdentity)
     {
         var (caller, options, own) = (spec.Service, spec.Options, QualifiedName.NamespaceOf(spec.Service));
-        var allowed = view.Intentions.ForSource(caller).Where(i => i.Action == IntentionAction.Allow || !i.Permissions.IsEmpty)
-            .Select(i => i.DestinationName).ToList();
-        HashSet<string>? searched = options.DefaultAllow || allowed.Contains(Intention.Everything)
-            ? null
-            : [.. allowed.Append(caller).Select(QualifiedName.NamespaceOf)];
+        var (allowed, searched) = (AllowedDestinations(view, caller), cache.SearchedNamespaces(view, caller, options.DefaultAllow));
 
         // Where every allowed destination is named, only the services that lead to one need a closer look.
         var candidates = options.DefaultAllow || allowed.Any(Intention.IsWildcard) || OverridesProtocols(view, caller)
@@ -33,12 +29,21 @@ internal sealed record CaptureScope(string[] Services, HashSet<string> Namespace
         var visibility = new ServiceVisibility(view, caller, null, options, cache);
         var all = cache.MeshServices(view);
         var reached = (searched?.Order(StringComparer.Ordinal) ?? all.Select(s => s.Key)).SelectMany(ns =>
-            ns == own && (spec.IsPod || ns != Names.DefaultNamespace) ? all[ns] : all[ns].Where(MayCall));
+            ns == own && IsWhole(ns, spec.IsPod) ? all[ns] : all[ns].Where(MayCall));
         return new CaptureScope([.. reached], searched ?? []);
 
         bool MayCall(string service) => service != caller && candidates?.Contains(service) != false
             && visibility.MayCall(OutboundTranslator.ChainOf(view, spec, UpstreamTarget.Of(service, options.Datacenter), domain, cache));
     }
+
+    /// <summary>Whether a caller reaches all of its own namespace.</summary>
+    public static bool IsWhole(string ownNamespace, bool isPod) => isPod || ownNamespace != Names.DefaultNamespace;
+
+    /// <summary>The namespaces in which a caller may reach anything under default deny; null for all.</summary>
+    public static HashSet<string>? Searched(StateView view, string caller) =>
+        AllowedDestinations(view, caller) is var allowed && allowed.Contains(Intention.Everything)
+            ? null
+            : [.. allowed.Append(caller).Select(QualifiedName.NamespaceOf)];
 
     /// <summary>For each identity, the services whose requests may end there.</summary>
     public static ILookup<string, string> ByIdentity(StateView view, string datacenter, TrustDomain domain, ResourceCache cache) =>
@@ -46,6 +51,12 @@ internal sealed record CaptureScope(string[] Services, HashSet<string> Namespace
          from cluster in cache.Chain(view, UpstreamTarget.Of(service, datacenter), domain).Clusters
          from identity in ServiceVisibility.IdentitiesOf(view, cluster, datacenter, cache)
          select (identity, service)).ToLookup(p => p.identity, p => p.service, StringComparer.Ordinal);
+
+    private static List<string> AllowedDestinations(StateView view, string caller) =>
+    [
+        .. view.Intentions.ForSource(caller).Where(i => i.Action == IntentionAction.Allow || !i.Permissions.IsEmpty)
+            .Select(i => i.DestinationName),
+    ];
 
     /// <summary>Such a caller's chains may end elsewhere than those in <see cref="ByIdentity"/>.</summary>
     private static bool OverridesProtocols(StateView view, string caller) =>

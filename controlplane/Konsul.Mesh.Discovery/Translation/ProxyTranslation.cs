@@ -26,11 +26,18 @@ public sealed record ProxyTranslation(string Service, ResourceSet Resources, IRe
     /// <summary>Those of <see cref="Topics"/> whose changes <see cref="ProxyTranslator.Refresh"/> handles.</summary>
     internal Topic[] RefreshedTopics { get; init; } = [];
 
+    /// <summary>The clusters that are empty because the token cannot read their instances.</summary>
+    internal IEnumerable<string> Unreadable =>
+        Resources.Of(Wire.V1.ResourceType.Endpoints).Values.Where(r => r.EmptyReason == EmptyReason.Unreadable).Select(r => r.Name);
+
     /// <summary>Null for a gateway.</summary>
     internal OutboundSpec? Spec { get; init; }
 
     /// <summary>The services of its <see cref="CaptureScope"/>; null unless it is a transparent proxy.</summary>
     internal string[]? Captured { get; init; }
+
+    /// <summary>Whether its captured services are left to the directory.</summary>
+    internal bool UsesDirectory { get; init; }
 
     /// <summary>Whether a sidecar balances any upstream by locality.</summary>
     internal bool PrefersNear { get; init; }

@@ -19,9 +19,10 @@ public static class ProxyTranslator
     /// <summary>Null while the proxy is not registered as a sidecar or there is no CA; wait for <see cref="RegistrationTopics"/> then.</summary>
     /// <param name="access">The proxy's read access; null if unrestricted.</param>
     /// <param name="remote">See <see cref="IRemoteServices.View"/>; null for nothing.</param>
+    /// <param name="supportsDirectory">Leaves out the services that a transparent proxy gets in its directory.</param>
     public static ProxyTranslation? Translate(
         StateView view, string node, string proxyId, DiscoveryOptions options, ResourceCache cache, ReadAccess? access = null,
-        RemoteView? remote = null)
+        RemoteView? remote = null, bool supportsDirectory = false)
     {
         remote ??= RemoteView.Empty;
         if (view.Ca is not { } ca || view.Catalog.Instance(node, proxyId) is not { Proxy: { } proxy } sidecar)
@@ -44,7 +45,9 @@ public static class ProxyTranslator
         var service = proxy.DestinationServiceName;
         var isPod = PodRecords.IsOnPod(view.Catalog, sidecar);
         var capture = CaptureTranslator.Of(view.Config, service, proxy);
-        var outbound = cache.Outbound(view, OutboundSpec.Of(proxy, isPod, capture is not null, options), domain, access, remote);
+        var usesDirectory = supportsDirectory && capture is not null;
+        var spec = OutboundSpec.Of(proxy, isPod, captures: capture is not null && !usesDirectory, options);
+        var outbound = cache.Outbound(view, spec, domain, access, remote);
         HashSet<Topic> topics =
         [
             .. RegistrationTopics(node, proxyId), .. RateLimitsTranslator.Topics(view, service),
@@ -60,7 +63,13 @@ public static class ProxyTranslator
         if (ListenerTranslator.Inbound(view, sidecar, proxy) is { } inbound)
         {
             // A pod keeps a zone that has no region, for topology hints.
-            if ((isPod ? inbound.Place.Region.Length > 0 : inbound.Place != Place.Unknown) && outbound.PrefersNear)
+            var hasPlace = isPod ? inbound.Place.Region.Length > 0 : inbound.Place != Place.Unknown;
+            if (hasPlace && usesDirectory)
+            {
+                topics.Add(Topic.ConfigEntries(ServiceResolver.KindWord));
+            }
+
+            if (hasPlace && (outbound.PrefersNear || (usesDirectory && cache.AnyPrefersNear(view))))
             {
                 inbound = inbound with { Place = cache.Spread(view, service).Around((inbound.Place.Region, inbound.Place.Zone)) };
                 topics.UnionWith(EndpointsTranslator.Topics(service));
@@ -81,6 +90,7 @@ public static class ProxyTranslator
 
             inbound = inbound with { Normalization = ListenerTranslator.Normalization(view), Capture = capture };
             var listener = ListenerMapping.ToWire(InboundSettings.Apply(inbound, view.Config, service, sidecar), service);
+            listener.Inbound.Capture?.Directory = usesDirectory;
 
             // Captured connections are redirected to the address of the interface that they arrive on.
             if (!isPod && capture is null && ListenerTranslator.InheritsLoopback(view, sidecar))
@@ -105,6 +115,7 @@ public static class ProxyTranslator
             Topics = all,
             RefreshedTopics = [.. outbound.RefreshedTopics, .. intentions],
             Refreshable = refreshable,
+            UsesDirectory = usesDirectory,
         };
     }
 

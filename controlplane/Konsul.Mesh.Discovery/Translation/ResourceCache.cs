@@ -8,6 +8,8 @@ using Konsul.Mesh.Discovery.Resources;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Authorization;
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.Chains;
+using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Model.Intentions;
@@ -40,6 +42,8 @@ public sealed class ResourceCache
     private readonly IndexedCache<(ulong, bool), IntentionPolicy> _policies = new();
     private readonly IndexedCache<string, IntentionPolicy> _enforced = new();
     private readonly IndexedCache<ulong, ILookup<string, string>> _names = new();
+    private readonly IndexedCache<ulong, HashSet<string>?> _searched = new();
+    private readonly IndexedCache<ulong, bool> _prefersNear = new();
     private volatile EndpointCache _endpointCache = new();
     private volatile OutboundCache? _outbound;
 
@@ -54,6 +58,8 @@ public sealed class ResourceCache
         _policies.Clear();
         _enforced.Clear();
         _names.Clear();
+        _searched.Clear();
+        _prefersNear.Clear();
         _endpointCache = new EndpointCache();
     }
 
@@ -87,6 +93,16 @@ public sealed class ResourceCache
     /// <summary>The services that captured traffic can name, by namespace.</summary>
     internal ILookup<string, string> MeshServices(StateView view) => _names.Get("", view.Index, () =>
         VirtualServices.Names(view).Where(s => QualifiedName.Check(s) is null).ToLookup(QualifiedName.NamespaceOf, StringComparer.Ordinal));
+
+    /// <inheritdoc cref="CaptureScope.Searched"/>
+    internal HashSet<string>? SearchedNamespaces(StateView view, string caller, bool defaultAllow) =>
+        defaultAllow ? null : _searched.Get(caller, view.Intentions.Index, () => CaptureScope.Searched(view, caller));
+
+    /// <summary>Whether any service is balanced by locality.</summary>
+    internal bool AnyPrefersNear(StateView view) =>
+        new ClusterRules(null, null, null, view.Config.ProxyDefaults()?.PrioritizeByLocality).PrefersNear
+        || _prefersNear.Get("", view.Config.IndexOf(ServiceResolver.KindWord), () =>
+            view.Config.OfKind(ServiceResolver.KindWord).Any(r => new ClusterRules((ServiceResolver)r, null, null, null).PrefersNear));
 
     /// <summary>Shared by all proxies, and recompiled only when an entry that it depends on changes.</summary>
     internal UpstreamChain Chain(StateView view, UpstreamTarget target, TrustDomain domain)

@@ -3,6 +3,7 @@ using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.State;
+using Kinds = Konsul.Mesh.Discovery.Translation.VisibilityCheck.Kinds;
 
 namespace Konsul.Mesh.Discovery.Translation;
 
@@ -18,6 +19,9 @@ internal sealed class ServiceVisibility(StateView view, string caller, ReadAcces
     /// <summary>Whether any result so far was read from intentions.</summary>
     public bool UsedIntentions { get; private set; }
 
+    /// <summary>If set, receives every check with its result. A caller with the same results gets the same translation.</summary>
+    public List<(VisibilityCheck Check, bool Result)>? Checks { get; init; }
+
     /// <summary>Whether intentions allow at least some requests to any end of the chain.</summary>
     public bool MayCall(UpstreamChain chain) => chain.Clusters.Any(c => IdentitiesOf(view, c, options.Datacenter, cache).Any(MayCall));
 
@@ -29,12 +33,12 @@ internal sealed class ServiceVisibility(StateView view, string caller, ReadAcces
 
     /// <summary>Whether the config entries and addresses of an upstream are hidden from the caller.</summary>
     public bool IsHidden(string service, UpstreamChain chain) =>
-        access is not null && IsForeign(service) && !access.Service(service) && !MayCall(chain);
+        IsForeign(service) && !Check(new(Kinds.ReadsService, service)) && !MayCall(chain);
 
     /// <summary>Null if all instances are visible.</summary>
     public Func<ServiceInstance, bool>? Instances(string service)
     {
-        var reads = access?.FilterFor(service);
+        var reads = FilterFor(service);
         return reads is null || !IsForeign(service) ? reads
             : cache.Facts(view, service).Identities.All(MayCall) ? null
             : instance => reads(instance) || MayCall(PodRecords.IdentityOf(view.Catalog, instance, service));
@@ -43,7 +47,7 @@ internal sealed class ServiceVisibility(StateView view, string caller, ReadAcces
     /// <summary>The same for an instance in another datacenter.</summary>
     public bool Sees(string service, Endpoint endpoint)
     {
-        if (access?.FilterFor(service) is not { } reads)
+        if (FilterFor(service) is not { } reads)
         {
             return true;
         }
@@ -61,11 +65,26 @@ internal sealed class ServiceVisibility(StateView view, string caller, ReadAcces
             || (IsForeign(service) && MayCall(endpoint.Identities.Length > 0 ? QualifiedName.Of(ns, endpoint.Identities) : service));
     }
 
-    private bool IsForeign(string service) => QualifiedName.NamespaceOf(service) != _namespace;
+    public bool IsForeign(string service) => !Check(new(Kinds.InNamespace, QualifiedName.NamespaceOf(service)));
 
-    private bool MayCall(string identity)
+    public bool Check(VisibilityCheck check)
     {
-        UsedIntentions = true;
-        return cache.Policy(view, identity, options.DefaultAllow).Decide(caller) is { Allowed: true } or { Permissions: not null };
+        var result = check.Kind switch
+        {
+            Kinds.InNamespace => check.Name == _namespace,
+            Kinds.ReadsNamespace => access?.Namespace(check.Name) ?? true,
+            Kinds.ReadsService => access?.Service(check.Name) ?? true,
+            Kinds.ReadsInstance => access?.Instance(check.Instance!) ?? true,
+            _ => cache.Policy(view, check.Name, options.DefaultAllow).Decide(caller) is { Allowed: true } or { Permissions: not null },
+        };
+        UsedIntentions |= check.Kind == Kinds.MayCall;
+        Checks?.Add((check, result));
+        return result;
     }
+
+    /// <summary>Null if the token reads every instance of the service.</summary>
+    private Func<ServiceInstance, bool>? FilterFor(string service) =>
+        Check(new(Kinds.ReadsNamespace, QualifiedName.NamespaceOf(service))) ? null : i => Check(new(Kinds.ReadsInstance, "", i));
+
+    private bool MayCall(string identity) => Check(new(Kinds.MayCall, identity));
 }

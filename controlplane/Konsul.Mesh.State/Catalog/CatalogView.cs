@@ -76,6 +76,8 @@ public sealed class CatalogView
     /// <summary>Services with at least one mTLS endpoint.</summary>
     public IEnumerable<string> MeshServiceNames => _tables.ConnectIndexes.Select(e => e.Key);
 
+    public bool IsMeshService(string name) => _tables.ConnectIndexes.TryGetValue(name, out _);
+
     /// <summary>Every service that has an instance, sidecars included.</summary>
     public IEnumerable<ServiceSummary> Services()
     {

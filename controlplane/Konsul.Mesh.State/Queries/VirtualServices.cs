@@ -21,6 +21,10 @@ public static class VirtualServices
         return view.Catalog.MeshServiceNames.Concat(Kinds.SelectMany(view.Config.OfKind).Select(e => e.Name)).Distinct(StringComparer.Ordinal);
     }
 
+    /// <summary>Whether the service is among <see cref="Names"/>.</summary>
+    public static bool Contains(StateView view, string service) =>
+        view.Catalog.IsMeshService(service) || Kinds.Any(kind => view.Config.Find(kind, service) is not null);
+
     /// <summary>Null if the service has no virtual address.</summary>
     public static IPAddress? AddressOf(StateView view, string service)
     {

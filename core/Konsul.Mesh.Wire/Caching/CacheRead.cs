@@ -1,6 +1,7 @@
+using Konsul.Mesh.Wire.Directories;
 using Konsul.Mesh.Wire.V1;
 
 namespace Konsul.Mesh.Wire.Caching;
 
 /// <summary>The cached resources, or an error. Both are null if the file does not exist.</summary>
-public readonly record struct CacheRead(IReadOnlyList<DeltaResponse>? Resources, string? Error);
+public readonly record struct CacheRead(IReadOnlyList<DeltaResponse>? Resources, string? Error, ServiceDirectory? Directory = null);

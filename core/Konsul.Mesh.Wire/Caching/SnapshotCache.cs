@@ -1,13 +1,13 @@
 using System.Buffers.Binary;
-using System.Numerics;
 using Google.Protobuf;
+using Konsul.Mesh.Wire.Directories;
 using Konsul.Mesh.Wire.V1;
 
 namespace Konsul.Mesh.Wire.Caching;
 
 /// <summary>
 /// The last good resources of one proxy in one file: "KMR1", CRC-32C of the rest, then a <see cref="CachedResources"/> message.
-/// Replaced by rename, so that a reader sees the old or the new one, never a half. Damage is reported, never thrown.
+/// A <see cref="DirectoryLog"/> lies beside it. Damage is reported, never thrown.
 /// </summary>
 public sealed class SnapshotCache(string directory, ProxyNode node)
 {
@@ -15,6 +15,7 @@ public sealed class SnapshotCache(string directory, ProxyNode node)
     private const long MaxLength = 256L << 20;
 
     private readonly string _path = Path.Combine(directory, "resources.bin");
+    private readonly DirectoryLog _services = new(Path.Combine(directory, "directory.bin"), DirectoryKey.Of($"{node.Node}/{node.ProxyId}"));
 
     public CacheRead Read()
     {
@@ -36,17 +37,17 @@ public sealed class SnapshotCache(string directory, ProxyNode node)
                 return Bad("has an unknown format");
             }
 
-            if (BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan(4)) != Checksum(bytes.AsSpan(HeaderLength)))
+            if (BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan(4)) != CacheFile.Checksum(bytes.AsSpan(HeaderLength)))
             {
                 return Bad("is corrupt: checksum mismatch");
             }
 
             var cached = CachedResources.Parser.ParseFrom(bytes, HeaderLength, bytes.Length - HeaderLength);
             return cached.Node?.ProxyId == node.ProxyId && cached.Node.Node == node.Node
-                ? new CacheRead(cached.Types_, null)
+                ? new CacheRead(cached.Types_, null, _services.Read())
                 : Bad($"belongs to another proxy, \"{cached.Node?.ProxyId}\"");
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidProtocolBufferException)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidProtocolBufferException or InvalidDataException)
         {
             return Bad($"cannot be read: {e.Message}");
         }
@@ -60,24 +61,18 @@ public sealed class SnapshotCache(string directory, ProxyNode node)
         var bytes = new byte[HeaderLength + cached.CalculateSize()];
         "KMR1"u8.CopyTo(bytes);
         cached.WriteTo(bytes.AsSpan(HeaderLength));
-        BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(4), Checksum(bytes.AsSpan(HeaderLength)));
+        BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(4), CacheFile.Checksum(bytes.AsSpan(HeaderLength)));
+        return TryWrite(() => CacheFile.Replace(_path, file => file.Write(bytes)));
+    }
+
+    /// <inheritdoc cref="Write(IEnumerable{DeltaResponse})"/>
+    public string? Write(ServiceDirectory services) => TryWrite(() => _services.Write(services));
+
+    private string? TryWrite(Action write)
+    {
         try
         {
-            Directory.CreateDirectory(directory);
-            var next = _path + ".new";
-            var options = new FileStreamOptions { Mode = FileMode.Create, Access = FileAccess.Write, Share = FileShare.None };
-            if (!OperatingSystem.IsWindows())
-            {
-                options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-            }
-
-            using (var file = new FileStream(next, options))
-            {
-                file.Write(bytes);
-                file.Flush(flushToDisk: true);
-            }
-
-            File.Move(next, _path, overwrite: true);
+            write();
             return null;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -87,21 +82,4 @@ public sealed class SnapshotCache(string directory, ProxyNode node)
     }
 
     private CacheRead Bad(string reason) => new(null, $"The configuration cache {_path} {reason}.");
-
-    private static uint Checksum(ReadOnlySpan<byte> bytes)
-    {
-        var crc = uint.MaxValue;
-        while (bytes.Length >= sizeof(ulong))
-        {
-            crc = BitOperations.Crc32C(crc, BinaryPrimitives.ReadUInt64LittleEndian(bytes));
-            bytes = bytes[sizeof(ulong)..];
-        }
-
-        foreach (var b in bytes)
-        {
-            crc = BitOperations.Crc32C(crc, b);
-        }
-
-        return ~crc;
-    }
 }

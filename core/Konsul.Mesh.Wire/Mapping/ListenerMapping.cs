@@ -131,7 +131,7 @@ public static class ListenerMapping
                 }),
             ],
         };
-        return new ListenerResource(inbound, null, service);
+        return new ListenerResource(inbound, null, service) { UsesDirectory = wire.Inbound.Capture?.Directory == true };
     }
 
     private static ListenerResource ReadOutbound(ResourceFields fields, string name, Listener wire)

@@ -24,6 +24,7 @@ public static class ResourceKinds
         ResourceType.Intentions => "intentions",
         ResourceType.RateLimits => "rate limits",
         ResourceType.RouteTable => "route table",
+        ResourceType.Directory => "directory",
         _ => "unknown",
     };
 }

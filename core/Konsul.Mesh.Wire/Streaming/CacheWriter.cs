@@ -9,7 +9,7 @@ internal sealed class CacheWriter : IAsyncDisposable
 {
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
 
-    private readonly Channel<ResourceStore> _newest = Channel.CreateBounded<ResourceStore>(
+    private readonly Channel<ProxyConfiguration> _newest = Channel.CreateBounded<ProxyConfiguration>(
         new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropOldest, SingleReader = true });
 
     private readonly SnapshotCache _cache;
@@ -24,7 +24,7 @@ internal sealed class CacheWriter : IAsyncDisposable
         _writing = Task.Run(WriteAsync);
     }
 
-    public void Offer(ResourceStore held) => _newest.Writer.TryWrite(held);
+    public void Offer(ProxyConfiguration held) => _newest.Writer.TryWrite(held);
 
     /// <summary>Returns when the last state is written.</summary>
     public async ValueTask DisposeAsync()
@@ -37,9 +37,14 @@ internal sealed class CacheWriter : IAsyncDisposable
 
     private async Task WriteAsync()
     {
+        ResourceStore? written = null;
         await foreach (var held in _newest.Reader.ReadAllAsync())
         {
-            if (_cache.Write(held.Export()) is { } error)
+            // The directory comes first, because the resources are of no use without it.
+            var error = held.Directory is { } directory ? _cache.Write(directory) : null;
+            error ??= ReferenceEquals(written, held.Resources) ? null : _cache.Write(held.Resources.Export());
+            written = error is null ? held.Resources : null;
+            if (error is not null)
             {
                 _log.LogWarning("{Reason}", error);
             }

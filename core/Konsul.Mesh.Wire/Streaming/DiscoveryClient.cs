@@ -34,13 +34,16 @@ public sealed class DiscoveryClient
         ArgumentOutOfRangeException.ThrowIfZero(options.Servers.Count);
         _options = options;
         _log = log ?? NullLogger.Instance;
-        _session = new DiscoverySession(options.Node);
+        _session = new DiscoverySession(options.Node, options.UsesDirectory, options.Shards);
+        Services = new ServiceLoader(_session, options, _log, () => Publish(Applied));
 
         // Shuffle, so that a failed server's proxies spread over the others.
         _servers = [.. options.Servers.OrderBy(_ => options.Random.NextDouble())];
     }
 
     public DiscoveryState State => _state;
+
+    public ServiceLoader Services { get; }
 
     /// <summary>The server of the current stream or, between streams, of the next one.</summary>
     public string Server => _servers[_server];
@@ -81,7 +84,9 @@ public sealed class DiscoveryClient
     /// <summary>
     /// Applies the cached configuration and returns whether it was valid; errors are logged. Call before <see cref="RunAsync"/>.
     /// </summary>
-    public async Task<bool> RestoreAsync()
+    public Task<bool> RestoreAsync() => Services.ExclusiveAsync(RestoreCacheAsync);
+
+    private async Task<bool> RestoreCacheAsync()
     {
         var read = _options.Cache?.Read() ?? default;
         if (read.Resources is null)
@@ -94,7 +99,7 @@ public sealed class DiscoveryClient
             return false;
         }
 
-        var step = _session.Restore(read.Resources);
+        var step = _session.Restore(read.Resources, read.Directory);
         var refusal = step.Refusal ?? await _options.Apply(step.Snapshot!);
         if (refusal is not null)
         {
@@ -108,13 +113,7 @@ public sealed class DiscoveryClient
         }
 
         _session.Accept();
-        Publish(s => s with
-        {
-            Version = _session.Snapshot.Version,
-            FromCache = true,
-            Types = _session.Describe(),
-            Intentions = _session.Intentions,
-        });
+        Publish(s => Applied(s) with { FromCache = true });
         return true;
     }
 
@@ -187,7 +186,7 @@ public sealed class DiscoveryClient
                 }
                 else
                 {
-                    var reply = await HandleResponseAsync(response, address, writer);
+                    var reply = await Services.ExclusiveAsync(() => HandleResponseAsync(response, call, address, writer));
                     await call.SendAsync(reply);
                     if (reply.Error is not null)
                     {
@@ -224,11 +223,12 @@ public sealed class DiscoveryClient
         finally
         {
             _call = null;
+            Services.OnDisconnected();
             await ended.CancelAsync();
         }
     }
 
-    private async Task<DeltaRequest> HandleResponseAsync(DeltaResponse response, string address, CacheWriter? writer)
+    private async Task<DeltaRequest> HandleResponseAsync(DeltaResponse response, DiscoveryCall call, string address, CacheWriter? writer)
     {
         var step = _session.Receive(response);
         var refusal = step.Refusal;
@@ -237,10 +237,17 @@ public sealed class DiscoveryClient
             await ApplyPartsAsync([.. response.Resources.OrderBy(r => r.Name is not (ResourceNames.Inbound or ResourceNames.Gateway))], response.Removed);
         }
 
+        // An invalid service keeps its last valid version and does not hold back the others.
+        if (refusal is null && response.Type == ResourceType.Directory)
+        {
+            _session.Keep();
+            refusal = _session.Current.Loaded.Values.FirstOrDefault(service => service.Error is not null)?.Error;
+        }
+
         var reply = refusal is null ? _session.Accept() : _session.Refuse(refusal);
         if (refusal is null && _session.Snapshot.Version > 0)
         {
-            writer?.Offer(_session.Held);
+            writer?.Offer(_session.Current);
         }
         else if (refusal is not null)
         {
@@ -248,15 +255,13 @@ public sealed class DiscoveryClient
             _log.LogError("Rejected a configuration update from {Server} (NACK): {Reason}", address, refusal);
         }
 
-        Publish(s => Accepted(s) with
+        Publish(s => Applied(Accepted(s)) with
         {
             LastPush = _options.Time.GetUtcNow(),
-            Version = _session.Snapshot.Version,
             Rejected = s.Rejected + (refusal is null ? 0 : 1),
             FromCache = s.FromCache && refusal is not null,
-            Types = _session.Describe(),
-            Intentions = _session.Intentions,
         });
+        Services.OnResponse(response, call.SendAsync);
         return reply;
     }
 
@@ -297,6 +302,14 @@ public sealed class DiscoveryClient
             return isGood;
         }
     }
+
+    private DiscoveryState Applied(DiscoveryState state) => state with
+    {
+        Version = _session.Snapshot.Version,
+        Types = _session.Describe(),
+        Intentions = _session.Intentions,
+        Configuration = _session.Current,
+    };
 
     private DiscoveryState Accepted(DiscoveryState state)
     {

@@ -2,6 +2,7 @@ using Grpc.Core;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Wire.Caching;
+using Konsul.Mesh.Wire.Directories;
 using Konsul.Mesh.Wire.V1;
 
 namespace Konsul.Mesh.Wire.Streaming;
@@ -18,6 +19,15 @@ public sealed record DiscoveryClientOptions
 
     /// <summary>Applies a snapshot and returns null or an error. Called serially and in order; the ACK waits for it.</summary>
     public required Func<ProxySnapshot, ValueTask<string?>> Apply { get; init; }
+
+    /// <summary>
+    /// Asks for a transparent proxy's services as a directory. A snapshot then has only those that were loaded through
+    /// <see cref="DiscoveryClient.Services"/>.
+    /// </summary>
+    public bool UsesDirectory { get; init; }
+
+    /// <summary>Set where one process runs many clients.</summary>
+    public ShardPool? Shards { get; init; }
 
     /// <summary>Called for each rejected response, for metrics.</summary>
     public Action<ResourceType>? Refused { get; init; }

@@ -43,4 +43,6 @@ public sealed record DiscoveryState
     public IntentionsResource? Intentions { get; init; }
 
     public ImmutableArray<ResourceTypeState> Types { get; init; } = [];
+
+    public ProxyConfiguration Configuration { get; init; } = ProxyConfiguration.Empty;
 }

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Konsul.Mesh.Wire.Mapping;
 using Konsul.Mesh.Wire.V1;
+using Cluster = Konsul.Mesh.Model.Snapshots.Cluster;
 using Endpoint = Konsul.Mesh.Model.Snapshots.Endpoint;
 
 namespace Konsul.Mesh.Wire.Streaming;
@@ -87,6 +88,48 @@ internal sealed record ResourceStore
         };
         return null;
     }
+
+    /// <summary>Adds what this store lacks of the services' resources. The result is only for assembling a snapshot.</summary>
+    public ResourceStore Merge(IReadOnlyList<(string Service, ResourceStore Resources)> services)
+    {
+        if (services.Count == 0)
+            return this;
+
+        var (byType, endpoints, reasons) = (_byType, Endpoints.ToBuilder(), EmptyReasons.ToBuilder());
+        foreach (var type in (ReadOnlySpan<ResourceType>)[ResourceType.Cluster, ResourceType.RouteTable, ResourceType.Route])
+        {
+            // A service's own entry knows its cluster better than one that routes to it.
+            var offered = services.SelectMany(s => s.Resources.Of(type).Values, (s, resource) => (s.Service, Resource: resource))
+                .OrderBy(r => (r.Resource.Model as Cluster)?.Service != r.Service);
+            var merged = Of(type).ToBuilder();
+            foreach (var (_, resource) in offered)
+                merged[resource.Name] = merged.TryGetValue(resource.Name, out var first) ? Complete(first, resource) : resource;
+
+            byType = byType.SetItem(type, merged.ToImmutable());
+        }
+
+        foreach (var (_, store) in services)
+        {
+            foreach (var (cluster, instances) in store.Endpoints)
+            {
+                if (endpoints.TryAdd(cluster, instances) && store.EmptyReasons.TryGetValue(cluster, out var reason))
+                    reasons[cluster] = reason;
+            }
+        }
+
+        return this with { _byType = byType, Endpoints = endpoints.ToImmutable(), EmptyReasons = reasons.ToImmutable() };
+    }
+
+    /// <summary>A cluster that is reached as a target of another service lacks what only its own discovery chain decides.</summary>
+    private static StoredResource Complete(StoredResource first, StoredResource other) =>
+        first.Version == other.Version || (first.Model, other.Model) is not (Cluster one, Cluster two) ? first : first with
+        {
+            Model = one with
+            {
+                Failover = one.Failover.IsEmpty ? two.Failover : one.Failover,
+                ManualPorts = one.ManualPorts.IsEmpty ? two.ManualPorts : one.ManualPorts,
+            },
+        };
 
     private ImmutableDictionary<string,
     ImmutableArray<Endpoint>> Join(ImmutableSortedDictionary<string, StoredResource>.Builder held, HashSet<string> touched)

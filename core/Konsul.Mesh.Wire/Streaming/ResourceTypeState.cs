@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using Konsul.Mesh.Wire.V1;
 
 namespace Konsul.Mesh.Wire.Streaming;
@@ -6,14 +5,15 @@ namespace Konsul.Mesh.Wire.Streaming;
 /// <summary>The client's resources of one type, with ACK and NACK counts since startup.</summary>
 public sealed record ResourceTypeState
 {
-    private readonly ImmutableSortedDictionary<string, StoredResource> _held;
+    private readonly Func<IEnumerable<KeyValuePair<string, string>>> _versions;
 
-    internal ResourceTypeState(ResourceType type, ImmutableSortedDictionary<string, StoredResource> held) => (Type, _held) = (type, held);
+    internal ResourceTypeState(ResourceType type, Func<IEnumerable<KeyValuePair<string, string>>> versions) =>
+        (Type, _versions) = (type, versions);
 
     public ResourceType Type { get; }
 
     /// <summary>Name and version of each resource in force, in order of names.</summary>
-    public IEnumerable<KeyValuePair<string, string>> Versions => _held.Select(h => KeyValuePair.Create(h.Key, h.Value.Version));
+    public IEnumerable<KeyValuePair<string, string>> Versions => _versions();
 
     public long Accepted { get; init; }
 

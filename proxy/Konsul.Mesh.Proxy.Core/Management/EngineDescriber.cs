@@ -27,6 +27,17 @@ internal static class EngineDescriber
     public static IReadOnlyList<ListenerDescription> Listeners(EngineModel model) =>
         [.. model.Listeners.Values.Select(Describe).OrderBy(l => l.Name, StringComparer.Ordinal)];
 
+    public static ClusterDescription Unloaded(Cluster config, IEnumerable<Endpoint> endpoints, string node) => Describe(
+        config,
+        from e in endpoints
+        where e.IsSilent || !(e.IsDirectOnly || e.IsForOtherNode(node))
+        select new EndpointDescription(e.Id, e.Address, e.Port, e.Weight, 0, 0, 0)
+        {
+            Health = e.IsSilent ? "silent" : Text(ExclusionReason.None),
+            Region = e.Region,
+            Zone = e.Zone,
+        });
+
     private static ListenerDescription Describe(ListenerState listener)
     {
         var model = listener.Model;
@@ -38,18 +49,20 @@ internal static class EngineDescriber
     private static ClusterDescription Describe(ClusterState cluster, TimeProvider time)
     {
         var model = cluster.Model;
-        var config = model.Config;
-        return new ClusterDescription(
-            config.Name, config.Service, config.Datacenter, Text(config.Protocol), config.Sni, config.Identity.ToString(),
-            [.. model.Endpoints.Select(e => Describe(e, time))])
+        return Describe(model.Config, model.Endpoints.Select(e => Describe(e, time))) with
         {
-            Balancing = BalancingNames.Of(config.Balancing.Algorithm),
             Panic = model.Panic,
             Requests = cluster.ActiveCircuit?.Requests ?? 0,
             Waiting = cluster.ActiveCircuit?.Waiting ?? 0,
             Connections = cluster.ActiveCircuit?.Connections ?? 0,
         };
     }
+
+    private static ClusterDescription Describe(Cluster config, IEnumerable<EndpointDescription> endpoints) =>
+        new(config.Name, config.Service, config.Datacenter, Text(config.Protocol), config.Sni, config.Identity.ToString(), [.. endpoints])
+        {
+            Balancing = BalancingNames.Of(config.Balancing.Algorithm),
+        };
 
     private static EndpointDescription Describe(EndpointState state, TimeProvider time) => new(
         state.Endpoint.Id, state.Endpoint.Address, state.Endpoint.Port, state.Load.Weight,

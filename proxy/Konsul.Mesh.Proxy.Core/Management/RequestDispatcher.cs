@@ -83,7 +83,14 @@ internal sealed class RequestDispatcher(
             return exposed.ForwardAsync(context);
         }
 
-        return pipeline.ProcessAsync(context);
+        return OutboundPipeline.MayNeedLoading(context) ? LoadAndProcessAsync(context) : pipeline.ProcessAsync(context);
+    }
+
+    private async PooledTask<LocalReply?> LoadAndProcessAsync(RequestContext context)
+    {
+        await OutboundPipeline.LoadAsync(context);
+        context.Destination = outbound.Resolve(context);
+        return await outbound.ProcessAsync(context);
     }
 
     /// <summary>Exposed paths serve probes and scrapes, which are not traced.</summary>

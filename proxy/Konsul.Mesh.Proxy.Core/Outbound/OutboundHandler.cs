@@ -35,6 +35,18 @@ internal sealed class OutboundHandler(
         // The source address of a connection to a local address is that address. Traffic within a pod needs no intention.
         var isOwnPod = destination is not null && model.Capture!.IsPod
             && destination.Address.Equals((client.RemoteEndPoint as IPEndPoint)?.Address);
+        if (destination is not null && !isOwnPod && model.Capture!.Loader is { } loader)
+        {
+            var isLoaded = await loader.LoadAsync(destination.Address);
+            await LoopAffinity.Enter(client);
+            model = listener.Model;
+            if (!isLoaded || model.Capture is null)
+            {
+                client.Reset();
+                return;
+            }
+        }
+
         var cluster = destination is null ? model.Cluster : isOwnPod ? null : model.Capture!.FindForConnection(destination);
         if (destination is not null && cluster is null)
         {

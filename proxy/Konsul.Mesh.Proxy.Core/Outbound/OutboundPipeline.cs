@@ -26,8 +26,20 @@ internal sealed class OutboundPipeline(
             : listener.Cluster ?? byHost(HostName.Of(request.Header("Host"))));
     }
 
+    /// <summary>Whether the destination may be a service that is not loaded yet.</summary>
+    public static bool MayNeedLoading(ProxyRequest request) =>
+        request.Destination.Cluster is null && request.Connection.Listener.Model.Capture?.Loader is not null;
+
+    public static ValueTask<bool> LoadAsync(ProxyRequest request) =>
+        request.Connection.Listener.Model.Capture?.Loader is not { } loader ? default
+        : request.Connection.Destination is { } destination ? loader.LoadAsync(destination.Address)
+        : loader.LoadAsync(HostName.Of(request.Header("Host")));
+
+    /// <summary>The routes of a service that is not loaded may need the general path.</summary>
     public override FallbackReason? NeedsGeneralPath(ProxyRequest request) =>
-        request.Destination.Routes?.IsFast(request, areHeadersFinal: true) is false ? FallbackReason.Route : null;
+        MayNeedLoading(request) || request.Destination.Routes?.IsFast(request, areHeadersFinal: true) is false
+            ? FallbackReason.Route
+            : null;
 
     public override PooledTask<LocalReply?> RunAsync(ProxyRequest request) => RunAsync(request, filter: null);
 

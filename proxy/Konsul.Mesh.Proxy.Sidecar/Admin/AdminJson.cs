@@ -11,7 +11,8 @@ namespace Konsul.Mesh.Proxy.Sidecar.Admin;
 /// <summary>JSON serialization for the proxy's admin pages.</summary>
 [JsonSerializable(typeof(JsonObject))]
 [JsonSerializable(typeof(LimitsDescription))]
-[JsonSerializable(typeof(IReadOnlyList<ClusterDescription>))]
+[JsonSerializable(typeof(ConfigDumpPage))]
+[JsonSerializable(typeof(IEnumerable<ClusterDescription>))]
 internal sealed partial class AdminJson : JsonSerializerContext
 {
     /// <summary>Not HTML-escaped, so that PEM text keeps its plus signs. Never embed the output in HTML.</summary>

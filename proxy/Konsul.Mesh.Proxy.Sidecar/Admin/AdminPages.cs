@@ -15,23 +15,24 @@ internal static class AdminPages
         AdminEndpoint admin, ProxyEngine engine, Func<DiscoveryState> discovery, IIdentitySource identity,
         ExternalServiceIdentities outside, TimeProvider time)
     {
-        admin.MapGet("/config_dump", context => context.Response.WriteAsJsonAsync(ConfigDump.Create(engine.Current, discovery()), AdminJson.Pages.JsonObject));
+        admin.MapGet("/config_dump", context =>
+            context.Response.WriteAsJsonAsync(ConfigDump.Create(engine.Current, discovery()), AdminJson.Pages.ConfigDumpPage));
         admin.MapGet("/ratelimits", context => context.Response.WriteAsJsonAsync(engine.DescribeLimits(), AdminJson.Pages.LimitsDescription));
         admin.MapPost("/ratelimits/reset", context => ResetLimitsAsync(engine, context));
         admin.MapPost("/cache/purge", context => PurgeCacheAsync(engine, context));
         admin.MapGet("/certs", context => context.Response.WriteAsJsonAsync(CertsPage.Create(identity.Current, engine.ServedCertificates.Concat(outside.Served), time.GetUtcNow()), AdminJson.Pages.JsonObject));
         admin.MapGet("/clusters", context =>
         {
-            var description = engine.Describe();
+            var clusters = ClustersPage.Describe(engine, discovery().Configuration);
             var wantsJson = context.Request.Query["format"] == "json"
                 || context.Request.Headers.Accept.ToString().Contains("application/json", StringComparison.OrdinalIgnoreCase);
             if (wantsJson)
             {
-                return context.Response.WriteAsJsonAsync(description.Clusters, AdminJson.Pages.IReadOnlyListClusterDescription);
+                return context.Response.WriteAsJsonAsync(clusters, AdminJson.Pages.IEnumerableClusterDescription);
             }
 
             context.Response.ContentType = "text/plain; charset=utf-8";
-            return context.Response.WriteAsync(ClustersPage.Text(description));
+            return ClustersPage.WriteAsync(context.Response, clusters);
         });
     }
 

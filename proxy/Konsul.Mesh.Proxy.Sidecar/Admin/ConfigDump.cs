@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Google.Protobuf;
+using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Model.Text;
 using Konsul.Mesh.Wire.Mapping;
@@ -10,60 +11,81 @@ namespace Konsul.Mesh.Proxy.Sidecar.Admin;
 /// <summary>The active configuration as JSON: an array per resource kind, and the discovery status of each type.</summary>
 internal static class ConfigDump
 {
-    public static JsonObject Create(ProxySnapshot snapshot, DiscoveryState discovery) => new()
+    /// <summary>Includes the services that are not loaded, which are decoded one at a time while the page is written.</summary>
+    public static ConfigDumpPage Create(ProxySnapshot snapshot, DiscoveryState discovery)
     {
-        ["version"] = snapshot.Version,
-        ["service"] = snapshot.Service,
-        ["discovery"] = Discovery(discovery),
-        ["place"] = Of((snapshot.Inbound?.Place ?? snapshot.Gateway?.Place) ?? Place.Unknown),
-        ["listeners"] = Array(Listeners(snapshot)),
-        ["ingress"] = Array((snapshot.Gateway?.Ingress ?? []).Select(Of)),
-        ["routes"] = Array(snapshot.Routes.Values.OrderBy(r => r.Host, StringComparer.Ordinal)
-            .Select(r => new JsonObject { ["host"] = r.Host, ["cluster"] = r.Cluster })),
-        ["routeTables"] = new JsonObject(snapshot.RouteTables.OrderBy(t => t.Key, StringComparer.Ordinal)
-            .Select(t => KeyValuePair.Create(
-                t.Key, Redacted(JsonNode.Parse(JsonFormatter.Default.Format(RouteTableMapping.ToWire(t.Value))))))),
-        ["clusters"] = Array(snapshot.Clusters.Values.OrderBy(c => c.Name, StringComparer.Ordinal).Select(c => new JsonObject
-        {
-            ["name"] = c.Name,
-            ["service"] = c.Service,
-            ["datacenter"] = c.Datacenter,
-            ["protocol"] = Lower(c.Protocol),
-            ["sni"] = c.Sni,
-            ["identity"] = c.Identity.ToString(),
-            ["connectTimeoutMs"] = (long)c.ConnectTimeout.TotalMilliseconds,
-            ["balancing"] = ClusterSettings.Of(c.Balancing),
-            ["outlierDetection"] = ClusterSettings.Of(c.OutlierDetection),
-            ["limits"] = ClusterSettings.Of(c.Limits),
-            ["healthCheck"] = c.HealthCheck is { } check ? Redacted(ClusterSettings.Of(check)) : null,
-            ["outside"] = c.Outside is { } outside
-                ? new JsonObject { ["caFile"] = outside.CaFile, ["certFile"] = outside.CertFile, ["sni"] = outside.Sni, ["keepHost"] = outside.KeepHost }
-                : null,
-            ["failover"] = new JsonArray([.. c.Failover.Select(f => (JsonNode)f)]),
-        })),
-        ["endpoints"] = Array(snapshot.Endpoints.OrderBy(e => e.Key, StringComparer.Ordinal).SelectMany(e => e.Value.Select(i => new JsonObject
-        {
-            ["cluster"] = e.Key,
-            ["id"] = i.Id,
-            ["address"] = i.Address,
-            ["port"] = i.Port,
-            ["weight"] = i.Weight,
-            ["region"] = i.Region,
-            ["zone"] = i.Zone,
-            ["silent"] = i.IsSilent,
-            ["directOnly"] = i.IsDirectOnly,
-            ["pod"] = PodEndpointMapping.ToWire(i.Pod) is { } pod ? JsonNode.Parse(JsonFormatter.Default.Format(pod)) : null,
-        }))),
-        ["intentions"] = Array(discovery.Intentions?.Intentions.Select(i => new JsonObject
-        {
-            ["id"] = i.Id,
-            ["source"] = i.SourceName,
-            ["destination"] = i.DestinationName,
-            ["action"] = Lower(i.Action),
-            ["precedence"] = i.Precedence,
-        }) ?? []),
-        ["defaultAction"] = discovery.Intentions is { } intentions ? Lower(intentions.Default) : "deny",
-        ["trustDomain"] = snapshot.TrustBundle.TrustDomain.ToString(),
+        var unloaded = discovery.Configuration.UnloadedClusters().Where(c => !snapshot.Clusters.ContainsKey(c.Name)).ToList();
+        var clusters = unloaded.Concat(snapshot.Clusters.Values.Select(Loaded)).OrderBy(c => c.Name, StringComparer.Ordinal)
+            .Select(c => c.Read());
+        var tables = snapshot.RouteTables.Values.Concat(unloaded.Select(c => c.Read().RouteTable).OfType<RouteTable>());
+        return new ConfigDumpPage(
+            snapshot.Version,
+            snapshot.Service,
+            Discovery(discovery),
+            Of((snapshot.Inbound?.Place ?? snapshot.Gateway?.Place) ?? Place.Unknown),
+            Listeners(snapshot),
+            (snapshot.Gateway?.Ingress ?? []).Select(Of),
+            snapshot.Routes.Values.Concat(discovery.Configuration.UnloadedRoutes).OrderBy(r => r.Host, StringComparer.Ordinal)
+                .Select(r => new JsonObject { ["host"] = r.Host, ["cluster"] = r.Cluster }),
+            new JsonObject(tables.OrderBy(t => t.Cluster, StringComparer.Ordinal).Select(t => KeyValuePair.Create(
+                t.Cluster, Redacted(JsonNode.Parse(JsonFormatter.Default.Format(RouteTableMapping.ToWire(t))))))),
+            clusters.Select(c => Of(c.Cluster, snapshot.Clusters.ContainsKey(c.Cluster.Name))),
+            clusters.SelectMany(c => c.Endpoints.Select(endpoint => Of(c.Cluster.Name, endpoint))),
+            discovery.Intentions?.Intentions.Select(Of) ?? [],
+            discovery.Intentions is { } intentions ? Lower(intentions.Default) : "deny",
+            snapshot.TrustBundle.TrustDomain.ToString());
+
+        (string Name, Func<ClusterResources> Read) Loaded(Cluster cluster) =>
+            (cluster.Name, () => new(cluster, snapshot.Endpoints.GetValueOrDefault(cluster.Name, []), null));
+    }
+
+    private static JsonObject Of(Cluster c, bool isLoaded) => new()
+    {
+        ["name"] = c.Name,
+        ["service"] = c.Service,
+        ["datacenter"] = c.Datacenter,
+        ["protocol"] = Lower(c.Protocol),
+        ["sni"] = c.Sni,
+        ["identity"] = c.Identity.ToString(),
+        ["connectTimeoutMs"] = (long)c.ConnectTimeout.TotalMilliseconds,
+        ["balancing"] = ClusterSettings.Of(c.Balancing),
+        ["outlierDetection"] = ClusterSettings.Of(c.OutlierDetection),
+        ["limits"] = ClusterSettings.Of(c.Limits),
+        ["healthCheck"] = c.HealthCheck is { } check ? Redacted(ClusterSettings.Of(check)) : null,
+        ["outside"] = c.Outside is { } outside
+            ? new JsonObject
+            {
+                ["caFile"] = outside.CaFile,
+                ["certFile"] = outside.CertFile,
+                ["sni"] = outside.Sni,
+                ["keepHost"] = outside.KeepHost,
+            }
+            : null,
+        ["failover"] = new JsonArray([.. c.Failover.Select(f => (JsonNode)f)]),
+        ["loaded"] = isLoaded,
+    };
+
+    private static JsonObject Of(string cluster, Endpoint i) => new()
+    {
+        ["cluster"] = cluster,
+        ["id"] = i.Id,
+        ["address"] = i.Address,
+        ["port"] = i.Port,
+        ["weight"] = i.Weight,
+        ["region"] = i.Region,
+        ["zone"] = i.Zone,
+        ["silent"] = i.IsSilent,
+        ["directOnly"] = i.IsDirectOnly,
+        ["pod"] = PodEndpointMapping.ToWire(i.Pod) is { } pod ? JsonNode.Parse(JsonFormatter.Default.Format(pod)) : null,
+    };
+
+    private static JsonObject Of(Intention i) => new()
+    {
+        ["id"] = i.Id,
+        ["source"] = i.SourceName,
+        ["destination"] = i.DestinationName,
+        ["action"] = Lower(i.Action),
+        ["precedence"] = i.Precedence,
     };
 
     private static IEnumerable<JsonObject> Listeners(ProxySnapshot snapshot)

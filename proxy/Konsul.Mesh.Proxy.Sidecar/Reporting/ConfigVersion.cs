@@ -1,6 +1,7 @@
 using System.Text;
 using Google.Protobuf;
 using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Wire.Directories;
 using Konsul.Mesh.Wire.Mapping;
 using Konsul.Mesh.Wire.Streaming;
 using Konsul.Mesh.Wire.V1;
@@ -13,10 +14,10 @@ namespace Konsul.Mesh.Proxy.Sidecar.Reporting;
 /// </summary>
 internal static class ConfigVersion
 {
-    public static string Of(IEnumerable<ResourceTypeState> types, ProxySnapshot snapshot)
+    public static string Of(IEnumerable<ResourceTypeState> types, ProxySnapshot snapshot, ServiceDirectory? directory = null)
     {
-        var text = new StringBuilder();
-        foreach (var type in types.Where(t => t.Type is not (ResourceType.Endpoints or ResourceType.Listener)))
+        var text = new StringBuilder().Append(directory?.ConfigVersion);
+        foreach (var type in types.Where(t => t.Type is not (ResourceType.Endpoints or ResourceType.Listener or ResourceType.Directory)))
         {
             text.Append(type.Type).AppendJoin(',', type.Versions).Append('\n');
         }

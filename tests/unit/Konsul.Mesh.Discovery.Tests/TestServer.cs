@@ -1,10 +1,8 @@
 using System.Net;
-using Grpc.Core;
 using Grpc.Net.Client;
 using Konsul.Mesh.Discovery.Configuration;
 using Konsul.Mesh.Discovery.Remote;
 using Konsul.Mesh.Model.Snapshots;
-using Konsul.Mesh.TestKit;
 using Konsul.Mesh.Wire.Streaming;
 using Konsul.Mesh.Wire.V1;
 using Microsoft.AspNetCore.Builder;
@@ -13,7 +11,6 @@ using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Hosting.Server.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Konsul.Mesh.Discovery.Tests;
@@ -30,7 +27,9 @@ internal sealed class TestServer : IAsyncDisposable
     /// <summary>host:port</summary>
     public string Address => new Uri(_app.Services.GetRequiredService<IServer>().Features.Get<IServerAddressesFeature>()!.Addresses.Single()).Authority;
 
-    public static async Task<TestServer> StartAsync(TestMesh mesh, DiscoveryOptions? options = null, int port = 0, TimeProvider? time = null, IRemoteServices? remote = null)
+    public static async Task<TestServer> StartAsync(
+        TestMesh mesh, DiscoveryOptions? options = null, int port = 0, TimeProvider? time = null, IRemoteServices? remote = null,
+        Func<DiscoveryService, Wire.V1.Discovery.DiscoveryBase>? front = null)
     {
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.WebHost.UseKestrelCore().ConfigureKestrel(k => k.Listen(IPAddress.Loopback, port, l => l.Protocols = HttpProtocols.Http2));
@@ -40,7 +39,7 @@ internal sealed class TestServer : IAsyncDisposable
         var app = builder.Build();
         var service = new DiscoveryService(mesh.Store, options ?? TestMesh.Options, time ?? TimeProvider.System, NullLoggerFactory.Instance, remote);
         app.UseRouting();
-        app.MapGrpcService(Wire.V1.Discovery.BindService(service));
+        app.MapGrpcService(Wire.V1.Discovery.BindService(front?.Invoke(service) ?? service));
         await app.StartAsync();
         return new TestServer(app, service);
     }
@@ -66,8 +65,14 @@ internal sealed class TestProxy : IAsyncDisposable
     }
 
     public TestProxy(string id, Func<ProxySnapshot, string?>? apply, params string[] servers)
+        : this(id, apply, options => options, servers)
     {
-        Client = new DiscoveryClient(new DiscoveryClientOptions
+    }
+
+    public TestProxy(
+        string id, Func<ProxySnapshot, string?>? apply, Func<DiscoveryClientOptions, DiscoveryClientOptions> change, string[] servers)
+    {
+        Client = new DiscoveryClient(change(new DiscoveryClientOptions
         {
             Node = new ProxyNode { ProxyId = id, Version = "test" },
             Servers = servers,
@@ -89,8 +94,14 @@ internal sealed class TestProxy : IAsyncDisposable
             // Tests count streams and refusals: a busy machine must not add to them.
             ProbeInterval = TimeSpan.FromMinutes(1),
             RefusalRetry = TimeSpan.FromMinutes(10),
-        });
-        _running = Client.RunAsync(_stop.Token);
+        }));
+        _running = RunAsync();
+
+        async Task RunAsync()
+        {
+            await Client.RestoreAsync();
+            await Client.RunAsync(_stop.Token);
+        }
     }
 
     public DiscoveryClient Client { get; }

@@ -1,7 +1,6 @@
 using Google.Protobuf;
 using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Discovery;
-using Konsul.Mesh.Discovery.Translation;
 using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.Server.Features.Ca;
 using Konsul.Mesh.Server.Http;
@@ -36,11 +35,7 @@ internal sealed class StatusCollector(
             Responded = proxy.Types.Sum(t => t.Acked + t.Nacked),
             NackError = DisplayText.Of(proxy.Types.Select(t => t.LastNackError).FirstOrDefault(e => e is not null) ?? "", 300),
             SettingErrors = { proxy.SettingErrors },
-            UnreadableClusters =
-            {
-                proxy.Types.Where(t => t.Type == "endpoints").SelectMany(t => t.Wanted.Values)
-                    .Where(r => r.EmptyReason == EmptyReason.Unreadable).Take(MaxUnreadable).Select(r => r.Name),
-            },
+            UnreadableClusters = { proxy.UnreadableClusters.Take(MaxUnreadable) },
         });
         return new ServerStatus
         {

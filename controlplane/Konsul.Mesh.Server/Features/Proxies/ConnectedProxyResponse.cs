@@ -2,7 +2,6 @@ using System.Text.Json;
 using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Discovery;
 using Konsul.Mesh.Discovery.Streams;
-using Konsul.Mesh.Model.Text;
 
 namespace Konsul.Mesh.Server.Features.Proxies;
 
@@ -43,8 +42,8 @@ internal static class ConnectedProxyResponse
             if (versions)
             {
                 w.WriteStartObject("Versions");
-                foreach (var (name, resource) in type.Wanted.OrderBy(r => r.Key, StringComparer.Ordinal))
-                    w.WriteString(name, resource.Version);
+                foreach (var (name, version) in type.Versions)
+                    w.WriteString(name, version);
                 w.WriteEndObject();
             }
 

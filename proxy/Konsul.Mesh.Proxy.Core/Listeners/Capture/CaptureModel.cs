@@ -19,15 +19,20 @@ internal sealed class CaptureModel
 
     public bool IsPod { get; private init; }
 
+    /// <summary>Null if the snapshot has every service.</summary>
+    public IServiceLoader? Loader { get; private init; }
+
     /// <summary>Null where nothing is captured.</summary>
-    public static CaptureModel? Of(ProxySnapshot snapshot, ImmutableDictionary<string, RoutedCluster> clusters, DirectInstances instances)
+    public static CaptureModel? Of(
+        ProxySnapshot snapshot, ImmutableDictionary<string, RoutedCluster> clusters, DirectInstances instances,
+        IServiceLoader? loader = null)
     {
         if (snapshot.Inbound is not { Capture: { } capture } inbound)
         {
             return null;
         }
 
-        var model = new CaptureModel(instances) { MeshOnly = capture.MeshOnly, IsPod = inbound.IsPod };
+        var model = new CaptureModel(instances) { MeshOnly = capture.MeshOnly, IsPod = inbound.IsPod, Loader = loader };
         foreach (var (name, cluster) in snapshot.Clusters)
         {
             if (cluster.VirtualAddress is { } address)

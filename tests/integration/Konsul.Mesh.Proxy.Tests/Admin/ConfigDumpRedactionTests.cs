@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
 using Konsul.Mesh.Model.Headers;
 using Konsul.Mesh.Model.Snapshots;
@@ -23,7 +24,8 @@ public sealed class ConfigDumpRedactionTests
         };
         var snapshot = ProxySnapshot.Empty with { RouteTables = ProxySnapshot.Empty.RouteTables.Add("api", new RouteTable("api", [rule])) };
 
-        var dump = ConfigDump.Create(snapshot, new DiscoveryState { LastError = "https://u:s3cret@idp is invalid" }).ToJsonString();
+        var page = ConfigDump.Create(snapshot, new DiscoveryState { LastError = "https://u:s3cret@idp is invalid" });
+        var dump = JsonSerializer.Serialize(page, AdminJson.Pages.ConfigDumpPage);
 
         Assert.DoesNotContain("s3cret", dump, StringComparison.Ordinal);
         Assert.Contains("X-Api-Key", dump, StringComparison.Ordinal);

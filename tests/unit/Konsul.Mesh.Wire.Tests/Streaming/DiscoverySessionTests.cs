@@ -213,7 +213,7 @@ public sealed class DiscoverySessionTests
         Feed(Samples.Everything());
         var restored = new DiscoverySession(Samples.Node);
 
-        var step = restored.Restore(_session.Held.Export());
+        var step = restored.Restore(_session.Current.Resources.Export());
         restored.Accept();
 
         Assert.Equal(_session.Snapshot.Clusters["api.default.dc1"], step.Snapshot!.Clusters["api.default.dc1"]);

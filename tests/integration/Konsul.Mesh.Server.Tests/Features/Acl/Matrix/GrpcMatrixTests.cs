@@ -45,7 +45,11 @@ public sealed class GrpcMatrixTests
         ["Certificates/Sign"] =
             [$$"""{{{Victim}},"csr":"{{Csr()}}"}""", $$"""{{{Own("terminating-gateway")}},"service":"shop/till","csr":"{{Csr()}}"}"""],
         ["Traffic/Report"] = [$$"""{"node":{{{Victim}}},"status":{} }"""],
-        ["Discovery/StreamDeltas"] = [.. OwnKinds.Select(Own).Append(Victim).Select(proxy => $$"""{"node":{{{proxy}}} }""")],
+        ["Discovery/StreamDeltas"] =
+        [
+            .. OwnKinds.Select(Own).Append(Victim).Select(proxy => $$"""{"node":{{{proxy}}} }"""),
+            $$"""{"node":{{{Own("connect-proxy")}}},"directory":{},"type":"RESOURCE_TYPE_DIRECTORY","subscribe":["shop\/till"]}""",
+        ],
     };
 
     [Fact]
@@ -132,7 +136,7 @@ public sealed class GrpcMatrixTests
             Assert.True(await call.ResponseStream.MoveNext().WaitAsync(Eventually.DefaultTimeout));
             var first = call.ResponseStream.Current;
             return rpc.Name == "Discovery/StreamDeltas"
-                ? (true, await ReadConfigurationAsync(call).WaitAsync(Eventually.DefaultTimeout))
+                ? (true, [.. first, .. await ReadConfigurationAsync(call).WaitAsync(Eventually.DefaultTimeout)])
                 : (rpc.Method.OutputType.Parser.ParseFrom(first) is not Etcd.Protocol.WatchResponse { Canceled: true }, first);
         }
         catch (RpcException e)
@@ -144,7 +148,7 @@ public sealed class GrpcMatrixTests
     /// <summary>A probe with a nonce is echoed in order. The resources may follow the first echo, but not the second.</summary>
     private static async Task<byte[]> ReadConfigurationAsync(AsyncDuplexStreamingCall<byte[], byte[]> call)
     {
-        foreach (var type in Enum.GetValues<Wire.V1.ResourceType>().Skip(1))
+        foreach (var type in Wire.Mapping.ResourceKinds.InOrder)
             await call.RequestStream.WriteAsync(new Wire.V1.DeltaRequest { Type = type, Subscribe = { "*" } }.ToByteArray());
         List<byte> resources = [];
         for (var ping = 0; ping < 2; ping++)

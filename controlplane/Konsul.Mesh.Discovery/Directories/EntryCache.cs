@@ -1,0 +1,199 @@
+using System.Collections.Concurrent;
+using Konsul.Mesh.Discovery.Remote;
+using Konsul.Mesh.Discovery.Translation;
+using Konsul.Mesh.Model;
+using Konsul.Mesh.State;
+using Konsul.Mesh.State.Events;
+using Konsul.Mesh.State.Queries;
+using Konsul.Mesh.Wire.Directories;
+
+namespace Konsul.Mesh.Discovery.Directories;
+
+/// <summary>
+/// The directory entries that a server's streams share. Each is translated once and watches its own inputs. When they change it is
+/// dropped and its service is appended to the <see cref="Log"/>. Thread-safe.
+/// </summary>
+internal sealed class EntryCache(StateStore store, ResourceCache cache, IRemoteServices remote)
+{
+    /// <summary>Held to add and drop entries, but never by the thread that applies commands.</summary>
+    private readonly Lock _lock = new();
+    private readonly ConcurrentDictionary<(string Service, int Profile), Watched[]> _entries = new();
+    private readonly ConcurrentQueue<string> _joined = new();
+    private int _isRestored;
+    private int _isSweepQueued;
+    private int _users;
+
+    public ChangeLog Log { get; } = new();
+
+    public ShardPool Shards { get; } = new();
+
+    /// <summary>The number of streams with a directory.</summary>
+    public int Users => Volatile.Read(ref _users);
+
+    public void AddUser()
+    {
+        lock (_lock)
+            _users++;
+    }
+
+    public void RemoveUser()
+    {
+        lock (_lock)
+        {
+            if (--_users == 0)
+                Clear();
+        }
+    }
+
+    /// <param name="current">The caller in the newest view, which must not be older than an entry that it is compared with.</param>
+    /// <returns>Null if the service is not in the mesh.</returns>
+    public SharedEntry? Get(string service, Func<DirectoryCaller> current)
+    {
+        if (Find(service, current) is { } known)
+            return known;
+
+        lock (_lock)
+            return Find(service, current) ?? Translate(service, current);
+    }
+
+    /// <summary>A service that joins the mesh has no entry yet that would watch it.</summary>
+    public void Publish(StateChange change)
+    {
+        foreach (var (kind, service) in change.Topics)
+        {
+            if (kind is TopicKind.Connect or TopicKind.Chain && !IsMember(change.Before, service) && IsMember(change.After, service))
+                _joined.Enqueue(service);
+        }
+
+        if (change.Restored)
+            Volatile.Write(ref _isRestored, 1);
+        if (change.Restored || !_joined.IsEmpty)
+            QueueSweep();
+    }
+
+    /// <summary>Runs a queued sweep now, or waits for the one in progress.</summary>
+    public void Flush()
+    {
+        lock (_lock)
+        {
+            if (Volatile.Read(ref _isSweepQueued) == 1)
+                Sweep();
+        }
+    }
+
+    /// <summary>Logs all stale entries at once, so that a stream sees an address move between two services in one update.</summary>
+    private void Sweep()
+    {
+        lock (_lock)
+        {
+            Interlocked.Exchange(ref _isSweepQueued, 0);
+            if (Interlocked.Exchange(ref _isRestored, 0) == 1)
+                Clear();
+
+            List<DirectoryChange> changes = [];
+            while (_joined.TryDequeue(out var service))
+                changes.Add(new DirectoryChange(service, MayEnterScope: true));
+
+            foreach (var (key, variants) in _entries)
+            {
+                if (!Array.Exists(variants, v => v.Watch.HasFired) || Array.FindAll(variants, IsStale) is not [_, ..] stale)
+                    continue;
+
+                if (stale.Length == variants.Length)
+                    _entries.TryRemove(key, out _);
+                else
+                    _entries[key] = [.. variants.Except(stale)];
+
+                Array.ForEach(stale, v => v.Watch.Dispose());
+                changes.Add(new DirectoryChange(key.Service, Array.Exists(stale, v => v.Shared.Entry is null)));
+            }
+
+            Log.Append([.. changes.Distinct()]);
+        }
+    }
+
+    private static bool IsMember(StateView view, string service) =>
+        VirtualServices.Contains(view, service) && QualifiedName.Check(service) is null;
+
+    private SharedEntry? Find(string service, Func<DirectoryCaller> current)
+    {
+        foreach (var variant in _entries.GetValueOrDefault((service, current().ProfileHash), []))
+        {
+            if (variant.Shared.HoldsFor(current()))
+                return variant.Shared;
+        }
+
+        return null;
+    }
+
+    /// <summary>Repeats with the watch armed if the state changed before it was.</summary>
+    private SharedEntry? Translate(string service, Func<DirectoryCaller> current)
+    {
+        Watched? watched = null;
+        while (true)
+        {
+            var (caller, remoteView, topics) = (current(), remote.View, new HashSet<Topic>());
+            if (caller.View.Ca is null || !IsMember(caller.View, service))
+            {
+                watched?.Watch.Dispose();
+                return null;
+            }
+
+            var shared = new SharedEntry(service, caller, cache, remoteView, topics);
+            var wasArmed = watched is not null && topics.SetEquals(watched.Topics);
+            if (!wasArmed)
+                watched?.Watch.Dispose();
+
+            watched = new Watched(shared, [.. topics], wasArmed ? watched!.Watch : Arm(topics));
+            if (wasArmed || (ReferenceEquals(caller.View, store.View) && remoteView.IsSameAs(remote.View)))
+            {
+                var key = (service, caller.ProfileHash);
+                _entries[key] = [.. _entries.GetValueOrDefault(key, []), watched];
+                return shared;
+            }
+        }
+    }
+
+    private bool IsStale(Watched variant)
+    {
+        if (!variant.Watch.HasFired)
+            return false;
+        if (variant.Shared.Entry is not null)
+            return true;
+
+        variant.Watch.Dispose();
+        variant.Watch = Arm(variant.Topics);
+        return !variant.Shared.StaysOutOfScope(store.View, cache);
+    }
+
+    private StateWatch Arm(IEnumerable<Topic> topics)
+    {
+        var watch = store.Watch(topics);
+        watch.Fired.GetAwaiter().UnsafeOnCompleted(QueueSweep);
+        return watch;
+    }
+
+    private void QueueSweep()
+    {
+        if (Interlocked.Exchange(ref _isSweepQueued, 1) == 0)
+            ThreadPool.UnsafeQueueUserWorkItem(static entries => entries.Sweep(), this, preferLocal: false);
+    }
+
+    private void Clear()
+    {
+        foreach (var variant in _entries.SelectMany(entry => entry.Value))
+            variant.Watch.Dispose();
+
+        _entries.Clear();
+        Log.Reset();
+    }
+
+    private sealed class Watched(SharedEntry shared, Topic[] topics, StateWatch watch)
+    {
+        public SharedEntry Shared => shared;
+
+        public Topic[] Topics => topics;
+
+        public StateWatch Watch { get; set; } = watch;
+    }
+}
