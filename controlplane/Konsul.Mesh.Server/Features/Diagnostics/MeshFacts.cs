@@ -89,15 +89,23 @@ internal sealed class MeshFacts(
     }
 
     /// <summary>A sentence about a name that is not in the catalog.</summary>
-    public string NotRegistered(string name) =>
-        $"{name} is not registered in {Datacenter}{(Suggest(name) is { } meant ? $"; did you mean {meant}?" : ".")}";
+    public string NotRegistered(string name) => WithSuggestion($"{name} is not registered in {Datacenter}", name);
 
     /// <summary>About a service without instances that a config entry or a recent proxy names; null for an unknown name.</summary>
-    public string? NoInstances(string name) =>
-        reports.Any(r => r.Service == name) || DescribingKinds.Any(kind => view.Config.Find(kind, name) is not null)
-        || (view.Config.Find(ServiceIntentions.KindWord, name) is not null && sees.IntentionsOf(name) && Suggest(name) is null)
-            ? $"{name} has no instances in {Datacenter}."
-            : null;
+    /// <remarks>A config entry may repeat a typo, so only a proxy rules one out.</remarks>
+    public string? NoInstances(string name)
+    {
+        var sentence = $"{name} has no instances in {Datacenter}";
+        if (reports.Any(r => r.Service == name))
+            return $"{sentence}.";
+
+        var isConfigured = DescribingKinds.Any(kind => view.Config.Find(kind, name) is not null)
+            || (view.Config.Find(ServiceIntentions.KindWord, name) is not null && sees.IntentionsOf(name) && Suggest(name) is null);
+        return isConfigured ? WithSuggestion(sentence, name) : null;
+    }
+
+    private string WithSuggestion(string sentence, string name) =>
+        Suggest(name) is { } meant ? $"{sentence}; did you mean {meant}?" : $"{sentence}.";
 
     /// <summary>All records of a pod belong to its one sidecar.</summary>
     private static (string, string) KeyOf(StateView view, string node, string id) =>
