@@ -219,7 +219,8 @@ public sealed partial class DashboardAndRuleTests : IClassFixture<MonitoredMesh>
     [GeneratedRegex(@"\{\{(?: \$labels\.)?(\w+) ?\}\}")]
     private static partial Regex ShownLabel();
 
-    [GeneratedRegex(@" (==|<|>) [\d.e+]+")]
+    /// <summary>An exception keeps its condition, without which it would exclude every series.</summary>
+    [GeneratedRegex(@"(?<! unless .*) (==|<|>) [\d.e+]+")]
     private static partial Regex Threshold();
 
     /// <summary>The last cell of a table row, if it is a call or a recorded series.</summary>
