@@ -72,7 +72,7 @@ public sealed partial class RecordedProxyTests
     {
         var node = new ProxyNode { ProxyId = $"{RecordedSidecar.Service}-sidecar-proxy", Node = RecordedSidecar.NodeOf(commit) };
         var cache = new SnapshotCache(directory, node);
-        var (types, problem) = cache.Read();
+        var (types, problem, _) = cache.Read();
         Assert.True(types is not null, problem);
         Dictionary<uint, uint> moved = [];
         foreach (var resource in types.Where(type => type.Type == ResourceType.Listener).SelectMany(type => type.Resources))
