@@ -8,7 +8,8 @@ namespace Konsul.Mesh.Transport.Loops;
 /// time is excluded. Preemption cannot be, so short stalls are logged at Debug.
 /// </summary>
 /// <param name="limit">The time limit of one callback.</param>
-internal sealed class LoopStallMonitor(string loop, TimeSpan limit, TimeProvider time, ILogger log)
+/// <param name="runtimePauses">Replaces the measured GC and JIT time, which does not follow a simulated clock.</param>
+internal sealed class LoopStallMonitor(string loop, TimeSpan limit, TimeProvider time, ILogger log, Func<TimeSpan>? runtimePauses = null)
 {
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
 
@@ -91,6 +92,11 @@ internal sealed class LoopStallMonitor(string loop, TimeSpan limit, TimeProvider
     /// <summary>The last GC pause and this thread's JIT time, counting only what is new since the previous call.</summary>
     private TimeSpan RuntimePauses()
     {
+        if (runtimePauses is not null)
+        {
+            return runtimePauses();
+        }
+
         var last = GC.GetGCMemoryInfo(GCKind.Any);
         var collecting = TimeSpan.Zero;
         if (last.Index != _collections)

@@ -127,28 +127,20 @@ public sealed class EventLoopTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Work_ThatBlocksTheLoop_IsReportedByNameButNotEachTime()
+    public void Work_ThatBlocksTheLoop_IsReportedByNameButNotEachTime()
     {
-        var watch = new LoopStallMonitor("loop 0", TimeSpan.FromMilliseconds(5), _time, _log);
+        var watch = new LoopStallMonitor("loop 0", TimeSpan.FromMilliseconds(5), _time, _log, () => TimeSpan.FromMilliseconds(100));
 
-        // As a loop's, its thread has compiled nothing yet.
-        await Task.Factory.StartNew(
-            () =>
-            {
-                for (var i = 0; i < 3; i++)
-                {
-                    KeepLoop();
-                }
+        for (var i = 0; i < 3; i++)
+        {
+            KeepLoop();
+        }
 
-                _time.Advance(TimeSpan.FromSeconds(2));
-                KeepLoop();
-            },
-            CancellationToken.None,
-            TaskCreationOptions.LongRunning,
-            TaskScheduler.Default);
+        _time.Advance(TimeSpan.FromSeconds(2));
+        KeepLoop();
 
         Assert.Equal(2, _log.Messages.Count);
-        Assert.Matches(@" for [1-4]\d\d\.\d ms", _log.Messages[0]);
+        Assert.Matches(@" for 300\.0 ms", _log.Messages[0]);
         Assert.Contains("; 2 ", _log.Messages[^1], StringComparison.Ordinal);
         Assert.All(_log.Messages, line => Assert.StartsWith("loop 0 was blocked by Work", line, StringComparison.Ordinal));
 
