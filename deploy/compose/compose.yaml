@@ -6,7 +6,7 @@
 name: konsul-mesh
 
 x-konsul: &konsul
-  image: mcr.microsoft.com/dotnet/runtime-deps:10.0-noble-chiseled
+  image: mcr.microsoft.com/dotnet/runtime-deps:10.0-resolute-chiseled
   user: "1654:1654"
   read_only: true
   cap_drop: [ALL]

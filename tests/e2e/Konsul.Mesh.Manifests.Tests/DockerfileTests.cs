@@ -32,7 +32,7 @@ public sealed partial class DockerfileTests
         var bases = Read(file).Stages.Select(s => s[0].Arguments.Split(' ').First(a => !a.StartsWith("--", StringComparison.Ordinal))).ToArray();
 
         Assert.Equal(2, bases.Length);
-        Assert.All(bases, image => Assert.Matches(@"^mcr\.microsoft\.com/dotnet/[a-z-]+:10\.0-noble(-chiseled|-aot)?$", image));
+        Assert.All(bases, image => Assert.Matches(@"^mcr\.microsoft\.com/dotnet/[a-z-]+:10\.0-(noble(-aot)?|resolute-chiseled)$", image));
         Assert.Contains("runtime-deps", bases[^1], StringComparison.Ordinal);
     }
 
