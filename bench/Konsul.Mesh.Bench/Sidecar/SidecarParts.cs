@@ -19,6 +19,7 @@ internal static class SidecarParts
         new("footprint", ["nginx", "openssl", "wrk"], (run, cancel) => PairFigures.RunAsync(run, FootprintFigures.RunAsync, cancel)),
         new("tcp", ["nginx", "openssl", "curl", "wrk"], (run, cancel) => PairFigures.RunAsync(run, TcpFigures.RunAsync, cancel, isTcp: true)),
         new("storm", ["nginx", "openssl"], (run, cancel) => PairFigures.RunAsync(run, StormFigures.RunAsync, cancel)),
+        new("handshakes", ["haproxy"], HandshakeFigures.RunAsync),
         new("telemetry", ["nginx", "openssl", "wrk"], TelemetryFigures.CpuAsync),
         new("paths", ["nginx", "openssl", "wrk"], (run, cancel) => PairFigures.RunAsync(run, TelemetryFigures.MemoryAsync, cancel)),
         new("faults", [], FaultFigures.RunAsync),
