@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Builds what is measured, installs missing peers (Debian, as root), runs the benchmark.   bench.sh [pairs|figures|all|cluster|control|restore|sidecar|wan]
-#   pairs (default): ROUNDS=5 DURATION=2 WARMUP=1 (seconds) PAIRS="konsul haproxy-tuned ..." LOADS="mix ..." PROFILE=folder (bench/README.md)
+#   pairs (default): ROUNDS=5 DURATION=2 WARMUP=1 (seconds) PAIRS="konsul haproxy-tuned ..." LOADS="mix ..." PROFILE=folder COUNT=folder (bench/README.md)
 #   figures: CHANGES=10; all: pairs and figures
 #   cluster: KILLS=50 SIGNALS="KILL TERM" KEYS=1000000 VALUE_BYTES=1000 PARTS="comparison failover followers transfer state"
 #   control: INSTANCES=10000 WATCHERS=10000 CHANGES=10 FEW_SIDECARS=200 SIDECARS=2000 REACHABLE=20 PARTS="catalog watchers dns traffic agents secrets audit sidecars"
@@ -15,6 +15,7 @@ export PATH=$PATH:/usr/sbin:/sbin
 declare -A package=([haproxy]=haproxy [nginx]=nginx-light [wrk]=wrk [h2load]=nghttp2-client [openssl]=openssl [ip]=iproute2)
 [[ "${PAIRS:-}" == *caddy* ]] && package[caddy]=caddy
 [ -n "${PROFILE:-}" ] && package[perf]=linux-perf
+[ -n "${COUNT:-}" ] && package+=([valgrind]=valgrind [objcopy]=binutils [perf]=linux-perf)
 ulimit -n "$(ulimit -Hn)"
 [ "${1:-}" = cluster ] && package=([etcd]=etcd-server [h2load]=nghttp2-client)
 [ "${1:-}" = control ] && package=([dnsperf]=dnsperf [taskset]=util-linux [h2load]=nghttp2-client)
@@ -42,6 +43,12 @@ if [ ${#missing[@]} -gt 0 ]; then
   else
     echo "not installed, so their benchmarks are skipped: ${missing[*]}"
   fi
+fi
+
+if [[ "${1:-pairs}" =~ ^(pairs|all)$ && "${PAIRS:-traefik}" == *traefik* && "${LOADS:-ingress}" == *ingress* ]]; then
+  # shellcheck source=eng/k8s/tools.sh
+  . eng/k8s/tools.sh
+  conda_tool traefik traefik traefik=3 || echo "could not install traefik"
 fi
 
 if [ -z "${KONSUL_BIN:-}" ] && { [ -z "${PAIRS:-}" ] || [[ "$PAIRS" == *konsul* ]] || [[ "${1:-}" =~ ^(figures|cluster|control|restore|sidecar|wan)$ ]]; }; then

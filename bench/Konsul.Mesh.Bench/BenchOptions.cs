@@ -7,7 +7,11 @@ namespace Konsul.Mesh.Bench;
 /// <summary>Benchmark settings. They come from the environment, so that <c>make bench ROUNDS=1</c> works.</summary>
 public sealed record BenchOptions
 {
-    public static readonly IReadOnlyList<string> AllPairs = ["konsul", "haproxy-tuned", "haproxy-h2", "konsul-rules", "konsul-pipeline", "haproxy-h1", "nginx-h1", "caddy-h2", "yarp-h2"];
+    public static readonly IReadOnlyList<string> AllPairs =
+    [
+        "konsul", "haproxy-tuned", "haproxy-h2", "konsul-rules", "konsul-pipeline", "haproxy-h1", "nginx-h1", "caddy-h2", "yarp-h2",
+        "traefik",
+    ];
 
     /// <summary>How often each pair is measured under each load; the pairs alternate within a round.</summary>
     public int Rounds { get; init; } = 3;
@@ -38,7 +42,7 @@ public sealed record BenchOptions
     /// <summary>The selected parts of the cluster benchmark.</summary>
     public IReadOnlyList<string> Parts { get; init; } = ["comparison", "failover", "followers", "transfer", "state"];
 
-    public IReadOnlyList<string> Pairs { get; init; } = ["konsul", "haproxy-tuned", "konsul-pipeline"];
+    public IReadOnlyList<string> Pairs { get; init; } = ["konsul", "haproxy-tuned", "konsul-pipeline", "traefik"];
 
     /// <summary>Whether <c>PAIRS</c> is set.</summary>
     public bool HasNamedPairs { get; init; }
@@ -50,6 +54,9 @@ public sealed record BenchOptions
 
     /// <summary>Folder for CPU profiles of the pairs; empty for none.</summary>
     public string ProfileFolder { get; init; } = "";
+
+    /// <summary>Folder for Callgrind's profiles. Unless it is empty, the loads are counted instead of timed.</summary>
+    public string CountFolder { get; init; } = "";
 
     /// <summary>The number of catalog instances, and of blocking queries, on one server.</summary>
     public int Instances { get; init; } = 10_000;
@@ -101,7 +108,12 @@ public sealed record BenchOptions
 
     public bool HasProgram(string name) => SearchPath.Any(folder => File.Exists(Path.Combine(folder, name)));
 
-    internal bool Measures(string pair, Workload load) => HasNamedPairs || pair != "konsul-pipeline" || load.IncludesPipeline;
+    internal bool Measures(string pair, Workload load) => HasNamedPairs || pair switch
+    {
+        "konsul-pipeline" => load.IncludesPipeline,
+        "traefik" => load.Topology == Topology.Ingress,
+        _ => true,
+    };
 
     public static BenchOptions Read(IReadOnlyList<string> arguments, Func<string, string?> environment)
     {
@@ -172,6 +184,7 @@ public sealed record BenchOptions
             Loads = [.. loads.SelectMany(name => WorkloadCatalog.All.Where(l => l.Name == name))],
             GoalParts = [.. loads.Where(BenchRunner.GoalParts.ContainsKey)],
             ProfileFolder = environment("PROFILE") ?? "",
+            CountFolder = environment("COUNT") ?? "",
             RunFigures = what == "figures" || (what == "all" && pairs.Contains("konsul")),
             KonsulBin = environment("KONSUL_BIN") is { Length: > 0 } bin ? bin : defaults.KonsulBin,
             ResultsFolder = environment("RESULTS") is { Length: > 0 } results ? results : defaults.ResultsFolder,

@@ -26,6 +26,7 @@ internal sealed class BenchRunner(BenchOptions options, TimeProvider time, TextW
         [
             "nginx", "wrk", "openssl", .. options.Loads.Any(load => load is Http2Workload) ? ["h2load"] : Array.Empty<string>(),
             .. options.ProfileFolder.Length > 0 ? ["perf"] : Array.Empty<string>(),
+            .. options.CountFolder.Length > 0 ? ["valgrind", "vgdb", "objcopy", "perf"] : Array.Empty<string>(),
         ];
         var missing = required.Where(p => !options.HasProgram(p)).ToArray();
         if (missing.Length > 0)
@@ -59,6 +60,12 @@ internal sealed class BenchRunner(BenchOptions options, TimeProvider time, TextW
         {
             await using var grpc = loads.Key == Topology.Grpc ? await GrpcApp.StartAsync(time, cancel) : null;
             var own = setup.For($"{loads.Key}") with { Topology = loads.Key, AppPort = grpc?.Port ?? app.Port };
+            if (options.CountFolder.Length > 0)
+            {
+                await new PairCounter(options, own, report, output).RunAsync([.. loads], cancel);
+                continue;
+            }
+
             await using var comparison = new PairComparison(options, own, report, output);
             await comparison.RunAsync([.. loads], cancel);
         }

@@ -16,7 +16,7 @@ internal static class Wrk
     {
         string[] arguments =
             ["--timeout", "30s", "-s", Path.Combine(AppContext.BaseDirectory, "requests.lua"), address.ToString(), requests];
-        return WrkResult.Parse(await ReportAsync(arguments, connections, duration, cancel), errorShare);
+        return WrkResult.Parse(await ReportAsync(arguments, connections, duration, cancel), errorShare, connections);
     }
 
     /// <summary>Sends the requests that a Lua script creates from its argument.</summary>

@@ -8,15 +8,15 @@ internal sealed partial record WrkResult(long Requests, double RequestsPerSecond
 {
     /// <summary>Reads wrk's report. An unexpected error is a failure: a pair that drops requests has no place in a table.</summary>
     /// <param name="errorShare">The share of the responses that must have an error status.</param>
-    public static WrkResult Parse(string report, double errorShare = 0)
+    public static WrkResult Parse(string report, double errorShare = 0, int connections = 0)
     {
         var requests = long.Parse(Find(TotalLine(), report), CultureInfo.InvariantCulture);
         var errors = ErrorLine().Match(report) is { Success: true } line
             ? long.Parse(line.Groups[1].Value, CultureInfo.InvariantCulture)
             : 0;
 
-        // A run ends anywhere in a cycle of mixed requests.
-        var tolerance = errorShare is 0 or 1 ? 0 : 15;
+        // A run ends anywhere in a cycle of mixed requests, with one in flight on each connection.
+        var tolerance = errorShare is 0 or 1 ? 0 : 15 + (int)(errorShare * connections);
         if (requests == 0 || report.Contains("Socket errors:", StringComparison.Ordinal)
             || Math.Abs(errors - (errorShare * requests)) > tolerance)
         {

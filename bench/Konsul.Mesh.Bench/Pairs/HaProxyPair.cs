@@ -21,7 +21,8 @@ internal sealed class HaProxyPair : PeerPair
     /// <summary>Pools freed buffers instead of returning them to malloc, and turns off the debugging tags of Debian's build.</summary>
     public const string PoolTuning = "-dMglobal,no-tag";
 
-    private const string Tuned = "tuned";
+    public const string Tuned = "tuned";
+
     private readonly string _hop;
 
     private HaProxyPair(PairSetup setup, string hop) : base(setup) => _hop = hop;
@@ -62,9 +63,10 @@ internal sealed class HaProxyPair : PeerPair
         _ => "alpn h2",
     };
 
-    private static ProgramProcess StartInbound(PairSetup setup, int listen, string hop) => Run(setup, "inbound", hop, $"""
+    public static ProgramProcess StartInbound(PairSetup setup, int listen, string hop) => Run(setup, "inbound", hop, $"""
         frontend mtls
           bind 127.0.0.1:{listen} ssl crt {setup.Certificates.Server} ca-file {setup.Certificates.Authority} verify required {Alpn(hop)}
+          {(setup.Topology == Topology.Incident ? IncidentRules.HaProxyInbound : "")}
           default_backend app
         backend app
           server app 127.0.0.1:{setup.AppPort} {(setup.Topology == Topology.Grpc ? "proto h2" : "")}
@@ -74,6 +76,7 @@ internal sealed class HaProxyPair : PeerPair
         setup, $"outbound-{listen}", hop, $"""
         {Frontend(setup, listen, hop)}
         backend peer
+          {(setup.Topology == Topology.Incident ? IncidentRules.HaProxyOutbound : "")}
           server peer 127.0.0.1:{peer} ssl crt {setup.Certificates.Client} ca-file {setup.Certificates.Authority} verify required verifyhost {MeshCertificates.ServerName} sni str({MeshCertificates.ServerName}) {Alpn(hop)}
         """);
 

@@ -56,7 +56,8 @@ internal sealed class KonsulPair : ProxyPair
         KonsulSidecar? web = null;
         try
         {
-            foreach (var entry in hasRules ? Rules : [])
+            foreach (var entry in setup.Topology == Topology.Incident ? [HttpDefaults, .. IncidentRules.ConfigEntries]
+                : hasRules ? Rules : [])
             {
                 await server.PutAsync("config", JsonNode.Parse(entry), cancel);
             }
@@ -69,8 +70,8 @@ internal sealed class KonsulPair : ProxyPair
                 : await KonsulSidecar.StartAsync(bin, setup.Folder, "web", server,
                     ["--service", "web", "--service-port", $"{FreePorts.Next()}", "--inbound-addr", "127.0.0.1:0", "--protocol", protocol,
                         "--upstream", $"api:{outbound}", .. arguments ?? []], setup.Time, cancel);
-            var settings = hasRules
-                ? "a route with a timeout, an L7 intention, a rate limit"
+            var settings = setup.Topology == Topology.Incident ? "a route with a retry, an L7 intention, a rate limit"
+                : hasRules ? "a route with a timeout, an L7 intention, a rate limit"
                 : string.Join(' ', arguments ?? ["default settings"]);
             return new KonsulPair(name, settings, server, own)
             {

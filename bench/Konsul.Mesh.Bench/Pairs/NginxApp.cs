@@ -10,6 +10,9 @@ internal sealed class NginxApp : IAsyncDisposable
     /// <summary>Makes the app return what it received: the <c>request</c>, or the <c>headers</c> that a gateway edits.</summary>
     public const string EchoHeader = "X-Bench-Echo";
 
+    /// <summary>nginx's <c>stub_status</c>, whose third line ends with the number of requests.</summary>
+    public const string StatusPath = "/status";
+
     private const string EditedHeaders =
         "for=$http_x_forwarded_for proto=$http_x_forwarded_proto real-ip=$http_x_real_ip gateway=$http_x_gateway baggage=$http_baggage";
 
@@ -47,6 +50,7 @@ internal sealed class NginxApp : IAsyncDisposable
                     open_file_cache_errors on;
                     log_not_found off;
                     location {{Body.Api.Path}} { mirror /mirror; error_page 404 405 = @api; }
+                    location = {{StatusPath}} { stub_status; }
                     location = /mirror { internal; return 204; }
                     location @api {
                         default_type application/json;

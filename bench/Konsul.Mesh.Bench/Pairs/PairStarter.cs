@@ -7,7 +7,9 @@ internal static class PairStarter
     {
         var program = pair.Split('-')[0];
         return program == "konsul" ? WhyNotKonsul(pair == KonsulPair.NameBefore ? options.Before : options.KonsulBin)
-            : topology != Topology.Http && pair is not ("haproxy-tuned" or "haproxy-h2") ? "configured only for HTTP/1.1 sidecar loads"
+            : pair == "traefik" && topology != Topology.Ingress ? "configured only for ingress loads"
+            : topology != Topology.Http && pair is not ("haproxy-tuned" or "haproxy-h2" or "traefik")
+                ? "configured only for HTTP/1.1 sidecar loads"
             : program == "yarp" || options.HasProgram(program) ? null
             : $"{program} is not installed";
     }
@@ -29,6 +31,7 @@ internal static class PairStarter
         "haproxy-h1" => HaProxyPair.Start(setup.For(pair), "h1"),
         "nginx-h1" => NginxPair.Start(setup.For(pair)),
         "caddy-h2" => CaddyPair.Start(setup.For(pair)),
+        "traefik" => TraefikPair.Start(setup.For(pair)),
         "yarp-h2" => YarpPair.Start(setup.For(pair)),
         _ => throw new BenchException($"unknown pair {pair}", 64),
     };

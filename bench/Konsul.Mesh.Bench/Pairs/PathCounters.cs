@@ -6,6 +6,8 @@ namespace Konsul.Mesh.Bench.Pairs;
 /// <summary>A Konsul Mesh proxy's requests by data path, and its fast path fallbacks by reason.</summary>
 internal sealed partial record PathCounters(IReadOnlyDictionary<string, double> Lanes, IReadOnlyDictionary<string, double> Fallbacks)
 {
+    public double RefusedRetries { get; init; }
+
     public double FastPercent => Percent(Lanes.GetValueOrDefault("fast"));
 
     /// <exception cref="BenchException">Outlier detection has ejected the app, which would distort the measurement.</exception>
@@ -13,7 +15,7 @@ internal sealed partial record PathCounters(IReadOnlyDictionary<string, double> 
     {
         var series = Series().Matches(await Http.Client.GetStringAsync(new Uri($"http://127.0.0.1:{adminPort}/metrics"), cancel));
         return Of("upstream_ejections").Count == 0
-            ? new PathCounters(Of("lane_requests"), Of("fast_path_fallbacks"))
+            ? new PathCounters(Of("lane_requests"), Of("fast_path_fallbacks")) { RefusedRetries = Of("retries_refused").Values.Sum() }
             : throw new BenchException("outlier detection ejected the app");
 
         Dictionary<string, double> Of(string name) => Add(series.Where(m => m.Groups["name"].Value == name)
@@ -22,9 +24,12 @@ internal sealed partial record PathCounters(IReadOnlyDictionary<string, double> 
     }
 
     public static PathCounters Sum(IReadOnlyList<PathCounters> all) =>
-        new(Add(all.SelectMany(c => c.Lanes)), Add(all.SelectMany(c => c.Fallbacks)));
+        new(Add(all.SelectMany(c => c.Lanes)), Add(all.SelectMany(c => c.Fallbacks))) { RefusedRetries = all.Sum(c => c.RefusedRetries) };
 
-    public PathCounters Since(PathCounters earlier) => new(Subtract(Lanes, earlier.Lanes), Subtract(Fallbacks, earlier.Fallbacks));
+    public PathCounters Since(PathCounters earlier) => new(Subtract(Lanes, earlier.Lanes), Subtract(Fallbacks, earlier.Fallbacks))
+    {
+        RefusedRetries = RefusedRetries - earlier.RefusedRetries,
+    };
 
     /// <summary>The fast path's share of the requests, followed by the share of each fallback reason.</summary>
     public override string ToString()

@@ -11,4 +11,7 @@ internal enum Topology
 
     /// <summary>An ingress gateway with TLS, host routing and header edits, and the sidecar of an HTTP/1.1 app.</summary>
     Ingress,
+
+    /// <summary>Two sidecars with the <see cref="IncidentRules"/>, in front of an HTTP/1.1 app.</summary>
+    Incident,
 }

@@ -58,7 +58,7 @@ internal static class GatewayGoals
             var best = costs[1..].MinBy(c => Spread.Of(c).Median)!;
             return
             [
-                new GoalRow(title, Spread.Of(costs[0].Zip(best, (own, other) => own / other)), 1.0),
+                new GoalRow(title, Spread.Of(costs[0].Zip(best, (own, other) => own / other)), 0.9),
                 .. gateways.Zip(costs, (g, cost) => new GoalRow($"{title}, {g.Name}", Spread.Of(cost), null, Unit: unit)),
             ];
         }

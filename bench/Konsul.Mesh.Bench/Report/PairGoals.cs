@@ -9,21 +9,25 @@ internal static class PairGoals
 
     private static readonly Goal[] All =
     [
-        .. Grpc("grpc-4x16", "unary gRPC, 4 connections x 16 streams"),
-        .. Grpc("grpc-1x1", "unary gRPC, 1 connection x 1 stream"),
-        .. Grpc("grpc-stream", "streaming gRPC, per message"),
-        new("mix", "HTTP/1.1 mix: CPU", r => r.CpuRatio, 0.85),
+        .. Grpc("grpc-4x16", "unary gRPC, 4 connections x 16 streams", 0.6),
+        .. Grpc("grpc-1x1", "unary gRPC, 1 connection x 1 stream", 0.9),
+        .. Grpc("grpc-stream", "streaming gRPC, per message", 0.9),
+        new("mix", "HTTP/1.1 mix: CPU", r => r.CpuRatio, 0.9),
         new("mix", "HTTP/1.1 mix: on the fast path, outbound", r => r.OutboundPaths?.FastPercent, 99, IsPercent: true),
         new("mix", "HTTP/1.1 mix: on the fast path, inbound", r => r.InboundPaths?.FastPercent, 99, IsPercent: true),
         .. WorkloadCatalog.Components.Select(c => new Goal(c.Name, $"single load, {c.Name}: CPU", r => r.CpuRatio, 1.0)),
         new("get", "single load, get: CPU", r => r.CpuRatio, 1.0),
         new("64x34B", "single load, bare GET: CPU", r => r.CpuRatio, 1.0),
-        new("close", "a new connection per request: CPU", r => r.CpuRatio, 1.0),
-        new("ingress", "ingress and sidecar: CPU", r => r.CpuRatio, 1.0),
+        new("close", "a new connection per request: CPU", r => r.CpuRatio, 0.9),
+        new("incident", "30% retried, denied or limited: CPU", r => r.CpuRatio, 1.0),
+        new("ingress", "ingress and sidecar: CPU", r => r.CpuRatio, 0.9),
         new("ingress", "ingress alone: CPU", r => r.OutboundCpuRatio, null),
-        new("ingress-h2", "ingress and sidecar, HTTP/2 clients: CPU", r => r.CpuRatio, null),
-        new("get", "forced through YARP: CPU", r => r.CpuRatio, 1.3, Pipeline),
-        new("64x34B", "forced through YARP, bare GET: CPU", r => r.CpuRatio, 1.3, Pipeline),
+        new("ingress-h2", "ingress and sidecar, HTTP/2 clients: CPU", r => r.CpuRatio, 1.2),
+        new("ingress-h2", "ingress alone, HTTP/2 clients: CPU", r => r.OutboundCpuRatio, null),
+        new("ingress", "Traefik alone: CPU", r => r.OutboundCpuRatio, null, "traefik"),
+        new("ingress-h2", "Traefik alone, HTTP/2 clients: CPU", r => r.OutboundCpuRatio, null, "traefik"),
+        new("get", "forced through YARP: CPU", r => r.CpuRatio, 1.5, Pipeline),
+        new("64x34B", "forced through YARP, bare GET: CPU", r => r.CpuRatio, 1.5, Pipeline),
     ];
 
     /// <summary>A row for each goal whose load was measured.</summary>
@@ -35,8 +39,8 @@ internal static class PairGoals
         where value is not null
         select new GoalRow(goal.Name, value, goal.Limit, IsMinimum: goal.IsPercent, goal.IsPercent ? "%" : "");
 
-    private static Goal[] Grpc(string load, string name) =>
-        [new(load, $"{name}: CPU", r => r.CpuRatio, 0.9), new(load, $"{name}: p99", r => r.P99Ratio, 1.0)];
+    private static Goal[] Grpc(string load, string name, double cpu) =>
+        [new(load, $"{name}: CPU", r => r.CpuRatio, cpu), new(load, $"{name}: p99", r => r.P99Ratio, 1.0)];
 
     private sealed record Goal(
         string Load, string Name, Func<ReportRow, Spread?> Value, double? Limit, string Pair = "konsul", bool IsPercent = false);

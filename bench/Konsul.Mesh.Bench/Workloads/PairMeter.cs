@@ -27,9 +27,13 @@ internal static class PairMeter
         var result = await running;
         var cpuAfter = pair.CpuOfEach();
         var pathsAfter = await pair.ReadPathsAsync(cancel);
+        var outbound = pathsAfter?.Outbound.Since(paths!.Value.Outbound);
+
+        // A retry that the budget refuses saves an attempt, so its request does not count.
+        var requests = result.Requests - (outbound?.RefusedRetries ?? 0);
         return new Sample(
             result.RequestsPerSecond, result.P50, result.P99,
-            new((cpuAfter.Outbound - cpu.Outbound) / result.Requests, bytes.Outbound, pathsAfter?.Outbound.Since(paths!.Value.Outbound)),
-            new((cpuAfter.Inbound - cpu.Inbound) / result.Requests, bytes.Inbound, pathsAfter?.Inbound.Since(paths!.Value.Inbound)));
+            new((cpuAfter.Outbound - cpu.Outbound) / requests, bytes.Outbound, outbound),
+            new((cpuAfter.Inbound - cpu.Inbound) / requests, bytes.Inbound, pathsAfter?.Inbound.Since(paths!.Value.Inbound)));
     }
 }

@@ -18,6 +18,15 @@ internal static partial class PairProfiler
             "-p", $"{pair.Outbound.Id},{pair.Inbound.Id}", "--", "sleep", duration.TotalSeconds.ToString(CultureInfo.InvariantCulture),
         ], duration, cancel);
 
+    /// <summary>Needs access to the kernel's tracepoints, which usually means root.</summary>
+    /// <returns>Null if perf cannot count them.</returns>
+    public static async Task<double?> CountSystemCallsAsync(int pid, TimeSpan duration, CancellationToken cancel)
+    {
+        string[] arguments = ["stat", "-x,", "-e", "raw_syscalls:sys_enter", "-p", $"{pid}", "--", "sleep", $"{duration.TotalSeconds:0}"];
+        var result = await Tool.RunAsync("perf", arguments, duration + TimeSpan.FromSeconds(60), cancel);
+        return double.TryParse(result.Error.Split(',')[0], CultureInfo.InvariantCulture, out var count) ? count : null;
+    }
+
     /// <summary>Splits <paramref name="cpuPerRequest"/> by the samples' shares: into kernel, TLS and user code, and by symbol.</summary>
     public static async Task<string> SummarizeAsync(ProxyPair pair, string path, double cpuPerRequest, CancellationToken cancel)
     {

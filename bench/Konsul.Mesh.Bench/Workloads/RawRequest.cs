@@ -1,4 +1,5 @@
 using System.Text;
+using Konsul.Mesh.Bench.Pairs;
 
 namespace Konsul.Mesh.Bench.Workloads;
 
@@ -6,7 +7,7 @@ namespace Konsul.Mesh.Bench.Workloads;
 /// <param name="EncodedBody">The body with its transfer coding.</param>
 internal sealed record RawRequest(string Method, string Target, string[] Headers, byte[] Body, byte[] EncodedBody)
 {
-    public bool ExpectsError => Target == Pairs.Body.Error.Path;
+    public bool ExpectsError => Target == Pairs.Body.Error.Path || Target is IncidentRules.DeniedPath or IncidentRules.LimitedPath;
 
     public byte[] ToBytes() =>
         [.. Encoding.ASCII.GetBytes($"{Method} {Target} HTTP/1.1\r\n{string.Join("\r\n", Headers)}\r\n\r\n"), .. EncodedBody];

@@ -34,7 +34,7 @@ internal static class RequestProbe
         }
     }
 
-    private static async Task<(string Status, string Body)> SendAsync(ProxyPair pair, RawRequest request, CancellationToken cancel)
+    public static async Task<(string Status, string Body)> SendAsync(ProxyPair pair, RawRequest request, CancellationToken cancel)
     {
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         deadline.CancelAfter(TimeSpan.FromSeconds(10));

@@ -37,8 +37,9 @@ internal static class WorkloadCatalog
         Get("close", 16, "Connection: close"),
         Get("get", Connections) with { IncludesPipeline = true },
         BareGet,
+        new IncidentWorkload("incident") { Topology = Topology.Incident },
         Get("ingress", Connections) with { Topology = Topology.Ingress },
-        new Http2Workload("ingress-h2", 4, 16) { Topology = Topology.Ingress, IsBrief = true },
+        new Http2Workload("ingress-h2", 4, 16) { Topology = Topology.Ingress },
     ];
 
     public static readonly IReadOnlyList<Workload> All =
