@@ -41,5 +41,12 @@ public sealed class LazyBlock(BlockPool pool) : MemoryManager<byte>
         block?.Dispose();
     }
 
+    /// <summary>Gives the block away; the next use rents another. No read may be pending.</summary>
+    internal Block Take()
+    {
+        (var block, _block) = (Rented, null);
+        return block;
+    }
+
     protected override void Dispose(bool disposing) => Release();
 }

@@ -3,7 +3,9 @@ using System.Runtime.CompilerServices;
 using System.Threading.Tasks.Sources;
 using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Loops;
+using Konsul.Mesh.Transport.Mux;
 using Konsul.Mesh.Transport.Sockets;
+using Konsul.Mesh.Transport.Streams;
 
 namespace Konsul.Mesh.Transport.Connections;
 
@@ -22,6 +24,9 @@ internal sealed partial class PrefetchPipeReader : PipeReader, IValueTaskSource<
     private readonly bool _waitsWithoutBlock;
     private readonly BlockPool _pool;
     private readonly ReadChain _unread;
+
+    /// <summary>Null unless the stream leaves the memory of a pending read alone until data arrives.</summary>
+    private readonly LazyBlock? _lazy;
     private readonly Action<Exception?> _ended;
     private readonly Action _onReceived;
     private readonly Lock _lock = new();
@@ -29,7 +34,8 @@ internal sealed partial class PrefetchPipeReader : PipeReader, IValueTaskSource<
     private ValueTaskAwaiter<int> _receive;
     private bool _allExamined = true;
     private bool _receiving;
-    private bool _isZeroByteRead;
+    private ReceiveKind _kind;
+    private int _receivedCount;
     private bool _waiting;
     private bool _canceled;
     private bool _finished;
@@ -47,6 +53,7 @@ internal sealed partial class PrefetchPipeReader : PipeReader, IValueTaskSource<
         _waitsWithoutBlock = waitsWithoutBlock;
         _pool = pool;
         _unread = new ReadChain(pool);
+        _lazy = waitsWithoutBlock && stream is LoopStream or MuxStream or TlsStream ? pool.RentLazily() : null;
         _ended = ended;
         _onReceived = OnReceived;
     }
@@ -55,7 +62,7 @@ internal sealed partial class PrefetchPipeReader : PipeReader, IValueTaskSource<
     public LoopStream? Movable { get; init; }
 
     /// <summary>Whether a receive may be appending to the last block.</summary>
-    private bool IsFilling => _receiving && !_isZeroByteRead;
+    private bool IsFilling => _receiving && _kind == ReceiveKind.Append;
 
     public override ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
     {
@@ -132,7 +139,7 @@ internal sealed partial class PrefetchPipeReader : PipeReader, IValueTaskSource<
     }
 
     /// <summary>On the loop that it has moved to.</summary>
-    void IThreadPoolWorkItem.Execute() => OnReadable();
+    void IThreadPoolWorkItem.Execute() => EndReceive();
 
     ReadResult IValueTaskSource<ReadResult>.GetResult(short token) => _source.GetResult(token);
 
@@ -195,164 +202,6 @@ internal sealed partial class PrefetchPipeReader : PipeReader, IValueTaskSource<
 
         result = default;
         return false;
-    }
-
-    /// <returns>Whether the caller must call <see cref="Receive"/> after it left the lock.</returns>
-    /// <param name="isFlowing">Waits with a block, because a stream of a link then copies straight into it.</param>
-    private bool BeginReceive(bool isFlowing = false)
-    {
-        if (_receiving)
-        {
-            return false;
-        }
-
-        _receiving = true;
-        _isZeroByteRead = _waitsWithoutBlock && !isFlowing && (_unread.IsEmpty || _isTaken);
-        if (!_isZeroByteRead)
-        {
-            _unread.MakeRoom();
-        }
-
-        return true;
-    }
-
-    private void Receive() => Await(StartReceive());
-
-    private void Await(ValueTask<int> receive)
-    {
-        _receive = receive.GetAwaiter();
-        if (_receive.IsCompleted)
-        {
-            OnReceived();
-        }
-        else
-        {
-            _receive.UnsafeOnCompleted(_onReceived);
-        }
-    }
-
-    private ValueTask<int> StartReceive()
-    {
-        try
-        {
-            return _stream.ReadAsync(_isZeroByteRead ? Memory<byte>.Empty : _unread.Free);
-        }
-        catch (Exception e)
-        {
-            return ValueTask.FromException<int>(e);
-        }
-    }
-
-    private void OnReceived()
-    {
-        if (_finished)
-        {
-            // After the last response the error is irrelevant, and an exception costs as much as a request.
-            Received(0, null);
-            return;
-        }
-
-        int count;
-        try
-        {
-            count = _receive.GetResult();
-        }
-        catch (Exception e)
-        {
-            Received(0, e);
-            return;
-        }
-
-        if (!_isZeroByteRead)
-        {
-            Received(count, null);
-        }
-        else if (Movable is null || !_isBetweenRequests || _isTaken || !Movable.TryMove(this))
-        {
-            OnReadable();
-        }
-    }
-
-    /// <summary>Called when data or the end of input is available.</summary>
-    private void OnReadable()
-    {
-        lock (_lock)
-        {
-            _isZeroByteRead = false;
-            if (_completed)
-            {
-                _receiving = false;
-                _received?.TrySetResult();
-                return;
-            }
-
-            _unread.MakeRoom();
-        }
-
-        Receive();
-    }
-
-    private void Received(int count, Exception? error)
-    {
-        ReadResult result = default;
-        bool wake;
-        bool isOffered;
-        bool isAwaited;
-        lock (_lock)
-        {
-            _receiving = false;
-            if (count > 0 && !_finished)
-            {
-                HalfClose?.Received();
-                _unread.Add(count);
-                _allExamined = false;
-            }
-            else
-            {
-                _finished = true;
-                _error = error;
-            }
-
-            isAwaited = _more?.TryEnd() is true;
-            wake = _waiting && !_isTaken;
-            isOffered = wake && count > 0 && _isBetweenRequests && Interceptor is not null;
-            if (isOffered)
-            {
-                _isTaken = true;
-            }
-            else if (wake)
-            {
-                _waiting = _isBetweenRequests = false;
-            }
-
-            if (_completed)
-            {
-                ReleaseAll();
-                _received?.TrySetResult();
-            }
-            else if (wake && error is null)
-            {
-                result = new ReadResult(_unread.Bytes, isCanceled: false, IsCompleted);
-            }
-        }
-
-        if (count == 0 && (error is not null || HalfClose?.Ended() is not false))
-        {
-            _ended(error);
-        }
-
-        if (isAwaited)
-        {
-            _more!.Complete(count > 0 ? null : InterceptorWait.Truncated(error));
-        }
-        else if (isOffered)
-        {
-            Offer(result.Buffer);
-        }
-        else if (wake)
-        {
-            Wake(result, error);
-        }
     }
 
     private void Wake(ReadResult result, Exception? error)

@@ -25,6 +25,9 @@ internal sealed class ReadChain(BlockPool pool)
     /// <summary>Bytes that are known to follow, which sizes the next block.</summary>
     public long Expected { get; set; }
 
+    /// <summary>Whether the next bytes are likely to exceed a small block.</summary>
+    public bool ExpectsMore => _bulk || Expected > BlockPool.SmallBlock;
+
     /// <summary>Takes the first block with all its unread bytes, if their number is within the range.</summary>
     /// <param name="min">At least 1.</param>
     /// <param name="max">The most that the caller may consume.</param>
@@ -49,25 +52,25 @@ internal sealed class ReadChain(BlockPool pool)
 
     public void MakeRoom()
     {
-        if (_tail is { Free.Length: >= MinFree })
+        if (_tail is not { Free.Length: >= MinFree })
         {
-            return;
+            var wanted = Math.Max(Expected, _bulk ? BlockPool.LargeBlock : BlockPool.SmallBlock);
+            Append(pool.RentBlock((int)Math.Min(wanted, BufferBudget.Shared.ChunkSize)));
         }
+    }
 
-        var next = _spare ?? new ReadSegment();
-        _spare = null;
-        var wanted = Math.Max(Expected, _bulk ? BlockPool.LargeBlock : BlockPool.SmallBlock);
-        next.Use(pool.Rent((int)Math.Min(wanted, BufferBudget.Shared.ChunkSize)));
-        if (_tail is null)
+    /// <summary>Takes over a block whose first bytes have been received. <see cref="Add"/> follows.</summary>
+    public void Adopt(Block block, int count)
+    {
+        // A client that sends byte by byte must not hold a block for each.
+        if (_tail is not null && block.Memory[..count].TryCopyTo(_tail.Free))
         {
-            (_head, _offset) = (next, 0);
+            block.Dispose();
         }
         else
         {
-            _tail.Append(next);
+            Append(block);
         }
-
-        _tail = next;
     }
 
     public void Add(int count)
@@ -120,5 +123,22 @@ internal sealed class ReadChain(BlockPool pool)
         }
 
         _head = _tail = null;
+    }
+
+    private void Append(Block block)
+    {
+        var next = _spare ?? new ReadSegment();
+        _spare = null;
+        next.Use(block);
+        if (_tail is null)
+        {
+            (_head, _offset) = (next, 0);
+        }
+        else
+        {
+            _tail.Append(next);
+        }
+
+        _tail = next;
     }
 }

@@ -1,4 +1,6 @@
 using System.Net.Sockets;
+using System.Runtime.InteropServices;
+using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Loops;
 
 namespace Konsul.Mesh.Transport.Sockets;
@@ -88,6 +90,11 @@ internal sealed class LoopReceive(LoopStream stream) : LoopOperation
             {
                 MarkExhausted();
             }
+        }
+        else if (MemoryMarshal.TryGetMemoryManager<byte, LazyBlock>(_buffer, out var lazy))
+        {
+            // The attempt has rented its block, and the wait may be long.
+            lazy.Release();
         }
 
         return count;

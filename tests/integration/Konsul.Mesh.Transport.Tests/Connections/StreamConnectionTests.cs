@@ -109,7 +109,7 @@ public sealed class StreamConnectionTests
         for (var i = 0; i < 50; i++)
         {
             var reading = reader.ReadAsync().AsTask();
-            Assert.Equal(0, pool.Lent);
+            await Eventually.HoldsAsync("the pending read holds no block", () => Task.FromResult(pool.Lent == 0));
 
             // In two pieces, the second of which is told after it was taken.
             await pair.Peer.SendAsync("GET "u8.ToArray());
