@@ -14,6 +14,7 @@ internal sealed class HpackDecoder(int maxListBytes, int maxTableBytes = HpackDe
         SearchValues.Create([.. Enumerable.Range(0, 0x20).Append(0x7F).Where(c => c != '\t').Select(c => (byte)c)]);
 
     private readonly HpackTable _table = new(maxTableBytes);
+    private HuffmanCache? _cache;
 
     /// <param name="block">Complete.</param>
     /// <returns>Valid until the next block is decoded on this thread.</returns>
@@ -63,11 +64,18 @@ internal sealed class HpackDecoder(int maxListBytes, int maxTableBytes = HpackDe
         var nameLength = Copy(name, isNameCoded, line);
         ": "u8.CopyTo(line[nameLength..]);
         var rest = line[(nameLength + 2)..];
-        var valueLength = Copy(value, isValueCoded, rest);
+        var cache = isValueCoded && !isIndexed && HuffmanCache.Accepts(value) ? _cache ??= new HuffmanCache() : null;
+        if (cache is null || !cache.TryGet(value, rest, out var valueLength, out var valueKind))
+        {
+            valueLength = Copy(value, isValueCoded, rest);
+            valueKind = Classify(rest[..valueLength]);
+            cache?.Offer(value, rest[..valueLength], valueKind);
+        }
+
         "\r\n"u8.CopyTo(rest[valueLength..]);
 
         var kind = index > 0 ? known.Kind : FieldNames.Classify(line[..nameLength]);
-        var field = new HpackField(0, nameLength, valueLength, kind, Classify(rest[..valueLength]));
+        var field = new HpackField(0, nameLength, valueLength, kind, valueKind);
         if (isIndexed)
         {
             _table.Insert(field, line[..field.LineLength]);

@@ -12,6 +12,12 @@ public sealed class ChunkedDecoder(ResponseHead trailers)
 
     /// <summary>Hexadecimal digits of a size: 60 bits.</summary>
     private const int MaxSizeDigits = 15;
+    private const int MaxRememberedTrailers = 64;
+
+    /// <summary>Nearly all gRPC responses end with the same few bytes, which are parsed only once.</summary>
+    [ThreadStatic]
+    private static byte[]? _lastTrailers;
+    private byte[]? _repeatedTrailers;
     private State _state = State.Size;
     private long _left;
 
@@ -34,10 +40,17 @@ public sealed class ChunkedDecoder(ResponseHead trailers)
     /// <summary>Whether sizes follow Kestrel's rules for requests: 31 bits in at most eight digits, and no whitespace.</summary>
     public bool IsStrict { get; init; }
 
-    public void Restart() => _state = State.Size;
+    /// <summary>Whether trailers are read only through <see cref="TrailerText"/>, and not as the parser's fields.</summary>
+    public bool IsTextOnly { get; init; }
 
-    /// <summary>The trailers as field lines. Valid at the end, until the next message begins.</summary>
-    public byte[] TrailerText() => LastChunk.FieldLines(trailers.Fields);
+    public void Restart() => (_state, _repeatedTrailers) = (State.Size, null);
+
+    /// <summary>The trailers as field lines, not to be changed. Valid at the end, until the next message begins.</summary>
+    public byte[] TrailerText()
+    {
+        var text = _repeatedTrailers ?? LastChunk.FieldLines(trailers.Fields);
+        return text.Length is > 0 and <= MaxRememberedTrailers ? _lastTrailers = text : text;
+    }
 
     /// <summary>Skips framing up to the next data, the end of the body or the end of the input.</summary>
     /// <returns>How many bytes to skip. The rest begins with data if <see cref="DataLeft"/> is not 0.</returns>
@@ -71,6 +84,10 @@ public sealed class ChunkedDecoder(ResponseHead trailers)
                 return TrySize(bytes, out consumed);
             case State.DataEnd:
                 return TryDataEnd(bytes, out consumed);
+            case State.Trailers when IsTextOnly && _lastTrailers is { } last
+                && bytes.StartsWith(last) && bytes[last.Length..].StartsWith("\r\n"u8):
+                (_state, _repeatedTrailers, consumed) = (State.End, last, last.Length + 2);
+                return true;
             case State.Trailers when trailers.TryParse(bytes, out consumed):
                 _state = State.End;
                 return true;

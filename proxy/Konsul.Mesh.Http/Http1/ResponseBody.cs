@@ -29,7 +29,7 @@ public sealed class ResponseBody : ReadOnlyStream
         _framing = framing;
         _response = response;
         _left = framing == BodyFraming.UntilClose ? long.MaxValue : length;
-        _chunks = framing == BodyFraming.Chunked ? new ChunkedDecoder(_connection.Head) : null;
+        _chunks = framing == BodyFraming.Chunked ? new ChunkedDecoder(_connection.Head) { IsTextOnly = response is null } : null;
         _ended = framing == BodyFraming.None;
     }
 

@@ -48,6 +48,24 @@ public sealed class HpackRoundTripTests
     }
 
     [Fact]
+    public void LongLiteral_RepeatedOrChangedAtAnyPosition_DecodesToItself()
+    {
+        var (decoder, token) = (new HpackDecoder(Large), new string('a', 501));
+        for (var at = 0; at < token.Length; at++)
+        {
+            // 'c' has a code as long as that of 'a'.
+            var (similar, invalid) = (token.Remove(at, 1).Insert(at, "c"), token.Remove(at, 1).Insert(at, "\n"));
+            foreach (var value in new[] { token, token, token, similar, invalid, invalid, invalid })
+            {
+                var fields = decoder.Decode([0x10, .. Text("authorization"), .. Text(value)]);
+
+                Assert.Equal(value, Encoding.Latin1.GetString(fields.ValueOf(fields.Fields[0])));
+                Assert.Equal(value == invalid ? ValueKind.LineEnd : ValueKind.Valid, fields.Fields[0].ValueKind);
+            }
+        }
+    }
+
+    [Fact]
     public void DynamicTable_RandomInsertionsAndResizes_MatchesAList()
     {
         var random = new Random(3);

@@ -61,6 +61,20 @@ public sealed class ChunkedDecoderTests
     }
 
     [Fact]
+    public void TrailerText_EqualOrSimilarToThePreviousBodys_IsItsOwn()
+    {
+        var decoder = new ChunkedDecoder(new ResponseHead(1024)) { IsTextOnly = true };
+        foreach (var trailers in new[] { "a: 0\r\n", "a: 0\r\n", "", "a: 0\r\nb: \r\n", "a: 0\r\n", "a: 01\r\n", "a: 01\r\n" })
+        {
+            decoder.Restart();
+
+            Assert.Equal(trailers.Length + 5, decoder.Advance(Encoding.ASCII.GetBytes($"0\r\n{trailers}\r\nnext")));
+            Assert.True(decoder.IsEnd);
+            Assert.Equal(trailers, Encoding.ASCII.GetString(decoder.TrailerText()));
+        }
+    }
+
+    [Fact]
     public void Advance_OfAnEndlessChunkLine_Refuses() =>
         Assert.Equal(
             HttpRequestError.ConfigurationLimitExceeded,
