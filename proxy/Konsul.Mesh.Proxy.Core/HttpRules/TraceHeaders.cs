@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Buffers.Binary;
+using System.Text;
 
 namespace Konsul.Mesh.Proxy.Core.HttpRules;
 
@@ -10,8 +11,8 @@ namespace Konsul.Mesh.Proxy.Core.HttpRules;
 internal static class TraceHeaders
 {
     public const string TraceState = "tracestate";
+    public const string TraceParent = "traceparent";
 
-    private const string TraceParent = "traceparent";
     private const string B3 = "b3";
     private const string B3TraceId = "x-b3-traceid";
     private const string B3SpanId = "x-b3-spanid";
@@ -24,6 +25,21 @@ internal static class TraceHeaders
     private const int MaxLength = 68;
 
     private static readonly SearchValues<char> LowerHex = SearchValues.Create("0123456789abcdef");
+
+    /// <summary>Without one of these or <see cref="TraceParent"/>, a request has no context.</summary>
+    public static string[] B3Names => [B3, B3TraceId, B3Sampled, B3Flags];
+
+    /// <summary>Reads a request whose only trace header is a <c>traceparent</c> of the usual length.</summary>
+    /// <param name="rest">The head from that header's value on.</param>
+    /// <returns>Null if the value is anything else.</returns>
+    public static TraceContext? TryRead(ReadOnlySpan<byte> rest)
+    {
+        Span<char> text = stackalloc char[TraceParentLength];
+        return rest.Length > text.Length && rest[text.Length] == '\r'
+            && Ascii.ToUtf16(rest[..text.Length], text, out _) == OperationStatus.Done && ParseTraceParent(text) is { } context
+                ? context with { Formats = TraceFormats.W3C }
+                : null;
+    }
 
     /// <summary>The first valid one of <c>traceparent</c>, <c>b3</c> and <c>x-b3-*</c>. Without any, the IDs are absent.</summary>
     public static TraceContext Read(IHeaderReader headers)

@@ -28,9 +28,11 @@ internal sealed class RequestTrace(Tracer tracer)
     public string? TraceId => _next.TraceIdText;
 
     /// <param name="headers">As received.</param>
-    public void Start(IHeaderReader headers, ConnectionState connection)
+    public void Start(IHeaderReader headers, ConnectionState connection) => Start(TraceHeaders.Read(headers), headers, connection);
+
+    /// <param name="parent">Read from the headers.</param>
+    public void Start(in TraceContext parent, IHeaderReader headers, ConnectionState connection)
     {
-        var parent = TraceHeaders.Read(headers);
         (_next, _rewritesHeaders, _server, _client) = (parent, false, null, null);
         if (!tracer.IsEnabled)
         {

@@ -81,7 +81,7 @@ internal sealed class FastPathRequest : FastPathRequestView
         Body = body;
         if (Services.Tracer is { } tracer)
         {
-            (Trace ??= new RequestTrace(tracer)).Start(Message, Connection);
+            (Trace ??= new RequestTrace(tracer)).Start(ReadTraceContext(), Message, Connection);
         }
 
         Begin();

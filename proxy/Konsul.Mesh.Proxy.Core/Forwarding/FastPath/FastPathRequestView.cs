@@ -17,6 +17,8 @@ internal abstract class FastPathRequestView(ConnectionState connection, Forwardi
     private PlainRequest _plain;
     private ReadOnlyMemory<byte> _head;
     private string? _target;
+    private string? _path;
+    private string? _lastHost;
     private IPAddress? _trustedClient;
     private bool _isEdited;
 
@@ -34,6 +36,8 @@ internal abstract class FastPathRequestView(ConnectionState connection, Forwardi
     public override string Method => _plain.Method;
 
     public override NormalizedTarget Target => new(_target ??= Encoding.ASCII.GetString(RawTarget));
+
+    public override string Path => _path ??= Target.Path;
 
     public override string Protocol => isHttp2 ? "HTTP/2" : "HTTP/1.1";
 
@@ -71,7 +75,7 @@ internal abstract class FastPathRequestView(ConnectionState connection, Forwardi
     /// <returns>Null, unless the normalization rules need the general path.</returns>
     protected FallbackReason? Load(in PlainRequest plain, ReadOnlyMemory<byte> head)
     {
-        (_plain, _head, _target, _isEdited, ResponseHead) = (plain, head, null, false, null);
+        (_plain, _head, _target, _path, _isEdited, ResponseHead) = (plain, head, null, null, false, null);
         var trustedHops = Services.Options.TrustedHops;
         _trustedClient = trustedHops > 0 && Connection.Peer is null
             ? ForwardedHeaders.CallerOf(Header(ForwardedHeaders.For), trustedHops)
@@ -93,7 +97,8 @@ internal abstract class FastPathRequestView(ConnectionState connection, Forwardi
         return Encoding.ASCII.TryGetChars(path, scratch, out var length) ? scratch[..length] : Path;
     }
 
-    protected override StringValues Field(string name) => Fields.Find(name);
+    protected override StringValues Field(string name) =>
+        name == "Host" && !_isEdited && _edited is not { Count: > 0 } ? ReceivedHost() : Fields.Find(name);
 
     public override StringValues ResponseHeader(string name) => FieldLines.OfHead(ResponseHead).Find(name);
 
@@ -130,6 +135,8 @@ internal abstract class FastPathRequestView(ConnectionState connection, Forwardi
     /// <summary>Frees the edited head. The view then shows the headers as they were received.</summary>
     public void ForgetEdits() => _edited?.Clear();
 
+    protected TraceContext ReadTraceContext() => _plain.ReadTraceContext(_head.Span, Message);
+
     /// <summary>Detaches from <see cref="Message"/>, which is about to be sent or reused.</summary>
     protected void EndEdits()
     {
@@ -138,6 +145,15 @@ internal abstract class FastPathRequestView(ConnectionState connection, Forwardi
             (_edited ??= new MessageBuffer()).Append(Message.Written.Span);
             _isEdited = false;
         }
+    }
+
+    /// <summary>A plain request has exactly one, which rarely differs from that of the previous request.</summary>
+    private string ReceivedHost()
+    {
+        var fields = FieldLines.OfHead(_head.Span);
+        fields.MoveTo("Host");
+        var host = fields.Value;
+        return _lastHost is { } last && Ascii.Equals(host, last) ? last : _lastHost = Encoding.ASCII.GetString(host);
     }
 
     /// <summary>Parsing again for a retry saves all other requests from holding a second buffer while they wait.</summary>

@@ -60,7 +60,7 @@ internal sealed class FastPathSender(FastPathRequest request, IFastPathClient cl
                 }
 
                 hasResponse = true;
-                failure = Accept(_exchange!.Response) ? await writer.RelayAsync(_exchange) : null;
+                failure = await RelayAsync(_exchange!);
             }
             catch (Exception e)
             {
@@ -165,14 +165,27 @@ internal sealed class FastPathSender(FastPathRequest request, IFastPathClient cl
         }
     }
 
-    private bool Accept(in PlainResponse response)
+    /// <summary>Relays the response, unless it is discarded for a retry.</summary>
+    private PooledTask<Exception?> RelayAsync(IUpstreamExchange exchange)
     {
+        ref readonly var response = ref exchange.Response;
         if (_isResponseAccepted = request.AcceptResponse(response.Status, response.Flags, response.Head.GrpcStatus))
         {
             Upload?.StopBuffering();
         }
 
-        return _isResponseAccepted;
+        if (Upload is { IsComplete: false } || exchange is not Http1UpstreamExchange http1 || !http1.TryPeekWholeBody(out var body))
+        {
+            return _isResponseAccepted ? writer.RelayAsync(exchange) : default;
+        }
+
+        if (_isResponseAccepted)
+        {
+            writer.PrepareWhole(exchange, body);
+        }
+
+        http1.EndWhole(body.Length);
+        return default;
     }
 
     private async Task HedgeAsync(RequestHedge hedge)
@@ -225,7 +238,8 @@ internal sealed class FastPathSender(FastPathRequest request, IFastPathClient cl
         var bytes = exchange.Received(received);
         var limit = Math.Min(request.Services.Options.MaxResponseHeadBytes, PlainResponse.MaxHeadBytes);
         var isPlain = PlainResponse.TryCopy(
-            bytes[..Math.Min(bytes.Length, limit)], request.Method == "HEAD", exchange.IsHttp2, to, out exchange.Response);
+            bytes[..Math.Min(bytes.Length, limit)], request.Method == "HEAD", exchange.IsHttp2, isFromPeer: request.Cluster is not null,
+            to, out exchange.Response);
         if (isPlain is not true)
         {
             to.Clear();

@@ -1,6 +1,6 @@
 namespace Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
 
-/// <summary>How the fast path treats a header field. Except for Accept, a message that repeats such a field is not plain.</summary>
+/// <summary>How the fast path treats a header field. Except for Accept and tracing, a message that repeats one is not plain.</summary>
 internal enum FieldAction
 {
     /// <summary>A hop-by-hop field that changes nothing: dropped.</summary>
@@ -39,6 +39,8 @@ internal enum FieldAction
 
     GrpcStatus,
 
+    ResponseFlags,
+
     FetchMode,
 
     /// <summary>Authorization: its scheme must not authenticate the connection.</summary>
@@ -49,4 +51,9 @@ internal enum FieldAction
 
     /// <summary>A message with this field is not plain.</summary>
     Special,
+
+    /// <summary>Only noted, like the next, so that tracing need not search the head.</summary>
+    TraceParent,
+
+    B3,
 }

@@ -8,11 +8,9 @@ internal sealed class Http1UpstreamExchange : IUpstreamExchange
 {
     private readonly Http1Exchange _exchange;
 
-    /// <summary>Null when the whole body arrived with the head, as it usually does.</summary>
+    /// <summary>Null unless a body is streamed.</summary>
     private ResponseBody? _body;
     private PlainResponse _response;
-    private int _buffered;
-    private bool _keepsAlive;
     private bool _keepsUploading;
 
     /// <param name="exchange">Not begun yet.</param>
@@ -31,9 +29,9 @@ internal sealed class Http1UpstreamExchange : IUpstreamExchange
 
     public ref PlainResponse Response => ref _response;
 
-    public long SizeHint => _body?.SizeHint ?? _buffered;
+    public long SizeHint => _body?.SizeHint ?? 0;
 
-    public bool HasEnded => _body?.HasEnded ?? _buffered == 0;
+    public bool HasEnded => _body?.HasEnded ?? true;
 
     public ReadOnlySpan<byte> Trailers => _body?.Trailers;
 
@@ -60,6 +58,22 @@ internal sealed class Http1UpstreamExchange : IUpstreamExchange
 
     public bool HasBodyBegun => _exchange.Connection.Unread.Length > _response.Head.Read;
 
+    /// <summary>Gets a body of known length that has arrived with its head. <see cref="EndWhole"/> follows.</summary>
+    public bool TryPeekWholeBody(out ReadOnlySpan<byte> body)
+    {
+        var length = _response.Framing switch { BodyFraming.None => 0, BodyFraming.Length => _response.Head.Length, _ => long.MaxValue };
+        var rest = _exchange.Connection.Unread[_response.Head.Read..];
+        body = rest[..(int)Math.Min(length, rest.Length)];
+        return body.Length == length;
+    }
+
+    /// <summary>Consumes the response, and frees the connection for the next request.</summary>
+    public void EndWhole(int bodyLength)
+    {
+        _exchange.Connection.Consume(_response.Head.Read + bodyLength);
+        _exchange.EndWhole(!_response.Head.Closes);
+    }
+
     public void BeginBody(bool keepsUploading)
     {
         if (_keepsUploading = keepsUploading)
@@ -67,39 +81,17 @@ internal sealed class Http1UpstreamExchange : IUpstreamExchange
             _exchange.KeepUploading();
         }
 
+        if (TryPeekWholeBody(out var body) && body.IsEmpty)
+        {
+            EndWhole(bodyLength: 0);
+            return;
+        }
+
         _exchange.Connection.Consume(_response.Head.Read);
-        _keepsAlive = !_response.Head.Closes;
-        var length = _response.Framing == BodyFraming.Length ? _response.Head.Length : 0;
-        if (_response.Framing is BodyFraming.Chunked or BodyFraming.UntilClose || length > _exchange.Connection.Unread.Length)
-        {
-            _body = _exchange.Body(_response.Framing, length, _keepsAlive);
-        }
-        else if ((_buffered = (int)length) == 0)
-        {
-            _exchange.EndWhole(_keepsAlive);
-        }
+        _body = _exchange.Body(_response.Framing, _response.Head.Length, !_response.Head.Closes);
     }
 
-    public ValueTask<int> ReadAsync(Memory<byte> buffer)
-    {
-        if (_body is not null)
-        {
-            return _body.ReadAsync(buffer);
-        }
-
-        var count = Math.Min(_buffered, buffer.Length);
-        if (count > 0)
-        {
-            _exchange.Connection.Unread[..count].CopyTo(buffer.Span);
-            _exchange.Connection.Consume(count);
-            if ((_buffered -= count) == 0)
-            {
-                _exchange.EndWhole(_keepsAlive);
-            }
-        }
-
-        return new ValueTask<int>(count);
-    }
+    public ValueTask<int> ReadAsync(Memory<byte> buffer) => _body is null ? default : _body.ReadAsync(buffer);
 
     public void Abort() => _exchange.Abort();
 

@@ -48,8 +48,8 @@ internal sealed class MessageBuffer : IHeaderEditor
     /// <summary>Fixed from its first use until <see cref="Clear"/>.</summary>
     private int ChunkSize => _chunkSize > 0 ? _chunkSize : _chunkSize = BufferBudget.Shared.ChunkSize;
 
-    /// <summary>The bit of a field name in <see cref="Names"/>, ignoring case.</summary>
-    public static ulong BitOf(int length, int first, int last) => 1UL << (length + (3 * (first | 0x20)) + (7 * (last | 0x20)));
+    /// <summary>The bit position of a field name in <see cref="Names"/>, ignoring case.</summary>
+    public static int SlotOf(int length, int first, int last) => (length + (3 * (first | 0x20)) + (7 * (last | 0x20))) & 63;
 
     /// <summary>Free space of at least that size. <see cref="Advance"/> follows.</summary>
     public Span<byte> GetSpan(int size)
@@ -112,7 +112,7 @@ internal sealed class MessageBuffer : IHeaderEditor
         "\r\n"u8.CopyTo(line[^2..]);
         Count += line.Length;
         HasUnderscores |= name.Contains('_');
-        Names |= BitOf(name.Length, name[0], name[^1]);
+        Names |= 1UL << SlotOf(name.Length, name[0], name[^1]);
     }
 
     public void Remove(string name)
@@ -221,5 +221,5 @@ internal sealed class MessageBuffer : IHeaderEditor
         (HasUnderscores, Names, _chunkSize) = (false, ulong.MaxValue, 0);
     }
 
-    private bool MayContain(string name) => name.Length > 0 && (Names & BitOf(name.Length, name[0], name[^1])) != 0;
+    private bool MayContain(string name) => name.Length > 0 && (Names & (1UL << SlotOf(name.Length, name[0], name[^1]))) != 0;
 }

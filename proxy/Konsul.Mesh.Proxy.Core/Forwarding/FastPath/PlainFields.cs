@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Buffers.Text;
+using System.Runtime.Intrinsics;
 using System.Text;
-using Konsul.Mesh.Http.Messages;
 using Konsul.Mesh.Proxy.Core.HttpRules;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
@@ -17,28 +17,29 @@ internal sealed class PlainFields
 
     private const int MaxLengthDigits = 18;
 
-    private static readonly SearchValues<byte> NameBytes = SearchValues.Create(Encoding.ASCII.GetBytes(HttpSyntax.TokenChars));
-
-    private static readonly SearchValues<byte> NameBytesButUnderscore = SearchValues.Create(
-        Encoding.ASCII.GetBytes(HttpSyntax.TokenChars.Replace("_", "", StringComparison.Ordinal)));
-
     /// <summary>The characters of typical hosts. Kestrel validates all other hosts.</summary>
     private static readonly SearchValues<byte> HostBytes =
         SearchValues.Create(".-_0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"u8);
 
     private static readonly SearchValues<byte> Ipv6Bytes = SearchValues.Create(".:0123456789abcdefABCDEF"u8);
 
-    private readonly (byte[] Name, FieldAction Use, long Bit)[][] _byLength;
+    /// <summary>Chained by <see cref="MessageBuffer.SlotOf"/>.</summary>
+    private readonly KnownField?[] _known = new KnownField?[64];
     private readonly ulong _knownNames;
 
     /// <param name="uses">At most 64 field names and their actions. The first entry for a name wins; unlisted fields are forwarded.</param>
     public PlainFields(params (FieldAction Use, string[] Names)[] uses)
     {
-        var all = uses.SelectMany(u => u.Names.Select(name => (name, u.Use)))
-            .Select((u, i) => (Name: Encoding.ASCII.GetBytes(u.name), u.Use, Bit: 1L << i)).ToArray();
-        _knownNames = all.Aggregate(0UL, (bits, u) => bits | MessageBuffer.BitOf(u.Name.Length, u.Name[0], u.Name[^1]));
-        _byLength = [.. Enumerable.Range(0, all.Max(u => u.Name.Length) + 1)
-            .Select(length => all.Where(u => u.Name.Length == length).ToArray())];
+        var count = 0;
+        for (var i = uses.Length - 1; i >= 0; i--)
+        {
+            foreach (var name in uses[i].Names)
+            {
+                var slot = MessageBuffer.SlotOf(name.Length, name[0], name[^1]);
+                _known[slot] = new KnownField(name, uses[i].Use, 1L << count++, _known[slot]);
+                _knownNames |= 1UL << slot;
+            }
+        }
     }
 
     /// <param name="bytes">The start of the message.</param>
@@ -47,70 +48,58 @@ internal sealed class PlainFields
     /// <returns>Null when the head is plain so far but incomplete.</returns>
     public bool? TryCopy(ReadOnlySpan<byte> bytes, int start, MessageBuffer to, out PlainHead head)
     {
-        head = new PlainHead { Read = start, Length = -1 };
-        var (seen, names, copied) = (0L, 0UL, 0);
-        for (var fields = 0; fields <= MaxFields; fields++)
+        head = new PlainHead { Length = -1 };
+        var (seen, names, copied, hasUnderscores) = (0L, 0UL, 0, false);
+        for (var (at, fields) = (start, 0); fields <= MaxFields; fields++)
         {
-            var rest = bytes[head.Read..];
-            var end = rest.IndexOfAnyExceptInRange((byte)' ', (byte)'~');
-            if (end < 0 || rest[end..] is [(byte)'\r'])
+            var rest = bytes[at..];
+            if (rest.StartsWith("\r\n"u8))
             {
-                return null;
+                to.Append(bytes[copied..at]);
+                (head.Read, head.HasUnderscores, to.HasUnderscores, to.Names) = (at + 2, hasUnderscores, hasUnderscores, names);
+                return true;
             }
 
-            var isCopied = false;
-            if (!rest[end..].StartsWith("\r\n"u8) || (end > 0 && !TryUse(rest[..end], ref seen, ref names, ref head, out isCopied)))
+            var end = FieldScanner.CountVisible(rest);
+            if (!rest[end..].StartsWith("\r\n"u8))
+            {
+                return rest[end..] is [] or [(byte)'\r'] ? null : false;
+            }
+
+            // A line must be a name, a colon, one space, and a value with no space at either end.
+            var colon = FieldScanner.CountToken(rest, ref hasUnderscores);
+            if (colon == 0 || !rest[colon..].StartsWith(": "u8) || (end > colon + 2 && (rest[colon + 2] == ' ' || rest[end - 1] == ' ')))
             {
                 return false;
             }
 
-            if (!isCopied)
+            var slot = MessageBuffer.SlotOf(colon, rest[0], rest[colon - 1]);
+            names |= 1UL << slot;
+            if ((_knownNames & (1UL << slot)) != 0 && _known[slot]!.Find(rest, colon) is { } known)
             {
-                // Copy all lines since the last dropped one in a single append.
-                to.Append(bytes[copied..head.Read]);
-                copied = head.Read + end + 2;
+                var isRepeated = (seen & known.Bit) != 0 && known.Use != FieldAction.Accept;
+                if (known.Use >= FieldAction.TraceParent)
+                {
+                    head.TraceParentAt = known.Use == FieldAction.TraceParent && head.TraceParentAt == 0 ? at + colon + 2 : -1;
+                }
+                else if (isRepeated || end == colon + 2 || !TryNote(known.Use, rest[(colon + 2)..end], ref head))
+                {
+                    return false;
+                }
+
+                seen |= known.Bit;
+                if (known.Use < FieldAction.Single)
+                {
+                    // Copy all lines since the last dropped one in a single append.
+                    to.Append(bytes[copied..at]);
+                    copied = at + end + 2;
+                }
             }
 
-            head.Read += end + 2;
-            if (end == 0)
-            {
-                (to.HasUnderscores, to.Names) = (head.HasUnderscores, names);
-                return true;
-            }
+            at += end + 2;
         }
 
         return false;
-    }
-
-    /// <summary>A line of visible characters must be a name, a colon, one space, and a value with no space at either end.</summary>
-    private bool TryUse(ReadOnlySpan<byte> line, ref long seen, ref ulong names, ref PlainHead head, out bool isCopied)
-    {
-        isCopied = true;
-        var colon = line.IndexOfAnyExcept(NameBytesButUnderscore);
-        if (colon >= 0 && line[colon] == '_')
-        {
-            (colon, head.HasUnderscores) = (line.IndexOfAnyExcept(NameBytes), true);
-        }
-
-        if (colon <= 0 || line[colon..] is not [(byte)':', (byte)' ', .. var value] || value is [(byte)' ', ..] or [.., (byte)' '])
-        {
-            return false;
-        }
-
-        var nameBit = MessageBuffer.BitOf(colon, line[0], line[colon - 1]);
-        names |= nameBit;
-        foreach (var (known, use, bit) in (_knownNames & nameBit) != 0 && colon < _byLength.Length ? _byLength[colon] : [])
-        {
-            if (Ascii.EqualsIgnoreCase(line[..colon], known))
-            {
-                var isRepeated = (seen & bit) != 0 && use != FieldAction.Accept;
-                seen |= bit;
-                isCopied = use >= FieldAction.Single;
-                return !isRepeated && !value.IsEmpty && TryNote(use, value, ref head);
-            }
-        }
-
-        return true;
     }
 
     private static bool TryNote(FieldAction use, ReadOnlySpan<byte> value, ref PlainHead head)
@@ -146,6 +135,7 @@ internal sealed class PlainFields
             FieldAction.Te => head.WantsTrailers = value.SequenceEqual("trailers"u8),
             FieldAction.Trailer => head.AnnouncesTrailers = true,
             FieldAction.GrpcStatus => (head.GrpcStatus = value.Length < 10 ? (int)NumberOf(value) : -1) >= 0,
+            FieldAction.ResponseFlags => head.HasFlags = true,
 
             // NTLM, Negotiate and Kerberos, and other schemes with those initials. ConnectionAffinity tells them apart.
             FieldAction.Credentials => (value[0] | 0x20) is not ('n' or 'k'),
@@ -170,4 +160,22 @@ internal sealed class PlainFields
     private static long NumberOf(ReadOnlySpan<byte> value) =>
         value is ([(byte)'0'] or [> (byte)'0' and <= (byte)'9', ..]) and { Length: <= MaxLengthDigits }
         && Utf8Parser.TryParse(value, out long number, out var read) && read == value.Length ? number : -1;
+
+    private sealed class KnownField(string name, FieldAction use, long bit, KnownField? next)
+    {
+        private readonly int _length = name.Length;
+        private readonly Vector128<byte> _start =
+            FieldScanner.ToLower(Vector128.Create<byte>(Encoding.ASCII.GetBytes(name.PadRight(FieldScanner.Width))));
+
+        public FieldAction Use => use;
+
+        public long Bit => bit;
+
+        /// <param name="text">Starts with a token of <paramref name="length"/> bytes.</param>
+        public KnownField? Find(ReadOnlySpan<byte> text, int length) => length == _length && IsAt(text) ? this : next?.Find(text, length);
+
+        private bool IsAt(ReadOnlySpan<byte> text) => _length <= FieldScanner.Width && text.Length >= FieldScanner.Width
+            ? FieldScanner.CountSet(Vector128.Equals(FieldScanner.ToLower(Vector128.Create(text)), _start)) >= _length
+            : Ascii.EqualsIgnoreCase(text[.._length], name);
+    }
 }

@@ -12,6 +12,9 @@ internal struct PlainHead
     /// <summary>Set in a trailers-only gRPC response.</summary>
     public int? GrpcStatus { get; set; }
 
+    /// <summary>The offset of the only trace header's value, if that is a <c>traceparent</c>. 0 without any, otherwise -1.</summary>
+    public int TraceParentAt { get; set; }
+
     public bool IsChunked { get; set; }
 
     /// <summary>Whether its sender closes the connection after the response.</summary>
@@ -20,6 +23,9 @@ internal struct PlainHead
     public bool HasHost { get; set; }
 
     public bool HasDate { get; set; }
+
+    /// <summary>Whether it claims to be a local reply.</summary>
+    public bool HasFlags { get; set; }
 
     public bool HasExpect { get; set; }
 

@@ -29,6 +29,8 @@ internal readonly record struct PlainRequest(string Method, int TargetLength, Pl
         (FieldAction.Trailer, ["trailer"]),
         (FieldAction.Credentials, ["authorization", "proxy-authorization"]),
         (FieldAction.FetchMode, ["sec-fetch-mode"]),
+        (FieldAction.TraceParent, [TraceHeaders.TraceParent]),
+        (FieldAction.B3, TraceHeaders.B3Names),
         (FieldAction.Expect, ["expect"]),
         (FieldAction.Special, [.. HeaderRules.HopByHopNames, HeaderRules.ForwardedClientCertificate, "x-content-length"]));
 
@@ -86,6 +88,15 @@ internal readonly record struct PlainRequest(string Method, int TargetLength, Pl
         request = new PlainRequest(method, length, head);
         return head.HasHost && (head.IsChunked ? head.Length < 0 : !head.AnnouncesTrailers);
     }
+
+    /// <param name="head">As received.</param>
+    /// <param name="headers">Its copy.</param>
+    public TraceContext ReadTraceContext(ReadOnlySpan<byte> head, IHeaderReader headers) => Head.TraceParentAt switch
+    {
+        0 => default,
+        > 0 and var at when TraceHeaders.TryRead(head[at..]) is { } context => context,
+        _ => TraceHeaders.Read(headers),
+    };
 
     private static string? MethodOf(ReadOnlySpan<byte> bytes) =>
         bytes.StartsWith("GET "u8) ? "GET"

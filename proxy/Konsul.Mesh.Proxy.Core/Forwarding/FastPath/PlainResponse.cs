@@ -25,7 +25,8 @@ internal readonly record struct PlainResponse(int Status, BodyFraming Framing, P
         (FieldAction.Single, ["strict-transport-security"]),
         (FieldAction.Connection, ["connection"]),
         (FieldAction.Dropped, ["keep-alive"]),
-        (FieldAction.Special, [.. HeaderRules.HopByHopNames, HeaderRules.ResponseFlags]));
+        (FieldAction.ResponseFlags, [HeaderRules.ResponseFlags]),
+        (FieldAction.Special, [.. HeaderRules.HopByHopNames]));
 
     /// <summary>Set in a peer's local reply.</summary>
     public string? Flags { get; init; }
@@ -39,10 +40,12 @@ internal readonly record struct PlainResponse(int Status, BodyFraming Framing, P
     /// <param name="bytes">The start of the response.</param>
     /// <param name="isHead">Whether it responds to HEAD.</param>
     /// <param name="isHttp2">Whether the upstream speaks HTTP/2.</param>
+    /// <param name="isFromPeer">Only a sidecar may set response flags.</param>
     /// <param name="to">Empty; gets the head without its empty line.</param>
     /// <param name="response">Set if it is plain.</param>
     /// <returns>Null when the head is plain so far but incomplete.</returns>
-    public static bool? TryCopy(ReadOnlySpan<byte> bytes, bool isHead, bool isHttp2, MessageBuffer to, out PlainResponse response)
+    public static bool? TryCopy(
+        ReadOnlySpan<byte> bytes, bool isHead, bool isHttp2, bool isFromPeer, MessageBuffer to, out PlainResponse response)
     {
         response = default;
         var line = bytes[..(bytes.IndexOf((byte)'\n') + 1)];
@@ -64,12 +67,12 @@ internal readonly record struct PlainResponse(int Status, BodyFraming Framing, P
         }
 
         head.IsChunked |= isHttp2 && head.Length < 0 && status is not (204 or 304);
-        if (FramingOf(status, isHead, head) is not { } framing)
+        if (FramingOf(status, isHead, head) is not { } framing || (head.HasFlags && !isFromPeer))
         {
             return false;
         }
 
-        response = new PlainResponse(status, framing, head);
+        response = new PlainResponse(status, framing, head) { Flags = head.HasFlags ? to.Header(HeaderRules.ResponseFlags)[0] : null };
         return true;
     }
 

@@ -74,6 +74,15 @@ internal sealed class ResponseWriter(FastPathRequest request, IFastPathClient cl
         HasUnsentEnd = true;
     }
 
+    /// <summary>Completes a response whose head is in the request's buffer.</summary>
+    public void PrepareWhole(IUpstreamExchange exchange, ReadOnlySpan<byte> body)
+    {
+        EndResponseHead(exchange, body.IsEmpty);
+        Message.Append(body);
+        ref readonly var response = ref exchange.Response;
+        (Status, HeadGrpcStatus, request.BytesRelayed, HasUnsentEnd) = (response.Status, response.Head.GrpcStatus, body.Length, true);
+    }
+
     /// <summary>Relays a response whose head is in the request's buffer, and flags the request if it breaks after it has started.</summary>
     /// <returns>The upstream's failure if the client can still get a local reply instead.</returns>
     public async PooledTask<Exception?> RelayAsync(IUpstreamExchange exchange)

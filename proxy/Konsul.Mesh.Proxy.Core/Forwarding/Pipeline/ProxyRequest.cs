@@ -75,7 +75,7 @@ internal abstract class ProxyRequest(ConnectionState connection, ForwardingServi
 
     public abstract NormalizedTarget Target { get; }
 
-    public string Path => Target.Path;
+    public virtual string Path => Target.Path;
 
     public abstract string Protocol { get; }
 
@@ -174,7 +174,7 @@ internal abstract class ProxyRequest(ConnectionState connection, ForwardingServi
     {
         // On another thread, the request would use or open another loop's link.
         var loop = EventLoop.Current;
-        await Task.Delay(delay, services.Time, Aborted).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Task.Delay(delay, loop?.Time ?? services.Time, Aborted).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await new LoopSwitch(loop);
     }
 

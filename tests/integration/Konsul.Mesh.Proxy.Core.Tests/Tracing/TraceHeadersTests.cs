@@ -27,7 +27,7 @@ public sealed class TraceHeadersTests
     [InlineData("x-b3-sampled: 0", null, false)]
     public void Read_ValidHeaders_HasTheTraceAndDecision(string fields, string? traceId, bool? isSampled)
     {
-        var context = TraceHeaders.Read(Head(fields));
+        var context = Read(fields);
 
         Assert.Equal((traceId, isSampled), (context.TraceIdText, context.IsSampled));
     }
@@ -52,7 +52,7 @@ public sealed class TraceHeadersTests
     [InlineData($"x-b3-traceid: {Trace}0 | x-b3-spanid: {Parent}")]
     public void Read_MalformedHeaders_HasNoContext(string fields)
     {
-        var context = TraceHeaders.Read(Head(fields));
+        var context = Read(fields);
 
         Assert.NotEqual(TraceFormats.None, context.Formats);
         Assert.Equal(default, context with { Formats = TraceFormats.None });
@@ -81,6 +81,16 @@ public sealed class TraceHeadersTests
         var head = Head($"traceparent: {Sampled} | b3: 0 | x-b3-sampled: 0");
 
         Assert.Equal(0, Allocated.By(() => TraceHeaders.Write(head, TraceHeaders.Read(head)), enough: 0));
+    }
+
+    /// <summary>Also checks that the fast path's parser finds the same context.</summary>
+    private static TraceContext Read(string fields)
+    {
+        var (head, copy) = (Head($"Host: x | {fields} | ").Written, new MessageBuffer());
+        Assert.True(PlainRequest.TryCopy(head.Span, hasHttp2Body: false, copy, out var request, out _));
+        var context = TraceHeaders.Read(Head(fields));
+        Assert.Equal(context, request.ReadTraceContext(head.Span, copy));
+        return context;
     }
 
     private static MessageBuffer Head(string fields)

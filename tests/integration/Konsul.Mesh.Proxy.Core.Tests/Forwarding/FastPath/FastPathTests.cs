@@ -72,6 +72,19 @@ public sealed class FastPathTests
     }
 
     [Fact]
+    public async Task ResponseDiscardedForARetry_WhoseBodyLooksLikeAResponse_NeverReachesTheClient()
+    {
+        var attempts = 0;
+        await using var pair = await StartAsync(_certs, Options(Lane.Fast), (_, sidecar) => sidecar.WriteAsync(
+            Interlocked.Increment(ref attempts) % 2 == 0 ? Ok : $"HTTP/1.1 500 Oh\r\nContent-Length: {Failing.Length}\r\n\r\n{Failing}"));
+        await pair.RouteAsync(new RouteRule { Shares = [All], Retry = new RetryPolicy { NumRetries = 1, OnStatusCodes = [500] } });
+        using var client = await pair.ConnectAsync();
+
+        Assert.Equal((200, 200), ((await client.RequestAsync(Get))!.Status, (await client.RequestAsync(Get))!.Status));
+        Assert.Equal(4, attempts);
+    }
+
+    [Fact]
     public async Task Fallback_IsCountedOnceByItsReason()
     {
         await using var pair = await StartAsync(_certs, Options(Lane.Fast), (request, sidecar) => sidecar.WriteAsync(request["a"] switch
