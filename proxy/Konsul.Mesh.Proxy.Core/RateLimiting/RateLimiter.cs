@@ -83,7 +83,7 @@ internal sealed class RateLimiter(IBudgetStore? store, TimeProvider time, MeshMe
 
     private static ValueTask<RateLimitDenial?> TakeAsync(IRequestView request, ServiceLimits limits)
     {
-        var charges = new List<Charge>(limits.Requests.Length);
+        List<Charge>? charges = null;
         foreach (var limit in limits.Requests)
         {
             TryAdd(limit);
@@ -97,14 +97,14 @@ internal sealed class RateLimiter(IBudgetStore? store, TimeProvider time, MeshMe
             }
         }
 
-        return TakeAllAsync(charges);
+        return charges is null ? default : TakeAllAsync(charges);
 
         bool TryAdd(LimitState limit)
         {
             var matches = limit.Model.Matcher?.Matches(request) != false;
             if (matches)
             {
-                charges.Add(new Charge(limit, limit.Model.Key.Of(request), limit.UnitsOf(request)));
+                (charges ??= new(limits.Requests.Length)).Add(new Charge(limit, limit.Model.Key.Of(request), limit.UnitsOf(request)));
             }
 
             return matches;

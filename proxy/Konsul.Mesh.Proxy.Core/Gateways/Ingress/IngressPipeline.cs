@@ -34,29 +34,38 @@ internal sealed class IngressPipeline(
             ? FallbackReason.Route
             : null;
 
-    public override async PooledTask<LocalReply?> RunAsync(ProxyRequest request)
+    public override PooledTask<LocalReply?> RunAsync(ProxyRequest request)
     {
         var connection = request.Connection;
         if (request.Destination.Ingress is not { } service || connection.Listener.Model.Ingress is not { } port)
         {
-            return LocalReply.NoRoute;
+            return new(LocalReply.NoRoute);
         }
 
         if (IsMisdirected(request, port))
         {
-            return Reject(request, new LocalReply(
-                StatusCodes.Status421MisdirectedRequest, ResponseFlag.NR, "the request host does not match the TLS server name (SNI)"));
+            return new(Reject(request, new LocalReply(
+                StatusCodes.Status421MisdirectedRequest, ResponseFlag.NR, "the request host does not match the TLS server name (SNI)")));
         }
 
         if (service.Permissions is { } permissions && !request.Authorize(permissions))
         {
             request.Cluster = service.Cluster;
-            return Reject(request, LocalReply.Denied(request, "access denied"));
+            return new(Reject(request, LocalReply.Denied(request, "access denied")));
         }
 
         var client = (connection.Remote as IPEndPoint)?.Address ?? IPAddress.None;
         ForwardedHeaders.Apply(request.EditHeaders(), client, port.Tls is not null, Services.Options.TrustedHops);
-        if (await rateLimiter.TakeAsync(request) is { } limited)
+        var limit = rateLimiter.TakeAsync(request);
+        var isPassed = limit is { IsCompletedSuccessfully: true, Result: null };
+        return isPassed && sessions is null && cache is null ? SendAsync(request, service, null) : WaitAsync(request, service, port, limit);
+    }
+
+    /// <summary>The stages that may wait. Other requests skip the method, which stays suspended until the response has ended.</summary>
+    private async PooledTask<LocalReply?> WaitAsync(
+        ProxyRequest request, IngressService service, IngressModel port, ValueTask<RateLimitDenial?> limit)
+    {
+        if (await limit is { } limited)
         {
             request.Cluster = service.Cluster;
             return Reject(request, LocalReply.RateLimited(limited));
@@ -68,17 +77,22 @@ internal sealed class IngressPipeline(
             await sessions.EnterAsync(((RequestContext)request).Http, port.Tls is not null);
         }
 
+        return await SendAsync(request, service, filter);
+    }
+
+    private PooledTask<LocalReply?> SendAsync(ProxyRequest request, IngressService service, SendFilter? filter)
+    {
         RequestTokens.Apply(Services.Tokens, request.Tokens, request.EditHeaders());
         service.RequestHeaders?.Apply(request.EditHeaders());
         AddResponseHeaders(request);
-        return await outbound.RunAsync(request, filter);
+        return outbound.RunAsync(request, filter);
     }
 
     /// <summary>A client must not reach a different host from the one that a proxy in front authorized by SNI.</summary>
     private static bool IsMisdirected(ProxyRequest request, IngressModel port) =>
-        request.Connection.ServerName is { Length: > 0 } sni && port.Find(request.Header("Host"), sni) is var named
-        && !ReferenceEquals(named, request.Destination.Ingress)
+        request.Connection.ServerName is { Length: > 0 } sni && (string?)request.Header("Host") is var host && host != sni
+        && port.Find(host, sni) is var named && !ReferenceEquals(named, request.Destination.Ingress)
 
         // The configuration may have changed since the request was resolved.
-        && !(named is not null && ReferenceEquals(named, port.Find(request.Header("Host"))));
+        && !(named is not null && ReferenceEquals(named, port.Find(host)));
 }
