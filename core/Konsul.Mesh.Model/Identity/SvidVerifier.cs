@@ -21,11 +21,16 @@ public sealed class SvidVerifier
     /// <summary>Certificates a peer may send beside its leaf; path building is exponential in the worst case.</summary>
     public const int MaxOtherCertificates = 8;
 
-    private const int MaxRemembered = 4096;
+    /// <summary>More than the sidecars of one server, which verifies their certificates for every request.</summary>
+    private const int MaxRemembered = 16_384;
+
     private static readonly ConditionalWeakTable<TrustBundle, SvidVerifier> Verifiers = new();
     private readonly TrustBundle _bundle;
     private readonly ImmutableArray<X509Certificate2> _roots;
     private readonly ConcurrentDictionary<Leaf, Proof> _remembered = new();
+
+    /// <summary>Counted here, because the dictionary's count takes all its locks.</summary>
+    private uint _additions;
 
     private SvidVerifier(TrustBundle bundle)
     {
@@ -71,7 +76,7 @@ public sealed class SvidVerifier
             return full;
         }
 
-        if (_remembered.Count >= MaxRemembered)
+        if (Interlocked.Increment(ref _additions) % MaxRemembered == 0)
         {
             _remembered.Clear();
         }

@@ -36,7 +36,7 @@ internal sealed class PeerCertificateValidator(TrustBundle bundle, SvidUsage usa
         if (result.Accepted && others is { Count: > 0 })
         {
             // SslStream disposes its chain after this call. Copy the intermediates for revalidation against later bundles.
-            Intermediates = [.. others.Select(c => X509CertificateLoader.LoadCertificate(c.RawDataMemory.Span))];
+            Intermediates = [.. others.Select(c => new X509Certificate2(c))];
         }
 
         return result.Accepted;

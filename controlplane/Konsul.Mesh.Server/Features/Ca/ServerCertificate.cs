@@ -80,6 +80,7 @@ internal sealed class ServerCertificate : IDisposable
     {
         ClientCertificateContext = shown,
         AllowTlsResume = false,
+        CertificateChainPolicy = ChainPolicy(),
         RemoteCertificateValidationCallback = (_, certificate, chain, _) => SvidVerifier.For(_issuer.Bundle)
             .Verify(certificate as X509Certificate2, chain?.ChainPolicy.ExtraStore, _time.GetUtcNow(), SvidUsage.Server) is { Accepted: true, Id: { IsServer: true } id }
             && (datacenter.Length == 0 || id.Datacenter == datacenter),
