@@ -5,6 +5,7 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Hosting.Lifecycle;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Server.Composition;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Features.Audit;
@@ -14,8 +15,10 @@ using Konsul.Mesh.Server.Http;
 using Konsul.Mesh.Server.Http.Protection;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 using Microsoft.Extensions.DependencyInjection;
@@ -188,9 +191,18 @@ internal sealed class ServerListeners : IAsyncDisposable
                     await limiter.EnterAsync(context.Connection, context.CancellationToken);
                 var options = handshake();
                 options.EnabledSslProtocols = settings.RequiresTls13 ? SslProtocols.Tls13 : SslProtocols.Tls12 | SslProtocols.Tls13;
+                options.ApplicationProtocols = [SslApplicationProtocol.Http2, SslApplicationProtocol.Http11];
+                if (SharedTlsContext.Lease(options) is { } lease)
+                    context.Connection.Features.GetRequiredFeature<IConnectionCompleteFeature>().OnCompleted(Release, lease);
                 return options;
             },
         };
+
+    private static Task Release(object lease)
+    {
+        ((IDisposable)lease).Dispose();
+        return Task.CompletedTask;
+    }
 
     /// <summary>Request limits for all ports.</summary>
     internal static void Limit(KestrelServerOptions kestrel)

@@ -3,6 +3,7 @@ using System.Security.Authentication;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Identity;
 using Konsul.Mesh.Proxy.Core.Listeners;
@@ -42,6 +43,7 @@ internal sealed class InboundTls(
         var validator = new PeerCertificateValidator(credentials.Bundle, SvidUsage.Client, null, time);
         RoutedCluster? outside = null;
         string? sni = null;
+        IDisposable? context = null;
         var tls = new TlsStream(client);
         try
         {
@@ -54,9 +56,7 @@ internal sealed class InboundTls(
                             ?? throw new AuthenticationException($"No linked service matches SNI \"{hello.ServerName}\".");
                         var service = outside.Model.Config;
                         var serviceIdentity = await identities!.GetAsync(service.Service, cancellation);
-                        return TlsRules.Server(
-                            credentials with { Identity = serviceIdentity },
-                            Protocols(service.Protocol, isCounted: false), validator.Validate);
+                        return Rules(credentials with { Identity = serviceIdentity }, service.Protocol, isCounted: false);
                     },
                     null,
                     limit.Token);
@@ -68,15 +68,14 @@ internal sealed class InboundTls(
                     {
                         sni = hello.ServerName ?? "";
                         var app = await FindAppAsync(listener, sni, cancellation);
-                        return TlsRules.Server(credentials, Protocols(app.Protocol, app.MaxConnections > 0), validator.Validate);
+                        return Rules(credentials, app.Protocol, app.MaxConnections > 0);
                     },
                     null,
                     limit.Token);
             }
             else
             {
-                var rules = TlsRules.Server(
-                    credentials, Protocols(listener.Model.Protocol, listener.Model.Inbound?.MaxConnections > 0), validator.Validate);
+                var rules = Rules(credentials, listener.Model.Protocol, listener.Model.Inbound?.MaxConnections > 0);
                 await tls.AuthenticateAsServerAsync(rules, limit.Token);
             }
 
@@ -99,6 +98,17 @@ internal sealed class InboundTls(
             }
 
             throw;
+        }
+        finally
+        {
+            context?.Dispose();
+        }
+
+        SslServerAuthenticationOptions Rules(PeerCredentials own, ServiceProtocol protocol, bool isCounted)
+        {
+            var rules = TlsRules.Server(own, Protocols(protocol, isCounted), validator.Validate);
+            context = SharedTlsContext.Lease(rules);
+            return rules;
         }
     }
 

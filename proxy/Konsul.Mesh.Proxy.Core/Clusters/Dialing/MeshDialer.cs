@@ -4,6 +4,7 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using Konsul.Mesh.Model.Identity;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Proxy.Core.Identity;
 using Konsul.Mesh.Proxy.Core.Networking;
 using Konsul.Mesh.Transport.Loops;
@@ -104,6 +105,7 @@ internal sealed class MeshDialer(
             tls = new PeerStream(plain, target, credentials.Identity, closed => _open.TryRemove(closed, out _));
             var rules =
                 TlsRules.Client(credentials, target.Sni, preferred is { } first ? [first, protocol] : [protocol], validator.Validate);
+            using var context = SharedTlsContext.Lease(rules);
             await tls.AuthenticateAsClientAsync(rules, either.Token);
 
             // Envoy and Consul's built-in proxy select no protocol for a TCP service.

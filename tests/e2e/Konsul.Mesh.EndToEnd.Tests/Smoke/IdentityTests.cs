@@ -61,6 +61,22 @@ public sealed class IdentityTests(PairFixture pair)
     }
 
     [Theory]
+    [InlineData("-tls1_2")]
+    [InlineData("-tls1_3")]
+    public async Task GrpcPort_SessionIsNeverResumed(string version)
+    {
+        Assert.SkipUnless(OpenSslClient.IsInstalled, "openssl is not installed");
+        string[] options = [.. await OpenSslClient.LeafAsync(pair.Mesh, "web"), version];
+        var (port, session) = (pair.Mesh.Server.GrpcPort, Path.Combine(pair.Mesh.Folder, $"session{version}.pem"));
+
+        await OpenSslClient.GetAsync(port, [.. options, "-sess_out", session]);
+        var second = await OpenSslClient.GetAsync(port, File.Exists(session) ? [.. options, "-sess_in", session] : options);
+
+        Assert.Contains("New, TLS", second, StringComparison.Ordinal);
+        Assert.Contains("HTTP/1.1 ", second, StringComparison.Ordinal);
+    }
+
+    [Theory]
     [InlineData("GET / HTTP/1.1\r\nHost: api\r\n\r\n")]
     [InlineData("\0\0\0\0")]
     [InlineData("\x16\x03\x01\xff\xff garbage that looks like a handshake")]

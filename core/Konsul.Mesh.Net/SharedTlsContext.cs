@@ -1,0 +1,82 @@
+using System.Net.Security;
+using System.Runtime.CompilerServices;
+
+namespace Konsul.Mesh.Net;
+
+/// <summary>Lets the connections that present one certificate share an OpenSSL context (SSL_CTX), without session resumption.</summary>
+/// <remarks>
+/// SslStream creates a context per connection unless resumption is allowed. So this takes the context from SslStream's cache, turns its
+/// sessions and tickets off as SslStream does for an uncached one, and only then sets AllowTlsResume. The lease keeps the cache from
+/// replacing the context. A context holds no roots: every peer goes through the validation callback of its own connection.
+/// These members are internal to .NET 10. Where they are missing, AllowTlsResume is false.
+/// </remarks>
+public static unsafe class SharedTlsContext
+{
+    private const string Options = "System.Net.Security.SslAuthenticationOptions, System.Net.Security";
+    private const string Context = "Microsoft.Win32.SafeHandles.SafeSslContextHandle, System.Net.Security";
+
+    private static volatile bool _isSupported = OperatingSystem.IsLinux();
+
+    /// <param name="options">Must not change afterwards. ALPN is required: it is in the cache's key, and Kestrel would add it.</param>
+    /// <returns>To be disposed once, after the handshake; null if the connection gets its own context.</returns>
+    public static IDisposable? Lease(SslServerAuthenticationOptions options)
+    {
+        var lease = options is { ServerCertificateContext: not null, ApplicationProtocols.Count: > 0, CipherSuitesPolicy: null }
+            ? Lease(options, static (target, source) => UpdateOptions(target, source))
+            : null;
+        options.AllowTlsResume = lease is not null;
+        return lease;
+    }
+
+    /// <param name="options">Must not change afterwards.</param>
+    /// <inheritdoc cref="Lease(SslServerAuthenticationOptions)"/>
+    public static IDisposable? Lease(SslClientAuthenticationOptions options)
+    {
+        var lease = options is { ClientCertificateContext: not null, CipherSuitesPolicy: null }
+            ? Lease(options, static (target, source) => UpdateOptions(target, source))
+            : null;
+        options.AllowTlsResume = lease is not null;
+        return lease;
+    }
+
+    private static IDisposable? Lease<T>(T options, Action<object, T> copy)
+    {
+        if (!_isSupported)
+            return null;
+        try
+        {
+            var converted = CreateOptions();
+            copy(converted, options);
+            var context = GetOrCreateSslContextHandle(null, converted, allowCached: true);
+            _ = SslCtxSetCaching(null, context, mode: 0, cacheSize: -1, 0, default, null, null);
+            return (IDisposable)context;
+        }
+        catch (Exception e) when (e is MissingMemberException or TypeLoadException)
+        {
+            _isSupported = false;
+            return null;
+        }
+    }
+
+    [UnsafeAccessor(UnsafeAccessorKind.Constructor)]
+    [return: UnsafeAccessorType(Options)]
+    private static extern object CreateOptions();
+
+    [UnsafeAccessor(UnsafeAccessorKind.Method)]
+    private static extern void UpdateOptions([UnsafeAccessorType(Options)] object target, SslServerAuthenticationOptions source);
+
+    [UnsafeAccessor(UnsafeAccessorKind.Method)]
+    private static extern void UpdateOptions([UnsafeAccessorType(Options)] object target, SslClientAuthenticationOptions source);
+
+    [UnsafeAccessor(UnsafeAccessorKind.StaticMethod)]
+    [return: UnsafeAccessorType(Context)]
+    private static extern object GetOrCreateSslContextHandle(
+        [UnsafeAccessorType("Interop+OpenSsl, System.Net.Security")] object? owner, [UnsafeAccessorType(Options)] object options,
+        bool allowCached);
+
+    [UnsafeAccessor(UnsafeAccessorKind.StaticMethod)]
+    private static extern int SslCtxSetCaching(
+        [UnsafeAccessorType("Interop+Ssl, System.Net.Security")] object? owner, [UnsafeAccessorType(Context)] object context,
+        int mode, int cacheSize, int contextIdLength, Span<byte> contextId,
+        delegate* unmanaged<nint, nint, int> sessionAdded, delegate* unmanaged<nint, nint, void> sessionRemoved);
+}
