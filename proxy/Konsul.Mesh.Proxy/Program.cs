@@ -5,4 +5,5 @@ using Konsul.Mesh.Transport.Buffers;
 
 HomeDirectory.EnsureSet();
 BufferMonitor.StartForProcess();
+using var trimmer = new IdleTrimmer(ProcessMemory.Instance, TimeProvider.System).Start();
 return await ProxyProgram.RunAsync(ProcessEnvironment.FromProcess(args));

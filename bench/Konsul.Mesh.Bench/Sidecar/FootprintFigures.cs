@@ -13,7 +13,7 @@ internal static class FootprintFigures
     public static async Task<IReadOnlyList<FigureRow>> RunAsync(PairFigures pairs, CancellationToken cancel)
     {
         var (run, konsul) = (pairs.Run, pairs.Konsul);
-        List<FigureRow> rows = [.. Rows("idle", [konsul.PrivateBytes()])];
+        List<FigureRow> rows = [.. Rows("after startup", [konsul.PrivateBytes()])];
         foreach (var connections in new[] { 64, 1000, run.Options.Connections })
         {
             rows.AddRange(await BusyAsync(pairs, connections, run.Options.Rounds, run.Options.Duration, cancel));
@@ -21,6 +21,21 @@ internal static class FootprintFigures
 
         await Task.Delay(Afterwards, run.Time, cancel);
         return [.. rows, .. Rows("70 s after the load", [konsul.PrivateBytes()])];
+    }
+
+    /// <summary>Samples for a minute, because heartbeats and reports leave garbage between two releases.</summary>
+    public static async Task<IReadOnlyList<FigureRow>> IdleAsync(PairFigures pairs, CancellationToken cancel)
+    {
+        var started = pairs.Konsul.PrivateBytes();
+        await Task.Delay(TimeSpan.FromSeconds(15), pairs.Run.Time, cancel);
+        List<(double, double)> samples = [];
+        while (samples.Count < 60)
+        {
+            await Task.Delay(TimeSpan.FromSeconds(1), pairs.Run.Time, cancel);
+            samples.Add(pairs.Konsul.PrivateBytes());
+        }
+
+        return [.. Rows("after startup", [started]), .. Rows("idle", samples).Select(row => row with { Wanted = "at most 16" })];
     }
 
     /// <summary>The memory goals. Opening thousands of connections takes a few seconds.</summary>

@@ -17,6 +17,7 @@ internal static class SidecarParts
         .. BudgetFigures.Parts,
         new("long-link", [], LongLinkFigures.RunAsync),
         new("footprint", ["nginx", "openssl", "wrk"], (run, cancel) => PairFigures.RunAsync(run, FootprintFigures.RunAsync, cancel)),
+        new("idle-memory", ["nginx", "openssl"], (run, cancel) => PairFigures.RunAsync(run, FootprintFigures.IdleAsync, cancel)),
         new("tcp", ["nginx", "openssl", "curl", "wrk"], (run, cancel) => PairFigures.RunAsync(run, TcpFigures.RunAsync, cancel, isTcp: true)),
         new("storm", ["nginx", "openssl"], (run, cancel) => PairFigures.RunAsync(run, StormFigures.RunAsync, cancel)),
         new("handshakes", ["haproxy"], HandshakeFigures.RunAsync),
