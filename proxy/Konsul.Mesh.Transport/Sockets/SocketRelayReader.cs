@@ -95,8 +95,12 @@ public sealed class SocketRelayReader : IRelayReader
 
     private sealed class Receive(LoopStream source, bool maySplice) : LoopOperation
     {
+        /// <summary>Small chunks in a row that end splicing. A bulk transfer has single ones, such as the tail of each write.</summary>
+        private const int MaxSmallChunks = 4;
+
         private IMemoryOwner<byte>? _block;
         private int _lastCount;
+        private int _splicesLeft;
         private bool _hasJustSpliced;
 
         public ReadOnlyMemory<byte> Bytes { get; set; }
@@ -104,7 +108,7 @@ public sealed class SocketRelayReader : IRelayReader
         public SplicePipe? Pipe { get; private set; }
 
         /// <summary>Splicing takes more system calls and cannot be batched, so it pays only for large chunks.</summary>
-        private bool Splices => maySplice && _lastCount >= IRelayReader.MaxCopiedChunk && !BufferBudget.Shared.IsConstrained;
+        private bool Splices => maySplice && _splicesLeft > 0 && !BufferBudget.Shared.IsConstrained;
 
         private int Size => Math.Min(
             _lastCount >= BlockPool.LargeBlock ? IRelayReader.MaxCopiedChunk : BlockPool.LargeBlock,
@@ -141,7 +145,7 @@ public sealed class SocketRelayReader : IRelayReader
                 _hasJustSpliced = count > 0;
                 if (count is not (0 or -Libc.Again))
                 {
-                    return _lastCount = count;
+                    return Record(count);
                 }
 
                 Release();
@@ -171,12 +175,18 @@ public sealed class SocketRelayReader : IRelayReader
 
             source.Buffers?.OnTransferred(count);
             Bytes = _block!.Memory[..count];
-            return _lastCount = count;
+            return Record(count);
         }
 
         protected override void WaitsForReadiness() => source.Watch(Readiness.Input);
 
         protected override Exception Failure(SocketError error) => SocketRelayReader.Failure("read from", error);
+
+        private int Record(int count)
+        {
+            _splicesLeft = count >= IRelayReader.MaxCopiedChunk ? MaxSmallChunks : Math.Max(0, _splicesLeft - 1);
+            return _lastCount = count;
+        }
 
         private Memory<byte> Buffer() => (_block ??= BlockPool.Instance.Rent(Size)).Memory[..Size];
     }

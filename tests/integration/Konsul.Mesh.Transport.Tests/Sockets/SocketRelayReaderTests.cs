@@ -61,6 +61,22 @@ public sealed class SocketRelayReaderTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Read_AfterBulkData_SplicesUntilSeveralChunksAreSmall()
+    {
+        using var reader = new SocketRelayReader(_source, _destination, isClient: true, maySplice: true, default);
+        List<bool> spliced = [];
+        foreach (var size in new[] { 16 * 1024, IRelayReader.MaxCopiedChunk, 1, 1, 1, 1, 1 })
+        {
+            await _sender.SendAsync(Data.AsMemory(0, size));
+            await Eventually.TrueAsync(() => _source.Peek(new byte[size]) == size, () => size);
+            Assert.Equal(size, await reader.ReadAsync(default));
+            spliced.Add(reader.IsSpliced);
+        }
+
+        Assert.Equal([false, false, true, true, true, true, false], spliced);
+    }
+
+    [Fact]
     public async Task Relay_WhoseSourceIsReset_FailsInsteadOfEnding()
     {
         await _sender.SendAsync(Data.AsMemory(0, 64 * 1024));
